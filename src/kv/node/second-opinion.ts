@@ -121,7 +121,7 @@ export class SecondOpinion {
     const names = [...servers].sort((a, b) => a - b).join(", ");
     const others = `${servers.length === 1 ? "server" : "servers"} ${names.replace(/, (?=\d+$)/, " and ")}`;
     const problem = `the store of this server differs from that of ${others}: at revision ${revision} its hash is ${own}, and theirs ${hash}`;
-    const advice = `start it again, and if it says the same then, replace it (kv_client member remove ${server}, then member add); see "differs from that of" in docs/operations.md`;
+    const advice = `start it again, and if it says the same then, replace it (kv_client member remove ${server}, then member add), but keep its data if the others were put back to older copies: then the others have lost writes that were acknowledged; see "differs from that of" in docs/operations.md`;
     return new KvServerError("DAMAGED", `${problem}; ${advice}`);
   }
 }
