@@ -1,17 +1,26 @@
-import { KV_LOOKS_MAX, type KvCheck, KvField, KvRelation, KvStatus } from "../gen/kv.ts";
-import { toLatin1 } from "../store/latin1.ts";
-import type { MvccStore } from "../store/mvcc-store.ts";
+import type { KeySpan } from "../arguments.ts";
+import { KV_LOOKS_MAX, type KvBranch, type KvCheck, KvField, KvRelation, KvStatus } from "../gen/kv.ts";
 import type { Pair } from "../store/pairs.ts";
 import type { Looks } from "../store/span-changes.ts";
 import { decimalOf } from "./decimal.ts";
-import { TransactionRefusal } from "./draft.ts";
-import type { LeasedState } from "./leases.ts";
+import { type DraftBase, TransactionRefusal } from "./draft.ts";
 
-/** Values of so many bytes are compared for one transaction: all servers wait for that. */
+/** A store, as far as the checks of a transaction read it. */
+export interface CheckedStore extends Pick<DraftBase, "get" | "locate"> {
+  /** Zeros for a key that does not exist. */
+  ageOf(key: Uint8Array): Pick<Pair, "createRevision" | "keyVersion">;
+  count(span: KeySpan): number;
+  /** Whether the key exists and is bound to this lease; an empty `lease` asks for a key without one. */
+  hasLease(key: Uint8Array, lease: Uint8Array): boolean;
+  /** See `SpanChanges.since`. */
+  changedSince(span: KeySpan, revision: number, looks: Looks): boolean | "gone" | "tooMany";
+}
+
+/** One transaction compares at most this many bytes of values: all servers wait for it. */
 const COMPARED_BYTES = 16 << 20;
 
 /** What the checks of one transaction may yet look at. */
-export class CheckBudget implements Looks {
+class CheckBudget implements Looks {
   left: number = KV_LOOKS_MAX;
   private bytes = COMPARED_BYTES;
 
@@ -27,28 +36,37 @@ export class CheckBudget implements Looks {
 }
 
 /**
- * Whether a check of a transaction holds now.
- * @throws TransactionRefusal when that cannot be said
+ * Looks for the first branch whose checks all hold.
+ * @returns for each branch before it, the first check that does not hold; so its length is the number of that
+ *   branch, or of all branches if none holds
+ * @throws TransactionRefusal when a check cannot be decided
  */
-export function holds(state: LeasedState, check: KvCheck, budget: CheckBudget): boolean {
-  const { store } = state;
+export function failedChecks(store: CheckedStore, branches: readonly KvBranch[]): number[] {
+  const failed: number[] = [];
+  const budget = new CheckBudget();
+  for (const { checks } of branches) {
+    const first = checks.findIndex((check) => !holds(store, check, budget));
+    if (first === -1) break;
+    failed.push(first);
+  }
+  return failed;
+}
+
+function holds(store: CheckedStore, check: KvCheck, budget: CheckBudget): boolean {
   const { field, key, end, relation, number } = check;
   switch (field) {
     case KvField.KV_MOD_REVISION:
       return holdsOfRevision(store.locate(key).modRevision, check);
     case KvField.KV_CREATE_REVISION:
-      return holdsOfRevision(store.lists.ageOf(key).createRevision, check);
+      return holdsOfRevision(store.ageOf(key).createRevision, check);
     case KvField.KV_KEY_VERSION:
-      return compares(store.lists.ageOf(key).keyVersion - number, relation);
+      return compares(store.ageOf(key).keyVersion - number, relation);
     case KvField.KV_SPAN_COUNT:
-      return compares(
-        store.lists.countNow({ start: key, end, from: FIRST, isBackwards: false }) - number,
-        relation,
-      );
+      return compares(store.count({ start: key, end }) - number, relation);
     case KvField.KV_SPAN_CHANGE:
       return holdsOfLastChange(store, check, budget);
     case KvField.KV_KEY_LEASE:
-      return isLeaseOf(state, check) === (relation === KvRelation.KV_EQUAL);
+      return store.hasLease(key, check.value) === (relation === KvRelation.KV_EQUAL);
     default: {
       const pair = store.get(key);
       if (pair !== undefined) budget.compare(pair);
@@ -60,18 +78,7 @@ export function holds(state: LeasedState, check: KvCheck, budget: CheckBudget): 
   }
 }
 
-const FIRST = new Uint8Array(0);
-
-/** A key that does not exist has no lease, and is none that stays. */
-function isLeaseOf({ store, leases }: LeasedState, { key, value }: KvCheck): boolean {
-  if (store.locate(key).modRevision === 0) return false;
-  return (leases.ownerOf(store.bindings.recordOf(key))?.id ?? "") === toLatin1(value);
-}
-
-/**
- * Who asks whether a key is as old as a revision means a key that is there: one that was deleted since then
- * is not.
- */
+/** "Not changed since" must not hold for a key that was deleted since. */
 function holdsOfRevision(revision: number, { relation, number }: KvCheck): boolean {
   const isUpTo = relation === KvRelation.KV_LESS || relation === KvRelation.KV_AT_MOST;
   return !(revision === 0 && isUpTo) && compares(revision - number, relation);
@@ -97,13 +104,13 @@ function compares(difference: number, relation: KvRelation): boolean {
 
 /** To find the last change itself could take long; whether there was one since then does not. */
 function holdsOfLastChange(
-  store: MvccStore,
+  store: CheckedStore,
   { key, end, relation, number }: KvCheck,
   budget: CheckBudget,
 ): boolean {
   const isBehind = (revision: number): boolean => {
     if (revision < 0) return true;
-    const found = store.spans.since({ start: key, end }, revision, budget);
+    const found = store.changedSince({ start: key, end }, revision, budget);
     if (found === "gone")
       throw new TransactionRefusal(
         KvStatus.KV_COMPACTED,

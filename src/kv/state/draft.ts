@@ -1,7 +1,6 @@
 import { KV_ITEM_MAX, KV_OPS_MAX, KvStatus } from "../gen/kv.ts";
 import type { KeySpan } from "../procedures.ts";
 import { toLatin1 } from "../store/latin1.ts";
-import type { MvccStore } from "../store/mvcc-store.ts";
 import type { KeyChange, KeyPlace, Pair } from "../store/pairs.ts";
 import { numberedKey } from "../transaction.ts";
 
@@ -34,12 +33,25 @@ export interface Drafted {
   lease: Uint8Array | typeof SAME_LEASE | undefined;
 }
 
-const FIRST = new Uint8Array(0);
+/** The first keys of a span, in order. */
+export interface FirstKeys {
+  readonly keys: Uint8Array[];
+  readonly more: boolean;
+}
+
+/** A store as of one revision, as far as the operations of a transaction read it. */
+export interface DraftBase {
+  /** Numbered keys get numbers above this one. */
+  readonly lastNumber: number;
+  get(key: Uint8Array): Pair | undefined;
+  locate(key: Uint8Array): KeyPlace;
+  /** The keys may be views that are valid until the store changes. */
+  keys(span: KeySpan, limit: number): FirstKeys;
+}
 
 /** The store as of some revision, with changes on top that nobody else sees. */
 export class Draft {
-  private readonly store: MvccStore;
-  private readonly revision: number;
+  private readonly base: DraftBase;
   /** By their keys, in latin1. */
   private readonly drafted = new Map<string, Drafted>();
   /** The same in the order of the keys. */
@@ -47,19 +59,17 @@ export class Draft {
   /** How many numbers it has given. */
   private numbered = 0;
 
-  /** @param revision  of the store, now or earlier; it must be possible to read it */
-  constructor(store: MvccStore, revision: number) {
-    this.store = store;
-    this.revision = revision;
+  constructor(base: DraftBase) {
+    this.base = base;
   }
 
   /** The pair as the transaction sees it by now. */
   get(key: Uint8Array): Pair | undefined {
     const drafted = this.drafted.get(toLatin1(key));
-    if (drafted === undefined) return this.store.get(key, this.revision);
+    if (drafted === undefined) return this.base.get(key);
     const { value } = drafted;
     if (value === null) return undefined;
-    const { createRevision = THIS_REVISION, keyVersion = 0 } = this.store.get(key, this.revision) ?? {};
+    const { createRevision = THIS_REVISION, keyVersion = 0 } = this.base.get(key) ?? {};
     return { key, value, createRevision, modRevision: THIS_REVISION, keyVersion: keyVersion + 1 };
   }
 
@@ -69,7 +79,7 @@ export class Draft {
 
   /** Returns the number that the key ends with: no transaction has given it before. */
   putNumbered(key: Uint8Array, value: Uint8Array, lease?: Drafted["lease"]): number {
-    const number = this.revision + ++this.numbered;
+    const number = this.base.lastNumber + ++this.numbered;
     const numbered = numberedKey(key, number);
     // It came from another store, or somebody chose it. It must not get lost.
     if (this.get(numbered) !== undefined)
@@ -84,28 +94,24 @@ export class Draft {
   /** Returns whether there was such a key. */
   delete(key: Uint8Array): boolean {
     const drafted = this.drafted.get(toLatin1(key));
-    const exists = drafted === undefined ? this.locate(key).modRevision !== 0 : drafted.value !== null;
+    const exists = drafted === undefined ? this.base.locate(key).modRevision !== 0 : drafted.value !== null;
     if (exists) this.set(key, null);
     return exists;
   }
 
   /** The keys of a span in their order, `limit` at most. They do not change when the store does. */
-  keys({ start, end }: KeySpan, limit: number): { readonly keys: Uint8Array[]; readonly more: boolean } {
-    const { lists } = this.store;
+  keys({ start, end }: KeySpan, limit: number): FirstKeys {
     const drafted = this.ordered.slice(this.rankOf(start), end.length === 0 ? undefined : this.rankOf(end));
-    const search = lists.search({
-      ...{ start, end, from: FIRST, isBackwards: false, separator: undefined, isCount: false },
-      // So many of those that are found may be deleted.
-      ...{ limit: limit + drafted.filter(({ value }) => value === null).length, revision: this.revision },
-    });
-    search.advance(Number.POSITIVE_INFINITY);
+    // Each deletion may hide one of the stored keys.
+    const deletions = drafted.filter(({ value }) => value === null).length;
+    const stored = this.base.keys({ start, end }, limit + deletions);
     const keys: Uint8Array[] = [];
     let next = 0;
     const takeDrafted = (): void => {
       const { at, value } = drafted[next++]!;
       if (value !== null) keys.push(at.key);
     };
-    for (const found of lists.keysOf(search, Number.POSITIVE_INFINITY).items) {
+    for (const found of stored.keys) {
       let order = -1;
       while (next < drafted.length && order < 0) {
         order = Buffer.compare(drafted[next]!.at.key, found);
@@ -115,7 +121,7 @@ export class Draft {
       if (keys.length > limit) break;
     }
     while (next < drafted.length && keys.length <= limit) takeDrafted();
-    return { keys: keys.slice(0, limit), more: search.next !== undefined || keys.length > limit };
+    return { keys: keys.slice(0, limit), more: stored.more || keys.length > limit };
   }
 
   /**
@@ -126,7 +132,7 @@ export class Draft {
     const changes = [...this.drafted.values()].filter(
       ({ at, value }) => value !== null || at.modRevision !== 0,
     );
-    // Each key that changes takes a number, so the next transaction begins behind those that were given here.
+    // Each key that changes takes a number, so the next transaction begins after those that were given here.
     if (changes.length < this.numbered)
       throw new TransactionRefusal(
         KvStatus.KV_INVALID,
@@ -153,7 +159,7 @@ export class Draft {
         KvStatus.KV_TOO_LARGE,
         `a transaction changes ${KV_OPS_MAX} keys at most; use several`,
       );
-    const first = { at: this.locate(key), value, lease };
+    const first = { at: this.base.locate(key), value, lease };
     this.drafted.set(name, first);
     this.ordered.splice(this.rankOf(key), 0, first);
   }
@@ -168,11 +174,5 @@ export class Draft {
       else high = middle;
     }
     return low;
-  }
-
-  private locate(key: Uint8Array): KeyPlace {
-    const { store, revision } = this;
-    if (revision === store.revision) return store.locate(key);
-    return { key, place: 0, modRevision: store.get(key, revision)?.modRevision ?? 0 };
   }
 }

@@ -17,8 +17,8 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
   {
     name: "transactions: what one that comes again has read is as of now",
     file: "src/kv/state/transactions.ts",
-    find: "new Draft(store, before)",
-    replace: "new Draft(store, store.revision)",
+    find: "new StoreAsOf(store, before)",
+    replace: "new StoreAsOf(store, store.revision)",
   },
   {
     name: "transactions: the store is read as of the middle of one",
