@@ -1,5 +1,8 @@
 import { KvStatus } from "./gen/kv.ts";
 
+/** How a server that has never been in a cluster refuses calls. `kv_client` recognizes this text. */
+export const NOT_FORMED = "the cluster is not formed yet: the servers have not all found each other";
+
 /** One line for people: what is wrong, and what to do. */
 export function statusText(status: KvStatus): string {
   switch (status) {

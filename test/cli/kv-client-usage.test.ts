@@ -1,6 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus } from "../../src/kv/index.ts";
+import { NOT_FORMED } from "../../src/kv/refusal.ts";
 import { answering, FakeCluster } from "../support/fake-kv-server.ts";
 import { runKvClient } from "../support/run-kv-client.ts";
 
@@ -160,6 +161,30 @@ test("after a second without an answer it says what it waits for, once", async (
     stderr,
     /^kv_client: no answer yet \(s1:1: connection refused \(ECONNREFUSED\)\); trying for 1500ms in all\nkv_client: no answer within [^\n]+\n$/,
   );
+});
+
+test("a put to a cluster that is not formed says so at once, and succeeds when the cluster forms", async () => {
+  const cluster = new FakeCluster(2);
+  const unformed = answering(KvStatus.KV_UNAVAILABLE, NOT_FORMED);
+  cluster.servers[0]!.faults.push(unformed, unformed, unformed);
+  cluster.servers[1]!.isDown = true;
+  const { exitCode, stdout, stderr } = await runKvClient(cluster, ["put", "k", "v"]);
+  assert.equal([exitCode, stdout], [0, "OK (replicated to 3 nodes)\n"]);
+  assert.match(
+    stderr,
+    /^kv_client: the cluster is not formed yet: start all servers that --peers names [^\n]+; trying for 5s in all\n$/,
+  );
+});
+
+test("one server that has yet to join does not make a cluster look unformed", async () => {
+  for (const refusals of [0, 2]) {
+    const cluster = new FakeCluster(2);
+    cluster.servers[0]!.standingFault = answering(KvStatus.KV_UNAVAILABLE, NOT_FORMED);
+    for (let i = 0; i < refusals; i++) cluster.servers[1]!.faults.push(answering(KvStatus.KV_BUSY));
+    const { exitCode, stderr } = await runKvClient(cluster, ["put", "k", "v"]);
+    assert.is(exitCode, 0);
+    assert.not.match(stderr, "--peers");
+  }
 });
 
 test("without a command the help goes to stderr, and the exit code is 2", async () => {

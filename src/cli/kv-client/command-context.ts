@@ -48,8 +48,7 @@ export async function runCommand(
       options.output === "json" ? `${JSON.stringify({ note: text })}\n` : `kv_client: ${text}\n`,
     );
   const silence = new SilenceNote((why) => {
-    const reason = why === "" ? "" : ` (${why})`;
-    void note(`no answer yet${reason}; trying for ${durationText(options.timeout)} in all`);
+    void note(`${why}; trying for ${durationText(options.timeout)} in all`);
   });
   const connect = (servers: readonly string[] = options.server): KvClient => {
     world ??= silence.in(realWorld(transport ?? tls?.certificates(certs!) ?? tcpTransport));

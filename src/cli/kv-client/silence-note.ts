@@ -1,6 +1,7 @@
 import type { ClientWorld, ServerLink } from "../../kv/client/client-world.ts";
 import { failureOfError } from "../../kv/client/try-failure.ts";
 import { KV_NULL, KV_WATCH, KvStatus } from "../../kv/gen/kv.ts";
+import { NOT_FORMED } from "../../kv/refusal.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
 import { RpcError } from "../../oncrpc/errors.ts";
 import type { Procedure } from "../../oncrpc/procedure.ts";
@@ -11,17 +12,24 @@ const SILENCE_MS = 1_000;
 /** Another try may go better. */
 const NO_ANSWER: readonly unknown[] = [KvStatus.KV_UNAVAILABLE, KvStatus.KV_BUSY, KvStatus.KV_UNCERTAIN];
 
+const HOW_TO_FORM =
+  "the cluster is not formed yet: start all servers that --peers names (each server logs which ones it is waiting for)";
+
 /**
  * Says, once, that no server has answered yet, and why, when a command has waited for its first answer for a
- * second.
+ * second. If the cluster is not formed, it says so without waiting. The command keeps trying either way,
+ * because a script may have started the servers only a moment ago.
  */
 export class SilenceNote {
   private readonly say: (why: string) => void;
   private endWait: (() => void) | undefined;
   private isOver = false;
   private failure: string | undefined;
+  /** The servers that have answered that the cluster is not formed. */
+  private readonly unformed = new Set<string>();
+  private hasHeardOfCluster = false;
 
-  /** @param say  is given what the last server has said, or an empty text */
+  /** @param say  is given the reason for the wait */
   constructor(say: (why: string) => void) {
     this.say = say;
   }
@@ -53,6 +61,27 @@ export class SilenceNote {
     this.endWait?.();
   }
 
+  private get isUnformed(): boolean {
+    return this.unformed.size > 0 && !this.hasHeardOfCluster;
+  }
+
+  private tell(): void {
+    if (this.isOver) return;
+    const reason = this.failure === undefined ? "" : ` (${this.failure})`;
+    this.say(this.isUnformed ? HOW_TO_FORM : `no answer yet${reason}`);
+    this.end();
+  }
+
+  /**
+   * One refusal proves nothing: that server may be about to join a working cluster. By its second refusal, the
+   * client has tried all the others.
+   */
+  private refused(address: string, message: string | undefined): void {
+    if (message !== NOT_FORMED) this.hasHeardOfCluster = true;
+    else if (this.unformed.has(address) && this.isUnformed) this.tell();
+    else this.unformed.add(address);
+  }
+
   private listen(
     world: ClientWorld,
     server: HostPort,
@@ -60,19 +89,21 @@ export class SilenceNote {
     answer: Promise<unknown>,
   ): void {
     if (proc === KV_NULL.proc) return;
+    const address = formatAddress(server.host, server.port);
     const failed = (why: string): void => {
-      this.failure = `${formatAddress(server.host, server.port)}: ${why}`;
+      this.failure = `${address}: ${why}`;
     };
     this.endWait ??= world.after(SILENCE_MS, () => {
       // Where nothing changes, a watch waits for long.
-      if (proc !== KV_WATCH.proc || this.failure !== undefined) this.say(this.failure ?? "");
+      if (proc !== KV_WATCH.proc || this.failure !== undefined) this.tell();
       this.isOver = true;
     });
     answer.then(
       (res) => {
         const { result } = res as { result?: { status: KvStatus; message?: string } };
-        if (NO_ANSWER.includes(result?.status)) failed(result?.message ?? "");
-        else this.end();
+        if (!NO_ANSWER.includes(result?.status)) return this.end();
+        failed(result?.message ?? "");
+        this.refused(address, result?.message);
       },
       (error: unknown) => {
         if (error instanceof RpcError) failed(failureOfError(error).reason);

@@ -8,7 +8,7 @@ import {
   type RaftV1Handlers,
 } from "../gen/raft.ts";
 import { handlersFrom } from "../procedures.ts";
-import { refusal } from "../refusal.ts";
+import { NOT_FORMED, refusal } from "../refusal.ts";
 import { NO_REPORTS, type Reports, reportAnswers } from "./reports.ts";
 
 /**
@@ -24,7 +24,7 @@ export function unformedKvHandlers(
   const header = { cluster: 0, server, term: 0, revision: 0 };
   const message = isReturning
     ? "this server is not back in its cluster yet: it waits for an answer of the others"
-    : "the cluster is not formed yet: the servers have not all found each other";
+    : NOT_FORMED;
   const refused = (): object => ({ header, result: refusal(KvStatus.KV_UNAVAILABLE, message) });
   const status = (): KvStatusRes => ({
     header,
