@@ -62,6 +62,50 @@ test("member list is a table of who takes part, who leads, and how far each is",
   });
 });
 
+/** Three voters, and server 4, which has none of the log yet. */
+async function clusterWithNewcomer(): Promise<FakeCluster> {
+  const cluster = new FakeCluster(4);
+  cluster.membership.configuration = new FakeCluster(3).membership.configuration;
+  await runKvClient(cluster, ["member", "add", "localhost:9004"]);
+  return cluster;
+}
+
+test("member list says how much of a snapshot a member has received", async () => {
+  const cluster = await clusterWithNewcomer();
+  const list = async (...flags: string[]) =>
+    (await runKvClient(cluster, ["member", "list", ...flags])).stdout;
+  assert.match(await list(), /joining +- {2}9 entries behind\n$/);
+  cluster.servers[3]!.metrics = () => ({
+    header: { cluster: 42, server: 4, term: 3, revision: 0 },
+    metrics: [{ name: "sundial_snapshot_received_ratio", labels: "", value: 0.57 }],
+  });
+  assert.match(await list(), /joining +- {2}receiving a snapshot, 57 %\n$/);
+  const json = JSON.parse(await list("--output=json"));
+  assert.equal([json[2].snapshotPercent, json[3].snapshotPercent], [undefined, 57]);
+});
+
+test("member list does not wait for a member that is unreachable, hangs or is down", async () => {
+  const cluster = await clusterWithNewcomer();
+  const newcomer = cluster.servers[3]!;
+  const list = () => runKvClient(cluster, ["member", "list", "--server=s1:1", "--timeout=60s"]);
+  cluster.membership.gone.add(4);
+  await list();
+  assert.equal(
+    cluster.servers.slice(1).map(({ connections }) => connections),
+    [0, 0, 0],
+  );
+  cluster.membership.gone.clear();
+  newcomer.metrics = () => new Promise(() => {});
+  for (const isDown of [false, true]) {
+    newcomer.isDown = isDown;
+    const beganMs = performance.now();
+    const { exitCode, stdout, stderr } = await list();
+    assert.equal([exitCode, stderr], [0, ""]);
+    assert.match(stdout, "9 entries behind");
+    assert.ok(performance.now() - beganMs < 5_000);
+  }
+});
+
 test("member remove and update say what happens to the server", async () => {
   const cluster = new FakeCluster();
   const moved = await runKvClient(cluster, ["member", "update", "3", "localhost:9013"]);

@@ -385,7 +385,7 @@ export class FakeKvServer implements KvV1Handlers {
     };
   }
 
-  readonly metrics: KvV1Handlers["metrics"] = () => ({ header: this.header, metrics: [] });
+  metrics: KvV1Handlers["metrics"] = () => ({ header: this.header, metrics: [] });
   readonly journal: KvV1Handlers["journal"] = () => ({ header: this.header, lines: [] });
 
   private get header(): KvHeader {

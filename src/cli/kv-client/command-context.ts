@@ -1,6 +1,12 @@
 import type { Command } from "commander";
-import { type ClientWorld, realWorld, type TransportFactory } from "../../kv/client/client-world.ts";
+import {
+  type ClientWorld,
+  realWorld,
+  type ServerLink,
+  type TransportFactory,
+} from "../../kv/client/client-world.ts";
 import { KvClient } from "../../kv/client/kv-client.ts";
+import { parseAddress } from "../../oncrpc/address.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
 import type { CommandIo } from "./command-io.ts";
 import { durationText } from "./option-values.ts";
@@ -24,6 +30,8 @@ export interface CommandContext {
   readonly options: GlobalOptions;
   /** A client of the servers that the user named, or of others. It is closed when the command has ended. */
   connect(servers?: readonly string[]): KvClient;
+  /** A connection to one server, without retries or failover. It is closed when the command has ended. */
+  link(address: string): ServerLink;
   /** Tells the user something beside the result, on standard error; with `--output json` as an object. */
   note(text: string): Promise<void>;
 }
@@ -42,7 +50,7 @@ export async function runCommand(
   // TLS is loaded only where it is wanted.
   const tls = certs === undefined ? undefined : await import("../../kv/certs/transport.ts");
   let world: ClientWorld | undefined;
-  const clients: KvClient[] = [];
+  const clients: (KvClient | ServerLink)[] = [];
   const note = (text: string): Promise<void> =>
     io.stderr.write(
       options.output === "json" ? `${JSON.stringify({ note: text })}\n` : `kv_client: ${text}\n`,
@@ -50,14 +58,22 @@ export async function runCommand(
   const silence = new SilenceNote((why) => {
     void note(`${why}; trying for ${durationText(options.timeout)} in all`);
   });
-  const connect = (servers: readonly string[] = options.server): KvClient => {
+  const sharedWorld = (): ClientWorld => {
     world ??= silence.in(realWorld(transport ?? tls?.certificates(certs!) ?? tcpTransport));
-    const client = new KvClient({ servers, timeoutMs: options.timeout, world });
+    return world;
+  };
+  const link = (address: string): ServerLink => {
+    const client = sharedWorld().link(parseAddress(address), () => {});
+    clients.push(client);
+    return client;
+  };
+  const connect = (servers: readonly string[] = options.server): KvClient => {
+    const client = new KvClient({ servers, timeoutMs: options.timeout, world: sharedWorld() });
     clients.push(client);
     return client;
   };
   try {
-    await command({ io, options, connect, note });
+    await command({ io, options, connect, link, note });
   } finally {
     silence.end();
     for (const client of clients) client.close();

@@ -23,6 +23,8 @@ import { counter, gauge, histogram, type Labels, type MetricFamily } from "./met
 /** What a server takes of its machine. */
 export interface Holdings {
   readonly connections: number;
+  /** How much of a snapshot has arrived; undefined: none is being received. */
+  readonly snapshotPercent?: number | undefined;
   readonly keyMemoryBytes: number;
   readonly keyMemoryLimitBytes: number;
   /** What its files have taken of the disk, and what is left there. */
@@ -125,6 +127,11 @@ function ofStore({ status: { header, status }, settings, holdings }: Findings): 
   ];
   return [
     gauge("revision", "The latest change in this server's store.", header.revision),
+    gauge(
+      "snapshot_received_ratio",
+      "How much of a snapshot has arrived, from 0 to 1; present only during a transfer.",
+      holdings.snapshotPercent === undefined ? [] : holdings.snapshotPercent / 100,
+    ),
     gauge("keys", "Keys that exist.", status.keys),
     gauge("sessions", "Sessions of clients that are remembered.", status.sessions),
     ...(settings.length === 0 ? [] : quotas),

@@ -173,6 +173,11 @@ export class MemberNode {
     return answerHeader({ ...this.options, raft: this.core });
   }
 
+  /** How much of a snapshot has arrived; undefined: none is being received. */
+  get snapshotPercent(): number | undefined {
+    return this.fetcher.receivedPercent;
+  }
+
   /** Where a member is; undefined: it is none. */
   addressOf(server: ServerId): string | undefined {
     return this.options.membership.addressOf(server);

@@ -27,6 +27,7 @@ export interface ObservedServer {
   readonly opened: Pick<DataDirectory, "machine" | "log" | "disk">;
   readonly kv: () => KvV1Handlers;
   readonly connections: () => Pick<RpcServerStats, "connections">;
+  readonly snapshotPercent: () => number | undefined;
   readonly keyMemoryBytes?: number | undefined;
   readonly network: () => Network;
   readonly certificates: { readonly endMs: number } | undefined;
@@ -39,6 +40,7 @@ export function monitorOf(observation: Observation, server: ObservedServer): Mon
     const { user, system } = process.cpuUsage();
     return {
       connections: connections().connections,
+      snapshotPercent: server.snapshotPercent(),
       keyMemoryBytes: opened.machine.store.indexBytes,
       keyMemoryLimitBytes: keyMemoryBytes,
       storeFileBytes: takenBytes,

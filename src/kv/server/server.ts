@@ -127,6 +127,7 @@ export class KvServer {
       opened,
       kv: () => this.kv.handlers as KvV1Handlers,
       connections: () => this.rpc.stats,
+      snapshotPercent: () => this.member?.snapshotPercent,
       network: () => this.network,
       certificates,
       keyMemoryBytes: options.keyMemoryBytes,

@@ -89,6 +89,7 @@ export class SnapshotFetcher {
   /** The records that have come so far. */
   private incoming: IncomingSnapshot | null = null;
   private firstRevision = 0;
+  private percent: number | undefined;
   private toldMs = Number.NEGATIVE_INFINITY;
   private outOfSpace = false;
   private isStopped = false;
@@ -100,6 +101,11 @@ export class SnapshotFetcher {
   /** A snapshot is on its way, or being installed. */
   get isRunning(): boolean {
     return this.running !== null;
+  }
+
+  /** The percentage of the missing records that has arrived; undefined: no transfer is in progress. */
+  get receivedPercent(): number | undefined {
+    return this.percent;
   }
 
   get isDiskFull(): boolean {
@@ -116,6 +122,7 @@ export class SnapshotFetcher {
       this.running = this.run(from).finally(() => {
         this.running = null;
         this.asked = 0;
+        this.percent = undefined;
       });
     }
   }
@@ -242,12 +249,12 @@ export class SnapshotFetcher {
   }
 
   private tell(from: ServerId, { revision }: RaftSnapshotOpenOk, { nextRevision }: IncomingSnapshot): void {
+    const missing = revision + 1 - this.firstRevision;
+    this.percent = missing === 0 ? 100 : Math.floor((100 * (nextRevision - this.firstRevision)) / missing);
     const nowMs = this.parts.clock.nowMs();
     if (nowMs - this.toldMs < TELL_MS) return;
     this.toldMs = nowMs;
-    const missing = revision + 1 - this.firstRevision;
-    const percent = missing === 0 ? 100 : Math.floor((100 * (nextRevision - this.firstRevision)) / missing);
-    this.parts.events.onReceiving(from, percent);
+    this.parts.events.onReceiving(from, this.percent);
   }
 
   private unlessAbandoned<T>(answer: Promise<T>): Promise<T> {

@@ -180,6 +180,18 @@ test("a snapshot is fetched piece by piece, records and then sessions, and hande
   assert.equal(bench.lines.slice(0, 2), ["from 2: 0 %", `from 2: all up to ${REVISIONS}`]);
 });
 
+test("the percentage follows each piece, and is gone when the transfer has ended", async () => {
+  const bench = await Bench.start();
+  bench.diskMs = 10;
+  const seen = new Set<number | undefined>();
+  while (bench.installed.length === 0) {
+    seen.add(bench.fetcher.receivedPercent);
+    await bench.pass(10);
+  }
+  assert.equal([...seen].filter(Boolean).slice(0, 9), [10, 21, 31, 42, 52, 63, 73, 84, 94]);
+  assert.is(bench.fetcher.receivedPercent, undefined);
+});
+
 test("one piece at most is on its way while one is written: memory is bounded", async () => {
   const bench = await Bench.start();
   let staging = 0;

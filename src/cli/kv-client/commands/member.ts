@@ -12,6 +12,7 @@ import { parseAddress } from "../../../oncrpc/address.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { render } from "../output-format.ts";
+import { type SnapshotProgress, snapshotProgress } from "../snapshot-progress.ts";
 import type { Table } from "../table.ts";
 
 export interface MemberListOptions {
@@ -24,10 +25,15 @@ export interface MemberAddOptions {
 
 export async function memberList(context: CommandContext, options: MemberListOptions): Promise<void> {
   const members = await context.connect().cluster.members(options);
+  const progress = await snapshotProgress(context, members);
   const text = await render(context.options.output === "json" ? "json" : "table", {
     simple: () => "",
-    json: () => members.members.map((member) => memberJson(member, members)),
-    table: () => membersTable(members),
+    json: () =>
+      members.members.map((member) => ({
+        ...memberJson(member, members),
+        snapshotPercent: progress.get(member.server),
+      })),
+    table: () => membersTable(members, progress),
   });
   await context.io.stdout.write(text);
 }
@@ -122,7 +128,7 @@ function memberJson(member: KvSeat, { leader, lastIndex }: KvMembersOk): Record<
   return { ...member, standing, leads: member.server === leader, lastIndex };
 }
 
-function membersTable(members: KvMembersOk): Table {
+function membersTable(members: KvMembersOk, progress?: SnapshotProgress): Table {
   return {
     titles: [">SERVER", "ADDRESS", "ROLE", ">LOG", "NOTE"],
     rows: members.members.map((member) => [
@@ -130,13 +136,18 @@ function membersTable(members: KvMembersOk): Table {
       member.address,
       member.server === members.leader ? "leader" : standingName(member.standing),
       member.matchIndex === 0 ? "-" : String(member.matchIndex),
-      noteOn(member, members),
+      noteOn(member, members, progress?.get(member.server)),
     ]),
   };
 }
 
 /** Only the leader knows how far the logs of the others reach. */
-function noteOn(member: KvSeat, { leader, lastIndex, members }: KvMembersOk): string {
+function noteOn(
+  member: KvSeat,
+  { leader, lastIndex, members }: KvMembersOk,
+  snapshotPercent?: number,
+): string {
+  if (snapshotPercent !== undefined) return `receiving a snapshot, ${snapshotPercent} %`;
   if (!member.reachable) {
     const isNew = member.matchIndex === 0 && member.standing !== KvStanding.KV_VOTER;
     return isNew ? "cannot be reached: not started?" : "cannot be reached";
@@ -151,8 +162,8 @@ function noteOn(member: KvSeat, { leader, lastIndex, members }: KvMembersOk): st
 /**
  * The command that starts a server at its address. It has `--join` even if the server has data: without it, a
  * server on the wrong directory would be a cluster of its own, and take writes.
+ * @param isSecure  the cluster uses TLS, so the new server needs certificates from `kv_client cert server`
  */
-/** @param isSecure  the cluster wants certificates, so the new server needs some: `kv_client cert server` makes them */
 function startCommand(ok: KvChangeMembersOk, isSecure: boolean): string {
   const { server, address } = seatIn(ok);
   const join = ok.now.members.filter((member) => member.server !== server && votes(ok, member.server));
