@@ -30,7 +30,7 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   rpcgen: ["", "syntax", "preprocess", "parse", "resolve", "emit", "project"],
   kv: [
     ...["", "certs", "log", "store", "snapshot-file", "client", "state", "members", "node", "snapshots"],
-    ...["service", "monitor", "server"],
+    ...["service", "monitor", "server", "etcd"],
   ],
 };
 

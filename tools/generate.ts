@@ -2,11 +2,13 @@
  * `npm run generate`: compiles the contracts in `idl/` to the `gen/` directories of the modules that use them.
  * `--check` writes nothing and exits 1 when a file on the disk is not what would be written.
  */
+
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { makeDirectory } from "../src/base/make-directory.ts";
 import { type CompileOptions, compile, RpcgenError, Source } from "../src/rpcgen/index.ts";
+import { protoTypes } from "./etcd-types.ts";
 
 function optionsFor(idl: string, output: string): CompileOptions {
   // Examples are what a user of the package would write.
@@ -32,6 +34,8 @@ const CONTRACTS: Contracts = new Map([
   ["idl/log.x", "src/kv/gen/log.ts"],
   ["idl/store.x", "src/kv/gen/store.ts"],
   ["idl/snapshot.x", "src/kv/gen/snapshot.ts"],
+  ["idl/gateway.x", "src/kv/gen/gateway.ts"],
+  ["idl/etcd.proto", "src/kv/gen/etcd.ts"],
   ["bench/peers/libtirpc-echo/echo.x", "bench/gen/echo.ts"],
   ["examples/calculator/calc.x", "examples/calculator/calc.ts"],
   ["examples/mount/mount.x", "examples/mount/mount.ts"],
@@ -55,7 +59,9 @@ export function generate(root: string, contracts: Contracts, check: boolean): st
         ...optionsFor(idl, output),
         readFile: (path: string) => readIfThere(join(root, path)),
       };
-      const generated = compile(new Source(readFileSync(join(root, idl), "utf8"), idl), options);
+      const generated = idl.endsWith(".proto")
+        ? protoTypes(root, idl)
+        : compile(new Source(readFileSync(join(root, idl), "utf8"), idl), options);
       if (isCurrent(join(root, output), generated)) continue;
       if (check) problems.push(`${output} is not what ${idl} compiles to: run "npm run generate"`);
       else writeGenerated(join(root, output), generated);

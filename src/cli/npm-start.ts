@@ -1,12 +1,15 @@
 /**
- * `npm start`: three servers on this machine, until Ctrl-C.
+ * `npm start`: three servers on this machine, until Ctrl-C. With `--engine=etcd` they are gateways to an etcd
+ * that is started with them.
  */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { createServer } from "node:net";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { KvV1Client } from "../kv/gen/kv.ts";
 import { RpcClient, RpcError, tcpTransport } from "../oncrpc/index.ts";
+import { isEtcdInstalled, LOCAL_ETCD_PORTS, LOCAL_ETCD_URL, startLocalEtcd } from "./local-etcd.ts";
 import { sayLine } from "./operator-output.ts";
 import { onStop } from "./signals.ts";
 
@@ -26,13 +29,19 @@ interface Server {
   readonly ended: Promise<void>;
 }
 
+const ENGINE = process.argv.slice(2).join("=") || "--engine=sundial";
+const WITH_ETCD = ENGINE === "--engine=etcd";
+
 let phase: "starting" | "up" | "stopping" = "starting";
 
 function startServer(port: number, index: number): Server {
   const id = index + 1;
   const peers = PORTS.map((one) => `localhost:${one}`);
   const http = `--http=${port + HTTP_PORT_STEP}`;
-  const args = [join(BIN, "kv_server"), `--id=${id}`, `--port=${port}`, `--peers=${peers.join(",")}`, http];
+  const engine = WITH_ETCD
+    ? [ENGINE, `--etcd=${LOCAL_ETCD_URL}`, `--port=${port}`]
+    : [`--id=${id}`, `--port=${port}`, `--peers=${peers.join(",")}`];
+  const args = [join(BIN, "kv_server"), ...engine, http];
   const child = spawn(process.execPath, ["--import", END_WITH_PARENT, ...args], {
     stdio: ["ignore", "inherit", "inherit", "ipc"],
   });
@@ -112,29 +121,35 @@ function whenNpmEnds(callback: () => void): void {
 
 function sayWhatNext(servers: readonly Server[]): void {
   const client = relative(process.cwd(), join(BIN, "kv_client"));
+  const what = WITH_ETCD
+    ? "Three gateways are up, in front of an etcd with its data in ./kv_data"
+    : "Three servers are up, with their data in ./kv_data";
+  const etcdctl = WITH_ETCD ? `\n  etcdctl --endpoints=${LOCAL_ETCD_URL} get mykey` : "";
   console.log(`
-Three servers are up, with their data in ./kv_data. In another terminal, try:
+${what}. In another terminal, try:
 
   ${client} --server=localhost:9001 put mykey "Hello World"
-  ${client} --server=localhost:9002 get mykey
+  ${client} --server=localhost:9002 get mykey${etcdctl}
   kill -9 ${servers[0]!.process.pid}        # server 1; the others go on
   ${client} --server=localhost:9003 get mykey
   ${client} status
   ${client} --help
 
-How they are doing you see at http://localhost:${PORTS[0] + HTTP_PORT_STEP}/
+See how they are doing at http://localhost:${PORTS[0] + HTTP_PORT_STEP}/
 Ctrl-C stops all three.
 `);
 }
 
 async function main(): Promise<void> {
-  if (process.argv.length > 2) {
-    sayLine("npm start takes no arguments; bin/kv_server starts one server, on a port that you choose");
+  if (!WITH_ETCD && ENGINE !== "--engine=sundial") {
+    sayLine(
+      "npm start takes no arguments but --engine=etcd; bin/kv_server starts one server, on a port that you choose",
+    );
     process.exitCode = 2;
     return;
   }
   // Else the servers of another `npm start` would answer for the ones that cannot start.
-  const own = await takenPorts(PORTS);
+  const own = await takenPorts(WITH_ETCD ? [...PORTS, ...LOCAL_ETCD_PORTS] : PORTS);
   const taken = own.length > 0 ? own : await takenPorts(PORTS.map((port) => port + HTTP_PORT_STEP));
   if (taken.length > 0) {
     const ports = taken.length === 1 ? `port ${taken[0]} is` : `ports ${taken.join(" and ")} are`;
@@ -142,6 +157,15 @@ async function main(): Promise<void> {
     process.exitCode = 1;
     return;
   }
+  if (WITH_ETCD && !isEtcdInstalled()) {
+    sayLine(
+      "npm start: there is no etcd on the PATH; on Debian and Ubuntu: apt-get install etcd-server etcd-client",
+    );
+    process.exitCode = 1;
+    return;
+  }
+  const etcd = WITH_ETCD ? startLocalEtcd() : undefined;
+  const etcdEnded = etcd === undefined ? [] : [etcd.ended];
   const servers = PORTS.map(startServer);
   // The terminal and npm both pass on the same Ctrl-C; the second must not end this process before the
   // servers.
@@ -150,14 +174,15 @@ async function main(): Promise<void> {
     whenNpmEnds(() => resolve("interrupted"));
   });
   const allEnded = Promise.all(servers.map((server) => server.ended));
-  const start = await Promise.race([formed(servers), interrupted]);
+  const start = await Promise.race([formed(servers), interrupted, ...etcdEnded]);
   let end: unknown = start;
   if (start === true) {
     phase = "up";
     sayWhatNext(servers);
-    end = await Promise.race([interrupted, allEnded]);
+    end = await Promise.race([interrupted, allEnded, ...etcdEnded]);
   }
   await stopAll(servers);
+  await etcd?.stop();
   process.exitCode = end === "interrupted" ? 0 : 1;
 }
 

@@ -4,6 +4,7 @@
  * `npm start`: what it prints is what a newcomer types next, so all of it is typed here. It wants the ports 9001 to
  * 9003, hence a network of its own.
  */
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,6 +14,7 @@ import { ROOT, type RunningProgram, start } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
 import { enterNamespaces, NO_NAMESPACES } from "../support/namespaces.ts";
 import { testThatNeeds } from "../support/needs.ts";
+import { ETCD_LACK } from "../support/real-etcd.ts";
 import { Shell } from "../support/shell.ts";
 
 const place = enterNamespaces();
@@ -22,9 +24,10 @@ const NPM_START = join(ROOT, "dist", "cli", "npm-start.js");
 
 async function withNpmStart(
   body: (program: RunningProgram, shell: Shell, directory: string) => Promise<void>,
+  args: readonly string[] = [],
 ): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), "sundial-"));
-  const program = start([process.execPath, NPM_START], { cwd: directory });
+  const program = start([process.execPath, NPM_START, ...args], { cwd: directory });
   const shell = new Shell(directory);
   try {
     await body(program, shell, directory);
@@ -143,4 +146,32 @@ testThatNeeds(lack, "when one server cannot start, npm start stops the others", 
   }),
 );
 
-if (place !== "outside") test.run();
+if (place !== "outside")
+  testThatNeeds(
+    lack ?? ETCD_LACK,
+    "with --engine=etcd it starts an etcd too, which does not outlive even kill -9",
+    () =>
+      withNpmStart(
+        async (program, shell) => {
+          await untilSaid(program, "Ctrl-C stops all three.");
+          const outputs: string[] = [];
+          for (const command of proposals(program)) outputs.push(await shell.run(command));
+          assert.equal(outputs.slice(0, 5), [
+            "OK (replicated to 1 node)\n",
+            "Hello World\n",
+            "mykey\nHello World\n",
+            "",
+            "Hello World\n",
+          ]);
+          assert.match(outputs[5]!, /localhost:9002\s+gateway/);
+          program.process.kill("SIGKILL");
+          await eventually(
+            "nothing listens any more",
+            async () => (await shell.run("ss -Hltn")) === "" || undefined,
+          );
+        },
+        ["--engine=etcd"],
+      ),
+  );
+
+test.run();

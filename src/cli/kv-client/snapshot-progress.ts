@@ -21,16 +21,19 @@ export async function snapshotProgress(
       reachable && server !== leader && (matchIndex === 0 || matchIndex < lastIndex),
   );
   await Promise.all(
-    behind.map(async ({ server, address }) => {
-      try {
-        const { header, metrics } = await context.link(address).call(KV_METRICS, undefined, { timeoutMs });
-        const ratio = metrics.find(({ name }) => name === "sundial_snapshot_received_ratio");
-        if (ratio !== undefined && header.server === server)
-          progress.set(server, Math.round(100 * ratio.value));
-      } catch (error) {
-        if (!(error instanceof RpcError)) throw error;
-      }
-    }),
+    // The members of etcd have URLs, and do not speak ONC RPC.
+    behind
+      .filter(({ address }) => !address.includes("://"))
+      .map(async ({ server, address }) => {
+        try {
+          const { header, metrics } = await context.link(address).call(KV_METRICS, undefined, { timeoutMs });
+          const ratio = metrics.find(({ name }) => name === "sundial_snapshot_received_ratio");
+          if (ratio !== undefined && header.server === server)
+            progress.set(server, Math.round(100 * ratio.value));
+        } catch (error) {
+          if (!(error instanceof RpcError)) throw error;
+        }
+      }),
   );
   return progress;
 }

@@ -1,4 +1,4 @@
-import { isUnformed, type UpReport } from "../../kv/client/cluster-view.ts";
+import { isGateway, isUnformed, type UpReport } from "../../kv/client/cluster-view.ts";
 import type { KvServerReport } from "../../kv/client/results.ts";
 import {
   KV_ALARM_CERTIFICATE,
@@ -49,7 +49,9 @@ const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
 function notesOf(report: UpReport): string[] {
   const { header, status } = report;
   return [
-    ...ALARM_NOTES.filter(([alarm]) => (status.alarms & alarm) !== 0).map(([, note]) => note),
+    ...ALARM_NOTES.filter(([alarm]) => (status.alarms & alarm) !== 0).map(([alarm, note]) =>
+      isGateway(report) && alarm === KV_ALARM_QUOTA_FULL ? "etcd is full: no writes" : note,
+    ),
     ...unreachableNotes(status.members, header.server),
     ...(isUnformed(report) ? ["takes no part in a cluster yet"] : []),
     ...(!isUnformed(report) && status.leader === 0 ? ["knows no leader"] : []),
@@ -60,15 +62,15 @@ function upRow(report: UpReport, comparisons: ReadonlyMap<KvServerReport, string
   const { address, header, status } = report;
   const notes = [...notesOf(report), ...(comparisons.has(report) ? [comparisons.get(report)!] : [])];
   return [
-    String(header.server),
+    isGateway(report) ? "-" : String(header.server),
     address,
-    ROLE_NAMES[status.role],
+    roleOf(report),
     String(header.term),
     String(header.revision),
     String(status.lastIndex),
     String(status.appliedIndex),
     String(status.keys),
-    String(status.sessions),
+    isGateway(report) ? "-" : String(status.sessions),
     megabytes(status.memoryBytes),
     status.software.replace(/^sundial /, ""),
     notes.join("; "),
@@ -111,7 +113,7 @@ function damageNotes(reports: readonly KvServerReport[]): Map<KvServerReport, st
 
 /** Servers of another cluster than most: at their addresses somebody has started something else. */
 function strangerNotes(reports: readonly KvServerReport[]): Map<KvServerReport, string> {
-  const formed = reports.filter((report): report is UpReport => report.up && !isUnformed(report));
+  const formed = reports.filter((report): report is UpReport => report.up && report.header.cluster !== 0);
   const clusters = new Map<number, UpReport[]>();
   for (const report of formed) {
     const { cluster } = report.header;
@@ -125,7 +127,11 @@ function strangerNotes(reports: readonly KvServerReport[]): Map<KvServerReport, 
 export function reportJson(report: KvServerReport): Record<string, unknown> {
   if (!report.up) return { address: report.address, up: false, reason: report.reason };
   const { address, header, status } = report;
-  return { address, up: true, ...header, ...status, role: ROLE_NAMES[status.role] };
+  return { address, up: true, ...header, ...status, role: roleOf(report) };
+}
+
+function roleOf(report: UpReport): string {
+  return isGateway(report) ? "gateway" : ROLE_NAMES[report.status.role];
 }
 
 const ROLE_NAMES: Readonly<Record<KvRole, string>> = {

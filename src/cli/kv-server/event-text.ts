@@ -11,6 +11,10 @@ export function describeEvent(event: Exclude<ServerEvent, { kind: "failed" | "re
   switch (event.kind) {
     case "listening":
       return `listening on ${[...new Set([event.address, event.advertised])].join(", for others ")}`;
+    case "etcdServes":
+      return `serving from etcd ${event.version}, with ${event.members} member${event.members === 1 ? "" : "s"}`;
+    case "etcdProblem":
+      return event.message;
     case "unusualDisk":
       return DISK_NOTES[event.fileSystem](event.name);
     case "tornTail":
@@ -169,6 +173,7 @@ const SEVERITIES: Partial<Readonly<Record<ServerEvent["kind"], KvSeverity>>> = {
   sharedId: KvSeverity.KV_ERROR,
   callerNotTrusted: KvSeverity.KV_WARNING,
   certificateEnds: KvSeverity.KV_WARNING,
+  etcdProblem: KvSeverity.KV_WARNING,
   expectedAt: KvSeverity.KV_WARNING,
   fewerConnections: KvSeverity.KV_WARNING,
   notReadmitted: KvSeverity.KV_WARNING,

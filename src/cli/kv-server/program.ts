@@ -2,6 +2,7 @@ import { Command, CommanderError, InvalidArgumentError, Option } from "commander
 import { sendLogTo } from "../../base/debug-log.ts";
 import { SOFTWARE } from "../../base/version.ts";
 import { KvServerError, type KvServerErrorCode } from "../../kv/errors.ts";
+import type { EtcdGateway, EtcdGatewayOptions } from "../../kv/etcd/gateway.ts";
 import { KV_VALUE_MAX, KvSeverity } from "../../kv/gen/kv.ts";
 import { removedError } from "../../kv/members/identity.ts";
 import type { ServerEvent } from "../../kv/server/events.ts";
@@ -19,10 +20,11 @@ import { onStop } from "../signals.ts";
 import { usageText, withSuggestion } from "../usage-text.ts";
 import { describeSlowCall } from "./call-log.ts";
 import { certsOption } from "./certs-option.ts";
+import { addEtcdFlags, requireFlagsOf } from "./etcd-options.ts";
 import { describeEvent, severityOf } from "./event-text.ts";
 import { openSite, parseHttp, urlOf } from "./http-option.ts";
 import { LOG_FORMATS, type LogFormat, ServerLog } from "./server-log.ts";
-import { type ServerFlags, serverOptions } from "./server-options.ts";
+import { gatewayOptions, type ServerFlags, serverOptions } from "./server-options.ts";
 import { tellServiceManager } from "./service-manager.ts";
 
 /** Exit codes of `kv_server`; `docs/operations.md` lists them for operators. */
@@ -47,6 +49,8 @@ const KEY_MEMORY_MIB_MAX = ARENA_LIMIT_BYTES / 2 ** 20;
 const LOG_RETAIN_MIB = 256;
 const LOG_RETAIN_MIB_MAX = 1 << 20;
 
+type EngineOptions = Omit<KvServerOptions, "onEvent"> | Omit<EtcdGatewayOptions, "onEvent">;
+
 /** What `kv_server` does besides being a server. */
 export interface ServerRun {
   /** Registers the server with the rpcbind of this machine, while it runs. */
@@ -66,7 +70,7 @@ function wholeNumber(least: number, most: number): (text: string) => number {
 
 /** @param start  called with the checked flags */
 export function buildServerProgram(
-  start: (options: Omit<KvServerOptions, "onEvent">, run: ServerRun) => Promise<void>,
+  start: (options: EngineOptions, run: ServerRun) => Promise<void>,
 ): Command {
   const program = new Command("kv_server")
     .description(
@@ -106,7 +110,7 @@ export function buildServerProgram(
       "--restore <file>",
       "start a new cluster from a file of kv_client snapshot save; give all its servers the same file",
     );
-  return addOutlook(addLimits(program))
+  return addOutlook(addLimits(addEtcdFlags(program)))
     .option(
       "--accept-loss",
       "start although the end of the log is lost, and rely on the rest; see docs/operations.md",
@@ -123,16 +127,19 @@ export function buildServerProgram(
     .allowExcessArguments(false)
     .configureOutput({ outputError: () => {} })
     .action((flags: ServerFlags) => {
-      const http =
-        flags.http === undefined
-          ? undefined
-          : parseHttp(flags.http, flags.insecure === true || flags.certs !== undefined);
-      return start(serverOptions(flags), {
-        rpcbind: flags.rpcbind === true,
-        http,
-        logFormat: flags.logFormat,
-      });
+      requireFlagsOf(flags.engine, program);
+      const run = runOf(flags);
+      return start(flags.engine === "etcd" ? gatewayOptions(flags) : serverOptions(flags), run);
     });
+}
+
+function runOf({ http, insecure, certs, rpcbind, logFormat }: ServerFlags): ServerRun {
+  const isOpen = insecure === true || certs !== undefined;
+  return {
+    rpcbind: rpcbind === true,
+    http: http === undefined ? undefined : parseHttp(http, isOpen),
+    logFormat,
+  };
 }
 
 /** How it can be seen what the server does. */
@@ -207,6 +214,9 @@ The first of three machines, with certificates of kv_client cert:
 A fourth server, after "kv_client member add localhost:9004" has given it the id 4:
   kv_server --id=4 --port=9004 --join=localhost:9001,localhost:9002,localhost:9003
 
+In front of an etcd cluster, without data of its own:
+  kv_server --engine=etcd --etcd=http://localhost:2379 --port=9001
+
 Exit codes:
   0 stopped by a signal
   1 internal error
@@ -238,20 +248,23 @@ function usageError(program: Command, error: CommanderError): KvServerError {
   return new KvServerError("USAGE", usageText({ message: withSuggestion(program, error) }, "kv_server"));
 }
 
-async function serve(
-  options: Omit<KvServerOptions, "onEvent">,
-  { rpcbind, http, logFormat }: ServerRun,
-): Promise<void> {
+async function serve(options: EngineOptions, { rpcbind, http, logFormat }: ServerRun): Promise<void> {
   const observation = newObservation((call) =>
     log.say({ text: describeSlowCall(call), event: "slowCall", isPrivate: true }),
   );
-  const log = new ServerLog(options.id, logFormat, realClock, sayLine, observation.journal);
+  const log = new ServerLog(
+    "id" in options ? options.id : 0,
+    logFormat,
+    realClock,
+    sayLine,
+    observation.journal,
+  );
   const say = (text: string): void => log.say({ text });
   sendLogTo(sayLine);
   // The reader of the messages may go away. That is no reason to stop.
   process.stderr.on("error", () => {});
   const fail = (error: unknown): never => {
-    const failure = toServerError(error, options.dataDir);
+    const failure = toServerError(error, "dataDir" in options ? options.dataDir : "kv_server");
     if (failure.code === "USAGE") exitWith(failure);
     log.say({ text: failure.message, severity: KvSeverity.KV_ERROR, event: "failed" });
     process.exit(SERVER_EXIT_CODES[failure.code]);
@@ -263,7 +276,7 @@ async function serve(
   };
   const listing = new RpcbindListing(say);
   const site = http && (await openSite(http, options.certs?.directory).catch(fail));
-  let server: KvServer | undefined;
+  let server: KvServer | EtcdGateway | undefined;
   let news: PeerNews | undefined;
   let isStopping = false;
   const close = async (): Promise<void> => {
@@ -289,7 +302,7 @@ async function serve(
     process.exit(0);
   };
   onStop(stop);
-  server = await KvServer.start({ ...options, observation, onEvent }).catch(fail);
+  server = await startEngine({ ...options, observation, onEvent }).catch(fail);
   news = new PeerNews(server.monitor, realClock, onEvent);
   site?.show(server.monitor);
   tellServiceManager("READY=1");
@@ -302,6 +315,12 @@ async function serve(
     await server.stop().catch(fail);
     fail(error);
   }
+}
+
+async function startEngine(options: KvServerOptions | EtcdGatewayOptions): Promise<KvServer | EtcdGateway> {
+  if (!("etcd" in options)) return KvServer.start(options);
+  const { EtcdGateway } = await import("../../kv/etcd/gateway.ts");
+  return EtcdGateway.start(options);
 }
 
 /** Ends the process at once, before there is a server. */

@@ -32,6 +32,11 @@ export interface LogLine {
   readonly isPrivate?: boolean;
 }
 
+/** @param server  0: a gateway to etcd */
+export function speaker(server: number): string {
+  return server === 0 ? "gateway" : `server ${server}`;
+}
+
 /** What a server says to its operator: a line for each event, and none again and again for ever. */
 export class ServerLog {
   private readonly server: number;
@@ -79,10 +84,10 @@ export class ServerLog {
 
   private lineOf(text: string, severity: KvSeverity, event: string | undefined): string {
     const { server, format } = this;
-    if (format === "text") return `server ${server}: ${text}`;
+    if (format === "text") return `${speaker(server)}: ${text}`;
     const time = new Date(this.clock.timeOfDayMs()).toISOString();
     const level = LEVELS[severity];
     if (format === "json") return JSON.stringify({ time, level, server, event, text });
-    return `${time} ${level} server ${server}: ${text.replace(/\s*\n\s*/g, " | ")}`;
+    return `${time} ${level} ${speaker(server)}: ${text.replace(/\s*\n\s*/g, " | ")}`;
   }
 }

@@ -3,9 +3,11 @@ import { join, normalize } from "node:path";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import { KvServerError } from "../../kv/errors.ts";
+import type { EtcdGatewayOptions } from "../../kv/etcd/gateway.ts";
 import { RAFT_MEMBERS_MAX } from "../../kv/gen/raft.ts";
 import { memberAddress } from "../../kv/members/address.ts";
 import type { PeerList } from "../../kv/members/cluster-search.ts";
+import type { PortOptions } from "../../kv/server/client-port.ts";
 import type { KvServerOptions } from "../../kv/server/server.ts";
 import type { Guard } from "../../kv/service/guard.ts";
 import type { StoredSnapshotFile } from "../../kv/snapshot-file/reader.ts";
@@ -15,14 +17,16 @@ import { snapshotFileAt } from "../snapshot-file.ts";
 import { usageText } from "../usage-text.ts";
 import { auditTo } from "./audit.ts";
 import { callLog } from "./call-log.ts";
+import { type EtcdFlags, etcdOptions } from "./etcd-options.ts";
 import { parseJoinList, parsePeerList } from "./peer-list.ts";
 import type { LogFormat } from "./server-log.ts";
+import { speaker } from "./server-log.ts";
 
 /** What comes in one answer to KV_RANGE, well below the limit of a record. */
 const RANGE_BYTES = 1 << 20;
 
 /** The flags of `kv_server`, as its help has them. */
-export interface ServerFlags {
+export interface ServerFlags extends EtcdFlags {
   readonly id?: number;
   readonly port?: number;
   readonly peers?: string;
@@ -53,7 +57,7 @@ export interface ServerFlags {
  * @throws KvServerError `USAGE`
  */
 export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEvent"> {
-  const { host, heartbeatMs, electionTimeoutMs, requestTimeoutMs } = flags;
+  const { host, heartbeatMs, electionTimeoutMs } = flags;
   const id = required("--id <number>", flags.id);
   const port = required("--port <number>", flags.port);
   if (electionTimeoutMs < 2 * heartbeatMs)
@@ -69,9 +73,6 @@ export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEven
     throw usage("--peers is empty; name the servers of the cluster, or leave it out for a cluster of one");
   return {
     id,
-    host: host === "localhost" ? "127.0.0.1" : host,
-    port,
-    advertise,
     peers,
     join: membersToJoin(flags, advertise),
     dataDir,
@@ -80,10 +81,33 @@ export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEven
     acceptNetworkDisk: flags.acceptNetworkDisk === true,
     heartbeatMs,
     electionTimeoutMs,
-    requestTimeoutMs,
-    connectionsLimit: flags.maxConnections,
     logRetainBytes: flags.logRetainMib * 2 ** 20,
     ...(flags.keyMemoryMib !== undefined && { keyMemoryBytes: flags.keyMemoryMib * 2 ** 20 }),
+    ...portOptions(flags, id, advertise),
+  };
+}
+
+/**
+ * The same for `--engine=etcd`.
+ * @throws KvServerError `USAGE`
+ */
+export function gatewayOptions(flags: ServerFlags): Omit<EtcdGatewayOptions, "onEvent"> {
+  const port = required("--port <number>", flags.port);
+  // No other server calls a gateway: only its certificate needs a name for it.
+  const advertise = checkAddresses(
+    flags,
+    flags.certs === undefined ? formatAddress(flags.host, port) : undefined,
+  );
+  return { etcd: etcdOptions(flags, process.env), ...portOptions(flags, 0, advertise) };
+}
+
+function portOptions(flags: ServerFlags, id: number, advertise: string): Omit<PortOptions, "onEvent"> {
+  return {
+    host: flags.host === "localhost" ? "127.0.0.1" : flags.host,
+    port: flags.port!,
+    advertise,
+    requestTimeoutMs: flags.requestTimeoutMs,
+    connectionsLimit: flags.maxConnections,
     ...(flags.certs !== undefined && {
       certs: { directory: flags.certs, takesPlain: flags.insecure === true },
     }),
@@ -98,7 +122,7 @@ function usage(message: string, cause?: unknown): KvServerError {
 
 function audit(path: string, id: number): Guard {
   try {
-    return auditTo(path, (text) => sayLine(`server ${id}: ${text}`));
+    return auditTo(path, (text) => sayLine(`${speaker(id)}: ${text}`));
   } catch (error) {
     throw usage(`--audit=${path} cannot be opened: ${describeSystemError(error)}`, error);
   }

@@ -44,5 +44,10 @@ export async function viewOf(
 
 /** Its server belongs to no cluster yet. */
 export function isUnformed({ header }: UpReport): boolean {
-  return header.cluster === 0;
+  return header.cluster === 0 && header.server !== 0;
+}
+
+/** Its server stands in front of etcd; the members that it names are etcd's, and do not speak ONC RPC. */
+export function isGateway({ header }: UpReport): boolean {
+  return header.server === 0;
 }

@@ -8,7 +8,7 @@ import {
   KV_ALARM_SNAPSHOT,
   KvStanding,
 } from "../gen/kv.ts";
-import { isUnformed, type MemberView, type UpReport } from "./cluster-view.ts";
+import { isGateway, isUnformed, type MemberView, type UpReport } from "./cluster-view.ts";
 
 /** Something that is not as it should be, and what to do about it. */
 export interface Problem {
@@ -84,6 +84,7 @@ const ALARMS: readonly Alarm[] = [
 /** What is wrong with a cluster, from what its members say. */
 export function diagnose(views: readonly MemberView[]): Diagnosis {
   const up = views.map(({ report }) => report).filter((report) => report.up);
+  if (up.length > 0 && up.every(isGateway)) return diagnoseGateways(views, up);
   const members = up.filter((report) => !isUnformed(report));
   const problems = [
     ...withoutCluster(views, up),
@@ -91,8 +92,48 @@ export function diagnose(views: readonly MemberView[]): Diagnosis {
     ...alarms(up),
     ...(members.length === 0 ? [] : [...cutOff(views, members), ...differing(members), ...strangers(views)]),
   ];
+  return concluded(problems, () => healthy(views, members));
+}
+
+function diagnoseGateways(views: readonly MemberView[], [first]: readonly UpReport[]): Diagnosis {
+  const all = views.flatMap(({ report }) =>
+    report.up
+      ? ofGateway(report)
+      : [minor(0, `${report.address} does not answer: ${report.reason}`, "start it again")],
+  );
+  const { leader, members } = first!.status;
+  const answering = members.length === 1 ? "it is alone" : `all ${members.length} members answer`;
+  // Each gateway says the same of etcd.
+  const problems = [...new Map(all.map((problem) => [problem.text, problem])).values()];
+  return concluded(problems, () => `Healthy: member ${leader} of etcd leads, and ${answering}.`);
+}
+
+function ofGateway({ address, status: { members, leader, alarms } }: UpReport): Problem[] {
+  const away = members.filter(({ reachable }) => !reachable);
+  if (away.length === members.length)
+    return [serious(0, `the gateway ${address} does not reach etcd`, "its log says why")];
+  const room = "make room with etcdctl del, compact and defrag, then etcdctl alarm disarm";
+  return [
+    ...(leader === 0 ? [serious(0, "no member of etcd leads", "start those that are down")] : []),
+    ...(alarms & KV_ALARM_QUOTA_FULL ? [serious(0, "writes are refused, since etcd is full", room)] : []),
+    ...away.map((member) =>
+      minor(0, `member ${member.server} of etcd (${member.address}) does not answer`, "start it again"),
+    ),
+    ...(alarms & KV_ALARM_CERTIFICATE
+      ? [
+          minor(
+            0,
+            `the certificate of ${address} ends soon, or has ended`,
+            "replace it (kv_client cert server)",
+          ),
+        ]
+      : []),
+  ];
+}
+
+function concluded(problems: readonly Problem[], allIsWell: () => string): Diagnosis {
   const sorted = [...problems.filter(isSerious), ...problems.filter((problem) => !isSerious(problem))];
-  return { problems: sorted, sentence: sorted.length === 0 ? healthy(views, members) : wrong(sorted) };
+  return { problems: sorted, sentence: sorted.length === 0 ? allIsWell() : wrong(sorted) };
 }
 
 const isSerious = (problem: Problem): boolean => problem.isSerious;

@@ -71,6 +71,8 @@ export class KvLeases {
   async grant(ttlMs: number, options: KvLeaseOptions = {}): Promise<KvLease> {
     const { world, deliver } = this.parts;
     const lease = world.bytes(ID_BYTES);
+    // A gateway to etcd ignores the first bit, and would list the lease under another name.
+    lease[0]! &= 0x7f;
     const since = now(world);
     const delivery = deliver(KV_LEASE_GRANT, options);
     const { keepAlive = true, endsWithKeys = false } = options;

@@ -21,16 +21,8 @@ import type { Meters } from "./meters.ts";
 import { counter, gauge, histogram, type Labels, type MetricFamily } from "./metric-family.ts";
 
 /** What a server takes of its machine. */
-export interface Holdings {
+export interface ProcessHoldings {
   readonly connections: number;
-  /** How much of a snapshot has arrived; undefined: none is being received. */
-  readonly snapshotPercent?: number | undefined;
-  readonly keyMemoryBytes: number;
-  readonly keyMemoryLimitBytes: number;
-  /** What its files have taken of the disk, and what is left there. */
-  readonly storeFileBytes: number;
-  readonly logFileBytes: number;
-  readonly diskFreeBytes: number;
   /** Since the start of the process. */
   readonly processorMs: number;
   /** How long its one thread was not waiting. */
@@ -39,13 +31,25 @@ export interface Holdings {
   readonly certificateEndMs: number | undefined;
 }
 
+/** The same for a server with a store of its own. */
+export interface Holdings extends ProcessHoldings {
+  /** How much of a snapshot has arrived; undefined: none is being received. */
+  readonly snapshotPercent?: number | undefined;
+  readonly keyMemoryBytes: number;
+  readonly keyMemoryLimitBytes: number;
+  /** What its files have taken of the disk, and what is left there. */
+  readonly storeFileBytes: number;
+  readonly logFileBytes: number;
+  readonly diskFreeBytes: number;
+}
+
 /** All that there is to tell of a server. */
 export interface Findings {
   readonly meters: Meters;
   readonly status: KvStatusRes;
   /** Empty as long as it takes part in no cluster. */
   readonly settings: readonly KvSettingInUse[];
-  readonly holdings: Holdings;
+  readonly holdings: Holdings | ProcessHoldings;
 }
 
 const ALARMS: readonly (readonly [alarm: number, name: string])[] = [
@@ -116,6 +120,11 @@ function ofCluster({ meters, status: { header, status } }: Findings): MetricFami
 }
 
 function ofStore({ status: { header, status }, settings, holdings }: Findings): MetricFamily[] {
+  const data = [
+    gauge("revision", "The latest change in this server's store.", header.revision),
+    gauge("keys", "Keys that exist.", status.keys),
+  ];
+  if (!("diskFreeBytes" in holdings)) return data;
   const setting = (name: number): KvSettingInUse | undefined =>
     settings.find((one) => one.setting.name === name);
   const limit = (name: number): number => setting(name)?.setting.limit || Number.POSITIVE_INFINITY;
@@ -126,13 +135,12 @@ function ofStore({ status: { header, status }, settings, holdings }: Findings): 
     gauge("history_limit_bytes", "What these may take.", limit(KV_HISTORY_BYTES)),
   ];
   return [
-    gauge("revision", "The latest change in this server's store.", header.revision),
+    ...data,
     gauge(
       "snapshot_received_ratio",
       "How much of a snapshot has arrived, from 0 to 1; present only during a transfer.",
       holdings.snapshotPercent === undefined ? [] : holdings.snapshotPercent / 100,
     ),
-    gauge("keys", "Keys that exist.", status.keys),
     gauge("sessions", "Sessions of clients that are remembered.", status.sessions),
     ...(settings.length === 0 ? [] : quotas),
     gauge("key_memory_bytes", "What keys take in memory.", holdings.keyMemoryBytes),

@@ -12,7 +12,7 @@ import {
   type KvV1Handlers,
 } from "../gen/kv.ts";
 import type { Network } from "../ports.ts";
-import { familiesOf, type Holdings } from "./families.ts";
+import { familiesOf, type Holdings, type ProcessHoldings } from "./families.ts";
 import type { Journal } from "./journal.ts";
 import type { Meters } from "./meters.ts";
 import type { Labels, MetricFamily } from "./metric-family.ts";
@@ -22,8 +22,10 @@ export interface MonitorParts {
   readonly journal: Journal;
   /** What the server answers to clients now. */
   readonly kv: () => KvV1Handlers;
-  readonly holdings: () => Promise<Holdings>;
+  readonly holdings: () => Promise<Holdings | ProcessHoldings>;
   readonly network: () => Network;
+  /** Of a gateway to etcd, which has no members of its own kind and no settings. */
+  readonly gateway?: { readonly address: string; readonly read: Monitor["read"] };
 }
 
 /** The handlers that are asked here need to know nothing of their caller. */
@@ -48,10 +50,16 @@ export class Monitor {
 
   /** This server, and all members as it knows them; before it has joined its cluster that is itself. */
   async seats(): Promise<{ readonly self: number; readonly seats: readonly KvSeat[] }> {
+    const standing = KvStanding.KV_VOTER;
+    const { gateway } = this.parts;
+    if (gateway !== undefined)
+      return {
+        self: 0,
+        seats: [{ server: 0, address: gateway.address, standing, reachable: true, matchIndex: 0 }],
+      };
     const { header, status } = await this.status();
     const consistency = KvConsistency.KV_SERIALIZABLE;
     const { result } = await this.parts.kv().members({ consistency }, NOBODY);
-    const standing = KvStanding.KV_VOTER;
     const alone = status.members.map((member) => ({ ...member, standing }));
     return { self: header.server, seats: result.status === KvStatus.KV_OK ? result.ok.members : alone };
   }
@@ -69,6 +77,7 @@ export class Monitor {
    * nothing.
    */
   async read(): Promise<string | undefined> {
+    if (this.parts.gateway !== undefined) return this.parts.gateway.read();
     const { result } = await this.settings(KvConsistency.KV_LINEARIZABLE);
     return result.status === KvStatus.KV_OK ? undefined : result.message;
   }

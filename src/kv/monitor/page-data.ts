@@ -1,3 +1,4 @@
+import { isGateway } from "../client/cluster-view.ts";
 import { diagnose, type Problem } from "../client/diagnosis.ts";
 import { type KvMetric, KvRole, KvSeverity, KvStanding } from "../gen/kv.ts";
 import type { ClusterWatch, ObservedMember } from "./cluster-watch.ts";
@@ -25,7 +26,7 @@ export interface PageData {
 export interface ServerData {
   readonly server: number;
   readonly address: string;
-  /** `leader`, `follower`, `candidate`, `learner`, `joining` or `down`. */
+  /** `leader`, `follower`, `candidate`, `learner`, `joining`, `gateway` or `down`. */
   readonly role: string;
   /** Why it is down. */
   readonly reason?: string;
@@ -90,7 +91,9 @@ function serverData({ seat, report, metrics }: ObservedMember, last: number): Se
   if (!report.up) return { server, address, role: "down", reason: report.reason, values: {} };
   const { header, status } = report;
   const started = metrics.find(({ name }) => name === "process_start_time_seconds")?.value;
-  const seats = { [KvStanding.KV_VOTER]: ROLES[status.role] } as Readonly<Record<KvStanding, string>>;
+  const seats = { [KvStanding.KV_VOTER]: isGateway(report) ? "gateway" : ROLES[status.role] } as Readonly<
+    Record<KvStanding, string>
+  >;
   return {
     ...{ server, address, version: status.software.replace(/^sundial /, ""), revision: header.revision },
     role: seats[standing] ?? (standing === KvStanding.KV_LEARNER ? "learner" : "joining"),

@@ -90,6 +90,9 @@ export type ServerEvent =
    */
   | { readonly kind: "fewerConnections"; readonly connections: number; readonly openFiles: number }
   | CertificateEvent
+  /** Of a gateway: all is well with etcd, for the first time or again. */
+  | { readonly kind: "etcdServes"; readonly version: string; readonly members: number }
+  | { readonly kind: "etcdProblem"; readonly message: string }
   /** Another server cannot be reached for some seconds now. */
   | { readonly kind: "peerLost"; readonly server: ServerId; readonly address: string }
   | {

@@ -37,6 +37,7 @@ import { SnapshotInstaller } from "../snapshots/installer.ts";
 import { SnapshotSource } from "../snapshots/source.ts";
 import type { Access } from "../state/access.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import type { KvEngine } from "./client-port.ts";
 
 export interface MemberNodeOptions {
   readonly membership: Membership;
@@ -82,7 +83,7 @@ export interface MemberNodeOptions {
 const PIECE_BYTES = 1 << 20;
 
 /** A member of a cluster with all its parts, wired up: the one place that knows them all. */
-export class MemberNode {
+export class MemberNode implements KvEngine {
   readonly kv: KvV1Handlers;
   readonly raft: RaftV1Handlers;
   readonly levels: Levels;

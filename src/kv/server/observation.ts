@@ -1,6 +1,6 @@
 import type { RpcServerStats } from "../../oncrpc/server/server.ts";
 import type { KvV1Handlers } from "../gen/kv.ts";
-import type { Holdings } from "../monitor/families.ts";
+import type { Holdings, ProcessHoldings } from "../monitor/families.ts";
 import { Journal } from "../monitor/journal.ts";
 import { Meters } from "../monitor/meters.ts";
 import { Monitor } from "../monitor/monitor.ts";
@@ -33,22 +33,31 @@ export interface ObservedServer {
   readonly certificates: { readonly endMs: number } | undefined;
 }
 
+export function processHoldings(
+  { connections }: Pick<RpcServerStats, "connections">,
+  certificates: ObservedServer["certificates"],
+): ProcessHoldings {
+  const { user, system } = process.cpuUsage();
+  return {
+    connections,
+    processorMs: (user + system) / 1_000,
+    busyMs: busyMs(),
+    certificateEndMs: certificates?.endMs,
+  };
+}
+
 export function monitorOf(observation: Observation, server: ObservedServer): Monitor {
   const { opened, kv, network, connections, keyMemoryBytes = KEY_MEMORY_BYTES } = server;
   const holdings = async (): Promise<Holdings> => {
     const { takenBytes, freeBytes } = await opened.disk.usage(STORE_FILE);
-    const { user, system } = process.cpuUsage();
     return {
-      connections: connections().connections,
+      ...processHoldings(connections(), server.certificates),
       snapshotPercent: server.snapshotPercent(),
       keyMemoryBytes: opened.machine.store.indexBytes,
       keyMemoryLimitBytes: keyMemoryBytes,
       storeFileBytes: takenBytes,
       logFileBytes: opened.log.sizeBytes,
       diskFreeBytes: freeBytes,
-      processorMs: (user + system) / 1_000,
-      busyMs: busyMs(),
-      certificateEndMs: server.certificates?.endMs,
     };
   };
   return new Monitor({ ...observation, kv, network, holdings });

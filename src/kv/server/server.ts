@@ -1,10 +1,4 @@
-import {
-  type ClientTransport,
-  formatAddress,
-  type HostPort,
-  RpcServer,
-  tcpTransport,
-} from "../../oncrpc/index.ts";
+import { type ClientTransport, type HostPort, RpcServer, tcpTransport } from "../../oncrpc/index.ts";
 import type { RpcService } from "../../oncrpc/procedure.ts";
 import { KvServerError } from "../errors.ts";
 import { type KvV1Handlers, kvV1Service } from "../gen/kv.ts";
@@ -23,12 +17,11 @@ import { Membership } from "../members/membership.ts";
 import { Readmission, settleReadmission } from "../members/readmission.ts";
 import type { Monitor } from "../monitor/monitor.ts";
 import type { Network } from "../ports.ts";
-import type { KvLimits } from "../procedures.ts";
-import { following, type Guard, guarded, observed } from "../service/guard.ts";
+import { following } from "../service/guard.ts";
 import { forServers } from "../service/peer-guard.ts";
-import { withRights } from "../service/rights-guard.ts";
 import { unformedKvHandlers, unformedRaftHandlers } from "../service/unformed.ts";
 import { freeBytesAt } from "../store/lmdb-record-store.ts";
+import { forClients, listenAt, type PortOptions, watchersWithin } from "./client-port.ts";
 import {
   closeDataDirectory,
   type DataDirectory,
@@ -40,38 +33,22 @@ import { MemberNode } from "./member.ts";
 import { monitorOf, newObservation, type Observation } from "./observation.ts";
 import { affordableConnections, type Connections } from "./open-files.ts";
 import { KEY_MEMORY_BYTES, realClock, realRandom } from "./real-ports.ts";
-import { type CertificateOptions, ServerCertificates } from "./server-certificates.ts";
+import { ServerCertificates } from "./server-certificates.ts";
 import { tcpNetwork } from "./tcp-network.ts";
 import { toServerError } from "./to-server-error.ts";
 
-export interface KvServerOptions extends DataDirectoryOptions {
-  /** The address to listen on. */
-  readonly host: string;
-  readonly port: number;
+export interface KvServerOptions extends DataDirectoryOptions, PortOptions {
   /** With whom it forms a cluster at its first start. */
   readonly peers: PeerList;
   /** Members of the cluster that it joins at its first start instead. Default: none. */
   readonly join?: readonly string[];
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
-  /** A client gets an answer within this time, whatever happens. */
-  readonly requestTimeoutMs: number;
-  readonly connectionsLimit: number;
-  readonly limits: KvLimits;
-  /** How callers and this server prove who they are. Default: nobody does, and nothing is encrypted. */
-  readonly certs?: CertificateOptions;
-  /** Each looks at all calls of clients. */
-  readonly guards?: readonly Guard[];
-  /** What is counted and told of it. Default: one of its own. */
-  readonly observation?: Observation;
   /** How much of the log is kept for servers that lack it. A server that lacks more gets a snapshot. */
   readonly logRetainBytes: number;
   /** Memory for keys and their history. Default: half of what the machine, or the container, has. */
   readonly keyMemoryBytes?: number;
 }
-
-/** The share of connections that may only wait. They do not make room for others, as idle ones do. */
-const WATCHERS_SHARE = 7 / 8;
 
 /** A server: its data directory, its port, and its part in a cluster once there is one. */
 export class KvServer {
@@ -154,14 +131,12 @@ export class KvServer {
     };
     this.raft = raftV1Service(unformedRaftHandlers(hello));
     const current = following(() => this.kv);
-    const answering = withRights(current, () => this.member);
-    const kv = (options.guards ?? []).reduce(guarded, answering);
     const raft = following(() => this.raft);
     const { meters } = observation;
     this.connections = affordableConnections(options);
     this.rpc = new RpcServer({
       services: [
-        observed(kv, meters.counterOf),
+        forClients(current, () => this.member, options, observation),
         forServers(raft, (server) => this.member?.addressOf(server)),
       ],
       limits: this.connections,
@@ -196,11 +171,7 @@ export class KvServer {
     this.tellWhatWasFound();
     if (identity.cluster !== null) this.requireNotAlone(identity.cluster);
     const approach = this.approach();
-    await this.rpc.listen({ host: options.host, port: options.port });
-    const { host, port, advertise } = options;
-    const isLocal = host === "127.0.0.1" && advertise === formatAddress("localhost", port);
-    const address = isLocal ? advertise : formatAddress(host, port);
-    options.onEvent({ kind: "listening", address, advertised: advertise });
+    await listenAt(this.rpc, options);
     this.certificates?.watch();
     if (identity.cluster !== null) this.comparePeers(identity.cluster);
     const coming = identity.former === undefined ? this.come(approach) : this.comeBack();
@@ -315,7 +286,7 @@ export class KvServer {
       images: { disk: opened.disk, freeBytes: () => freeBytesAt(opened.disk.path) },
       reports: this.monitor,
       onCheckpoint: this.observation.meters.checkpoints.observe,
-      watchersLimit: Math.max(1, Math.floor(this.connections.connectionsLimit * WATCHERS_SHARE)),
+      watchersLimit: watchersWithin(this.connections.connectionsLimit),
       certificatesEndSoon: () => this.certificates?.endSoon === true,
       events: {
         onRoleChange: (role, leader, term) => {

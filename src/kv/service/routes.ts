@@ -116,7 +116,7 @@ export function whyBehind({
 }
 
 /** Eight zero bytes are no session. */
-function hasSession({ session }: { readonly session: Uint8Array }): boolean {
+export function hasSession({ session }: { readonly session: Uint8Array }): boolean {
   for (const byte of session) if (byte !== 0) return true;
   return false;
 }

@@ -85,7 +85,7 @@ function holdsOfRevision(revision: number, { relation, number }: KvCheck): boole
 }
 
 /** @param difference  between what there is and what the check names */
-function compares(difference: number, relation: KvRelation): boolean {
+export function compares(difference: number, relation: KvRelation): boolean {
   switch (relation) {
     case KvRelation.KV_EQUAL:
       return difference === 0;

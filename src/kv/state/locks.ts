@@ -10,6 +10,9 @@ import { TOO_MANY_LEASES } from "./lease-writes.ts";
 import { LEASES_LIMIT, type LeasedState } from "./leases.ts";
 import { isOfTransaction, OTHER_CALL } from "./transactions.ts";
 
+export const PLACE_LOST =
+  "the place in the queue is lost: nobody asked for it in time, or its key was deleted";
+
 const FIRST = new Uint8Array(0);
 
 /** Gives a place at the end of the queue, and the lock if nobody else has one. */
@@ -38,11 +41,7 @@ export function isFirst(state: Pick<LeasedState, "store" | "leases">, place: Uin
 /** Who asks shows that he is there, and hears whether it is his turn. */
 export function keepPlace(state: LeasedState, { place }: KvLockWaitArgs): KvLockRes["result"] {
   const lease = placeAt(state, place);
-  if (lease === undefined)
-    return refusal(
-      KvStatus.KV_GONE,
-      "the place in the queue is lost: nobody asked for it in time, or its key was deleted",
-    );
+  if (lease === undefined) return refusal(KvStatus.KV_GONE, PLACE_LOST);
   state.leases.renew(lease, state.logTimeMs);
   return { status: KvStatus.KV_OK, ok: standing(state, Uint8Array.from(place), lease) };
 }
@@ -131,7 +130,7 @@ function ticketOf({ id }: Lease): number {
   return Number(Buffer.from(id, "latin1").readBigUInt64BE());
 }
 
-function strangerIn(queue: Uint8Array, key: Uint8Array): string {
+export function strangerIn(queue: Uint8Array, key: Uint8Array): string {
   const shown = (bytes: Uint8Array): string => JSON.stringify(Buffer.from(bytes.subarray(0, 100)).toString());
   return `${shown(key)} is no place in a queue: a lock needs all keys that begin with ${shown(queue)}, so take another name for it`;
 }

@@ -157,7 +157,7 @@ export class StateMachine {
   }
 }
 
-const RIGHTS_CHANGED = "rights were changed while the call was under way; make it again";
+export const RIGHTS_CHANGED = "rights were changed while the call was under way; make it again";
 
 const TOO_MANY_SESSIONS =
   "too many new sessions: the servers remember each for 5 minutes after its last write, and have room for no more; use one session for many writes, one after the other, or try again later";

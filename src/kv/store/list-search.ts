@@ -150,7 +150,10 @@ export function keysLeft({
 }
 
 /** How much of the key is the name of its level; 0: it is in none. */
-function levelOf(key: Uint8Array, { start, separator }: ListQuery): number {
+export function levelOf(
+  key: Uint8Array,
+  { start, separator }: Pick<ListQuery, "start" | "separator">,
+): number {
   if (separator === undefined) return 0;
   let common = 0;
   while (common < start.length && key[common] === start[common]) common += 1;

@@ -1,4 +1,4 @@
-import { isUnformed, type MemberView, viewOf } from "../../../kv/client/cluster-view.ts";
+import { isGateway, isUnformed, type MemberView, viewOf } from "../../../kv/client/cluster-view.ts";
 import { diagnose } from "../../../kv/client/diagnosis.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvServerReport } from "../../../kv/client/results.ts";
@@ -38,7 +38,7 @@ export async function status(
   const { problems, sentence } = diagnose(look.members);
   const { stdout, stderr } = context.io;
   if (options.check !== true) await stdout.write(await (isNamed ? namedText : wholeText)(context, look));
-  if (isNamed) requireService(look.named);
+  if (isNamed && !look.named.some((report) => report.up && isGateway(report))) requireService(look.named);
   else
     requireService(
       look.members.map(({ report }) => report),
@@ -64,7 +64,7 @@ async function watch(context: CommandContext, client: KvClient): Promise<void> {
 
 async function lookAt(context: CommandContext, client: KvClient): Promise<Look> {
   const named = await client.status();
-  const isCluster = named.some((report) => report.up && !isUnformed(report));
+  const isCluster = named.some((report) => report.up && !isUnformed(report) && !isGateway(report));
   const seats = isCluster ? await seatsOf(client) : [];
   const members = await viewOf(named, seats, (addresses) => context.connect(addresses).status());
   return { named, members };

@@ -1,0 +1,17 @@
+/*
+ * gateway.x: what kv_server --engine=etcd keeps in etcd, under the prefix "__sundial/".
+ *
+ *     session/HEX     a gateway_write, bound to a lease that ends it
+ *     number/XX       in decimal, the last number given to a numbered key or lock whose name has this hash
+ *     access          the rights, a kv_access_ok of kv.x; its version is the key's mod_revision
+ */
+
+/* The last write of a session. It is put by the transaction that writes, so its mod_revision is that of the write. */
+struct gateway_write {
+    unsigned hyper sequence;        /* comes first, so that etcd can compare it as bytes */
+    unsigned int checksum;          /* CRC-32 of the arguments, begun with the number of the procedure */
+    unsigned int branch;            /* of a transaction */
+    unsigned hyper number;          /* the last number that had been given before */
+    unsigned hyper read_revision;   /* of a transaction that changed nothing; else 0 */
+    opaque refusal<>;               /* the procedure's result in XDR, unless it was KV_OK */
+};

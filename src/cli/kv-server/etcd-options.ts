@@ -1,0 +1,142 @@
+import { X509Certificate } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { createSecureContext } from "node:tls";
+import { type Command, Option } from "commander";
+import { describeSystemError } from "../../base/system-error.ts";
+import { KvServerError } from "../../kv/errors.ts";
+import type { EtcdOptions } from "../../kv/etcd/client.ts";
+import type { EtcdTls } from "../../kv/etcd/endpoint.ts";
+import { formatAddress, parseAddress } from "../../oncrpc/address.ts";
+import { RpcAddressError } from "../../oncrpc/errors.ts";
+
+export interface EtcdFlags {
+  readonly engine: "sundial" | "etcd";
+  readonly etcd?: string;
+  readonly etcdCacert?: string;
+  readonly etcdCert?: string;
+  readonly etcdKey?: string;
+  readonly etcdUser?: string;
+  readonly etcdPassword?: string;
+}
+
+const OF_MEMBERS: readonly string[] = [
+  ...["--id", "--peers", "--join", "--data-dir", "--restore", "--accept-loss", "--accept-network-disk"],
+  ...["--heartbeat-ms", "--election-timeout-ms", "--log-retain-mib", "--key-memory-mib"],
+];
+
+export function addEtcdFlags(program: Command): Command {
+  return program
+    .addOption(
+      new Option("--engine <name>", "where the data is: in a cluster of these servers, or in etcd")
+        .choices(["sundial", "etcd"])
+        .default("sundial"),
+    )
+    .option("--etcd <list>", "members of etcd: https://host:2379,… (env: ETCDCTL_ENDPOINTS)")
+    .option("--etcd-cacert <file>", "authority that has signed etcd's certificates (env: ETCDCTL_CACERT)")
+    .option("--etcd-cert <file>", "certificate to show to etcd (env: ETCDCTL_CERT)")
+    .option("--etcd-key <file>", "key of that certificate (env: ETCDCTL_KEY)")
+    .option("--etcd-user <name[:password]>", "user of etcd (env: ETCDCTL_USER)")
+    .option("--etcd-password <password>", "password of that user (env: ETCDCTL_PASSWORD)");
+}
+
+/**
+ * With a flag of the other engine, somebody expects the data where it will not be.
+ * @throws KvServerError `USAGE`
+ */
+export function requireFlagsOf(engine: EtcdFlags["engine"], program: Command): void {
+  for (const option of program.options) {
+    if (program.getOptionValueSource(option.attributeName()) !== "cli") continue;
+    const flag = option.long!;
+    if (engine === "etcd" && OF_MEMBERS.includes(flag))
+      throw usage(`${flag} does not go with --engine=etcd: a gateway has no cluster and no data of its own`);
+    if (engine !== "etcd" && flag.startsWith("--etcd")) throw usage(`${flag} needs --engine=etcd`);
+  }
+}
+
+/**
+ * What the flags say, or else etcdctl's variables.
+ * @throws KvServerError `USAGE`
+ */
+export function etcdOptions(flags: EtcdFlags, env: NodeJS.ProcessEnv): EtcdOptions {
+  const variable = (name: string): string | undefined => env[`ETCDCTL_${name}`] || undefined;
+  const tls = {
+    ca: pemFile("--etcd-cacert", flags.etcdCacert ?? variable("CACERT")),
+    cert: pemFile("--etcd-cert", flags.etcdCert ?? variable("CERT")),
+    key: pemFile("--etcd-key", flags.etcdKey ?? variable("KEY")),
+  };
+  requireUsable(tls);
+  const urls = urlsOf(
+    flags.etcd ?? variable("ENDPOINTS") ?? "",
+    tls.ca !== undefined || tls.cert !== undefined,
+  );
+  return {
+    urls,
+    tls,
+    user: userOf(flags.etcdUser ?? variable("USER"), flags.etcdPassword ?? variable("PASSWORD")),
+  };
+}
+
+function urlsOf(list: string, hasTls: boolean): string[] {
+  const urls = list
+    .split(/[\s,]+/)
+    .filter((text) => text !== "")
+    .map((text) => {
+      const [, scheme = hasTls ? "https" : "http", address] =
+        /^(?:(https?):\/\/)?([^/@]+)\/?$/i.exec(text) ?? [];
+      // The text is not repeated, since it may hold a password.
+      if (address === undefined)
+        throw usage("--etcd: write each member as https://host:port, http://host:port or host:port");
+      try {
+        const { host, port } = parseAddress(/:[^\]]*$/.test(address) ? address : `${address}:2379`);
+        return `${scheme.toLowerCase()}://${formatAddress(host, port)}`;
+      } catch (error) {
+        throw error instanceof RpcAddressError ? usage(`--etcd: ${error.message}`) : error;
+      }
+    });
+  if (urls.length === 0)
+    throw usage("--engine=etcd needs the members of etcd, as in --etcd=http://localhost:2379");
+  const plain = urls.filter((url) => url.startsWith("http:"));
+  if (plain.length > 0 && (hasTls || plain.length < urls.length))
+    throw usage(
+      `--etcd: ${plain[0]} would be called in plain text, although TLS is asked for; write https://`,
+    );
+  return [...new Set(urls)];
+}
+
+function userOf(text: string | undefined, password: string | undefined): EtcdOptions["user"] {
+  if (text === undefined && password !== undefined) throw usage("--etcd-password needs --etcd-user");
+  if (text === undefined) return undefined;
+  if (password !== undefined) return { name: text, password };
+  const colon = text.indexOf(":");
+  if (colon === -1) throw usage(`--etcd-user=${text} needs a password: set ETCDCTL_PASSWORD`);
+  return { name: text.slice(0, colon), password: text.slice(colon + 1) };
+}
+
+function pemFile(flag: string, path: string | undefined): Buffer | undefined {
+  if (path === undefined) return undefined;
+  let bytes: Buffer;
+  try {
+    bytes = readFileSync(path);
+  } catch (error) {
+    throw usage(`${flag}=${path} cannot be read: ${describeSystemError(error)}`);
+  }
+  if (bytes.includes("-----BEGIN ")) return bytes;
+  throw usage(`${flag}=${path} is not in PEM form, or was saved as UTF-16`);
+}
+
+function requireUsable({ ca, cert, key }: EtcdTls): void {
+  if ((cert === undefined) !== (key === undefined)) throw usage("--etcd-cert and --etcd-key go together");
+  const attempt = (what: string, use: () => unknown): void => {
+    try {
+      use();
+    } catch (error) {
+      throw usage(`${what} cannot be used: ${(error as Error).message}`);
+    }
+  };
+  if (ca !== undefined) attempt("--etcd-cacert", () => new X509Certificate(ca));
+  if (cert !== undefined) attempt("--etcd-cert with --etcd-key", () => createSecureContext({ cert, key }));
+}
+
+function usage(message: string): KvServerError {
+  return new KvServerError("USAGE", message);
+}

@@ -1,0 +1,52 @@
+import { KvStatus } from "../gen/kv.ts";
+import { Access } from "../state/access.ts";
+import { RIGHTS_CHANGED } from "../state/state-machine.ts";
+import { type EtcdAnswers, okWith } from "./answer.ts";
+import type { Errand } from "./errand.ts";
+import { Refused } from "./errors.ts";
+import { isAt } from "./guards.ts";
+import { ACCESS_KEY } from "./keys.ts";
+import { TXN } from "./protocol.ts";
+import { type EtcdParts, EtcdReader } from "./reader.ts";
+
+/**
+ * For a change that etcd cannot guard: makes sure that the rights against which its caller was checked are
+ * still the current ones.
+ * @throws Refused (the promise)
+ */
+export async function confirmRights(parts: EtcdParts, errand: Errand): Promise<void> {
+  const { version } = parts.rights.access;
+  await new EtcdReader(parts, errand).read();
+  requireRights(parts, version);
+}
+
+/** @throws Refused when the gateway has heard of other rights than those of `version` */
+export function requireRights({ rights }: EtcdParts, version: number): void {
+  if (rights.access.version !== version) throw new Refused(KvStatus.KV_UNAVAILABLE, RIGHTS_CHANGED);
+}
+
+export function etcdAccessAnswers(parts: EtcdParts): EtcdAnswers<"access" | "changeAccess"> {
+  const { etcd, rights } = parts;
+  return {
+    async access({ consistency }, errand) {
+      await new EtcdReader(parts, errand, 0, consistency).read();
+      return okWith({ rightsVersion: rights.access.version, rights: rights.access.all });
+    },
+    async changeAccess(args, errand) {
+      const { version, all } = rights.access;
+      await confirmRights(parts, errand);
+      const next = new Access(all);
+      const result = next.change(args);
+      if (result.status !== KvStatus.KV_OK) return result;
+      const look = { range: { key: ACCESS_KEY } };
+      const { succeeded, responses } = await etcd.ask(errand, "guarded", TXN, {
+        compare: [isAt(ACCESS_KEY, version)],
+        success: [{ put: { key: ACCESS_KEY, value: next.save() } }, look],
+        failure: [look],
+      });
+      rights.answered(responses.at(-1)!, errand.revision);
+      if (!succeeded) throw new Refused(KvStatus.KV_UNAVAILABLE, RIGHTS_CHANGED);
+      return { status: KvStatus.KV_OK, rightsVersion: errand.revision };
+    },
+  };
+}

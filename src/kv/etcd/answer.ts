@@ -1,0 +1,35 @@
+import type { CallContext } from "../../oncrpc/procedure.ts";
+import type { Header__Output } from "../gen/etcd.ts";
+import { type KvHeader, KvStatus } from "../gen/kv.ts";
+import type { ArgsOf, KvName, ResOf } from "../procedures.ts";
+import type { EtcdClient } from "./client.ts";
+import type { Errand } from "./errand.ts";
+
+/** The procedures whose answers have a header and a result with a status. */
+export type RefusableName = Exclude<KvName, "null" | "status" | "metrics" | "journal">;
+
+export type ResultOf<N extends RefusableName> = ResOf<N>["result"];
+
+/** What the gateway does for some procedures. Each may throw `Refused` instead of returning a refusal. */
+export type EtcdAnswers<Names extends RefusableName> = {
+  readonly [N in Names]: (args: ArgsOf<N>, errand: Errand, context: CallContext) => Promise<ResultOf<N>>;
+};
+
+export function okWith<Ok>(ok: Ok): { readonly status: typeof KvStatus.KV_OK; readonly ok: Ok } {
+  return { status: KvStatus.KV_OK, ok };
+}
+
+/** etcd's id of the cluster, cut to what a number of `idl/kv.x` holds; 0: etcd has not answered yet. */
+export function clusterOf({ clusterId }: Header__Output): number {
+  return Number(BigInt.asUintN(53, BigInt(clusterId)));
+}
+
+/** A gateway is no member of the cluster, so it has no id. */
+export function gatewayHeader({ header }: EtcdClient, revision: number = 0): KvHeader {
+  return {
+    cluster: clusterOf(header),
+    server: 0,
+    term: Number(header.raftTerm),
+    revision: revision || Number(header.revision),
+  };
+}

@@ -1,0 +1,101 @@
+import { type KvReplicasOk, KvStanding, KvStatus } from "../gen/kv.ts";
+import { PROCEDURES } from "../procedures.ts";
+import { refusal } from "../refusal.ts";
+import { confirmRights } from "./access.ts";
+import { type EtcdAnswers, okWith } from "./answer.ts";
+import { sleep, within } from "./errand.ts";
+import { Refused, unless } from "./errors.ts";
+import type { EtcdMembers } from "./members.ts";
+import { COMPACT } from "./protocol.ts";
+import { type EtcdParts, EtcdReader } from "./reader.ts";
+import type { Waits } from "./waits.ts";
+import type { EtcdWatchers } from "./watchers.ts";
+
+export interface ClusterParts extends EtcdParts {
+  readonly members: EtcdMembers;
+  readonly watchers: EtcdWatchers;
+  readonly waits: Waits;
+}
+
+const REPLICAS_PAUSE_MS = { least: 5, most: 200 };
+
+/** The procedures that are about etcd's cluster as a whole. */
+export function clusterAnswers(parts: ClusterParts): EtcdAnswers<"members" | "replicas" | "compact"> {
+  const { etcd, watchers, waits } = parts;
+  return {
+    async members({ consistency }, errand) {
+      await new EtcdReader(parts, errand, 0, consistency).read();
+      const { members, leader, latest } = await parts.members.look();
+      return okWith({
+        leader,
+        lastIndex: Number(latest?.raftIndex ?? 0),
+        members: members.map(({ seat }) => seat),
+      });
+    },
+    async replicas(args, errand, context) {
+      await new EtcdReader(parts, errand).read();
+      if (args.revision > errand.revision) return refusal(KvStatus.KV_FUTURE_REVISION);
+      const count = (signal: AbortSignal): Promise<KvReplicasOk> =>
+        countReplicas(parts, args.revision, signal);
+      return okWith(
+        await waits.run(context, (gone) =>
+          within(etcd.clock, PROCEDURES.replicas.waitMs!(args), count, gone),
+        ),
+      );
+    },
+    async compact({ revision }, errand) {
+      await confirmRights(parts, errand);
+      const done = await etcd.ask(errand, "guarded", COMPACT, { revision }).catch(unless("COMPACTED"));
+      const oldest = done === undefined ? await new EtcdReader(parts, errand).oldest(revision - 1) : revision;
+      watchers.compacted(oldest);
+      return okWith({ oldest });
+    },
+  };
+}
+
+async function countReplicas(
+  { etcd, members }: ClusterParts,
+  revision: number,
+  signal: AbortSignal,
+): Promise<KvReplicasOk> {
+  for (let pauseMs = REPLICAS_PAUSE_MS.least; ; pauseMs = Math.min(2 * pauseMs, REPLICAS_PAUSE_MS.most)) {
+    const voters = (await members.look()).members.filter(({ seat }) => seat.standing === KvStanding.KV_VOTER);
+    if (voters.length === 0)
+      throw new Refused(KvStatus.KV_UNAVAILABLE, "etcd does not say who its members are");
+    const having = voters.filter(({ status }) => Number(status?.header?.revision ?? 0) >= revision).length;
+    const mayGrow = having < voters.filter(({ seat }) => seat.reachable).length;
+    // A revision that can be read is on a majority of the disks, whoever answers now.
+    if (!mayGrow || signal.aborted)
+      return { replicas: Math.max(having, Math.floor(voters.length / 2) + 1), members: voters.length };
+    await sleep(etcd.clock, pauseMs);
+  }
+}
+
+function leftToEtcd(advice: string): () => Promise<never> {
+  return () =>
+    Promise.reject(new Refused(KvStatus.KV_INVALID, `this server is a gateway to etcd: ${advice}`));
+}
+
+const snapshots = leftToEtcd("make backups with etcdctl snapshot save");
+const settings = leftToEtcd(
+  "history and quota are flags of etcd, --auto-compaction-retention and --quota-backend-bytes",
+);
+
+/** What is done with etcd's own tools. */
+export const LEFT_TO_ETCD: EtcdAnswers<
+  | "changeMembers"
+  | "moveLeader"
+  | "snapshotOpen"
+  | "snapshotRead"
+  | "snapshotHistory"
+  | "settings"
+  | "changeSettings"
+> = {
+  changeMembers: leftToEtcd("change its members with etcdctl member"),
+  moveLeader: leftToEtcd("move its leader with etcdctl move-leader"),
+  snapshotOpen: snapshots,
+  snapshotRead: snapshots,
+  snapshotHistory: snapshots,
+  settings,
+  changeSettings: settings,
+};

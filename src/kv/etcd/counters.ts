@@ -1,0 +1,40 @@
+import type { Compare, RequestOp } from "../gen/etcd.ts";
+import type { KvPair } from "../gen/kv.ts";
+import { toLatin1 } from "../store/latin1.ts";
+import { isAt } from "./guards.ts";
+import { NO_KEY } from "./keys.ts";
+import { pairsIn } from "./pair.ts";
+import type { EtcdReader } from "./reader.ts";
+
+/**
+ * Numbers for numbered keys and for places in queues. Sundial's own store takes the revision of the write;
+ * etcd tells that only afterwards, so counters keep a number from being given twice.
+ */
+export class Counters {
+  /** At least the revision that was read, so numbers and revisions stay close. */
+  readonly last: number;
+  readonly guards: readonly Compare[];
+  private readonly keys: readonly Uint8Array[];
+
+  /** @param keys  see `counterKey` */
+  static async read(reader: EtcdReader, keys: readonly Uint8Array[]): Promise<Counters> {
+    const distinct = [...new Map(keys.map((key) => [toLatin1(key), key])).values()];
+    const responses = distinct.length === 0 ? [] : await reader.read(distinct.map((key) => ({ key })));
+    return new Counters(
+      distinct,
+      responses.map((response) => pairsIn(response)[0]),
+      reader.revision,
+    );
+  }
+
+  private constructor(keys: readonly Uint8Array[], pairs: readonly (KvPair | undefined)[], revision: number) {
+    this.keys = keys;
+    this.last = Math.max(revision, ...pairs.map((pair) => Number(toLatin1(pair?.value ?? NO_KEY)) || 0));
+    this.guards = keys.map((key, at) => isAt(key, pairs[at]?.modRevision ?? 0));
+  }
+
+  /** What to write when `count` numbers after `last` are given. */
+  advance(count: number): RequestOp[] {
+    return this.keys.map((key) => ({ put: { key, value: Buffer.from(String(this.last + count)) } }));
+  }
+}

@@ -1,0 +1,160 @@
+import type { CallContext } from "../../oncrpc/procedure.ts";
+import type { KvLimits } from "../arguments.ts";
+import { KV_ALARM_CERTIFICATE, KV_TEXT_MAX, type KvHeader, KvStatus, type KvV1Handlers } from "../gen/kv.ts";
+import type { Clock, Random } from "../ports.ts";
+import { type ArgsOf, handlersFrom, PROCEDURES } from "../procedures.ts";
+import { refusal } from "../refusal.ts";
+import type { KvEngine } from "../server/client-port.ts";
+import type { ServerEvent } from "../server/events.ts";
+import { type Reports, reportAnswers } from "../service/reports.ts";
+import type { Access } from "../state/access.ts";
+import { etcdAccessAnswers } from "./access.ts";
+import { type EtcdAnswers, gatewayHeader, type RefusableName } from "./answer.ts";
+import { EtcdClient, type EtcdOptions } from "./client.ts";
+import { type ClusterParts, clusterAnswers, LEFT_TO_ETCD } from "./cluster-answers.ts";
+import type { Errand } from "./errand.ts";
+import { Refused } from "./errors.ts";
+import { EtcdHealth } from "./health.ts";
+import { KeyTurns } from "./key-turns.ts";
+import { etcdLeaseAnswers } from "./leases.ts";
+import { lockAnswers } from "./locks.ts";
+import { EtcdMembers } from "./members.ts";
+import { OwnLeases } from "./own-leases.ts";
+import { pairWriteAnswers } from "./pair-writes.ts";
+import { readAnswers } from "./reads.ts";
+import { StoredRights } from "./stored-rights.ts";
+import { transactionAnswers } from "./transactions.ts";
+import { Waits } from "./waits.ts";
+import { EtcdWatchers } from "./watchers.ts";
+import type { WriterParts } from "./writer.ts";
+
+export interface EtcdEngineOptions {
+  readonly etcd: EtcdOptions;
+  readonly requestTimeoutMs: number;
+  readonly limits: KvLimits;
+  readonly watchersLimit: number;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly reports: Reports;
+  readonly certificatesEndSoon: () => boolean;
+  readonly onEvent: (event: ServerEvent) => void;
+}
+
+/** Calls that are at etcd at a time, those that wait for changes aside. More are answered KV_BUSY. */
+const UNDER_WAY = { calls: 2_048, bytes: 64 << 20 };
+
+/** The KV program, served from an etcd cluster. It keeps nothing that another gateway would need. */
+export class EtcdEngine implements KvEngine {
+  readonly kv: KvV1Handlers;
+  readonly health: EtcdHealth;
+  private readonly parts: ClusterParts & WriterParts;
+  private readonly limits: KvLimits;
+  private readonly underWay = { calls: 0, bytes: 0 };
+
+  constructor(options: EtcdEngineOptions) {
+    const { clock, random, limits } = options;
+    const etcd = new EtcdClient(options.etcd, clock, options.requestTimeoutMs);
+    const rights = new StoredRights();
+    const waits = new Waits(options.watchersLimit);
+    const watchers = new EtcdWatchers({ etcd, rights }, waits, limits.rangeBytes);
+    const members = new EtcdMembers(etcd, options.etcd.tls);
+    const parts = {
+      etcd,
+      rights,
+      waits,
+      watchers,
+      members,
+      random,
+      leases: new OwnLeases(etcd, random),
+      turns: new KeyTurns(),
+    };
+    this.parts = parts;
+    this.limits = limits;
+    this.health = new EtcdHealth(parts, options.onEvent);
+    const answers: EtcdAnswers<RefusableName> = {
+      ...readAnswers(parts, limits),
+      ...pairWriteAnswers(parts),
+      ...transactionAnswers(parts),
+      ...etcdLeaseAnswers(parts),
+      ...lockAnswers(parts, waits),
+      ...etcdAccessAnswers(parts),
+      ...clusterAnswers(parts),
+      ...LEFT_TO_ETCD,
+      watch: (args, errand, context) => watchers.watch(args, errand, context),
+    };
+    this.kv = {
+      ...handlersFrom((name) => this.handlerOf(name as RefusableName, answers) as never),
+      ...reportAnswers(() => this.header, options.reports),
+      null: () => {},
+      status: async () => {
+        const status = await this.health.status();
+        const alarms = status.alarms | (options.certificatesEndSoon() ? KV_ALARM_CERTIFICATE : 0);
+        return { header: this.header, status: { ...status, alarms } };
+      },
+    };
+  }
+
+  get access(): Access {
+    return this.parts.rights.access;
+  }
+
+  get header(): KvHeader {
+    return gatewayHeader(this.parts.etcd);
+  }
+
+  async catchUp(): Promise<boolean> {
+    return (await this.health.read()) === undefined;
+  }
+
+  /** Answers the calls that wait. */
+  leave(): void {
+    this.health.stop();
+    this.parts.waits.stop();
+  }
+
+  stop(): void {
+    this.parts.watchers.end(new Refused(KvStatus.KV_UNAVAILABLE));
+    this.parts.members.close();
+    this.parts.etcd.close();
+  }
+
+  private handlerOf<N extends RefusableName>(
+    name: N,
+    answers: EtcdAnswers<RefusableName>,
+  ): (args: ArgsOf<N>, context: CallContext) => Promise<unknown> {
+    const { problem, waitMs } = PROCEDURES[name];
+    const {
+      parts: { etcd },
+      underWay,
+    } = this;
+    return async (args, context) => {
+      const errand = etcd.errand();
+      const [calls, bytes] = waitMs === undefined ? [1, context.argBytes.length] : [0, 0];
+      let result: unknown = problem?.(args, this.limits);
+      if (calls > 0 && (underWay.calls >= UNDER_WAY.calls || underWay.bytes > UNDER_WAY.bytes))
+        result ??= refusal(KvStatus.KV_BUSY);
+      underWay.calls += calls;
+      underWay.bytes += bytes;
+      try {
+        result ??= await answers[name](args, errand, context);
+      } catch (error) {
+        if (!(error instanceof Refused)) throw error;
+        result = refusalFor(error, errand);
+      } finally {
+        underWay.calls -= calls;
+        underWay.bytes -= bytes;
+      }
+      return { header: gatewayHeader(etcd, errand.revision), result };
+    };
+  }
+}
+
+/** Every status but KV_UNCERTAIN promises that nothing was changed. */
+function refusalFor({ status, message }: Refused, { mayBeApplied }: Errand): unknown {
+  const text = mayBeApplied ? `the write may or may not have been applied: ${message}` : message;
+  // A character that is cut in two comes back with three bytes.
+  return refusal(
+    mayBeApplied ? KvStatus.KV_UNCERTAIN : status,
+    Buffer.from(text).toString("utf8", 0, KV_TEXT_MAX - 3),
+  );
+}

@@ -1,0 +1,150 @@
+import { KvStatus } from "../gen/kv.ts";
+import { statusText } from "../refusal.ts";
+
+export type EtcdErrorCode =
+  /** This member cannot serve now; another one may, or this one later. */
+  | "UNREACHABLE"
+  | "NO_LEADER"
+  | "NO_ANSWER"
+  | "BUSY"
+  | "TOKEN_OLD"
+  | "NO_AUTHENTICATION"
+  | "NOT_AUTHENTICATED"
+  | "DENIED"
+  | "NO_SPACE"
+  | "REQUEST_TOO_LARGE"
+  | "RESPONSE_TOO_LARGE"
+  | "COMPACTED"
+  | "FUTURE_REVISION"
+  | "NO_LEASE"
+  | "LEASE_EXISTS";
+
+/** Ends a call of a client with a status other than KV_OK. */
+export class Refused extends Error {
+  override readonly name: string = "Refused";
+  readonly status: KvStatus;
+
+  constructor(status: KvStatus, message: string = statusText(status)) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** What etcd, or the way to it, has made of a request. */
+export class EtcdError extends Refused {
+  override readonly name: string = "EtcdError";
+  readonly code: EtcdErrorCode;
+
+  constructor(code: EtcdErrorCode, status: KvStatus, message?: string) {
+    super(status, message);
+    this.code = code;
+  }
+
+  get isPassing(): boolean {
+    return ["UNREACHABLE", "NO_LEADER", "NO_ANSWER", "BUSY", "TOKEN_OLD"].includes(this.code);
+  }
+}
+
+export function hasCode(error: unknown, code: EtcdErrorCode): error is EtcdError {
+  return error instanceof EtcdError && error.code === code;
+}
+
+/** For `catch`: undefined in place of one kind of error. */
+export function unless(code: EtcdErrorCode): (error: unknown) => undefined {
+  return (error) => {
+    if (hasCode(error, code)) return undefined;
+    throw error;
+  };
+}
+
+export function compactedAt(oldest: number): EtcdError {
+  const message = `history was compacted: the oldest revision that can be read is ${oldest}`;
+  return new EtcdError("COMPACTED", KvStatus.KV_COMPACTED, message);
+}
+
+export const ETCD_FULL =
+  "etcd is full (its alarm NOSPACE); reads go on; make room with etcdctl del, compact and defrag, then etcdctl alarm disarm";
+
+const { KV_UNAVAILABLE, KV_INVALID, KV_TOO_LARGE } = KvStatus;
+
+/** etcd's errors share a few gRPC codes; its own client tells them apart by their texts, too. */
+const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = [
+  [
+    /etcdserver: no leader/,
+    "NO_LEADER",
+    KV_UNAVAILABLE,
+    "etcd has no leader: is a majority of its members up?",
+  ],
+  [
+    /not supported for learner/,
+    "UNREACHABLE",
+    KV_UNAVAILABLE,
+    "this member of etcd is a learner: name voters in --etcd",
+  ],
+  [/too many requests/, "BUSY", KvStatus.KV_BUSY, "etcd has too much to do; try again a little later"],
+  [
+    /invalid auth token|revision (of auth store|in header) is old|user name is empty/,
+    "TOKEN_OLD",
+    KV_UNAVAILABLE,
+    "etcd wants to know who calls: start kv_server with --etcd-user or --etcd-cert",
+  ],
+  [/authentication is not enabled/, "NO_AUTHENTICATION", KV_UNAVAILABLE],
+  [
+    /authentication failed/,
+    "NOT_AUTHENTICATED",
+    KV_UNAVAILABLE,
+    "etcd does not accept the name and password of --etcd-user",
+  ],
+  [
+    /(etcdserver|auth): permission denied/,
+    "DENIED",
+    KV_INVALID,
+    "etcd denies this to the gateway's user, who needs these keys, the prefix __sundial/, and for watching the right to read all keys",
+  ],
+  [/database space exceeded/, "NO_SPACE", KvStatus.KV_NO_SPACE, ETCD_FULL],
+  [
+    /too many operations/,
+    "REQUEST_TOO_LARGE",
+    KV_TOO_LARGE,
+    "this takes more checks or operations than etcd allows in one transaction (its --max-txn-ops, 128 by default)",
+  ],
+  [
+    /request is too large|grpc: received message larger/,
+    "REQUEST_TOO_LARGE",
+    KV_TOO_LARGE,
+    "the request is larger than etcd allows (its --max-request-bytes, 1.5 MiB by default)",
+  ],
+  [
+    /^Received message larger/,
+    "RESPONSE_TOO_LARGE",
+    KV_TOO_LARGE,
+    "this reads too much from etcd at once; ask for less",
+  ],
+  [/revision has been compacted/, "COMPACTED", KvStatus.KV_COMPACTED],
+  [/is a future revision/, "FUTURE_REVISION", KvStatus.KV_FUTURE_REVISION],
+  [/lease not found/, "NO_LEASE", KvStatus.KV_GONE],
+  [/lease already exists/, "LEASE_EXISTS", KvStatus.KV_BUSY],
+];
+
+/** What grpc-js says of a request that it has not sent. With any other text, a write may have been applied. */
+const NOT_SENT =
+  /^No connection established|^Name resolution failed|Waiting for LB pick|waiting for name resolution/;
+
+/** @param details  of a gRPC status, or why etcd has cancelled a watch */
+export function etcdErrorOf(url: string, details: string): EtcdError {
+  const known = KNOWN.find(([pattern]) => pattern.test(details));
+  if (known !== undefined) return new EtcdError(known[1], known[2], known[3]);
+  const code = NOT_SENT.test(details) ? "UNREACHABLE" : "NO_ANSWER";
+  return new EtcdError(code, KV_UNAVAILABLE, `etcd at ${url}: ${reasonIn(details)}`);
+}
+
+function reasonIn(details: string): string {
+  if (/deadline exceeded/i.test(details)) return "no answer in time";
+  if (details.includes("ECONNREFUSED")) return "connection refused";
+  if (details.startsWith("Name resolution failed")) return "the name was not found";
+  const reason = (/Last error: (?:Error: )?(.*?)\.? Resolution note/s.exec(details)?.[1] ?? details)
+    .replace(/\s+/g, " ")
+    .trim();
+  if (!details.startsWith("No connection established")) return reason;
+  return `no connection (${reason}); check http:// or https://, --etcd-cacert, --etcd-cert and --etcd-key`;
+}

@@ -1,0 +1,153 @@
+import type { KeySpan } from "../arguments.ts";
+import { KV_VALUE_MAX, type KvPair } from "../gen/kv.ts";
+import type { CheckedStore } from "../state/checks.ts";
+import type { DraftBase, FirstKeys } from "../state/draft.ts";
+import { toLatin1 } from "../store/latin1.ts";
+import type { KeyPlace } from "../store/pairs.ts";
+import { unless } from "./errors.ts";
+import { keyAfter, rangesOf } from "./keys.ts";
+import { leaseIdOf } from "./leases.ts";
+import { type EtcdPair, pairsIn } from "./pair.ts";
+import type { EtcdReader } from "./reader.ts";
+
+/** Interrupts a computation that needs something which has not been fetched yet. */
+class NotFetched {
+  readonly fetch: () => Promise<unknown>;
+
+  constructor(fetch: () => Promise<unknown>) {
+    this.fetch = fetch;
+  }
+}
+
+/** The first keys of a span, as they were fetched. */
+export interface Listing extends FirstKeys {
+  readonly span: KeySpan;
+  readonly limit: number;
+}
+
+/**
+ * etcd as of one revision, for the code that decides transactions in Sundial's own store. That code does not
+ * wait, so `compute` runs it until it misses something, fetches that, and runs it again.
+ */
+export class FetchedStore implements DraftBase, CheckedStore {
+  lastNumber = 0;
+  readonly reader: EtcdReader;
+  /** By their keys in latin1; undefined: there is no such key. Heads may lack their values. */
+  private readonly heads = new Map<string, EtcdPair | undefined>();
+  private readonly pairs = new Map<string, EtcdPair | undefined>();
+  private readonly listings = new Map<string, Listing>();
+  private readonly counts = new Map<string, number>();
+  private readonly changes = new Map<string, boolean | "gone">();
+  /** Values that are missed are most likely those of this listing, in order. */
+  private latest: Listing | undefined;
+
+  constructor(reader: EtcdReader) {
+    this.reader = reader;
+  }
+
+  /** @param computation  must change nothing but what it makes itself */
+  async compute<T>(computation: () => T): Promise<T> {
+    for (;;) {
+      try {
+        return computation();
+      } catch (thrown) {
+        if (!(thrown instanceof NotFetched)) throw thrown;
+        await thrown.fetch();
+      }
+    }
+  }
+
+  /** Fetches keys that will be needed, by one request. Afterwards the reader has its revision. */
+  async fetch(wanted: readonly { readonly key: Uint8Array; readonly keysOnly: boolean }[]): Promise<void> {
+    const requests = new Map<string, (typeof wanted)[number]>();
+    for (const request of wanted) {
+      const name = toLatin1(request.key);
+      const isKnown = request.keysOnly ? this.heads.has(name) || requests.has(name) : this.pairs.has(name);
+      if (!isKnown) requests.set(name, request);
+    }
+    if (requests.size === 0 && this.reader.revision !== 0) return;
+    const responses = await this.reader.read([...requests.values()]);
+    for (const [at, [name, { keysOnly }]] of [...requests].entries()) {
+      const [pair] = pairsIn(responses[at]);
+      this.heads.set(name, pair);
+      if (!keysOnly || pair === undefined) this.pairs.set(name, pair);
+    }
+  }
+
+  head(key: Uint8Array): EtcdPair | undefined {
+    const name = toLatin1(key);
+    if (this.heads.has(name)) return this.heads.get(name);
+    throw new NotFetched(() => this.fetch([{ key, keysOnly: true }]));
+  }
+
+  get(key: Uint8Array): EtcdPair | undefined {
+    const name = toLatin1(key);
+    if (this.pairs.has(name)) return this.pairs.get(name);
+    throw new NotFetched(() => this.fetchValuesFrom(key));
+  }
+
+  locate(key: Uint8Array): KeyPlace {
+    return { key, place: 0, modRevision: this.head(key)?.modRevision ?? 0 };
+  }
+
+  ageOf(key: Uint8Array): Pick<KvPair, "createRevision" | "keyVersion"> {
+    return this.head(key) ?? { createRevision: 0, keyVersion: 0 };
+  }
+
+  hasLease(key: Uint8Array, lease: Uint8Array): boolean {
+    return this.head(key)?.lease === (lease.length === 0 ? "0" : leaseIdOf(lease));
+  }
+
+  keys(span: KeySpan, limit: number): FirstKeys {
+    const known = this.listingOf(span);
+    if (known === undefined || (known.more && known.limit < limit))
+      throw new NotFetched(() => this.fetchKeys(span, limit));
+    this.latest = known;
+    return { keys: known.keys.slice(0, limit), more: known.more || known.keys.length > limit };
+  }
+
+  /** All that `keys` has seen of a span. */
+  listingOf(span: KeySpan): Listing | undefined {
+    return this.listings.get(spanName(span));
+  }
+
+  count(span: KeySpan): number {
+    return fetched(this.counts, spanName(span), () => this.reader.count(span));
+  }
+
+  changedSince(span: KeySpan, revision: number): boolean | "gone" {
+    if (revision >= this.reader.revision) return false;
+    return fetched(this.changes, `${revision} ${spanName(span)}`, async () => {
+      const newer = { minModRevision: revision + 1, limit: 1, keysOnly: true };
+      const responses = await this.reader.read(rangesOf(span).map((range) => ({ ...range, ...newer })));
+      if (responses.flatMap(pairsIn).length > 0) return true;
+      // All keys of now were there then. If there were more, some have been deleted.
+      const before = await this.reader.at(Math.max(1, revision)).count(span).catch(unless("COMPACTED"));
+      return before === undefined ? "gone" : before !== (await this.reader.count(span));
+    });
+  }
+
+  private async fetchKeys(span: KeySpan, limit: number): Promise<void> {
+    const { pairs, more } = await this.reader.page(span, { limit, keysOnly: true });
+    for (const pair of pairs) this.heads.set(toLatin1(pair.key), pair);
+    this.listings.set(spanName(span), { span, limit, keys: pairs.map(({ key }) => key), more });
+  }
+
+  private async fetchValuesFrom(key: Uint8Array): Promise<void> {
+    const { keys = [] } = this.latest ?? {};
+    const at = keys.findIndex((listed) => Buffer.compare(listed, key) === 0);
+    if (at === -1) return this.fetch([{ key, keysOnly: false }]);
+    const span = { start: key, end: keyAfter(keys.at(-1)!) };
+    const { pairs } = await this.reader.fill(span, { limit: keys.length - at }, KV_VALUE_MAX);
+    for (const pair of pairs) this.pairs.set(toLatin1(pair.key), pair);
+  }
+}
+
+function fetched<T>(known: Map<string, T>, name: string, fetch: () => Promise<T>): T {
+  if (known.has(name)) return known.get(name)!;
+  throw new NotFetched(async () => known.set(name, await fetch()));
+}
+
+function spanName({ start, end }: KeySpan): string {
+  return `${start.length} ${toLatin1(start)}${toLatin1(end)}`;
+}

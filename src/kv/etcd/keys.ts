@@ -1,0 +1,68 @@
+import { crc32 } from "node:zlib";
+import type { KeySpan } from "../arguments.ts";
+import { KvStatus } from "../gen/kv.ts";
+import { endOfPrefix } from "../key-prefix.ts";
+import { Refused } from "./errors.ts";
+
+/*
+ * Clients' keys are etcd's keys, unchanged. One prefix belongs to the gateways (`idl/gateway.x`), and is cut
+ * out of every span.
+ */
+
+const PREFIX = "__sundial/";
+const RESERVED = { start: Buffer.from(PREFIX), end: endOfPrefix(Buffer.from(PREFIX)) };
+/** As a key it is the first one; as the end of a range it lies after the last one. */
+const ZERO = Buffer.of(0);
+
+export const NO_KEY: Uint8Array = new Uint8Array(0);
+export const ACCESS_KEY: Buffer = Buffer.from(`${PREFIX}access`);
+
+/** Keys as etcd names them. */
+export interface EtcdRange {
+  readonly key: Uint8Array;
+  readonly rangeEnd: Uint8Array;
+}
+
+export const ALL_KEYS: EtcdRange = { key: ZERO, rangeEnd: ZERO };
+
+export function sessionKey(session: Uint8Array): Buffer {
+  return Buffer.from(`${PREFIX}session/${Buffer.from(session).toString("hex")}`);
+}
+
+/** Counters stay for ever, so there is a fixed number of them; a single one would make all queues wait for each other. */
+export function counterKey(name: Uint8Array): Buffer {
+  return Buffer.from(`${PREFIX}number/${Buffer.of(crc32(name) & 0xff).toString("hex")}`);
+}
+
+export function isReserved(key: Uint8Array): boolean {
+  return key[0] === RESERVED.start[0] && RESERVED.start.equals(key.subarray(0, PREFIX.length));
+}
+
+/** @throws Refused */
+export function requireOrdinary(key: Uint8Array): void {
+  if (isReserved(key))
+    throw new Refused(KvStatus.KV_INVALID, `keys that begin with ${PREFIX} are reserved on etcd`);
+}
+
+/** A span without the reserved keys: none, one or two ranges, in order. */
+export function rangesOf({ start, end }: KeySpan): EtcdRange[] {
+  const key = start.length === 0 ? ZERO : start;
+  const isBefore = (one: Uint8Array, bound: Uint8Array): boolean =>
+    bound.length === 0 || Buffer.compare(one, bound) < 0;
+  return [
+    { key, rangeEnd: isBefore(RESERVED.start, end) ? RESERVED.start : end },
+    { key: isBefore(key, RESERVED.end) ? RESERVED.end : key, rangeEnd: end },
+  ]
+    .filter((range) => isBefore(range.key, range.rangeEnd))
+    .map((range) => (range.rangeEnd.length === 0 ? { ...range, rangeEnd: ZERO } : range));
+}
+
+/** The first key after this one. */
+export function keyAfter(key: Uint8Array): Buffer {
+  return Buffer.concat([key, ZERO]);
+}
+
+/** For a message. */
+export function shownKey(key: Uint8Array): string {
+  return JSON.stringify(Buffer.from(key.subarray(0, 100)).toString());
+}

@@ -1,0 +1,130 @@
+import { type KvLeaseState, KvStatus } from "../gen/kv.ts";
+import { refusal } from "../refusal.ts";
+import { confirmRights } from "./access.ts";
+import { type EtcdAnswers, okWith } from "./answer.ts";
+import type { EtcdClient } from "./client.ts";
+import { type Errand, within } from "./errand.ts";
+import { etcdErrorOf, Refused, unless } from "./errors.ts";
+import { isOwnLease, ttlSeconds } from "./own-leases.ts";
+import { LEASE_GRANT, LEASE_KEEP_ALIVE, LEASE_LEASES, LEASE_REVOKE, LEASE_TIME_TO_LIVE } from "./protocol.ts";
+import { type EtcdParts, EtcdReader } from "./reader.ts";
+
+/** etcd is asked about each lease by itself, so an answer to KV_LEASES has fewer than it could carry. */
+const LISTED_MAX = 500;
+const AT_ONCE = 100;
+
+/**
+ * etcd's id for the name of a lease. The first bit does not count: etcd 3.4 forgets leases with negative ids
+ * when it is restarted.
+ * @throws Refused
+ */
+export function leaseIdOf(name: Uint8Array): string {
+  const id = String(BigInt.asUintN(63, Buffer.from(name).readBigUInt64BE()));
+  if (id !== "0" && !isOwnLease(id)) return id;
+  throw new Refused(KvStatus.KV_INVALID, "this name of a lease is reserved on etcd: draw another one");
+}
+
+function leaseNameOf(id: bigint): Buffer {
+  const name = Buffer.alloc(8);
+  name.writeBigUInt64BE(id);
+  return name;
+}
+
+/** etcd's own clients can have leases that last longer than 32 bits of milliseconds. */
+function millisecondsOf(seconds: string): number {
+  return Math.min(Math.max(0, Number(seconds) * 1_000), 0xffff_ffff);
+}
+
+/** Lets leases begin anew. Resolves with the time of each in milliseconds; 0: it had ended. */
+export function keepAlive(etcd: EtcdClient, errand: Errand, ids: readonly string[]): Promise<number[]> {
+  // etcd answers in order, so a second try goes on where the first one stopped.
+  const times: number[] = [];
+  return etcd.persist(errand, "repeatable", (endpoint, envelope, timeoutMs) =>
+    within(etcd.clock, timeoutMs, async (signal) => {
+      const requests = ids.slice(times.length).map((id) => ({ id }));
+      for await (const { ttl } of endpoint.stream(LEASE_KEEP_ALIVE, requests, envelope, signal))
+        if (times.push(millisecondsOf(ttl)) === ids.length) return times;
+      throw etcdErrorOf(endpoint.url, "deadline exceeded");
+    }),
+  );
+}
+
+/** Clients' leases are etcd's leases. */
+export function etcdLeaseAnswers(
+  parts: EtcdParts,
+): EtcdAnswers<"leaseGrant" | "leaseRenew" | "leaseRevoke" | "leases"> {
+  const { etcd } = parts;
+  const stateOf = async (errand: Errand, id: string): Promise<KvLeaseState> => {
+    const { ttl, grantedTtl, keys } = await etcd.ask(errand, "repeatable", LEASE_TIME_TO_LIVE, {
+      id,
+      keys: true,
+    });
+    return {
+      lease: leaseNameOf(BigInt(id)),
+      ttlMs: millisecondsOf(grantedTtl),
+      leftMs: millisecondsOf(ttl),
+      keys: keys.length,
+    };
+  };
+  return {
+    async leaseGrant({ lease, ttlMs }, errand) {
+      const id = leaseIdOf(lease);
+      await confirmRights(parts, errand);
+      for (;;) {
+        const granting = etcd.ask(errand, "repeatable", LEASE_GRANT, { id, ttl: ttlSeconds(ttlMs) });
+        if ((await granting.catch(unless("LEASE_EXISTS"))) !== undefined) return { status: KvStatus.KV_OK };
+        const [hasMs = 0] = await keepAlive(etcd, errand, [id]);
+        if (hasMs >= ttlMs) return { status: KvStatus.KV_OK };
+        if (hasMs > 0)
+          return refusal(
+            KvStatus.KV_INVALID,
+            `the lease has ${hasMs} ms, and etcd cannot change the time of a lease: begin another one`,
+          );
+      }
+    },
+    async leaseRenew({ leases }, errand) {
+      await confirmRights(parts, errand);
+      return okWith({ ttlMs: await keepAlive(etcd, errand, leases.map(leaseIdOf)) });
+    },
+    async leaseRevoke({ leases, onlyLate }, errand) {
+      await confirmRights(parts, errand);
+      const ok = { ended: 0, deleted: 0 };
+      // etcd ends the late ones by itself.
+      await someAtOnce(onlyLate ? [] : [...new Set(leases.map(leaseIdOf))], async (id) => {
+        const { keys } = await stateOf(errand, id);
+        if ((await etcd.ask(errand, "guarded", LEASE_REVOKE, { id }).catch(unless("NO_LEASE"))) === undefined)
+          return;
+        errand.mayBeApplied = true;
+        ok.ended += 1;
+        ok.deleted += keys;
+      });
+      return okWith(ok);
+    },
+    async leases({ from, consistency }, errand) {
+      // A member lists what it has; after a linearizable read it has all.
+      await new EtcdReader(parts, errand, 0, consistency).read();
+      const first = Buffer.from(from).readBigUInt64BE();
+      const { leases } = await etcd.ask(errand, "repeatable", LEASE_LEASES, {});
+      const ids = leases
+        .filter(({ id }) => !isOwnLease(id))
+        .map(({ id }) => BigInt(id))
+        .filter((id) => id >= first)
+        .sort((a, b) => (a < b ? -1 : 1));
+      const states = await someAtOnce(ids.slice(0, LISTED_MAX), (id) => stateOf(errand, String(id)));
+      return okWith({
+        leases: states.filter(({ ttlMs }) => ttlMs > 0),
+        next: leaseNameOf(ids[LISTED_MAX] ?? 0n),
+      });
+    },
+  };
+}
+
+async function someAtOnce<Item, Result>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = [];
+  for (let at = 0; at < items.length; at += AT_ONCE)
+    results.push(...(await Promise.all(items.slice(at, at + AT_ONCE).map(work))));
+  return results;
+}

@@ -1,0 +1,92 @@
+import {
+  KV_DELETE,
+  KV_PUT,
+  type KvCondition,
+  type KvDeleteArgs,
+  type KvDeleteResult,
+  type KvPair,
+  type KvPutArgs,
+  type KvPutResult,
+  KvStatus,
+  KvWhen,
+  kvDeleteResultCodec,
+  kvPutResultCodec,
+} from "../gen/kv.ts";
+import { refusal } from "../refusal.ts";
+import { type EtcdAnswers, okWith } from "./answer.ts";
+import { unless } from "./errors.ts";
+import { isAt, isPresent } from "./guards.ts";
+import { requireOrdinary } from "./keys.ts";
+import { isOwnLease, type OwnLeases } from "./own-leases.ts";
+import { pairsIn } from "./pair.ts";
+import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
+
+/** KV_PUT and KV_DELETE. As a rule each is one request: nothing is read first, unless the guards fail. */
+export function pairWriteAnswers(parts: WriterParts): EtcdAnswers<"put" | "delete"> {
+  return {
+    put: (args, errand, context) => new WriteOnce(parts, args, errand, context, putOf(args)).run(),
+    delete: (args, errand, context) =>
+      new WriteOnce(parts, args, errand, context, deleteOf(args, parts.leases)).run(),
+  };
+}
+
+function putOf({ key, value, condition }: KvPutArgs): EtcdWrite<KvPutResult> {
+  requireOrdinary(key);
+  const wanted = wantedBy(condition);
+  const done = (revision: number, before: KvPair | undefined): KvPutResult =>
+    okWith({ revision, prevRevision: before?.modRevision ?? 0, keyVersion: (before?.keyVersion ?? 0) + 1 });
+  return {
+    ...{ proc: KV_PUT.proc, codec: kvPutResultCodec, contended: [] },
+    async plan(reader, isFirst) {
+      if (!isFirst && wanted !== undefined) {
+        const modRevision = (await reader.head(key))?.modRevision ?? 0;
+        if (modRevision !== wanted) return { status: KvStatus.KV_CONFLICT, modRevision };
+      }
+      return {
+        guards: wanted === undefined ? [] : [isAt(key, wanted)],
+        ops: [{ range: { key, keysOnly: true } }, { put: { key, value } }],
+        result: (revision, [before]) => done(revision, pairsIn(before)[0]),
+      };
+    },
+    async again(reader, revision) {
+      const reading = reader.at(revision - 1).head(key);
+      const result = await reading.then((before) => done(revision, before), unless("COMPACTED"));
+      return result ?? okWith({ revision, prevRevision: wanted ?? 0, keyVersion: 0 });
+    },
+  };
+}
+
+function deleteOf({ key, condition }: KvDeleteArgs, leases: OwnLeases): EtcdWrite<KvDeleteResult> {
+  requireOrdinary(key);
+  const wanted = wantedBy(condition);
+  return {
+    ...{ proc: KV_DELETE.proc, codec: kvDeleteResultCodec, contended: [] },
+    async plan(reader, isFirst) {
+      if (!isFirst || wanted === 0) {
+        const modRevision = (await reader.head(key))?.modRevision ?? 0;
+        if (modRevision !== (wanted ?? modRevision)) return { status: KvStatus.KV_CONFLICT, modRevision };
+        if (modRevision === 0) return refusal(KvStatus.KV_NOT_FOUND);
+      }
+      return {
+        guards: [wanted === undefined ? isPresent(key) : isAt(key, wanted)],
+        ops: [{ range: { key, keysOnly: true } }, { deleteRange: { key } }],
+        result(revision, [before]) {
+          const { modRevision: prevRevision, lease } = pairsIn(before)[0]!;
+          if (isOwnLease(lease, "place")) leases.discard(lease);
+          return okWith({ revision, prevRevision });
+        },
+      };
+    },
+    async again(reader, revision) {
+      const before = await reader
+        .at(revision - 1)
+        .head(key)
+        .catch(unless("COMPACTED"));
+      return okWith({ revision, prevRevision: before?.modRevision ?? wanted ?? 0 });
+    },
+  };
+}
+
+function wantedBy(condition: KvCondition): number | undefined {
+  return condition.when === KvWhen.KV_ALWAYS ? undefined : condition.modRevision;
+}

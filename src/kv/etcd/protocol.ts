@@ -1,0 +1,48 @@
+import { createRequire } from "node:module";
+import { fileURLToPath } from "node:url";
+import type * as Grpc from "@grpc/grpc-js";
+import type * as Loader from "@grpc/proto-loader";
+import type * as pb from "../gen/etcd.ts";
+
+// In the one file of kv_server an import would come first, and servers without etcd would load gRPC too.
+const load = createRequire(import.meta.url);
+export const grpc: typeof Grpc = load("@grpc/grpc-js");
+const loader: typeof Loader = load("@grpc/proto-loader");
+
+/** `idl/` lies beside `src/` and `dist/`. Ids have 64 bits, so such numbers come as text. */
+const SERVICES = loader.loadSync(fileURLToPath(new URL("../../../idl/etcd.proto", import.meta.url)), {
+  longs: String,
+  enums: String,
+  defaults: true,
+});
+
+export type Method<Request, Response> = Grpc.MethodDefinition<Request, Response>;
+
+function method<Request, Response>(service: string, name: string): Method<Request, Response> {
+  return (SERVICES[`etcdserverpb.${service}`] as Grpc.ServiceDefinition)[name]!;
+}
+
+export const TXN: Method<pb.TxnRequest, pb.TxnResponse__Output> = method("KV", "Txn");
+export const COMPACT: Method<pb.CompactionRequest, pb.Done__Output> = method("KV", "Compact");
+export const WATCH: Method<pb.WatchRequest, pb.WatchResponse__Output> = method("Watch", "Watch");
+export const LEASE_GRANT: Method<pb.LeaseGrantRequest, pb.LeaseResponse__Output> = method(
+  "Lease",
+  "LeaseGrant",
+);
+export const LEASE_REVOKE: Method<pb.LeaseId, pb.Done__Output> = method("Lease", "LeaseRevoke");
+export const LEASE_KEEP_ALIVE: Method<pb.LeaseId, pb.LeaseResponse__Output> = method(
+  "Lease",
+  "LeaseKeepAlive",
+);
+export const LEASE_TIME_TO_LIVE: Method<pb.LeaseTimeToLiveRequest, pb.LeaseTimeToLiveResponse__Output> =
+  method("Lease", "LeaseTimeToLive");
+export const LEASE_LEASES: Method<pb.Nothing, pb.LeaseLeasesResponse__Output> = method(
+  "Lease",
+  "LeaseLeases",
+);
+export const MEMBER_LIST: Method<pb.Nothing, pb.MemberListResponse__Output> = method("Cluster", "MemberList");
+export const MEMBER_STATUS: Method<pb.Nothing, pb.StatusResponse__Output> = method("Maintenance", "Status");
+export const AUTHENTICATE: Method<pb.AuthenticateRequest, pb.AuthenticateResponse__Output> = method(
+  "Auth",
+  "Authenticate",
+);

@@ -1,0 +1,163 @@
+import type { KeySpan, KvLimits } from "../arguments.ts";
+import {
+  KV_RANGE_MAX,
+  type KvGetArgs,
+  type KvListArgs,
+  type KvListOk,
+  KvListWhat,
+  type KvPair,
+  type KvRangeArgs,
+  KvStatus,
+} from "../gen/kv.ts";
+import { endOfPrefix } from "../key-prefix.ts";
+import { refusal } from "../refusal.ts";
+import { keysLeft, levelOf } from "../store/list-search.ts";
+import { type EtcdAnswers, okWith, type ResultOf } from "./answer.ts";
+import type { Errand } from "./errand.ts";
+import { compactedAt, Refused, unless } from "./errors.ts";
+import { isReserved, keyAfter, NO_KEY } from "./keys.ts";
+import { bytesOf, type EtcdPair, isCarriable, requireCarriable } from "./pair.ts";
+import { type EtcdParts, EtcdReader } from "./reader.ts";
+
+/** Keys that are fetched at a time for a list by level. Those that lie in one level are fetched in vain. */
+const LEVEL_PAGE = 250;
+/** After this many keys a count with a limit says where to go on. */
+const COUNT_PAGE = 10_000;
+
+type Listed = Partial<Omit<KvListOk, "revision">>;
+
+export function readAnswers(
+  parts: EtcdParts,
+  { rangeBytes }: KvLimits,
+): EtcdAnswers<"get" | "range" | "list"> {
+  /** @param gone  the status for a compacted revision: clients of the first procedures do not know KV_COMPACTED */
+  const reading =
+    <Args extends Pick<KvGetArgs, "revision" | "consistency">, Result>(
+      gone: KvStatus,
+      read: (reader: EtcdReader, args: Args, errand: Errand) => Promise<Result>,
+    ) =>
+    async (args: Args, errand: Errand): Promise<Result> => {
+      for (;;) {
+        const reader = new EtcdReader(parts, errand, args.revision, args.consistency);
+        const result = await read(reader, args, errand).catch(unless("COMPACTED"));
+        if (result !== undefined) return result;
+        // Else a compaction came between two requests for the present.
+        if (args.revision !== 0)
+          throw new Refused(gone, compactedAt(await reader.oldest(args.revision)).message);
+      }
+    };
+  return {
+    get: reading(KvStatus.KV_INVALID, async (reader, { key }: KvGetArgs): Promise<ResultOf<"get">> => {
+      const pair = await reader.get(key);
+      if (pair === undefined || isReserved(key)) return refusal(KvStatus.KV_NOT_FOUND);
+      requireCarriable(pair);
+      return { status: KvStatus.KV_OK, pair };
+    }),
+    range: reading(KvStatus.KV_INVALID, async (reader, args: KvRangeArgs) => {
+      const page = await reader.fill(args, { limit: limitOf(args) }, rangeBytes);
+      const pairs = fitting(page.pairs, rangeBytes);
+      return okWith({
+        pairs,
+        more: page.more || pairs.length < page.pairs.length,
+        revision: reader.revision,
+      });
+    }),
+    list: reading(KvStatus.KV_COMPACTED, async (reader, args: KvListArgs, errand) => {
+      const listed = await list(reader, args, rangeBytes, errand);
+      const { pairs = [], keys = [], count = pairs.length + keys.length, next = NO_KEY } = listed;
+      return okWith({ pairs, keys, count, next, revision: reader.revision });
+    }),
+  };
+}
+
+function limitOf({ limit }: { readonly limit: number }): number {
+  return Math.min(limit || KV_RANGE_MAX, KV_RANGE_MAX);
+}
+
+/** As many of the pairs as an answer can carry, and at least one. */
+function fitting(pairs: readonly EtcdPair[], limitBytes: number): EtcdPair[] {
+  if (pairs.length > 0) requireCarriable(pairs[0]!);
+  let bytes = 0;
+  const end = pairs.findIndex((pair, at) => {
+    bytes += bytesOf(pair);
+    return at > 0 && (bytes > limitBytes || !isCarriable(pair));
+  });
+  return pairs.slice(0, end === -1 ? undefined : end);
+}
+
+async function list(
+  reader: EtcdReader,
+  args: KvListArgs,
+  limitBytes: number,
+  errand: Errand,
+): Promise<Listed> {
+  const { what, from, backwards: isBackwards } = args;
+  const { start, end = NO_KEY } = keysLeft({ ...args.span, from, isBackwards });
+  const span = { start, end };
+  if (what === KvListWhat.KV_LIST_LEVELS) return levels(reader, args, span, limitBytes, errand);
+  if (what === KvListWhat.KV_LIST_COUNT) {
+    const count = await reader.count(span);
+    if (args.limit === 0 || count <= args.limit) return { count };
+    const limit = Math.min(args.limit, COUNT_PAGE);
+    const { pairs } = await reader.page(span, { limit: limit + 1, keysOnly: true, isBackwards });
+    return { count: limit, next: keyOf(pairs[limit]) };
+  }
+  const keysOnly = what === KvListWhat.KV_LIST_KEYS;
+  // The pair after the last one says where to go on.
+  const page = await reader.fill(span, { limit: limitOf(args) + 1, keysOnly, isBackwards }, limitBytes);
+  const pairs = fitting(page.pairs.slice(0, limitOf(args)), limitBytes);
+  const next = keyOf(
+    page.pairs[pairs.length] ??
+      (page.more ? await following(reader, span, pairs.at(-1)!, isBackwards) : undefined),
+  );
+  return keysOnly ? { keys: pairs.map(({ key }) => key), next } : { pairs, next };
+}
+
+async function following(
+  reader: EtcdReader,
+  { start, end }: KeySpan,
+  { key }: KvPair,
+  isBackwards: boolean,
+): Promise<EtcdPair | undefined> {
+  const rest = isBackwards ? { start, end: key } : { start: keyAfter(key), end };
+  return (await reader.page(rest, { limit: 1, keysOnly: true, isBackwards })).pairs[0];
+}
+
+function keyOf(pair: KvPair | undefined): Uint8Array {
+  if (pair !== undefined) requireCarriable({ ...pair, value: NO_KEY });
+  return pair?.key ?? NO_KEY;
+}
+
+async function levels(
+  reader: EtcdReader,
+  args: KvListArgs,
+  span: KeySpan,
+  limitBytes: number,
+  errand: Errand,
+): Promise<Listed> {
+  const { separator, backwards: isBackwards } = args;
+  const hurryMs = errand.leftMs / 2;
+  const keys: Uint8Array[] = [];
+  let bytes = 0;
+  for (let { start, end } = span; ; ) {
+    const { pairs, more } = await reader.page(
+      { start, end },
+      { limit: LEVEL_PAGE, keysOnly: true, isBackwards },
+    );
+    let level = 0;
+    for (const pair of pairs) {
+      level = levelOf(pair.key, { start: args.span.start, separator });
+      const entry = level === 0 ? pair.key : pair.key.subarray(0, level);
+      if (Buffer.compare(entry, keys.at(-1) ?? NO_KEY) === 0) continue;
+      bytes += entry.length;
+      const isFull = keys.length === limitOf(args) || bytes > limitBytes || errand.leftMs < hurryMs;
+      if (isFull && keys.length > 0) return { keys, next: keyOf(pair) };
+      keys.push(keyOf({ ...pair, key: entry }));
+    }
+    if (!more) return { keys };
+    const last = keys.at(-1)!;
+    if (isBackwards) end = last;
+    else start = level === 0 ? keyAfter(last) : endOfPrefix(last);
+    if (!isBackwards && start.length === 0) return { keys };
+  }
+}

@@ -1,0 +1,60 @@
+import type { KeyValue__Output } from "../gen/etcd.ts";
+import { type KvEvent, KvEventKind, type KvPair } from "../gen/kv.ts";
+import type { Envelope, EtcdEndpoint } from "./endpoint.ts";
+import { compactedAt, etcdErrorOf } from "./errors.ts";
+import { ACCESS_KEY, ALL_KEYS, isReserved } from "./keys.ts";
+import { pairOf } from "./pair.ts";
+import { WATCH } from "./protocol.ts";
+import type { StoredRights } from "./stored-rights.ts";
+
+/** All changes of one revision, without those of reserved keys. */
+export interface EtcdRevision {
+  readonly revision: number;
+  readonly events: KvEvent[];
+}
+
+export interface RevisionsQuery {
+  /** The last revision that is not wanted. */
+  readonly after: number;
+  readonly withPrevious: boolean;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Every revision of etcd after a given one, whole and in order, some at a time.
+ *
+ * It watches all keys. Only so does the gateway know how far it has heard: a watch of some keys is silent
+ * whether or not it has caught up, and in etcd 3.4 a report of progress can overtake events.
+ *
+ * @throws EtcdError
+ */
+export async function* revisionsFrom(
+  endpoint: EtcdEndpoint,
+  envelope: Envelope,
+  rights: StoredRights,
+  { after, withPrevious, signal }: RevisionsQuery,
+): AsyncGenerator<EtcdRevision[], void> {
+  // It begins one early: etcd lets a watch begin at the compacted revision, whose deletions it may have lost.
+  const create = { ...ALL_KEYS, startRevision: Math.max(1, after), prevKv: withPrevious, fragment: true };
+  const revisions: EtcdRevision[] = [];
+  for await (const response of endpoint.stream(WATCH, [{ create }], envelope, signal)) {
+    if (response.compactRevision !== "0") throw compactedAt(Number(response.compactRevision));
+    if (response.canceled) throw etcdErrorOf(endpoint.url, response.cancelReason);
+    for (const { type, kv, prevKv } of response.events) {
+      const pair = owned(kv!);
+      const revision = pair.modRevision;
+      if (revision <= after) continue;
+      if (revisions.at(-1)?.revision !== revision) revisions.push({ revision, events: [] });
+      const kind = type === "PUT" ? KvEventKind.KV_EVENT_PUT : KvEventKind.KV_EVENT_DELETE;
+      if (!isReserved(pair.key))
+        revisions.at(-1)!.events.push({ kind, pair, previous: prevKv && owned(prevKv) });
+      else if (ACCESS_KEY.equals(pair.key)) rights.learn(type === "PUT" ? pair : undefined, revision);
+    }
+    yield revisions.splice(0, response.fragment ? revisions.length - 1 : revisions.length);
+  }
+}
+
+/** A view would keep the whole message in memory. */
+function owned(kv: KeyValue__Output): KvPair {
+  return pairOf({ ...kv, key: Buffer.from(kv.key), value: Buffer.from(kv.value) });
+}

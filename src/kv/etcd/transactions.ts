@@ -1,0 +1,187 @@
+import type { RequestOp } from "../gen/etcd.ts";
+import {
+  KV_TXN,
+  type KvBranch,
+  type KvCheck,
+  KvField,
+  type KvOp,
+  KvOpKind,
+  type KvOpResult,
+  KvStatus,
+  type KvTxnResult,
+  kvTxnResultCodec,
+} from "../gen/kv.ts";
+import { refusal } from "../refusal.ts";
+import { failedChecks } from "../state/checks.ts";
+import { Draft, type Drafted, SAME_LEASE, TransactionRefusal } from "../state/draft.ts";
+import { runOperations, withRevision } from "../state/operations.ts";
+import { toLatin1 } from "../store/latin1.ts";
+import { numberedKey } from "../transaction.ts";
+import { type EtcdAnswers, okWith } from "./answer.ts";
+import { Counters } from "./counters.ts";
+import { Refused, unless } from "./errors.ts";
+import { FetchedStore } from "./fetched-store.ts";
+import { counterKey, keyAfter, rangesOf, requireOrdinary } from "./keys.ts";
+import { leaseIdOf } from "./leases.ts";
+import { requireCarriable } from "./pair.ts";
+import type { EtcdReader } from "./reader.ts";
+import { guardsOf, isBulkDeletion, isOfSpan, readsKey } from "./transaction-guards.ts";
+import { type EtcdWrite, type WriteNotes, WriteOnce, type WritePlan, type WriterParts } from "./writer.ts";
+
+/**
+ * KV_TXN. etcd has no branches, sums or numbered keys, so the gateway reads, decides by the code of Sundial's
+ * own store, and writes the changes under guards.
+ */
+export function transactionAnswers(parts: WriterParts): EtcdAnswers<"txn"> {
+  return {
+    txn: (args, errand, context) =>
+      new WriteOnce(parts, args, errand, context, transactionOf(args.branches)).run(),
+  };
+}
+
+function transactionOf(branches: readonly KvBranch[]): EtcdWrite<KvTxnResult> {
+  const ops = branches.flatMap((branch) => branch.ops);
+  const items = [...branches.flatMap(({ checks }) => checks), ...ops];
+  for (const item of items) if (!isOfSpan(item)) requireOrdinary(item.key);
+  const written = new Set(
+    ops
+      .filter(({ kind }) => kind !== KvOpKind.KV_OP_GET && kind !== KvOpKind.KV_OP_RANGE)
+      .map(({ key }) => toLatin1(key)),
+  );
+  const readAndWritten = items.filter(
+    (item) => (readsKey(item) || isOfSpan(item)) && written.has(toLatin1(item.key)),
+  );
+  return {
+    ...{ proc: KV_TXN.proc, codec: kvTxnResultCodec },
+    contended: [...readAndWritten.map(({ key }) => key), ...countersOf(ops)],
+    plan: (reader) =>
+      planOf(new FetchedStore(reader), branches).catch((error: unknown) => {
+        // What the store holds is in the way. That is a result, to be recorded like any other.
+        const isResult =
+          error instanceof TransactionRefusal ||
+          (error instanceof Refused && error.status === KvStatus.KV_TOO_LARGE);
+        if (isResult) return refusal(error.status as TransactionRefusal["status"], error.message);
+        throw error;
+      }),
+    again: (reader, revision, notes) => replay(reader, branches[notes.branch]!.ops, revision, notes),
+  };
+}
+
+function countersOf(ops: readonly KvOp[]): Buffer[] {
+  return ops.filter(({ kind }) => kind === KvOpKind.KV_OP_PUT_NUMBERED).map(({ key }) => counterKey(key));
+}
+
+async function planOf(
+  store: FetchedStore,
+  branches: readonly KvBranch[],
+): Promise<WritePlan<KvTxnResult> | KvTxnResult> {
+  const { reader } = store;
+  await fetchKeys(store, [...branches.flatMap(({ checks }) => checks), ...branches[0]!.ops]);
+  const failed = await store.compute(() => failedChecks(store, branches));
+  const branch = failed.length;
+  if (branch === branches.length) return { status: KvStatus.KV_CONFLICT, failed };
+  const { checks, ops } = branches[branch]!;
+  const numbered = countersOf(ops);
+  const counters = await Counters.read(reader, numbered);
+  const { results, changes } = await draftOf(store, ops, counters.last);
+  const notes = { branch, number: counters.last, readRevision: changes.length === 0 ? reader.revision : 0 };
+  if (changes.length === 0)
+    return { guards: [], ops: [], notes, result: () => done(branch, reader.revision, results) };
+  const deciding = [...failed.map((at, earlier) => branches[earlier]!.checks[at]!), ...checks];
+  return {
+    guards: [...(await store.compute(() => guardsOf(store, deciding, ops, results))), ...counters.guards],
+    ops: [...requestsFor(store, ops, changes), ...counters.advance(numbered.length)],
+    notes,
+    // The pairs of spans are not guarded, so they may have been others by then.
+    result: (revision) =>
+      revision === reader.revision + 1 || !ops.some(isOfSpan)
+        ? done(branch, revision, results)
+        : replay(reader, ops, revision, notes),
+  };
+}
+
+function fetchKeys(store: FetchedStore, items: readonly (KvCheck | KvOp)[]): Promise<void> {
+  const needsValue = (item: KvCheck | KvOp): boolean =>
+    "field" in item
+      ? item.field === KvField.KV_VALUE || item.field === KvField.KV_NUMBER
+      : item.kind === KvOpKind.KV_OP_GET || item.kind === KvOpKind.KV_OP_ADD;
+  return store.fetch(
+    items.filter((item) => !isOfSpan(item)).map((item) => ({ key: item.key, keysOnly: !needsValue(item) })),
+  );
+}
+
+async function draftOf(
+  store: FetchedStore,
+  ops: readonly KvOp[],
+  lastNumber: number,
+): Promise<{ results: KvOpResult[]; changes: Drafted[] }> {
+  let number = lastNumber;
+  await fetchKeys(
+    store,
+    ops.map((op) =>
+      op.kind === KvOpKind.KV_OP_PUT_NUMBERED ? { ...op, key: numberedKey(op.key, ++number) } : op,
+    ),
+  );
+  store.lastNumber = lastNumber;
+  return store.compute(() => {
+    const draft = new Draft(store);
+    const results = runOperations(draft, ops);
+    for (const { pairs } of results) pairs.forEach(requireCarriable);
+    return { results, changes: draft.changes() };
+  });
+}
+
+function done(branch: number, revision: number, results: readonly KvOpResult[]): KvTxnResult {
+  return okWith({ branch, revision, results: results.map((result) => withRevision(result, revision)) });
+}
+
+/** The results of a branch that was carried out at `revision`, from the store as it was just before. */
+async function replay(
+  reader: EtcdReader,
+  ops: readonly KvOp[],
+  revision: number,
+  { branch, number, readRevision }: WriteNotes,
+): Promise<KvTxnResult> {
+  const before = reader.at(readRevision || revision - 1);
+  const after = reader.at(readRevision || revision);
+  const resultsOf = async (): Promise<KvOpResult[]> => {
+    if (!isBulkDeletion(ops)) return (await draftOf(new FetchedStore(before), ops, number)).results;
+    const span = { start: ops[0]!.key, end: ops[0]!.end };
+    const [had, has] = await Promise.all([before.count(span), after.count(span)]);
+    return [{ pairs: [], more: has > 0, number: had - has }];
+  };
+  return done(branch, after.revision, (await resultsOf().catch(unless("COMPACTED"))) ?? []);
+}
+
+/**
+ * etcd's operations for the changes. Neighbours that a span deletes go by one operation; it must not reach over
+ * a key that is put, since etcd lets a transaction write a key only once.
+ */
+function requestsFor(store: FetchedStore, ops: readonly KvOp[], changes: readonly Drafted[]): RequestOp[] {
+  const successors = new Map<string, string>();
+  for (const { kind, key, end } of ops) {
+    const keys = kind === KvOpKind.KV_OP_DELETE_SPAN ? store.listingOf({ start: key, end })!.keys : [];
+    for (let at = 1; at < keys.length; at++) successors.set(toLatin1(keys[at - 1]!), toLatin1(keys[at]!));
+  }
+  const puts: RequestOp[] = [];
+  const runs: { first: Uint8Array; last: Uint8Array }[] = [];
+  let run: (typeof runs)[number] | undefined;
+  for (const {
+    at: { key },
+    value,
+    lease,
+  } of [...changes].sort((a, b) => Buffer.compare(a.at.key, b.at.key))) {
+    if (value !== null) {
+      const id = lease === SAME_LEASE ? store.head(key)?.lease : lease && leaseIdOf(lease);
+      puts.push({ put: { key, value, lease: id ?? "0" } });
+      run = undefined;
+    } else if (run !== undefined && successors.get(toLatin1(run.last)) === toLatin1(key)) {
+      run.last = key;
+    } else {
+      run = { first: key, last: key };
+      runs.push(run);
+    }
+  }
+  const ranges = runs.flatMap(({ first, last }) => rangesOf({ start: first, end: keyAfter(last) }));
+  return [...ranges.map((deleteRange) => ({ deleteRange })), ...puts];
+}

@@ -1,0 +1,39 @@
+import type { CallContext } from "../../oncrpc/procedure.ts";
+import { KvStatus } from "../gen/kv.ts";
+import { WatcherPlaces } from "../service/watcher-places.ts";
+import { Refused } from "./errors.ts";
+
+/** The calls that wait for something to happen. They end early when their caller hangs up or the gateway stops. */
+export class Waits {
+  private readonly places: WatcherPlaces;
+  private readonly current = new Set<AbortController>();
+  private isStopping = false;
+
+  /** @param limit  connections that may be there for nothing but waiting */
+  constructor(limit: number) {
+    this.places = new WatcherPlaces(limit);
+  }
+
+  /** @throws Refused (the promise) */
+  async run<T>(context: CallContext, wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    if (this.isStopping)
+      throw new Refused(KvStatus.KV_UNAVAILABLE, "this gateway is stopping; ask another one");
+    if (!this.places.enter(context.peer))
+      throw new Refused(KvStatus.KV_BUSY, "too many clients wait at this gateway; ask another one");
+    const controller = new AbortController();
+    const forget = context.onGone(() => controller.abort());
+    this.current.add(controller);
+    try {
+      return await wait(controller.signal);
+    } finally {
+      forget();
+      this.current.delete(controller);
+      this.places.leave(context.peer);
+    }
+  }
+
+  stop(): void {
+    this.isStopping = true;
+    for (const controller of this.current) controller.abort();
+  }
+}

@@ -1,0 +1,102 @@
+import {
+  KV_EVENTS_MAX,
+  KV_ITEM_MAX,
+  KV_WATCH_NO_DELETES,
+  KV_WATCH_NO_PUTS,
+  KV_WATCH_NO_VALUES,
+  type KvEvent,
+  KvEventKind,
+  type KvPair,
+  KvStatus,
+  type KvWatchArgs,
+} from "../gen/kv.ts";
+import { spanMatcher } from "../node/span-index.ts";
+import { okWith, type ResultOf } from "./answer.ts";
+import { Refused } from "./errors.ts";
+import { NO_KEY } from "./keys.ts";
+import { bytesOf, isCarriable, requireCarriable } from "./pair.ts";
+import type { EtcdRevision } from "./revisions.ts";
+
+/** Collects the events for one answer to KV_WATCH: whole revisions, as long as there is room. */
+export class WatchAnswer {
+  /** The first revision that it has not seen. */
+  next: number;
+  /** The revision `next` has no room in it. */
+  isFull = false;
+  private readonly events: KvEvent[] = [];
+  private readonly flags: number;
+  private readonly hasKey: (key: Uint8Array) => boolean;
+  private room: number;
+  /** Of the revision that had no room. */
+  private leftOver: readonly KvEvent[] = [];
+
+  constructor({ from, spans, flags }: KvWatchArgs, limitBytes: number) {
+    this.next = from;
+    this.flags = flags;
+    this.hasKey = spanMatcher(spans);
+    this.room = limitBytes;
+  }
+
+  get hasNews(): boolean {
+    return this.isFull || this.events.length > 0;
+  }
+
+  /** Revisions must come in order; one that comes again is passed over. */
+  add({ revision, events: all }: EtcdRevision): void {
+    if (this.isFull || revision < this.next) return;
+    const events = all.filter((event) => this.wants(event)).map((event) => this.shaped(event));
+    let bytes = events.reduce((sum, { pair }) => sum + bytesOf(pair), 0);
+    const previousBytes = events.reduce(
+      (sum, { previous }) => sum + (previous === null ? 0 : bytesOf(previous)),
+      0,
+    );
+    const fits = this.events.length === 0 ? bytes <= KV_ITEM_MAX : bytes + previousBytes <= this.room;
+    this.next = revision;
+    if (
+      !fits ||
+      this.events.length + events.length > KV_EVENTS_MAX ||
+      !events.every(({ pair }) => isCarriable(pair))
+    ) {
+      this.isFull = true;
+      this.leftOver = events;
+      return;
+    }
+    for (const event of events) {
+      bytes += event.previous === null ? 0 : bytesOf(event.previous);
+      this.events.push(events.length > 1 && bytes > this.room ? { ...event, previous: null } : event);
+    }
+    this.room -= bytes;
+    this.next = revision + 1;
+  }
+
+  /** It has been shown all revisions up to this one that concern it. */
+  skipThrough(revision: number): void {
+    if (!this.isFull) this.next = Math.max(this.next, revision + 1);
+  }
+
+  /** @throws Refused where a client of etcd has changed more in one revision than any answer can carry */
+  result(): ResultOf<"watch"> {
+    const { events, next, leftOver } = this;
+    if (events.length > 0 || !this.isFull) return okWith({ events, next });
+    for (const { pair } of leftOver) requireCarriable(pair);
+    throw new Refused(
+      KvStatus.KV_TOO_LARGE,
+      `revision ${next} of etcd changes ${leftOver.length} of these keys, more than an answer can carry; read the state, and watch from the revision after it`,
+    );
+  }
+
+  private wants({ kind, pair }: KvEvent): boolean {
+    const unwanted = kind === KvEventKind.KV_EVENT_PUT ? KV_WATCH_NO_PUTS : KV_WATCH_NO_DELETES;
+    return (this.flags & unwanted) === 0 && this.hasKey(pair.key);
+  }
+
+  private shaped({ kind, pair, previous }: KvEvent): KvEvent {
+    const shown = (one: KvPair): KvPair =>
+      this.flags & KV_WATCH_NO_VALUES ? { ...one, value: NO_KEY } : one;
+    return {
+      kind,
+      pair: shown(pair),
+      previous: previous !== null && isCarriable(shown(previous)) ? shown(previous) : null,
+    };
+  }
+}

@@ -1,0 +1,161 @@
+import type { CallContext } from "../../oncrpc/procedure.ts";
+import { KV_WAIT_MAX_MS, KV_WATCH_PREVIOUS, KvStatus, type KvWatchArgs } from "../gen/kv.ts";
+import { PROCEDURES } from "../procedures.ts";
+import { refusal } from "../refusal.ts";
+import { clusterOf, okWith, type ResultOf } from "./answer.ts";
+import { ChangeFeed } from "./change-feed.ts";
+import { type Errand, within } from "./errand.ts";
+import { etcdErrorOf, hasCode, Refused } from "./errors.ts";
+import { type EtcdParts, EtcdReader } from "./reader.ts";
+import { type EtcdRevision, revisionsFrom } from "./revisions.ts";
+import type { Waits } from "./waits.ts";
+import { WatchAnswer } from "./watch-answer.ts";
+
+/** A feed that nobody has asked for in this time is ended. No call waits that long. */
+const IDLE_MS = 2 * KV_WAIT_MAX_MS;
+const BEHIND = "etcd does not send its changes in time; try again or elsewhere";
+
+/** KV_WATCH: recent and coming changes from a shared feed, older ones from a watch of etcd for that one call. */
+export class EtcdWatchers {
+  private readonly parts: EtcdParts;
+  private readonly waits: Waits;
+  private readonly limitBytes: number;
+  /** By whether they have previous values, for each of which etcd has to read its store. */
+  private readonly feeds = new Map<boolean, { readonly feed: ChangeFeed; usedMs: number }>();
+
+  constructor(parts: EtcdParts, waits: Waits, limitBytes: number) {
+    this.parts = parts;
+    this.waits = waits;
+    this.limitBytes = limitBytes;
+  }
+
+  async watch(args: KvWatchArgs, errand: Errand, context: CallContext): Promise<ResultOf<"watch">> {
+    const withPrevious = (args.flags & KV_WATCH_PREVIOUS) !== 0;
+    const feed = await this.feed(errand, withPrevious);
+    if (args.cluster !== 0 && args.cluster !== clusterOf(this.parts.etcd.header))
+      return refusal(KvStatus.KV_OTHER_CLUSTER);
+    if (args.from === 0) return okWith({ events: [], next: (await this.present(errand)) + 1 });
+    const answer = new WatchAnswer(args, this.limitBytes);
+    await this.waits.run(context, async (signal) => {
+      // Nothing is written at etcd's revision 1.
+      answer.skipThrough(1);
+      if (answer.next <= feed.after) await this.readHistory(errand, answer, feed, withPrevious, signal);
+      if (answer.next <= feed.after) return;
+      for (const revision of feed.since(answer.next)) {
+        answer.add(revision);
+        if (answer.isFull) break;
+      }
+      if (answer.hasNews) answer.skipThrough(feed.through);
+      else await this.wait(errand, answer, feed, args, signal);
+    });
+    errand.revision = Math.max(errand.revision, feed.through);
+    return answer.result();
+  }
+
+  /** Is told etcd's revision every second or so. */
+  check(present: number): void {
+    for (const [withPrevious, { feed, usedMs }] of this.feeds) {
+      feed.check(present);
+      if (this.parts.etcd.clock.nowMs() - usedMs < IDLE_MS) continue;
+      feed.end(new Refused(KvStatus.KV_UNAVAILABLE, BEHIND));
+      this.feeds.delete(withPrevious);
+    }
+  }
+
+  /** Changes up to `revision` are not to be told any more. */
+  compacted(revision: number): void {
+    for (const { feed } of this.feeds.values()) feed.after = Math.max(feed.after, revision);
+  }
+
+  /** Ends the feeds, and with them the calls that wait. Later calls begin new ones. */
+  end(why: Refused): void {
+    for (const { feed } of this.feeds.values()) feed.end(why);
+    this.feeds.clear();
+  }
+
+  private async present(errand: Errand): Promise<number> {
+    await new EtcdReader(this.parts, errand).read();
+    return errand.revision;
+  }
+
+  private async feed(errand: Errand, withPrevious: boolean): Promise<ChangeFeed> {
+    const living = (): ChangeFeed | undefined => {
+      const feed = this.feeds.get(withPrevious)?.feed;
+      return feed?.failure === undefined ? feed : undefined;
+    };
+    const present = living() === undefined ? await this.present(errand) : 0;
+    const feed = living() ?? new ChangeFeed(this.parts, present, withPrevious);
+    this.feeds.set(withPrevious, { feed, usedMs: this.parts.etcd.clock.nowMs() });
+    return feed;
+  }
+
+  /** Goes on until the answer is full, the feed has the rest, or one try's time is over. */
+  private readHistory(
+    errand: Errand,
+    answer: WatchAnswer,
+    feed: ChangeFeed,
+    withPrevious: boolean,
+    gone: AbortSignal,
+  ): Promise<void> {
+    const { etcd, rights } = this.parts;
+    const first = answer.next;
+    return etcd.persist(errand, "repeatable", (endpoint, envelope, timeoutMs) =>
+      within(
+        etcd.clock,
+        timeoutMs,
+        async (signal) => {
+          for await (const revisions of revisionsFrom(endpoint, envelope, rights, {
+            after: answer.next - 1,
+            withPrevious,
+            signal,
+          })) {
+            for (const revision of revisions) answer.add(revision);
+            if (answer.isFull || answer.next > feed.after) return;
+          }
+          if (answer.next === first && !gone.aborted) throw etcdErrorOf(endpoint.url, "deadline exceeded");
+        },
+        gone,
+      ),
+    );
+  }
+
+  private async wait(
+    errand: Errand,
+    answer: WatchAnswer,
+    feed: ChangeFeed,
+    args: KvWatchArgs,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { clock } = this.parts.etcd;
+    const waitMs = PROCEDURES.watch.waitMs!(args);
+    let wake = (): void => {};
+    const woken = new Promise<void>((resolve) => {
+      wake = resolve;
+    });
+    const hear = (revision: EtcdRevision): void => {
+      const { hasNews: hadNews } = answer;
+      answer.add(revision);
+      if (answer.isFull || (answer.hasNews && args.gatherMs === 0)) wake();
+      else if (answer.hasNews && !hadNews) cleanUps.push(clock.after(Math.min(args.gatherMs, waitMs), wake));
+    };
+    const cleanUps = [feed.listen({ spans: args.spans, hear }, wake), clock.after(waitMs, wake)];
+    signal.addEventListener("abort", wake);
+    try {
+      if (feed.failure === undefined && !signal.aborted) await errand.aside(() => woken);
+      if (!answer.hasNews && !signal.aborted) await this.confirmSilence(errand, feed);
+      answer.skipThrough(feed.through);
+    } finally {
+      for (const cleanUp of cleanUps) cleanUp();
+    }
+  }
+
+  /** An answer without changes means that there were none. */
+  private async confirmSilence(errand: Errand, feed: ChangeFeed): Promise<void> {
+    const present = feed.failure === undefined ? await this.present(errand) : 0;
+    await feed.reach(present, errand.leftMs);
+    // That the feed has fallen behind a compaction says nothing of this caller, who asks again.
+    if (hasCode(feed.failure, "COMPACTED")) return;
+    if (feed.failure !== undefined) throw feed.failure;
+    if (feed.through < present) throw new Refused(KvStatus.KV_UNAVAILABLE, BEHIND);
+  }
+}

@@ -1,0 +1,202 @@
+import { crc32 } from "node:zlib";
+import type { CallContext } from "../../oncrpc/procedure.ts";
+import { type Codec, decodeXdr, encodeXdr } from "../../xdr/index.ts";
+import type { Compare, RequestOp, ResponseOp__Output, TxnResponse__Output } from "../gen/etcd.ts";
+import { type GatewayWrite, gatewayWriteCodec } from "../gen/gateway.ts";
+import { KvStatus } from "../gen/kv.ts";
+import type { Random } from "../ports.ts";
+import { refusal } from "../refusal.ts";
+import { hasSession } from "../service/routes.ts";
+import { OTHER_CALL } from "../state/transactions.ts";
+import { requireRights } from "./access.ts";
+import { type Errand, sleep } from "./errand.ts";
+import { hasCode, Refused, unless } from "./errors.ts";
+import { isAt } from "./guards.ts";
+import type { KeyTurns } from "./key-turns.ts";
+import { ACCESS_KEY, NO_KEY, sessionKey } from "./keys.ts";
+import type { OwnLeases } from "./own-leases.ts";
+import { type EtcdPair, pairsIn } from "./pair.ts";
+import { TXN } from "./protocol.ts";
+import { type EtcdParts, EtcdReader } from "./reader.ts";
+
+/** What a session's record says of a write besides its revision, see `idl/gateway.x`. */
+export type WriteNotes = Pick<GatewayWrite, "branch" | "number" | "readRevision">;
+
+/** One transaction of etcd that would carry a write out. */
+export interface WritePlan<Result> {
+  readonly guards: readonly Compare[];
+  readonly ops: readonly RequestOp[];
+  readonly notes?: Partial<WriteNotes>;
+  /** @param responses  to `ops` */
+  result(revision: number, responses: readonly ResponseOp__Output[]): Result | Promise<Result>;
+}
+
+export interface EtcdWrite<Result> {
+  readonly proc: number;
+  readonly codec: Codec<Result>;
+  /** The keys that its guards depend on, see `KeyTurns`. */
+  readonly contended: readonly Uint8Array[];
+  /**
+   * Decides what to do; called again whenever the guards have failed.
+   * @returns a result instead of a plan: the write is refused
+   */
+  plan(reader: EtcdReader, isFirst: boolean): Promise<WritePlan<Result> | Result>;
+  /** The result of a write that was carried out before, at `revision`. */
+  again(reader: EtcdReader, revision: number, notes: WriteNotes): Promise<Result>;
+}
+
+export interface WriterParts extends EtcdParts {
+  readonly leases: OwnLeases;
+  readonly turns: KeyTurns;
+  readonly random: Random;
+}
+
+interface InSession {
+  readonly session: Uint8Array;
+  readonly sequence: number;
+}
+
+const NO_NOTES: WriteNotes = { branch: 0, number: 0, readRevision: 0 };
+const PAUSE_MAX_MS = 32;
+/** With less of the call's time left, a write is not sent: it would only end as uncertain. */
+const LAST_SHARE = 0.1;
+const CONTENDED =
+  "too many writes depend on the same keys, and etcd takes them one at a time; nothing was written; try again";
+
+/**
+ * Carries a write out exactly once. The transaction that writes is guarded by the session's record, and
+ * replaces it. A refusal is recorded too, or a copy of the call that comes late could still be applied.
+ */
+export class WriteOnce<Result extends { readonly status: KvStatus }> {
+  private readonly parts: WriterParts;
+  private readonly errand: Errand;
+  private readonly write: EtcdWrite<Result>;
+  /** Of the session's record; undefined: there is no session. */
+  private readonly key: Buffer | undefined;
+  private readonly sequence: number;
+  private readonly checksum: number;
+  /** Against which the caller was checked. */
+  private readonly rightsVersion: number;
+  private readonly lastMs: number;
+
+  constructor(
+    parts: WriterParts,
+    args: InSession,
+    errand: Errand,
+    { argBytes }: CallContext,
+    write: EtcdWrite<Result>,
+  ) {
+    this.parts = parts;
+    this.errand = errand;
+    this.write = write;
+    this.key = hasSession(args) ? sessionKey(args.session) : undefined;
+    this.sequence = args.sequence;
+    this.checksum = crc32(argBytes, write.proc);
+    this.rightsVersion = parts.rights.access.version;
+    this.lastMs = errand.leftMs * LAST_SHARE;
+  }
+
+  /** @throws Refused (the promise) */
+  async run(): Promise<Result> {
+    const { contended } = this.write;
+    try {
+      return await (contended.length === 0
+        ? this.persist()
+        : this.parts.turns.take(contended, () => this.persist()));
+    } catch (error) {
+      if (!hasCode(error, "NO_SPACE")) throw error;
+      // etcd applies the write that takes it over its quota, and then says that there is no space. And the
+      // call may have come before, when there was room.
+      const { mayBeApplied } = this.errand;
+      this.errand.mayBeApplied = true;
+      if (this.key === undefined) throw error;
+      const result = await this.recorded(await this.reader().get(this.key));
+      this.errand.mayBeApplied = mayBeApplied;
+      if (result === undefined) throw error;
+      return result;
+    }
+  }
+
+  private async persist(): Promise<Result> {
+    const { etcd, random } = this.parts;
+    for (let tries = 0; this.errand.leftMs > this.lastMs; tries++) {
+      const planned = await this.write.plan(this.reader(), tries === 0).catch(unless("COMPACTED"));
+      const result = planned && (await ("ops" in planned ? this.commit(planned) : this.refuse(planned)));
+      if (result !== undefined) return result;
+      if (tries > 0) await sleep(etcd.clock, random.identifier() % Math.min(2 ** tries, PAUSE_MAX_MS));
+    }
+    throw new Refused(KvStatus.KV_BUSY, CONTENDED);
+  }
+
+  private refuse(result: Result): Promise<Result | undefined> {
+    return this.commit({ guards: [], ops: [], result: () => result }, encodeXdr(this.write.codec, result));
+  }
+
+  /** Resolves with undefined when the write has to be planned again. */
+  private async commit(plan: WritePlan<Result>, refused: Uint8Array = NO_KEY): Promise<Result | undefined> {
+    const {
+      parts: { etcd, rights, leases },
+      errand,
+      key,
+      sequence,
+      checksum,
+    } = this;
+    const compare = [isAt(ACCESS_KEY, this.rightsVersion), ...plan.guards];
+    const success = [...plan.ops];
+    const failure = [{ range: rights.question }];
+    const lease = key && leases.forSession(sequence === 1);
+    if (key !== undefined) {
+      const value = encodeXdr(gatewayWriteCodec, {
+        sequence,
+        checksum,
+        ...NO_NOTES,
+        ...plan.notes,
+        refusal: refused,
+      });
+      compare.push(
+        sequence === 1 ? isAt(key, 0) : { key, target: "VALUE", result: "LESS", value: value.subarray(0, 8) },
+      );
+      success.push({ put: { key, value, lease: await lease! } });
+      failure.push({ range: { key } });
+    }
+    let response: TxnResponse__Output;
+    try {
+      const manner = success.length === 0 ? "repeatable" : key === undefined ? "once" : "guarded";
+      response = await etcd.ask(errand, manner, TXN, { compare, success, failure });
+    } catch (error) {
+      if (hasCode(error, "NO_LEASE") && lease !== undefined && (await leases.isLost(errand, lease)))
+        return undefined;
+      const isOfPlan =
+        plan.ops.length > 0 && (hasCode(error, "NO_LEASE") || hasCode(error, "REQUEST_TOO_LARGE"));
+      if (!isOfPlan) throw error;
+      // The plan for a call that comes again can fail where the first did not: the record has the last word.
+      return this.refuse(refusal(error.status, error.message) as unknown as Result);
+    }
+    const { succeeded, responses } = response;
+    const revision = Number(response.header!.revision);
+    errand.mayBeApplied ||= succeeded;
+    if (succeeded) return plan.result(revision, responses);
+    rights.answered(responses[0]!, revision);
+    requireRights(this.parts, this.rightsVersion);
+    return key && this.recorded(pairsIn(responses[1])[0]);
+  }
+
+  /** What the session's record makes of this write; undefined: it is the next one. */
+  private async recorded(pair: EtcdPair | undefined): Promise<Result | undefined> {
+    if (pair === undefined) {
+      if (this.sequence === 1) return undefined;
+      throw new Refused(KvStatus.KV_SESSION_EXPIRED);
+    }
+    const last = decodeXdr(gatewayWriteCodec, pair.value);
+    if (last.sequence < this.sequence) return undefined;
+    if (last.sequence > this.sequence) throw new Refused(KvStatus.KV_SEQUENCE_OLD);
+    if (last.checksum !== this.checksum) throw new Refused(KvStatus.KV_INVALID, OTHER_CALL);
+    if (last.refusal.length > 0) return decodeXdr(this.write.codec, last.refusal);
+    this.errand.mayBeApplied = true;
+    return this.write.again(this.reader(), pair.modRevision, last);
+  }
+
+  private reader(): EtcdReader {
+    return new EtcdReader(this.parts, this.errand);
+  }
+}

@@ -1,0 +1,143 @@
+import { join } from "node:path";
+import { KvClient } from "../../src/kv/client/kv-client.ts";
+import { KvV1Client } from "../../src/kv/gen/kv.ts";
+import { RpcClient } from "../../src/oncrpc/client/client.ts";
+import { tcpTransport } from "../../src/oncrpc/stream/tcp-stream.ts";
+import { KV_CLIENT, KV_SERVER, type Outcome, type RunningProgram, run, start } from "./child-programs.ts";
+import { eventually } from "./eventually.ts";
+import { freePorts } from "./free-ports.ts";
+import { lackOf, testThatNeeds } from "./needs.ts";
+import { isInstalled } from "./program.ts";
+import { scratchDirectory } from "./scratch-directory.ts";
+
+/** `SUNDIAL_ETCD=/path/to/etcd` runs the tests against another version. */
+const ETCD = process.env["SUNDIAL_ETCD"] ?? "etcd";
+
+export const ETCD_LACK: string | undefined = lackOf([
+  ...(isInstalled(ETCD, ["--version"]) ? [] : ["etcd-server"]),
+  ...(isInstalled("etcdctl", ["version"]) ? [] : ["etcd-client"]),
+]);
+
+export interface RealEtcdOptions {
+  /** Default: 1. */
+  readonly size?: number;
+  readonly flags?: readonly string[];
+  /** For etcdctl. With them, etcd is called by https. */
+  readonly tlsFlags?: readonly string[];
+}
+
+export interface Gateway {
+  readonly address: string;
+  readonly program: RunningProgram;
+  /** Without retries. */
+  readonly stub: KvV1Client;
+  readonly kv: KvClient;
+  kvClient(...args: readonly string[]): Promise<Outcome>;
+  /** Waits until it has said this. */
+  says(pattern: RegExp): Promise<unknown>;
+}
+
+/** Members of etcd on free ports of this machine, and gateways to them. */
+export class RealEtcd {
+  readonly urls: readonly string[];
+  readonly ports: readonly number[];
+  readonly members: RunningProgram[] = [];
+  private readonly peers: readonly string[];
+  private readonly options: RealEtcdOptions;
+  private readonly directory = scratchDirectory();
+  private readonly gateways: RunningProgram[] = [];
+  private readonly clients: { close(): void }[] = [];
+
+  static async start(options: RealEtcdOptions = {}): Promise<RealEtcd> {
+    const etcd = new RealEtcd(await freePorts(2 * (options.size ?? 1)), options);
+    for (const at of etcd.urls.keys()) etcd.startMember(at);
+    await eventually("etcd is up", () => etcd.ctl("endpoint", "health"));
+    return etcd;
+  }
+
+  private constructor(ports: number[], options: RealEtcdOptions) {
+    this.options = options;
+    this.peers = ports.splice(ports.length / 2).map((port) => `http://127.0.0.1:${port}`);
+    this.ports = ports;
+    this.urls = ports.map((port) => `${options.tlsFlags ? "https" : "http"}://127.0.0.1:${port}`);
+  }
+
+  startMember(at: number): void {
+    const [url, peer] = [this.urls[at], this.peers[at]];
+    this.members[at] = start([
+      ...[ETCD, `--name=m${at}`, `--data-dir=${join(this.directory, `m${at}`)}`, "--bcrypt-cost=4"],
+      ...[`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
+      ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
+      `--initial-cluster=${this.peers.map((one, i) => `m${i}=${one}`).join()}`,
+      ...(this.options.flags ?? []),
+    ]);
+  }
+
+  async kill(at: number): Promise<void> {
+    this.members[at]!.process.kill("SIGKILL");
+    await this.members[at]!.ended;
+  }
+
+  /** What etcdctl prints. */
+  async ctl(...args: readonly string[]): Promise<string> {
+    const { code, stdout, stderr } = await run([
+      "etcdctl",
+      `--endpoints=${this.urls.join()}`,
+      ...(this.options.tlsFlags ?? []),
+      ...args,
+    ]);
+    if (code !== 0) throw new Error(`etcdctl ${args.join(" ")}: ${stderr}`);
+    return stdout;
+  }
+
+  /** Starts a gateway, and waits until it listens or has ended. Later flags win over its own. */
+  async gateway(flags: readonly string[] = [], env: Record<string, string> = {}): Promise<Gateway> {
+    const port = (await freePorts(1))[0]!;
+    const own = ["--engine=etcd", `--etcd=${this.urls.join()}`, `--port=${port}`];
+    const program = start([process.execPath, KV_SERVER, ...own, ...flags], { env });
+    const address = `localhost:${port}`;
+    const rpc = new RpcClient(tcpTransport({ host: "127.0.0.1", port }), { timeoutMs: 90_000 });
+    const kv = new KvClient({ servers: [address], timeoutMs: 60_000 });
+    this.gateways.push(program);
+    this.clients.push(rpc, kv);
+    await eventually(
+      "the gateway listens",
+      () => program.process.exitCode ?? /listening/.exec(program.stderr()) ?? undefined,
+    );
+    return {
+      ...{ address, program, kv, stub: new KvV1Client(rpc) },
+      kvClient: (...args) => run([process.execPath, KV_CLIENT, `--server=${address}`, ...args]),
+      says: (pattern) =>
+        eventually(`the gateway says ${pattern}`, () => pattern.exec(program.stderr()) ?? undefined),
+    };
+  }
+
+  get said(): string {
+    return this.gateways.map((gateway) => gateway.stderr()).join("");
+  }
+
+  async stop(): Promise<void> {
+    for (const client of this.clients) client.close();
+    const all = [...this.gateways, ...this.members];
+    for (const program of all) program.process.kill("SIGKILL");
+    await Promise.all(all.map(({ ended }) => ended));
+  }
+}
+
+export function testWithEtcd(
+  name: string,
+  options: RealEtcdOptions | (() => RealEtcdOptions),
+  body: (etcd: RealEtcd) => Promise<void>,
+): void {
+  testThatNeeds(ETCD_LACK, name, async () => {
+    const etcd = await RealEtcd.start(typeof options === "function" ? options() : options);
+    try {
+      await body(etcd);
+    } catch (error) {
+      console.log(`The gateways said:\n${etcd.said}`);
+      throw error;
+    } finally {
+      await etcd.stop();
+    }
+  });
+}
