@@ -1,30 +1,30 @@
 /*
  * kv.x: the Sundial key-value service.
  *
- * A cluster of servers holds one map of keys to values. Every server answers every procedure; none has to be
- * told which of them leads. With a stub made from this file by any rpcgen you have a full client:
+ * A cluster of servers holds one map of keys to values. Every server answers every procedure, so a client need not know
+ * which one is the leader. A stub generated from this file by any rpcgen is a complete client:
  *
  *     kv_get_args args = { .key = { strlen("mykey"), "mykey" } };
  *     kv_get_res *res = kv_get_1(&args, clnt);
  *     if (res && res->result.status == KV_OK) ...
  *
- * Each write gives the whole store a new revision, greater than all before. A pair remembers the revision that created it
- * and the one that last changed it, and the store can be read as it was at an older revision.
+ * Each write gives the whole store a new revision, greater than all earlier ones. A pair records the revision that
+ * created it and the one that last changed it, and the store can be read as it was at an older revision.
  *
- * Numbers of 64 bits stay below 2^53, revisions and sequences too: larger ones are GARBAGE_ARGS.
+ * 64-bit numbers, including revisions and sequences, must be below 2^53. Larger ones get GARBAGE_ARGS.
  */
 
 const KV_KEY_MAX = 4096;            /* bytes in a key; a key has at least 1 */
 const KV_VALUE_MAX = 1048576;       /* bytes in a value */
 const KV_RANGE_MAX = 1000;          /* pairs in one answer to KV_RANGE */
 const KV_SESSION_SIZE = 8;          /* bytes in the name of a session */
-const KV_SESSION_MIN_MS = 300000;   /* a session lives at least so long after its last write */
+const KV_SESSION_MIN_MS = 300000;   /* a session lives at least this long after its last write */
 const KV_WAIT_MAX_MS = 60000;       /* the longest wait that a call may ask for */
 const KV_MEMBERS_MAX = 64;          /* servers in a cluster */
-const KV_TEXT_MAX = 1024;           /* bytes in a text for people */
+const KV_TEXT_MAX = 1024;           /* bytes in a human-readable text */
 const KV_ITEM_MAX = 2097152;        /* bytes in one item of a snapshot */
 const KV_ITEMS_MAX = 65536;         /* items in one answer to KV_SNAPSHOT_READ */
-const KV_SPANS_MAX = 64;            /* spans in one question */
+const KV_SPANS_MAX = 64;            /* spans in one call */
 const KV_EVENTS_MAX = 1000;         /* changes in one answer to KV_WATCH */
 
 typedef opaque kv_key<KV_KEY_MAX>;
@@ -32,41 +32,40 @@ typedef opaque kv_value<KV_VALUE_MAX>;
 typedef unsigned hyper kv_revision;
 
 /*
- * A session makes writes happen exactly once. Draw eight random bytes (getrandom(2) will do), send the first
- * write with sequence 1, the next with 2, and so on, one write at a time. If a reply is lost, send the same
- * write again with the same sequence, to any server: it gets the first one's result and is not applied again.
- * Stop retrying after KV_SESSION_MIN_MS. Eight zero bytes mean "no session": such a write is applied as often
- * as it arrives.
+ * A session makes writes happen exactly once. Generate eight random bytes (getrandom(2) will do), send the first write
+ * with sequence 1, the next with 2, and so on, one write at a time. If a reply is lost, resend the write with the same
+ * sequence, to any server: you get the original result, and the write is not applied again. Stop retrying after
+ * KV_SESSION_MIN_MS. Eight zero bytes mean "no session": such a write is applied every time it arrives.
  */
 typedef opaque kv_session[KV_SESSION_SIZE];
 
-/* The name of a lease, see KV_LEASE_GRANT: eight random bytes, which its owner has drawn. Eight zero bytes are no lease. */
+/* The name of a lease (see KV_LEASE_GRANT): eight random bytes chosen by its owner. All zeros mean "no lease". */
 typedef opaque kv_lease[8];
 
 /*
- * What became of a call. All but KV_OK and KV_UNCERTAIN mean that nothing was changed. Procedures 0 to 16 answer none of those
- * behind KV_UNSAFE.
+ * The outcome of a call. Every status except KV_OK and KV_UNCERTAIN means that nothing was changed. Procedures 0 to 16
+ * never return a status greater than KV_UNSAFE.
  */
 enum kv_status {
     KV_OK = 0,
     KV_NOT_FOUND = 1,           /* no such key */
     KV_CONFLICT = 2,            /* the condition of the write does not hold */
-    KV_INVALID = 3,             /* the arguments make no sense, for example an empty key */
-    KV_TOO_LARGE = 4,           /* more than this server is set to take */
-    KV_NO_SPACE = 5,            /* the servers' disks, or their memory, are full; reads go on */
-    KV_BUSY = 6,                /* too much is under way; try again a little later */
+    KV_INVALID = 3,             /* invalid arguments, for example an empty key */
+    KV_TOO_LARGE = 4,           /* more than this server is configured to accept */
+    KV_NO_SPACE = 5,            /* the servers' disks or memory are full; reads still work */
+    KV_BUSY = 6,                /* the server is overloaded; try again a little later */
     KV_UNAVAILABLE = 7,         /* no majority of the servers can be reached; try again or elsewhere */
-    KV_UNCERTAIN = 8,           /* it may or may not have been applied; ask again with the same sequence */
-    KV_SESSION_EXPIRED = 9,     /* the session is unknown and the sequence is not 1: draw a new session */
-    KV_SEQUENCE_OLD = 10,       /* a write of the session with a higher sequence was seen before */
+    KV_UNCERTAIN = 8,           /* the write may or may not have been applied; resend it with the same sequence */
+    KV_SESSION_EXPIRED = 9,     /* the session is unknown and the sequence is not 1: start a new session */
+    KV_SEQUENCE_OLD = 10,       /* the session has already sent a write with a higher sequence */
     KV_FUTURE_REVISION = 11,    /* the store has not reached the revision asked for */
-    KV_UNSAFE = 12,             /* the cluster could lose its majority by it */
-    KV_COMPACTED = 13,          /* so old a revision is gone; the message names the oldest one that can be read */
-    KV_GONE = 14,               /* there is no such lease or place in a queue, or not any more */
-    KV_OTHER_CLUSTER = 15       /* the server belongs to another cluster than the one asked for */
+    KV_UNSAFE = 12,             /* the change could cost the cluster its majority */
+    KV_COMPACTED = 13,          /* the revision has been compacted; the message names the oldest readable one */
+    KV_GONE = 14,               /* the lease, or the place in a lock's queue, does not exist or has ended */
+    KV_OTHER_CLUSTER = 15       /* the server does not belong to the cluster named in the call */
 };
 
-/* Who answered, and how far it had come. */
+/* Identifies the server that answered, and how up to date it was. */
 struct kv_header {
     unsigned hyper cluster;
     unsigned int server;
@@ -82,7 +81,7 @@ struct kv_pair {
     unsigned hyper key_version;     /* 1 when the key was created, +1 with each change */
 };
 
-/* A write can depend on what the key is at that moment. */
+/* A write can be conditional on the current state of its key. */
 enum kv_when {
     KV_ALWAYS = 0,
     KV_IF_REVISION = 1          /* only if its mod_revision is this; 0: only if there is no such key */
@@ -104,7 +103,7 @@ struct kv_put_args {
 };
 
 struct kv_put_ok {
-    kv_revision revision;           /* the one that this write made */
+    kv_revision revision;           /* the revision that this write created */
     kv_revision prev_revision;      /* mod_revision of the pair that it replaced; 0: there was none */
     unsigned hyper key_version;
 };
@@ -113,9 +112,9 @@ union kv_put_result switch (kv_status status) {
 case KV_OK:
     kv_put_ok ok;
 case KV_CONFLICT:
-    kv_revision mod_revision;       /* what it is; 0: there is no such key */
+    kv_revision mod_revision;       /* the key's actual mod_revision; 0: there is no such key */
 default:
-    string message<KV_TEXT_MAX>;    /* one line for people */
+    string message<KV_TEXT_MAX>;    /* one human-readable line */
 };
 
 struct kv_put_res {
@@ -131,11 +130,11 @@ struct kv_delete_args {
 };
 
 struct kv_delete_ok {
-    kv_revision revision;           /* the one that this write made */
-    kv_revision prev_revision;      /* mod_revision of the pair that is gone */
+    kv_revision revision;           /* the revision that this write created */
+    kv_revision prev_revision;      /* mod_revision of the deleted pair */
 };
 
-/* Of a key that does not exist: KV_NOT_FOUND, and no new revision. */
+/* Deleting a key that does not exist returns KV_NOT_FOUND and creates no revision. */
 union kv_delete_result switch (kv_status status) {
 case KV_OK:
     kv_delete_ok ok;
@@ -150,15 +149,15 @@ struct kv_delete_res {
     kv_delete_result result;
 };
 
-/* What a read may miss. */
+/* How up to date a read must be. */
 enum kv_consistency {
-    KV_LINEARIZABLE = 0,    /* nothing that was acknowledged before the read began; needs a majority */
-    KV_SERIALIZABLE = 1     /* the latest writes; answered by this server alone, even when it is cut off */
+    KV_LINEARIZABLE = 0,    /* sees every write acknowledged before the read began; needs a majority */
+    KV_SERIALIZABLE = 1     /* may miss the latest writes; answered by this server alone, even when it is cut off */
 };
 
 struct kv_get_args {
     kv_key key;
-    kv_revision revision;           /* read as of then; 0: as of now */
+    kv_revision revision;           /* the revision to read at; 0: the current one */
     kv_consistency consistency;
 };
 
@@ -175,25 +174,25 @@ struct kv_get_res {
 };
 
 /*
- * The pairs with start <= key < end, in the order of their bytes. An empty start is the first key; an empty
- * end is behind the last one. All keys with a prefix: end is the prefix with its last byte plus one.
+ * The pairs with start <= key < end, in byte order. An empty start means no lower bound, an empty end no upper bound.
+ * To read all keys with a prefix, set end to the prefix with its last byte incremented.
  */
 struct kv_range_args {
     kv_key start;
     kv_key end;
-    unsigned int limit;             /* pairs at most; 0: KV_RANGE_MAX */
-    kv_revision revision;           /* read as of then; 0: as of now */
+    unsigned int limit;             /* maximum number of pairs; 0: KV_RANGE_MAX */
+    kv_revision revision;           /* the revision to read at; 0: the current one */
     kv_consistency consistency;
 };
 
 /*
- * An answer may stop before the limit when it grows large. When more is true, ask again with the same revision
- * and start = the last key with a zero byte behind it.
+ * A large answer may stop before the limit. When more is true, call again with the same revision, and with start set to
+ * the last key followed by a zero byte.
  */
 struct kv_range_ok {
     kv_pair pairs<KV_RANGE_MAX>;
     bool more;
-    kv_revision revision;           /* the one that was read */
+    kv_revision revision;           /* the revision that was read */
 };
 
 union kv_range_result switch (kv_status status) {
@@ -218,18 +217,18 @@ struct kv_member {
     unsigned int server;
     string address<KV_TEXT_MAX>;    /* host:port */
     bool reachable;                 /* from the server that answers */
-    unsigned hyper match_index;     /* known to be on its disk; only the leader knows, else 0 */
+    unsigned hyper match_index;     /* the last log entry known to be on its disk; 0 unless the leader answers */
 };
 
 const KV_ALARM_DISK_FULL = 1;       /* no writes until there is room */
-const KV_ALARM_SNAPSHOT = 2;        /* far behind: gets a snapshot from the leader */
-const KV_ALARM_OLDER_MEMBER = 4;    /* some server runs an older version: what is new waits until it is upgraded */
-const KV_ALARM_SESSIONS_FULL = 8;   /* no new sessions: too many were begun in the last KV_SESSION_MIN_MS */
-const KV_ALARM_MEMORY_FULL = 16;    /* no writes but deletes: keys and their history fill the memory */
-const KV_ALARM_QUOTA_FULL = 32;     /* no writes but deletes: keys and values take what KV_QUOTA_BYTES allows */
-const KV_ALARM_HISTORY_KEPT = 64;   /* release 0.1.0 began these data, and nobody has set yet how much history stays: all does */
-const KV_ALARM_HISTORY_WAITS = 128; /* there is too much history, and it stays until all servers are upgraded */
-const KV_ALARM_CERTIFICATE = 256;   /* its certificate ends within 30 days, or has ended: replace it */
+const KV_ALARM_SNAPSHOT = 2;        /* far behind: receiving a snapshot from the leader */
+const KV_ALARM_OLDER_MEMBER = 4;    /* a server runs an older version: new features wait until it is upgraded */
+const KV_ALARM_SESSIONS_FULL = 8;   /* no new sessions: too many were started in the last KV_SESSION_MIN_MS */
+const KV_ALARM_MEMORY_FULL = 16;    /* no writes except deletes: keys and their history fill the memory */
+const KV_ALARM_QUOTA_FULL = 32;     /* no writes except deletes: keys and values have reached KV_QUOTA_BYTES */
+const KV_ALARM_HISTORY_KEPT = 64;   /* all history is kept: release 0.1.0 created the data, and no limit has been set */
+const KV_ALARM_HISTORY_WAITS = 128; /* there is too much history, but it is kept until all servers are upgraded */
+const KV_ALARM_CERTIFICATE = 256;   /* the server's certificate has expired, or will within 30 days: replace it */
 
 struct kv_server_status {
     string software<KV_TEXT_MAX>;   /* name and version */
@@ -239,10 +238,10 @@ struct kv_server_status {
     unsigned hyper commit_index;
     unsigned hyper applied_index;
     unsigned hyper keys;
-    unsigned hyper store_hash;      /* equal on two servers of equal revision, or one of them is damaged */
+    unsigned hyper store_hash;      /* equal on two servers at the same revision, unless one is damaged */
     unsigned hyper sessions;
     unsigned hyper memory_bytes;
-    unsigned int alarms;            /* KV_ALARM_DISK_FULL and others, added up */
+    unsigned int alarms;            /* bitwise OR of KV_ALARM_ flags */
     kv_member members<KV_MEMBERS_MAX>;
 };
 
@@ -251,7 +250,7 @@ struct kv_status_res {
     kv_server_status status;
 };
 
-/* On how many disks is a revision? Waits until it is on all, wait_ms at most. */
+/* Counts the servers that have a revision on disk. Waits up to wait_ms for all of them to have it. */
 struct kv_replicas_args {
     kv_revision revision;
     unsigned int wait_ms;
@@ -275,17 +274,17 @@ struct kv_replicas_res {
 };
 
 /*
- * A snapshot is the whole store as of one revision: each change of each key, and the sessions. kv_client makes a file of
- * it (snapshot.x), from which a new cluster can begin.
+ * A snapshot is the whole store as of one revision: every change of every key, and the sessions. kv_client saves it as
+ * a file (snapshot.x), from which a new cluster can be started.
  *
- * KV_SNAPSHOT_OPEN fixes the revision. KV_SNAPSHOT_READ then gives the sessions and the records, a piece at a time; each
- * question names what is wanted next. The answer KV_NOT_FOUND means that this server has no such snapshot, or not any
- * more, since nothing was asked for half a minute: open another one, of any server, with the revision of the first. All
- * servers have the same records, so go on with the next one, unless history was compacted (KV_SNAPSHOT_HISTORY). Sessions are
- * those of one snapshot: begin again with them.
+ * KV_SNAPSHOT_OPEN fixes the revision. KV_SNAPSHOT_READ then returns the sessions and the records in pieces; each call
+ * says where to continue. KV_NOT_FOUND means that this server has no such snapshot, or closed it after half a minute
+ * without a call. In that case open another snapshot, on any server, with the revision of the first. All servers have
+ * the same records, so continue with the next record, unless history was compacted (KV_SNAPSHOT_HISTORY). Sessions are
+ * specific to one snapshot, so read them again from the start.
  */
 struct kv_snapshot_open_args {
-    kv_revision revision;           /* it must have this one at least; 0: all that was written before, as in KV_GET */
+    kv_revision revision;           /* the minimum revision to include; 0: all earlier writes, as in KV_GET */
     kv_consistency consistency;
 };
 
@@ -297,7 +296,7 @@ struct kv_snapshot_open_ok {
     unsigned hyper sessions_sum;    /* of their CRC-32s */
     unsigned hyper applied_index;   /* of the replicated log: the entry that the snapshot ends with ... */
     unsigned hyper applied_term;    /* ... and its term */
-    unsigned hyper log_time_ms;     /* by which the age of sessions is measured */
+    unsigned hyper log_time_ms;     /* the clock that the age of sessions is measured against */
 };
 
 union kv_snapshot_open_result switch (kv_status status) {
@@ -314,8 +313,8 @@ struct kv_snapshot_open_res {
 
 struct kv_snapshot_read_args {
     unsigned hyper id;
-    unsigned int from_session;      /* the first session that is wanted, counted from 0; behind the last one: records are */
-    kv_revision from_revision;      /* the first record that is wanted */
+    unsigned int from_session;      /* the first session to return, from 0; past the last session: return records */
+    kv_revision from_revision;      /* the first record to return */
 };
 
 /* The CRC-32 of the rest, and then a store_session or a store_record (store.x). */
@@ -323,7 +322,7 @@ typedef opaque kv_snapshot_item<KV_ITEM_MAX>;
 
 struct kv_snapshot_read_ok {
     kv_snapshot_item sessions<KV_ITEMS_MAX>;
-    kv_snapshot_item records<KV_ITEMS_MAX>;     /* none as long as there are sessions */
+    kv_snapshot_item records<KV_ITEMS_MAX>;     /* empty until all sessions have been read */
 };
 
 union kv_snapshot_read_result switch (kv_status status) {
@@ -338,11 +337,11 @@ struct kv_snapshot_read_res {
     kv_snapshot_read_result result;
 };
 
-/* What a member counts for. */
+/* Whether a member votes. */
 enum kv_standing {
     KV_VOTER = 0,               /* a majority of the voters has to agree to everything */
-    KV_LEARNER = 1,             /* it has a copy, and counts for nothing */
-    KV_JOINING = 2              /* a learner that becomes a voter by itself as soon as it has caught up */
+    KV_LEARNER = 1,             /* has a copy of the data, but no vote */
+    KV_JOINING = 2              /* a learner that becomes a voter automatically once it has caught up */
 };
 
 struct kv_seat {
@@ -350,11 +349,11 @@ struct kv_seat {
     string address<KV_TEXT_MAX>;    /* host:port */
     kv_standing standing;
     bool reachable;                 /* from the server that answers */
-    unsigned hyper match_index;     /* known to be on its disk; only the leader knows, else 0 */
+    unsigned hyper match_index;     /* the last log entry known to be on its disk; 0 unless the leader answers */
 };
 
 struct kv_members_args {
-    kv_consistency consistency;     /* KV_SERIALIZABLE: as the server that is asked knows them */
+    kv_consistency consistency;     /* KV_SERIALIZABLE: the called server's own view */
 };
 
 struct kv_members_ok {
@@ -375,7 +374,7 @@ struct kv_members_res {
     kv_members_result result;
 };
 
-/* How to change who takes part in the cluster. */
+/* The kinds of membership change. */
 enum kv_change_kind {
     KV_ADD_MEMBER = 0,
     KV_PROMOTE_MEMBER = 1,
@@ -383,13 +382,13 @@ enum kv_change_kind {
     KV_UPDATE_MEMBER = 3
 };
 
-/* A new server gets the next id, and is to be started with it. Ids are never given twice. */
+/* A new server is assigned the next id, and must be started with that id. Ids are never reused. */
 struct kv_add_member {
-    string address<KV_TEXT_MAX>;    /* host:port under which the others will reach it */
-    bool learner;                   /* it stays one until it is promoted */
+    string address<KV_TEXT_MAX>;    /* host:port at which the other servers will reach it */
+    bool learner;                   /* the server remains a learner until it is promoted */
 };
 
-/* A server that moves: it is to be started again at its new address. */
+/* Changes the address of a server, which must then be restarted at the new address. */
 struct kv_update_member {
     unsigned int server;
     string address<KV_TEXT_MAX>;
@@ -399,20 +398,20 @@ union kv_change switch (kv_change_kind kind) {
 case KV_ADD_MEMBER:
     kv_add_member add;
 case KV_PROMOTE_MEMBER:
-    unsigned int promote;           /* a learner is to vote as soon as it has caught up */
+    unsigned int promote;           /* gives a learner a vote once it has caught up */
 case KV_REMOVE_MEMBER:
-    unsigned int remove;            /* refused where no majority of the rest could be reached */
+    unsigned int remove;            /* refused unless a majority of the remaining servers is reachable */
 case KV_UPDATE_MEMBER:
     kv_update_member update;
 };
 
-/* It does no harm to send the same change again: what is done already is answered KV_OK. */
+/* Safe to resend: a change that has already been made returns KV_OK. */
 struct kv_change_members_args {
     kv_change change;
 };
 
 struct kv_change_members_ok {
-    unsigned int server;            /* the one that the change was about */
+    unsigned int server;            /* the server that the change applied to */
     kv_members_ok now;
 };
 
@@ -429,7 +428,7 @@ struct kv_change_members_res {
 };
 
 struct kv_move_leader_args {
-    unsigned int server;            /* the one that is to lead; 0: any other than now */
+    unsigned int server;            /* the new leader; 0: any server but the current leader */
 };
 
 union kv_move_leader_result switch (kv_status status) {
@@ -445,16 +444,16 @@ struct kv_move_leader_res {
 };
 
 /*
- * Changes are kept, so that the store can be read as it was, until its history is compacted: then it can be read
- * as of this revision and later ones. Older ones are answered KV_INVALID, and changes that nobody can see any more give their
- * room back. What was compacted before stays so: the answer says from where on the store can be read now.
+ * The store keeps past changes so that it can be read at older revisions. After KV_COMPACT it can be read only at the
+ * given revision and later ones. Reads at older revisions return KV_INVALID, and the space of changes that are no
+ * longer visible is freed. A compaction cannot be undone: the answer gives the oldest revision that is now readable.
  */
 struct kv_compact_args {
     kv_revision revision;           /* the oldest one to keep */
 };
 
 struct kv_compact_ok {
-    kv_revision oldest;             /* that can be read */
+    kv_revision oldest;             /* the oldest readable revision */
 };
 
 union kv_compact_result switch (kv_status status) {
@@ -470,19 +469,20 @@ struct kv_compact_res {
 };
 
 /*
- * Limits that belong to the cluster: they hold whichever server leads, and can change while all of them run. 0 is no limit.
+ * Cluster-wide limits. They apply whichever server leads, and can be changed while the cluster runs. 0 means no limit.
  *
- * When there is more history than one of the first three allows, the leader compacts the oldest, as KV_COMPACT does. It looks from
- * time to time, so there can be somewhat more. The last KV_SESSION_MIN_MS stay, unless KV_HISTORY_BYTES leaves no room for them.
+ * When history exceeds one of the first three limits, the leader compacts the oldest part, as KV_COMPACT does. The
+ * leader checks periodically, so history can overshoot a little. The last KV_SESSION_MIN_MS of history are kept, unless
+ * they exceed KV_HISTORY_BYTES.
  */
-const KV_HISTORY_BYTES = 1;     /* that earlier values and deleted keys take on a server's disk */
-const KV_HISTORY_MS = 2;        /* the store can be read as it was so long ago; time without a leader does not count */
-const KV_HISTORY_CHANGES = 3;   /* the store can be read as it was so many revisions ago */
-const KV_QUOTA_BYTES = 4;       /* that keys and their values take now; with more, KV_PUT is answered KV_NO_SPACE */
+const KV_HISTORY_BYTES = 1;     /* disk space for earlier values and deleted keys, on each server */
+const KV_HISTORY_MS = 2;        /* how far back in time the store can be read; time without a leader does not count */
+const KV_HISTORY_CHANGES = 3;   /* how many revisions back the store can be read */
+const KV_QUOTA_BYTES = 4;       /* space for current keys and values; beyond it, KV_PUT returns KV_NO_SPACE */
 const KV_SETTINGS_MAX = 64;
 
 struct kv_setting {
-    unsigned int name;              /* KV_HISTORY_BYTES or another one; later versions have more, which are to be passed over */
+    unsigned int name;              /* such as KV_HISTORY_BYTES; ignore unknown names, which later versions may add */
     unsigned hyper limit;           /* 0: none */
 };
 
@@ -492,8 +492,8 @@ struct kv_settings_args {
 
 struct kv_setting_in_use {
     kv_setting setting;
-    bool is_default;                /* nobody has set it */
-    unsigned hyper used;            /* of the limit, on the server that answers */
+    bool is_default;                /* the limit has never been set */
+    unsigned hyper used;            /* current usage, on the server that answers */
 };
 
 struct kv_settings_ok {
@@ -512,7 +512,7 @@ struct kv_settings_res {
     kv_settings_result result;
 };
 
-/* Those that are not named stay as they are. It does no harm to send the same change again. */
+/* Settings that are not listed keep their values. Safe to resend. */
 struct kv_change_settings_args {
     kv_setting changes<KV_SETTINGS_MAX>;
 };
@@ -530,8 +530,8 @@ struct kv_change_settings_res {
 };
 
 /*
- * What is missing in a snapshot of a store whose history was compacted, see store_history in store.x. Who does not ask gets no
- * records of such a snapshot, since he would take it for damaged.
+ * Describes what compaction has removed from a snapshot; see store_history in store.x. The server returns no records of
+ * a compacted snapshot until the client has made this call, because the client would mistake the gaps for damage.
  */
 struct kv_snapshot_history_args {
     unsigned hyper id;              /* from KV_SNAPSHOT_OPEN */
@@ -560,11 +560,12 @@ struct kv_snapshot_history_res {
 struct kv_span { kv_key start; kv_key end; };
 
 /*
- * KV_LIST reads a span, whose start and end are those of KV_RANGE: forwards or backwards, with values or without, by level, or only
- * how many keys there are. It costs what it answers.
+ * KV_LIST reads a span, with start and end as in KV_RANGE: forwards or backwards, with or without values, by level, or
+ * as a count of keys. The cost of a call is proportional to the size of its answer.
  *
- * By level, keys are shown as ls shows files. All keys that are equal up to a separator, and with it, are one entry that ends there;
- * what a key has in common with the start of the span is passed over. With the keys a, dir/b, dir/c and dir/sub/d, and '/':
+ * Listing by level shows keys as ls shows files. Keys that are equal up to and including a separator collapse into one
+ * entry, which ends with that separator. Separators in the prefix that a key shares with the start of the span are
+ * ignored. With the keys a, dir/b, dir/c and dir/sub/d, and the separator '/':
  *
  *     the whole store             a, dir/
  *     from "dir/" to "dir0"       dir/b, dir/c, dir/sub/
@@ -575,9 +576,9 @@ struct kv_span { kv_key start; kv_key end; };
  */
 enum kv_list_what {
     KV_LIST_PAIRS = 0,          /* keys with their values */
-    KV_LIST_KEYS = 1,           /* keys alone */
-    KV_LIST_LEVELS = 2,         /* keys alone, by level */
-    KV_LIST_COUNT = 3           /* how many keys there are, and none of them */
+    KV_LIST_KEYS = 1,           /* keys only */
+    KV_LIST_LEVELS = 2,         /* keys only, by level */
+    KV_LIST_COUNT = 3           /* only the number of keys */
 };
 
 struct kv_list_args {
@@ -585,22 +586,22 @@ struct kv_list_args {
     kv_list_what what;
     bool backwards;                 /* the last key comes first */
     unsigned int separator;         /* for KV_LIST_LEVELS: a byte, such as '/' */
-    unsigned int limit;             /* pairs or keys at most; 0: KV_RANGE_MAX, or a count of all */
-    kv_revision revision;           /* read as of then; 0: as of now */
+    unsigned int limit;             /* maximum number of pairs or keys; 0: KV_RANGE_MAX, or no limit for a count */
+    kv_revision revision;           /* the revision to read at; 0: the current one */
     kv_consistency consistency;
-    kv_key from;                    /* empty, or where to go on: next of the answer before */
+    kv_key from;                    /* empty at first; to continue, the previous answer's next */
 };
 
 /*
- * An answer may stop before the limit, even without any entry, when it grows large or takes long. As long as next is not empty, there
- * is more: ask again with from = next, the revision of this answer, and all else as it was.
+ * An answer that grows large or takes long may stop before the limit, and may even have no entries. If next is not
+ * empty, there is more: call again with from = next, the revision of this answer, and the other arguments unchanged.
  */
 struct kv_list_ok {
     kv_pair pairs<KV_RANGE_MAX>;    /* for KV_LIST_PAIRS */
     kv_key keys<KV_RANGE_MAX>;      /* for KV_LIST_KEYS and KV_LIST_LEVELS */
     unsigned hyper count;           /* of pairs or keys, in this answer */
     kv_key next;
-    kv_revision revision;           /* the one that was read */
+    kv_revision revision;           /* the revision that was read */
 };
 
 union kv_list_result switch (kv_status status) {
@@ -616,8 +617,8 @@ struct kv_list_res {
 };
 
 /*
- * KV_WATCH tells what has changed. The answer comes as soon as there is something to tell, or after wait_ms with nothing. Ask
- * again from `next`, the same server or another one, and you hear of each change once, in order:
+ * KV_WATCH reports changes. It returns as soon as there is a change, or with no events after wait_ms. Call again from
+ * `next`, on any server, and you receive each change exactly once, in order:
  *
  *     kv_span users = { .start = { 6, "users/" }, .end = { 6, "users0" } };
  *     kv_watch_args args = { .spans = { 1, &users }, .wait_ms = 20000 };
@@ -630,24 +631,24 @@ struct kv_list_res {
  *         clnt_freeres(clnt, (xdrproc_t)xdr_kv_watch_res, (caddr_t)res);
  *     }
  *
- * The first question, from 0, is answered at once: `next` is behind all that was written before. To begin with the state,
- * read it with KV_RANGE, and watch from the revision of that answer plus one.
+ * A first call with from = 0 returns at once, with a `next` that is later than all previous writes. To start with the
+ * current state, read it with KV_RANGE, and watch from the revision of that answer plus one.
  *
- * A stub gives a call up after 25 seconds, unless it is told otherwise, and libtirpc makes one call at a time through a
- * CLIENT, and takes no signals meanwhile: see examples/watch/watch.c.
+ * By default a stub times out after 25 seconds. libtirpc makes one call at a time on each CLIENT, and blocks signals
+ * during the call: see examples/watch/watch.c.
  */
 const KV_WATCH_NO_PUTS = 1;
 const KV_WATCH_NO_DELETES = 2;
-const KV_WATCH_NO_VALUES = 4;       /* values come empty */
-const KV_WATCH_PREVIOUS = 8;        /* with what the key was before */
+const KV_WATCH_NO_VALUES = 4;       /* return empty values */
+const KV_WATCH_PREVIOUS = 8;        /* also return the pair as it was before the change */
 
 struct kv_watch_args {
-    unsigned hyper cluster;         /* whose revision `from` is, as kv_header names it; 0: that of whoever answers */
-    kv_revision from;               /* the first revision of interest; 0: the next one that there will be */
-    kv_span spans<KV_SPANS_MAX>;    /* as in KV_RANGE; where end is start, and not empty: that key alone */
-    unsigned int flags;             /* KV_WATCH_NO_PUTS and others, added up; 0: all changes, with their values */
-    unsigned int wait_ms;           /* KV_WAIT_MAX_MS at most; it may be up to 1/16 less */
-    unsigned int gather_ms;         /* after the first change wait so long for more, within wait_ms; 0: answer at once */
+    unsigned hyper cluster;         /* the cluster that `from` refers to, as in kv_header; 0: any */
+    kv_revision from;               /* the first revision to report; 0: the next one to be created */
+    kv_span spans<KV_SPANS_MAX>;    /* as in KV_RANGE; if end equals start and is not empty: that key only */
+    unsigned int flags;             /* bitwise OR of KV_WATCH_ flags; 0: all changes, with their values */
+    unsigned int wait_ms;           /* at most KV_WAIT_MAX_MS; the server may wait up to 1/16 less */
+    unsigned int gather_ms;         /* wait this long for more after the first change, within wait_ms; 0: answer at once */
 };
 
 enum kv_event_kind {
@@ -657,13 +658,13 @@ enum kv_event_kind {
 
 struct kv_event {
     kv_event_kind kind;
-    kv_pair pair;                   /* mod_revision is that of the change; of a delete there is only this and the key */
-    kv_pair *previous;              /* NULL: there was none, it is not known any more or too large, or nobody asked */
+    kv_pair pair;                   /* mod_revision is that of the change; a delete sets only mod_revision and key */
+    kv_pair *previous;              /* NULL if there was none, or it is no longer known, too large or not requested */
 };
 
 struct kv_watch_ok {
-    kv_event events<KV_EVENTS_MAX>; /* in the order of their revisions, and all of a revision or none */
-    kv_revision next;               /* what to ask for then; it grows even if there was nothing to tell */
+    kv_event events<KV_EVENTS_MAX>; /* in revision order; a revision is never split across answers */
+    kv_revision next;               /* `from` for the next call; advances even if there were no events */
 };
 
 union kv_watch_result switch (kv_status status) {
@@ -679,10 +680,10 @@ struct kv_watch_res {
 };
 
 /*
- * KV_TXN changes several keys at once, or none of them. It has branches: the first one whose checks all hold is carried out, and the
- * others are not. One branch says "if this holds, do that"; a last branch without checks is the "else".
+ * KV_TXN changes several keys atomically. A transaction is a list of branches, and only the first branch whose checks
+ * all hold is executed. Each branch says "if this holds, do that"; a final branch without checks is the "else".
  *
- * Give a job from one queue to another, unless somebody else was faster, or the place is taken:
+ * This moves a job from one queue to another, unless another client was faster or the target key exists:
  *
  *     kv_check checks[] = {
  *         { .key = from, .number = job->mod_revision },
@@ -697,38 +698,41 @@ struct kv_watch_res {
  *     kv_txn_args args = { .sequence = ++sequence, .branches = { 1, &branch } };
  *     memcpy(args.session, session, sizeof args.session);
  *
- * Members that a check or an operation has no use for must be empty or 0: else the call is KV_INVALID, with a message that says
- * which one is wrong. KV_INVALID, KV_TOO_LARGE and KV_CONFLICT change nothing. The call costs a write, even if it only reads.
+ * Fields that a check or an operation does not use must be empty or 0. Otherwise the call returns KV_INVALID, with a
+ * message that names the field. KV_INVALID, KV_TOO_LARGE and KV_CONFLICT change nothing. A transaction costs as much as
+ * a write, even if it only reads.
  *
  * Servers of release 0.1.0 do not know this procedure: PROC_UNAVAIL.
  */
-const KV_BRANCHES_MAX = 16;         /* in one call; there must be one */
+const KV_BRANCHES_MAX = 16;         /* in one call; at least one is required */
 const KV_OPS_MAX = 1000;            /* operations in one call, checks in one call, and keys that one call changes */
 const KV_LOOKS_MAX = 10000;         /* in one call, see KV_SPAN_CHANGE */
 
 /*
- * What to look at. Of a key that does not exist all numbers are 0, and its value is equal to none. But KV_LESS and KV_AT_MOST do not
- * hold for its revisions: else "not changed since" would hold for a key that was deleted since.
+ * What a check compares. For a missing key, all numbers are 0 and no value compares equal. However, KV_LESS and
+ * KV_AT_MOST never hold for the revisions of a missing key; otherwise "not changed since" would hold for a key that has
+ * been deleted.
  */
 enum kv_field {
-    KV_MOD_REVISION = 0,            /* so a check with nothing but a key says that there is no such key */
+    KV_MOD_REVISION = 0,            /* so a check that sets only key means "this key does not exist" */
     KV_CREATE_REVISION = 1,
     KV_KEY_VERSION = 2,
-    KV_VALUE = 3,                   /* compared byte by byte; 16 MiB in one call, else KV_TOO_LARGE */
-    KV_NUMBER = 4,                  /* the value as a decimal number, as KV_OP_ADD makes it */
+    KV_VALUE = 3,                   /* compared byte by byte; more than 16 MiB in one call is KV_TOO_LARGE */
+    KV_NUMBER = 4,                  /* the value as a decimal number, as written by KV_OP_ADD */
     KV_SPAN_COUNT = 5,              /* how many keys there are from key to end, as in KV_RANGE */
-    KV_SPAN_CHANGE = 6,             /* the revision of the last change there, deletions included. KV_COMPACTED: nobody knows it any
-                                       more. KV_TOO_LARGE: more than KV_LOOKS_MAX keys are there, and as many changes came since */
-    KV_KEY_LEASE = 7                /* the lease that the key goes away with: value has its eight bytes, or none for a key that stays.
-                                       KV_EQUAL and KV_NOT_EQUAL only */
+    KV_SPAN_CHANGE = 6,             /* the revision of the last change in that span, deletions included. KV_COMPACTED if
+                                       that is no longer known. KV_TOO_LARGE if both the keys in the span and the changes
+                                       since the given revision exceed KV_LOOKS_MAX */
+    KV_KEY_LEASE = 7                /* the lease that the key is bound to: value holds its eight bytes, or is empty for "no
+                                       lease". KV_EQUAL and KV_NOT_EQUAL only */
 };
 
 enum kv_relation {
     KV_EQUAL = 0,
     KV_NOT_EQUAL = 1,
-    KV_LESS = 2,                    /* the field is less than what the check names */
+    KV_LESS = 2,                    /* the field is less than the check's number or value */
     KV_GREATER = 3,
-    KV_AT_MOST = 4,                 /* "nothing has changed there since I read it": KV_SPAN_CHANGE, KV_AT_MOST, revision of the answer */
+    KV_AT_MOST = 4,                 /* with KV_SPAN_CHANGE and the revision of a read: "unchanged since I read it" */
     KV_AT_LEAST = 5
 };
 
@@ -737,29 +741,29 @@ struct kv_check {
     kv_relation relation;
     kv_key key;
     kv_key end;                     /* for KV_SPAN_COUNT and KV_SPAN_CHANGE */
-    hyper number;                   /* for all but those two */
+    hyper number;                   /* for all fields except KV_VALUE and KV_KEY_LEASE */
     kv_value value;                 /* for KV_VALUE and KV_KEY_LEASE */
 };
 
 /* The first four have the numbers of KV_PUT, KV_GET, KV_DELETE and KV_RANGE. */
 enum kv_op_kind {
-    KV_OP_NONE = 0,                 /* a forgotten kind: KV_INVALID */
+    KV_OP_NONE = 0,                 /* kind was left unset: KV_INVALID */
     KV_OP_PUT = 1,
-    KV_OP_GET = 2,                  /* a call can get KV_VALUE_MAX bytes so, or one value; with more it is KV_TOO_LARGE */
-    KV_OP_DELETE = 3,               /* a key; it does no harm if there is none */
-    KV_OP_RANGE = 4,                /* reads the pairs from key to end, as in KV_RANGE; number of them at most, 0: KV_RANGE_MAX */
-    KV_OP_DELETE_SPAN = 5,          /* the keys from key to end, which must not be empty; number of them at most, 0: all */
-    KV_OP_ADD = 6,                  /* number to the decimal number that is the key's value; a missing key counts as 0 */
-    KV_OP_PUT_NUMBERED = 7          /* puts a new key: key, and 16 hex digits of a number that is greater than all before it. So
-                                       many callers add to one queue without a conflict */
+    KV_OP_GET = 2,                  /* a call can get one value, or up to KV_VALUE_MAX bytes; more is KV_TOO_LARGE */
+    KV_OP_DELETE = 3,               /* deletes a key; a missing key is not an error */
+    KV_OP_RANGE = 4,                /* reads from key to end, as in KV_RANGE; at most `number` pairs, 0: KV_RANGE_MAX */
+    KV_OP_DELETE_SPAN = 5,          /* deletes from key to end (end must not be empty); at most `number` keys, 0: all */
+    KV_OP_ADD = 6,                  /* adds `number` to the key's decimal value; a missing key counts as 0 */
+    KV_OP_PUT_NUMBERED = 7          /* puts a new key: key followed by an ever-increasing number in 16 hex digits. This
+                                       lets many callers append to one queue without conflicts */
 };
 
 /*
- * They are carried out in order, and each sees what those before it did. What counts in the end is how a key was before the call and
- * how it is behind it: that is one change, or none.
+ * Operations run in order, and each sees the effects of the earlier ones. Only the net effect is recorded: a call makes
+ * at most one change to each key.
  *
- * KV_OP_ADD with number 0 only reads. It is KV_INVALID where the value is no number, or the sum is not within 2^53. Do not use it
- * without a session: who sends such a call again adds twice.
+ * KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum is not
+ * within 2^53. Always use it with a session: otherwise a resent call adds twice.
  */
 struct kv_op {
     kv_op_kind kind;
@@ -767,7 +771,8 @@ struct kv_op {
     kv_key end;
     kv_value value;
     hyper number;
-    kv_lease lease;                 /* of what is put: the key goes away with it; without one it stays. KV_GONE if there is none */
+    kv_lease lease;                 /* for puts: the key is deleted when this lease ends; zeros: no lease. KV_GONE if the
+                                       lease does not exist */
 };
 
 struct kv_branch {
@@ -783,19 +788,19 @@ struct kv_txn_args {
 
 struct kv_op_result {
     kv_pair pairs<KV_RANGE_MAX>;    /* KV_OP_GET: one or none; KV_OP_RANGE: KV_VALUE_MAX bytes in one call, or one pair */
-    bool more;                      /* KV_OP_RANGE, KV_OP_DELETE_SPAN: there are more keys than these, or than were deleted */
+    bool more;                      /* KV_OP_RANGE, KV_OP_DELETE_SPAN: the span has more keys than were read or deleted */
     hyper number;                   /* KV_OP_ADD: the sum; KV_OP_DELETE, KV_OP_DELETE_SPAN: how many keys are gone;
                                        KV_OP_PUT_NUMBERED: the number */
 };
 
 /*
- * All changes of a call have one revision, whatever their number. The next one is greater, but not always by 1.
+ * All changes of a call share one revision. The next revision is greater, but not always by 1.
  *
- * Who sends the call again gets the same answer. Only where history was compacted meanwhile, results has none.
+ * A resent call gets the same answer, except that results is empty if history was compacted in the meantime.
  */
 struct kv_txn_ok {
-    unsigned int branch;            /* the one that was carried out: 0, 1, ...; look at it if there is an "else" */
-    kv_revision revision;           /* the one that this made; if nothing was changed, the one that was read */
+    unsigned int branch;            /* index of the branch that was executed; check it if there is an "else" */
+    kv_revision revision;           /* the revision created; if nothing changed, the revision that was read */
     kv_op_result results<KV_OPS_MAX>;   /* one for each operation */
 };
 
@@ -803,7 +808,7 @@ union kv_txn_result switch (kv_status status) {
 case KV_OK:
     kv_txn_ok ok;
 case KV_CONFLICT:
-    unsigned int failed<KV_BRANCHES_MAX>;   /* of each branch, the first check that does not hold: 0, 1, ... */
+    unsigned int failed<KV_BRANCHES_MAX>;   /* for each branch, the index of the first check that failed */
 default:
     string message<KV_TEXT_MAX>;
 };
@@ -814,21 +819,21 @@ struct kv_txn_res {
 };
 
 /*
- * A lease is for keys that are to go away with their owner, such as the address of a service. KV_LEASE_GRANT begins one, a put of
- * KV_TXN binds keys to it, and KV_LEASE_RENEW lets it begin anew. When that does not come in time, or with KV_LEASE_REVOKE, the lease
- * ends, and all of its keys are deleted at once.
+ * A lease is for keys that should disappear with their owner, such as the address of a service. KV_LEASE_GRANT creates
+ * a lease, a put in KV_TXN binds a key to it, and KV_LEASE_RENEW restarts its timer. The lease ends when it is not
+ * renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
  *
- * A lease never ends early. It ends late by up to a second, and by the time for which no server led. Renew it when a third of its time
- * has passed, so that one lost answer does no harm.
+ * A lease never expires early. It may expire up to a second late, plus any time during which there was no leader. Renew
+ * it after a third of ttl_ms, so that one lost answer does no harm.
  */
 const KV_LEASE_MIN_MS = 2000;
 const KV_LEASE_MAX_MS = 2592000000;     /* 30 days */
 const KV_LEASES_MAX = 10000;            /* in one call */
 
 struct kv_lease_grant_args {
-    kv_lease lease;                 /* one that is there begins anew, with this time */
+    kv_lease lease;                 /* if the lease exists, its timer restarts with the new ttl_ms */
     unsigned int ttl_ms;
-    bool ends_with_keys;            /* it ends when the last of its keys is deleted, or bound to another one */
+    bool ends_with_keys;            /* end the lease when its last key is deleted or bound to another lease */
 };
 
 union kv_lease_grant_result switch (kv_status status) {
@@ -848,7 +853,7 @@ struct kv_lease_renew_args {
 };
 
 struct kv_lease_renew_ok {
-    unsigned int ttl_ms<KV_LEASES_MAX>;     /* of each: it begins anew, and lives so long; 0: it had ended */
+    unsigned int ttl_ms<KV_LEASES_MAX>;     /* for each lease, its time to live from now; 0: it had already ended */
 };
 
 union kv_lease_renew_result switch (kv_status status) {
@@ -865,11 +870,11 @@ struct kv_lease_renew_res {
 
 struct kv_lease_revoke_args {
     kv_lease leases<KV_LEASES_MAX>;
-    bool only_late;                 /* only those that were not renewed in time */
+    bool only_late;                 /* revoke only leases that were not renewed in time */
 };
 
 struct kv_lease_revoke_ok {
-    unsigned int ended;             /* leases; those that had ended before do not count */
+    unsigned int ended;             /* leases ended by this call, not counting those that had already ended */
     unsigned int deleted;           /* keys */
 };
 
@@ -886,7 +891,7 @@ struct kv_lease_revoke_res {
 };
 
 struct kv_leases_args {
-    kv_lease from;                  /* zeros, or where to go on: next of the answer before */
+    kv_lease from;                  /* zeros at first; to continue, the previous answer's next */
     kv_consistency consistency;
 };
 
@@ -897,7 +902,7 @@ struct kv_lease_state {
     unsigned int keys;
 };
 
-/* In the order of their names. A place in the queue of a lock is none of them. */
+/* Sorted by name. Places in the queues of locks are not listed. */
 struct kv_leases_ok {
     kv_lease_state leases<KV_LEASES_MAX>;
     kv_lease next;                  /* zeros: there are no more */
@@ -916,50 +921,52 @@ struct kv_leases_res {
 };
 
 /*
- * A lock is a queue: who comes first holds it, and the others wait their turn. Three calls are enough:
+ * A lock is a queue: the first client in it holds the lock, and the others wait their turn. It takes three calls:
  *
  *     kv_lock_args args = { .sequence = ++sequence, .name = { 4, "jobs" }, .ttl_ms = 10000 };
- *     kv_lock_res *res = kv_lock_1(&args, clnt);                      which gives a place in the queue,
+ *     kv_lock_res *res = kv_lock_1(&args, clnt);                      returns a place in the queue
  *
  *     kv_lock_wait_args wait = { .place = place, .wait_ms = 20000 };
- *     res = kv_lock_wait_1(&wait, clnt);                              again and again until ok.held is true, and then on and on to
- *                                                                     keep it: with wait_ms 0, each time a third of ttl_ms has passed
+ *     res = kv_lock_wait_1(&wait, clnt);                              repeat until ok.held is true; then, to keep the lock,
+ *                                                                     repeat with wait_ms 0 every third of ttl_ms
  *     kv_delete_args free = { .key = place };
  *     kv_delete_1(&free, clnt);
  *
- * A LOCK ALONE PROTECTS NOTHING. A program that stood still for a while does not know that the lock is another's by now. So it has to
- * stop on its own when valid_ms are over, counted from before it sent the call; and whatever it changes has to be told its ticket,
- * and refuse one that is lower than one it has seen. In this store the place itself does it: let each transaction check that the
- * key of the place is there (kv_check with its create_revision = ticket), and a late write changes nothing.
+ * A LOCK ALONE PROTECTS NOTHING. A program that was paused for a while does not know that it has lost the lock. So the
+ * holder must stop by itself once valid_ms have passed, counted from before it sent the call. It must also pass its
+ * ticket to every resource that it changes, and the resource must reject tickets lower than the highest it has seen.
+ * Within this store the place serves that purpose: have each transaction check that the key of the place exists (a
+ * kv_check for create_revision = ticket), and a late write changes nothing.
  *
- * The queue is ordinary keys: a place is the name, a slash, and the ticket in 16 hex digits, with a value of your choice. So
- * elections are locks, too: the first key of the queue is that of who leads, its value says who that is, and KV_WATCH tells when that
- * changes. All places of the lock "jobs" begin with "jobs/00": keep no other keys there.
+ * The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16 hex digits;
+ * you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the leader,
+ * its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs" begin with
+ * "jobs/00", so keep no other keys under that prefix.
  */
 struct kv_lock_args {
     kv_session session;
     unsigned hyper sequence;
     kv_key name;
-    kv_value value;                 /* of the key that the place is */
-    unsigned int ttl_ms;            /* as of a lease: who does not ask for so long is out, whether he holds the lock or waits */
-    bool only_if_free;              /* else KV_CONFLICT, and no place */
+    kv_value value;                 /* stored under the key of the place */
+    unsigned int ttl_ms;            /* as for a lease: a holder or waiter that is silent this long loses its place */
+    bool only_if_free;              /* if the lock is held, return KV_CONFLICT instead of joining the queue */
 };
 
 struct kv_lock_wait_args {
     kv_key place;
-    unsigned int wait_ms;           /* KV_WAIT_MAX_MS at most; the answer comes when it is the first, or half of ttl_ms has passed */
+    unsigned int wait_ms;           /* at most KV_WAIT_MAX_MS; returns sooner when the place is first, or after ttl_ms / 2 */
 };
 
 struct kv_lock_ok {
     kv_key place;
-    kv_revision ticket;             /* the first revision of its key: greater than that of everybody who held the lock before */
+    kv_revision ticket;             /* create_revision of the place: greater than the ticket of every earlier holder */
     bool held;
-    unsigned int valid_ms;          /* the place cannot be lost earlier, counted from before the call was sent */
-    kv_key behind;                  /* the place before this one; empty if it is the first */
-    kv_revision revision;           /* of the store then: KV_WATCH tells from the next one on when that place is free */
+    unsigned int valid_ms;          /* the place lasts at least this long, counted from before the call was sent */
+    kv_key behind;                  /* the place just ahead in the queue; empty if this one is first */
+    kv_revision revision;           /* of the store: KV_WATCH from revision + 1 reports when the place ahead is freed */
 };
 
-/* KV_GONE: the place was lost, since nobody asked in time or somebody has deleted its key. */
+/* KV_GONE: the place was lost, because it was not renewed in time or its key was deleted. */
 union kv_lock_result switch (kv_status status) {
 case KV_OK:
     kv_lock_ok ok;
@@ -973,31 +980,31 @@ struct kv_lock_res {
 };
 
 /*
- * Who may do what, in a cluster whose servers ask for certificates (TLS, RFC 9289). The common name of a certificate is the user, its
- * organisations are the groups. As long as there are no rights, everybody with a good certificate may do everything. From the
- * first right on only what is granted is allowed, and what is denied is not, whatever is granted beside it.
+ * Access control, for a cluster whose servers require certificates (TLS, RFC 9289). The common name of a certificate is
+ * the user, and its organisations are the groups. Until the first right is added, anyone with a valid certificate may
+ * do anything. After that, only what is granted is allowed, and a denial overrides any grant.
  *
- * A call without the right is not answered but denied: AUTH_ERROR, AUTH_TOOWEAK (RFC 5531). A right that is taken back holds for
- * calls under way, too.
+ * A call that lacks a right is rejected at the RPC level: AUTH_ERROR, AUTH_TOOWEAK (RFC 5531). Revoking a right also
+ * affects calls in progress.
  */
 const KV_WHO_MAX = 80;
-const KV_RIGHTS_MAX = 1024;         /* in the whole cluster; all together have 60,000 bytes at most */
+const KV_RIGHTS_MAX = 1024;         /* in the whole cluster; their total size is limited to 60,000 bytes */
 
 const KV_MAY_READ = 1;
 const KV_MAY_WRITE = 2;
-const KV_MAY_ADMINISTER = 4;        /* and read and write all keys, if nothing else denies that */
+const KV_MAY_ADMINISTER = 4;        /* includes reading and writing all keys, unless that is denied */
 
 struct kv_right {
     string who<KV_WHO_MAX>;         /* user:NAME or group:NAME */
     bool denied;
-    unsigned int may;               /* KV_MAY_READ and others, added up */
-    kv_key start;                   /* the keys, as in KV_RANGE; for KV_MAY_ADMINISTER all, so both are empty */
+    unsigned int may;               /* bitwise OR of KV_MAY_ flags */
+    kv_key start;                   /* the keys covered, as in KV_RANGE; both empty for KV_MAY_ADMINISTER */
     kv_key end;
 };
 
-/* KV_ACCESS tells all rights. */
+/* KV_ACCESS lists all rights. */
 struct kv_access_ok {
-    unsigned hyper rights_version;  /* greater with each change; 0: there never was a right */
+    unsigned hyper rights_version;  /* increases with each change; 0: no right has ever been added */
     kv_right rights<KV_RIGHTS_MAX>;
 };
 
@@ -1018,9 +1025,9 @@ struct kv_access_args {
 };
 
 /*
- * KV_CHANGE_ACCESS adds rights and takes some back. One for the same who, keys and denied as one that there is changes that: what it may
- * is added to it, or taken from it. Doing it twice does no harm. It is refused where nobody could administer afterwards: so there is
- * no way back to no rights at all.
+ * KV_CHANGE_ACCESS grants and revokes rights. If an existing right has the same who, start, end and denied, the flags
+ * in may are added to that right or removed from it. The call is safe to resend. A change that would leave no
+ * administrator is refused, so a cluster can never return to having no rights.
  */
 struct kv_change_access_args {
     kv_right granted<KV_RIGHTS_MAX>;
@@ -1040,8 +1047,8 @@ struct kv_change_access_res {
 };
 
 /*
- * KV_METRICS tells what a server counts and measures, by the names that Prometheus gets from it: docs/monitoring.md explains them.
- * Counters begin at 0 when the server is started. Those of a histogram are sums, as Prometheus has them.
+ * KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains. Counters start
+ * at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
  */
 const KV_METRICS_MAX = 4096;
 
@@ -1056,7 +1063,7 @@ struct kv_metrics_res {
     kv_metric metrics<KV_METRICS_MAX>;
 };
 
-/* KV_JOURNAL tells what has happened to a server lately: elections, members, snapshots, and what is wrong. */
+/* KV_JOURNAL returns a server's recent events: elections, membership changes, snapshots and problems. */
 const KV_LINES_MAX = 256;
 
 enum kv_severity {

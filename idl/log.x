@@ -1,5 +1,5 @@
 /*
- * log.x: the write-ahead log of a Sundial server, as it lies on the disk.
+ * log.x: the write-ahead log of a Sundial server, as stored on disk.
  *
  * The log is a directory of segment files, 0000000000000001.log, 0000000000000002.log, ..., each preallocated.
  * A segment is XDR from its first byte: one log_segment_header, then records, each with a log_frame in front:
@@ -8,9 +8,9 @@
  *     while (xdr_log_frame(&xdrs, &frame) && frame.length != 0 && frame.sequence == expected++)
  *         xdr_log_record(&xdrs, &record);
  *
- * What lies behind the last record is zero, or a record that was not finished when the server ended: its
- * checksum is wrong then. The next segment goes on with the next sequence number, and with the next entry, unless
- * it begins the log anew: then no entry of the segments before it counts any more. All CRC-32s are those of zlib,
+ * What follows the last record is zero, or a record that was not finished when the server ended: its
+ * checksum is wrong then. The next segment continues with the next sequence number, and with the next entry, unless
+ * it restarts the log: then no entry of the segments before it counts any more. All CRC-32s are those of zlib,
  * PNG and Ethernet (polynomial 0x04C11DB7, reflected).
  */
 
@@ -35,9 +35,9 @@ struct log_segment_header {
     unsigned hyper prev_index;          /* the entry before those of the first record ... */
     unsigned hyper prev_term;           /* ... and its term; 0 and 0 at the beginning of the log */
     log_hard_state hard_state;          /* as of before this segment, so that older ones can be removed */
-    bool begins_anew;                   /* the store beside the log has all up to prev_index, see store.x */
+    bool begins_anew;                   /* the store that goes with the log has everything up to prev_index, see store.x */
     unsigned int file_bytes;            /* in this file: a shorter one has lost its end */
-    bool is_followed;                   /* there is a next segment; written when that was on the disk */
+    bool is_followed;                   /* there is a next segment; set once that segment is on disk */
     unsigned int checksum;              /* CRC-32 of the header up to here */
 };
 
@@ -61,8 +61,8 @@ struct log_entry {
 };
 
 /*
- * What one write put on the disk. The entries have the indexes first_index, first_index + 1, ...; all that the
- * log held at and behind first_index before is void. A record without entries changes the hard state only.
+ * The contents of one write to disk. The entries have the indexes first_index, first_index + 1, ..., and replace
+ * everything that the log held from first_index on. A record without entries changes only the hard state.
  */
 struct log_record {
     unsigned hyper first_index;

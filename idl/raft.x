@@ -1,9 +1,9 @@
 /*
- * raft.x: what the servers of a Sundial cluster say to each other.
+ * raft.x: the protocol between the servers of a Sundial cluster.
  *
  * Raft (Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm", extended version) with
  * pre-vote and leader transfer (Ongaro's dissertation, sections 9.6 and 3.10) and ReadIndex (section 6.4).
- * Not for clients: calls are answered to members of the same cluster only.
+ * Not for clients: only members of the same cluster get answers.
  */
 
 const RAFT_MEMBERS_MAX = 64;
@@ -24,10 +24,10 @@ struct raft_member {
     raft_address address;
 };
 
-/* What a member counts for. */
+/* Whether a member votes. */
 enum raft_standing {
     RAFT_VOTER = 0,             /* its vote and its disk count for majorities */
-    RAFT_LEARNER = 1,           /* it is given the log, and counts for nothing */
+    RAFT_LEARNER = 1,           /* it receives the log, but does not count towards majorities */
     RAFT_JOINING = 2            /* a learner that becomes a voter as soon as it has caught up */
 };
 
@@ -38,13 +38,13 @@ struct raft_seat {
     raft_standing standing;
 };
 
-/* Who takes part in the cluster. An entry of the kind RAFT_CONFIGURATION holds one. */
+/* The members of the cluster, as stored in a RAFT_CONFIGURATION entry. */
 struct raft_configuration {
     raft_seat members<RAFT_MEMBERS_MAX>;
-    unsigned int last_server;           /* the highest id that was ever given to a server: none is given twice */
+    unsigned int last_server;           /* the highest id ever assigned to a server: ids are never reused */
 };
 
-/* What a server knows of its cluster: the latest configuration of which it has heard that it is committed. */
+/* A server's view of its cluster: the latest configuration that it knows to be committed. */
 struct raft_cluster {
     unsigned hyper id;                  /* 0: the server belongs to none yet */
     unsigned hyper index;               /* of the log entry that holds the configuration; 0: the cluster began with it */
@@ -52,7 +52,7 @@ struct raft_cluster {
     unsigned int last_server;
 };
 
-/* Who speaks to whom. Checked before anything else in a call is looked at. */
+/* Sender and receiver. Checked before anything else in a call. */
 struct raft_header {
     unsigned hyper cluster;
     unsigned int from;
@@ -60,7 +60,7 @@ struct raft_header {
     unsigned int to;
 };
 
-/* Why a call was not even looked at. */
+/* Why a call was refused without being processed. */
 enum raft_status {
     RAFT_OK = 0,
     RAFT_NOT_FORMED = 1,        /* the receiver has not joined its cluster yet */
@@ -69,11 +69,11 @@ enum raft_status {
     RAFT_NOT_MEMBER = 4,
     RAFT_WRONG_INCARNATION = 5, /* the sender's id belongs to another data directory */
     RAFT_NO_SPACE = 6,          /* the receiver's disk is full */
-    RAFT_NO_SNAPSHOT = 7,       /* the receiver has none, or not any more: open one again */
+    RAFT_NO_SNAPSHOT = 7,       /* the snapshot is not, or no longer, open: open another */
     RAFT_REMOVED = 8,           /* the sender was a member, and is not any more */
-    RAFT_LEAVING = 9,           /* the receiver is being stopped, and does not begin to lead */
-    RAFT_NOT_LEADING = 10,      /* only a leader can say; ask another server, or again */
-    RAFT_NOT_NOW = 11           /* something stands against it, which may change; ask again */
+    RAFT_LEAVING = 9,           /* the receiver is shutting down, and will not become leader */
+    RAFT_NOT_LEADING = 10,      /* only a leader can answer; retry, or ask another server */
+    RAFT_NOT_NOW = 11           /* a temporary obstacle; retry */
 };
 
 struct raft_refusal {
@@ -81,12 +81,12 @@ struct raft_refusal {
 };
 
 /*
- * RAFT_HELLO, asked before a cluster is formed or joined, and whenever a connection between two servers is made: who are
- * you, and whom do you take for members? Each side learns from the other if that one has heard of a later configuration.
+ * RAFT_HELLO exchanges the identities of two servers and their views of the membership. It is called before a cluster
+ * is formed or joined, and on every new connection. The side with the older configuration adopts the newer one.
  */
 struct raft_hello_args {
     raft_member self;
-    raft_cluster cluster;                       /* where there is none yet: the servers I was told of, 0 for unknown ids */
+    raft_cluster cluster;                       /* before a cluster exists: the configured peers, with 0 for unknown ids */
     raft_address called;                        /* the address under which the sender knows the receiver */
 };
 
@@ -121,7 +121,7 @@ default:
 enum raft_entry_kind {
     RAFT_NOOP = 0,              /* the first entry of each term (section 8 of the paper) */
     RAFT_COMMAND = 1,
-    RAFT_CONFIGURATION = 2,     /* who takes part from now on: a raft_configuration */
+    RAFT_CONFIGURATION = 2,     /* the new membership: a raft_configuration */
     RAFT_LEVEL = 3              /* what may be used from now on, see RAFT_VERSION: an unsigned int */
 };
 
@@ -172,7 +172,7 @@ default:
     raft_refusal refusal;
 };
 
-/* Up to where must a server have applied the log before a read that begins now may be answered? */
+/* Asks how far a server must have applied the log before it may answer a read that starts now. */
 struct raft_read_index_args {
     raft_header header;
 };
@@ -197,7 +197,7 @@ struct raft_forward_args {
     opaque args<RAFT_ENTRY_MAX>;
 };
 
-/* The same, in a cluster that has rights: the caller was found to have them as of this version (KV_ACCESS). */
+/* The same, in a cluster with rights: the caller's rights were checked against this version (KV_ACCESS). */
 struct raft_forward_checked_args {
     raft_header header;
     unsigned int proc;
@@ -218,14 +218,14 @@ default:
 };
 
 /*
- * A server that needs entries which the leader has discarded (needs_snapshot in RAFT_APPEND) fetches the leader's last
- * checkpoint: a snapshot. It is what store.x says of a checkpoint, item by item: the records that the server does not
- * have yet, in order, then all sessions.
+ * A server that needs entries which the leader has discarded (needs_snapshot in RAFT_APPEND) fetches a snapshot: the
+ * leader's last checkpoint, item by item as store.x describes it. The records that the server lacks come first, in
+ * order, then all sessions.
  *
- * RAFT_SNAPSHOT_OPEN keeps one checkpoint together for the sender: position, sessions, and the log behind it. That lasts
- * as long as RAFT_SNAPSHOT_READ comes, each asking for what follows the answer before. When the answer is
- * RAFT_NO_SNAPSHOT the sender opens another one, of this or any other server, and goes on with the next record: all
- * servers have the same.
+ * RAFT_SNAPSHOT_OPEN pins one checkpoint for the sender: its position, its sessions, and the log after it. The
+ * checkpoint stays pinned while RAFT_SNAPSHOT_READ calls keep arriving, each continuing from the previous answer. After
+ * RAFT_NO_SNAPSHOT the sender opens another snapshot, on any server, and continues with the next record, since all
+ * servers have the same records.
  */
 struct raft_snapshot_open_args {
     raft_header header;
@@ -241,7 +241,7 @@ struct raft_snapshot_open_ok {
     unsigned hyper store_hash;          /* over the records 1 to revision */
     unsigned int sessions;              /* how many there are */
     unsigned hyper sessions_sum;        /* of their CRC-32s */
-    raft_cluster cluster;               /* the entry with its configuration may be behind the snapshot */
+    raft_cluster cluster;               /* the entry with its configuration may be after the snapshot */
 };
 
 union raft_snapshot_open_res switch (raft_status status) {
@@ -254,16 +254,16 @@ default:
 struct raft_snapshot_read_args {
     raft_header header;
     unsigned hyper id;
-    unsigned hyper from_revision;       /* the first record that is wanted; behind the last one: sessions are */
-    unsigned int from_session;          /* the first session that is wanted, counted from 0 */
+    unsigned hyper from_revision;       /* the first record to return; past the last record: return sessions */
+    unsigned int from_session;          /* the first session to return, counted from 0 */
 };
 
-/* The CRC-32 of the rest, and then a store_record or a store_session, as it lies in the receiver's store. */
+/* The CRC-32 of the rest, and then a store_record or a store_session, as stored in the receiver's store. */
 typedef opaque raft_item<RAFT_ITEM_MAX>;
 
 struct raft_snapshot_read_ok {
     raft_item records<RAFT_ITEMS_MAX>;
-    raft_item sessions<RAFT_ITEMS_MAX>; /* none as long as there are records */
+    raft_item sessions<RAFT_ITEMS_MAX>; /* empty until all records have been read */
 };
 
 union raft_snapshot_read_res switch (raft_status status) {
@@ -295,16 +295,17 @@ default:
 };
 
 /*
- * A member whose disk has lost the end of its log has forgotten votes and entries that others count on. It draws a new
- * incarnation, takes part in nothing, and asks for this. The leader makes it one that is joining: what it promised before
- * is void then, and it votes again when it has caught up. Before it does anything else it enters the leader's term, and
- * counts as having voted for it there: in earlier terms, and in this one, it may have promised something else.
+ * A member whose disk has lost the end of its log has forgotten votes and entries that others rely on. It picks a new
+ * incarnation, stays out of the protocol, and asks to be readmitted. The leader turns it into a joining member, which
+ * voids its earlier promises; it votes again once it has caught up. Before anything else, the member enters the
+ * leader's term and counts as having voted for the leader, because it may have made other promises in this term or
+ * earlier ones.
  */
 struct raft_readmit_args {
     unsigned hyper cluster;
     unsigned int server;
     unsigned hyper incarnation;         /* the new one */
-    unsigned hyper former;              /* the one under which it is known */
+    unsigned hyper former;              /* the incarnation that the cluster knows */
 };
 
 struct raft_readmit_ok {
@@ -321,9 +322,9 @@ default:
 };
 
 /*
- * RAFT_VERSION, asked on each new connection: what do you understand? Levels are numbered; each includes those before it.
- * What is new at a level is used behind an entry of the kind RAFT_LEVEL, which a leader adds when all members understand it.
- * A server that does not have this procedure is of release 0.1.0, and understands level 1.
+ * RAFT_VERSION, called on each new connection, asks which level the receiver supports. Levels are numbered, and each
+ * includes the lower ones. The features of a level are used only after a RAFT_LEVEL entry, which the leader appends
+ * once all members support that level. A server without this procedure is release 0.1.0, which supports level 1.
  */
 struct raft_version_args {
     raft_header header;
@@ -342,8 +343,9 @@ default:
 };
 
 /*
- * RAFT_STORE_HASH: servers of equal revision have equal stores, and so the same hash. They ask each other now and then. Where
- * a majority has another hash than a server, its store is damaged. Release 0.1.0 does not have this procedure.
+ * RAFT_STORE_HASH: servers at the same revision have equal stores, and so equal hashes, which they compare
+ * periodically. A server whose hash differs from that of a majority has a damaged store. Release 0.1.0 does not have
+ * this procedure.
  */
 struct raft_store_hash_args {
     raft_header header;
@@ -351,7 +353,7 @@ struct raft_store_hash_args {
 };
 
 struct raft_store_hash_ok {
-    bool known;                         /* false: the receiver has not come to that revision, or has forgotten its hash */
+    bool known;                         /* false: the receiver has not reached that revision, or has forgotten its hash */
     unsigned hyper revision;
     unsigned hyper hash;                /* over the records 1 to revision */
     unsigned hyper saved;               /* its last checkpoint has all changes up to here */

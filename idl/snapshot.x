@@ -10,10 +10,10 @@
  *     do xdr_snapshot_item(&xdrs, &item); while (revision_of(&item) < header.revision);
  *     xdr_snapshot_end(&xdrs, &end);
  *
- * First come the sessions, a store_session each, then the records from revision 1 on, a store_record each (store.x). Of a
- * store whose history was compacted some are missing, up to history.gaps_until.
- * Each part has a checksum, so that damage can be told by its place. The end has a hash of all. It also names the
- * snapshot: servers that are to form a cluster from it compare it. All CRC-32s are those of zlib.
+ * First come the sessions, a store_session each, then the records from revision 1 on, a store_record each (store.x). If
+ * history was compacted, some records are missing, up to history.gaps_until. Each part has a checksum, so that damage
+ * can be located. The end has a hash of the whole file, which also identifies the snapshot: servers that are to form a
+ * cluster from it compare it. All CRC-32s are those of zlib.
  */
 
 const SNAPSHOT_MAGIC_SIZE = 8;          /* the magic is "sundsnap" */
@@ -25,7 +25,7 @@ const SNAPSHOT_HASH_SIZE = 32;
 struct snapshot_header {
     opaque magic[SNAPSHOT_MAGIC_SIZE];
     unsigned int format;
-    unsigned hyper cluster;             /* which the snapshot is of */
+    unsigned hyper cluster;             /* the cluster that the snapshot was taken from */
     unsigned hyper revision;            /* of the last record; the first has revision 1 */
     unsigned hyper store_hash;          /* as in store_meta, see store.x */
     unsigned int sessions;              /* how many there are */
@@ -49,5 +49,5 @@ struct snapshot_history {
 typedef opaque snapshot_item<SNAPSHOT_ITEM_MAX>;
 
 struct snapshot_end {
-    opaque hash[SNAPSHOT_HASH_SIZE];    /* SHA-256 of all before it */
+    opaque hash[SNAPSHOT_HASH_SIZE];    /* SHA-256 of all preceding bytes */
 };

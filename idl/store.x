@@ -12,7 +12,7 @@
  *                 the byte 2                            nothing; there only while "staged" counts
  *
  * A checkpoint is written in several transactions; the one that writes store_meta makes it count. So records
- * behind the revision in store_meta mean nothing, and neither does what is staged, unless meta has the byte 2:
+ * after the revision in store_meta mean nothing, and neither does what is staged, unless meta has the byte 2:
  * then it replaces what is in sessions. A snapshot of another server comes the same way: its records, as they lie
  * in that server's store, then its sessions, and last a store_meta that says where they came from.
  */
@@ -43,37 +43,39 @@ struct store_record {
 };
 
 /*
- * The changes of a transaction have consecutive revisions here. Clients see only the last of them, and as that of all these changes:
- * create_revision is it, too.
+ * The changes of a transaction have consecutive revisions here. Clients see the last of these as the revision of all
+ * the changes, and create_revision uses it too.
  */
 struct store_together {
-    unsigned int before;                /* so many changes of the same transaction come before this one, */
-    unsigned int behind;                /* and so many behind it */
+    unsigned int before;                /* how many changes of the same transaction come before this one, */
+    unsigned int behind;                /* and how many after it */
 };
 
-/* What the server remembers of one client, for the sake of exactly once. */
+/* What the server remembers about one client, so that its writes are applied exactly once. */
 struct store_session {
     opaque id<STORE_SESSION_ID_MAX>;
     opaque state<STORE_SESSION_STATE_MAX>;
 };
 
-/* By which a session remembers a transaction. What that has read is read again, as of then, for a client that asks again. */
+/*
+ * What a session remembers of a transaction. If the client resends it, its reads are repeated at the original revision.
+ */
 const STORE_BRANCHES_MAX = 16;
 const STORE_TEXT_MAX = 1024;
 
 struct store_txn {
     unsigned int status;                /* kv_status */
     unsigned hyper revision;            /* as in kv_txn_ok */
-    unsigned hyper before;              /* what it has read: the state as of then */
+    unsigned hyper before;              /* the revision that the transaction read */
     unsigned int branch;
-    unsigned int checksum;              /* CRC-32 of its arguments: the same sequence with others is a mistake */
+    unsigned int checksum;              /* CRC-32 of its arguments: reusing a sequence with other arguments is an error */
     unsigned int failed<STORE_BRANCHES_MAX>;
     string message<STORE_TEXT_MAX>;
 };
 
 /*
- * Limits that belong to the cluster, and from when its revisions are. It is the state of the session "upkeep": a session of a
- * client has an id of eight bytes. Beside it, "access" has a kv_access_ok of kv.x: who may do what.
+ * The cluster's limits, and the ages of its revisions. Stored as the state of the session "upkeep" (the ids of client
+ * sessions have eight bytes). Likewise, the session "access" holds the rights, as a kv_access_ok of kv.x.
  */
 const STORE_LIMITS_MAX = 64;
 const STORE_MARKS_MAX = 4096;
@@ -93,7 +95,10 @@ struct store_upkeep {
     store_mark marks<STORE_MARKS_MAX>;  /* the oldest first */
 };
 
-/* Leases, some hundred to a page: the state of the sessions "leases 1" and on, as each stays together with its last renewal. */
+/*
+ * Leases, a few hundred to a page, each with its last renewal. The pages are stored as the states of sessions whose ids
+ * are "leases, page " and a number.
+ */
 const STORE_LEASE_KEYS_MAX = 1000;
 
 enum store_lease_kind {
@@ -107,20 +112,20 @@ struct store_lease {
     opaque id[8];
     unsigned int ttl_ms;
     unsigned hyper deadline_ms;         /* in log time */
-    unsigned hyper keys<STORE_LEASE_KEYS_MAX>;  /* the records that have changed them last */
+    unsigned hyper keys<STORE_LEASE_KEYS_MAX>;  /* for each key, the record of its last change */
 };
 
 struct store_leases {
     store_lease leases<>;
 };
 
-/* Of a checkpoint that came from another server. The log beside it holds applied_index, or begins anew behind it. */
+/* For a checkpoint that came from another server. The local log holds applied_index, or restarts after it. */
 struct store_origin {
     unsigned hyper term;                /* of the other server, at that time or later */
     unsigned hyper log_sequence;        /* of the last record that this server's log had on the disk; see log.x */
 };
 
-/* How far the store has come. Written in the same transaction as the last of the records it speaks of. */
+/* The position of the store. Written in the same transaction as the last record that it covers. */
 struct store_meta {
     unsigned int format;
     unsigned hyper log_id;              /* of the write-ahead log beside the store, see log.x */
@@ -134,26 +139,26 @@ struct store_meta {
 };
 
 /*
- * What is gone, when history was compacted. Of each key stays the last change up to "compacted". A deletion stays, too, until every
- * member has it in a checkpoint: a server that was away learns from it that the key is gone.
+ * What compaction has removed. The last change of each key up to "compacted" is kept. A deletion is kept, too, until
+ * every member has it in a checkpoint, so that a returning server learns that the key is gone.
  */
 struct store_history {
     unsigned hyper compacted;           /* the store cannot be read as of an older revision */
-    unsigned hyper cleaned;             /* records that one up to here has replaced are removed; others will be */
-    unsigned hyper gaps_until;          /* up to here records may be missing, and behind it none */
+    unsigned hyper cleaned;             /* records superseded up to this revision are removed; the rest will follow */
+    unsigned hyper gaps_until;          /* records may be missing up to this revision, but not after it */
     unsigned hyper purged_until;        /* up to here deletions may be missing as well */
     unsigned int hash_low;              /* two words: the state of the store's hash at gaps_until */
     unsigned int hash_high;
-    unsigned hyper record_bytes;        /* what all records take up to store_meta's revision */
+    unsigned hyper record_bytes;        /* total size of the records up to store_meta's revision */
     unsigned hyper records;             /* how many there are; 0: nobody has counted */
     unsigned int records_xor;           /* of their CRC-32s, so that none can be missing */
 };
 
 /*
- * The file store.keys: the index of all keys, as it lay in memory (src/kv/store/key-image.ts), which spares a start the way through
- * all records. It can be removed at any time. First come pieces of memory, up to 1 MiB each, then the places of the keys in the order
- * of their bytes, as unsigned ints of the machine, in pieces of as much; then the CRC-32 of the rest and a store_keys, and last the
- * bytes that these two take, as an unsigned int.
+ * The file store.keys is an image of the in-memory key index (src/kv/store/key-image.ts), which saves reading all
+ * records at start-up. It can be removed at any time. It holds, in order: pieces of memory of up to 1 MiB each; the
+ * places of the keys in key order, as native unsigned ints, in pieces of the same size; the CRC-32 of the rest and a
+ * store_keys; and the size of these last two, as an unsigned int.
  */
 struct store_piece {
     unsigned int bytes;
@@ -167,7 +172,7 @@ struct store_keys {
     unsigned hyper until;               /* and perhaps some up to here */
     unsigned int hash_low;              /* two words: the state of the store's hash at revision */
     unsigned int hash_high;
-    unsigned hyper record_bytes;        /* what all records took up to there */
+    unsigned hyper record_bytes;        /* total size of the records up to revision */
     unsigned int arena_pieces;
     unsigned hyper keys;
     store_piece pieces<>;

@@ -2,18 +2,19 @@
 /**
  * kv.x: the Sundial key-value service.
  *
- * A cluster of servers holds one map of keys to values. Every server answers every procedure; none has to be
- * told which of them leads. With a stub made from this file by any rpcgen you have a full client:
+ * A cluster of servers holds one map of keys to values. Every server answers every procedure, so a client
+ * need not know
+ * which one is the leader. A stub generated from this file by any rpcgen is a complete client:
  *
  *     kv_get_args args = { .key = { strlen("mykey"), "mykey" } };
  *     kv_get_res *res = kv_get_1(&args, clnt);
  *     if (res && res->result.status == KV_OK) ...
  *
- * Each write gives the whole store a new revision, greater than all before. A pair remembers the revision
- * that created it
- * and the one that last changed it, and the store can be read as it was at an older revision.
+ * Each write gives the whole store a new revision, greater than all earlier ones. A pair records the revision
+ * that
+ * created it and the one that last changed it, and the store can be read as it was at an older revision.
  *
- * Numbers of 64 bits stay below 2^53, revisions and sequences too: larger ones are GARBAGE_ARGS.
+ * 64-bit numbers, including revisions and sequences, must be below 2^53. Larger ones get GARBAGE_ARGS.
  */
 
 import type {
@@ -34,19 +35,19 @@ export const KV_VALUE_MAX = 1048576;
 export const KV_RANGE_MAX = 1000;
 /** bytes in the name of a session */
 export const KV_SESSION_SIZE = 8;
-/** a session lives at least so long after its last write */
+/** a session lives at least this long after its last write */
 export const KV_SESSION_MIN_MS = 300000;
 /** the longest wait that a call may ask for */
 export const KV_WAIT_MAX_MS = 60000;
 /** servers in a cluster */
 export const KV_MEMBERS_MAX = 64;
-/** bytes in a text for people */
+/** bytes in a human-readable text */
 export const KV_TEXT_MAX = 1024;
 /** bytes in one item of a snapshot */
 export const KV_ITEM_MAX = 2097152;
 /** items in one answer to KV_SNAPSHOT_READ */
 export const KV_ITEMS_MAX = 65536;
-/** spans in one question */
+/** spans in one call */
 export const KV_SPANS_MAX = 64;
 /** changes in one answer to KV_WATCH */
 export const KV_EVENTS_MAX = 1000;
@@ -85,11 +86,13 @@ export const kvRevisionCodec: Codec<KvRevision> = {
 };
 
 /**
- * A session makes writes happen exactly once. Draw eight random bytes (getrandom(2) will do), send the first
- * write with sequence 1, the next with 2, and so on, one write at a time. If a reply is lost, send the same
- * write again with the same sequence, to any server: it gets the first one's result and is not applied again.
- * Stop retrying after KV_SESSION_MIN_MS. Eight zero bytes mean "no session": such a write is applied as often
- * as it arrives.
+ * A session makes writes happen exactly once. Generate eight random bytes (getrandom(2) will do), send the
+ * first write
+ * with sequence 1, the next with 2, and so on, one write at a time. If a reply is lost, resend the write with
+ * the same
+ * sequence, to any server: you get the original result, and the write is not applied again. Stop retrying
+ * after
+ * KV_SESSION_MIN_MS. Eight zero bytes mean "no session": such a write is applied every time it arrives.
  *
  * `typedef opaque kv_session[KV_SESSION_SIZE]`
  */
@@ -104,8 +107,8 @@ export const kvSessionCodec: Codec<KvSession> = {
 };
 
 /**
- * The name of a lease, see KV_LEASE_GRANT: eight random bytes, which its owner has drawn. Eight zero bytes
- * are no lease.
+ * The name of a lease (see KV_LEASE_GRANT): eight random bytes chosen by its owner. All zeros mean "no
+ * lease".
  *
  * `typedef opaque kv_lease[8]`
  */
@@ -120,9 +123,9 @@ export const kvLeaseCodec: Codec<KvLease> = {
 };
 
 /**
- * What became of a call. All but KV_OK and KV_UNCERTAIN mean that nothing was changed. Procedures 0 to 16
- * answer none of those
- * behind KV_UNSAFE.
+ * The outcome of a call. Every status except KV_OK and KV_UNCERTAIN means that nothing was changed.
+ * Procedures 0 to 16
+ * never return a status greater than KV_UNSAFE.
  */
 export const KvStatus = {
   KV_OK: 0,
@@ -130,31 +133,31 @@ export const KvStatus = {
   KV_NOT_FOUND: 1,
   /** the condition of the write does not hold */
   KV_CONFLICT: 2,
-  /** the arguments make no sense, for example an empty key */
+  /** invalid arguments, for example an empty key */
   KV_INVALID: 3,
-  /** more than this server is set to take */
+  /** more than this server is configured to accept */
   KV_TOO_LARGE: 4,
-  /** the servers' disks, or their memory, are full; reads go on */
+  /** the servers' disks or memory are full; reads still work */
   KV_NO_SPACE: 5,
-  /** too much is under way; try again a little later */
+  /** the server is overloaded; try again a little later */
   KV_BUSY: 6,
   /** no majority of the servers can be reached; try again or elsewhere */
   KV_UNAVAILABLE: 7,
-  /** it may or may not have been applied; ask again with the same sequence */
+  /** the write may or may not have been applied; resend it with the same sequence */
   KV_UNCERTAIN: 8,
-  /** the session is unknown and the sequence is not 1: draw a new session */
+  /** the session is unknown and the sequence is not 1: start a new session */
   KV_SESSION_EXPIRED: 9,
-  /** a write of the session with a higher sequence was seen before */
+  /** the session has already sent a write with a higher sequence */
   KV_SEQUENCE_OLD: 10,
   /** the store has not reached the revision asked for */
   KV_FUTURE_REVISION: 11,
-  /** the cluster could lose its majority by it */
+  /** the change could cost the cluster its majority */
   KV_UNSAFE: 12,
-  /** so old a revision is gone; the message names the oldest one that can be read */
+  /** the revision has been compacted; the message names the oldest readable one */
   KV_COMPACTED: 13,
-  /** there is no such lease or place in a queue, or not any more */
+  /** the lease, or the place in a lock's queue, does not exist or has ended */
   KV_GONE: 14,
-  /** the server belongs to another cluster than the one asked for */
+  /** the server does not belong to the cluster named in the call */
   KV_OTHER_CLUSTER: 15,
 } as const;
 export type KvStatus = (typeof KvStatus)[keyof typeof KvStatus];
@@ -191,7 +194,7 @@ function checkKvStatus(value: number): KvStatus {
   }
 }
 
-/** Who answered, and how far it had come. */
+/** Identifies the server that answered, and how up to date it was. */
 export interface KvHeader {
   readonly cluster: number;
   readonly server: number;
@@ -245,7 +248,7 @@ export const kvPairCodec: Codec<KvPair> = {
   },
 };
 
-/** A write can depend on what the key is at that moment. */
+/** A write can be conditional on the current state of its key. */
 export const KvWhen = {
   KV_ALWAYS: 0,
   /** only if its mod_revision is this; 0: only if there is no such key */
@@ -326,7 +329,7 @@ export const kvPutArgsCodec: Codec<KvPutArgs> = {
 
 /** struct kv_put_ok */
 export interface KvPutOk {
-  /** the one that this write made */
+  /** the revision that this write created */
   readonly revision: KvRevision;
   /** mod_revision of the pair that it replaced; 0: there was none */
   readonly prevRevision: KvRevision;
@@ -352,12 +355,12 @@ export type KvPutResult =
   | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvPutOk }
   | {
       readonly status: typeof KvStatus.KV_CONFLICT;
-      /** what it is; 0: there is no such key */
+      /** the key's actual mod_revision; 0: there is no such key */
       readonly modRevision: KvRevision;
     }
   | {
       readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK | typeof KvStatus.KV_CONFLICT>;
-      /** one line for people */
+      /** one human-readable line */
       readonly message: string;
     };
 export const kvPutResultCodec: Codec<KvPutResult> = {
@@ -428,9 +431,9 @@ export const kvDeleteArgsCodec: Codec<KvDeleteArgs> = {
 
 /** struct kv_delete_ok */
 export interface KvDeleteOk {
-  /** the one that this write made */
+  /** the revision that this write created */
   readonly revision: KvRevision;
-  /** mod_revision of the pair that is gone */
+  /** mod_revision of the deleted pair */
   readonly prevRevision: KvRevision;
 }
 export const kvDeleteOkCodec: Codec<KvDeleteOk> = {
@@ -446,7 +449,7 @@ export const kvDeleteOkCodec: Codec<KvDeleteOk> = {
   },
 };
 
-/** Of a key that does not exist: KV_NOT_FOUND, and no new revision. */
+/** Deleting a key that does not exist returns KV_NOT_FOUND and creates no revision. */
 export type KvDeleteResult =
   | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvDeleteOk }
   | { readonly status: typeof KvStatus.KV_CONFLICT; readonly modRevision: KvRevision }
@@ -496,11 +499,11 @@ export const kvDeleteResCodec: Codec<KvDeleteRes> = {
   },
 };
 
-/** What a read may miss. */
+/** How up to date a read must be. */
 export const KvConsistency = {
-  /** nothing that was acknowledged before the read began; needs a majority */
+  /** sees every write acknowledged before the read began; needs a majority */
   KV_LINEARIZABLE: 0,
-  /** the latest writes; answered by this server alone, even when it is cut off */
+  /** may miss the latest writes; answered by this server alone, even when it is cut off */
   KV_SERIALIZABLE: 1,
 } as const;
 export type KvConsistency = (typeof KvConsistency)[keyof typeof KvConsistency];
@@ -526,7 +529,7 @@ function checkKvConsistency(value: number): KvConsistency {
 /** struct kv_get_args */
 export interface KvGetArgs {
   readonly key: KvKey;
-  /** read as of then; 0: as of now */
+  /** the revision to read at; 0: the current one */
   readonly revision: KvRevision;
   readonly consistency: KvConsistency;
 }
@@ -587,15 +590,16 @@ export const kvGetResCodec: Codec<KvGetRes> = {
 };
 
 /**
- * The pairs with start <= key < end, in the order of their bytes. An empty start is the first key; an empty
- * end is behind the last one. All keys with a prefix: end is the prefix with its last byte plus one.
+ * The pairs with start <= key < end, in byte order. An empty start means no lower bound, an empty end no
+ * upper bound.
+ * To read all keys with a prefix, set end to the prefix with its last byte incremented.
  */
 export interface KvRangeArgs {
   readonly start: KvKey;
   readonly end: KvKey;
-  /** pairs at most; 0: KV_RANGE_MAX */
+  /** maximum number of pairs; 0: KV_RANGE_MAX */
   readonly limit: number;
-  /** read as of then; 0: as of now */
+  /** the revision to read at; 0: the current one */
   readonly revision: KvRevision;
   readonly consistency: KvConsistency;
 }
@@ -619,14 +623,14 @@ export const kvRangeArgsCodec: Codec<KvRangeArgs> = {
 };
 
 /**
- * An answer may stop before the limit when it grows large. When more is true, ask again with the same
- * revision
- * and start = the last key with a zero byte behind it.
+ * A large answer may stop before the limit. When more is true, call again with the same revision, and with
+ * start set to
+ * the last key followed by a zero byte.
  */
 export interface KvRangeOk {
   readonly pairs: readonly KvPair[];
   readonly more: boolean;
-  /** the one that was read */
+  /** the revision that was read */
   readonly revision: KvRevision;
 }
 export const kvRangeOkCodec: Codec<KvRangeOk> = {
@@ -719,7 +723,7 @@ export interface KvMember {
   readonly address: string;
   /** from the server that answers */
   readonly reachable: boolean;
-  /** known to be on its disk; only the leader knows, else 0 */
+  /** the last log entry known to be on its disk; 0 unless the leader answers */
   readonly matchIndex: number;
 }
 export const kvMemberCodec: Codec<KvMember> = {
@@ -741,21 +745,21 @@ export const kvMemberCodec: Codec<KvMember> = {
 
 /** no writes until there is room */
 export const KV_ALARM_DISK_FULL = 1;
-/** far behind: gets a snapshot from the leader */
+/** far behind: receiving a snapshot from the leader */
 export const KV_ALARM_SNAPSHOT = 2;
-/** some server runs an older version: what is new waits until it is upgraded */
+/** a server runs an older version: new features wait until it is upgraded */
 export const KV_ALARM_OLDER_MEMBER = 4;
-/** no new sessions: too many were begun in the last KV_SESSION_MIN_MS */
+/** no new sessions: too many were started in the last KV_SESSION_MIN_MS */
 export const KV_ALARM_SESSIONS_FULL = 8;
-/** no writes but deletes: keys and their history fill the memory */
+/** no writes except deletes: keys and their history fill the memory */
 export const KV_ALARM_MEMORY_FULL = 16;
-/** no writes but deletes: keys and values take what KV_QUOTA_BYTES allows */
+/** no writes except deletes: keys and values have reached KV_QUOTA_BYTES */
 export const KV_ALARM_QUOTA_FULL = 32;
-/** release 0.1.0 began these data, and nobody has set yet how much history stays: all does */
+/** all history is kept: release 0.1.0 created the data, and no limit has been set */
 export const KV_ALARM_HISTORY_KEPT = 64;
-/** there is too much history, and it stays until all servers are upgraded */
+/** there is too much history, but it is kept until all servers are upgraded */
 export const KV_ALARM_HISTORY_WAITS = 128;
-/** its certificate ends within 30 days, or has ended: replace it */
+/** the server's certificate has expired, or will within 30 days: replace it */
 export const KV_ALARM_CERTIFICATE = 256;
 
 /** struct kv_server_status */
@@ -770,11 +774,11 @@ export interface KvServerStatus {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly keys: number;
-  /** equal on two servers of equal revision, or one of them is damaged */
+  /** equal on two servers at the same revision, unless one is damaged */
   readonly storeHash: number;
   readonly sessions: number;
   readonly memoryBytes: number;
-  /** KV_ALARM_DISK_FULL and others, added up */
+  /** bitwise OR of KV_ALARM_ flags */
   readonly alarms: number;
   readonly members: readonly KvMember[];
 }
@@ -841,7 +845,7 @@ export const kvStatusResCodec: Codec<KvStatusRes> = {
   },
 };
 
-/** On how many disks is a revision? Waits until it is on all, wait_ms at most. */
+/** Counts the servers that have a revision on disk. Waits up to wait_ms for all of them to have it. */
 export interface KvReplicasArgs {
   readonly revision: KvRevision;
   readonly waitMs: number;
@@ -921,22 +925,22 @@ export const kvReplicasResCodec: Codec<KvReplicasRes> = {
 };
 
 /**
- * A snapshot is the whole store as of one revision: each change of each key, and the sessions. kv_client
- * makes a file of
- * it (snapshot.x), from which a new cluster can begin.
+ * A snapshot is the whole store as of one revision: every change of every key, and the sessions. kv_client
+ * saves it as
+ * a file (snapshot.x), from which a new cluster can be started.
  *
- * KV_SNAPSHOT_OPEN fixes the revision. KV_SNAPSHOT_READ then gives the sessions and the records, a piece at a
- * time; each
- * question names what is wanted next. The answer KV_NOT_FOUND means that this server has no such snapshot, or
- * not any
- * more, since nothing was asked for half a minute: open another one, of any server, with the revision of the
- * first. All
- * servers have the same records, so go on with the next one, unless history was compacted
- * (KV_SNAPSHOT_HISTORY). Sessions are
- * those of one snapshot: begin again with them.
+ * KV_SNAPSHOT_OPEN fixes the revision. KV_SNAPSHOT_READ then returns the sessions and the records in pieces;
+ * each call
+ * says where to continue. KV_NOT_FOUND means that this server has no such snapshot, or closed it after half a
+ * minute
+ * without a call. In that case open another snapshot, on any server, with the revision of the first. All
+ * servers have
+ * the same records, so continue with the next record, unless history was compacted (KV_SNAPSHOT_HISTORY).
+ * Sessions are
+ * specific to one snapshot, so read them again from the start.
  */
 export interface KvSnapshotOpenArgs {
-  /** it must have this one at least; 0: all that was written before, as in KV_GET */
+  /** the minimum revision to include; 0: all earlier writes, as in KV_GET */
   readonly revision: KvRevision;
   readonly consistency: KvConsistency;
 }
@@ -969,7 +973,7 @@ export interface KvSnapshotOpenOk {
   readonly appliedIndex: number;
   /** ... and its term */
   readonly appliedTerm: number;
-  /** by which the age of sessions is measured */
+  /** the clock that the age of sessions is measured against */
   readonly logTimeMs: number;
 }
 export const kvSnapshotOpenOkCodec: Codec<KvSnapshotOpenOk> = {
@@ -1041,9 +1045,9 @@ export const kvSnapshotOpenResCodec: Codec<KvSnapshotOpenRes> = {
 /** struct kv_snapshot_read_args */
 export interface KvSnapshotReadArgs {
   readonly id: number;
-  /** the first session that is wanted, counted from 0; behind the last one: records are */
+  /** the first session to return, from 0; past the last session: return records */
   readonly fromSession: number;
-  /** the first record that is wanted */
+  /** the first record to return */
   readonly fromRevision: KvRevision;
 }
 export const kvSnapshotReadArgsCodec: Codec<KvSnapshotReadArgs> = {
@@ -1079,7 +1083,7 @@ export const kvSnapshotItemCodec: Codec<KvSnapshotItem> = {
 /** struct kv_snapshot_read_ok */
 export interface KvSnapshotReadOk {
   readonly sessions: readonly KvSnapshotItem[];
-  /** none as long as there are sessions */
+  /** empty until all sessions have been read */
   readonly records: readonly KvSnapshotItem[];
 }
 export const kvSnapshotReadOkCodec: Codec<KvSnapshotReadOk> = {
@@ -1141,13 +1145,13 @@ export const kvSnapshotReadResCodec: Codec<KvSnapshotReadRes> = {
   },
 };
 
-/** What a member counts for. */
+/** Whether a member votes. */
 export const KvStanding = {
   /** a majority of the voters has to agree to everything */
   KV_VOTER: 0,
-  /** it has a copy, and counts for nothing */
+  /** has a copy of the data, but no vote */
   KV_LEARNER: 1,
-  /** a learner that becomes a voter by itself as soon as it has caught up */
+  /** a learner that becomes a voter automatically once it has caught up */
   KV_JOINING: 2,
 } as const;
 export type KvStanding = (typeof KvStanding)[keyof typeof KvStanding];
@@ -1179,7 +1183,7 @@ export interface KvSeat {
   readonly standing: KvStanding;
   /** from the server that answers */
   readonly reachable: boolean;
-  /** known to be on its disk; only the leader knows, else 0 */
+  /** the last log entry known to be on its disk; 0 unless the leader answers */
   readonly matchIndex: number;
 }
 export const kvSeatCodec: Codec<KvSeat> = {
@@ -1203,7 +1207,7 @@ export const kvSeatCodec: Codec<KvSeat> = {
 
 /** struct kv_members_args */
 export interface KvMembersArgs {
-  /** KV_SERIALIZABLE: as the server that is asked knows them */
+  /** KV_SERIALIZABLE: the called server's own view */
   readonly consistency: KvConsistency;
 }
 export const kvMembersArgsCodec: Codec<KvMembersArgs> = {
@@ -1281,7 +1285,7 @@ export const kvMembersResCodec: Codec<KvMembersRes> = {
   },
 };
 
-/** How to change who takes part in the cluster. */
+/** The kinds of membership change. */
 export const KvChangeKind = {
   KV_ADD_MEMBER: 0,
   KV_PROMOTE_MEMBER: 1,
@@ -1310,11 +1314,11 @@ function checkKvChangeKind(value: number): KvChangeKind {
   }
 }
 
-/** A new server gets the next id, and is to be started with it. Ids are never given twice. */
+/** A new server is assigned the next id, and must be started with that id. Ids are never reused. */
 export interface KvAddMember {
-  /** host:port under which the others will reach it */
+  /** host:port at which the other servers will reach it */
   readonly address: string;
-  /** it stays one until it is promoted */
+  /** the server remains a learner until it is promoted */
   readonly learner: boolean;
 }
 export const kvAddMemberCodec: Codec<KvAddMember> = {
@@ -1330,7 +1334,7 @@ export const kvAddMemberCodec: Codec<KvAddMember> = {
   },
 };
 
-/** A server that moves: it is to be started again at its new address. */
+/** Changes the address of a server, which must then be restarted at the new address. */
 export interface KvUpdateMember {
   readonly server: number;
   readonly address: string;
@@ -1353,12 +1357,12 @@ export type KvChange =
   | { readonly kind: typeof KvChangeKind.KV_ADD_MEMBER; readonly add: KvAddMember }
   | {
       readonly kind: typeof KvChangeKind.KV_PROMOTE_MEMBER;
-      /** a learner is to vote as soon as it has caught up */
+      /** gives a learner a vote once it has caught up */
       readonly promote: number;
     }
   | {
       readonly kind: typeof KvChangeKind.KV_REMOVE_MEMBER;
-      /** refused where no majority of the rest could be reached */
+      /** refused unless a majority of the remaining servers is reachable */
       readonly remove: number;
     }
   | { readonly kind: typeof KvChangeKind.KV_UPDATE_MEMBER; readonly update: KvUpdateMember };
@@ -1395,7 +1399,7 @@ export const kvChangeCodec: Codec<KvChange> = {
   },
 };
 
-/** It does no harm to send the same change again: what is done already is answered KV_OK. */
+/** Safe to resend: a change that has already been made returns KV_OK. */
 export interface KvChangeMembersArgs {
   readonly change: KvChange;
 }
@@ -1410,7 +1414,7 @@ export const kvChangeMembersArgsCodec: Codec<KvChangeMembersArgs> = {
 
 /** struct kv_change_members_ok */
 export interface KvChangeMembersOk {
-  /** the one that the change was about */
+  /** the server that the change applied to */
   readonly server: number;
   readonly now: KvMembersOk;
 }
@@ -1467,7 +1471,7 @@ export const kvChangeMembersResCodec: Codec<KvChangeMembersRes> = {
 
 /** struct kv_move_leader_args */
 export interface KvMoveLeaderArgs {
-  /** the one that is to lead; 0: any other than now */
+  /** the new leader; 0: any server but the current leader */
   readonly server: number;
 }
 export const kvMoveLeaderArgsCodec: Codec<KvMoveLeaderArgs> = {
@@ -1521,11 +1525,12 @@ export const kvMoveLeaderResCodec: Codec<KvMoveLeaderRes> = {
 };
 
 /**
- * Changes are kept, so that the store can be read as it was, until its history is compacted: then it can be
- * read
- * as of this revision and later ones. Older ones are answered KV_INVALID, and changes that nobody can see any
- * more give their
- * room back. What was compacted before stays so: the answer says from where on the store can be read now.
+ * The store keeps past changes so that it can be read at older revisions. After KV_COMPACT it can be read
+ * only at the
+ * given revision and later ones. Reads at older revisions return KV_INVALID, and the space of changes that
+ * are no
+ * longer visible is freed. A compaction cannot be undone: the answer gives the oldest revision that is now
+ * readable.
  */
 export interface KvCompactArgs {
   /** the oldest one to keep */
@@ -1542,7 +1547,7 @@ export const kvCompactArgsCodec: Codec<KvCompactArgs> = {
 
 /** struct kv_compact_ok */
 export interface KvCompactOk {
-  /** that can be read */
+  /** the oldest readable revision */
   readonly oldest: KvRevision;
 }
 export const kvCompactOkCodec: Codec<KvCompactOk> = {
@@ -1596,28 +1601,29 @@ export const kvCompactResCodec: Codec<KvCompactRes> = {
 };
 
 /**
- * Limits that belong to the cluster: they hold whichever server leads, and can change while all of them run.
- * 0 is no limit.
+ * Cluster-wide limits. They apply whichever server leads, and can be changed while the cluster runs. 0 means
+ * no limit.
  *
- * When there is more history than one of the first three allows, the leader compacts the oldest, as
- * KV_COMPACT does. It looks from
- * time to time, so there can be somewhat more. The last KV_SESSION_MIN_MS stay, unless KV_HISTORY_BYTES
- * leaves no room for them.
+ * When history exceeds one of the first three limits, the leader compacts the oldest part, as KV_COMPACT
+ * does. The
+ * leader checks periodically, so history can overshoot a little. The last KV_SESSION_MIN_MS of history are
+ * kept, unless
+ * they exceed KV_HISTORY_BYTES.
  *
- * that earlier values and deleted keys take on a server's disk
+ * disk space for earlier values and deleted keys, on each server
  */
 export const KV_HISTORY_BYTES = 1;
-/** the store can be read as it was so long ago; time without a leader does not count */
+/** how far back in time the store can be read; time without a leader does not count */
 export const KV_HISTORY_MS = 2;
-/** the store can be read as it was so many revisions ago */
+/** how many revisions back the store can be read */
 export const KV_HISTORY_CHANGES = 3;
-/** that keys and their values take now; with more, KV_PUT is answered KV_NO_SPACE */
+/** space for current keys and values; beyond it, KV_PUT returns KV_NO_SPACE */
 export const KV_QUOTA_BYTES = 4;
 export const KV_SETTINGS_MAX = 64;
 
 /** struct kv_setting */
 export interface KvSetting {
-  /** KV_HISTORY_BYTES or another one; later versions have more, which are to be passed over */
+  /** such as KV_HISTORY_BYTES; ignore unknown names, which later versions may add */
   readonly name: number;
   /** 0: none */
   readonly limit: number;
@@ -1648,9 +1654,9 @@ export const kvSettingsArgsCodec: Codec<KvSettingsArgs> = {
 /** struct kv_setting_in_use */
 export interface KvSettingInUse {
   readonly setting: KvSetting;
-  /** nobody has set it */
+  /** the limit has never been set */
   readonly isDefault: boolean;
-  /** of the limit, on the server that answers */
+  /** current usage, on the server that answers */
   readonly used: number;
 }
 export const kvSettingInUseCodec: Codec<KvSettingInUse> = {
@@ -1726,7 +1732,7 @@ export const kvSettingsResCodec: Codec<KvSettingsRes> = {
   },
 };
 
-/** Those that are not named stay as they are. It does no harm to send the same change again. */
+/** Settings that are not listed keep their values. Safe to resend. */
 export interface KvChangeSettingsArgs {
   readonly changes: readonly KvSetting[];
 }
@@ -1788,9 +1794,10 @@ export const kvChangeSettingsResCodec: Codec<KvChangeSettingsRes> = {
 };
 
 /**
- * What is missing in a snapshot of a store whose history was compacted, see store_history in store.x. Who
- * does not ask gets no
- * records of such a snapshot, since he would take it for damaged.
+ * Describes what compaction has removed from a snapshot; see store_history in store.x. The server returns no
+ * records of
+ * a compacted snapshot until the client has made this call, because the client would mistake the gaps for
+ * damage.
  */
 export interface KvSnapshotHistoryArgs {
   /** from KV_SNAPSHOT_OPEN */
@@ -1892,14 +1899,15 @@ export const kvSpanCodec: Codec<KvSpan> = {
 };
 
 /**
- * KV_LIST reads a span, whose start and end are those of KV_RANGE: forwards or backwards, with values or
- * without, by level, or only
- * how many keys there are. It costs what it answers.
+ * KV_LIST reads a span, with start and end as in KV_RANGE: forwards or backwards, with or without values, by
+ * level, or
+ * as a count of keys. The cost of a call is proportional to the size of its answer.
  *
- * By level, keys are shown as ls shows files. All keys that are equal up to a separator, and with it, are one
- * entry that ends there;
- * what a key has in common with the start of the span is passed over. With the keys a, dir/b, dir/c and
- * dir/sub/d, and '/':
+ * Listing by level shows keys as ls shows files. Keys that are equal up to and including a separator collapse
+ * into one
+ * entry, which ends with that separator. Separators in the prefix that a key shares with the start of the
+ * span are
+ * ignored. With the keys a, dir/b, dir/c and dir/sub/d, and the separator '/':
  *
  *     the whole store             a, dir/
  *     from "dir/" to "dir0"       dir/b, dir/c, dir/sub/
@@ -1911,11 +1919,11 @@ export const kvSpanCodec: Codec<KvSpan> = {
 export const KvListWhat = {
   /** keys with their values */
   KV_LIST_PAIRS: 0,
-  /** keys alone */
+  /** keys only */
   KV_LIST_KEYS: 1,
-  /** keys alone, by level */
+  /** keys only, by level */
   KV_LIST_LEVELS: 2,
-  /** how many keys there are, and none of them */
+  /** only the number of keys */
   KV_LIST_COUNT: 3,
 } as const;
 export type KvListWhat = (typeof KvListWhat)[keyof typeof KvListWhat];
@@ -1948,12 +1956,12 @@ export interface KvListArgs {
   readonly backwards: boolean;
   /** for KV_LIST_LEVELS: a byte, such as '/' */
   readonly separator: number;
-  /** pairs or keys at most; 0: KV_RANGE_MAX, or a count of all */
+  /** maximum number of pairs or keys; 0: KV_RANGE_MAX, or no limit for a count */
   readonly limit: number;
-  /** read as of then; 0: as of now */
+  /** the revision to read at; 0: the current one */
   readonly revision: KvRevision;
   readonly consistency: KvConsistency;
-  /** empty, or where to go on: next of the answer before */
+  /** empty at first; to continue, the previous answer's next */
   readonly from: KvKey;
 }
 export const kvListArgsCodec: Codec<KvListArgs> = {
@@ -1982,9 +1990,10 @@ export const kvListArgsCodec: Codec<KvListArgs> = {
 };
 
 /**
- * An answer may stop before the limit, even without any entry, when it grows large or takes long. As long as
- * next is not empty, there
- * is more: ask again with from = next, the revision of this answer, and all else as it was.
+ * An answer that grows large or takes long may stop before the limit, and may even have no entries. If next
+ * is not
+ * empty, there is more: call again with from = next, the revision of this answer, and the other arguments
+ * unchanged.
  */
 export interface KvListOk {
   /** for KV_LIST_PAIRS */
@@ -1994,7 +2003,7 @@ export interface KvListOk {
   /** of pairs or keys, in this answer */
   readonly count: number;
   readonly next: KvKey;
-  /** the one that was read */
+  /** the revision that was read */
   readonly revision: KvRevision;
 }
 export const kvListOkCodec: Codec<KvListOk> = {
@@ -2066,9 +2075,9 @@ export const kvListResCodec: Codec<KvListRes> = {
 };
 
 /**
- * KV_WATCH tells what has changed. The answer comes as soon as there is something to tell, or after wait_ms
- * with nothing. Ask
- * again from `next`, the same server or another one, and you hear of each change once, in order:
+ * KV_WATCH reports changes. It returns as soon as there is a change, or with no events after wait_ms. Call
+ * again from
+ * `next`, on any server, and you receive each change exactly once, in order:
  *
  *     kv_span users = { .start = { 6, "users/" }, .end = { 6, "users0" } };
  *     kv_watch_args args = { .spans = { 1, &users }, .wait_ms = 20000 };
@@ -2081,34 +2090,34 @@ export const kvListResCodec: Codec<KvListRes> = {
  *         clnt_freeres(clnt, (xdrproc_t)xdr_kv_watch_res, (caddr_t)res);
  *     }
  *
- * The first question, from 0, is answered at once: `next` is behind all that was written before. To begin
- * with the state,
- * read it with KV_RANGE, and watch from the revision of that answer plus one.
+ * A first call with from = 0 returns at once, with a `next` that is later than all previous writes. To start
+ * with the
+ * current state, read it with KV_RANGE, and watch from the revision of that answer plus one.
  *
- * A stub gives a call up after 25 seconds, unless it is told otherwise, and libtirpc makes one call at a time
- * through a
- * CLIENT, and takes no signals meanwhile: see examples/watch/watch.c.
+ * By default a stub times out after 25 seconds. libtirpc makes one call at a time on each CLIENT, and blocks
+ * signals
+ * during the call: see examples/watch/watch.c.
  */
 export const KV_WATCH_NO_PUTS = 1;
 export const KV_WATCH_NO_DELETES = 2;
-/** values come empty */
+/** return empty values */
 export const KV_WATCH_NO_VALUES = 4;
-/** with what the key was before */
+/** also return the pair as it was before the change */
 export const KV_WATCH_PREVIOUS = 8;
 
 /** struct kv_watch_args */
 export interface KvWatchArgs {
-  /** whose revision `from` is, as kv_header names it; 0: that of whoever answers */
+  /** the cluster that `from` refers to, as in kv_header; 0: any */
   readonly cluster: number;
-  /** the first revision of interest; 0: the next one that there will be */
+  /** the first revision to report; 0: the next one to be created */
   readonly from: KvRevision;
-  /** as in KV_RANGE; where end is start, and not empty: that key alone */
+  /** as in KV_RANGE; if end equals start and is not empty: that key only */
   readonly spans: readonly KvSpan[];
-  /** KV_WATCH_NO_PUTS and others, added up; 0: all changes, with their values */
+  /** bitwise OR of KV_WATCH_ flags; 0: all changes, with their values */
   readonly flags: number;
-  /** KV_WAIT_MAX_MS at most; it may be up to 1/16 less */
+  /** at most KV_WAIT_MAX_MS; the server may wait up to 1/16 less */
   readonly waitMs: number;
-  /** after the first change wait so long for more, within wait_ms; 0: answer at once */
+  /** wait this long for more after the first change, within wait_ms; 0: answer at once */
   readonly gatherMs: number;
 }
 export const kvWatchArgsCodec: Codec<KvWatchArgs> = {
@@ -2163,9 +2172,9 @@ function checkKvEventKind(value: number): KvEventKind {
 /** struct kv_event */
 export interface KvEvent {
   readonly kind: KvEventKind;
-  /** mod_revision is that of the change; of a delete there is only this and the key */
+  /** mod_revision is that of the change; a delete sets only mod_revision and key */
   readonly pair: KvPair;
-  /** NULL: there was none, it is not known any more or too large, or nobody asked */
+  /** NULL if there was none, or it is no longer known, too large or not requested */
   readonly previous: KvPair | null;
 }
 export const kvEventCodec: Codec<KvEvent> = {
@@ -2186,9 +2195,9 @@ export const kvEventCodec: Codec<KvEvent> = {
 
 /** struct kv_watch_ok */
 export interface KvWatchOk {
-  /** in the order of their revisions, and all of a revision or none */
+  /** in revision order; a revision is never split across answers */
   readonly events: readonly KvEvent[];
-  /** what to ask for then; it grows even if there was nothing to tell */
+  /** `from` for the next call; advances even if there were no events */
   readonly next: KvRevision;
 }
 export const kvWatchOkCodec: Codec<KvWatchOk> = {
@@ -2247,11 +2256,12 @@ export const kvWatchResCodec: Codec<KvWatchRes> = {
 };
 
 /**
- * KV_TXN changes several keys at once, or none of them. It has branches: the first one whose checks all hold
- * is carried out, and the
- * others are not. One branch says "if this holds, do that"; a last branch without checks is the "else".
+ * KV_TXN changes several keys atomically. A transaction is a list of branches, and only the first branch
+ * whose checks
+ * all hold is executed. Each branch says "if this holds, do that"; a final branch without checks is the
+ * "else".
  *
- * Give a job from one queue to another, unless somebody else was faster, or the place is taken:
+ * This moves a job from one queue to another, unless another client was faster or the target key exists:
  *
  *     kv_check checks[] = {
  *         { .key = from, .number = job->mod_revision },
@@ -2266,14 +2276,15 @@ export const kvWatchResCodec: Codec<KvWatchRes> = {
  *     kv_txn_args args = { .sequence = ++sequence, .branches = { 1, &branch } };
  *     memcpy(args.session, session, sizeof args.session);
  *
- * Members that a check or an operation has no use for must be empty or 0: else the call is KV_INVALID, with a
- * message that says
- * which one is wrong. KV_INVALID, KV_TOO_LARGE and KV_CONFLICT change nothing. The call costs a write, even
- * if it only reads.
+ * Fields that a check or an operation does not use must be empty or 0. Otherwise the call returns KV_INVALID,
+ * with a
+ * message that names the field. KV_INVALID, KV_TOO_LARGE and KV_CONFLICT change nothing. A transaction costs
+ * as much as
+ * a write, even if it only reads.
  *
  * Servers of release 0.1.0 do not know this procedure: PROC_UNAVAIL.
  *
- * in one call; there must be one
+ * in one call; at least one is required
  */
 export const KV_BRANCHES_MAX = 16;
 /** operations in one call, checks in one call, and keys that one call changes */
@@ -2282,29 +2293,32 @@ export const KV_OPS_MAX = 1000;
 export const KV_LOOKS_MAX = 10000;
 
 /**
- * What to look at. Of a key that does not exist all numbers are 0, and its value is equal to none. But
- * KV_LESS and KV_AT_MOST do not
- * hold for its revisions: else "not changed since" would hold for a key that was deleted since.
+ * What a check compares. For a missing key, all numbers are 0 and no value compares equal. However, KV_LESS
+ * and
+ * KV_AT_MOST never hold for the revisions of a missing key; otherwise "not changed since" would hold for a
+ * key that has
+ * been deleted.
  */
 export const KvField = {
-  /** so a check with nothing but a key says that there is no such key */
+  /** so a check that sets only key means "this key does not exist" */
   KV_MOD_REVISION: 0,
   KV_CREATE_REVISION: 1,
   KV_KEY_VERSION: 2,
-  /** compared byte by byte; 16 MiB in one call, else KV_TOO_LARGE */
+  /** compared byte by byte; more than 16 MiB in one call is KV_TOO_LARGE */
   KV_VALUE: 3,
-  /** the value as a decimal number, as KV_OP_ADD makes it */
+  /** the value as a decimal number, as written by KV_OP_ADD */
   KV_NUMBER: 4,
   /** how many keys there are from key to end, as in KV_RANGE */
   KV_SPAN_COUNT: 5,
   /**
-   * the revision of the last change there, deletions included. KV_COMPACTED: nobody knows it any
-   * more. KV_TOO_LARGE: more than KV_LOOKS_MAX keys are there, and as many changes came since
+   * the revision of the last change in that span, deletions included. KV_COMPACTED if
+   * that is no longer known. KV_TOO_LARGE if both the keys in the span and the changes
+   * since the given revision exceed KV_LOOKS_MAX
    */
   KV_SPAN_CHANGE: 6,
   /**
-   * the lease that the key goes away with: value has its eight bytes, or none for a key that stays.
-   * KV_EQUAL and KV_NOT_EQUAL only
+   * the lease that the key is bound to: value holds its eight bytes, or is empty for "no
+   * lease". KV_EQUAL and KV_NOT_EQUAL only
    */
   KV_KEY_LEASE: 7,
 } as const;
@@ -2338,10 +2352,10 @@ function checkKvField(value: number): KvField {
 export const KvRelation = {
   KV_EQUAL: 0,
   KV_NOT_EQUAL: 1,
-  /** the field is less than what the check names */
+  /** the field is less than the check's number or value */
   KV_LESS: 2,
   KV_GREATER: 3,
-  /** "nothing has changed there since I read it": KV_SPAN_CHANGE, KV_AT_MOST, revision of the answer */
+  /** with KV_SPAN_CHANGE and the revision of a read: "unchanged since I read it" */
   KV_AT_MOST: 4,
   KV_AT_LEAST: 5,
 } as const;
@@ -2376,7 +2390,7 @@ export interface KvCheck {
   readonly key: KvKey;
   /** for KV_SPAN_COUNT and KV_SPAN_CHANGE */
   readonly end: KvKey;
-  /** for all but those two */
+  /** for all fields except KV_VALUE and KV_KEY_LEASE */
   readonly number: number;
   /** for KV_VALUE and KV_KEY_LEASE */
   readonly value: KvValue;
@@ -2404,22 +2418,22 @@ export const kvCheckCodec: Codec<KvCheck> = {
 
 /** The first four have the numbers of KV_PUT, KV_GET, KV_DELETE and KV_RANGE. */
 export const KvOpKind = {
-  /** a forgotten kind: KV_INVALID */
+  /** kind was left unset: KV_INVALID */
   KV_OP_NONE: 0,
   KV_OP_PUT: 1,
-  /** a call can get KV_VALUE_MAX bytes so, or one value; with more it is KV_TOO_LARGE */
+  /** a call can get one value, or up to KV_VALUE_MAX bytes; more is KV_TOO_LARGE */
   KV_OP_GET: 2,
-  /** a key; it does no harm if there is none */
+  /** deletes a key; a missing key is not an error */
   KV_OP_DELETE: 3,
-  /** reads the pairs from key to end, as in KV_RANGE; number of them at most, 0: KV_RANGE_MAX */
+  /** reads from key to end, as in KV_RANGE; at most `number` pairs, 0: KV_RANGE_MAX */
   KV_OP_RANGE: 4,
-  /** the keys from key to end, which must not be empty; number of them at most, 0: all */
+  /** deletes from key to end (end must not be empty); at most `number` keys, 0: all */
   KV_OP_DELETE_SPAN: 5,
-  /** number to the decimal number that is the key's value; a missing key counts as 0 */
+  /** adds `number` to the key's decimal value; a missing key counts as 0 */
   KV_OP_ADD: 6,
   /**
-   * puts a new key: key, and 16 hex digits of a number that is greater than all before it. So
-   * many callers add to one queue without a conflict
+   * puts a new key: key followed by an ever-increasing number in 16 hex digits. This
+   * lets many callers append to one queue without conflicts
    */
   KV_OP_PUT_NUMBERED: 7,
 } as const;
@@ -2450,13 +2464,13 @@ function checkKvOpKind(value: number): KvOpKind {
 }
 
 /**
- * They are carried out in order, and each sees what those before it did. What counts in the end is how a key
- * was before the call and
- * how it is behind it: that is one change, or none.
+ * Operations run in order, and each sees the effects of the earlier ones. Only the net effect is recorded: a
+ * call makes
+ * at most one change to each key.
  *
- * KV_OP_ADD with number 0 only reads. It is KV_INVALID where the value is no number, or the sum is not within
- * 2^53. Do not use it
- * without a session: who sends such a call again adds twice.
+ * KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum
+ * is not
+ * within 2^53. Always use it with a session: otherwise a resent call adds twice.
  */
 export interface KvOp {
   readonly kind: KvOpKind;
@@ -2464,7 +2478,10 @@ export interface KvOp {
   readonly end: KvKey;
   readonly value: KvValue;
   readonly number: number;
-  /** of what is put: the key goes away with it; without one it stays. KV_GONE if there is none */
+  /**
+   * for puts: the key is deleted when this lease ends; zeros: no lease. KV_GONE if the
+   * lease does not exist
+   */
   readonly lease: KvLease;
 }
 export const kvOpCodec: Codec<KvOp> = {
@@ -2538,7 +2555,7 @@ export const kvTxnArgsCodec: Codec<KvTxnArgs> = {
 export interface KvOpResult {
   /** KV_OP_GET: one or none; KV_OP_RANGE: KV_VALUE_MAX bytes in one call, or one pair */
   readonly pairs: readonly KvPair[];
-  /** KV_OP_RANGE, KV_OP_DELETE_SPAN: there are more keys than these, or than were deleted */
+  /** KV_OP_RANGE, KV_OP_DELETE_SPAN: the span has more keys than were read or deleted */
   readonly more: boolean;
   /**
    * KV_OP_ADD: the sum; KV_OP_DELETE, KV_OP_DELETE_SPAN: how many keys are gone;
@@ -2566,16 +2583,14 @@ export const kvOpResultCodec: Codec<KvOpResult> = {
 };
 
 /**
- * All changes of a call have one revision, whatever their number. The next one is greater, but not always by
- * 1.
+ * All changes of a call share one revision. The next revision is greater, but not always by 1.
  *
- * Who sends the call again gets the same answer. Only where history was compacted meanwhile, results has
- * none.
+ * A resent call gets the same answer, except that results is empty if history was compacted in the meantime.
  */
 export interface KvTxnOk {
-  /** the one that was carried out: 0, 1, ...; look at it if there is an "else" */
+  /** index of the branch that was executed; check it if there is an "else" */
   readonly branch: number;
-  /** the one that this made; if nothing was changed, the one that was read */
+  /** the revision created; if nothing changed, the revision that was read */
   readonly revision: KvRevision;
   /** one for each operation */
   readonly results: readonly KvOpResult[];
@@ -2602,7 +2617,7 @@ export type KvTxnResult =
   | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvTxnOk }
   | {
       readonly status: typeof KvStatus.KV_CONFLICT;
-      /** of each branch, the first check that does not hold: 0, 1, ... */
+      /** for each branch, the index of the first check that failed */
       readonly failed: readonly number[];
     }
   | {
@@ -2659,15 +2674,15 @@ export const kvTxnResCodec: Codec<KvTxnRes> = {
 };
 
 /**
- * A lease is for keys that are to go away with their owner, such as the address of a service. KV_LEASE_GRANT
- * begins one, a put of
- * KV_TXN binds keys to it, and KV_LEASE_RENEW lets it begin anew. When that does not come in time, or with
- * KV_LEASE_REVOKE, the lease
- * ends, and all of its keys are deleted at once.
+ * A lease is for keys that should disappear with their owner, such as the address of a service.
+ * KV_LEASE_GRANT creates
+ * a lease, a put in KV_TXN binds a key to it, and KV_LEASE_RENEW restarts its timer. The lease ends when it
+ * is not
+ * renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
  *
- * A lease never ends early. It ends late by up to a second, and by the time for which no server led. Renew it
- * when a third of its time
- * has passed, so that one lost answer does no harm.
+ * A lease never expires early. It may expire up to a second late, plus any time during which there was no
+ * leader. Renew
+ * it after a third of ttl_ms, so that one lost answer does no harm.
  */
 export const KV_LEASE_MIN_MS = 2000;
 /** 30 days */
@@ -2677,10 +2692,10 @@ export const KV_LEASES_MAX = 10000;
 
 /** struct kv_lease_grant_args */
 export interface KvLeaseGrantArgs {
-  /** one that is there begins anew, with this time */
+  /** if the lease exists, its timer restarts with the new ttl_ms */
   readonly lease: KvLease;
   readonly ttlMs: number;
-  /** it ends when the last of its keys is deleted, or bound to another one */
+  /** end the lease when its last key is deleted or bound to another lease */
   readonly endsWithKeys: boolean;
 }
 export const kvLeaseGrantArgsCodec: Codec<KvLeaseGrantArgs> = {
@@ -2757,7 +2772,7 @@ export const kvLeaseRenewArgsCodec: Codec<KvLeaseRenewArgs> = {
 
 /** struct kv_lease_renew_ok */
 export interface KvLeaseRenewOk {
-  /** of each: it begins anew, and lives so long; 0: it had ended */
+  /** for each lease, its time to live from now; 0: it had already ended */
   readonly ttlMs: readonly number[];
 }
 export const kvLeaseRenewOkCodec: Codec<KvLeaseRenewOk> = {
@@ -2819,7 +2834,7 @@ export const kvLeaseRenewResCodec: Codec<KvLeaseRenewRes> = {
 /** struct kv_lease_revoke_args */
 export interface KvLeaseRevokeArgs {
   readonly leases: readonly KvLease[];
-  /** only those that were not renewed in time */
+  /** revoke only leases that were not renewed in time */
   readonly onlyLate: boolean;
 }
 export const kvLeaseRevokeArgsCodec: Codec<KvLeaseRevokeArgs> = {
@@ -2838,7 +2853,7 @@ export const kvLeaseRevokeArgsCodec: Codec<KvLeaseRevokeArgs> = {
 
 /** struct kv_lease_revoke_ok */
 export interface KvLeaseRevokeOk {
-  /** leases; those that had ended before do not count */
+  /** leases ended by this call, not counting those that had already ended */
   readonly ended: number;
   /** keys */
   readonly deleted: number;
@@ -2899,7 +2914,7 @@ export const kvLeaseRevokeResCodec: Codec<KvLeaseRevokeRes> = {
 
 /** struct kv_leases_args */
 export interface KvLeasesArgs {
-  /** zeros, or where to go on: next of the answer before */
+  /** zeros at first; to continue, the previous answer's next */
   readonly from: KvLease;
   readonly consistency: KvConsistency;
 }
@@ -2941,7 +2956,7 @@ export const kvLeaseStateCodec: Codec<KvLeaseState> = {
   },
 };
 
-/** In the order of their names. A place in the queue of a lock is none of them. */
+/** Sorted by name. Places in the queues of locks are not listed. */
 export interface KvLeasesOk {
   readonly leases: readonly KvLeaseState[];
   /** zeros: there are no more */
@@ -3003,42 +3018,47 @@ export const kvLeasesResCodec: Codec<KvLeasesRes> = {
 };
 
 /**
- * A lock is a queue: who comes first holds it, and the others wait their turn. Three calls are enough:
+ * A lock is a queue: the first client in it holds the lock, and the others wait their turn. It takes three
+ * calls:
  *
  *     kv_lock_args args = { .sequence = ++sequence, .name = { 4, "jobs" }, .ttl_ms = 10000 };
- *     kv_lock_res *res = kv_lock_1(&args, clnt);                      which gives a place in the queue,
+ *     kv_lock_res *res = kv_lock_1(&args, clnt);                      returns a place in the queue
  *
  *     kv_lock_wait_args wait = { .place = place, .wait_ms = 20000 };
- *     res = kv_lock_wait_1(&wait, clnt);                              again and again until ok.held is true,
- *     and then on and on to
- *                                                                     keep it: with wait_ms 0, each time a
- *                                                                     third of ttl_ms has passed
+ *     res = kv_lock_wait_1(&wait, clnt);                              repeat until ok.held is true; then, to
+ *     keep the lock,
+ *                                                                     repeat with wait_ms 0 every third of
+ *                                                                     ttl_ms
  *     kv_delete_args free = { .key = place };
  *     kv_delete_1(&free, clnt);
  *
- * A LOCK ALONE PROTECTS NOTHING. A program that stood still for a while does not know that the lock is
- * another's by now. So it has to
- * stop on its own when valid_ms are over, counted from before it sent the call; and whatever it changes has
- * to be told its ticket,
- * and refuse one that is lower than one it has seen. In this store the place itself does it: let each
- * transaction check that the
- * key of the place is there (kv_check with its create_revision = ticket), and a late write changes nothing.
+ * A LOCK ALONE PROTECTS NOTHING. A program that was paused for a while does not know that it has lost the
+ * lock. So the
+ * holder must stop by itself once valid_ms have passed, counted from before it sent the call. It must also
+ * pass its
+ * ticket to every resource that it changes, and the resource must reject tickets lower than the highest it
+ * has seen.
+ * Within this store the place serves that purpose: have each transaction check that the key of the place
+ * exists (a
+ * kv_check for create_revision = ticket), and a late write changes nothing.
  *
- * The queue is ordinary keys: a place is the name, a slash, and the ticket in 16 hex digits, with a value of
- * your choice. So
- * elections are locks, too: the first key of the queue is that of who leads, its value says who that is, and
- * KV_WATCH tells when that
- * changes. All places of the lock "jobs" begin with "jobs/00": keep no other keys there.
+ * The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16
+ * hex digits;
+ * you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the
+ * leader,
+ * its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs"
+ * begin with
+ * "jobs/00", so keep no other keys under that prefix.
  */
 export interface KvLockArgs {
   readonly session: KvSession;
   readonly sequence: number;
   readonly name: KvKey;
-  /** of the key that the place is */
+  /** stored under the key of the place */
   readonly value: KvValue;
-  /** as of a lease: who does not ask for so long is out, whether he holds the lock or waits */
+  /** as for a lease: a holder or waiter that is silent this long loses its place */
   readonly ttlMs: number;
-  /** else KV_CONFLICT, and no place */
+  /** if the lock is held, return KV_CONFLICT instead of joining the queue */
   readonly onlyIfFree: boolean;
 }
 export const kvLockArgsCodec: Codec<KvLockArgs> = {
@@ -3065,7 +3085,7 @@ export const kvLockArgsCodec: Codec<KvLockArgs> = {
 /** struct kv_lock_wait_args */
 export interface KvLockWaitArgs {
   readonly place: KvKey;
-  /** KV_WAIT_MAX_MS at most; the answer comes when it is the first, or half of ttl_ms has passed */
+  /** at most KV_WAIT_MAX_MS; returns sooner when the place is first, or after ttl_ms / 2 */
   readonly waitMs: number;
 }
 export const kvLockWaitArgsCodec: Codec<KvLockWaitArgs> = {
@@ -3084,14 +3104,14 @@ export const kvLockWaitArgsCodec: Codec<KvLockWaitArgs> = {
 /** struct kv_lock_ok */
 export interface KvLockOk {
   readonly place: KvKey;
-  /** the first revision of its key: greater than that of everybody who held the lock before */
+  /** create_revision of the place: greater than the ticket of every earlier holder */
   readonly ticket: KvRevision;
   readonly held: boolean;
-  /** the place cannot be lost earlier, counted from before the call was sent */
+  /** the place lasts at least this long, counted from before the call was sent */
   readonly validMs: number;
-  /** the place before this one; empty if it is the first */
+  /** the place just ahead in the queue; empty if this one is first */
   readonly behind: KvKey;
-  /** of the store then: KV_WATCH tells from the next one on when that place is free */
+  /** of the store: KV_WATCH from revision + 1 reports when the place ahead is freed */
   readonly revision: KvRevision;
 }
 export const kvLockOkCodec: Codec<KvLockOk> = {
@@ -3115,7 +3135,7 @@ export const kvLockOkCodec: Codec<KvLockOk> = {
   },
 };
 
-/** KV_GONE: the place was lost, since nobody asked in time or somebody has deleted its key. */
+/** KV_GONE: the place was lost, because it was not renewed in time or its key was deleted. */
 export type KvLockResult =
   | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvLockOk }
   | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
@@ -3157,22 +3177,22 @@ export const kvLockResCodec: Codec<KvLockRes> = {
 };
 
 /**
- * Who may do what, in a cluster whose servers ask for certificates (TLS, RFC 9289). The common name of a
- * certificate is the user, its
- * organisations are the groups. As long as there are no rights, everybody with a good certificate may do
- * everything. From the
- * first right on only what is granted is allowed, and what is denied is not, whatever is granted beside it.
+ * Access control, for a cluster whose servers require certificates (TLS, RFC 9289). The common name of a
+ * certificate is
+ * the user, and its organisations are the groups. Until the first right is added, anyone with a valid
+ * certificate may
+ * do anything. After that, only what is granted is allowed, and a denial overrides any grant.
  *
- * A call without the right is not answered but denied: AUTH_ERROR, AUTH_TOOWEAK (RFC 5531). A right that is
- * taken back holds for
- * calls under way, too.
+ * A call that lacks a right is rejected at the RPC level: AUTH_ERROR, AUTH_TOOWEAK (RFC 5531). Revoking a
+ * right also
+ * affects calls in progress.
  */
 export const KV_WHO_MAX = 80;
-/** in the whole cluster; all together have 60,000 bytes at most */
+/** in the whole cluster; their total size is limited to 60,000 bytes */
 export const KV_RIGHTS_MAX = 1024;
 export const KV_MAY_READ = 1;
 export const KV_MAY_WRITE = 2;
-/** and read and write all keys, if nothing else denies that */
+/** includes reading and writing all keys, unless that is denied */
 export const KV_MAY_ADMINISTER = 4;
 
 /** struct kv_right */
@@ -3180,9 +3200,9 @@ export interface KvRight {
   /** user:NAME or group:NAME */
   readonly who: string;
   readonly denied: boolean;
-  /** KV_MAY_READ and others, added up */
+  /** bitwise OR of KV_MAY_ flags */
   readonly may: number;
-  /** the keys, as in KV_RANGE; for KV_MAY_ADMINISTER all, so both are empty */
+  /** the keys covered, as in KV_RANGE; both empty for KV_MAY_ADMINISTER */
   readonly start: KvKey;
   readonly end: KvKey;
 }
@@ -3205,9 +3225,9 @@ export const kvRightCodec: Codec<KvRight> = {
   },
 };
 
-/** KV_ACCESS tells all rights. */
+/** KV_ACCESS lists all rights. */
 export interface KvAccessOk {
-  /** greater with each change; 0: there never was a right */
+  /** increases with each change; 0: no right has ever been added */
   readonly rightsVersion: number;
   readonly rights: readonly KvRight[];
 }
@@ -3281,11 +3301,10 @@ export const kvAccessArgsCodec: Codec<KvAccessArgs> = {
 };
 
 /**
- * KV_CHANGE_ACCESS adds rights and takes some back. One for the same who, keys and denied as one that there
- * is changes that: what it may
- * is added to it, or taken from it. Doing it twice does no harm. It is refused where nobody could administer
- * afterwards: so there is
- * no way back to no rights at all.
+ * KV_CHANGE_ACCESS grants and revokes rights. If an existing right has the same who, start, end and denied,
+ * the flags
+ * in may are added to that right or removed from it. The call is safe to resend. A change that would leave no
+ * administrator is refused, so a cluster can never return to having no rights.
  */
 export interface KvChangeAccessArgs {
   readonly granted: readonly KvRight[];
@@ -3351,9 +3370,9 @@ export const kvChangeAccessResCodec: Codec<KvChangeAccessRes> = {
 };
 
 /**
- * KV_METRICS tells what a server counts and measures, by the names that Prometheus gets from it:
- * docs/monitoring.md explains them.
- * Counters begin at 0 when the server is started. Those of a histogram are sums, as Prometheus has them.
+ * KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains.
+ * Counters start
+ * at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
  */
 export const KV_METRICS_MAX = 4096;
 
@@ -3400,9 +3419,7 @@ export const kvMetricsResCodec: Codec<KvMetricsRes> = {
   },
 };
 
-/**
- * KV_JOURNAL tells what has happened to a server lately: elections, members, snapshots, and what is wrong.
- */
+/** KV_JOURNAL returns a server's recent events: elections, membership changes, snapshots and problems. */
 export const KV_LINES_MAX = 256;
 
 /** enum kv_severity */

@@ -12,11 +12,12 @@
  *     xdr_snapshot_end(&xdrs, &end);
  *
  * First come the sessions, a store_session each, then the records from revision 1 on, a store_record each
- * (store.x). Of a
- * store whose history was compacted some are missing, up to history.gaps_until.
- * Each part has a checksum, so that damage can be told by its place. The end has a hash of all. It also names
- * the
- * snapshot: servers that are to form a cluster from it compare it. All CRC-32s are those of zlib.
+ * (store.x). If
+ * history was compacted, some records are missing, up to history.gaps_until. Each part has a checksum, so
+ * that damage
+ * can be located. The end has a hash of the whole file, which also identifies the snapshot: servers that are
+ * to form a
+ * cluster from it compare it. All CRC-32s are those of zlib.
  */
 
 import type { Codec } from "../../xdr/index.ts";
@@ -33,7 +34,7 @@ export const SNAPSHOT_HASH_SIZE = 32;
 export interface SnapshotHeader {
   readonly magic: Uint8Array;
   readonly format: number;
-  /** which the snapshot is of */
+  /** the cluster that the snapshot was taken from */
   readonly cluster: number;
   /** of the last record; the first has revision 1 */
   readonly revision: number;
@@ -127,7 +128,7 @@ export const snapshotItemCodec: Codec<SnapshotItem> = {
 
 /** struct snapshot_end */
 export interface SnapshotEnd {
-  /** SHA-256 of all before it */
+  /** SHA-256 of all preceding bytes */
   readonly hash: Uint8Array;
 }
 export const snapshotEndCodec: Codec<SnapshotEnd> = {

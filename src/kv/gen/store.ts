@@ -13,8 +13,7 @@
  *                 the byte 2                            nothing; there only while "staged" counts
  *
  * A checkpoint is written in several transactions; the one that writes store_meta makes it count. So records
- * behind the revision in store_meta mean nothing, and neither does what is staged, unless meta has the byte
- * 2:
+ * after the revision in store_meta mean nothing, and neither does what is staged, unless meta has the byte 2:
  * then it replaces what is in sessions. A snapshot of another server comes the same way: its records, as they
  * lie
  * in that server's store, then its sessions, and last a store_meta that says where they came from.
@@ -96,14 +95,14 @@ export const storeRecordCodec: Codec<StoreRecord> = {
 };
 
 /**
- * The changes of a transaction have consecutive revisions here. Clients see only the last of them, and as
- * that of all these changes:
- * create_revision is it, too.
+ * The changes of a transaction have consecutive revisions here. Clients see the last of these as the revision
+ * of all
+ * the changes, and create_revision uses it too.
  */
 export interface StoreTogether {
-  /** so many changes of the same transaction come before this one, */
+  /** how many changes of the same transaction come before this one, */
   readonly before: number;
-  /** and so many behind it */
+  /** and how many after it */
   readonly behind: number;
 }
 export const storeTogetherCodec: Codec<StoreTogether> = {
@@ -116,7 +115,7 @@ export const storeTogetherCodec: Codec<StoreTogether> = {
   },
 };
 
-/** What the server remembers of one client, for the sake of exactly once. */
+/** What the server remembers about one client, so that its writes are applied exactly once. */
 export interface StoreSession {
   readonly id: Uint8Array;
   readonly state: Uint8Array;
@@ -135,8 +134,8 @@ export const storeSessionCodec: Codec<StoreSession> = {
 };
 
 /**
- * By which a session remembers a transaction. What that has read is read again, as of then, for a client that
- * asks again.
+ * What a session remembers of a transaction. If the client resends it, its reads are repeated at the original
+ * revision.
  */
 export const STORE_BRANCHES_MAX = 16;
 export const STORE_TEXT_MAX = 1024;
@@ -147,10 +146,10 @@ export interface StoreTxn {
   readonly status: number;
   /** as in kv_txn_ok */
   readonly revision: number;
-  /** what it has read: the state as of then */
+  /** the revision that the transaction read */
   readonly before: number;
   readonly branch: number;
-  /** CRC-32 of its arguments: the same sequence with others is a mistake */
+  /** CRC-32 of its arguments: reusing a sequence with other arguments is an error */
   readonly checksum: number;
   readonly failed: readonly number[];
   readonly message: string;
@@ -183,9 +182,9 @@ export const storeTxnCodec: Codec<StoreTxn> = {
 };
 
 /**
- * Limits that belong to the cluster, and from when its revisions are. It is the state of the session
- * "upkeep": a session of a
- * client has an id of eight bytes. Beside it, "access" has a kv_access_ok of kv.x: who may do what.
+ * The cluster's limits, and the ages of its revisions. Stored as the state of the session "upkeep" (the ids
+ * of client
+ * sessions have eight bytes). Likewise, the session "access" holds the rights, as a kv_access_ok of kv.x.
  */
 export const STORE_LIMITS_MAX = 64;
 export const STORE_MARKS_MAX = 4096;
@@ -251,8 +250,9 @@ export const storeUpkeepCodec: Codec<StoreUpkeep> = {
 };
 
 /**
- * Leases, some hundred to a page: the state of the sessions "leases 1" and on, as each stays together with
- * its last renewal.
+ * Leases, a few hundred to a page, each with its last renewal. The pages are stored as the states of sessions
+ * whose ids
+ * are "leases, page " and a number.
  */
 export const STORE_LEASE_KEYS_MAX = 1000;
 
@@ -292,7 +292,7 @@ export interface StoreLease {
   readonly ttlMs: number;
   /** in log time */
   readonly deadlineMs: number;
-  /** the records that have changed them last */
+  /** for each key, the record of its last change */
   readonly keys: readonly number[];
 }
 export const storeLeaseCodec: Codec<StoreLease> = {
@@ -336,8 +336,7 @@ export const storeLeasesCodec: Codec<StoreLeases> = {
 };
 
 /**
- * Of a checkpoint that came from another server. The log beside it holds applied_index, or begins anew behind
- * it.
+ * For a checkpoint that came from another server. The local log holds applied_index, or restarts after it.
  */
 export interface StoreOrigin {
   /** of the other server, at that time or later */
@@ -358,7 +357,7 @@ export const storeOriginCodec: Codec<StoreOrigin> = {
   },
 };
 
-/** How far the store has come. Written in the same transaction as the last of the records it speaks of. */
+/** The position of the store. Written in the same transaction as the last record that it covers. */
 export interface StoreMeta {
   readonly format: number;
   /** of the write-ahead log beside the store, see log.x */
@@ -404,23 +403,23 @@ export const storeMetaCodec: Codec<StoreMeta> = {
 };
 
 /**
- * What is gone, when history was compacted. Of each key stays the last change up to "compacted". A deletion
- * stays, too, until every
- * member has it in a checkpoint: a server that was away learns from it that the key is gone.
+ * What compaction has removed. The last change of each key up to "compacted" is kept. A deletion is kept,
+ * too, until
+ * every member has it in a checkpoint, so that a returning server learns that the key is gone.
  */
 export interface StoreHistory {
   /** the store cannot be read as of an older revision */
   readonly compacted: number;
-  /** records that one up to here has replaced are removed; others will be */
+  /** records superseded up to this revision are removed; the rest will follow */
   readonly cleaned: number;
-  /** up to here records may be missing, and behind it none */
+  /** records may be missing up to this revision, but not after it */
   readonly gapsUntil: number;
   /** up to here deletions may be missing as well */
   readonly purgedUntil: number;
   /** two words: the state of the store's hash at gaps_until */
   readonly hashLow: number;
   readonly hashHigh: number;
-  /** what all records take up to store_meta's revision */
+  /** total size of the records up to store_meta's revision */
   readonly recordBytes: number;
   /** how many there are; 0: nobody has counted */
   readonly records: number;
@@ -455,13 +454,13 @@ export const storeHistoryCodec: Codec<StoreHistory> = {
 };
 
 /**
- * The file store.keys: the index of all keys, as it lay in memory (src/kv/store/key-image.ts), which spares a
- * start the way through
- * all records. It can be removed at any time. First come pieces of memory, up to 1 MiB each, then the places
- * of the keys in the order
- * of their bytes, as unsigned ints of the machine, in pieces of as much; then the CRC-32 of the rest and a
- * store_keys, and last the
- * bytes that these two take, as an unsigned int.
+ * The file store.keys is an image of the in-memory key index (src/kv/store/key-image.ts), which saves reading
+ * all
+ * records at start-up. It can be removed at any time. It holds, in order: pieces of memory of up to 1 MiB
+ * each; the
+ * places of the keys in key order, as native unsigned ints, in pieces of the same size; the CRC-32 of the
+ * rest and a
+ * store_keys; and the size of these last two, as an unsigned int.
  */
 export interface StorePiece {
   readonly bytes: number;
@@ -489,7 +488,7 @@ export interface StoreKeys {
   /** two words: the state of the store's hash at revision */
   readonly hashLow: number;
   readonly hashHigh: number;
-  /** what all records took up to there */
+  /** total size of the records up to revision */
   readonly recordBytes: number;
   readonly arenaPieces: number;
   readonly keys: number;
