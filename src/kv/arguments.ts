@@ -1,6 +1,6 @@
 import type { KvStatus } from "./gen/kv.ts";
 
-/** The keys with `start` <= key < `end`; an empty `end` is behind the last key. */
+/** The keys with `start` <= key < `end`; an empty `end` means no upper bound. */
 export interface KeySpan {
   readonly start: Uint8Array;
   readonly end: Uint8Array;

@@ -1,4 +1,4 @@
-/** The first key behind all that begin with `prefix`; empty: there is none. */
+/** The first key after all that begin with `prefix`; empty: there is none. */
 export function endOfPrefix(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length -= 1;

@@ -12,15 +12,15 @@ import {
 import { endOfPrefix } from "./key-prefix.ts";
 import { refusal } from "./refusal.ts";
 
-/*
- * What is wrong with the arguments of leases and locks, whatever the store holds, and which keys they are
- * about.
- */
+/* Validates the arguments of lease and lock calls without the store, and finds the keys that they touch. */
 
-/** In the key of a place, behind the name of the lock. */
+/** The length of the ticket that follows the lock's name in the key of a place. */
 const TICKET_DIGITS = 16;
 const LOCK_NAME_MAX = KV_KEY_MAX - 1 - TICKET_DIGITS;
-/** With these all tickets begin, since revisions have 53 bits. So a lock `a` has nothing to do with a lock `a/b`. */
+/**
+ * Every ticket starts with these digits, since revisions have 53 bits. This keeps the locks `a` and `a/b`
+ * apart.
+ */
 const FIRST_DIGITS = "00";
 
 export function unfitGrant({ lease, ttlMs }: KvLeaseGrantArgs): Problem | undefined {
@@ -59,7 +59,7 @@ export function placeOf(name: Uint8Array, ticket: number): Buffer {
   return Buffer.concat([name, Buffer.from(`/${ticket.toString(16).padStart(TICKET_DIGITS, "0")}`)]);
 }
 
-/** The lock in whose queue a place is. */
+/** The name of the lock that a place belongs to. */
 export function lockOf(place: Uint8Array): Uint8Array {
   return place.subarray(0, -1 - TICKET_DIGITS);
 }

@@ -49,7 +49,7 @@ export function refusal<Status extends KvStatus>(
   return { status, message };
 }
 
-/** Behind the kv_header, with which every answer begins. */
+/** After the kv_header, with which every answer begins. */
 const STATUS_AT = 28;
 
 /** The status in a reply that is not decoded. */

@@ -1,7 +1,7 @@
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "./gen/kv.ts";
 import { spanText } from "./span-text.ts";
 
-/** What people call them. */
+/** The names of the rights, as users write them. */
 export const RIGHTS: Readonly<Record<string, number>> = {
   read: KV_MAY_READ,
   write: KV_MAY_WRITE,
@@ -12,7 +12,7 @@ export function namesOfRights(may: number): string[] {
   return Object.keys(RIGHTS).filter((name) => (may & RIGHTS[name]!) !== 0);
 }
 
-/** It is not one to keys. */
+/** Whether the right applies to the cluster rather than to keys. */
 export function isOfCluster({ may }: KvRight): boolean {
   return (may & KV_MAY_ADMINISTER) !== 0;
 }

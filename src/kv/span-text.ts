@@ -1,7 +1,7 @@
 import type { KeySpan } from "./arguments.ts";
 import { endOfPrefix } from "./key-prefix.ts";
 
-/** A key, all that begin so, or from one to another, for people. */
+/** Describes a key, a prefix or a range for people. */
 export function spanText({ start, end }: KeySpan): string {
   const isOneKey = end.length === start.length + 1 && end.at(-1) === 0 && end.indexOf(0) === start.length;
   if (isOneKey) return keyText(start);
@@ -10,7 +10,7 @@ export function spanText({ start, end }: KeySpan): string {
   return `${keyText(start)} to ${end.length === 0 ? "the end" : keyText(end)}`;
 }
 
-/** In quotes, with all that a terminal would obey escaped. */
+/** Quoted, with terminal control characters escaped. */
 function keyText(key: Uint8Array): string {
   return JSON.stringify(Buffer.from(key).toString()).replace(
     /[^\x20-\x7e\u00a1-\u1fff\u3000-\ud7ff]/g,

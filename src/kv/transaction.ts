@@ -13,9 +13,7 @@ import {
 } from "./gen/kv.ts";
 import { refusal } from "./refusal.ts";
 
-/*
- * What is wrong with the arguments of a transaction, whatever the store holds, and which keys it is about.
- */
+/* Validates the arguments of a transaction without the store, and finds the keys that it touches. */
 
 /** Members that checks and operations have in common. Those that a kind does not name must be empty. */
 type Member = "key" | "end" | "value" | "number" | "lease";
@@ -47,10 +45,10 @@ const OF_OPS: { readonly [K in KvOpKind]: readonly Member[] } = {
 
 const LEASE_BYTES = 8;
 
-/** Of the number that a key ends with, in hex. */
+/** The hex digits at the end of a numbered key. */
 const NUMBER_DIGITS = 16;
 
-/** The key of KV_OP_PUT_NUMBERED. In the order of the keys is the order of the numbers. */
+/** The key for KV_OP_PUT_NUMBERED. Such keys sort in the order of their numbers. */
 export function numberedKey(key: Uint8Array, number: number): Buffer {
   return Buffer.concat([key, Buffer.from(number.toString(16).padStart(NUMBER_DIGITS, "0"))]);
 }
@@ -124,7 +122,7 @@ function unfitMembers(item: Members, members: readonly Member[]): string | undef
 
 function isEmpty(item: Members, member: Member): boolean {
   if (member === "number") return item.number === 0;
-  // It always has its eight bytes.
+  // A lease always has eight bytes, even when unset.
   if (member === "lease") return item.lease === undefined || item.lease.every((byte) => byte === 0);
   return item[member].length === 0;
 }
@@ -150,8 +148,7 @@ const WRITING: readonly KvOpKind[] = [
 ];
 
 /**
- * All keys that it may read or write, whichever branch is carried out. Who adds to a number learns what it
- * was.
+ * All keys that any branch may read or write. An add also counts as a read, since it reveals the old value.
  */
 export function touchedByTransaction({ branches }: KvTxnArgs): { reads: KeySpan[]; writes: KeySpan[] } {
   const ops = branches.flatMap((branch) => branch.ops);
@@ -165,7 +162,7 @@ export function touchedByTransaction({ branches }: KvTxnArgs): { reads: KeySpan[
 }
 
 function writtenBy(op: KvOp): KeySpan {
-  // All keys that go on with a hex digit.
+  // All keys that continue with a hex digit.
   if (op.kind === KvOpKind.KV_OP_PUT_NUMBERED)
     return {
       start: Buffer.concat([op.key, Buffer.from("0")]),
@@ -180,7 +177,7 @@ function spanOf({ key, end }: Members, members: readonly Member[]): KeySpan {
 
 const ADDING: readonly KvOpKind[] = [KvOpKind.KV_OP_PUT, KvOpKind.KV_OP_ADD, KvOpKind.KV_OP_PUT_NUMBERED];
 
-/** Something in it may need room for good. */
+/** Whether any operation may take up space permanently. */
 export function addsToStore({ branches }: KvTxnArgs): boolean {
   return branches.some(({ ops }) => ops.some(({ kind }) => ADDING.includes(kind)));
 }

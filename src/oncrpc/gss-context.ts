@@ -64,7 +64,7 @@ export class GssError extends Error {
  */
 export type GssProtection = "none" | "integrity" | "privacy";
 
-/** Who has made a call, and how it was protected. */
+/** The authenticated caller, and how the call was protected. */
 export interface GssIdentity {
   /** For example `alice@EXAMPLE.COM`. */
   readonly principal: string;

@@ -1,7 +1,7 @@
 import { invariant } from "./invariant.ts";
 import type { LogIndex, ServerId } from "./types.ts";
 
-/** Who takes part in the cluster (dissertation §4.1). */
+/** The members of the cluster (dissertation §4.1). */
 export interface Configuration {
   /** Their votes and their disks count for majorities. */
   readonly voters: readonly ServerId[];
@@ -32,7 +32,7 @@ export class ConfigurationLog {
   /** Ascending; the first is the base. */
   private placed: PlacedConfiguration[];
 
-  /** @param entries  the base, and those that were found in the log behind it */
+  /** @param entries  the base, and those that were found in the log after it */
   constructor(read: ReadConfiguration, entries: readonly ConfigurationEntry[]) {
     this.read = read;
     invariant(entries.length > 0, "there is no configuration");
@@ -64,12 +64,12 @@ export class ConfigurationLog {
     this.placed.push(this.place(entry));
   }
 
-  /** The log was cut: `index` and all behind it are void. */
+  /** The log was cut: `index` and all after it are void. */
   truncateFrom(index: LogIndex): void {
     while (this.placed.length > 1 && this.current.index >= index) this.placed.pop();
   }
 
-  /** The log is void. It begins anew where `base` was in force. */
+  /** The log is void. It restarts where `base` was in force. */
   restart(base: ConfigurationEntry): void {
     const before = this.placed[0]!;
     this.placed = [base.index > before.index ? this.place(base) : before];

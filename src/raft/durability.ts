@@ -56,7 +56,7 @@ export class Durability {
     this.hardStateBatch = this.nextId;
   }
 
-  /** The log has new entries at its end; those at and behind the first one's index are void. */
+  /** The log has new entries at its end; those at and after the first one's index are void. */
   changedEntries(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;
@@ -74,7 +74,7 @@ export class Durability {
     this.entriesBatch = this.nextId;
   }
 
-  /** The log is void, and begins anew behind `position`. Nothing of it is on disk before its batch is. */
+  /** The log is void, and restarts after `position`. Nothing of it is on disk before its batch is. */
   restarted(position: LogPosition): void {
     this.durable = 0;
     for (const batch of this.pending) batch.lastIndex = 0;

@@ -23,7 +23,7 @@ export class LogPositions {
   private first: LogIndex;
 
   /**
-   * An empty log that begins behind `prevIndex`.
+   * An empty log that begins after `prevIndex`.
    * @param prevTerm  term of the (discarded) entry at `prevIndex`; 0 for a log that begins at 1
    */
   constructor(prevIndex: LogIndex = 0, prevTerm: Term = 0) {
@@ -86,14 +86,14 @@ export class LogPositions {
     for (const entry of entries) this.append(entry.term, entry.data.length);
   }
 
-  /** Cuts off `index` and all behind it. */
+  /** Cuts off `index` and all after it. */
   truncateFrom(index: LogIndex): void {
     invariant(index >= this.first, `cannot cut the log at ${index}, before its first entry ${this.first}`);
     this.sizes.length = index - this.sizesBase;
     while (this.runs.length > 1 && this.runs[this.runs.length - 1]!.firstIndex >= index) this.runs.pop();
   }
 
-  /** Forgets all entries: the log is empty, and begins behind this position. */
+  /** Forgets all entries: the log is empty, and begins after this position. */
   restart(prevIndex: LogIndex, prevTerm: Term): void {
     this.first = prevIndex + 1;
     this.sizes = [];

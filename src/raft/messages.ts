@@ -78,7 +78,7 @@ export interface AppendResponse extends Envelope {
    */
   readonly matchIndex: LogIndex;
   /**
-   * failure: the logs cannot match behind this index of the follower (not before `prevIndex`: they were not
+   * failure: the logs cannot match after this index of the follower (not before `prevIndex`: they were not
    * compared) …
    */
   readonly hintIndex: LogIndex;

@@ -139,7 +139,7 @@ export class Progress {
   }
 
   /**
-   * What is on its way is lost, or part of it. Goes on behind what the follower is known to have, or, where
+   * What is on its way is lost, or part of it. Goes on after what the follower is known to have, or, where
    * that is not known yet, with the same probe; but not before the follower gives a sign of life.
    */
   lost(): void {

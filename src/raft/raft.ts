@@ -47,7 +47,7 @@ export class Raft {
   /**
    * @param hardState  what was persisted last; all zeros for a server that never ran
    * @param log  positions of the entries that were found on disk
-   * @param configurations  one that is known to be committed, and those that were found in the log behind it
+   * @param configurations  one that is known to be committed, and those that were found in the log after it
    */
   constructor(
     config: RaftConfig,

@@ -28,10 +28,10 @@ export interface PersistBatch {
   readonly id: number;
   /** As of this batch, changed or not: it costs less to repeat than to tell apart. */
   readonly hardState: HardState;
-  /** Not null: all that the log holds is void, and it begins anew behind this position, with the entries. */
+  /** Not null: all that the log holds is void, and it restarts after this position, with the entries. */
   readonly restart: LogPosition | null;
   /**
-   * In order, without gaps. The first may take the place of an older entry; all behind that one are then
+   * In order, without gaps. The first may take the place of an older entry; all after that one are then
    * void.
    */
   readonly entries: readonly Entry[];
@@ -48,7 +48,7 @@ export interface ConfirmedRead {
   readonly index: LogIndex;
 }
 
-/** What a proposal came to. */
+/** The result of a proposal. */
 export type ProposeResult =
   | { readonly outcome: "accepted"; readonly firstIndex: LogIndex; readonly term: Term }
   | { readonly outcome: "notLeader"; readonly leader: ServerId }
@@ -57,7 +57,7 @@ export type ProposeResult =
   /** More is uncommitted than `uncommittedBytesLimit` allows. */
   | { readonly outcome: "busy" };
 
-/** What a change of the configuration came to. */
+/** The result of a configuration change. */
 export type ConfigurationResult =
   | Exclude<ProposeResult, { readonly outcome: "busy" }>
   | {

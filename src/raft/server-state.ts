@@ -39,7 +39,7 @@ export class ServerState {
    * quorum check (leader).
    */
   electionElapsed = 0;
-  /** A follower or candidate stands for election after this many ticks; drawn anew each time. */
+  /** A follower or candidate stands for election after this many ticks; drawn again each time. */
   electionTimeout = 0;
   private outbox: HeldMessage[] = [];
 
@@ -117,7 +117,7 @@ export class ServerState {
   }
 
   /**
-   * Time-outs are drawn anew each time, so that a split vote is not split again (§5.2): between one and two
+   * Time-outs are drawn again each time, so that a split vote is not split again (§5.2): between one and two
    * times `electionTicks`, or that part of it.
    */
   restartElectionTimer(part: number = 1): void {
@@ -131,7 +131,7 @@ export class ServerState {
     return this.leader !== 0 && this.electionElapsed < this.config.electionTicks;
   }
 
-  /** Adds entries to the log, in the place of what stood at and behind the first one's index. */
+  /** Adds entries to the log, in the place of what stood at and after the first one's index. */
   writeEntries(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;

@@ -31,7 +31,7 @@ export interface BinderOptions {
 /** Only the superuser may serve on a port below this one, or claim to do so. */
 const FIRST_COMMON_PORT = 1024;
 
-/** What a call that was passed on came to. */
+/** The result of a forwarded call. */
 export interface Passed {
   readonly entry: Entry;
   /** The program's address, as the caller can reach it. */

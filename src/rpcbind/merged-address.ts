@@ -10,7 +10,7 @@ export interface InterfaceAddress {
   readonly cidr: string | null;
 }
 
-/** Who asks where a program is. */
+/** The client that is looking up a program. */
 export interface Asker {
   /** Its address; undefined: it asks over a Unix-domain socket. */
   readonly host: string | undefined;
@@ -73,7 +73,7 @@ function isNeighbour({ cidr, family }: InterfaceAddress, host: string): boolean 
   return list.check(withoutZone(host), type);
 }
 
-/** A link-local address names its interface behind a percent sign. */
+/** A link-local address names its interface after a percent sign. */
 function withoutZone(host: string): string {
   return host.split("%")[0]!;
 }

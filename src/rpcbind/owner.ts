@@ -1,4 +1,4 @@
-/** Who registered a program, or wants it gone. */
+/** The user who registers or unregisters a program. */
 export interface Owner {
   /** `superuser`, a user id in digits, or `unknown`: the words that rpcbind uses. */
   readonly name: string;

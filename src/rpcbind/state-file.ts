@@ -35,8 +35,8 @@ export async function saveState(path: string, entries: readonly Entry[]): Promis
 }
 
 /**
- * Reads the file; none is as good as an empty one. Who the owners were is taken for proven: whether it was,
- * the file does not say, and it is the safe side.
+ * Reads the file; a missing file counts as empty. The file does not record whether owners were verified, so
+ * they are treated as verified, which is the safe choice.
  *
  * @throws Error when it cannot be read, or is no such file
  */

@@ -15,7 +15,7 @@ const FAMILY_IPV6 = 10;
 const IPV4_BYTES = 16;
 const IPV6_BYTES = 28;
 const PATH_START = 2;
-/** A path may be cut off behind its last byte, and libtirpc does so. */
+/** A path may be cut off after its last byte, and libtirpc does so. */
 const PATH_BYTES_MAX = 107;
 
 /** A universal address as the system has it; nothing, when it is none of the transport. */

@@ -46,7 +46,7 @@ export class Report {
   }
 
   /**
-   * An error that makes all others worthless, those before it and those behind: it is the only one that is
+   * An error that makes all others worthless, those before it and those after: it is the only one that is
    * kept.
    */
   only(message: string, span: Span): void {

@@ -1,4 +1,4 @@
-/** A stretch of source text: offsets of its first character and of the one behind its last. */
+/** A stretch of source text: offsets of its first character and of the one past its last. */
 export interface Span {
   readonly source: Source;
   readonly start: number;
@@ -23,7 +23,7 @@ export interface Position {
   readonly column: number;
 }
 
-/** From where on the lines of a text are counted anew, as those of another file. */
+/** The point from which lines are renumbered, as those of another file. */
 interface LineMarker {
   /** The line that the marker stands on, in this text. */
   readonly behind: number;
@@ -71,7 +71,7 @@ export class Source {
     return { file: marker.file, line: marker.line + line - marker.behind - 1, column };
   }
 
-  /** The line behind the one at `offset` is line `line` of `file`, or of the file that was said before. */
+  /** The line after the one at `offset` is line `line` of `file`, or of the file that was said before. */
   renumber(offset: number, line: number, file: string | undefined): void {
     const behind = this.lineAt(offset);
     this.markers.push({ behind, line, file: file ?? this.position(offset).file });

@@ -10,7 +10,7 @@ export interface Codec<T> {
 }
 
 /**
- * What `encodeXdr` writes to, value behind value: a buffer for each would cost more than the encoding.
+ * What `encodeXdr` writes to, value after value: a buffer for each would cost more than the encoding.
  * undefined while it is in use, by a codec that itself calls `encodeXdr`.
  */
 let slab: XdrWriter | undefined;

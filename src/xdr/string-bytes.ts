@@ -107,7 +107,7 @@ function utf8Length(bytes: Uint8Array, at: number): number {
   return length;
 }
 
-/** The second byte behind some first ones: others would be a longer way to write a character, or none. */
+/** The second byte after some first ones: others would be a longer way to write a character, or none. */
 const LOWEST: ReadonlyMap<number, number> = new Map([
   [0xe0, 0xa0],
   [0xf0, 0x90],

@@ -26,7 +26,7 @@ export function writeAscii(bytes: Uint8Array, at: number, text: string): boolean
 }
 
 /**
- * @param bytes  with padding up to a multiple of four behind the text (RFC 4506 §4.11)
+ * @param bytes  with padding up to a multiple of four after the text (RFC 4506 §4.11)
  * @param length  at most {@link SHORT_READ_MAX}
  * @returns undefined: they are not ASCII
  */

@@ -80,7 +80,7 @@ export class XdrWriter {
   }
 
   /**
-   * Hands out what was written, as bytes that do not change any more, and goes on behind them in the same
+   * Hands out what was written, as bytes that do not change any more, and continues after them in the same
    * buffer.
    */
   handOut(): Uint8Array {
@@ -89,7 +89,7 @@ export class XdrWriter {
     return written;
   }
 
-  /** Forgets all that was written behind `position`, for example the first half of a value that failed. */
+  /** Forgets all that was written after `position`, for example the first half of a value that failed. */
   truncate(position: number): void {
     const end = this.start + position;
     // What lies before `start` is no longer this writer's.
@@ -223,7 +223,7 @@ export class XdrWriter {
     }
   }
 
-  /** Ints, one behind the other. */
+  /** Ints, one after the other. */
   int32Array(values: readonly number[], field?: string): void {
     const { length } = values;
     const start = this.advance(4 * length);
@@ -235,7 +235,7 @@ export class XdrWriter {
     }
   }
 
-  /** Unsigned ints, one behind the other. */
+  /** Unsigned ints, one after the other. */
   uint32Array(values: readonly number[], field?: string): void {
     const { length } = values;
     const start = this.advance(4 * length);
@@ -247,32 +247,32 @@ export class XdrWriter {
     }
   }
 
-  /** Hypers from bigints, one behind the other. */
+  /** Hypers from bigints, one after the other. */
   hyperArray(values: readonly bigint[], field?: string): void {
     for (const value of values) this.hyper(value, field);
   }
 
-  /** Unsigned hypers from bigints, one behind the other. */
+  /** Unsigned hypers from bigints, one after the other. */
   uhyperArray(values: readonly bigint[], field?: string): void {
     for (const value of values) this.uhyper(value, field);
   }
 
-  /** Hypers from numbers, one behind the other. */
+  /** Hypers from numbers, one after the other. */
   hyperNumberArray(values: readonly number[], field?: string): void {
     for (const value of values) this.hyperNumber(value, field);
   }
 
-  /** Unsigned hypers from numbers, one behind the other. */
+  /** Unsigned hypers from numbers, one after the other. */
   uhyperNumberArray(values: readonly number[], field?: string): void {
     for (const value of values) this.uhyperNumber(value, field);
   }
 
-  /** Floats, one behind the other. */
+  /** Floats, one after the other. */
   floatArray(values: readonly number[], field?: string): void {
     for (const value of values) this.float(value, field);
   }
 
-  /** Doubles, one behind the other. */
+  /** Doubles, one after the other. */
   doubleArray(values: readonly number[], field?: string): void {
     for (const value of values) this.double(value, field);
   }

@@ -1,25 +1,25 @@
 import { openSync, write, writeSync } from "node:fs";
 import { describeSystemError } from "../../base/system-error.ts";
 
-/** The names of keys are for their owners, and so is this file. */
+/** Key names are confidential, so only the owner may read this file. */
 const MODE = 0o600;
-/** So much waits for a disk that is slow, or full; then lines are lost. */
+/** How much is buffered for a slow or full disk before lines are dropped. */
 const WAITING_MAX = 16 << 20;
 const NOTHING = Buffer.alloc(0);
 
 /**
- * A file that lines are added to. Nobody waits for its disk, and while that is full, nothing is lost: the next
- * line is another try.
+ * An append-only file of lines. Callers never wait for the disk. While the disk is full, lines are buffered,
+ * and each new line retries the write.
  */
 export class AuditFile {
   private readonly fd: number;
   private readonly onProblem: (problem: string) => void;
-  /** On their way to the disk, as far as it has not taken them. */
+  /** The part of the current write that the disk has not accepted yet. */
   private begun: Buffer = NOTHING;
-  /** Lines behind them. */
+  /** Lines queued after the current write. */
   private waiting = "";
   private isWriting = false;
-  /** What was told last, until the disk takes something again. */
+  /** The last problem reported; cleared when a write succeeds. */
   private problem = "";
 
   /** @throws the system's error when the file cannot be opened */
@@ -34,7 +34,7 @@ export class AuditFile {
     if (!this.isWriting) this.write();
   }
 
-  /** Writes what waits, before it returns. For the end of the process. */
+  /** Flushes the buffer synchronously, for use at exit. */
   finish(): void {
     const begun = this.isWriting ? NOTHING : this.begun;
     try {

@@ -10,8 +10,8 @@ import { decodeXdr } from "../../xdr/index.ts";
 import { AuditFile } from "./audit-file.ts";
 
 /**
- * Writes a line of JSON for each write, each change of the cluster, and each call that is denied: who made it, and what it was about.
- * Values never.
+ * Writes a line of JSON for each write, cluster change and denied call: the caller, and what the call
+ * touched. Values are never logged.
  *
  * @param onProblem  told when lines cannot be written; the server goes on
  * @throws the system's error when the file cannot be opened
@@ -58,7 +58,7 @@ function aboutOf({ reads = [], writes = [] }: Touched): { reads?: string[]; writ
   };
 }
 
-/** Who was given, or lost, which right. */
+/** The rights that a call grants and revokes. */
 function rightsIn(argBytes: Uint8Array): { granted: string[]; revoked: string[] } {
   const { granted, revoked } = decodeXdr(kvChangeAccessArgsCodec, argBytes);
   const textOf = (right: KvRight): string =>

@@ -8,7 +8,7 @@ import { spanText } from "../../kv/span-text.ts";
 /** Of a call with many keys. */
 const SPANS_SHOWN = 3;
 
-/** `DEBUG=sundial:kv:calls` tells of each call: what it is about, who made it, and how long it took. */
+/** `DEBUG=sundial:kv:calls` logs each call: what it is about, who made it, and how long it took. */
 export function callLog(): Guard[] {
   const log = logFor("kv:calls");
   if (!log.enabled) return [];

@@ -15,7 +15,7 @@ const NAME = "rpcbind-ts";
 const PORT = 111;
 /** Where Debian's rpcbind keeps its registrations. */
 const STATE_FILE = "/run/rpcbind/rpcbind.xdr";
-/** Who rpcbind becomes with `-s`. */
+/** The user that rpcbind switches to with `-s`. */
 const DEFAULT_USER = "daemon";
 
 const Exit = { STOPPED: 0, INTERNAL: 1, USAGE: 2, CANNOT_LISTEN: 3 } as const;
@@ -141,7 +141,7 @@ async function serve({ server: options, user, debug }: RpcbindRun): Promise<void
   // Loggers look at it when they are loaded.
   if (debug) process.env["DEBUG"] ??= "sundial:*";
   sendLogTo(sayLine);
-  // Who read the messages may have gone; that is no reason to stop.
+  // The reader of stderr may have gone, which is no reason to stop.
   process.stderr.on("error", () => {});
   const ids = user === undefined ? undefined : idsOf(user);
   const module = await import("../../rpcbind/rpcbind-server.ts");

@@ -64,7 +64,7 @@ function readText(path: string): string {
  */
 function textOf(bytes: Uint8Array, path: string): string {
   const text = decoded(bytes, path);
-  // Lines of an old Macintosh: to the compiler a comment behind two slashes would never end.
+  // Lines of an old Macintosh: to the compiler a comment after two slashes would never end.
   return text.includes("\n") ? text : text.replaceAll("\r", "\n");
 }
 

@@ -54,8 +54,8 @@ export type KvCountOptions = Omit<KvRangeOptions, "reverse">;
 
 export interface KvListOptions extends KvRangeOptions {
   /**
-   * One byte, such as `/`: keys that have it behind the prefix are one entry up to there, a level. Default:
-   * each key is an entry of its own.
+   * One byte, such as `/`. Keys that contain it after the prefix collapse into one entry, a level, which ends
+   * at the separator. Default: each key is its own entry.
    */
   readonly separator?: KvBytes;
   /**

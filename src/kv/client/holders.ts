@@ -4,20 +4,20 @@ import { type KvBytes, keyBytes } from "./key-value-bytes.ts";
 import type { KvRange } from "./results.ts";
 import type { KvWatchOptions } from "./watch.ts";
 
-/** Who holds a lock. In an election that is who leads. */
+/** The holder of a lock; in an election, the leader. */
 export interface KvHolder {
   readonly ticket: number;
-  /** What the holder has said of itself, see `KvLockOptions.value`. */
+  /** The value that the holder supplied, see `KvLockOptions.value`. */
   readonly value: Buffer;
 }
 
-/** What a client reads and hears of. */
+/** The client's methods for reading and watching. */
 interface Reader {
   range(options: KvRangeOptions): Promise<KvRange>;
   watch(options: KvWatchOptions): AsyncIterable<unknown>;
 }
 
-/** Who holds the lock now, and then whoever comes after him; undefined: nobody does. */
+/** Yields the current holder of the lock, then each successor; undefined: the lock is free. */
 export async function* holdersOf(
   kv: Reader,
   name: KvBytes,

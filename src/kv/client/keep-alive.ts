@@ -1,18 +1,18 @@
 import type { ClientWorld } from "./client-world.ts";
 import { KvLostError } from "./errors.ts";
 
-/** What is held is renewed when this part of its time has passed, so that a lost answer does no harm. */
+/** Renew after this fraction of the time to live, so that one lost answer does no harm. */
 const RENEW_PART = 1 / 3;
-/** It counts as lost before the servers may give it to somebody else: clocks do not run equally fast. */
+/** A lease or lock counts as lost slightly before the servers may reassign it, because clocks drift. */
 const MARGIN_PART = 1 / 20;
-/** The owner is warned when so much is left, since it could not be renewed several times by then. */
+/** The owner is warned when this fraction is left: several renewals have failed by then. */
 const WARNING_PART = 1 / 5;
-/** The clock by which time-outs are measured stands still while the machine sleeps, so one looks often. */
+/** Check often, because the clock for time-outs stops while the machine sleeps. */
 const LOOK_MAX_MS = 500;
 
 /**
- * Asks the servers to let it live. Resolves with the time that it has from before the question on; undefined:
- * it is gone.
+ * Asks the servers for a renewal. Resolves with the time to live, counted from before the call; undefined:
+ * the lease or lock is gone.
  */
 export type Renew = (timeoutMs: number, signal: AbortSignal) => Promise<number | undefined>;
 
@@ -22,13 +22,13 @@ interface Moment {
 }
 
 export interface Held {
-  /** Before the servers were asked for it. */
+  /** Taken before the request was sent. */
   readonly since: Moment;
-  /** From then on nobody else gets it for so long. */
+  /** No other client can get the lease or lock for this long after `since`. */
   readonly validMs: number;
 }
 
-/** Renews something that is held for a time only, and tells when that can no longer be relied on. */
+/** Keeps renewing a lease or lock, and signals when it can no longer be relied on. */
 export class KeepAlive {
   private readonly world: ClientWorld;
   private readonly what: string;
@@ -53,22 +53,22 @@ export class KeepAlive {
     this.look();
   }
 
-  /** Aborted when it is lost, with a `KvLostError`. */
+  /** Aborted with a `KvLostError` when the lease or lock is lost. */
   get signal(): AbortSignal {
     return this.lost.signal;
   }
 
-  /** Aborted when it will be lost soon, if nothing changes. */
+  /** Aborted when the loss is imminent unless a renewal succeeds. */
   get warning(): AbortSignal {
     return this.warned.signal;
   }
 
-  /** Nobody else can have it now. */
+  /** True while no other client can hold the lease or lock. */
   get isHeld(): boolean {
     return !this.ended.signal.aborted && !this.signal.aborted && this.leftMs > 0;
   }
 
-  /** It is given back, or of no interest any more: nothing is told from now on. */
+  /** Stops renewing. No signal is aborted after this. */
   end(): void {
     this.ended.abort();
     this.cancelLook();
@@ -105,7 +105,7 @@ export class KeepAlive {
       this.since = since;
       this.validMs = validMs;
     } catch {
-      // There may be time for another try; else it is lost soon.
+      // There may be time for another try; otherwise the loss is signalled soon.
     } finally {
       this.isRenewing = false;
     }

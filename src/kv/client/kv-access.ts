@@ -17,7 +17,10 @@ export interface KvAccessChange {
   readonly revoked?: readonly KvRight[];
 }
 
-/** Who may do what in a cluster whose servers ask for certificates. It takes an administrator, once there is one. */
+/**
+ * Access control for a cluster whose servers require certificates. Once there is an administrator, only
+ * administrators may use it.
+ */
 export class KvAccess {
   private readonly deliver: (call: KvCall, options: KvCallOptions) => Delivery;
 
@@ -33,7 +36,7 @@ export class KvAccess {
     throw delivery.refusal(result);
   }
 
-  /** Adds rights, and takes others back, all at once. It may be done again without harm. */
+  /** Grants and revokes rights atomically. Safe to repeat. */
   async change({ granted = [], revoked = [] }: KvAccessChange, options: KvCallOptions = {}): Promise<void> {
     const delivery = this.deliver({ ...KV_CHANGE_ACCESS, since: ACCESS_LEVEL }, options);
     const { result } = await delivery.carryOut(KV_CHANGE_ACCESS, { granted, revoked });

@@ -115,7 +115,7 @@ export class KvClient {
   readonly cluster: KvCluster = new KvCluster((procedure, options) => this.delivery(procedure, options));
   /** Keys that go away with their owner. */
   readonly leases: KvLeases;
-  /** Who may do what. */
+  /** The rights of users and groups. */
   readonly access: KvAccess = new KvAccess((procedure, options) => this.delivery(procedure, options));
   private readonly servers: ServerList;
   private readonly timeoutMs: number;
@@ -185,7 +185,7 @@ export class KvClient {
     return sum;
   }
 
-  /** @internal The same, and tells of each thousand. */
+  /** @internal Like `deleteRange`, but yields after each thousand keys. */
   deletions(range: KvSpanOptions, options: KvCallOptions = NO_OPTIONS): AsyncGenerator<KvKeysDeleted, void> {
     return deleteKeys((branches) => this.transact(branches, options), range);
   }
@@ -253,9 +253,9 @@ export class KvClient {
   }
 
   /**
-   * Tells of changes, each once and in order, for as long as anybody listens; leaving the loop ends it. It goes on at another server
-   * when one fails. A `KvUnavailableError` when no server has answered for `timeoutMs`, and a `KvRefusedError` `COMPACTED` when history
-   * was compacted that it had not told of yet.
+   * Yields each change once and in order, until the caller leaves the loop. If a server fails, the watch
+   * continues on another. Throws a `KvUnavailableError` when no server has answered for `timeoutMs`, and a
+   * `KvRefusedError` `COMPACTED` when changes were compacted before they could be delivered.
    *
    * ```ts
    * for await (const { kind, key, value } of kv.watch({ prefix: "user/", withState: true })) …
@@ -267,17 +267,18 @@ export class KvClient {
   }
 
   /**
-   * Waits for the lock `name`, which is then renewed until it is given back. Read first what a lock cannot do: {@link KvLock}.
+   * Waits for the lock `name`, which is then renewed until it is released. Read first what a lock cannot do:
+   * {@link KvLock}.
    *
    * ```ts
-   * await using lock = await kv.lock("jobs"); // a KvTakenError when `waitMs` are over
+   * await using lock = await kv.lock("jobs"); // a KvTakenError when `waitMs` has passed
    * ```
    */
   async lock(name: KvBytes, options: KvLockOptions = NO_OPTIONS): Promise<KvLock> {
     return takeLock(this.locks, name, options);
   }
 
-  /** Runs `work` while it holds the lock. `lock.signal` tells `work` that it has to stop. */
+  /** Runs `work` while holding the lock. `lock.signal` tells `work` that it has to stop. */
   async withLock<T>(
     name: KvBytes,
     work: (lock: KvLock) => Promise<T>,
@@ -291,7 +292,9 @@ export class KvClient {
     }
   }
 
-  /** Who holds the lock `name` now, and then each who comes after him: an election is a lock with a value. */
+  /**
+   * Yields the current holder of the lock `name`, then each successor. An election is a lock with a value.
+   */
   holders(name: KvBytes, options: KvCallOptions = NO_OPTIONS): AsyncGenerator<KvHolder | undefined, void> {
     return holdersOf(this, name, options);
   }
@@ -308,8 +311,8 @@ export class KvClient {
   }
 
   /**
-   * Gives up history: from now on the store can be read as of `revision` and later ones. What no revision
-   * shows any more frees its room on the servers.
+   * Discards history: from now on the store can be read only at `revision` and later. The servers free the
+   * space of changes that are no longer visible.
    * @returns the oldest revision that can be read: more may have been compacted before
    */
   async compact(revision: number, options: KvCallOptions = NO_OPTIONS): Promise<number> {
@@ -342,7 +345,7 @@ export class KvClient {
 
   /**
    * Asks each server for its own state, one try each. A server that is down has an entry too.
-   * @throws KvCancelledError (the promise) when the call is taken back
+   * @throws KvCancelledError (the promise) when the call is cancelled
    */
   async status({ timeoutMs, signal }: KvCallOptions = NO_OPTIONS): Promise<KvServerReport[]> {
     const limitMs = checkedTimeout(timeoutMs ?? Math.min(this.tryTimeoutMs, this.timeoutMs));
@@ -370,7 +373,7 @@ export class KvClient {
     });
   }
 
-  /** @param argsOf  the arguments but for the session; may throw, for keys and values that are none */
+  /** @param argsOf  the arguments except the session; may throw, for invalid keys and values */
   private async write<Args extends SessionArgs, Res extends StatusResult, Outcome>(
     options: KvWriteOptions,
     procedure: Procedure<Args, Res>,

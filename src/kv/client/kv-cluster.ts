@@ -24,10 +24,10 @@ export interface KvAddMemberOptions extends KvCallOptions {
 }
 
 /**
- * Who takes part in a cluster, and who leads it. Servers are named by their ids.
+ * The members and the leader of a cluster. Servers are named by their ids.
  *
  * Every call can safely be repeated. Calls fail like those of `KvClient`; a refused change is a
- * `KvRefusedError`: `NOT_FOUND` for a server that is no member, `UNSAFE` where the cluster could lose its
+ * `KvRefusedError`: `NOT_FOUND` for a server that is not a member, `UNSAFE` where the cluster could lose its
  * majority, `INVALID`.
  */
 export class KvCluster {

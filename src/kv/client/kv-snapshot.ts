@@ -140,7 +140,7 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
     }
   }
 
-  /** The next records, none behind the last one. It may reject when nobody waits for it any more. */
+  /** The next records, none past the last one. It may reject when nobody waits for it any more. */
   private recordsFrom(fromRevision: number): Promise<readonly Uint8Array[]> {
     const asking = fromRevision > this.revision ? Promise.resolve([]) : this.fetchFrom(fromRevision);
     asking.catch(() => {});

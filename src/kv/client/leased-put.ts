@@ -5,8 +5,8 @@ import type { KvBytes } from "./key-value-bytes.ts";
 import type { KvTransaction } from "./transaction.ts";
 
 /**
- * A put that binds its key to a lease. KV_PUT knows no leases, so it is a transaction that answers what a put
- * would.
+ * A put that binds its key to a lease. KV_PUT has no lease argument, so this sends a transaction and returns
+ * the result in the form of a put's.
  * @throws KvConflictError (the promise)
  */
 export async function leasedPut(

@@ -18,9 +18,9 @@ export interface KvLeaseState {
   /** 16 hex digits. */
   readonly id: string;
   readonly ttlMs: number;
-  /** Until then it ends, unless it is renewed. */
+  /** The time until the lease expires, unless it is renewed. */
   readonly leftMs: number;
-  /** How many keys go away with it. */
+  /** How many keys are bound to the lease. */
   readonly keys: number;
 }
 
@@ -39,10 +39,10 @@ export interface LeaseParts {
 const ID_BYTES = 8;
 const ID = /^[0-9a-f]{16}$/;
 const NONE = new Uint8Array(ID_BYTES);
-/** Renewals that are due at about the same time leave together. */
+/** Renewals that are due at about the same time are sent together. */
 const GATHER_MS = 10;
 
-/** @throws RangeError for a text that is no id of a lease */
+/** @throws RangeError for a text that is not a lease id */
 export function leaseBytes(lease: KvLeaseId): Uint8Array {
   const id = typeof lease === "string" ? lease : lease.id;
   if (!ID.test(id) || /^0+$/.test(id)) throw new RangeError(`lease: "${id}" is not 16 hex digits`);
@@ -67,7 +67,7 @@ export class KvLeases {
     this.renewals = new Renewals(parts);
   }
 
-  /** Begins a lease, and renews it until it is ended. The time is 2 seconds to 30 days. */
+  /** Creates a lease, and keeps renewing it until it is ended. `ttlMs` ranges from 2 seconds to 30 days. */
   async grant(ttlMs: number, options: KvLeaseOptions = {}): Promise<KvLease> {
     const { world, deliver } = this.parts;
     const lease = world.bytes(ID_BYTES);
@@ -82,14 +82,14 @@ export class KvLeases {
     return this.leaseOf(id, ttlMs, keepAlive ? since : undefined);
   }
 
-  /** Renews a lease that was begun elsewhere, until it is ended. Undefined: there is no such lease. */
+  /** Renews a lease that was created elsewhere, until it is ended. Undefined: there is no such lease. */
   async keep(id: string): Promise<KvLease | undefined> {
     const since = now(this.parts.world);
     const ttlMs = await this.renew(id);
     return ttlMs === undefined ? undefined : this.leaseOf(id, ttlMs, since);
   }
 
-  /** Lets a lease begin anew. Returns for how long it lives; undefined: it has ended. */
+  /** Restarts the timer of a lease. Returns its time to live; undefined: the lease has ended. */
   async renew(id: string, options: KvCallOptions = {}): Promise<number | undefined> {
     leaseBytes(id);
     const ttlMs = await this.renewals.add(id, options.timeoutMs);
@@ -153,9 +153,7 @@ export class KvLease {
     return this.alive?.signal ?? new AbortController().signal;
   }
 
-  /**
-   * Ends the lease, and deletes its keys. Where no server answers, it ends by itself when its time is over.
-   */
+  /** Ends the lease and deletes its keys. If no server answers, the lease expires by itself. */
   async end(): Promise<void> {
     this.alive?.end();
     await this.revoke().catch(() => {});
@@ -172,7 +170,7 @@ interface Renewal {
   readonly resolve: (ttlMs: Promise<number>) => void;
 }
 
-/** Renews many leases by one call. */
+/** Batches many renewals into one call. */
 class Renewals {
   private readonly parts: LeaseParts;
   private waiting: Renewal[] = [];
@@ -200,7 +198,7 @@ class Renewals {
     });
   }
 
-  /** Whoever has the least time decides how soon another server is asked. */
+  /** The renewal with the shortest time-out decides how soon another server is tried. */
   private async renew(renewals: readonly Renewal[]): Promise<readonly number[]> {
     const timeoutMs = Math.min(...renewals.map(({ timeoutMs: ms = Number.POSITIVE_INFINITY }) => ms));
     const delivery = this.parts.deliver(KV_LEASE_RENEW, Number.isFinite(timeoutMs) ? { timeoutMs } : {});

@@ -5,7 +5,7 @@ import { type KvBytes, keyAfter, toBytes } from "./key-value-bytes.ts";
 import { boundsOf, consistencyOf, limitOf, revisionOf } from "./read-arguments.ts";
 import { type KvKeyList, type KvRange, ownPair } from "./results.ts";
 
-/** Each answer is a call of its own, with all the time that one may take. */
+/** Each page is a separate call with its own full time-out. */
 type Deliver = () => Delivery;
 
 const START = new Uint8Array(0);
@@ -60,7 +60,7 @@ export async function countKeys(deliver: Deliver, options: KvCountOptions): Prom
   return sum;
 }
 
-/** One answer after the other, up to the limit; all but the last have something in them. */
+/** Yields answers up to the limit; only the last one can be empty. */
 async function* answers(
   deliver: Deliver,
   options: KvListOptions,

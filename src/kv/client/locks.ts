@@ -10,16 +10,11 @@ import { REFUSED } from "./session-writes.ts";
 import type { WatchLine, WatchLines } from "./watch-lines.ts";
 
 export interface KvLockOptions extends KvCallOptions {
-  /**
-   * Who holds the lock and is not heard of for so long has lost it, in milliseconds. Default: 10 000; at
-   * least 2 000.
-   */
+  /** A holder that is silent for this many milliseconds loses the lock. Default: 10 000; at least 2 000. */
   readonly ttlMs?: number;
-  /**
-   * For how long to wait for one's turn, in milliseconds; 0: not at all. Default: for as long as it takes.
-   */
+  /** How long to wait for the lock, in milliseconds; 0: not at all. Default: indefinitely. */
   readonly waitMs?: number;
-  /** Anything that others may know of who holds the lock: in an election, who leads. Default: nothing. */
+  /** What others can read about the holder, such as the leader's name in an election. Default: empty. */
   readonly value?: KvBytes;
 }
 
@@ -38,27 +33,29 @@ export interface LockParts {
 }
 
 const DEFAULT_TTL_MS = 10_000;
-/** A server is asked to wait so long for one's turn, but no longer than this part of the lock's time. */
+/**
+ * A server is asked to wait this long for the lock, but at most the following fraction of its time to live.
+ */
 const WAIT_MS = 20_000;
 const WAIT_PART = 2 / 5;
-/** Its answer may take so much longer, or this part. */
+/** The answer may take this much longer, but at most the following fraction. */
 const ANSWER_MS = 5_000;
 const ANSWER_PART = 1 / 5;
-/** For giving back a place that is not wanted any more. */
+/** The time-out for giving up a place that is no longer wanted. */
 const LAST_WORD_MS = 2_000;
-/** Between two questions, where servers do not wait: there may be too many who do. */
+/** The pause between calls when a server does not wait, for example because it has too many waiters. */
 const PAUSE_MS = 200;
 
 /**
- * A lock that is held, and renewed until it is given back.
+ * A held lock, which is renewed until it is released.
  *
- * Whoever stood still for a while, and does not know it, goes on as if he held it. So what the lock protects
- * has to refuse whoever comes with a lower `ticket` than it has seen. In this store, let each transaction
- * check that the key `place` is there.
+ * A process that was paused may carry on without knowing that it has lost the lock. The protected resource
+ * must therefore reject any `ticket` lower than the highest it has seen. Within this store, have each
+ * transaction check that the key `place` exists.
  */
 export class KvLock {
   readonly name: Buffer;
-  /** Greater than that of everybody who held the lock before. */
+  /** Greater than the ticket of every earlier holder. */
   readonly ticket: number;
   /** The key that stands for the lock as long as it is held. */
   readonly place: Buffer;
@@ -80,10 +77,7 @@ export class KvLock {
     });
   }
 
-  /**
-   * Aborted before anybody else can have the lock, where it could not be renewed; its reason is a
-   * `KvLostError`.
-   */
+  /** Aborted with a `KvLostError` if renewal fails, before any other client can get the lock. */
   get signal(): AbortSignal {
     return this.alive.signal;
   }
@@ -93,12 +87,12 @@ export class KvLock {
     return this.alive.warning;
   }
 
-  /** Nobody else can have it now. */
+  /** True while no other client can hold the lock. */
   get isHeld(): boolean {
     return this.alive.isHeld;
   }
 
-  /** Gives the lock back. Where no server answers, it ends by itself when its time is over. */
+  /** Releases the lock. If no server answers, the lock expires by itself. */
   release(): Promise<void> {
     this.released ??= this.leave();
     return this.released;
@@ -116,7 +110,7 @@ export class KvLock {
   }
 }
 
-/** Waits for one's turn. @throws KvTakenError, and what calls fail with */
+/** Waits for the lock. @throws KvTakenError, and the errors of any call */
 export async function takeLock(parts: LockParts, name: KvBytes, options: KvLockOptions): Promise<KvLock> {
   const { ttlMs = DEFAULT_TTL_MS, waitMs = Number.POSITIVE_INFINITY, value = "" } = options;
   if (!(waitMs >= 0)) throw new RangeError(`waitMs: ${waitMs} is less than 0`);
@@ -131,7 +125,7 @@ export async function takeLock(parts: LockParts, name: KvBytes, options: KvLockO
       const held = place.held
         ? { since, validMs: place.validMs }
         : await turnOf(parts, line, place, { ...options, endMs, ttlMs });
-      // Who was out for so long that his place is lost stands at the end again.
+      // A client that was away long enough to lose its place rejoins at the end of the queue.
       if (held !== undefined) return new KvLock(parts, line, wanted.name, place, held);
     }
   } catch (error) {
@@ -149,7 +143,10 @@ function taken(name: Uint8Array): KvTakenError {
   return new KvTakenError(`somebody else holds the lock ${Buffer.from(name)}`);
 }
 
-/** Who takes the call back waits a little for its answer: nobody else could give back the place that it may have got. */
+/**
+ * A cancelled call still waits briefly for its answer: only this client can give up the place it may have
+ * got.
+ */
 async function placeIn(
   parts: LockParts,
   wanted: Parameters<LockParts["take"]>[0],
@@ -179,7 +176,7 @@ interface Patience extends KvCallOptions {
   readonly ttlMs: number;
 }
 
-/** Resolves when the place is the first; undefined: it is lost. Who goes away leaves no place behind. */
+/** Resolves when the place is first; undefined: it was lost. A caller that gives up leaves the queue. */
 async function turnOf(
   parts: LockParts,
   line: WatchLine,
@@ -200,7 +197,7 @@ async function turnOf(
         if (ok.held) return { since, validMs: ok.validMs };
         heardMs = since.ms;
       } catch (error) {
-        // As long as the place can be there, it is worth it to try again.
+        // Retrying is worthwhile as long as the place may still exist.
         if (!(error instanceof KvUnavailableError) || world.nowMs() - heardMs > ttlMs) throw error;
       }
       if (world.nowMs() - since.ms < PAUSE_MS) await line.servers.pauses.wait(PAUSE_MS, signal);
@@ -211,14 +208,14 @@ async function turnOf(
   }
 }
 
-/** Says that one is still there, and hears whether it is one's turn; undefined: the place is lost. */
+/** Renews the place and asks whether it is first; undefined: the place was lost. */
 async function ask(
   { timeoutMs: defaultMs }: LockParts,
   { servers }: WatchLine,
   { place, waitMs, ttlMs }: { readonly place: Uint8Array; readonly waitMs: number; readonly ttlMs: number },
   { timeoutMs = defaultMs, signal }: KvCallOptions,
 ): Promise<KvLockOk | undefined> {
-  // Where a server hangs, there must be time to ask another one before the place is lost.
+  // If a server hangs, there must be time to ask another one before the place is lost.
   const tryTimeoutMs = Math.min(ANSWER_MS, ttlMs * ANSWER_PART);
   const delivery = new Delivery(servers, { timeoutMs, tryTimeoutMs, waitMs, signal, isWrite: false });
   const { result } = await delivery.carryOut(KV_LOCK_WAIT, { place, waitMs });

@@ -4,7 +4,7 @@ import { spanText } from "../span-text.ts";
 
 const SPANS_SHOWN = 3;
 
-/** Which rights it takes to make a call, for people: a server that denies it does not say. */
+/** Describes the rights that a call needs, since a server's denial does not name them. */
 export function missingRight<Args>({ proc }: Procedure<Args, unknown>, args: Args): string {
   const touches = PROCEDURES[nameOf(proc)!].touches as (args: unknown) => Touched;
   const { reads = [], writes = [], cluster } = touches(args);

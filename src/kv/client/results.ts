@@ -10,7 +10,7 @@ export interface KvPair extends WirePair {
 /** The pairs of one answer, in the order of their keys' bytes. */
 export interface KvRange {
   readonly pairs: readonly KvPair[];
-  /** There are more, behind the last of `pairs`. */
+  /** There are more, after the last of `pairs`. */
   readonly more: boolean;
   /** The store's revision that was read. */
   readonly revision: number;
@@ -26,7 +26,7 @@ export interface KvKeyEntry {
 /** The keys of one answer, in the order of their bytes or backwards. */
 export interface KvKeyList {
   readonly entries: readonly KvKeyEntry[];
-  /** There are more, behind the last of `entries`. */
+  /** There are more, after the last of `entries`. */
   readonly more: boolean;
   /** The store's revision that was read. */
   readonly revision: number;

@@ -22,27 +22,25 @@ import { type KvPair, ownPair } from "./results.ts";
 /** Which keys: all that begin with `prefix`, or those from `start` up to `end`. */
 export type KvSpanOptions = Pick<KvRangeOptions, "prefix" | "start" | "end">;
 
-/**
- * What became of a transaction: which branch was carried out, 0 being the first, and what that has come to.
- */
+/** The outcome of a transaction: the branch that was executed, counted from 0, and its results. */
 export interface KvTransactionOutcome<Branch extends number, Results extends readonly unknown[]> {
   readonly branch: Branch;
-  /** The one that it made; where it changed nothing, the one that it read. */
+  /** The revision created; if nothing changed, the revision that was read. */
   readonly revision: number;
-  /** Of each `get`, `range`, `delete`, `deleteRange`, `add` and `putNumbered` of the branch, in their order. */
+  /**
+   * One for each `get`, `range`, `delete`, `deleteRange`, `add` and `putNumbered` of the branch, in order.
+   */
   readonly results: Results;
 }
 
 /** The pairs that a transaction has read. */
 export interface KvTransactionRange {
   readonly pairs: readonly KvPair[];
-  /** There are more, for which there was no room. */
+  /** The range has more pairs than fitted into the answer. */
   readonly more: boolean;
 }
 
-/**
- * What a method stands for on the wire, and what becomes of the answer; undefined: there is nothing to say.
- */
+/** The wire operations for one method call, and how to convert their results; undefined: no result. */
 interface Step {
   readonly ops: readonly KvOp[];
   readonly resultOf: ((results: readonly KvOpResult[]) => unknown) | undefined;
@@ -53,7 +51,7 @@ interface Branch {
   readonly steps: Step[];
 }
 
-/** Carries it out; rejects with a `KvError`. */
+/** Sends a transaction; rejects with a `KvError`. */
 export type SendTransaction = (branches: readonly KvBranch[]) => Promise<KvTxnOk>;
 
 const EMPTY = new Uint8Array(0);
@@ -82,14 +80,14 @@ export class KvTransaction<
 > {
   private readonly send: SendTransaction;
   private readonly branches: Branch[] = [{ checks: [], steps: [] }];
-  /** There was an `if`, and not yet what is to hold. */
+  /** `if` was called, but its condition has not been completed. */
   private isHalfSaid = false;
 
   constructor(send: SendTransaction) {
     this.send = send;
   }
 
-  /** What follows is done only if this holds, and all other conditions before it. */
+  /** The following operations run only if this condition and all preceding ones hold. */
   if(key: KvBytes): KvKeyCondition<this>;
   if(range: KvSpanOptions): KvRangeCondition<this>;
   if(what: KvBytes | KvSpanOptions): KvKeyCondition<this> | KvRangeCondition<this> {
@@ -133,8 +131,8 @@ export class KvTransaction<
   }
 
   /**
-   * Puts a new key: `key`, and 16 hex digits of a number that is greater than all before it. So many can add to one queue.
-   * Its result: the new key.
+   * Puts a new key: `key` followed by an ever-increasing number in 16 hex digits. This lets many clients
+   * append to one queue. Its result: the new key.
    */
   putNumbered(
     key: KvBytes,
@@ -164,7 +162,7 @@ export class KvTransaction<
     return this.step([op], ([result]) => result!.number);
   }
 
-  /** Its result: the pair as it is then, with what was done before; undefined: there is none. */
+  /** Its result: the pair, including the effects of earlier operations; undefined: there is no such key. */
   get(key: KvBytes): KvTransaction<Outcome, Earlier, [...Results, KvPair | undefined]> {
     return this.step([opOf(KvOpKind.KV_OP_GET, keyBytes(key))], ([result]) => {
       const pair = result!.pairs[0];
@@ -182,7 +180,7 @@ export class KvTransaction<
   }
 
   /**
-   * Carries it out: the first branch whose conditions all hold, as a whole.
+   * Atomically executes the first branch whose conditions all hold.
    * @throws KvConditionsError (the promise) when there is none; else as `KvClient.put`
    */
   async commit(): Promise<Outcome | KvTransactionOutcome<Earlier["length"], Results>> {
@@ -207,13 +205,13 @@ export class KvTransaction<
     return this.branches[this.branches.length - 1]!;
   }
 
-  /** Without this, what was meant to depend on a condition would be done in any case. */
+  /** Without this check, operations after an incomplete condition would run unconditionally. */
   private requireWhole(): void {
     if (this.isHalfSaid)
       throw new RangeError("if: say what is to hold, such as if(key).exists(), before anything else");
   }
 
-  /** Of the type that the sentence has by then. */
+  /** Adds a step, and returns this builder with the type that the chain has at that point. */
   private step(ops: Step["ops"], resultOf: Step["resultOf"]): never {
     this.requireWhole();
     this.branch.steps.push({ ops, resultOf });
@@ -239,13 +237,13 @@ function requireLimits(branches: readonly KvBranch[]): void {
 }
 
 /**
- * Of a transaction that had to be sent again, the results can be gone.
+ * The results of a resent transaction may no longer be available.
  * @throws KvUncertainError (the promise); else as `send`
  */
 async function carryOut(send: SendTransaction, branches: readonly KvBranch[]): Promise<KvTxnOk> {
   const ok = await send(branches);
   const { ops } = branches[ok.branch]!;
-  // A put has nothing to say.
+  // A put has no result.
   if (ok.results.length === ops.length || ops.every(({ kind }) => kind === KvOpKind.KV_OP_PUT)) return ok;
   throw new KvUncertainError(
     `the transaction was carried out at revision ${ok.revision}; what it read is not known any more, since its first answer was lost and history was compacted`,
@@ -253,7 +251,7 @@ async function carryOut(send: SendTransaction, branches: readonly KvBranch[]): P
   );
 }
 
-/** Of keys and values. */
+/** The total size of the keys and values. */
 function bytesOf(items: readonly (KvCheck | KvOp)[]): number {
   return items.reduce((sum, { key, end, value }) => sum + key.length + end.length + value.length, 0);
 }
@@ -267,10 +265,10 @@ function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, lease: KvPutOptions
   return lease === undefined ? op : { ...op, lease: leaseBytes(lease) };
 }
 
-/** On the wire the end of what is deleted must be named, and no key comes behind the last one. */
+/** On the wire a deletion needs an explicit end, and no key sorts after the greatest possible one. */
 function deletionsOf(range: KvSpanOptions): KvOp[] {
   const { start, end } = boundsOf(range);
-  // What a program gives in a variable that is not set must not empty the store.
+  // An unset variable in the caller's program must not empty the store.
   if (start.length === 0 && end.length === 0)
     throw new RangeError(String.raw`deleteRange: name the keys; { start: "\0" } are all that there are`);
   const op = opOf(KvOpKind.KV_OP_DELETE_SPAN, start);
@@ -288,7 +286,7 @@ export interface KvKeysDeleted {
   readonly revision: number;
 }
 
-/** Deletes a range of keys of any number, in as many transactions as it takes. */
+/** Deletes a range of any size, in as many transactions as it takes. */
 export async function* deleteKeys(
   send: SendTransaction,
   range: KvSpanOptions,

@@ -19,7 +19,7 @@ export function areTooOld(error: unknown): boolean {
   return error.cause instanceof RpcAcceptedError && error.cause.code === "PROC_UNAVAIL";
 }
 
-/** Whether a server has denied a call for who makes it. */
+/** Whether a server denied a call because of the caller's identity. */
 export function isDenial(error: unknown): boolean {
   return error instanceof RpcDeniedError && error.authStat === AuthStat.AUTH_TOOWEAK;
 }
@@ -30,7 +30,7 @@ export function isOfCertificates({ cause }: KvUnavailableError): boolean {
   return cause instanceof RpcTransportError && cause.cause instanceof CertificateError;
 }
 
-/** Why one try of a call, at one server, came to nothing. */
+/** Why one try of a call, at one server, failed. */
 export interface TryFailure {
   /** One line for people, without the name of the server. */
   readonly reason: string;

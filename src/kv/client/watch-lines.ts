@@ -10,8 +10,8 @@ export interface WatchLine {
 }
 
 /**
- * Connections for watching alone: on them calls wait for long, which must neither hold up others nor look as
- * if the server hung. They end with the last watch, so that servers know at once that nobody waits any more.
+ * Dedicated connections for watches, whose long waits must neither delay other calls nor make the server look
+ * hung. The connections close with the last watch, so servers learn at once that nobody is waiting.
  */
 export class WatchLines {
   private readonly servers: ServerList;

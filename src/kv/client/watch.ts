@@ -15,26 +15,20 @@ export interface KvWatchOptions extends KvCallOptions {
   readonly prefix?: KvBytes;
   /** Only changes of this key and the keys after it. */
   readonly start?: KvBytes;
-  /** The first key that is not watched any more. */
+  /** The end of the watched range, exclusive. */
   readonly end?: KvBytes;
   /**
-   * The first revision to watch: to go on after a change, its `modRevision` + 1. Default: changes that happen
-   * after a server has received the question, which is when the first change is asked for.
+   * The first revision to watch; to resume after a change, its `modRevision` + 1. Default: changes made after
+   * a server receives the first call, which is sent when iteration starts.
    */
   readonly from?: number;
-  /**
-   * Begin with the pairs as they are now, in the order of their keys, and go on with what changes from then
-   * on.
-   */
+  /** Start with the current pairs, in key order, then continue with changes. */
   readonly withState?: boolean;
 }
 
 /** A change of a key; `modRevision` is the store's revision that it made. */
 export interface KvChange extends KvPair {
-  /**
-   * `state`: no change, but what was there at the beginning (`withState`). Of a `delete` only key and
-   * `modRevision` are told.
-   */
+  /** `state`: a pair that existed at the start (`withState`). A `delete` has only a key and `modRevision`. */
   readonly kind: "state" | "put" | "delete";
 }
 

@@ -6,9 +6,9 @@ export interface LogBatch {
   readonly id: number;
   /** null: as it was. */
   readonly hardState: HardState | null;
-  /** All that the log holds is void, and it begins anew behind this position. Default: null, it goes on. */
+  /** All that the log holds is void, and it restarts after this position. Default: null, it goes on. */
   readonly restart?: LogPosition | null;
-  /** Without gaps. The first may take the place of an older entry; all behind that one are then void. */
+  /** Without gaps. The first may take the place of an older entry; all after that one are then void. */
   readonly entries: readonly Entry[];
 }
 
@@ -30,7 +30,7 @@ export function requireForward(before: HardState, { currentTerm, votedFor }: Har
 }
 
 /**
- * A batch may begin at any entry of the log, or right behind the last one.
+ * A batch may begin at any entry of the log, or right after the last one.
  * @throws RangeError
  */
 export function requirePlace(index: LogIndex, firstIndex: LogIndex, lastIndex: LogIndex): LogIndex {

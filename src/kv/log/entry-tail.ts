@@ -18,7 +18,7 @@ export class EntryTail {
     this.limitBytes = limitBytes;
   }
 
-  /** The oldest entry in memory; one behind the last entry when there is none. */
+  /** The oldest entry in memory; one past the last entry when there is none. */
   get firstIndex(): LogIndex {
     return this.first;
   }
@@ -51,7 +51,7 @@ export class EntryTail {
     this.entries.length = length;
   }
 
-  /** Lets the oldest entries go while the limit is exceeded, but none behind `durableIndex`. */
+  /** Lets the oldest entries go while the limit is exceeded, but none after `durableIndex`. */
   evict(durableIndex: LogIndex): void {
     while (this.bytes > this.limitBytes && this.first <= durableIndex) this.dropFirst();
     this.compact();

@@ -1,7 +1,7 @@
 /**
  * How the bytes of a segment are framed and checked; `idl/log.x` says what lies in them.
  *
- * A segment is a header, then records one behind the other, each with a frame in front. The checksum of a
+ * A segment is a header, then records one after the other, each with a frame in front. The checksum of a
  * record begins with the log's random id and covers its sequence number, so a record of another log, of an
  * earlier use of the same file, or at another place in the sequence is never taken for the one that belongs
  * there. (Nor can a client put bytes into a value that would pass for a record: it does not know the id.)
@@ -33,7 +33,7 @@ export interface SegmentHeader {
   readonly segment: number;
   /** Sequence number of the first record. */
   readonly sequence: number;
-  /** Position before the first record: the entries of the segment go on behind it. */
+  /** Position before the first record: the entries of the segment go on after it. */
   readonly prevIndex: LogIndex;
   readonly prevTerm: Term;
   /** As of the end of the segment before. */
@@ -137,8 +137,8 @@ export function claimedEnd(segment: Buffer, at: number): number | undefined {
 }
 
 /**
- * The first whole record at or behind `from` with a sequence number of at least `sequence`. Such a record
- * behind a bad one shows that the bad one was written in full once: records are written one at a time, each
+ * The first whole record at or after `from` with a sequence number of at least `sequence`. Such a record
+ * after a bad one shows that the bad one was written in full once: records are written one at a time, each
  * after the one before it was durable.
  */
 export function findLaterRecord(

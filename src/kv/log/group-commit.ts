@@ -65,7 +65,7 @@ export class GroupCommit {
     return this.savedHardState.currentTerm === this.newestHardState.currentTerm;
   }
 
-  /** The log begins anew with a record that waits. */
+  /** The log restarts with a record that waits. */
   get willBeginAnew(): boolean {
     return this.queue.some((record) => record.beginsAnew);
   }
@@ -95,7 +95,7 @@ export class GroupCommit {
     record.add(entry);
   }
 
-  /** The log begins anew, with a record of its own, which takes the entries that follow. */
+  /** The log restarts, with a record of its own, which takes the entries that follow. */
   beginAnew(firstIndex: LogIndex, prevTerm: Term): void {
     this.beginRecord(firstIndex, prevTerm, true);
   }
@@ -165,7 +165,7 @@ export class GroupCommit {
       this.failed = true;
       this.events.failed(error);
     } finally {
-      // In the same breath as the last look at the queue: what is appended from now on starts anew.
+      // Set synchronously with the last check of the queue, so that any later append starts a new write.
       this.isWriting = false;
     }
   }

@@ -15,9 +15,9 @@ export interface LogOptions {
   /** An append that would make a record larger begins the next one. Default: a sixteenth of a segment. */
   readonly recordLimitBytes?: number;
   /**
-   * What is up to here is in the store. Where the log does not hold the entry at this position it begins anew
-   * behind it: whatever else it holds is void. null: that is not known yet. A log that is cut short then
-   * stays as it is, and has to be opened once more before anything is appended.
+   * The store holds everything up to this position. If the log lacks the entry there, it discards its
+   * contents and restarts after the position. null: not known yet; a truncated log is then left untouched,
+   * and must be reopened before anything is appended.
    */
   readonly reach?: LogReach | null;
   /** There is a log in the directory, and no new one is to be made. Default: false. */
@@ -36,6 +36,6 @@ export interface RecoveredLog {
   readonly lastIndex: LogIndex;
   /** Bytes of an unfinished last record that were cut off: it was never reported durable. */
   readonly tornBytes: number;
-  /** The last file is shorter than it was made, which no crash does: what was behind its end is lost. */
+  /** The last file is shorter than it was made, which no crash does: what was after its end is lost. */
   readonly isShort: boolean;
 }

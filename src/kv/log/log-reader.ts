@@ -70,7 +70,7 @@ export class LogReader {
     return parts;
   }
 
-  /** A position at or behind the end of the record that holds `index`. */
+  /** A position at or after the end of the record that holds `index`. */
   private endOfRecordWith(segment: Segment, index: LogIndex): number {
     const offset = this.table.recordOffsetAt(index);
     for (let next = index + 1; next <= this.table.lastIndex; next++) {

@@ -88,7 +88,7 @@ export class Log {
     if (!isNew && (await disk.list()).includes(SPARE_NAME)) await disk.remove(SPARE_NAME);
     await disk.syncDirectory();
     const log = new Log(disk, options, segmentBytes, state);
-    // Where the log was begun anew, a crash may have left older segments, in which nothing counts.
+    // Where the log was restarted, a crash may have left older segments, in which nothing counts.
     await log.discardSegments(log.firstIndex - 1);
     return log;
   }

@@ -16,7 +16,7 @@ export class RecordBuilder {
   readonly sequence: number;
   readonly firstIndex: LogIndex;
   readonly prevTerm: Term;
-  /** The log begins anew with it: it is the first of a segment, and all before it is void. */
+  /** The log restarts with it: it is the first of a segment, and all before it is void. */
   readonly beginsAnew: boolean;
   /** The newest of the batches that are durable with it. */
   lastBatchId = 0;
@@ -50,7 +50,7 @@ export class RecordBuilder {
     writer.uint32(0);
   }
 
-  /** One behind its last entry. */
+  /** One past its last entry. */
   get endIndex(): LogIndex {
     return this.firstIndex + this.entryCount;
   }

@@ -6,7 +6,7 @@
  * segment, that is not whole. That is cut off. Everything else that does not check is damage, and stops the
  * server before anything on the disk is changed.
  *
- * Of the disk it is assumed that it writes sectors as a whole or not at all, and does not touch bytes beside
+ * We assume that the disk writes sectors as a whole or not at all, and does not touch bytes beside
  * those that it is told to write: a record begins in the sector in which the one before it ends.
  */
 import type { ConfigurationEntry } from "../../raft/index.ts";
@@ -171,9 +171,9 @@ class Recovery {
   }
 
   /**
-   * Checks the end of the last segment, and repairs it. Where the log does not hold the entry at `reach`, it
-   * begins anew behind it instead: an unfinished end then stays for good. It is what allows that, also to a
-   * server that was killed before it had done so, and starts once more.
+   * Checks and repairs the end of the last segment. If the log lacks the entry at `reach`, it restarts after
+   * that position instead, and an unfinished end is left in place. That end is what justifies the restart, so
+   * a server that is killed halfway must find it again.
    */
   async repair(segmentBytes: number, reach: LogReach | null | undefined): Promise<void> {
     const last = this.segments[this.segments.length - 1]!;
@@ -296,7 +296,7 @@ class Recovery {
     this.tail.evict(this.table.lastIndex);
   }
 
-  /** The last segment may end in one unfinished record; a whole record behind it means damage. */
+  /** The last segment may end in one unfinished record; a whole record after it means damage. */
   private requireEndOfLog(last: Segment): void {
     if (last.header.isFollowed)
       throw this.damaged(segmentName(last.number + 1), 0, "this segment of the log is missing");
@@ -342,14 +342,14 @@ class Recovery {
     await segment.file.sync();
   }
 
-  /** A segment with which the log begins anew; what older ones hold is void. */
+  /** A segment with which the log restarts; what older ones hold is void. */
   private beginAnew({ prevIndex, prevTerm, hardState }: SegmentHeader): void {
     this.hardState = hardState;
     this.noteEntriesFrom(prevIndex + 1);
     this.restartAt(prevIndex, prevTerm);
   }
 
-  /** Older segments are gone, or void: the log begins behind this position. */
+  /** Older segments are gone, or void: the log begins after this position. */
   private restartAt(prevIndex: LogIndex, prevTerm: Term): void {
     this.terms = new TermRuns(prevIndex, prevTerm);
     this.table = new EntryTable(prevIndex + 1);

@@ -12,7 +12,7 @@ export interface Segment {
   readonly capacityBytes: number;
   /** Where the next record goes. */
   usedBytes: number;
-  /** The entries at and behind this index, up to where the next segment begins, are in this one. */
+  /** The entries at and after this index, up to where the next segment begins, are in this one. */
   firstIndex: LogIndex;
   /** Reads under way; the file is closed only when they are done. */
   readonly reads: Set<Promise<unknown>>;
@@ -118,7 +118,7 @@ export class SegmentList {
     return this.segments[at]!;
   }
 
-  /** True when the oldest segment holds no entry behind `index` and is not the only one. */
+  /** True when the oldest segment holds no entry after `index` and is not the only one. */
   canDiscardOldest(index: LogIndex): boolean {
     const second = this.segments[1];
     return second !== undefined && second.firstIndex <= index + 1;

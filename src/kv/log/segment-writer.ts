@@ -19,7 +19,7 @@ export class SegmentWriter {
     this.logId = logId;
   }
 
-  /** Room behind the last record of the current segment. */
+  /** Room after the last record of the current segment. */
   get freeBytes(): number {
     const { capacityBytes, usedBytes } = this.segments.current;
     return capacityBytes - usedBytes;
@@ -36,7 +36,7 @@ export class SegmentWriter {
   /**
    * Writes one record, for which there must be room; it is durable when the promise resolves.
    *
-   * @param hardState  as of before the record
+   * @param hardState  the state before the record
    * @returns where the record begins in what is now the current segment
    */
   async write(bytes: Uint8Array, record: RecordBuilder, hardState: HardState): Promise<number> {

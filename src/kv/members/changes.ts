@@ -63,7 +63,7 @@ const LOOK_MS = 10;
 export class MemberChanges {
   private readonly parts: MemberChangesParts;
   private readonly catchUp: CatchUp;
-  /** Who is joining, by this configuration. */
+  /** The configuration from which the joining members were last read. */
   private seen: PlacedConfiguration | null = null;
   private joining: readonly RaftSeat[] = [];
   /** The term that this server led last, and since when. */

@@ -10,8 +10,8 @@ import {
 } from "../gen/raft.ts";
 
 /*
- * Who takes part in the cluster: what a configuration is made of, and what can be made of it. All of it is
- * values; who decides that a configuration is to change, and when, is `member-changes.ts`.
+ * Cluster configurations, and pure functions on them. `changes.ts` decides whether and when a configuration
+ * changes.
  */
 
 /** What an entry with this configuration holds. */

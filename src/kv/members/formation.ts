@@ -83,7 +83,8 @@ export class Formation {
   }
 
   /**
-   * Asks every peer anew, also those that answered before: they may have been started again with other flags.
+   * Asks every peer again, also those that answered before: they may have been started again with other
+   * flags.
    */
   private async askAll(): Promise<void> {
     const { self } = this.newcomer;

@@ -25,7 +25,7 @@ export interface Identity {
   readonly address: string;
   /**
    * The cluster it belongs to, null until there is one, with the latest configuration that is known to be
-   * committed: the log may be cut behind its entry. Incarnation 0: not heard of yet.
+   * committed: the log may be cut after its entry. Incarnation 0: not heard of yet.
    */
   readonly cluster: RaftCluster | null;
   /** The hash, in hex, of the snapshot file that its store began with; absent: it began with nothing. */

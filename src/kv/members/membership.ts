@@ -87,7 +87,7 @@ export class Membership {
     return hasLeft(this.committed, this.self.server);
   }
 
-  /** The log must be kept behind here: configurations in it are not on the disk elsewhere yet. */
+  /** The log after this index must be kept: it holds configurations that are not yet saved elsewhere. */
   get heldIndex(): number {
     return this.committed.index > this.savedIndex ? this.savedIndex : Number.POSITIVE_INFINITY;
   }

@@ -8,18 +8,18 @@ import type { TurnClock, TurnEnder } from "./turn-clock.ts";
 
 export type Outcome = KvStatus | Unanswered;
 
-/** What became of calls, by the names that people are shown. */
+/** The outcomes of calls, with their display names. */
 const OUTCOMES: readonly (readonly [Outcome, string])[] = [
   ...Object.entries(KvStatus).map(([name, status]) => [status, name.replace("KV_", "")] as const),
   ...Object.entries(Unanswered).map(([name, outcome]) => [outcome, name] as const),
 ];
-/** Where `counts` has those without a status. */
+/** The indexes in `counts` of outcomes that have no status. */
 const PLACES: Readonly<Record<Unanswered, number>> = { refused: 61, failed: 62, gone: 63 };
 
 /** A call that takes longer than this is worth a line in the log. */
 const SLOW_MS = 100;
 
-/** Is told of a call that took long, and does not wait for anything by its nature. */
+/** Called for each slow call, except for procedures that are meant to wait. */
 export type SlowListener = (name: KvName, ms: number, outcome: Outcome, context: CallContext) => void;
 
 /** Counts the calls of one procedure. Those that may wait for something to happen are not timed. */
@@ -30,9 +30,9 @@ export class CallCounter implements CallObserver, TurnEnder {
   private readonly turns: TurnClock;
   private readonly onSlow: SlowListener;
   private readonly isTimed: boolean;
-  /** The looks of the status page would take the place of calls that somebody waits for. */
+  /** Whether slow calls are reported. The status page's polling would crowd out calls that users wait for. */
   private readonly isTold: boolean;
-  /** Calls that ended in this turn, by when they began: those that began together mostly end together. */
+  /** Calls that ended in this turn, grouped by start time: calls that start together usually end together. */
   private beganMs = 0;
   private ending = 0;
   private earlier: { readonly beganMs: number; readonly count: number }[] = [];
@@ -71,7 +71,7 @@ export class CallCounter implements CallObserver, TurnEnder {
     this.ending = 0;
   }
 
-  /** How many calls came to what. */
+  /** The number of calls for each outcome. */
   *byOutcome(): Generator<readonly [outcome: Outcome, text: string, count: number]> {
     for (const [outcome, text] of OUTCOMES) {
       const count = this.counts[placeOf(outcome)]!;

@@ -14,15 +14,15 @@ const ANSWER_MS = 1_000;
 /** An hour. */
 const LOOKS_KEPT = 720;
 
-/** A member, as it was when it was last looked at. */
+/** A member as of the last poll. */
 export interface ObservedMember extends MemberView {
-  /** Empty: it does not answer, or is of release 0.1.0. */
+  /** Empty if the member does not answer, or runs release 0.1.0. */
   readonly metrics: readonly KvMetric[];
-  /** What it has said last; of one that does not answer, until then. */
+  /** The member's latest journal lines, which are kept when it stops answering. */
   readonly lines: readonly KvLine[];
 }
 
-/** What the servers did at a time, by their ids. */
+/** The servers' figures at one point in time, by server id. */
 export interface Moment {
   readonly timeMs: number;
   readonly figures: ReadonlyMap<number, Figures>;
@@ -34,8 +34,8 @@ export interface ClusterWatchParts {
 }
 
 /**
- * Looks at all members every some seconds, and keeps an hour of it. So whichever server is asked can show the
- * whole cluster, with what a server did before it ended.
+ * Polls all members every few seconds and keeps an hour of results. Any server can therefore show the whole
+ * cluster, including what another server did before it stopped.
  */
 export class ClusterWatch {
   /** Resolves when there is something to show. */
@@ -128,7 +128,7 @@ export class ClusterWatch {
     return link;
   }
 
-  /** Those that are no members any more. */
+  /** Drops servers that are no longer members. */
   private forget(seats: readonly KvSeat[]): void {
     for (const [address, link] of this.links) {
       if (seats.some((seat) => seat.address === address)) continue;

@@ -7,8 +7,8 @@ export interface Exposition {
 }
 
 /**
- * What Prometheus reads. Nothing else knows of `prom-client`, which gets numbers that are counted elsewhere
- * and writes them down: its own counters cost too much on the way of each call.
+ * Formats metrics for Prometheus. This is the only use of `prom-client`, and only for formatting: its own
+ * counters are too slow for the path of every call.
  */
 export async function expose(families: readonly MetricFamily[], isOpenMetrics: boolean): Promise<Exposition> {
   const { Registry: Registers } = await import("prom-client");
@@ -20,8 +20,8 @@ export async function expose(families: readonly MetricFamily[], isOpenMetrics: b
 }
 
 /**
- * What a registry wants of a metric. It takes `_total` off the name for OpenMetrics, and puts it behind the
- * samples again.
+ * A metric as a registry expects it. For OpenMetrics, the registry strips `_total` from the name and appends
+ * it to the samples.
  */
 class CountedMetric {
   name: string;

@@ -1,13 +1,13 @@
 import type { KvMetric } from "../gen/kv.ts";
 import { isWrite, type KvName, PROCEDURES } from "../procedures.ts";
 
-/** What a server did between two looks at it, for charts. Times are what 99 of 100 took at most. */
+/** A server's activity between two polls, for charts. Times are 99th percentiles. */
 export interface Figures {
   readonly writes: number;
   readonly reads: number;
   readonly writeMs: number | null;
   readonly readMs: number | null;
-  /** Of the disk, to make the log durable. */
+  /** The time to sync the log to disk. */
   readonly syncMs: number | null;
   /** How much of the time the server's thread was at work, 0 to 1. */
   readonly busy: number;
@@ -15,7 +15,7 @@ export interface Figures {
 
 type Metrics = readonly KvMetric[];
 
-/** Nobody gets anything out of these: they are how clients and servers look after each other. */
+/** Procedures for monitoring and health checks, which do not count as work for clients. */
 export const SIDELINES: ReadonlySet<string> = new Set<KvName>([
   "null",
   "status",
@@ -24,7 +24,7 @@ export const SIDELINES: ReadonlySet<string> = new Set<KvName>([
   "members",
 ]);
 
-/** @param seconds  between the two */
+/** @param seconds  between the two polls */
 export function figuresBetween(before: Metrics, after: Metrics, seconds: number): Figures {
   const growth = growthOf(before, after);
   const writing = (labels: string): boolean => isOf(labels, (name) => isWrite(name));
@@ -47,7 +47,7 @@ function isOf(labels: string, has: (name: KvName) => boolean): boolean {
   return name !== undefined && name in PROCEDURES && has(name as KvName);
 }
 
-/** What was added since. A server that was started again begins at 0. */
+/** The increase of each metric. A restarted server counts from 0. */
 function growthOf(before: Metrics, after: Metrics): Metrics {
   const started = (metrics: Metrics): number | undefined =>
     metrics.find(({ name }) => name === "process_start_time_seconds")?.value;
@@ -59,7 +59,7 @@ function growthOf(before: Metrics, after: Metrics): Metrics {
 
 const SHARE = 0.99;
 
-/** Up to what 99 of 100 were, as far as the ranges of a histogram tell; null: there were none. */
+/** The 99th percentile, estimated from a histogram's buckets; null: there were no samples. */
 function mostMs(growth: Metrics, name: string, has: (labels: string) => boolean): number | null {
   const ends = new Map<number, number>();
   for (const { labels, value, ...metric } of growth) {

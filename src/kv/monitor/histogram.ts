@@ -1,16 +1,13 @@
-/** Upper ends of the ranges that times are counted by, in milliseconds. */
+/** The upper bounds of the buckets, in milliseconds. */
 export const BOUNDS_MS: readonly number[] = [
   ...[0.25, 0.5, 1, 2.5, 5, 10, 25, 50],
   ...[100, 250, 500, 1_000, 2_500, 5_000, 10_000],
 ];
 const BOUNDS = Float64Array.from(BOUNDS_MS);
 
-/**
- * How often something took how long. Counting costs next to nothing; what it comes to is worked out when
- * somebody asks.
- */
+/** A histogram of durations. Recording is almost free; totals are computed on demand. */
 export class Histogram {
-  /** By `BOUNDS_MS`; the last one has all that took longer. */
+  /** One count for each of `BOUNDS_MS`, and a last one for anything longer. */
   readonly counts: Float64Array = new Float64Array(BOUNDS.length + 1);
   sumMs = 0;
 

@@ -11,9 +11,9 @@ import { KvServerError } from "../errors.ts";
 export interface HttpRequest {
   readonly path: string;
   readonly query: URLSearchParams;
-  /** What the client can read. */
+  /** The request's Accept header. */
   readonly accept: string;
-  /** False: there are certificates, and the client has shown none that counts. */
+  /** False if the server uses certificates and the client has not shown a valid one. */
   readonly isKnown: boolean;
 }
 
@@ -27,7 +27,7 @@ export interface HttpAnswer {
 
 export type Answerer = (request: HttpRequest) => Promise<HttpAnswer>;
 
-/** The most connections at a time. Few people look, and they must never get in the way of clients. */
+/** The maximum number of connections. Viewers are few, and must never get in the way of clients. */
 const CONNECTIONS_LIMIT = 64;
 const REQUEST_TIMEOUT_MS = 5_000;
 const TIMEOUTS = {
@@ -36,7 +36,7 @@ const TIMEOUTS = {
   connectionsCheckingInterval: REQUEST_TIMEOUT_MS,
 };
 
-/** What comes from here runs no script but our own, and is shown in no other page. */
+/** Our pages run only our own scripts, and cannot be embedded in other pages. */
 const SAFETY: Readonly<Record<string, string>> = {
   "content-security-policy":
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
@@ -45,7 +45,7 @@ const SAFETY: Readonly<Record<string, string>> = {
   "x-content-type-options": "nosniff",
 };
 
-/** Serves what can be looked at, and lets nobody change anything. */
+/** A read-only HTTP server. */
 export class HttpServer {
   private readonly server: Server;
   private readonly isLocal: boolean;
@@ -77,7 +77,7 @@ export class HttpServer {
     this.server.on("request", (request, response) => void this.serve(request, response));
   }
 
-  /** What was asked before is answered first. */
+  /** Requests in progress are answered first. */
   close(): Promise<void> {
     return new Promise((resolve) => {
       this.server.close(() => resolve());
@@ -110,19 +110,19 @@ export class HttpServer {
   }
 }
 
-/** Whoever has no certificate is let in too, since those who only ask whether a server lives seldom have one. */
+/** Clients without a certificate may connect too, since liveness probes rarely have one. */
 function secureServer(certificates: CertificateFolder): SecureServer {
   let { version } = certificates;
   const asking = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: REQUEST_TIMEOUT_MS };
   const server = createSecureServer({ ...TIMEOUTS, ...asking, ...filesOf(certificates) });
-  // Files that were replaced serve the connection after this one.
+  // Replaced certificate files take effect with the next connection.
   server.on("connection", () => {
     if (certificates.version === version) return;
     version = certificates.version;
     try {
       server.setSecureContext(filesOf(certificates));
     } catch (error) {
-      // They may be on their way, one by one; the server itself tells of them.
+      // The files may be only partly replaced so far. The KV server reports such problems itself.
       if (!(error instanceof CertificateError)) throw error;
     }
   });
@@ -139,8 +139,8 @@ export function plain(status: number, text: string): HttpAnswer {
 }
 
 /**
- * A page from elsewhere can give its own name the address 127.0.0.1, and then read what is there as if it was
- * its own. The name gives it away.
+ * Guards against DNS rebinding: a foreign page can point its own host name at 127.0.0.1 and read this site as
+ * same-origin. The host name in the request reveals that.
  */
 function isLocalName(host: string): boolean {
   return /^(?:localhost|[\d.]+|\[[\da-f:.]+\])(?::\d+)?$/i.test(host);

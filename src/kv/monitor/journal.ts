@@ -1,7 +1,7 @@
 import { KV_LINES_MAX, KV_TEXT_MAX, type KvLine, KvSeverity } from "../gen/kv.ts";
 import type { Clock } from "../ports.ts";
 
-/** The last lines that a server has said, for those who did not see its log. */
+/** A server's most recent log lines, for readers without access to its log. */
 export class Journal {
   private readonly clock: Pick<Clock, "timeOfDayMs">;
   private kept: readonly KvLine[] = [];
@@ -21,7 +21,7 @@ export class Journal {
   }
 }
 
-/** So that it has at most `KV_TEXT_MAX` bytes. */
+/** Truncates to `KV_TEXT_MAX` bytes. */
 function shortened(text: string): string {
   if (Buffer.byteLength(text) <= KV_TEXT_MAX) return text;
   const whole = Buffer.from(text)

@@ -14,7 +14,7 @@ export class Meters {
   readonly checkpoints: Histogram = new Histogram();
   /** By the addresses of the other servers. */
   readonly peers: ReadonlyMap<string, PeerMeter>;
-  /** How often there was another leader than before. */
+  /** How often the leader has changed. */
   leaderChanges = 0;
   private leader = 0;
   /** Files that are being made durable now. */
@@ -37,7 +37,7 @@ export class Meters {
   /** For `observed`. */
   readonly counterOf = (name: KvName): CallCounter => this.calls.find((counter) => counter.name === name)!;
 
-  /** The log is being brought to the disk, until the function is called that this one returns. */
+  /** Marks the start of a log sync. Call the returned function when the sync ends. */
   readonly onLogSync = (): (() => void) => {
     const beganMs = this.clock.nowMs();
     this.syncing += 1;

@@ -3,13 +3,13 @@ import { BOUNDS_MS, type Histogram } from "./histogram.ts";
 export type Labels = Readonly<Record<string, string>>;
 
 export interface Sample {
-  /** Behind the name of the family: `_bucket`, `_sum` or `_count` of a histogram. */
+  /** Appended to the name of the family: `_bucket`, `_sum` or `_count` of a histogram. */
   readonly suffix?: string;
   readonly labels: Labels;
   readonly value: number;
 }
 
-/** What has one name, as Prometheus counts: one value, or one for each of some labels. */
+/** A Prometheus metric family: one value, or one for each combination of labels. */
 export interface MetricFamily {
   readonly name: string;
   readonly type: "counter" | "gauge" | "histogram";

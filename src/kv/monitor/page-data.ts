@@ -4,9 +4,9 @@ import { type KvMetric, KvRole, KvSeverity, KvStanding } from "../gen/kv.ts";
 import type { ClusterWatch, ObservedMember } from "./cluster-watch.ts";
 import type { Figures } from "./figures.ts";
 
-/** What the page shows. Texts may hold anything: the page has to show them as they are. */
+/** What the page shows. Texts are untrusted, so the page must display them literally. */
 export interface PageData {
-  /** Who has put it together. */
+  /** The id of the server that collected the data. */
   readonly self: number;
   readonly timeMs: number;
   readonly sentence: string;

@@ -3,7 +3,7 @@ import { RAFT_STORE_HASH } from "../gen/raft.ts";
 import type { Clock, Link, LinkEvents, Network } from "../ports.ts";
 import { Histogram } from "./histogram.ts";
 
-/** What the way to another server was like. */
+/** Measurements of the link to another server. */
 export class PeerMeter {
   readonly roundTrips: Histogram = new Histogram();
   /** Connections that broke. */
@@ -11,8 +11,8 @@ export class PeerMeter {
 }
 
 /**
- * The same network, with the ways to other servers measured. Every some seconds servers ask each other for a
- * hash (`node/second-opinion.ts`), which needs no disk: that takes as long as the network does.
+ * Wraps a network to measure the links to other servers. Every few seconds servers ask each other for a hash
+ * (`node/second-opinion.ts`). That call needs no disk, so its duration is the network's round-trip time.
  */
 export function measuredNetwork(
   network: Network,

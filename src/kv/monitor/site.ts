@@ -8,28 +8,28 @@ import { type HttpAnswer, type HttpRequest, HttpServer, plain } from "./http.ts"
 import type { Monitor } from "./monitor.ts";
 import { pageData } from "./page-data.ts";
 
-/** A read that takes longer is of no use to those who wait for it. */
+/** A server whose reads take longer than this is of no use to clients. */
 const READY_WITHIN_MS = 1_000;
 const OPEN_METRICS = "application/openmetrics-text";
 
-/** What `--http` serves: for Prometheus, for those who start and stop servers, and for people. */
+/** What `--http` serves: metrics for Prometheus, probes for service managers, and a status page. */
 export class Site {
   private readonly clock: Clock;
   private http: HttpServer | undefined;
   private monitor: Monitor | undefined;
   private watch: ClusterWatch | undefined;
-  /** Why the server is not ready, whatever it could say itself. */
+  /** A reason for not being ready that overrides the server's own answer. */
   private obstacle: string | undefined = "the server is starting: it opens its data";
 
   /**
-   * Listens, before there is a server: opening its data can take minutes, and whoever asks has to be told
-   * that it lives.
+   * Starts listening before the server exists: opening the data can take minutes, and liveness probes must
+   * succeed meanwhile.
    * @throws KvServerError `CANNOT_LISTEN` (the promise)
    */
   static async open(address: HostPort, clock: Clock, certificates?: CertificateFolder): Promise<Site> {
     const site = new Site(clock);
     site.http = await HttpServer.listen(address, (request) => site.answer(request), certificates);
-    // The first one loads what the others need, and nobody has to wait for that.
+    // The first call loads the formatter, so make it before a request has to wait for that.
     expose([], false).catch(() => {});
     return site;
   }
@@ -46,7 +46,7 @@ export class Site {
     this.obstacle = undefined;
   }
 
-  /** The server is about to end: nobody should send it anything more. */
+  /** The server is about to stop, and should get no more traffic. */
   leave(): void {
     this.watch?.close();
     this.obstacle = "the server is stopping";
@@ -58,7 +58,7 @@ export class Site {
   }
 
   private async answer({ path, query, accept, isKnown }: HttpRequest): Promise<HttpAnswer> {
-    // Any answer shows that the server lives. No restart would help against anything else.
+    // Any answer shows that the server is alive. A restart would not fix any other problem.
     if (path === "/livez") return plain(200, "ok");
     if (path === "/readyz") return this.readiness();
     if (!isKnown)
@@ -71,7 +71,7 @@ export class Site {
     return assetAt(path);
   }
 
-  /** @param sinceMs  the page knows what was before */
+  /** @param sinceMs  the page already has the data up to this time */
   private async cluster(sinceMs: number): Promise<HttpAnswer> {
     if (this.watch === undefined) return plain(503, this.obstacle ?? "");
     const { watch } = this;
@@ -91,7 +91,7 @@ export class Site {
     return problem === undefined ? plain(200, "ok") : plain(503, `not ready: ${problem}`);
   }
 
-  /** Ready is who can answer a read that misses nothing, see KV_LINEARIZABLE. */
+  /** A server is ready if it can answer a linearizable read. */
   private problem(): Promise<string | undefined> {
     return new Promise((resolve, reject) => {
       const late = `no read was possible within ${READY_WITHIN_MS} ms: is a majority of the servers up?`;

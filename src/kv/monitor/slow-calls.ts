@@ -12,17 +12,17 @@ export interface SlowCall {
   readonly peer: string;
   readonly outcome: Outcome;
   readonly ms: number;
-  /** The rest went by at other servers, on the way to them, or while the machine did something else. */
+  /** The rest of the time was spent on other servers, in the network, or on the machine's other work. */
   readonly spent: Readonly<Record<Reason, number>>;
-  /** So many others were slow since the last one that was told of. */
+  /** How many other calls were slow since the last report. */
   readonly others: number;
 }
 
-/** When a machine can do no more, all calls are slow, and telling of each would make them slower. */
+/** On an overloaded machine all calls are slow, and reporting each would slow them further. */
 const PAUSE_MIN_MS = 1_000;
 const PAUSE_MAX_MS = 300_000;
 
-/** Tells of slow calls: of one each second, and more and more seldom while it goes on. */
+/** Reports slow calls: one a second at first, then less and less often while the slowness lasts. */
 export class SlowCalls {
   private readonly clock: Clock;
   private readonly timeSpent: TimeSpent;

@@ -7,19 +7,19 @@ interface Interval {
 }
 
 const KEPT = 256;
-/** Shorter ones make no call slow. */
+/** Shorter waits cannot make a call slow. */
 const NOTED_MS = 5;
 
 /**
- * When the server was waiting for what, lately. What a slow call waited for is found by its time: so nothing has to be noted for
- * each call, and nearly all are quick.
+ * Records when and why the server recently waited. A slow call is explained by looking up its time span here,
+ * so nothing needs to be recorded for each call, nearly all of which are fast.
  */
 export class TimeSpent {
   private readonly intervals: Record<Reason, Interval[]> = { disk: [], busy: [], leaderless: [] };
-  /** What is so now, and since when. */
+  /** The start time of each wait in progress. */
   private readonly since: Partial<Record<Reason, number>> = {};
 
-  /** It is so from now on, until `ends`. Calls that are given up meanwhile waited for it, too. */
+  /** Starts a wait that lasts until `ends`. It also counts for calls that time out before then. */
   begins(reason: Reason, nowMs: number): void {
     this.since[reason] ??= nowMs;
   }
@@ -37,7 +37,7 @@ export class TimeSpent {
     if (intervals.length > 2 * KEPT) intervals.splice(0, KEPT);
   }
 
-  /** How long it was so between two moments. */
+  /** How long the server waited for `reason` between two moments. */
   between(reason: Reason, fromMs: number, toMs: number): number {
     let sum = Math.max(0, toMs - Math.max(fromMs, this.since[reason] ?? toMs));
     for (const interval of this.intervals[reason])

@@ -1,11 +1,11 @@
 import type { Disk, DiskFile } from "../ports.ts";
 
-/** Is told when files begin to be made durable; what it returns is called when that is over. */
+/** Called when a sync starts; the function that it returns is called when the sync ends. */
 export type OnSync = () => () => void;
 
 /**
- * The same directory, which tells how long it takes to make files durable. Those that get their names only
- * when they are complete are left out until then: nobody waits for them.
+ * Wraps a directory to time its syncs. Files that get their final names only when complete are not timed
+ * until then, because no call waits for them.
  */
 export function timedDisk(disk: Disk, onSync: OnSync): Disk {
   const unfinished = new Map<string, TimedFile>();

@@ -8,9 +8,9 @@ export interface TurnEnder {
 }
 
 /**
- * The time of a turn of the event loop. Reading a clock takes a good part of what a small call costs, so it
- * is read twice in a turn and not twice in a call. What comes together in a turn was there when it began, and
- * its answers leave together when it ends.
+ * The time of the current turn of the event loop. Reading a clock is a large part of the cost of a small
+ * call, so the clock is read twice per turn instead of twice per call. The calls of a turn had all arrived
+ * when it began, and their answers leave together when it ends.
  */
 export class TurnClock {
   private readonly clock: Clock;

@@ -6,21 +6,21 @@ import { type Change, isLast } from "../store/change.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { SpanIndex } from "./span-index.ts";
 
-/** How many are answered in one turn of the event loop, which takes some milliseconds. */
+/** How many watchers are answered in one turn of the event loop, which takes a few milliseconds. */
 const ANSWERS_PER_TURN = 250;
 
 /** The changes that a watcher wants to hear of. */
 export interface Interest {
-  /** Equal interests have the same. */
+  /** Equal interests have equal names. */
   readonly name: string;
   readonly spans: readonly KeySpan[];
   /** How long to wait for further changes after the first one. */
   readonly gatherMs: number;
-  /** Whether it is of the kind that is wanted. The key is. */
+  /** Whether the change is of a wanted kind. Its key is already known to match. */
   wants(change: Change): boolean;
 }
 
-/** Changes of interest: all those before `next` that the one who waited had not heard of. */
+/** All matching changes before `next` that the watcher has not yet received. */
 export interface Found {
   readonly revisions: readonly number[];
   readonly next: number;
@@ -28,13 +28,13 @@ export interface Found {
 
 /** Why a wait has ended. */
 export type Waited =
-  /** The same object for all whose question was the same. */
+  /** Watchers with identical requests share this object. */
   | { readonly kind: "found"; readonly found: Found }
   /** The watcher has to search the changes itself, from where it was. */
   | { readonly kind: "look" }
   /** There was nothing before `next`. */
   | { readonly kind: "timeIsUp"; readonly next: number }
-  /** No server leads, for an election time-out. */
+  /** There has been no leader for an election time-out. */
   | { readonly kind: "noLeader" }
   | { readonly kind: "stopping" };
 
@@ -43,7 +43,7 @@ interface Waiter {
   readonly settle: (waited: Waited) => void;
 }
 
-/** Watchers that wait for the same changes, and have heard of the same ones. */
+/** Watchers with the same interest and the same position. */
 interface Group {
   readonly interest: Interest;
   readonly waiters: Set<Waiter>;
@@ -64,25 +64,22 @@ export interface ChangeWaitersOptions {
 }
 
 /**
- * The watchers that wait for changes of the store. They have heard of every change up to now. So a new change
- * that interests nobody costs nothing, and the watchers of any other change are found by its key.
+ * The watchers that are waiting for changes. They are all up to date, so a change that interests none of them
+ * costs nothing, and the watchers of any other change are looked up by its key.
  */
 export class ChangeWaiters {
   private readonly options: ChangeWaitersOptions;
   private readonly index = new SpanIndex<Group>();
   private readonly groups = new Set<Group>();
-  /** Those that were told of nothing yet, and that others can join, by the names of their interests. */
+  /** Groups that have found nothing yet and can still be joined, by interest name. */
   private readonly open = new Map<string, Group>();
-  /** Those who wait for revisions that this server has not reached. */
+  /** Watchers waiting for revisions that this server has not reached. */
   private readonly ahead = new Set<Waiter>();
-  /** Groups whose end has come, and who are told one after the other. */
+  /** Groups whose wait has ended, queued to be answered. */
   private readonly leaving: Group[] = [];
-  /**
-   * Groups with enough for an answer: all that it still lacks is the rest of the transaction that is looked
-   * at.
-   */
+  /** Groups whose answer is full, apart from the rest of the current transaction. */
   private full: Group[] = [];
-  /** Groups that have found something in what is looked at now. */
+  /** Groups with a match among the changes being scanned. */
   private ripe: Group[] = [];
   private answersLeft = ANSWERS_PER_TURN;
   /** The last revision that was looked at. */
@@ -104,7 +101,7 @@ export class ChangeWaiters {
 
   /**
    * Waits for a change of interest.
-   * @param from  the first revision that he has not heard of
+   * @param from  the first revision that the watcher has not received
    * @param onGone  tells when nobody waits for the answer any more
    */
   wait(
@@ -117,7 +114,7 @@ export class ChangeWaiters {
     if (this.isStopped) return Promise.resolve({ kind: "stopping" });
     if (from <= revision) return Promise.resolve({ kind: "look" });
     return new Promise((resolve) => {
-      // While a snapshot is taken in, the store is ahead of what was looked at here.
+      // While a snapshot is being installed, the store is ahead of `seen`.
       const group = from === this.seen + 1 && this.seen === revision ? this.join(interest) : undefined;
       const giveUp = (): void => {
         if (group === undefined) {
@@ -155,20 +152,20 @@ export class ChangeWaiters {
     this.seen = revision;
     for (const group of this.ripe) this.endWithFound(group);
     this.ripe = [];
-    // What was gathered will soon be gone.
+    // The gathered changes are about to be compacted.
     if (oldestRevision !== this.oldest) for (const group of [...this.groups]) this.endWithFound(group);
     this.oldest = oldestRevision;
     for (const waiter of this.ahead) if (waiter.from <= revision + 1) this.endAhead(waiter, { kind: "look" });
   }
 
-  /** Looks whether there is anybody to hear of changes from. */
+  /** Checks that there is still a leader to receive changes from. */
   sweep(nowMs: number): void {
     const { raft, electionTimeoutMs } = this.options;
     if (raft.leader !== 0) this.ledMs = nowMs;
     else if (nowMs - this.ledMs >= electionTimeoutMs) this.endAll({ kind: "noLeader" });
   }
 
-  /** The server stops: all are answered now, and later ones at once. */
+  /** The server is stopping: answers all watchers now, and later ones immediately. */
   stop(): void {
     this.isStopped = true;
     this.endAll({ kind: "stopping" });
@@ -204,7 +201,7 @@ export class ChangeWaiters {
     this.full = [];
   }
 
-  /** It has heard of a first change, so whoever comes now has heard of more. */
+  /** Closes a group at its first change, since any later watcher starts from a later position. */
   private begin(group: Group): void {
     const { name, gatherMs } = group.interest;
     this.open.delete(name);
@@ -212,7 +209,7 @@ export class ChangeWaiters {
     else group.cancelGathering = this.options.clock.after(gatherMs, () => this.endWithFound(group));
   }
 
-  /** Ends it if there is something to tell. */
+  /** Ends the group's wait if it has found changes. */
   private endWithFound(group: Group): void {
     const { revisions } = group;
     if (revisions.length > 0) this.end(group, { kind: "found", found: { revisions, next: this.seen + 1 } });
@@ -247,7 +244,7 @@ export class ChangeWaiters {
     for (const span of spans) this.index.delete(span, group);
   }
 
-  /** Answers those whose groups have ended, as many as this turn has room for. */
+  /** Answers watchers whose groups have ended, as many as fit into this turn. */
   private answer(): void {
     const { clock } = this.options;
     const isFresh = this.answersLeft === ANSWERS_PER_TURN;

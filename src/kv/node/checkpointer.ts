@@ -71,12 +71,12 @@ export type Reached = "reached" | "late" | "full";
 class ShrinkingEndedError extends Error {}
 
 /**
- * Brings the state machine to disk from time to time, and cuts the log behind that.
+ * Periodically writes the state machine to disk, then trims the log.
  *
- * The log is the truth until a checkpoint is durable, so a checkpoint may fail, or the server be killed in
- * the middle of one, without loss. Of what is in a checkpoint here, the log loses what is on the disk of
- * every member, since none of them has to ask for it any more; and when it is too long, also what some member
- * still lacks: that one gets a snapshot instead.
+ * The log is authoritative until a checkpoint is durable, so nothing is lost if a checkpoint fails or the
+ * server is killed during one. Checkpointed entries are dropped from the log once every member has them on
+ * disk. If the log grows too long, entries that a member still lacks are dropped too, and that member gets a
+ * snapshot instead.
  */
 export class Checkpointer {
   private readonly parts: CheckpointerParts;

@@ -16,16 +16,16 @@ interface Moment {
 }
 
 /**
- * Decides how far a leader is to compact history.
+ * Decides how far the leader should compact history.
  *
- * What that frees is only known when it is done. So a budget of bytes is reached by steps, each of which goes
- * on by the share of history that is too much. Deleted keys leave records that stay until every member knows
- * of them: how much these take is measured, since otherwise all history would be given up for them, and in
- * vain.
+ * The space that a compaction frees is known only afterwards, so a byte budget is approached in steps, each
+ * advancing by the fraction of history that is over budget. Deleted keys leave records that remain until
+ * every member knows of them. Their size is measured, since otherwise all history would be discarded in a
+ * futile attempt to make up for them.
  */
 export class HistoryBudget {
   private readonly machine: StateMachine;
-  /** When history is compacted up to there, what is left besides the history since then are deleted keys. */
+  /** Once history is compacted to this point, anything left besides newer history belongs to deleted keys. */
   private awaited: Moment;
   private deletedBytes = 0;
 
@@ -47,7 +47,7 @@ export class HistoryBudget {
     const { oldestRevision, revision, historyBytes, isClean } = this.machine.store;
     if (!isClean) return 0;
     if (oldestRevision >= this.awaited.revision) this.measureDeleted();
-    // They may be forgotten meanwhile.
+    // Deleted keys may have been purged in the meantime.
     this.deletedBytes = Math.min(this.deletedBytes, historyBytes);
     const limit = limitOf(this.machine, KV_HISTORY_BYTES);
     const { deletedBytes } = this;

@@ -18,9 +18,9 @@ import type { Levels } from "./levels.ts";
 import type { LogTime } from "./log-time.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
-/** Between two looks: far from the way of a write. */
+/** The interval between checks, which stay off the write path. */
 const LOOK_MS = 1_000;
-/** Where only the age of history depends on it. */
+/** The step of log time when only the age of history depends on it. */
 const TIME_STEP_MS = 60_000;
 
 export interface HousekeeperParts {
@@ -32,11 +32,11 @@ export interface HousekeeperParts {
   readonly clock: Clock;
 }
 
-/** What a leader does by itself, so that nobody has to: it compacts history when there is more than the settings allow, and ends leases. */
+/** The leader's background work: compacts history that exceeds the settings, and expires leases. */
 export class Housekeeper {
   private readonly parts: HousekeeperParts;
   private nextLookMs = 0;
-  /** Since this server leads; null: it does not. */
+  /** Created when this server becomes leader; null while it is not. */
   private budget: HistoryBudget | null = null;
   private isWriting = false;
   private readonly leases: LeaseKeeper;
@@ -46,7 +46,7 @@ export class Housekeeper {
     this.leases = new LeaseKeeper(parts);
   }
 
-  /** There is more history than is wanted, and it grows, since some member does not understand yet that it can be compacted. */
+  /** History is over its limit and growing, because a member does not support compaction yet. */
   get isHeldUp(): boolean {
     const { machine, levels } = this.parts;
     const isExceeded = machine.store.historyBytes > limitOf(machine, KV_HISTORY_BYTES);
@@ -80,20 +80,20 @@ export class Housekeeper {
       void this.write(KV_CHANGE_SETTINGS, encodeXdr(kvChangeSettingsArgsCodec, { changes: [] }));
   }
 
-  /** While nobody writes, the time in the log goes on by such steps: a new leader continues from there. */
+  /** Without writes, log time advances in steps of this size. A new leader continues from the last step. */
   private get timeStepMs(): number {
     if (this.parts.machine.leases.size > 0) return LOOK_MS;
     return this.isAging ? TIME_STEP_MS : Number.POSITIVE_INFINITY;
   }
 
-  /** Some history will be too old one day, though nobody writes. */
+  /** Some history will exceed the age limit even without further writes. */
   private get isAging(): boolean {
     const { machine } = this.parts;
     const { revision, oldestRevision } = machine.store;
     return revision > oldestRevision && limitOf(machine, KV_HISTORY_MS) < Number.POSITIVE_INFINITY;
   }
 
-  /** Whatever comes of it is seen at the next look. */
+  /** The result is ignored: the next check sees the effect. */
   private async write({ proc }: { readonly proc: number }, args: Uint8Array): Promise<void> {
     this.isWriting = true;
     await this.parts.writes.submit(

@@ -7,17 +7,17 @@ import type { MvccStore } from "../store/mvcc-store.ts";
 const debug = logFor("kv:images");
 
 const FILE = "store.keys";
-/** Until all of it is there, and a checkpoint has what is in it. */
+/** The image's name until it is complete and a checkpoint covers its contents. */
 const UNFINISHED = "store.keys.new";
 export const IMAGE_FILES: readonly string[] = [FILE, UNFINISHED];
 
-/** Fewer changes are read in less than two seconds. */
+/** Fewer changes than this can be replayed in under two seconds. */
 const CHANGES_MIN = 300_000;
-/** With many keys an image is long: it is made anew when a part of as many changes has come. */
+/** A large image is costly, so it is rewritten only when the changes reach this fraction of the key count. */
 const CHANGES_SHARE = 1 / 8;
-/** Between two slices, so that others get most of the time. */
+/** The pause between slices, which leaves most of the time to other work. */
 const PAUSE_MS = 5;
-/** Where there is less on the disk besides, it is for others. */
+/** No image is written unless this much disk space would remain. */
 const SPARE_BYTES = 1 << 30;
 /** After a try that failed. */
 const RETRY_MS = 600_000;
@@ -32,15 +32,14 @@ export interface ImageKeeperParts {
   >;
   readonly clock: Clock;
   /**
-   * With fewer changes since then there is no need for another one. Default: what is read in less than two
-   * seconds.
+   * The minimum number of changes between images. Default: as many as can be replayed in under two seconds.
    */
   readonly changesMin?: number | undefined;
 }
 
 /**
- * Writes an image of the key index from time to time, so that a start need not read millions of records. The
- * server works without it: whatever goes wrong here is no reason to disturb anybody.
+ * Periodically writes an image of the key index, so that start-up need not read millions of records. The
+ * image is optional, so failures here do not disturb the server or its operator.
  */
 export class ImageKeeper {
   private readonly parts: ImageKeeperParts;
@@ -70,14 +69,14 @@ export class ImageKeeper {
     const { clock, store } = this.parts;
     if (!this.hasLooked) {
       this.hasLooked = true;
-      // One that was of no use might seem to be later.
+      // Remove an unusable image, which might later be mistaken for a valid one.
       if (store.imageRevision === 0) this.run(() => this.drop());
     } else if (this.waitsFor !== 0) {
       if (this.hasCheckpoint) this.run(() => this.finish());
     } else if (this.isDue && clock.nowMs() >= this.notBeforeMs) this.run(() => this.write());
   }
 
-  /** After the last checkpoint: what is being written is given up. */
+  /** Call after the last checkpoint. Abandons an image that is being written. */
   async stop(): Promise<void> {
     this.isStopped = true;
     await this.work;
@@ -85,7 +84,7 @@ export class ImageKeeper {
     await this.work;
   }
 
-  /** An image waits for a checkpoint, and there is one. */
+  /** The checkpoint that an image was waiting for has been written. */
   private get hasCheckpoint(): boolean {
     return this.waitsFor !== 0 && this.parts.store.savedRevision >= this.waitsFor;
   }
@@ -101,7 +100,7 @@ export class ImageKeeper {
         debug("no image of the index: %s", error.message);
         this.waitsFor = 0;
         this.notBeforeMs = this.parts.clock.nowMs() + RETRY_MS;
-        // With an old one deleted keys could not be forgotten.
+        // An outdated image would prevent deleted keys from being purged.
         if (!this.isStopped) await this.drop().catch(() => {});
       })
       .finally(() => {
@@ -151,7 +150,7 @@ export class ImageKeeper {
   }
 }
 
-/** The image that is in a data directory; undefined when there is none of use. */
+/** The image in a data directory; undefined if there is no usable one. */
 export async function openImage(disk: Disk, hashKey?: HashKey): Promise<KeyImage | undefined> {
   const names = await disk.list();
   if (names.includes(UNFINISHED)) await disk.remove(UNFINISHED);

@@ -5,24 +5,24 @@ import type { Room } from "./quota.ts";
  * of what the key has cost.
  */
 const DELETING_SHARE = 4 / 3;
-/** At a start a little more than that is let in: what was written must be there again. */
+/** Start-up allows a little more still, because everything that was written must load again. */
 const OPENING_SHARE = 3 / 2;
 
-/** What the index may take when a store is opened. */
+/** The memory limit for the index while a store is being opened. */
 export function openingLimitBytes(limitBytes: number): number {
   return OPENING_SHARE * limitBytes;
 }
 
 export interface KeyMemoryParts {
   readonly store: { readonly indexBytes: number };
-  /** What keys and their history may take. */
+  /** The memory limit for keys and their history. */
   readonly limitBytes: () => number;
 }
 
 /**
- * All keys are in memory, with the revisions that changed them (`store/key-index.ts`). Where there is none
- * left the system ends the process, and would do so again at each start; servers with as much memory would
- * all end with the same write. So writes are refused before that.
+ * All keys are in memory, with the revisions that changed them (`store/key-index.ts`). If memory ran out, the
+ * system would kill the process, and again at every start; servers with equal memory would all die on the
+ * same write. So writes are refused before that point.
  */
 export class KeyMemory implements Room {
   private readonly parts: KeyMemoryParts;
@@ -31,12 +31,12 @@ export class KeyMemory implements Room {
     this.parts = parts;
   }
 
-  /** From here on nothing is added. Existing keys can be read and deleted. */
+  /** Nothing more can be added. Existing keys can be read and deleted. */
   get isFull(): boolean {
     return this.taken > 1;
   }
 
-  /** No write at all can be taken in. */
+  /** No write of any kind can be accepted. */
   get isExhausted(): boolean {
     return this.taken > DELETING_SHARE;
   }

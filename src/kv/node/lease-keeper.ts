@@ -15,12 +15,15 @@ export interface LeaseKeeperParts {
   readonly logTime: Pick<LogTime, "nowMs">;
 }
 
-/** At each look so many are looked at … */
+/** Each pass checks this many leases … */
 const LOOK_MIN = 2_000;
-/** … or this part of all, so that each has its turn within a second. */
+/** … or this fraction of them, so that every lease is checked within a second. */
 const LOOK_PART = 1 / 8;
 
-/** The leader looks for leases that were not renewed in time, and asks for their end. Whether they end is decided when that is applied. */
+/**
+ * On the leader, finds leases that were not renewed in time and proposes to revoke them. Whether they end is
+ * decided when that entry is applied.
+ */
 export class LeaseKeeper {
   private readonly parts: LeaseKeeperParts;
   private left: Iterator<Lease> | undefined;
@@ -52,7 +55,7 @@ export class LeaseKeeper {
       }
       if (nowMs < lease.deadlineMs) continue;
       keys += lease.keys.length;
-      // An entry of the log ends so many at most. The others have their turn a little later.
+      // One log entry revokes at most this many leases. The rest follow shortly.
       if (late.length === KV_OPS_MAX || (late.length > 0 && keys > LEASE_KEYS_MAX)) break;
       late.push(Buffer.from(lease.id, "latin1"));
     }
@@ -69,7 +72,7 @@ export class LeaseKeeper {
       this.parts.machine.access.version,
     );
     this.isWriting = false;
-    // Many may be late at once, for example when the network was away.
+    // Many leases may expire at once, for example after a network outage.
     if (leases.length === KV_OPS_MAX) this.look();
   }
 }

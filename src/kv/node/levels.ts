@@ -23,10 +23,10 @@ export interface LevelsParts {
 const LOOK_MS = 10;
 
 /**
- * Lets the cluster use what is new only when every member understands it, see `level.ts`. Members tell each
- * other on each new connection (RAFT_VERSION). Then the leader puts an entry into the log, behind which the
- * new level holds on every server. So nothing that is asked for before makes it impossible to go back to the
- * version before.
+ * Enables new features only when every member supports them, see `level.ts`.
+ *
+ * Members exchange their levels on each new connection (RAFT_VERSION). The leader then appends an entry,
+ * after which the new level applies on every server. No request before that entry can prevent a downgrade.
  */
 export class Levels {
   private readonly parts: LevelsParts;

@@ -142,7 +142,7 @@ export class Node {
     this.reading = null;
   }
 
-  /** Goes on behind what the state machine has now. */
+  /** Resumes from the state machine's current position. */
   goOnApplying(): void {
     this.isHeld = false;
     this.attempt(() => this.parts.levels.requireKnown());

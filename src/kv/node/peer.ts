@@ -69,7 +69,7 @@ export class Peer {
   private readonly forwardClient: RaftV1Client;
   /** How many of them have no answer yet. */
   private forwarded = 0;
-  /** For the pieces of snapshots, behind which nothing else must wait. */
+  /** A separate link for snapshots, so that their pieces delay nothing else. */
   private readonly snapshotLink: Link;
   private readonly snapshotClient: RaftV1Client;
   /** Counts the connections that have ended. */

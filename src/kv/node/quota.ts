@@ -9,7 +9,7 @@ export interface Room {
   obstacleTo(write: { readonly adds: boolean }): string | undefined;
 }
 
-/** How much the cluster is to hold: keys that exist, and their values. History has limits of its own. */
+/** Limits the size of current keys and their values. History has its own limits. */
 export class Quota implements Room {
   private readonly machine: StateMachine;
 

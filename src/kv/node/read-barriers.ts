@@ -43,7 +43,8 @@ type Confirmation =
 /**
  * Linearizable reads on every server (dissertation §6.4): a reader passes once the leader has confirmed that
  * it leads, and this server has applied what was committed then. Readers of one turn share one confirmation;
- * on a follower one question to the leader is on its way at a time, and who comes meanwhile shares the next.
+ * on a follower one question to the leader is on its way at a time, and readers that arrive meanwhile share
+ * the next.
  */
 export class ReadBarriers {
   private readonly options: ReadBarriersOptions;

@@ -7,7 +7,7 @@ import type { Clock } from "../ports.ts";
 import type { RecentHashes } from "../store/recent-hashes.ts";
 import type { Peer } from "./peer.ts";
 
-/** A server that was damaged is started again, perhaps at once: it must not serve for long. */
+/** A damaged server may be restarted at once, and must not serve for long. */
 const FIRST_MS = 100;
 const LONGEST_MS = 10_000;
 
@@ -31,7 +31,7 @@ export class SecondOpinion {
   private pauseMs = FIRST_MS;
   private cancel: () => void = () => {};
   private isStopped = false;
-  /** What others have in their last checkpoint. */
+  /** The revision of each other server's last checkpoint. */
   private readonly saved = new Map<number, number>();
 
   constructor(parts: SecondOpinionParts) {
@@ -64,7 +64,7 @@ export class SecondOpinion {
     const latest = await this.ask(others, 0);
     void this.ask(this.learners(), 0);
     const revisions = [...latest.values()].map(({ revision }) => revision).sort((a, b) => b - a);
-    // To where that many have come, and this server too.
+    // The revision that enough servers, including this one, have reached.
     const reached = revisions[Math.min(needed, revisions.length) - 1];
     const own = hashes.latest;
     if (reached === undefined || own === undefined) return true;
@@ -75,7 +75,7 @@ export class SecondOpinion {
 
   /** Every other member has said that all changes up to here are in a checkpoint of its own. */
   get savedRevision(): number {
-    // One whose removal is not committed may stay.
+    // A member whose removal is not yet committed may remain a member.
     return Math.min(...this.parts.membership.peers.map(({ server }) => this.saved.get(server) ?? 0));
   }
 

@@ -2,9 +2,7 @@ import { endOfPrefix } from "../key-prefix.ts";
 import type { KeySpan } from "../procedures.ts";
 import { toLatin1 } from "../store/latin1.ts";
 
-/**
- * A span with the bytes of its keys as characters: `end` is not in it, and where it is empty, there is none.
- */
+/** A span with one character for each key byte. `end` is exclusive; empty means no upper bound. */
 interface TextSpan {
   readonly start: string;
   readonly end: string;
@@ -14,7 +12,7 @@ interface Range<Owner> extends TextSpan {
   readonly owners: Set<Owner>;
 }
 
-/** As `idl/kv.x` has it for KV_WATCH: the start alone. */
+/** Whether the span means only its start key, as `idl/kv.x` defines for KV_WATCH. */
 export function isSingleKey({ start, end }: KeySpan): boolean {
   return end.length > 0 && Buffer.compare(start, end) === 0;
 }
@@ -38,8 +36,8 @@ function textOf({ start, end }: KeySpan): TextSpan {
 }
 
 /**
- * Finds those who have a span with a given key. Single keys and prefixes are looked up, and cost the same
- * however many there are; other spans are gone through, each once, whoever has it.
+ * Finds the owners of the spans that contain a key. Single keys and prefixes are looked up at a cost
+ * independent of their number. Other spans are scanned, each once, however many owners it has.
  */
 export class SpanIndex<Owner> {
   private readonly keys = new Map<string, Set<Owner>>();
@@ -81,8 +79,8 @@ export class SpanIndex<Owner> {
   }
 
   /**
-   * Calls `visit` for all who have the key, more than once for those who have it in several spans. It may
-   * delete them.
+   * Calls `visit` for the owner of each span that contains the key, so possibly several times for one owner.
+   * `visit` may delete owners.
    */
   forEach(key: Uint8Array, visit: (owner: Owner) => void): void {
     const text = toLatin1(key);
@@ -97,7 +95,7 @@ function isPrefix({ start, end }: KeySpan): boolean {
   return Buffer.compare(endOfPrefix(start), end) === 0;
 }
 
-/** No two spans have the same. */
+/** A name that is unique to the span. */
 function nameOf({ start, end }: TextSpan): string {
   return `${start.length} ${start}${end}`;
 }

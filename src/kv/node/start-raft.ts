@@ -17,12 +17,12 @@ export interface RaftParts {
 }
 
 /**
- * The consensus core, as the log and the store were left.
+ * Creates the consensus core from the saved log and store.
  *
- * The disk may have been put back to an older copy, and a majority's disks with it. The terms since then must
- * not be used again: other servers may have entries of them, and would take new ones for the same. There was
- * never an election in each millisecond since 1970, so all of them are behind the time of day. If somebody
- * has set that back, it does no harm.
+ * This disk, and even a majority of the disks, may have been restored from an older copy. Terms used since
+ * that copy must not be reused: other servers may hold entries of those terms, and would confuse new entries
+ * with them. There has not been an election every millisecond since 1970, so all such terms are less than the
+ * time of day in milliseconds. A clock that was set back does no harm.
  */
 export function startRaft(parts: RaftParts): Raft {
   const { membership, log, machine, clock, random, heartbeatMs, electionTimeoutMs } = parts;
@@ -48,7 +48,7 @@ export function startRaft(parts: RaftParts): Raft {
   );
 }
 
-/** The latest that is known to be committed, and those in the log behind it. */
+/** The latest that is known to be committed, and those in the log after it. */
 function configurationsOf({ cluster }: Membership, log: Log): ConfigurationEntry[] {
   const base = { index: cluster.index, data: encodeConfiguration(cluster) };
   return [base, ...log.recovered.configurations.filter(({ index }) => index > base.index)];

@@ -22,7 +22,7 @@ import { toServerError } from "./to-server-error.ts";
 
 const LOG_DIRECTORY = "log";
 export const STORE_FILE = "store.mdb";
-/** LMDB maps it, and makes it anew where it is missing. */
+/** LMDB maps it, and makes it again where it is missing. */
 const STORE_LOCK = `${STORE_FILE}-lock`;
 
 export interface DataDirectoryOptions {

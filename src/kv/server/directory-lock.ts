@@ -207,7 +207,7 @@ async function findRivals(directory: string, ownName: string): Promise<Rival[]> 
   return rivals;
 }
 
-/** Who listens on a socket; null: nobody. */
+/** The process that listens on a socket; null: none does. */
 function ask(path: string): Promise<Rival | null> {
   return new Promise((resolve, reject) => {
     let answer = "";

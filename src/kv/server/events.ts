@@ -6,7 +6,7 @@ import type { FileSystemKind } from "./file-system.ts";
 
 /** What concerns certificates, see `--certs`. */
 export type CertificateEvent =
-  /** A certificate of this server, or of who signs, ends within some weeks, or has ended. */
+  /** The certificate of this server or of its authority has expired, or will within a few weeks. */
   | {
       readonly kind: "certificateEnds";
       readonly file: string;
@@ -15,7 +15,7 @@ export type CertificateEvent =
     }
   /** The certificates were replaced, and serve from now on. */
   | { readonly kind: "certificatesRenewed"; readonly directory: string; readonly until: string }
-  /** They were replaced by some that cannot be used: those of before serve on. */
+  /** The new certificates are unusable, so the previous ones remain in use. */
   | { readonly kind: "certificatesUnfit"; readonly message: string }
   /** Somebody wants to call this server whose certificate is not accepted. */
   | { readonly kind: "callerNotTrusted"; readonly address: string; readonly message: string }
@@ -34,14 +34,14 @@ export type ServerEvent =
     }
   /** The end of the log was not written to the end when the server ended last; it was never acknowledged. */
   | { readonly kind: "tornTail"; readonly bytes: number }
-  /** The end of the log is lost though it was durable once; the log goes on behind this entry. */
+  /** The end of the log is lost though it was durable once; the log continues after this entry. */
   | { readonly kind: "lostTail"; readonly index: number; readonly isAccepted: boolean }
   /** For that reason the leader has to readmit this server; one of these is asked who that is. */
   | { readonly kind: "returning"; readonly addresses: readonly string[] }
   /** The leader has a reason to make this server wait. */
   | { readonly kind: "notReadmitted"; readonly message: string }
   /**
-   * The server had ended in the middle of taking in a snapshot; the log goes on behind that, at this entry.
+   * The server had ended in the middle of taking in a snapshot; the log continues after that, at this entry.
    */
   | { readonly kind: "snapshotCompleted"; readonly index: number }
   /** The store of a snapshot file is being taken over, up to this revision. */

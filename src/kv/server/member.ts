@@ -74,9 +74,9 @@ export interface MemberNodeOptions {
     SnapshotEvents & {
       /** A server refuses to be in one cluster with this one. */
       onRefused(server: ServerId, message: string): void;
-      /** Another server is behind the log, and gets the store up to this revision. */
+      /** Another server needs entries that the log no longer has, and gets the store up to this revision. */
       onSending(to: ServerId, revision: number): void;
-      /** Who takes part has changed, and that is committed. This server may have been removed by it. */
+      /** A membership change was committed. It may have removed this server. */
       onMembersChange(cluster: RaftCluster): void;
     };
 }
@@ -164,7 +164,7 @@ export class MemberNode implements KvEngine {
     return this.node.status;
   }
 
-  /** Who may do what, as far as this server has applied it. */
+  /** The rights, as far as this server has applied the log. */
   get access(): Access {
     return this.options.machine.access;
   }
@@ -200,10 +200,7 @@ export class MemberNode implements KvEngine {
     return this.node.handOver(this.options.electionTimeoutMs);
   }
 
-  /**
-   * Hands leadership over, if this server has it, and takes it no more: it is about to be stopped. Who waits
-   * for changes is told.
-   */
+  /** Prepares to stop: hands over leadership, declines it from now on, and answers waiting watchers. */
   leave(): Promise<void> {
     this.waiters.stop();
     return this.node.leave(this.options.electionTimeoutMs);

@@ -14,7 +14,7 @@ export interface OpenState {
   readonly log: Log;
   readonly records: RecordStore;
   readonly machine: StateMachine;
-  /** Why the log had to begin anew behind the store; null: it did not. */
+  /** Why the log had to restart after the store; null: it did not. */
   readonly beganAnew: NewBeginning["reason"] | null;
   /** The log has lost what was durable once, at its end. */
   readonly hasLostEnd: boolean;

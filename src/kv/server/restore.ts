@@ -55,12 +55,12 @@ export async function restoreIfAsked(
  * has. One that belongs to the cluster that began with the file keeps what it has.
  *
  * The store gets it as if another server had sent it, and the log follows at the next opening, where it
- * begins behind the snapshot's last entry (`consistency.ts`). So all servers of the new cluster begin at the
+ * begins after the snapshot's last entry (`consistency.ts`). So all servers of the new cluster begin at the
  * same position: with the same records, and with the sessions as they were, by which a write that is in the
  * file is not applied again.
  *
  * @returns the identity that belongs to the store
- * @throws KvServerError `USAGE` when the directory belongs to a cluster, or holds data of nobody knows whom,
+ * @throws KvServerError `USAGE` when the directory belongs to a cluster, or holds data of unknown origin,
  *   `DAMAGED` when the file is; there is no part of a store in the directory then that was not there before
  */
 async function restore(file: StoredSnapshotFile, parts: RestoreParts): Promise<Identity> {

@@ -6,7 +6,7 @@ export interface AccessAnswerParts extends AnswerHeaderParts {
   readonly machine: StateMachine;
 }
 
-/** Who may do what, as far as this server has applied it. */
+/** Lists the rights, as far as this server has applied the log. */
 export function accessAnswers(parts: AccessAnswerParts): Pick<KvV1Handlers, "access"> {
   return {
     access: () => {

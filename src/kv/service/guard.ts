@@ -5,13 +5,13 @@ import { type KvName, nameOf, PROCEDURES, type Touched } from "../procedures.ts"
 import { statusOfReply } from "../refusal.ts";
 
 /**
- * Is told what became of a call, once: when there is an answer, whether or not its caller still waits for it.
+ * Called once with the outcome of a call, whether or not the caller is still waiting.
  * @param status  undefined: there is no answer
  * @param outcome  the answer, as it is or in XDR; or why there is none
  */
 export type CallEnd = (status: KvStatus | undefined, outcome: unknown) => void;
 
-/** Looks at each call of a client, at the server that the client has called, whoever answers it. */
+/** Inspects each client call at the server that received it, even if another server answers it. */
 export interface Guard {
   /** @throws CallRefusal when the caller may not do that */
   begin(name: KvName, touched: Touched, context: CallContext): CallEnd | undefined;
@@ -45,7 +45,7 @@ export function observed(service: RpcService, observerOf: (name: KvName) => Call
   });
 }
 
-/** Of what was answered, as a `CallObserver` gets it. */
+/** The status of a result, as a `CallObserver` receives it. */
 export function statusOfAnswer(result: unknown): KvStatus {
   return result instanceof Uint8Array ? statusOfReply(result) : statusOf(result);
 }

@@ -19,7 +19,9 @@ export function leaseAnswers(parts: LeaseAnswerParts): Pick<KvV1Handlers, "lease
   };
 }
 
-/** Finds the next ones in one walk: there can be a million, and a call that sorted all of them would hold up all others. */
+/**
+ * Finds the next leases in one pass. There can be a million, and sorting them all would delay other calls.
+ */
 function leasesFrom({ leases, logTimeMs }: StateMachine, from: string): KvLeasesOk {
   let ids: string[] = [];
   let last = "\uffff";

@@ -29,7 +29,9 @@ export function listAnswers(parts: PairAnswerParts): Pick<KvV1Handlers, "list"> 
   };
 }
 
-/** At the current revision, keys cost what they take in the answer, and a whole count next to nothing. */
+/**
+ * At the current revision, listing keys costs in proportion to the answer, and a full count almost nothing.
+ */
 function isQuickNow({ what, limit }: KvListArgs): boolean {
   if (what === KvListWhat.KV_LIST_COUNT) return limit === 0;
   return what !== KvListWhat.KV_LIST_LEVELS;

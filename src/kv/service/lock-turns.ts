@@ -16,16 +16,16 @@ import { isFirst } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { ForwardedContext } from "./routes.ts";
 
-/** Of the time after which a place is lost, so much may pass until it is asked for again. */
+/** A wait lasts at most this fraction of the place's time to live, so that the caller can renew in time. */
 const WAIT_PART = 1 / 2;
 
-/** A wait may end by a sixteenth earlier, see KV_WATCH. */
+/** A wait may end up to a sixteenth early, see KV_WATCH. */
 const FULL_PART = 15 / 16;
 
 /**
- * KV_LOCK_WAIT with the wait: the log says whether it is the caller's turn, and where it is not, the server
- * that was called waits until the place before his is free. So each end of a lock wakes one caller. That he
- * has the lock then shows in the server's own store; for all else it asks the log again.
+ * The waiting part of KV_LOCK_WAIT. A write to the log decides whether it is the caller's turn. If not, the
+ * called server waits until the place ahead is freed, so each release wakes one caller. The server's own
+ * store then shows whether the caller has the lock; every other case goes through the log again.
  */
 export function waitForTurn(
   { lockWait, watch }: Pick<KvV1Handlers, "lockWait" | "watch">,
@@ -38,10 +38,10 @@ export function waitForTurn(
     const waitMs = PROCEDURES.lockWait.waitMs!(args);
     if (waitMs === 0) return lockWait(args, context);
     const beganMs = clock.nowMs();
-    // The call's bytes do not stay as long as it waits.
+    // Copied, because the call's buffer does not outlive the wait.
     const place = Uint8Array.from(args.place);
     const argBytes = encodeXdr(kvLockWaitArgsCodec, { place, waitMs: 0 });
-    // The caller was found to have the right to it before the wait.
+    // The version of the rights that the caller was checked against before the wait.
     const { version } = machine.access;
     const again: ForwardedContext = Object.create(context, {
       argBytes: { value: argBytes },
@@ -61,10 +61,10 @@ export function waitForTurn(
       context,
     );
     const waitedMs = Math.floor(clock.nowMs() - beganMs);
-    // Nothing has happened, and each question is a write.
+    // Nothing has changed, and asking again would cost a write.
     if (waitedMs >= patienceMs * FULL_PART) return before;
     if (machine.access.version === version && isFirst(machine, place)) {
-      // The caller has counted the time of his place from before his call, so it is that of the first answer.
+      // The caller counts from before its call, so the validity of the first answer still applies.
       const { revision } = machine.store;
       const ok = { ...before.result.ok, held: true, behind: new Uint8Array(0), revision };
       return { header: { ...before.header, revision }, result: { ...before.result, ok } };
@@ -72,7 +72,7 @@ export function waitForTurn(
     const now = await ask();
     if (!("ok" in now.result)) return now;
     const { ok } = now.result;
-    // The caller counts from before his call.
+    // The caller counts from before its call.
     return { ...now, result: { ...now.result, ok: { ...ok, validMs: ok.validMs + waitedMs } } };
   };
 }
@@ -81,7 +81,7 @@ function isWaiting(res: KvLockRes): res is KvLockRes & { readonly result: { read
   return res.result.status === KvStatus.KV_OK && !res.result.ok.held;
 }
 
-/** The answer may be another server's, as it came. */
+/** The answer may have been forwarded from another server, still encoded. */
 function read(returned: KvLockRes): KvLockRes {
   return decodeXdr(kvLockResCodec, encodeResult(kvLockResCodec, returned));
 }

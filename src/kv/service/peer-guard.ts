@@ -18,7 +18,7 @@ type Introduced =
 
 /**
  * The program for calls between servers. A caller must show the certificate of the server that it claims to
- * be. What comes without TLS is let in here: whether it may come at all is settled before.
+ * be. Calls without TLS pass here, because an earlier check decides whether they are allowed.
  *
  * @param addressOf  where a member is; undefined: it is not known, and the call will be refused as a
  *   stranger's

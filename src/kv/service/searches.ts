@@ -7,7 +7,7 @@ export interface Search {
   advance(keys: number): number;
 }
 
-/** How much is done at a time, and what lies between. Simulations have another pace. */
+/** The size of each step and the pause between steps. Simulations use a different pace. */
 export interface SearchPace {
   /** How many keys all searches together look at in one turn of the event loop. */
   readonly keysPerTurn: number;
@@ -28,8 +28,8 @@ interface Waiting {
 }
 
 /**
- * Searches in the store as it was, which may have to look at any number of keys. They go on a slice at a
- * time, so that neither they nor many of them at once keep the server from other things.
+ * Runs searches at past revisions, which may have to visit any number of keys. They advance a slice at a
+ * time, so that even many at once do not block the server's other work.
  */
 export class Searches {
   private readonly clock: Clock;

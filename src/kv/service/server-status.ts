@@ -79,7 +79,7 @@ function alarms(parts: ServerStatusParts): number {
   );
 }
 
-/** Who takes part in the cluster, and how far each is, as far as this server knows. */
+/** The members and their log positions, as far as this server knows. */
 export function seats({
   membership,
   raft,

@@ -6,9 +6,9 @@ const ANSWERS_PER_TURN = 10;
 const REST = 9;
 
 /**
- * Clients that watch busy keys ask again as soon as they have an answer. Many of them would leave no time for
- * anything else, so they get a part of the time. The busier the server is, the more changes there are in one
- * answer.
+ * Clients that watch busy keys call again as soon as they get an answer. Many such clients would starve all
+ * other work, so watchers get only a share of the time. The busier the server, the more changes each answer
+ * holds.
  */
 export class WatchPace {
   private readonly clock: Clock;
@@ -37,7 +37,7 @@ export class WatchPace {
     }
   }
 
-  /** What answers take is known when they have left. */
+  /** The cost of answers is known only after they have been sent. */
   private measure(): void {
     const { clock } = this;
     const beganMs = clock.nowMs();

@@ -46,7 +46,7 @@ export interface WatchAnswerParts
   readonly waiters: Pick<ChangeWaiters, "wait">;
   readonly clock: Clock;
   readonly random: Pick<Random, "identifier">;
-  /** How many connections may be there for nothing but waiting. */
+  /** How many connections may be used only for waiting. */
   readonly watchersLimit: number;
 }
 
@@ -66,7 +66,7 @@ const TOO_MANY = "too many wait for changes at this server; ask another one";
 const STOPPING = "this server is stopping; ask another one";
 const NO_LEADER = "no server leads now, so there is nothing to hear of; try again or elsewhere";
 
-/** Tells of changes, and waits for them. Nothing is kept between two calls. */
+/** Reports changes, waiting for them if necessary. No state is kept between calls. */
 export function watchAnswers(parts: WatchAnswerParts): Pick<KvV1Handlers, "watch"> {
   const places = new WatcherPlaces(parts.watchersLimit);
   const pace = new WatchPace(parts.clock);
@@ -92,7 +92,7 @@ export function watchAnswers(parts: WatchAnswerParts): Pick<KvV1Handlers, "watch
   };
 }
 
-/** What was found in this turn of the event loop: many may ask for the same. */
+/** Caches search results for one turn of the event loop, since many watchers may ask for the same changes. */
 class RecentFinds {
   private readonly clock: Clock;
   private readonly found = new Map<string, Found>();
@@ -114,7 +114,7 @@ class RecentFinds {
 
 type Refusal = Extract<KvWatchRes["result"], { readonly message: string }>;
 
-/** Behind all that was acknowledged before. */
+/** Finds a position after all writes acknowledged so far. */
 async function findPresent(parts: WatchAnswerParts): Promise<Found | Refusal> {
   if (!(await parts.reads.pass())) return refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts));
   const next = parts.machine.revision + 1;
@@ -175,14 +175,14 @@ function interestOf(args: KvWatchArgs): Interest {
   const unwantedToo = flags & KV_WATCH_NO_DELETES ? StoreRecordKind.STORE_DELETE : undefined;
   return {
     name: toLatin1(encodeXdr(kvWatchArgsCodec, { cluster: 0, from: 0, spans, flags, waitMs: 0, gatherMs })),
-    // Copies: the call's bytes do not stay as long as it waits.
+    // Copied, because the call's buffer does not outlive the wait.
     spans: spans.map(({ start, end }) => ({ start: Uint8Array.from(start), end: Uint8Array.from(end) })),
     gatherMs,
     wants: ({ kind }) => kind !== unwanted && kind !== unwantedToo,
   };
 }
 
-/** Why the changes from `from` on cannot be told. */
+/** Why the changes from `from` on cannot be reported. */
 function obstacleTo({ oldestRevision, isBetweenHistories }: MvccStore, from: number): Refusal | undefined {
   if (isBetweenHistories) return refusal(KvStatus.KV_UNAVAILABLE, TAKING_IN);
   return oldestRevision > 0 && from <= oldestRevision ? compacted(oldestRevision) : undefined;
@@ -193,7 +193,7 @@ function compacted(oldest: number): Refusal {
   return refusal(KvStatus.KV_COMPACTED, message);
 }
 
-/** What many have waited for together is encoded for all of them. */
+/** An answer that many watchers share is encoded only once. */
 const encoded = new WeakMap<Found, Uint8Array>();
 
 function encodedOnce(parts: WatchAnswerParts, flags: number, found: Found): Uint8Array {
@@ -237,8 +237,8 @@ function sizeOf(pair: KvEvent["previous"]): number {
 }
 
 /**
- * @param room  for what the key was before, in bytes; where it is too large it is left out, unless the change
- *   comes alone
+ * @param room  bytes available for the previous pair, which is omitted if too large, unless this is the
+ *   only change
  */
 function eventAt(store: MvccStore, number: number, flags: number, room: number): KvEvent | undefined {
   const change = store.changes.at(number);

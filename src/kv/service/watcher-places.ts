@@ -1,6 +1,6 @@
 /**
- * Counts the connections that are there for nothing but waiting. They are never idle, so they do not make
- * room for others, and have to leave some.
+ * Limits the connections that are used only for waiting. They are never idle, so they are never evicted, and
+ * must not use up all connections.
  */
 export class WatcherPlaces {
   private readonly limit: number;

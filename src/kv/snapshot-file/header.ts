@@ -41,7 +41,7 @@ function withChecksum(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * @param bytes  the `HISTORY_BYTES` behind the header of a snapshot that has such, or fewer when the file
+ * @param bytes  the `HISTORY_BYTES` after the header of a snapshot that has such, or fewer when the file
  *   ends there
  * @throws SnapshotPartError
  */

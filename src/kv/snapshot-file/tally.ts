@@ -72,8 +72,8 @@ export class SnapshotTally {
     if (!this.chain.add(revision, checksumOf(item)))
       throw new SnapshotPartError(`the record of revision ${revision} is in the place of ${expected}`);
     const isPut = kind === StoreRecordKind.STORE_PUT;
-    // Where records are missing there is one of each key. Else a key is made by its first version, and only
-    // one that exists is removed.
+    // In the compacted part there is one record for each key. Elsewhere, version 1 creates a key, and only an
+    // existing key can be deleted.
     if (revision <= this.about.missing.gapsUntil) this.keyCount += isPut ? 1 : 0;
     else if (!isPut) this.keyCount -= 1;
     else if (keyVersion === 1) this.keyCount += 1;

@@ -82,7 +82,7 @@ class NoAnswerError extends Error {}
 export class SnapshotFetcher {
   private readonly parts: SnapshotFetcherParts;
   private running: Promise<void> | null = null;
-  /** Who is asked by what runs; 0: nobody. */
+  /** The server that the current fetch reads from; 0: none. */
   private asked: ServerId = 0;
   private abandon: () => void = () => {};
   private notBeforeMs = 0;
@@ -181,7 +181,7 @@ export class SnapshotFetcher {
   }
 
   /**
-   * What has come before is of use, unless it goes behind this snapshot or this server has more by itself.
+   * Reuses records already received, unless they go beyond this snapshot or this server has overtaken them.
    */
   private incomingFor({ revision }: RaftSnapshotOpenOk, missing: MissingHistory): IncomingSnapshot {
     const before = this.incoming;

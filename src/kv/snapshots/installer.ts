@@ -32,18 +32,21 @@ export interface SnapshotInstallerParts {
 }
 
 /**
- * Puts a snapshot in the place of what this server has, in an order in which a crash loses nothing (checklist
- * 9):
+ * Replaces this server's state with a snapshot, in an order that is safe against crashes (checklist 9):
  *
- * 1. its records are on the disk already, where they do not count, and so is the configuration that came with
- * it: the log may begin anew behind the entry that holds it; 2. one transaction makes them, its sessions and
- * its position the last checkpoint (`idl/store.x`). A server that starts from here begins its log anew behind
- * that position, unless the log holds it (`consistency.ts`); 3. the consensus core takes the position for
- * committed, and begins the log anew if need be: a batch like others, which is on the disk before anything
- * behind it is acknowledged; 4. the state machine follows in memory, some records a turn.
+ * 1. The records are already on disk, but do not count yet. The snapshot's configuration is saved too,
+ * because the log may restart after the entry that holds it.
  *
- * While that goes on no entry is applied, no checkpoint is made and the log is not cut. Votes, and answers
- * about the log, go on as ever.
+ * 2. One transaction makes the records, sessions and position the last checkpoint (`idl/store.x`). A server
+ * that starts from here restarts its log after that position, unless the log holds it (`consistency.ts`).
+ *
+ * 3. The consensus core treats the position as committed, and restarts the log if necessary. This is an
+ * ordinary batch, which is on disk before anything after it is acknowledged.
+ *
+ * 4. The state machine catches up in memory, a few records each turn.
+ *
+ * Meanwhile no entry is applied, no checkpoint is made and the log is not trimmed. Voting, and answers about
+ * the log, continue as usual.
  */
 export class SnapshotInstaller {
   private readonly parts: SnapshotInstallerParts;

@@ -29,7 +29,7 @@ export interface SnapshotSourceParts {
 /**
  * Gives snapshots to other servers, piece by piece as they ask. Each has one open at most; what that costs is
  * its sessions in memory (up to 10 MB, or 24 bytes for each of the millions in the archive) and the log
- * behind it, which is kept for as long: until the server has come past the snapshot, or has not asked for
+ * after it, which is kept for as long: until the server has come past the snapshot, or has not asked for
  * half a minute.
  */
 export class SnapshotSource {

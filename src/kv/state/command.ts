@@ -8,8 +8,8 @@ import { type ArgsOf, type KvCall, WRITES_BY_NUMBER, type WriteName } from "../p
  *     unsigned int   proc;            KV_PUT, KV_DELETE, …
  *     the arguments of that procedure
  *
- * In a cluster that has rights, RIGHTS is added to the number, and behind it stands as of which version of
- * the rights the caller was found to have them, an unsigned hyper.
+ * In a cluster that has rights, RIGHTS is added to the number, and an unsigned hyper follows: the version of
+ * the rights that the caller was checked against.
  *
  * The arguments are the bytes of the client's own call, so nothing is encoded again on the way to the log.
  */

@@ -2,19 +2,19 @@ import { encodeXdr } from "../../xdr/index.ts";
 import { storeLeasesCodec } from "../gen/store.ts";
 import type { Lease, LeasePage } from "./lease.ts";
 
-/** In checkpoints a page lies among the sessions, under this and its number. */
+/** Checkpoints store a page among the sessions, under this prefix and the page's number. */
 export const LEASES_ID = "leases, page ";
 
-/** What an item of a checkpoint has room for, see `Write.remembered`. */
+/** The capacity of a checkpoint item, see `Write.remembered`. */
 const PAGE_BYTES = 50_000;
 const LEASE_BYTES = 28;
 const KEY_BYTES = 8;
 
-/** Which lease is in which page. That is each server's own affair. */
+/** Assigns leases to pages. The assignment is local to each server. */
 export class LeasePages {
   private readonly pages = new Map<number, LeasePage>();
   private readonly changes = new Set<number>();
-  /** Where the next one goes, if there is room. */
+  /** The page for the next lease, if it has room. */
   private open: LeasePage | undefined;
   private nextNumber = 1;
 

@@ -43,7 +43,7 @@ export function renewLeases(
   return { status: KvStatus.KV_OK, ok: { ttlMs } };
 }
 
-/** Each ends in a revision of its own. */
+/** Each lease ends in a revision of its own. */
 export function revokeLeases(
   state: LeasedState,
   { leases: ids, onlyLate }: KvLeaseRevokeArgs,
@@ -52,7 +52,7 @@ export function revokeLeases(
   let keys = 0;
   for (const id of ids) {
     const lease = state.leases.get(toLatin1(id));
-    // It may have been renewed since somebody found that it was late.
+    // The lease may have been renewed since it was found to be overdue.
     if (onlyLate) for (const late of state.leases.late(toLatin1(id), state.logTimeMs)) ending.add(late);
     else if (lease !== undefined) ending.add(lease);
   }
@@ -69,11 +69,12 @@ export function revokeLeases(
 
 /** Returns how many keys are gone. */
 function endLease({ store, leases }: LeasedState, lease: Lease): number {
-  // In an order that is the same on all servers, whenever each has read its leases from a checkpoint.
+  // Sorted, so that the order is the same on all servers, whenever they loaded their leases from a
+  // checkpoint.
   const records = [...lease.keys].sort((a, b) => a - b);
   leases.end(lease);
   const changes = records.map((record) => {
-    // Nobody has changed the key since: no compaction removes its last record.
+    // This is still the key's latest record, which compaction never removes.
     const { key } = store.changes.at(record)!;
     return { at: store.locate(Uint8Array.from(key)), value: null };
   });

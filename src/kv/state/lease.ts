@@ -6,15 +6,18 @@ export interface Lease {
   /** A place in the queue of a lock ends with its only key, which stays bound to it whoever changes it. */
   readonly kind: StoreLeaseKind;
   ttlMs: number;
-  /** In log time. It ends by an entry of the log, later than this. */
+  /** In log time. The lease is ended by a log entry some time after this. */
   deadlineMs: number;
-  /** The records by which its keys have changed last. */
+  /** For each bound key, the record of its last change. */
   readonly keys: number[];
-  /** Where checkpoints have it. */
+  /** The page that holds the lease in checkpoints. */
   page: LeasePage | undefined;
 }
 
-/** Leases that checkpoints write together: renewed they all are, and an item for each would cost more than the renewals. */
+/**
+ * Leases that checkpoints write together. All leases get renewed, and writing an item for each would cost
+ * more than the renewals do.
+ */
 export interface LeasePage {
   readonly number: number;
   readonly leases: Set<Lease>;

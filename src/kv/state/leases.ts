@@ -8,12 +8,12 @@ import { LeasePages } from "./lease-pages.ts";
 const NO_RECORD = 0;
 const { STORE_LEASE, STORE_PLACE } = StoreLeaseKind;
 
-/** Leases that there can be at a time: some 200 MB. */
+/** The maximum number of leases, which take about 200 MB. */
 export const LEASES_LIMIT = 1_000_000;
-/** So many keys go with one lease at most: they are deleted in one revision. */
+/** The maximum number of keys bound to one lease, since they are deleted in one revision. */
 export const LEASE_KEYS_MAX = 1000;
 
-/** What leases change, and by what time. */
+/** The state that leases act on, and their clock. */
 export interface LeasedState {
   readonly store: MvccStore;
   readonly leases: LeaseTable;
@@ -22,18 +22,19 @@ export interface LeasedState {
 }
 
 /**
- * All leases, and which keys are bound to them. Replicated state, as the sessions are.
+ * All leases and the keys bound to them. Like sessions, this is replicated state.
  *
- * A key is known by the record of its last change: any other change replaces that, and so sets the key free.
+ * A key is identified by the record of its last change. Any later change supersedes that record, and so
+ * unbinds the key.
  */
 export class LeaseTable {
   private readonly leases = new Map<string, Lease>();
-  /** In the queues of locks. Their ids can be guessed, so nobody reaches them by these. */
+  /** Places in the queues of locks. Their ids are guessable, so they are kept out of reach of lease calls. */
   private readonly places = new Map<string, Lease>();
   private readonly owners = new Map<number, Lease>();
   private readonly pages = new LeasePages();
 
-  /** Places of locks among them. */
+  /** Includes the places of locks. */
   get size(): number {
     return this.leases.size + this.places.size;
   }
@@ -43,29 +44,29 @@ export class LeaseTable {
     return this.leases.values();
   }
 
-  /** Places of locks among them. */
+  /** Includes the places of locks. */
   *all(): Generator<Lease, void> {
     yield* this.leases.values();
     yield* this.places.values();
   }
 
-  /** One that was granted. */
+  /** Finds a granted lease, never the place of a lock. */
   get(id: string): Lease | undefined {
     return this.leases.get(id);
   }
 
-  /** Those with this id whose time is over. */
+  /** The overdue leases and places with this id. */
   late(id: string, nowMs: number): Lease[] {
     const found = [this.leases.get(id), this.places.get(id)];
     return found.filter((lease) => lease !== undefined && nowMs >= lease.deadlineMs) as Lease[];
   }
 
-  /** The lease to which the key is bound that this record has changed last. */
+  /** The lease of the key whose last change is `record`. */
   ownerOf(record: number): Lease | undefined {
     return this.owners.get(record);
   }
 
-  /** Begins a lease that is not there yet. */
+  /** Creates a lease, which must not exist yet. */
   begin(id: string, kind: StoreLeaseKind, ttlMs: number, nowMs: number): Lease {
     const lease: Lease = { id, kind, ttlMs, deadlineMs: nowMs + ttlMs, keys: [], page: undefined };
     this.thoseLike(lease).set(id, lease);
@@ -86,14 +87,14 @@ export class LeaseTable {
     this.pages.remove(lease);
   }
 
-  /** The key that the record has changed goes away with the lease. */
+  /** Binds the key that `record` changed to the lease. */
   bind(lease: Lease, record: number): void {
     lease.keys.push(record);
     this.owners.set(record, lease);
     this.pages.changed(lease, 1);
   }
 
-  /** It does not end with its last key until it is let go: it is to get others. */
+  /** Until let go, the lease survives the loss of its last key, because it is about to get new keys. */
   hold(lease: Lease): void {
     lease.keys.push(NO_RECORD);
   }
@@ -102,7 +103,7 @@ export class LeaseTable {
     lease.keys.splice(lease.keys.indexOf(NO_RECORD), 1);
   }
 
-  /** The key that `record` has changed last was changed again, by `next`; 0: it was deleted. */
+  /** A key's last change, `record`, was superseded by `next`; 0: the key was deleted. */
   replaced(record: number, next: number): void {
     if (this.owners.size === 0) return;
     const lease = this.owners.get(record);
@@ -119,12 +120,12 @@ export class LeaseTable {
     return this.pages.takeChanged();
   }
 
-  /** What a checkpoint has of a page; undefined: there is none. */
+  /** Encodes a page for a checkpoint; undefined: there is no such page. */
   save(page: number): Uint8Array | undefined {
     return this.pages.save(page);
   }
 
-  /** Takes in a page of a checkpoint. */
+  /** Loads a page from a checkpoint. */
   restore(number: number, saved: Uint8Array): void {
     for (const { id, keys, ...rest } of decodeXdr(storeLeasesCodec, saved).leases) {
       const lease: Lease = { ...rest, id: toLatin1(id), keys: [...keys], page: undefined };

@@ -15,7 +15,7 @@ export const PLACE_LOST =
 
 const FIRST = new Uint8Array(0);
 
-/** Gives a place at the end of the queue, and the lock if nobody else has one. */
+/** Adds a place at the end of the queue. If the queue was empty, that place holds the lock. */
 export function takePlace(state: LeasedState, args: KvLockArgs): KvLockRes["result"] {
   const { store, leases, logTimeMs } = state;
   const { start: queue, end } = queueOf(args.name);
@@ -33,12 +33,15 @@ export function takePlace(state: LeasedState, args: KvLockArgs): KvLockRes["resu
   return { status: KvStatus.KV_OK, ok: standing(state, place, lease) };
 }
 
-/** Whether the lock is this place's. It stays so while the place is kept: whoever comes later stands behind it. */
+/**
+ * Whether this place holds the lock. If so, it does for as long as it exists, since new places join at the
+ * end.
+ */
 export function isFirst(state: Pick<LeasedState, "store" | "leases">, place: Uint8Array): boolean {
   return placeAt(state, place) !== undefined && placeBefore(state.store, place) === undefined;
 }
 
-/** Who asks shows that he is there, and hears whether it is his turn. */
+/** Renews the caller's place, and reports whether it holds the lock. */
 export function keepPlace(state: LeasedState, { place }: KvLockWaitArgs): KvLockRes["result"] {
   const lease = placeAt(state, place);
   if (lease === undefined) return refusal(KvStatus.KV_GONE, PLACE_LOST);
@@ -46,9 +49,7 @@ export function keepPlace(state: LeasedState, { place }: KvLockWaitArgs): KvLock
   return { status: KvStatus.KV_OK, ok: standing(state, Uint8Array.from(place), lease) };
 }
 
-/**
- * What a session remembers of `takePlace`: the ticket. Who asks again wants to know how it stands now.
- */
+/** A session remembers only the ticket from `takePlace`, since a resent call should get the current state. */
 export function rememberedPlace(
   argBytes: Uint8Array,
   before: number,
@@ -60,7 +61,7 @@ export function rememberedPlace(
   });
 }
 
-/** What a client gets that asks for a place again. */
+/** The answer to a resent request for a place. */
 export function placeAgain(
   state: LeasedState,
   { name }: KvLockArgs,
@@ -119,7 +120,7 @@ function nearest(
   return key === undefined ? undefined : Uint8Array.from(key);
 }
 
-/** Of the revision that created the key. Clients draw theirs at random. */
+/** Derived from the revision that created the key, whereas clients choose random lease ids. */
 function idOfPlace(ticket: number): string {
   const bytes = Buffer.alloc(8);
   bytes.writeBigUInt64BE(BigInt(ticket));

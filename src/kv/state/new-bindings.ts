@@ -9,7 +9,7 @@ import { LEASE_KEYS_MAX, type LeaseTable } from "./leases.ts";
 export class NewBindings {
   private readonly store: MvccStore;
   private readonly leases: LeaseTable;
-  /** Of each change; undefined: it binds its key to none. */
+  /** The lease for each change; undefined: the change does not bind its key. */
   private readonly owners: readonly (Lease | undefined)[];
   private readonly held: ReadonlySet<Lease>;
 
@@ -30,11 +30,11 @@ export class NewBindings {
     this.held = bound;
   }
 
-  /** To be called behind the changes, whose records are the last ones of the store. */
+  /** Call right after the changes, while their records are the last in the store. */
   make(): void {
     const first = this.store.revision - this.owners.length + 1;
     this.owners.forEach((lease, at) => {
-      // A place in the queue of a lock stays one.
+      // The key of a place in a lock's queue remains bound to that place.
       if (lease !== undefined && this.leases.ownerOf(first + at) === undefined)
         this.leases.bind(lease, first + at);
     });

@@ -7,8 +7,8 @@ import { sessionCodec } from "./session-codec.ts";
 import { rememberedBytes } from "./writes.ts";
 
 /**
- * A session of a backup as a new cluster begins with it: leases have all of their time again, since nobody
- * could renew them meanwhile.
+ * Adapts a session from a backup for a new cluster. Leases get their full time to live again, since their
+ * owners could not renew them in the meantime.
  * @param item  a sealed store_session
  */
 export function restoredSession(item: Uint8Array, logTimeMs: number): Uint8Array {

@@ -50,7 +50,7 @@ const TWO_32 = 0x1_0000_0000;
  *
  * Entries are only added, and pages go as a whole, the oldest first. An entry whose session was used again
  * since stays where it is, and means nothing: that session has a later place. Since no later place goes
- * before an earlier one, whoever reads the pages of a checkpoint in their order comes to the same.
+ * before an earlier one, reading the pages of a checkpoint in order rebuilds the same state.
  */
 export class SessionArchive implements PlacedIds<string> {
   private readonly limits: ArchiveLimits;
@@ -145,11 +145,11 @@ export class SessionArchive implements PlacedIds<string> {
     const page = this.pages[number - (this.pages[0]?.number ?? 0)];
     if (page === undefined) return undefined;
     const { bytes, usedBytes, lastUsedMs, lastUsedIndex } = page;
-    // XDR counts in fours.
+    // XDR pads to multiples of four bytes.
     return { number, lastUsedMs, lastUsedIndex, content: bytes.subarray(0, Math.ceil(usedBytes / 4) * 4) };
   }
 
-  /** Takes in a page of a checkpoint, the one behind those that are here. */
+  /** Loads a page from a checkpoint, the one after those that are here. */
   restore({ number, content, lastUsedMs, lastUsedIndex }: ArchivePage): void {
     const bytes = new Uint8Array(Math.max(this.limits.pageBytes, content.length));
     bytes.set(content);
@@ -192,7 +192,7 @@ function* entriesOf(bytes: Uint8Array, usedBytes: number): Generator<number> {
   for (let at = 0; at < usedBytes; at = endOf(bytes, at)) yield at;
 }
 
-/** Behind the entry at `at`. */
+/** The offset just past the entry at `at`. */
 function endOf(bytes: Uint8Array, at: number): number {
   const lengthFrom = at + ID_BYTES;
   return packedEnd(bytes, lengthFrom + LENGTH_BYTES, lengthAt(bytes, lengthFrom));

@@ -47,7 +47,7 @@ const LIMITS: SessionLimits = {
  */
 const MOVES_MAX = 4;
 
-/** The last write of a session, and what it came to. */
+/** The last write of a session, and its result. */
 export interface Session {
   readonly sequence: number;
   /** In log time. */
@@ -228,7 +228,7 @@ export class SessionTable {
     return sequence === session.sequence ? session.last : KvStatus.KV_SEQUENCE_OLD;
   }
 
-  /** Remembers what an admitted write came to. */
+  /** Remembers the result of an admitted write. */
   record(id: string, session: Session): void {
     const { latest } = this;
     const place = latest?.id === id ? latest : (this.sessions.get(id) ?? this.add(id, session));

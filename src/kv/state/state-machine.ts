@@ -109,7 +109,7 @@ export class StateMachine {
   }
 
   /**
-   * Applies the entry that follows the last one. Returns what its write came to; null for an entry without a
+   * Applies the entry that follows the last one. Returns the result of its write; null for an entry without a
    * write.
    */
   apply(entry: Entry): WriteResult | null {

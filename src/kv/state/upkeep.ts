@@ -2,7 +2,7 @@ import { decodeXdr, encodeXdr } from "../../xdr/index.ts";
 import type { KvSetting } from "../gen/kv.ts";
 import { type StoreMark, storeUpkeepCodec } from "../gen/store.ts";
 
-/** Two marks are at least so far apart … */
+/** Two marks are at least this far apart … */
 const SPACING_MS = 15_000;
 /** … and, when they are old, this share of their age: a year needs a few hundred. */
 const SPACING_SHARE = 0.05;
@@ -10,8 +10,8 @@ const SPACING_SHARE = 0.05;
 const NEVER: StoreMark = { logTimeMs: -SPACING_MS, revision: 0 };
 
 /**
- * What the cluster keeps so that nobody has to look after its size: limits, and marks that tell how old its
- * revisions are. Replicated state, as the sessions are.
+ * What the cluster needs to manage its own size: limits, and marks that record the age of revisions. Like
+ * sessions, this is replicated state.
  */
 export class Upkeep {
   private readonly limits = new Map<number, number>();
@@ -19,7 +19,7 @@ export class Upkeep {
   private marks: StoreMark[] = [];
   private isChanged = false;
 
-  /** Of a setting, see `idl/kv.x`. 0: there is to be none; undefined: nobody has said anything. */
+  /** The value of a setting, see `idl/kv.x`. 0: no limit; undefined: never set. */
   limitOf(name: number): number | undefined {
     return this.limits.get(name);
   }
@@ -30,7 +30,7 @@ export class Upkeep {
   }
 
   /**
-   * An entry of log time `nowMs` follows one of `timeMs`, behind which the store was at `revision`. So the
+   * An entry of log time `nowMs` follows one of `timeMs`, after which the store was at `revision`. So the
    * last of many changes gets its own time, however long nothing happened after it.
    */
   mark(timeMs: number, revision: number, nowMs: number): void {
@@ -46,7 +46,7 @@ export class Upkeep {
     return this.marks.findLast(({ logTimeMs }) => logTimeMs <= timeMs)?.revision ?? 0;
   }
 
-  /** Since when it is known how old revisions are; undefined: it is not. */
+  /** The earliest time for which the age of revisions is known; undefined: there is none. */
   get knownSinceMs(): number | undefined {
     return this.marks[0]?.logTimeMs;
   }
@@ -76,7 +76,7 @@ export class Upkeep {
     this.marks = [...marks];
   }
 
-  /** What is between two marks goes when these are near enough to each other for their age. */
+  /** Drops a mark when its neighbours are close enough together for their age. */
   private thinOut(nowMs: number): void {
     const kept: StoreMark[] = [];
     this.marks.forEach((mark, at) => {

@@ -32,11 +32,11 @@ import {
 import type { Upkeep } from "./upkeep.ts";
 
 /**
- * What a write came to, as every server computes it from the log: what its client gets, without the header.
+ * The result of a write, as every server computes it from the log: what its client gets, without the header.
  */
 export type WriteResult<N extends WriteName = WriteName> = ResOf<N>["result"];
 
-/** A write that was carried out, and what it came to. */
+/** An applied write and its result. */
 export interface DoneWrite {
   readonly name: WriteName;
   readonly result: WriteResult;
@@ -165,7 +165,7 @@ export function writeOf(name: WriteName): Write {
   return WRITES[name] as unknown as Write;
 }
 
-/** What a client gets that sends a write again; with the sequence of another one, what that came to. */
+/** The answer to a resent write. If the sequence belongs to a different write, that write's result. */
 export function resultAgain(name: WriteName, last: DoneWrite | Uint8Array): WriteResult {
   if (!(last instanceof Uint8Array) && last.name === name) return last.result;
   if (last instanceof Uint8Array && isOfTransaction(last)) return refusal(KvStatus.KV_INVALID, OTHER_CALL);

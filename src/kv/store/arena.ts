@@ -1,39 +1,39 @@
 import { PLACE_MIN } from "./place-table.ts";
 
-/** What a place counts: 32 bits of them are 32 GiB. */
+/** The unit of a place: 32-bit places can address 32 GiB. */
 export const UNIT_BYTES = 8;
 const CHUNK_SHIFT = 17;
 export const CHUNK_UNITS: number = 1 << CHUNK_SHIFT;
 export const CHUNK_BYTES: number = CHUNK_UNITS * UNIT_BYTES;
 const PLACES_MAX = 2 ** 32;
-/** What the owner may let it grow to: a third more is left for what cannot be refused. */
+/** The size that the owner may allow. A third more is reserved for allocations that cannot be refused. */
 export const ARENA_LIMIT_BYTES: number = (PLACES_MAX * UNIT_BYTES * 3) / 4;
 
-/** Where in its chunk a place is. */
+/** The offset of a place within its chunk. */
 export function unitOf(place: number): number {
   return place & (CHUNK_UNITS - 1);
 }
 
-/** The chunk of a place, by its number. */
+/** The number of the chunk that holds a place. */
 export function chunkOf(place: number): number {
   return place >>> CHUNK_SHIFT;
 }
 
 /**
- * Memory outside of V8's heap, for millions of small things that the garbage collector would have to look at
- * otherwise. A thing is known by its place, a number of 32 bits, and does not cross the end of a chunk. What
- * was freed is used again for things of the same size.
+ * Memory outside V8's heap, for millions of small items that the garbage collector would otherwise have to
+ * scan. An item is addressed by its place, a 32-bit number, and never crosses the end of a chunk. Freed space
+ * is reused for items of the same size.
  */
 export class Arena {
   /** Three views of each chunk. */
   readonly numbers: Float64Array[] = [];
   readonly words: Uint32Array[] = [];
   readonly bytes: Uint8Array[] = [];
-  /** The place that is free next, by size in units; each holds the next one in its first word. */
+  /** The head of a free list for each size in units. The first word of a free place links to the next. */
   private readonly free = new Map<number, number>();
   private next = 0;
 
-  /** What it takes in memory. */
+  /** The size in memory. */
   get sizeBytes(): number {
     return this.numbers.length * CHUNK_BYTES;
   }
@@ -57,7 +57,7 @@ export class Arena {
     this.free.set(units, place);
   }
 
-  /** Returns the place of the same things in `target`. */
+  /** Copies an item to `target`, and returns its place there. */
   copyTo(target: Arena, place: number, units: number): number {
     const copy = target.allocate(units);
     const from = unitOf(place) * UNIT_BYTES;
@@ -66,7 +66,7 @@ export class Arena {
     return copy;
   }
 
-  /** Gives up a chunk, without what is free at its end. What is in it cannot be found here any more. */
+  /** Removes a chunk from the arena, and returns it without its unused tail. */
   handOver(chunk: number): Uint8Array {
     const isLast = chunk === chunkOf(this.next);
     const bytes = this.bytes[chunk]!.subarray(0, isLast ? unitOf(this.next) * UNIT_BYTES : CHUNK_BYTES);
@@ -76,7 +76,7 @@ export class Arena {
     return bytes;
   }
 
-  /** Takes in a chunk as it was once. Nothing of what is in it is free. */
+  /** Loads a saved chunk. All of it counts as allocated. */
   restore(chunk: Uint8Array): void {
     this.addChunk();
     this.bytes[this.bytes.length - 1]!.set(chunk);

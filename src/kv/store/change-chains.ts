@@ -1,14 +1,16 @@
 import { type Arena, chunkOf, unitOf } from "./arena.ts";
 
-/** Most keys that change at all do so once; one that changes for ever gets blocks that double up to this. */
+/**
+ * Most keys that change do so only once. For a key that keeps changing, blocks double up to this capacity.
+ */
 const CAPACITY_MAX = 1024;
 
 /**
- * The earlier revisions of keys, in blocks outside of V8's heap. A chain is known by the place of its newest
- * block; 0: it is empty.
+ * The earlier revisions of keys, in blocks outside V8's heap. A chain is addressed by the place of its newest
+ * block; 0 is the empty chain.
  *
- * A block has eight bytes with the place of the one before it, 16 bits of capacity and 16 of how many there
- * are; then the revisions, as doubles, the oldest first. Negative ones deleted the key.
+ * A block has an eight-byte header: the place of the previous block, a 16-bit capacity and a 16-bit count.
+ * The revisions follow as doubles, oldest first. A negative revision is a deletion.
  */
 export class ChangeChains {
   private readonly arena: Arena;
@@ -17,7 +19,7 @@ export class ChangeChains {
     this.arena = arena;
   }
 
-  /** Returns the chain with one more. */
+  /** Appends a revision, and returns the new chain. */
   push(chain: number, revision: number): number {
     const count = chain === 0 ? 0 : this.countOf(chain);
     const capacity = chain === 0 ? 0 : this.capacityOf(chain);
@@ -28,7 +30,7 @@ export class ChangeChains {
     return block;
   }
 
-  /** The last one up to `revision`; 0: there is none. */
+  /** The latest revision up to `revision`; 0: there is none. */
   latestAt(chain: number, revision: number): number {
     for (let block = chain; block !== 0; block = this.before(block)) {
       const numbers = this.arena.numbers[chunkOf(block)]!;
@@ -46,9 +48,7 @@ export class ChangeChains {
     return 0;
   }
 
-  /**
-   * Those before `end` that another one behind `start` has replaced, without their signs; the latest first.
-   */
+  /** The revisions before `end` that were superseded after `start`, without their signs, latest first. */
   replacedIn(chain: number, start: number, end: number): number[] {
     const replaced: number[] = [];
     for (let block = chain; block !== 0; block = this.before(block)) {
@@ -64,9 +64,7 @@ export class ChangeChains {
     return replaced;
   }
 
-  /**
-   * Nobody will ask for those before `revision`. Returns the chain without the blocks that have no others.
-   */
+  /** Frees the blocks that hold only revisions before `revision`, and returns the remaining chain. */
   forgetBefore(chain: number, revision: number): number {
     let newer = 0;
     for (let block = chain; block !== 0; block = this.before(block)) {
@@ -83,8 +81,8 @@ export class ChangeChains {
   }
 
   /**
-   * Puts those that another one behind `start` has replaced elsewhere, perhaps with some before them. Returns
-   * the chain there.
+   * Copies the revisions superseded after `start`, and possibly some older ones, to `target`. Returns the new
+   * chain.
    */
   copyTo(target: ChangeChains, chain: number, start: number): number {
     const blocks: number[] = [];

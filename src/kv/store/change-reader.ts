@@ -34,8 +34,8 @@ export class ChangeReader {
   }
 
   /**
-   * The latest revision up to this one, which must have been: between the changes of a transaction there is
-   * none.
+   * The latest client-visible revision up to `revision`, which must have been reached. Revisions in the
+   * middle of a transaction are not visible.
    * @throws StoreDamagedError
    */
   lastUpTo(revision: number): number {
@@ -52,8 +52,8 @@ export class ChangeReader {
   }
 
   /**
-   * Calls `visit` for each change from `first` to `last`, in order, until it returns false. None of them may
-   * be so old that history was compacted there. What it gets is valid during the call.
+   * Calls `visit` for each change from `first` to `last`, in order, until it returns false. The range must
+   * not reach into compacted history. A change is valid only during its call of `visit`.
    * @throws StoreDamagedError
    */
   scan(first: number, last: number, visit: (change: Change) => boolean): void {

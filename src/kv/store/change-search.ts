@@ -3,14 +3,14 @@ import { type Change, isLast } from "./change.ts";
 import type { MvccStore } from "./mvcc-store.ts";
 
 /**
- * What a change costs that is only looked at, compared with a key of the index; and so many bytes of it cost
- * as much again.
+ * The cost of scanning a change, relative to a key of the index; then the size in bytes that adds as much
+ * again.
  */
 const COST = 4;
 const COST_BYTES = 1024;
 
 export interface SoughtChanges {
-  /** The first revision to look at, not in the middle of a transaction either. */
+  /** The first revision to scan, which must not be in the middle of a transaction. */
   readonly from: number;
   readonly isSought: (change: Change) => boolean;
   /**
@@ -22,10 +22,7 @@ export interface SoughtChanges {
 
 type SearchedStore = Pick<MvccStore, "revision" | "oldestRevision" | "isBetweenHistories" | "changes">;
 
-/**
- * Finds changes of the past. There may be any number to look at, so it can be done in steps, with other
- * things in between.
- */
+/** Finds past changes. There may be any number to scan, so the search runs in steps between other work. */
 export class ChangeSearch {
   /** Of the changes that were found. */
   readonly revisions: number[] = [];
@@ -45,7 +42,7 @@ export class ChangeSearch {
     return this.nextRevision;
   }
 
-  /** It has come to the present, has found enough, or cannot go on since history was compacted. */
+  /** The search has reached the present, has found enough, or was stopped by a compaction. */
   get isDone(): boolean {
     const { revision, oldestRevision, isBetweenHistories } = this.store;
     const { next, revisions, bytes } = this;

@@ -26,7 +26,7 @@ export function revisionFor({ revision, together }: Change): number {
   return together === undefined ? revision : revision + together.behind;
 }
 
-/** No other change of the same transaction comes behind it. */
+/** Whether this is the last change of its transaction. */
 export function isLast({ together }: Change): boolean {
   return together === undefined || together.behind === 0;
 }
@@ -59,7 +59,7 @@ export function changeTo(
 
 const { STORE_PUT, STORE_DELETE, STORE_PUT_TOGETHER, STORE_DELETE_TOGETHER } = StoreRecordKind;
 
-/** A store_record, with the store_together that some have behind them (`idl/store.x`). */
+/** A store_record, followed in some cases by a store_together (`idl/store.x`). */
 export const changeCodec: Codec<Change> = {
   encode(writer, change) {
     const { kind, together } = change;

@@ -91,7 +91,7 @@ export class CheckpointWriter {
     return this.savedMeta.origin !== null;
   }
 
-  /** What is gone of history, as of then. */
+  /** What compaction had removed at that point. */
   get history(): StoreHistory {
     return this.savedMeta.history;
   }
@@ -199,7 +199,7 @@ export class CheckpointWriter {
   }
 
   /**
-   * The count of the records when so many have come, or gone. Behind a snapshot nobody knows it before the
+   * The record count after adding `more`, which may be negative. After a snapshot it is unknown until the
    * next start.
    */
   private counted(more: number, checksumsXor: number): Pick<StoreHistory, "records" | "recordsXor"> {

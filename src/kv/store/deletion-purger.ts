@@ -4,25 +4,24 @@ import type { KeyIndex } from "./key-index.ts";
 import { checksumOf } from "./record-codec.ts";
 import type { RecordStore } from "./record-store.ts";
 
-/** What is removed by one transaction: some milliseconds. */
+/** Keys removed in one transaction, which takes a few milliseconds. */
 const SLICE_KEYS = 1000;
-/** Fewer deleted keys are not worth a look. */
+/** Fewer deleted keys than this are not worth a pass. */
 const KEYS_MIN = 1000;
 const FIRST_KEY = new Uint8Array(0);
 
 /**
- * Forgets keys that were deleted. Of such a key the deletion stays when history is cleaned, so that a server
- * that was away learns of it from a snapshot. It is needed no more as soon as every member has it in a
- * checkpoint.
+ * Purges deleted keys. Cleaning history keeps a key's deletion record, so that a returning server learns of
+ * the deletion from a snapshot. The record can go once every member has it in a checkpoint.
  */
 export class DeletionPurger {
   private readonly records: RecordStore;
   private readonly checkpoints: CheckpointWriter;
   private readonly index: KeyIndex;
   private readonly keysMin: number;
-  /** Where the way through the deleted keys goes on; null: it is at its end. */
+  /** Where the pass over the deleted keys continues; null: the pass is finished. */
   private next: Uint8Array | null = null;
-  /** Up to where deletions go on this way. */
+  /** This pass purges deletions up to this revision. */
   private end = 0;
 
   /** @param keysMin  fewer deleted keys are not looked at */
@@ -38,7 +37,7 @@ export class DeletionPurger {
     this.keysMin = keysMin;
   }
 
-  /** So many keys were deleted that it is worth a look. */
+  /** Enough keys were deleted to make a pass worthwhile. */
   get hasEnough(): boolean {
     return this.index.deletedCount >= this.keysMin;
   }
@@ -53,8 +52,8 @@ export class DeletionPurger {
   }
 
   /**
-   * Forgets some more: durable when it resolves, as a whole or not at all.
-   * @returns what the removed records took
+   * Purges the next slice atomically; durable when it resolves.
+   * @returns the size of the removed records
    * @throws StoreDamagedError, CheckpointError (the promise)
    */
   async step(known: number): Promise<number> {
@@ -75,7 +74,7 @@ export class DeletionPurger {
     return removedBytes;
   }
 
-  /** The last record of all stays, whatever it is: it says how far the store goes. */
+  /** The very last record is always kept, because it marks the store's revision. */
   private endFor(known: number): number {
     const { history, saved } = this.checkpoints;
     return !this.hasEnough ? 0 : Math.min(known, history.cleaned, saved.revision - 1);

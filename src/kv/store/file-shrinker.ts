@@ -6,9 +6,9 @@ const SLICE_RECORDS = 1000;
 const SLICE_BYTES = 1 << 20;
 
 /**
- * Gives back to the system what the store's file has taken and does not need any more: the records go to a
- * second file, which takes the place of the first. Checkpoints go on beside it; when anything else is
- * written, it is given up, to be begun again later.
+ * Returns unused space in the store's file to the system, by copying the records to a second file that
+ * replaces the first. Checkpoints continue meanwhile. Any other write abandons the copy, which is retried
+ * later.
  */
 export class FileShrinker {
   private readonly records: RecordStore;
@@ -19,7 +19,7 @@ export class FileShrinker {
     this.checkpoints = checkpoints;
   }
 
-  /** It is worth the work, and no snapshot is on its way whose records would have to be copied as well. */
+  /** Shrinking is worthwhile, and no snapshot is arriving whose records would have to be copied too. */
   get isDue(): boolean {
     return this.records.isLoose && !this.isReceiving;
   }
@@ -43,7 +43,7 @@ export class FileShrinker {
       }
       const isDone = await checkpoints.exclusively(async () => {
         if (checkpoints.otherWrites !== otherWrites) return false;
-        // They may have been on their way to the disk when it was begun.
+        // Records of a snapshot may have been on their way to disk when the copy started.
         if (this.isReceiving) return false;
         while (copied < checkpoints.saved.revision)
           copied = await this.copySlice(copy, copied, checkpoints.saved.revision);
@@ -68,7 +68,7 @@ export class FileShrinker {
     return isReceiving;
   }
 
-  /** Returns up to where all are copied. */
+  /** Returns the revision up to which all records have been copied. */
   private async copySlice(copy: RecordCopy, copied: number, end: number): Promise<number> {
     const slice: StagedRecord[] = [];
     let bytes = 0;

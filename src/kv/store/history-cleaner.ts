@@ -7,14 +7,14 @@ import type { RecordStore } from "./record-store.ts";
 import { recordOrDamaged } from "./recover-store.ts";
 import { StoreHash } from "./store-hash.ts";
 
-/** What is looked at for one transaction: some milliseconds. */
+/** Records scanned for one transaction, which takes a few milliseconds. */
 const SLICE_RECORDS = 1000;
 const SLICE_BYTES = 1 << 20;
 
 interface Slice {
   /** The last one of each key, by the key's place. */
   readonly successors: ReadonlyMap<number, number>;
-  /** Up to here all were looked at. */
+  /** All records up to this revision have been scanned. */
   readonly cleaned: number;
   readonly chain: RecordChain;
 }
@@ -22,10 +22,9 @@ interface Slice {
 type Replaced = Pick<Cleaning, "removed" | "removedXor" | "removedBytes">;
 
 /**
- * Removes the records that nobody can read any more since history was compacted: those that a later one of
- * the same key has replaced, up to the compacted revision. It goes through the successors in the order of
- * their revisions, so it is known at any time how far it has come; only records that a checkpoint has are
- * looked at.
+ * Removes the records that compaction has made unreadable: those superseded by a later record of the same
+ * key, up to the compacted revision. The superseding records are visited in revision order, so progress is
+ * always known. Only checkpointed records are visited.
  */
 export class HistoryCleaner {
   private readonly records: RecordStore;
@@ -38,17 +37,14 @@ export class HistoryCleaner {
     this.index = index;
   }
 
-  /**
-   * There is something to look at. Of a snapshot that has just come nobody has counted what its records take.
-   */
+  /** There are records to scan. The size of a newly installed snapshot's records has not been counted yet. */
   get isDue(): boolean {
     return !this.checkpoints.isForeign && this.checkpoints.history.cleaned < this.end;
   }
 
   /**
-   * Looks at some more, and removes what they have replaced: durable when it resolves, as a whole or not at
-   * all.
-   * @returns what the removed records took
+   * Scans the next slice, and atomically removes the records that it supersedes; durable when it resolves.
+   * @returns the size of the removed records
    * @throws StoreDamagedError, CheckpointError (the promise)
    */
   async step(): Promise<number> {

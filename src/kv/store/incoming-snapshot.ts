@@ -14,7 +14,7 @@ const SLICE_BYTES = 1 << 20;
 
 /**
  * A snapshot of another server on its way into the store (`idl/store.x`). Its records go to the disk as they
- * come, behind those that count, and stay there when the transfer is interrupted: also after a restart it
+ * come, after those that count, and stay there when the transfer is interrupted: also after a restart it
  * goes on where it was, and with any other server, since all have the same records. Nothing of it counts
  * before `switchTo`, and that is not to be called before the hash of all records, and the sum of all
  * sessions, are those that the other server has.
@@ -146,7 +146,7 @@ export class IncomingSnapshot {
    * All records have come; are they what the other server has?
    *
    * @returns false when those of an earlier try may be to blame: they are forgotten, and are to be fetched
-   *   anew
+   *   again
    * @throws SnapshotError
    */
   verifyRecords({ revision, storeHash }: SnapshotPosition): boolean {

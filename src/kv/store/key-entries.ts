@@ -3,10 +3,9 @@ import { type HashKey, keyHash } from "./key-hash.ts";
 import { headOf } from "./key-head.ts";
 
 /*
- * A key and what it is now, from its place on: its last change, in 53 bits, and in 10 more how many of the
- * same transaction come behind that; the revision that created it, and its version, as doubles; then the
- * chain of its earlier changes, and the lengths of the key, in 13 bits, and of its record, in fours; then the
- * key.
+ * The layout of an entry: the key's last change (53 bits) and the number of later changes in the same
+ * transaction (10 bits); its create revision and its version, as doubles; the chain of its earlier changes;
+ * the length of the key (13 bits) and of its record (in units of four bytes); then the key itself.
  */
 const FIXED_UNITS = 4;
 const CHAIN_WORD = 6;
@@ -14,7 +13,7 @@ const LENGTHS_WORD = 7;
 const KEY_LENGTH_BITS = 13;
 const KEY_LENGTH_MASK = (1 << KEY_LENGTH_BITS) - 1;
 const TWO_32 = 0x1_0000_0000;
-/** Of a number of 53 bits, in the upper word. */
+/** The bits of a 53-bit number that go into the upper word. */
 const HIGH_BITS = 21;
 const HIGH_MASK = (1 << HIGH_BITS) - 1;
 
@@ -22,16 +21,16 @@ const HIGH_MASK = (1 << HIGH_BITS) - 1;
 export interface KeyState {
   /** Of the record, see `Change`. */
   readonly modRevision: number;
-  /** So many changes of the same transaction come behind it: clients see the last of them. */
+  /** How many changes of the same transaction follow this one. Clients see the revision of the last. */
   readonly behind: number;
   readonly createRevision: number;
   /** 0: the key was deleted. */
   readonly keyVersion: number;
-  /** What its record takes on the disk. */
+  /** The size of its record on disk. */
   readonly recordBytes: number;
 }
 
-/** All keys that ever were, outside of V8's heap, each with its latest change. */
+/** Every key that has existed, with its latest change, stored outside V8's heap. */
 export class KeyEntries {
   readonly arena: Arena;
 
@@ -69,7 +68,7 @@ export class KeyEntries {
     return (words[at + 1]! & HIGH_MASK) * TWO_32 + words[at]!;
   }
 
-  /** The one that clients see. */
+  /** The revision that clients see. */
   shownRevision(place: number): number {
     return (
       this.modRevision(place) + (this.arena.words[chunkOf(place)]![unitOf(place) * 2 + 1]! >>> HIGH_BITS)
@@ -98,19 +97,19 @@ export class KeyEntries {
     this.arena.words[chunkOf(place)]![unitOf(place) * 2 + CHAIN_WORD] = chain;
   }
 
-  /** The key is forgotten. */
+  /** Frees the key's entry. */
   release(place: number): void {
     this.arena.release(place, this.unitsOf(place));
   }
 
-  /** Returns the place of the same entry elsewhere, where `chain` is that of its earlier changes. */
+  /** Copies an entry to `target`, with `chain` as its earlier changes, and returns its place there. */
   copyTo(target: KeyEntries, place: number, chain: number): number {
     const copy = this.arena.copyTo(target.arena, place, this.unitsOf(place));
     target.setChain(copy, chain);
     return copy;
   }
 
-  /** A view that holds until the next change of the index. */
+  /** A view that is valid until the next change of the index. */
   key(place: number): Uint8Array {
     const start = (unitOf(place) + FIXED_UNITS) * UNIT_BYTES;
     const end = start + (this.lengths(place) & KEY_LENGTH_MASK);
@@ -159,7 +158,7 @@ export class KeyEntries {
     return headOf(this.arena.bytes[chunkOf(place)]!, start + from, start + this.length(place));
   }
 
-  /** As `compare`, of the first bytes of both alone: so many as the key at `place` has at least. */
+  /** Like `compare`, but only for the leading bytes. The key at `place` must have at least that many. */
   compareFirst(place: number, key: Uint8Array, count: number): number {
     const bytes = this.arena.bytes[chunkOf(place)]!;
     const start = (unitOf(place) + FIXED_UNITS) * UNIT_BYTES;
@@ -171,7 +170,7 @@ export class KeyEntries {
     return 0;
   }
 
-  /** So many first bytes two keys have in common. */
+  /** The length of the common prefix of two keys. */
   common(place: number, other: number): number {
     const bytes = this.arena.bytes[chunkOf(place)]!;
     const others = this.arena.bytes[chunkOf(other)]!;

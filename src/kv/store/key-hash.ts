@@ -1,11 +1,11 @@
-/** Two words that nobody else knows: who did could make keys that are all looked for in one place. */
+/** Two secret words. Anyone who knew them could craft keys that all collide. */
 export interface HashKey {
   readonly low: number;
   readonly high: number;
 }
 
 /**
- * HalfSipHash-1-3, 32 bits of it: made for hash tables whose keys strangers choose.
+ * HalfSipHash-1-3, 32 bits of it: made for hash tables with untrusted keys.
  * @param start  where the key begins in `bytes`
  */
 export function keyHash(bytes: Uint8Array, start: number, length: number, { low, high }: HashKey): number {
@@ -14,7 +14,7 @@ export function keyHash(bytes: Uint8Array, start: number, length: number, { low,
   let v2 = 0x6c79_6765 ^ low;
   let v3 = 0x7465_6462 ^ high;
   const whole = length & ~3;
-  // One word more than there are: the last has the length; then three rounds to end with.
+  // One extra word holds the length; three finalization rounds follow.
   for (let at = 0; at <= whole + 12; at += 4) {
     let word = 0;
     const from = start + at;

@@ -1,10 +1,9 @@
 /**
- * The key index on the disk (`idl/store.x`, store_keys): a start that finds it has to look at those records
- * only that came later.
+ * The key index on disk (`idl/store.x`, store_keys). With an image, start-up reads only the later records.
  *
- * It is written beside other work, key after key, while keys change: so it may have changes that came after
- * it was begun. Whoever reads it goes through all records from then on, and leaves out what a key has
- * already.
+ * The image is written in the background, key by key, while keys keep changing, so it may include changes
+ * made after writing began. The reader replays all records from that point, and skips those that a key
+ * already has.
  */
 import { endianness } from "node:os";
 import { crc32 } from "node:zlib";
@@ -22,9 +21,7 @@ const PLACES_IN_PIECE = CHUNK_BYTES / Uint32Array.BYTES_PER_ELEMENT;
 const LENGTH_BYTES = 4;
 /** How many keys of the index are read in one go, which takes a millisecond or two. */
 const SLICE_KEYS = 2_000;
-/**
- * How much is written between two syncs. With less at a time, others who wait for the same disk notice less.
- */
+/** How much is written between syncs. Small amounts cause less delay for other users of the disk. */
 const SYNC_PIECES = 16;
 const FIRST_KEY = new Uint8Array(0);
 
@@ -37,7 +34,7 @@ export interface KeyImage extends ImageOrigin {
   readonly index: KeyIndex;
 }
 
-/** Pieces of a file, one behind the other. */
+/** Pieces of a file, one after the other. */
 class PieceWriter {
   readonly written: StorePiece[] = [];
   private readonly file: DiskFile;
@@ -65,9 +62,9 @@ class PieceWriter {
 
 export interface ImageWriting {
   readonly origin: ImageOrigin;
-  /** What was replaced up to here can be left out. */
+  /** Changes superseded up to this revision can be omitted. */
   readonly cleaned: number;
-  /** Lets other things happen. */
+  /** Yields to other work. */
   readonly pause: () => Promise<void>;
   readonly sliceKeys?: number | undefined;
 }
@@ -91,7 +88,7 @@ export async function writeKeyImage(
   for (let next = FIRST_KEY; !isDone; await pause()) {
     let looked = 0;
     isDone = true;
-    // As of before the first change: so those that were deleted are among them.
+    // Walk at revision 0, so that deleted keys are included.
     index.walk(next, undefined, 0, (place) => {
       if (looked === sliceKeys) {
         next = index.entries.key(place).slice();
@@ -140,7 +137,7 @@ export async function readKeyImage(file: DiskFile, hashKey?: HashKey): Promise<K
     if (piece.length !== bytes || crc32(piece) !== checksum) return undefined;
     if (number < arenaPieces) index.entries.arena.restore(piece);
     else {
-      // A copy begins where numbers may begin.
+      // Copying aligns the bytes for typed arrays.
       const { buffer } = new Uint8Array(piece);
       for (const place of new Uint32Array(buffer)) index.adopt(place);
     }

@@ -6,17 +6,17 @@ import { KeyOrder, type OrderCursor } from "./key-order.ts";
 import { type PlacedIds, PlaceTable } from "./place-table.ts";
 
 /**
- * All keys in the order of their bytes, each with the revisions that changed it; in memory, but not in V8's
- * heap. A key is known by its place, which it keeps; 0: there never was such a key.
+ * All keys in byte order, each with the revisions that changed it; in memory, but outside V8's heap.
  *
- * Those that were deleted are kept apart, so that nobody has to walk past them who asks for what exists now.
+ * A key is addressed by its place, which never changes; 0 means that the key never existed. Deleted keys are
+ * kept separately, so that reads of the current state need not skip over them.
  */
 export class KeyIndex implements PlacedIds<Uint8Array> {
   readonly entries: KeyEntries;
   readonly chains: ChangeChains;
   private readonly living: KeyOrder;
   private readonly deleted: KeyOrder;
-  /** For finding one key: that takes a third of the time. */
+  /** For single-key lookups, which take a third of the time of an ordered search. */
   private readonly places = new PlaceTable<Uint8Array>(this);
   private readonly hashKey: HashKey;
   /** See `KeyBindings.follow`. */
@@ -24,7 +24,7 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
   private latest = 0;
   private latestBytes = 0;
 
-  /** @param hashKey  anything; where strangers choose the keys, nothing that they can know */
+  /** @param hashKey  any value, but secret if the keys are untrusted */
   constructor(hashKey: HashKey = { low: 0, high: 0 }) {
     const arena = new Arena();
     this.entries = new KeyEntries(arena);
@@ -39,17 +39,17 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
     return this.living.size;
   }
 
-  /** Keys that were deleted, and of which it is still known. */
+  /** Deleted keys that have not been purged. */
   get deletedCount(): number {
     return this.deleted.size;
   }
 
-  /** All keys that ever were, as far as it is known. */
+  /** All keys, including deleted ones that have not been purged. */
   get size(): number {
     return this.places.size;
   }
 
-  /** What the latest records of those that exist take on the disk. */
+  /** The size on disk of the latest records of existing keys. */
   get liveBytes(): number {
     return this.latestBytes;
   }
@@ -59,7 +59,7 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
     return this.latest;
   }
 
-  /** What all of it takes in memory. */
+  /** The total size in memory. */
   get bytes(): number {
     const { entries, living, deleted, places } = this;
     return entries.arena.sizeBytes + living.sizeBytes + deleted.sizeBytes + places.sizeBytes;
@@ -101,9 +101,7 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
     this.places.reserve(keys);
   }
 
-  /**
-   * Takes in a key whose entry lies in the arena already, and which comes behind all others that are here.
-   */
+  /** Adds a key whose entry is already in the arena, and which sorts after all keys in the index. */
   adopt(place: number): void {
     const { entries } = this;
     this.places.add(this.hashAt(place), place);
@@ -122,12 +120,12 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
     return Math.max(0, this.chains.latestAt(entries.chain(place), revision));
   }
 
-  /** Those changes of the key before `end` that a later one, behind `start`, has replaced. */
+  /** The key's changes before `end` that were superseded after `start`. */
   replacedIn(place: number, start: number, end: number): readonly number[] {
     return this.chains.replacedIn(this.entries.chain(place), start, end);
   }
 
-  /** Nobody will ask for what was before `revision`, which changed the key. */
+  /** Drops the key's history before `revision`, which must be one of its changes. */
   forgetBefore(place: number, revision: number): void {
     const { entries, chains } = this;
     entries.setChain(place, chains.forgetBefore(entries.chain(place), revision));
@@ -136,9 +134,9 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
   /**
    * Visits the keys from `start` on, up to but not including `end`, in order, until `visit` returns false.
    *
-   * @param end  undefined: behind the last key
-   * @param revision  keys that existed then are among them; those that were deleted before, or came later,
-   *   may be
+   * @param end  undefined: no upper bound
+   * @param revision  keys that existed then are always visited; those that were deleted before, or came
+   *   later, may be
    */
   walk(
     start: Uint8Array,
@@ -174,12 +172,12 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
     }
   }
 
-  /** How many keys there are now from `start` on, up to but not including `end`, without a look at each. */
+  /** How many keys there are now from `start` on, up to but not including `end`, without visiting them. */
   countLiving(start: Uint8Array, end: Uint8Array | undefined): number {
     return countIn(this.living, start, end);
   }
 
-  /** The same with those that were deleted, as far as it is still known of them. */
+  /** The same, including deleted keys that have not been purged. */
   countEver(start: Uint8Array, end: Uint8Array | undefined): number {
     return countIn(this.living, start, end) + countIn(this.deleted, start, end);
   }

@@ -3,14 +3,14 @@ import { keysLeft, type ListQuery, ListSearch } from "./list-search.ts";
 import type { PairReader } from "./pair-reader.ts";
 import type { Pair } from "./pairs.ts";
 
-/** What of a search fits into an answer. */
+/** The part of a search's result that fits into an answer. */
 export interface Fitting<Item> {
   readonly items: Item[];
-  /** The key to go on with; undefined: there are no more. */
+  /** The key to continue with; undefined: there are no more. */
   readonly next: Uint8Array | undefined;
 }
 
-/** Reads of the store that go by its keys: by level, backwards, without values, or only their number. */
+/** Reads that use the key index: by level, backwards, without values, or as a count. */
 export class KeyLists {
   private readonly index: KeyIndex;
   private readonly pairs: PairReader;
@@ -23,18 +23,18 @@ export class KeyLists {
   /** Begins to look for keys. When the search is done, `keysOf` or `pairsOf` reads them. */
   search(query: ListQuery): ListSearch {
     const { start, end, from } = query;
-    // Copies: it may take many turns. `slice` of a Buffer would be a view.
+    // Copied, since the search may take many turns. `slice` of a Buffer would be a view.
     const copies = { start: Uint8Array.from(start), end: Uint8Array.from(end), from: Uint8Array.from(from) };
     return new ListSearch(this.index, { ...query, ...copies });
   }
 
-  /** How many keys there are now, without a look at each. */
+  /** How many keys there are now, without visiting them. */
   countNow(query: Pick<ListQuery, "start" | "end" | "from" | "isBackwards">): number {
     const { start, end } = keysLeft(query);
     return this.index.countLiving(start, end);
   }
 
-  /** Since when there is such a key, and how often it was put since then; zeros: there is none. */
+  /** The key's create revision and version; zeros: there is no such key. */
   ageOf(key: Uint8Array): Pick<Pair, "createRevision" | "keyVersion"> {
     const { entries } = this.index;
     const place = this.index.find(key);
@@ -43,8 +43,8 @@ export class KeyLists {
   }
 
   /**
-   * Views of the keys that were found, which hold until the next change of the store.
-   * @param limitBytes  of them at most, but for the first
+   * Views of the keys that were found, valid until the next change of the store.
+   * @param limitBytes  their maximum total size; the first key is always included
    */
   keysOf(search: ListSearch, limitBytes: number): Fitting<Uint8Array> {
     return this.fitting(search, limitBytes, (place) => {
@@ -55,7 +55,7 @@ export class KeyLists {
 
   /**
    * The pairs that were found.
-   * @param limitBytes  of keys and values at most, but for the first pair
+   * @param limitBytes  the maximum size of keys and values; the first pair is always included
    * @throws StoreDamagedError
    */
   pairsOf(search: ListSearch, limitBytes: number): Fitting<Pair> {

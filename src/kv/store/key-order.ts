@@ -3,10 +3,10 @@ import { SortedPlaces } from "./sorted-places.ts";
 
 /** Places in a block, at most: adding one moves some kilobytes. */
 const BLOCK_PLACES = 512;
-/** What a block takes, with its place among the others. */
+/** The memory for a block, including its entry in the list of blocks. */
 const BLOCK_BYTES = BLOCK_PLACES * 8 + 300;
 
-/** Where somebody is in the order, on the way in one direction. It holds until the next change. */
+/** A position in the key order, moving in one direction. Valid until the next change. */
 export class OrderCursor {
   private readonly blocks: readonly SortedPlaces[];
   private block: number;
@@ -31,7 +31,7 @@ export class OrderCursor {
     this.at = 0;
   }
 
-  /** Before the first one there is none, as behind the last one. */
+  /** Moving before the first key ends the cursor, as moving past the last one does. */
   previous(): void {
     this.at -= 1;
     if (this.at >= 0) return;
@@ -40,10 +40,7 @@ export class OrderCursor {
   }
 }
 
-/**
- * Some of the keys in the order of their bytes: in blocks, none of which is empty, and the first key of each
- * once more.
- */
+/** A set of keys in byte order, stored in non-empty blocks, with an index of each block's first key. */
 export class KeyOrder {
   private readonly entries: KeyEntries;
   private readonly blocks: SortedPlaces[] = [];
@@ -59,7 +56,7 @@ export class KeyOrder {
     return this.count;
   }
 
-  /** What it takes in memory. */
+  /** The size in memory. */
   get sizeBytes(): number {
     return this.blocks.length * BLOCK_BYTES;
   }
@@ -84,7 +81,7 @@ export class KeyOrder {
     }
   }
 
-  /** Adds a key that comes behind all others. */
+  /** Adds a key that comes after all others. */
   append(place: number): void {
     this.count += 1;
     const last = this.blocks[this.blocks.length - 1];
@@ -106,7 +103,7 @@ export class KeyOrder {
     }
   }
 
-  /** From the first key on that is `key` or comes behind it. */
+  /** A cursor at the first key that is >= `key`. */
   from(key: Uint8Array): OrderCursor {
     const number = this.blockFor(key);
     const block = this.blocks[number];
@@ -116,7 +113,7 @@ export class KeyOrder {
       : new OrderCursor(this.blocks, number, at);
   }
 
-  /** From the last key on that comes before `key`, backwards; undefined: from the last one of all. */
+  /** A backward cursor at the last key before `key`; undefined: at the very last key. */
   before(key: Uint8Array | undefined): OrderCursor {
     const number = key === undefined ? this.blocks.length - 1 : this.blockFor(key);
     const block = this.blocks[number];
@@ -136,7 +133,7 @@ export class KeyOrder {
     return count;
   }
 
-  /** The last block that does not begin behind `key`; the first one where all do. */
+  /** The last block whose first key is <= `key`, or the first block if there is none. */
   private blockFor(key: Uint8Array): number {
     const { firsts, entries } = this;
     const number = firsts.search(key);
@@ -156,7 +153,7 @@ export class KeyOrder {
     this.blocks.push(block);
   }
 
-  /** Makes one block of two that have room for it. */
+  /** Merges two blocks if they fit into one. */
   private joinNext(number: number): boolean {
     const block = this.blocks[number];
     const next = this.blocks[number + 1];

@@ -4,24 +4,24 @@ import type { KeyIndex } from "./key-index.ts";
 /** Which keys are to be found: those with start <= key < end, as of some revision. */
 export interface ListQuery {
   readonly start: Uint8Array;
-  /** Empty: behind the last key. */
+  /** Empty: no upper bound. */
   readonly end: Uint8Array;
   /** The key to begin with, if it is in the range; empty: the first one, or backwards the last one. */
   readonly from: Uint8Array;
   readonly isBackwards: boolean;
   /**
-   * Keys that have this byte behind what they have in common with `start` are one entry up to there;
-   * undefined: each is its own.
+   * Keys that contain this byte after their common prefix with `start` collapse into one entry, which ends
+   * there; undefined: each key is its own entry.
    */
   readonly separator: number | undefined;
   /** Entries at most. */
   readonly limit: number;
-  /** They are only to be counted. */
+  /** Only count the keys. */
   readonly isCount: boolean;
   readonly revision: number;
 }
 
-/** A part of the order of keys; an undefined `end` is behind the last one. */
+/** A range of keys; an undefined `end` means no upper bound. */
 export interface KeysLeft {
   readonly start: Uint8Array;
   readonly end: Uint8Array | undefined;
@@ -39,10 +39,7 @@ const LEVEL_KEYS = 20;
  */
 export class ListSearch {
   readonly revision: number;
-  /**
-   * Where in the index the keys are. That holds for as long as `revision` can be read: until then none of
-   * them is forgotten.
-   */
+  /** The keys' places in the index. Valid while `revision` is readable, since none is purged before then. */
   readonly places: number[] = [];
   private readonly index: KeyIndex;
   private readonly query: ListQuery;
@@ -74,12 +71,12 @@ export class ListSearch {
     return this.found;
   }
 
-  /** The key to go on with; undefined: there are no more. */
+  /** The key to continue with; undefined: there are no more. */
   get next(): Uint8Array | undefined {
     return this.nextKey;
   }
 
-  /** The entry that a key makes: a view that holds until the next change of the store. */
+  /** The entry that a key makes: a view that is valid until the next change of the store. */
   entryAt(place: number): Uint8Array {
     const key = this.index.entries.key(place);
     return key.subarray(0, levelOf(key, this.query) || key.length);
@@ -88,7 +85,7 @@ export class ListSearch {
   /** See `RangeSearch.advance`. */
   advance(keys: number): number {
     const before = this.looked;
-    // Behind a level it is not known yet which key is next.
+    // After a level it is not known yet which key is next.
     while (!this.done && (this.looked < before + keys || this.nextKey === undefined))
       this.walk(before + keys);
     return this.looked - before;
@@ -134,7 +131,7 @@ export class ListSearch {
   }
 }
 
-/** What of a range is still to be looked at. */
+/** The part of a range that remains to be searched. */
 export function keysLeft({
   start,
   end,
@@ -144,7 +141,7 @@ export function keysLeft({
   const bound = end.length === 0 ? undefined : end;
   if (from.length === 0) return { start, end: bound };
   if (!isBackwards) return { start: Buffer.compare(from, start) > 0 ? from : start, end: bound };
-  // Up to and with `from`.
+  // Up to and including `from`.
   const behind = Buffer.concat([from, Buffer.alloc(1)]);
   return { start, end: bound === undefined || Buffer.compare(behind, bound) < 0 ? behind : bound };
 }

@@ -65,7 +65,7 @@ export function environmentOptions(path: string): RootDatabaseOptionsWithPath {
     encoding: "binary",
     // A commit is durable when it says so, and never half: the plain way of LMDB.
     overlappingSync: false,
-    // Else a failed commit also rejects a promise that nobody can reach.
+    // Otherwise a failed commit also rejects a promise that nobody can reach.
     eventTurnBatching: false,
   };
 }

@@ -15,9 +15,7 @@ const MAGIC = 0xbeef_c0de;
 const FORMAT = 2;
 const PAGE_BYTES_MIN = 256;
 const PAGE_BYTES_MAX = 65_536;
-/**
- * The last page may lie behind the end of the file, since pages that were freed at once are never written.
- */
+/** The last page may lie after the end of the file, since pages that were freed at once are never written. */
 const UNWRITTEN_PAGES_MAX = 65_536;
 const META = 0x08;
 

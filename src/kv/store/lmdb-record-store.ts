@@ -44,7 +44,7 @@ const REMOVED = Buffer.alloc(0);
  *
  * A checkpoint is handed over in slices, each a durable transaction of its own, so that neither the event
  * loop nor the disk is held for long. What makes it whole is the last transaction, which writes the meta
- * item: records behind what that says do not count, and the sessions, which have no revision to tell old from
+ * item: records after what that says do not count, and the sessions, which have no revision to tell old from
  * new by, wait in a database of their own until then.
  */
 export class LmdbRecordStore implements RecordStore {
@@ -199,7 +199,7 @@ export class LmdbRecordStore implements RecordStore {
         try {
           await this.replaceBy(copy);
         } catch (error) {
-          // Behind the change of names nobody knows which file a start would find.
+          // After the rename, it is unknown which file a restart would find.
           const isHalfDone = copy.file === this.file;
           if (isHalfDone) throw new CheckpointError("EIO", `${this.path}: it could not be replaced`, error);
           throw await this.explain(error);

@@ -62,7 +62,10 @@ export class MvccStore {
   private recordsBytes: number;
   /** Of the last checkpoint that did not come as a snapshot: what the records take up to there was counted. */
   private ownRevision: number;
-  /** Behind those of a snapshot that are counted in `recordsBytes`, though memory had them before. */
+  /**
+   * The first revision after the snapshot records that `recordsBytes` counts although they were already in
+   * memory.
+   */
   private nextCounted = 1;
   private removedBytes = 0;
   /** Takes in the records of a snapshot that was installed; null: there is none. */
@@ -304,8 +307,8 @@ export class MvccStore {
   }
 
   /**
-   * Where the records of another server's snapshot go, those that this store's last checkpoint has not.
-   * @param missing  what there is not in it
+   * Where the records of another server's snapshot go, as far as this store's last checkpoint lacks them.
+   * @param missing  what compaction has removed from the snapshot
    * @throws SnapshotError when this store is so old that it would not learn of all deletions
    */
   receiveSnapshot(missing: MissingHistory = NOTHING_MISSING): IncomingSnapshot {

@@ -12,13 +12,13 @@ export interface Pair {
 export interface RangeQuery {
   /** Empty: from the first key on. */
   readonly start: Uint8Array;
-  /** Empty: to behind the last key. */
+  /** Empty: no upper bound. */
   readonly end: Uint8Array;
   /** Pairs at most. */
   readonly limit: number;
   /** Bytes of keys and values at most, but for the first pair. */
   readonly limitBytes: number;
-  /** As of then; 0: as of now. */
+  /** The revision to read at; 0: the current one. */
   readonly revision: number;
 }
 

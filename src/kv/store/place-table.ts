@@ -1,6 +1,6 @@
-/** What the places lead to, which is where the ids are: the table does not hold them a second time. */
+/** The storage that places point into. It holds the ids, so the table does not duplicate them. */
 export interface PlacedIds<Id> {
-  /** Of the id at a place, as that of the id that is looked for. */
+  /** The hash of the id at a place, computed as for lookups. */
   hashAt(place: number): number;
   isAt(place: number, id: Id): boolean;
 }
@@ -10,18 +10,18 @@ const GONE = 1;
 /** The lowest number that can be a place. */
 export const PLACE_MIN = 2;
 
-/** A power of two. Each part is enlarged by itself: with ten million places that takes a millisecond. */
+/** A power of two. Each part grows separately, which takes a millisecond with ten million places. */
 const PARTS = 1024;
 const SLOTS_MIN = 8;
 
 interface Part {
   slots: Uint32Array;
-  /** Slots that are not empty, those of places that are gone included. */
+  /** Slots that are not empty, including tombstones. */
   used: number;
   live: number;
 }
 
-/** Finds the place of an id, with some seven bytes for each: a hash table of numbers of 32 bits. */
+/** Maps ids to places in about seven bytes each: a hash table of 32-bit numbers. */
 export class PlaceTable<Id> {
   private readonly ids: PlacedIds<Id>;
   private readonly parts: (Part | undefined)[] = new Array<Part | undefined>(PARTS).fill(undefined);
@@ -36,7 +36,7 @@ export class PlaceTable<Id> {
     return this.count;
   }
 
-  /** What it takes in memory. */
+  /** The size in memory. */
   get sizeBytes(): number {
     return this.slots * Uint32Array.BYTES_PER_ELEMENT;
   }
@@ -91,7 +91,7 @@ export class PlaceTable<Id> {
     return -1;
   }
 
-  /** With at least a quarter of its slots empty, also after one more. */
+  /** Returns the part, grown so that a quarter of its slots are still empty after one more insertion. */
   private roomyPart(number: number): Part {
     const part = this.parts[number];
     if (part !== undefined && (part.used + 1) * 4 <= part.slots.length * 3) return part;
@@ -115,7 +115,7 @@ function insert(slots: Uint32Array, hash: number, place: number): void {
   slots[slot] = place;
 }
 
-/** The other bits than those that tell the part. */
+/** Uses the bits of the hash that do not select the part. */
 function firstSlot(hash: number): number {
   return hash >>> 10;
 }

@@ -3,7 +3,7 @@ import type { KeyIndex } from "./key-index.ts";
 /** The keys with start <= key < end, as of some revision. */
 export interface SearchedRange {
   readonly start: Uint8Array;
-  /** undefined: behind the last key. */
+  /** undefined: no upper bound. */
   readonly end: Uint8Array | undefined;
   /** Keys at most. */
   readonly limit: number;

@@ -5,7 +5,7 @@ import { CHECKSUM_BYTES, decodeBody, recordBytes } from "./record-codec.ts";
 
 const CHUNK_BYTES = 1 << 20;
 
-/** Sealed records of consecutive revisions, one behind the other in one buffer that never moves. */
+/** Sealed records of consecutive revisions, one after the other in one buffer that never moves. */
 class Chunk {
   readonly firstRevision: number;
   readonly capacityBytes: number;

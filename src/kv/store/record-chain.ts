@@ -39,7 +39,7 @@ export function knowsDeletions(of: MissingHistory, revision: number, other: Miss
 
 /**
  * Follows the records in the order of their revisions, with the store's hash, and notices when one is missing
- * where none may be. Where records may be missing there is no hash; behind that it goes on as if all had been
+ * where none may be. Where records may be missing there is no hash; after that it goes on as if all had been
  * there.
  */
 export class RecordChain {

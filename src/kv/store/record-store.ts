@@ -69,13 +69,13 @@ export interface RecordStore {
    */
   commit(writes: CheckpointWrites): Promise<void>;
   /**
-   * Puts records where they do not count before a `commit` says so: behind those of the last checkpoint.
+   * Puts records where they do not count before a `commit` says so: after those of the last checkpoint.
    * Durable when it resolves. `scan` and `record` find them, also after a restart.
    * @throws CheckpointError (the promise)
    */
   stage(records: readonly StagedRecord[]): Promise<void>;
   /**
-   * Removes the records behind `revision`, which is that of the last checkpoint.
+   * Removes the records after `revision`, which is that of the last checkpoint.
    * @throws CheckpointError (the promise)
    */
   unstage(revision: number): Promise<void>;

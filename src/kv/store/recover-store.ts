@@ -130,7 +130,7 @@ function indexAll(index: KeyIndex, records: RecordStore, meta: MetaItem, limitBy
   return { index, chain, history: { ...meta.history, recordBytes: bytes, records: count, recordsXor: xor } };
 }
 
-/** Takes in the records behind those of the chain, up to `last` or to where one is missing. */
+/** Takes in the records after those of the chain, up to `last` or to where one is missing. */
 function readInto(
   index: KeyIndex,
   chain: RecordChain,

@@ -4,7 +4,7 @@ import { headOf } from "./key-head.ts";
 /**
  * Places of keys in the order of the keys' bytes.
  *
- * All keys here begin alike. Beside each place are the next four bytes of its key, so that a search seldom
+ * All keys here share a prefix. Beside each place are the next four bytes of its key, so that a search seldom
  * has to look at the keys themselves, which lie all over the memory.
  */
 export class SortedPlaces {
@@ -12,7 +12,7 @@ export class SortedPlaces {
   private readonly entries: KeyEntries;
   private places: Uint32Array;
   private heads: Uint32Array;
-  /** So many first bytes all keys have in common, at least. */
+  /** All keys share at least this many leading bytes. */
   private shared = 0;
 
   constructor(entries: KeyEntries, capacity: number) {
@@ -72,7 +72,7 @@ export class SortedPlaces {
     this.insert(index, place);
   }
 
-  /** Takes all from `index` on out, into one of the same capacity. */
+  /** Moves the places from `index` on into a new block of the same capacity. */
   split(index: number): SortedPlaces {
     const upper = new SortedPlaces(this.entries, this.places.length);
     upper.places.set(this.places.subarray(index, this.count));
@@ -83,7 +83,7 @@ export class SortedPlaces {
     return upper;
   }
 
-  /** Takes in all that another one has, which come behind these. */
+  /** Appends the places of `next`, whose keys all sort after these. */
   join(next: SortedPlaces): void {
     this.places.set(next.places.subarray(0, next.count), this.count);
     this.count += next.count;

@@ -2,7 +2,7 @@ import type { KeySpan } from "../procedures.ts";
 import type { ChangeReader } from "./change-reader.ts";
 import type { KeyIndex } from "./key-index.ts";
 
-/** As the transactions see it that ask. */
+/** The store as the checking transaction sees it. */
 export interface SpanChangesParts {
   readonly index: KeyIndex;
   readonly changes: ChangeReader;
@@ -11,12 +11,12 @@ export interface SpanChangesParts {
 }
 
 /**
- * So many keys are looked at in the time that one change takes: keys are in memory, and a change is read from
- * the disk with its value.
+ * This many keys can be checked in the time that one change takes: keys are in memory, and a change is read
+ * from the disk with its value.
  */
 const KEYS_PER_CHANGE = 16;
 
-/** So many keys or changes may yet be looked at. */
+/** The remaining budget of keys or changes to examine. */
 export interface Looks {
   left: number;
 }
@@ -33,9 +33,9 @@ export class SpanChanges {
   }
 
   /**
-   * Whether anything was changed behind the revision `asked`.
-   * @param looks  what it takes is taken from it, the same on all servers
-   * @returns "gone": nobody knows it any more; "tooMany": it would take too long
+   * Whether anything was changed after the revision `asked`.
+   * @param looks  charged with the cost, which is the same on all servers
+   * @returns "gone": no longer known; "tooMany": it would take too long
    * @throws StoreDamagedError
    */
   since(span: KeySpan, asked: number, looks: Looks): boolean | "gone" | "tooMany" {
@@ -52,7 +52,7 @@ export class SpanChanges {
     looks.left -= looked;
     if (isPastKnown && count * KEYS_PER_CHANGE <= index.countEver(span.start, end))
       return this.isAmong(span, revision, latest);
-    // Of deletions before the oldest revision, each server has forgotten others.
+    // Servers differ in which deletions before the oldest revision they have purged.
     const known = Math.max(revision, oldestRevision);
     let isChanged = false;
     index.walk(span.start, end, 0, (place) => {

@@ -6,9 +6,9 @@ import type { KeyIndex } from "./key-index.ts";
 import type { RecordStore } from "./record-store.ts";
 
 /**
- * Gives back the room of what nobody can see any more. Each step is durable when it resolves, as a whole or
- * not at all. One is done at a time, and neither cleaning nor purging while a checkpoint is written or a
- * snapshot is open.
+ * Frees the space of data that is no longer visible. Each step is atomic, and durable when it resolves. Steps
+ * run one at a time; cleaning and purging do not run while a checkpoint is being written or a snapshot is
+ * open.
  */
 export class StoreUpkeep {
   private readonly cleaner: HistoryCleaner;
@@ -17,8 +17,8 @@ export class StoreUpkeep {
   private readonly onRemoved: (bytes: number) => void;
 
   /**
-   * @param onRemoved  told what removed records took
-   * @param purgedMin  fewer deleted keys are not looked for. Default: what is worth it.
+   * @param onRemoved  called with the size of the removed records
+   * @param purgedMin  fewer deleted keys are not looked for. Default: the fewest that are worth a pass.
    */
   constructor(
     records: RecordStore,
@@ -33,7 +33,7 @@ export class StoreUpkeep {
     this.onRemoved = onRemoved;
   }
 
-  /** Something of compacted history lies on the disk, and a checkpoint knows that it is not needed. */
+  /** Compacted history is still on disk, and a checkpoint has recorded that it is not needed. */
   get isToBeCleaned(): boolean {
     return this.cleaner.isDue;
   }
@@ -46,7 +46,7 @@ export class StoreUpkeep {
     this.onRemoved(await this.cleaner.step());
   }
 
-  /** So many keys were deleted that it is worth a look. */
+  /** Enough keys were deleted to make a pass worthwhile. */
   get hasDeleted(): boolean {
     return this.purger.hasEnough;
   }
@@ -68,7 +68,7 @@ export class StoreUpkeep {
     this.onRemoved(await this.purger.step(known));
   }
 
-  /** The file has taken much more than it needs. */
+  /** The file is much larger than its contents need. */
   get isLoose(): boolean {
     return this.shrinker.isDue;
   }

@@ -11,7 +11,7 @@ import { DeadlineTimer } from "./deadline-timer.ts";
 import { type PendingCall, PendingCalls } from "./pending-calls.ts";
 
 export interface CallTableOptions {
-  /** Who is called, for messages. */
+  /** The name of the called server, for messages. */
   readonly target: string;
   /** How long a call waits for its reply when it does not say; `Infinity`: for ever. */
   readonly timeoutMs: number;

@@ -68,7 +68,7 @@ interface OneWayCall extends Waiter {
 /**
  * Calls the procedures of one server over one connection, many at a time.
  *
- * The connection is made with the first call, and made anew with the next call after it ended; no call is
+ * The connection is made with the first call, and made again with the next call after it ended; no call is
  * ever sent twice. Calls of one turn of the event loop share one write. Replies may come in any order.
  *
  * A call fails with `RpcTransportError`, `RpcTimeoutError`, `RpcCancelledError`, `RpcProtocolError`,

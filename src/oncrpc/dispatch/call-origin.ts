@@ -22,7 +22,7 @@ export interface CallOrigin {
   readonly credentials: CredentialReader;
   /** The TLS session that calls come in; undefined: they come in plaintext. */
   readonly tls?: TlsSession | undefined;
-  /** Begins TLS, behind the reply to the probe that asked for it. undefined: TLS is not offered here. */
+  /** Begins TLS, after the reply to the probe that asked for it. undefined: TLS is not offered here. */
   readonly startTls?: (() => void) | undefined;
   /** Where replies are written. */
   readonly writer: XdrWriter;

@@ -15,16 +15,16 @@ export interface GssCallerOptions extends GssProgram {
 }
 
 /**
- * Makes calls as somebody who proves who he is: RPCSEC_GSS (RFC 2203), over the connection of another client.
+ * Makes authenticated calls: RPCSEC_GSS (RFC 2203), over the connection of another client.
  *
  * ```ts
  * const nfs = new NfsV3Client(new GssCaller(rpc, { prog, vers, initiate, protection: "integrity" }));
  * ```
  *
- * A context is established with the first call, and anew when the server does not know it any more. Calls fail as those of the other
- * client do, and with `GssError` when one side does not accept the other; establishing a context has its own time, that of the other
- * client. Not for `RpcUdpClient`: a server discards a call that is
- * sent again in the same bytes.
+ * A context is established with the first call, and again when the server does not know it any more. Calls
+ * fail as those of the other client do, and with `GssError` when one side does not accept the other;
+ * establishing a context has its own time, that of the other client. Not for `RpcUdpClient`: a server
+ * discards a call that is sent again in the same bytes.
  */
 export class GssCaller implements RpcCaller, RpcSender {
   private readonly rpc: RpcCaller & RpcSender;

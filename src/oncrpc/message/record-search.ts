@@ -27,7 +27,7 @@ export class RecordSearch {
   }
 
   /**
-   * @returns the record, and the bytes of those before it and of what is behind it
+   * @returns the record, and the bytes of those before it and of what is after it
    * @throws RpcProtocolError, or Error when too much comes that is not wanted
    */
   push(chunk: Buffer): { readonly record: Uint8Array; readonly unread: Buffer } | undefined {

@@ -28,7 +28,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
     unread.add(this);
   }
 
-  /** To be called behind each reply: it may be too much for the server. */
+  /** To be called after each reply: it may be too much for the server. */
   replied(): void {
     if (this.writer.position >= this.nextCount) this.count();
   }

@@ -51,7 +51,7 @@ export interface ByteStream {
 }
 
 /**
- * Who is told of what happens on a {@link ByteStream}. Never called from within a call of the stream's
+ * Receives the events of a {@link ByteStream}. Never called from within a call of the stream's
  * methods.
  */
 export interface ByteStreamReceiver {
@@ -60,7 +60,7 @@ export interface ByteStreamReceiver {
   /** The stream has sent what it kept, and takes further writes. */
   onDrain(): void;
   /**
-   * TLS has begun: what arrives from now on, and what is written, is protected by it. Only behind
+   * TLS has begun: what arrives from now on, and what is written, is protected by it. Only after
    * `acceptTls`.
    */
   onSecure?(): void;
@@ -78,7 +78,8 @@ export interface ClientTransport {
    * Makes one connection.
    *
    * @param signal  aborting it gives up; if it is aborted already, nothing is begun
-   * @param timeoutMs  when it will be given up: who tries several addresses has to share that time out
+   * @param timeoutMs  when it will be given up: a transport that tries several addresses has to share that
+   *   time out
    * @throws Error of the system, with its errno in `code`
    */
   connect(signal: AbortSignal, timeoutMs?: number): Promise<ByteStream>;

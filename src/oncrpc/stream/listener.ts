@@ -42,8 +42,8 @@ export function listenSocket(
 }
 
 /**
- * @param suffix  behind the address, in the message
- * @throws RpcTransportError `LISTEN_FAILED` when `port` is none, and not 0 either
+ * @param suffix  appended to the address in the message
+ * @throws RpcTransportError `LISTEN_FAILED` when `port` is neither a valid port nor 0
  */
 export function checkListenPort({ host, port }: HostPort, suffix: string = ""): void {
   if (Number.isInteger(port) && port >= 0 && port <= PORT_MAX) return;

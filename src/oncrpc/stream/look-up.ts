@@ -21,10 +21,9 @@ interface Name {
 }
 
 /**
- * Looks names up so that one without an answer does not keep others from theirs: the system has two questions
- * at a time under way, and nothing takes them back, however soon the connection was given up that needed
- * them. So there is one question for each name at a time, for all who ask. Who has connected there before
- * goes on with the address of then meanwhile.
+ * Resolves names so that one stuck lookup does not block others. The system runs two lookups at a time, and
+ * cannot cancel them even when the connection attempt has been abandoned. So all callers share one lookup for
+ * each name, and a name that was resolved before uses its previous address meanwhile.
  *
  * @param resolve  asks the system
  */

@@ -1,4 +1,4 @@
-/** Linux keeps the path of a Unix-domain socket in 108 bytes, a zero behind it included (unix(7)). */
+/** Linux keeps the path of a Unix-domain socket in 108 bytes, a zero after it included (unix(7)). */
 export const UNIX_PATH_BYTES_MAX = 107;
 
 /** What keeps a path from being that of a Unix-domain socket; undefined: nothing. */

@@ -1,10 +1,10 @@
 /**
- * Memory of a fixed size for pieces that are given up in the order in which they came: each is put behind the
- * last, and at the end it begins anew.
+ * A fixed-size buffer for pieces that are freed in arrival order. Each piece follows the previous one,
+ * wrapping around at the end.
  */
 export class ByteRing {
   private readonly bytes: Uint8Array;
-  /** Behind the newest piece. */
+  /** After the newest piece. */
   private head = 0;
 
   constructor(sizeBytes: number) {
@@ -30,7 +30,7 @@ export class ByteRing {
     return start;
   }
 
-  /** How many bytes were put in behind the piece that ends at `end`. */
+  /** How many bytes were put in after the piece that ends at `end`. */
   bytesSince(end: number): number {
     return this.head >= end ? this.head - end : this.head - end + this.bytes.length;
   }

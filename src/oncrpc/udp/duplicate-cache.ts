@@ -62,17 +62,17 @@ const NO_CALLS: CallKey[] = [];
  *
  * A call is known by the address and port of the caller, xid, program, version, procedure, and a checksum of
  * its message: all of them, since two callers may use the same xid, and one caller the same xid for different
- * calls, when it was started anew.
+ * calls, when it was restarted.
  *
- * While it is in progress it is among `running`. Its outcome becomes an entry, behind the last; an entry that
- * is asked for, and lies in the older half of what may be kept, is put in anew. So the oldest was not asked
+ * While it is in progress it is among `running`. Its outcome becomes an entry, after the last; an entry that
+ * is asked for, and lies in the older half of what may be kept, is put in again. So the oldest was not asked
  * for for long, and it goes first when there are too many, when their replies have too many bytes, or when it
  * is too old. A reply larger than all that may be kept displaces nothing: it is not kept, and duplicates of
  * its call have no answer.
  *
  * Entries are numbered; those from `oldest` up to `next` are there. They lie in flat memory, since objects by
  * the ten thousand, each for a moment, are what a garbage collector is worst at. An entry that has gone is
- * not taken out of its bucket: numbers only fall along a bucket, so whatever lies behind a number below
+ * not taken out of its bucket: numbers only fall along a bucket, so whatever follows a number below
  * `oldest` has gone, too.
  */
 export class DuplicateCache {
@@ -243,7 +243,7 @@ export class DuplicateCache {
 
   /** How long ago the reply of the entry with a number was last sent. */
   private ageMs(number: number, nowMs: number): number {
-    // The milliseconds of an entry begin anew every 49 days. `sweep` lets none grow that old.
+    // The milliseconds of an entry wrap around every 49 days. `sweep` lets none grow that old.
     return (((nowMs - this.madeMs) | 0) - this.entries[this.start(number) + E_REPLIED_MS]!) | 0;
   }
 }

@@ -39,7 +39,7 @@ export interface RpcUdpClientOptions {
 const DEFAULT_TIMEOUT_MS = 30_000;
 /** Calls that have to be sent again within this time are sent together. */
 const GRAIN_MS = 10;
-/** Calls are written one behind the other into one piece of memory, until it is nearly full. */
+/** Calls are written one after the other into one piece of memory, until it is nearly full. */
 const SLAB_BYTES = 16 * 1024;
 const SLAB_FULL_BYTES = 12 * 1024;
 

@@ -65,7 +65,7 @@ function codecEntry(name: string, codec: Printable, { isInCircle }: EmitContext)
     : [`${name}: `, codec];
 }
 
-/** Several arguments are encoded one behind the other, like the fields of a struct (RFC 5531 §12.3 (6)). */
+/** Several arguments are encoded one after the other, like the fields of a struct (RFC 5531 §12.3 (6)). */
 function emitArgs(procedure: ProcedureModel, context: EmitContext): Printable[] {
   if (procedure.args.length < 2) return [];
   const { names, imports } = context;

@@ -185,7 +185,7 @@ export class Names {
   }
 
   /**
-   * Procedures of two versions may have one name (RFC 5531 §12.3 (3)): then the version goes behind, as in C.
+   * Procedures of two versions may have one name (RFC 5531 §12.3 (3)): then the version is appended, as in C.
    */
   private procedureConstants(versions: readonly VersionModel[]): Map<ProcedureModel, string> {
     const isRepeated = repeated(versions.flatMap((version) => version.procedures));
@@ -325,7 +325,7 @@ function repeated<Item extends { readonly name: string }>(items: readonly Item[]
  */
 function methodPrefixes(program: ProgramModel): (version: VersionModel) => string {
   const all = program.versions.flatMap((version) => version.procedures.map((procedure) => procedure.name));
-  // With an underscore behind it, program CALC shares CALC_ with its procedure CALC_ADD.
+  // With an underscore after it, program CALC shares CALC_ with its procedure CALC_ADD.
   const ofProgram = commonPrefix([...all, `${program.name}_PROGRAM`]);
   return ({ procedures }) =>
     procedures.length > 1 ? commonPrefix(procedures.map((procedure) => procedure.name)) : ofProgram;

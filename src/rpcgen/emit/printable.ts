@@ -20,7 +20,7 @@ interface Line {
   readonly flat: string | undefined;
 }
 
-/** Text that is there only when the group is broken, such as the comma behind the last element. */
+/** Text that is there only when the group is broken, such as the comma after the last element. */
 interface WhenBroken {
   readonly kind: "when broken";
   readonly text: string;
@@ -53,7 +53,7 @@ export function join(separator: Printable, items: readonly Printable[]): Printab
 }
 
 /**
- * `open`, the items with a separator, `close`: on one line, or an item a line with a separator behind each.
+ * `open`, the items with a separator, `close`: on one line, or an item a line with a separator after each.
  */
 function enclosed(
   open: string,

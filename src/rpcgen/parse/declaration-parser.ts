@@ -142,8 +142,8 @@ export abstract class DeclarationParser {
   /**
    * [ "unsigned" ] "int" | [ "unsigned" ] "hyper"
    *
-   * rpcgen also takes `unsigned` alone, and behind it or instead of it `char`, `short` and `long`, the latter
-   * two and `hyper` with an `int` behind them. On the wire `char`, `short` and `long` are an `int`. `long
+   * rpcgen also takes `unsigned` alone, and after it or instead of it `char`, `short` and `long`, the latter
+   * two and `hyper` with an `int` after them. On the wire `char`, `short` and `long` are an `int`. `long
    * long` is not rpcgen's.
    */
   private integer(): TypeSpecifier {

@@ -139,9 +139,7 @@ class RpcParser extends XdrParser {
     return args.length === 1 ? args.map(withoutPointer) : args;
   }
 
-  /**
-   * type-specifier; rpcgen also takes "string" with or without a bound, a "*" behind the type, and a name.
-   */
+  /** type-specifier; rpcgen also takes "string" with or without a bound, a "*" after the type, and a name. */
   private argument(): ArgumentDeclaration {
     const { cursor } = this;
     const first = cursor.current;

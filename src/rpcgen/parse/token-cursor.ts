@@ -24,7 +24,7 @@ const DEFINITION_STARTS: ReadonlySet<TokenKind> = new Set([
   "union",
 ]);
 
-/** Walks over the tokens, hands out the comments, and finds the next definition behind an error. */
+/** Walks over the tokens, hands out the comments, and finds the next definition after an error. */
 export class TokenCursor {
   private readonly tokens: readonly Token[];
   private readonly headComments: readonly Comment[];
@@ -48,7 +48,7 @@ export class TokenCursor {
     return this.tokens[this.index]!;
   }
 
-  /** The token behind the current one. */
+  /** The token after the current one. */
   get next(): Token {
     return this.tokens[Math.min(this.index + 1, this.tokens.length - 1)]!;
   }
@@ -146,7 +146,7 @@ export class TokenCursor {
   }
 
   /**
-   * Goes to where the next definition seems to begin: behind the `;` of this one, or at a keyword in column
+   * Goes to where the next definition seems to begin: after the `;` of this one, or at a keyword in column
    * 1. Whatever names are passed by may have been defined there.
    * @param isInBraces  whether a brace that ends nothing of this definition ends what is around it
    */
@@ -185,7 +185,7 @@ export class TokenCursor {
     return this.claim(commentsAbove(comments, line, span.source, (comment) => !this.claimed.has(comment)));
   }
 
-  /** The comment behind the last token on its line, and those right below that begin in the same column. */
+  /** The comment after the last token on its line, and those right below that begin in the same column. */
   trailingDoc(): Doc {
     const { current, previous } = this;
     const inside = previous.comments.filter(

@@ -49,7 +49,7 @@ export class XdrParser extends DeclarationParser {
         if (!this.namespaceBoundary() && !this.packageName()) definitions.push(this.definition());
       } catch (error) {
         if (!(error instanceof SyntaxFailure)) throw error;
-        // A ";" too many is an error of its own, and the next definition begins right behind it.
+        // A ";" too many is an error of its own, and the next definition begins right after it.
         const isStray = cursor.current === start && cursor.advance().kind === ";";
         if (!isStray) cursor.recover(this.openNamespaces.length > 0);
       }
@@ -61,7 +61,7 @@ export class XdrParser extends DeclarationParser {
 
   /**
    * `namespace a::b {` and its `}`, which other compilers know.
-   * @returns whether one of these was there, which is then behind
+   * @returns whether one of these was found and consumed
    */
   private namespaceBoundary(): boolean {
     const { cursor } = this;
@@ -92,7 +92,7 @@ export class XdrParser extends DeclarationParser {
   /**
    * `package "path";`, which go-xdr writes. With a bare name it is the language of rxgen, which is another
    * one.
-   * @returns whether it was there, and is behind
+   * @returns whether it was found and consumed
    */
   private packageName(): boolean {
     const { cursor } = this;
@@ -211,7 +211,7 @@ export class XdrParser extends DeclarationParser {
   /**
    * enum-body: "{" ( identifier "=" value ) ( "," identifier "=" value )* "}"
    *
-   * rpcgen also takes members without a value; some compilers a comma behind the last one.
+   * rpcgen also takes members without a value; some compilers a comma after the last one.
    */
   private enumBody(keyword: Token): EnumType {
     const { cursor } = this;
@@ -227,7 +227,7 @@ export class XdrParser extends DeclarationParser {
     return { kind: "enum", members, doc: openDoc, span: cursor.spanFrom(keyword) };
   }
 
-  /** identifier [ "=" value ], and the comma behind it. */
+  /** identifier [ "=" value ], and the comma after it. */
   private enumMember(): EnumMember {
     const { cursor } = this;
     const doc = cursor.leadingDoc();

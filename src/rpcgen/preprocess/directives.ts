@@ -23,7 +23,7 @@ interface DirectiveLine {
   /** `#` and the name of the directive. */
   readonly head: Span;
   readonly name: string;
-  /** What stands behind the name. */
+  /** What follows the name. */
   readonly lexer: Lexer;
   readonly commentsAbove: readonly Comment[];
 }

@@ -6,7 +6,7 @@ import { inPlaceOf, substituted } from "./substitution.ts";
 /** How deep uses of macros may stand in the arguments of others. */
 const DEPTH_MAX = 200;
 
-/** What stands behind the name of a macro, where its arguments may be. */
+/** What follows the name of a macro, where its arguments may be. */
 export interface Following {
   /** Whether a parenthesis is next. */
   readonly opens: () => boolean;
@@ -124,7 +124,7 @@ export class Expansion {
     });
   }
 
-  /** An argument with its macros replaced, of which none goes on behind it. */
+  /** An argument with its macros replaced, of which none continues after it. */
   private argument(tokens: readonly Token[]): Token[] {
     const { host, depth, active } = this;
     if (depth === DEPTH_MAX) host.spend(Number.POSITIVE_INFINITY);

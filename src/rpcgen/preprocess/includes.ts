@@ -5,9 +5,7 @@ import type { Macros } from "./macros.ts";
 export interface IncludeRequest {
   readonly name: string;
   readonly isQuoted: boolean;
-  /**
-   * Whether only the directories behind that of the including file count, as for `#include_next` of GNU C.
-   */
+  /** Whether only the directories after that of the including file count, as for `#include_next` of GNU C. */
   readonly isNext: boolean;
   readonly from: Source;
 }

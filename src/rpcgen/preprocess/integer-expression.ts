@@ -67,7 +67,7 @@ export function evaluate(tokens: readonly Token[], line: Span, valueOfName: Valu
   return new Expression(tokens, line, valueOfName, false).result().value;
 }
 
-/** Whether what stands behind `#if` holds, to which `-1 > 0u` does. For the rest see {@link evaluate}. */
+/** Whether what follows `#if` holds, to which `-1 > 0u` does. For the rest see {@link evaluate}. */
 export function holds(tokens: readonly Token[], line: Span, valueOfName: ValueOfName): boolean {
   return isTrue(new Expression(tokens, line, valueOfName, true).result());
 }
@@ -186,7 +186,7 @@ class Expression {
   }
 }
 
-/** The lexer takes a sign for a part of the number behind it; here it is an operator. */
+/** The lexer takes a sign for a part of the number after it; here it is an operator. */
 function withoutSign(token: Token): Token[] {
   if (token.kind !== "number" || !token.text.startsWith("-")) return [token];
   return [

@@ -8,7 +8,7 @@ const DEFINE = /^%\s*#\s*define\s/;
 /** One that only gives a type that is written in words another name. */
 const TYPEDEF = /^%\s*typedef\s[\w\s]+;\s*$/;
 const INCLUDE = /^%\s*#\s*include\s/;
-/** Texts, characters and comments of C. Only the beginning of a comment: it goes on behind the line. */
+/** Texts, characters and comments of C. Only the beginning of a comment: it continues after the line. */
 const OPAQUE = /"(?:\\[\s\S]|[^"\\])*"|'(?:\\[\s\S]|[^'\\])*'|\/\/.*|\/\*(?:[\s\S]*?\*\/)?/g;
 
 /** The lines that begin with `%`, which rpcgen copies to the C code that it makes. */
@@ -82,7 +82,7 @@ export class CLines {
   }
 }
 
-/** Whether a comment begins in a line of C and goes on behind it. */
+/** Whether a comment begins in a line of C and continues after it. */
 function opensComment(text: string): boolean {
   for (const [part] of text.matchAll(OPAQUE)) if (part === "/*") return true;
   return false;

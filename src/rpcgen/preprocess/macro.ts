@@ -30,7 +30,7 @@ export interface Macro {
 }
 
 /**
- * Reads what stands behind the name in a `#define`. @returns undefined when that makes no macro, which is
+ * Reads what follows the name in a `#define`. @returns undefined when that makes no macro, which is
  * reported
  */
 export function macroOf(

@@ -88,7 +88,7 @@ export class Macros {
   private replaced(use: Token, { origin }: Macro, following: Following): Token[] {
     const { source, start } = use.span;
     return new Expansion(this.hostFor(use), following).run([use]).map((token): Token => {
-      // What is written behind the name is an argument: macros are defined before they are used.
+      // What is written after the name is an argument: macros are defined before they are used.
       const isArgument = token.span.source === source && token.span.start > start;
       const { span, line, column } = isArgument ? token : use;
       const { kind, text, isApart } = token;

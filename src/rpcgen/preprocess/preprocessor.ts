@@ -165,7 +165,7 @@ class Preprocessor {
   }
 }
 
-/** What stands behind the name of a macro, up to the next line that is for the preprocessor or for C. */
+/** What follows the name of a macro, up to the next line that is for the preprocessor or for C. */
 function argumentsIn(lexer: Lexer): Following {
   return {
     opens: () => lexer.skipBlanks() && lexer.startsWith("("),

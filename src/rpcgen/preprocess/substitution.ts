@@ -76,7 +76,7 @@ function quoted(tokens: readonly Token[]): string {
   return `"${words.join("")}"`;
 }
 
-/** `##`: the last token before it and the first one behind it are one. */
+/** `##`: the last token before it and the first one after it are one. */
 function glued(
   before: readonly Token[],
   behind: readonly Token[],

@@ -176,7 +176,7 @@ const ALONE: UnitHost = {
   reportMissing: () => {},
 };
 
-/** Made anew for each file that uses it: the model that comes out is part of that file. */
+/** Made again for each file that uses it: the model that comes out is part of that file. */
 function ofRpcHeader(name: string): DefinitionModel | undefined {
   const text = RPC_HEADER.get(name);
   if (text === undefined) return undefined;

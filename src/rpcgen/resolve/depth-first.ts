@@ -7,7 +7,7 @@
 export type Next<Node> = (node: Node) => readonly Node[];
 
 /**
- * All nodes that `roots` lead to, each behind those that it leads to, but for the circles.
+ * All nodes that `roots` lead to, each after those that it leads to, but for the circles.
  *
  * @param onCycle  called for each way back to where the walk came from: with the nodes on the way from a
  *   root, and the place among them of the one that the last of them leads to

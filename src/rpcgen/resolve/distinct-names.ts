@@ -1,7 +1,7 @@
-/** How many underscores stand behind a name at most to make it another one. */
+/** How many underscores follow a name at most to make it another one. */
 const UNDERSCORES_MAX = 3;
 
-/** Hands out names that differ from each other and from `unsafe`, by underscores or a number behind. */
+/** Hands out names that differ from each other and from `unsafe`, by appending underscores or a number. */
 export class NameSpace {
   private readonly taken: Set<string>;
   private readonly outer: NameSpace | undefined;

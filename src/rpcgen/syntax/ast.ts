@@ -91,7 +91,7 @@ export interface EnumMember {
 export interface EnumType {
   readonly kind: "enum";
   readonly members: readonly EnumMember[];
-  /** Of the comment behind the opening brace. */
+  /** Of the comment after the opening brace. */
   readonly doc: Doc;
   readonly span: Span;
 }
@@ -99,7 +99,7 @@ export interface EnumType {
 export interface StructType {
   readonly kind: "struct";
   readonly fields: readonly Declaration[];
-  /** Of the comment behind the opening brace. */
+  /** Of the comment after the opening brace. */
   readonly doc: Doc;
   readonly span: Span;
 }
@@ -120,7 +120,7 @@ export interface UnionType {
   readonly discriminant: NamedDeclaration;
   readonly cases: readonly CaseSpec[];
   readonly otherwise: DefaultSpec | undefined;
-  /** Of the comment behind the opening brace. */
+  /** Of the comment after the opening brace. */
   readonly doc: Doc;
   readonly span: Span;
 }

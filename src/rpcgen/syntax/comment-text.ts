@@ -52,7 +52,7 @@ function linesOf(text: string): string[] {
   return wanted.at(-1) === "" ? wanted.slice(0, -1) : wanted;
 }
 
-/** Of a comment behind two slashes, which may hold what would end a comment of the other kind. */
+/** Of a comment after two slashes, which may hold what would end a comment of the other kind. */
 function lineOf(text: string): string[] {
   const line = text
     .replace(/^\/+ ?/, "")

@@ -4,14 +4,14 @@ import { numberProblem, numberValue } from "./literals.ts";
 import { type CDefine, type Comment, isKeyword, isPunctuation, type Token, type TokenKind } from "./token.ts";
 
 const WHITE_SPACE = /[ \t\r\n\f\v]+/y;
-/** A line that goes on in the next one; as for GNU C, also with blanks behind the backslash. */
+/** A line that goes on in the next one; as for GNU C, also with blanks after the backslash. */
 const SPLICE = /\\[ \t]*\r?\n/y;
 const LINE_COMMENT = /\/\/(?:\\[ \t]*\r?\n|[^\n])*/y;
 const SPLICED = /\\[ \t]*\r?$/;
 const SPLICES = /\\[ \t]*\r?\n/g;
 /** A word may go on in the next line. */
 const WORD = /[A-Za-z_][A-Za-z0-9_]*(?:(?:\\[ \t]*\r?\n)+[A-Za-z0-9_]+)*/y;
-/** Takes the letters behind a number too, so that `12ab` is one mistake and not two tokens. */
+/** Takes the letters after a number too, so that `12ab` is one mistake and not two tokens. */
 const NUMBER_LIKE = /-?[0-9][A-Za-z0-9_]*(?:(?:\\[ \t]*\r?\n)+[A-Za-z0-9_]+)*/y;
 /** What only the expressions of the preprocessor have; the longest first. */
 const OPERATOR = /\.\.\.|##|<<|>>|<=|>=|==|!=|&&|\|\||./suy;
@@ -28,7 +28,7 @@ export type LexerMode = "text" | "line";
 
 /**
  * Splits a text into tokens (RFC 4506 §6.2), one at a time. It knows nothing of lines for the preprocessor,
- * but where lines begin and end. What is no token is reported, and reading goes on behind it.
+ * but where lines begin and end. What is no token is reported, and reading continues after it.
  */
 export class Lexer {
   readonly source: Source;
@@ -79,7 +79,7 @@ export class Lexer {
     return comments;
   }
 
-  /** The token that is next, behind blanks; undefined when something else is there, which is then behind. */
+  /** The next token, skipping blanks; undefined if something else was found and consumed. */
   token(): Token | undefined {
     const word = this.take(WORD);
     if (word !== undefined) return this.word(this.unspliced(word), word.length);
@@ -138,7 +138,7 @@ export class Lexer {
     } while (this.startsWith("/") && !this.startsWith("/*") && !this.startsWith("//"));
   }
 
-  /** Behind the comment that begins at `start`; undefined if it has no end. */
+  /** The offset just past the comment that begins at `start`; undefined if it has no end. */
   private commentEnd(start: number): number | undefined {
     const found = this.text.indexOf("*/", start + 2);
     return found === -1 || found + 2 > this.end ? undefined : found + 2;

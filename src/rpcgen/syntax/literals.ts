@@ -8,7 +8,7 @@ const INTMAX_MAX = 2n ** 63n - 1n;
 /** How many digits a number may have. What is computed of longer ones would take time. */
 const DIGITS_MAX = 1000;
 
-/** The simple escapes of C: what stands behind the backslash, and its code. */
+/** The simple escapes of C: what follows the backslash, and its code. */
 const ESCAPES: ReadonlyMap<string, number> = new Map([
   ["a", 7],
   ["b", 8],

@@ -28,7 +28,7 @@ export async function accessAdd(
   await told(context, `${who} ${denied ? "may not" : "may"} ${granted.map(rightText).join(", ")}`);
 }
 
-/** Takes rights and denials back: those that are named, or all of somebody. */
+/** Revokes the named rights and denials, or all those of a user or group. */
 export async function accessRevoke(
   context: CommandContext,
   who: string,
@@ -114,7 +114,7 @@ function mayOf(text: string): number {
   );
 }
 
-/** One for keys and one for the cluster, where both are named. */
+/** One right for keys and one for the cluster, if both are named. */
 function rightsOf(
   { options }: CommandContext,
   wish: {

@@ -29,7 +29,7 @@ export async function elect(
   else throw new CommandFailure(ExitCode.LOCK_LOST, (office.signal.reason as Error).message);
 }
 
-/** @param isOnce  only who leads now */
+/** @param isOnce  print only the current leader */
 export async function observe(
   { io, options, connect }: CommandContext,
   name: string,

@@ -14,7 +14,7 @@ export async function leaseGrant({ io, options, connect }: CommandContext, ttlMs
   await io.stdout.write(text);
 }
 
-/** @param keeps  again and again, until the user ends the program */
+/** @param keeps  keep renewing until the user ends the program */
 export async function leaseRenew(
   { io, connect }: CommandContext,
   ids: readonly string[],

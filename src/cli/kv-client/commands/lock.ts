@@ -13,8 +13,8 @@ export interface LockCommandOptions {
 }
 
 /**
- * Runs a command while it holds a lock, and ends as that does.
- * @param names  of the lock: one
+ * Runs a command while holding a lock, and exits with the command's exit code.
+ * @param names  must hold exactly one lock name
  */
 export async function lock(
   context: CommandContext,
@@ -46,7 +46,7 @@ export async function lock(
   }
 }
 
-/** As shells have it: 128 and the number of the signal. */
+/** The shell convention: 128 plus the signal number. */
 const INTERRUPTED = 128 + constants.signals.SIGINT;
 
 /** @returns the exit code of the command */
@@ -57,7 +57,7 @@ async function runHeld(
 ): Promise<number> {
   const { ticket, place } = held;
   const env = { ...process.env, SUNDIAL_TICKET: String(ticket), SUNDIAL_PLACE: formatData(place, hex) };
-  // What a command has started ends with it. In a terminal that would take the keyboard from it.
+  // A process group lets us stop the command's children too, but would cut the command off from a terminal.
   const isGroup = !process.stdin.isTTY;
   const child = spawn(file!, args, { env, stdio: "inherit", detached: isGroup });
   const ended = new Promise<number>((resolve, reject) => {

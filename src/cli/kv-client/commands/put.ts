@@ -12,7 +12,7 @@ export interface PutOptions {
   readonly ifAbsent?: boolean;
   /** The id of a lease. */
   readonly lease?: string;
-  /** The key is to go away after so long, in milliseconds. */
+  /** The key expires after this many milliseconds. */
   readonly ttl?: number;
   /** How long to wait until all servers have the write, in milliseconds; false: do not ask. */
   readonly wait: number | false;

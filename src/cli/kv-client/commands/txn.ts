@@ -12,7 +12,7 @@ import { pairJson } from "../pair-views.ts";
 import { type AnyTransaction, type Operation, TransactionText } from "../txn/statements.ts";
 import { textOfFile, wordsOf } from "../txn/words.ts";
 
-/** Of an operation of the branch that was carried out, but for puts: they have nothing to say. */
+/** The result of an operation in the executed branch. Puts have no result. */
 interface Told {
   readonly operation: Operation;
   readonly result: unknown;
@@ -60,7 +60,7 @@ export async function txn(context: CommandContext, file: string | undefined): Pr
   if (output !== "json") for (const one of told) await tellOfMore(context, one);
 }
 
-/** What is left out must not look as if it were not there. */
+/** Warns about a truncated result, so that omitted keys are not mistaken for missing ones. */
 async function tellOfMore({ io, options }: CommandContext, { operation, result }: Told): Promise<void> {
   if (operation.kind !== "range" || !(result as KvTransactionRange).more) return;
   const from = quoteData(Buffer.from(operation.key), options.hex);
@@ -70,7 +70,7 @@ async function tellOfMore({ io, options }: CommandContext, { operation, result }
   );
 }
 
-/** A key and what it is, or how many keys there were. */
+/** A key and its value, or a count of keys. */
 function linesOf({ operation: { kind, key }, result }: Told, isHex: boolean): string[] {
   const line = (what: Uint8Array, text: string): string =>
     `${formatData(Buffer.from(what), isHex)}\t${text}\n`;

@@ -10,10 +10,10 @@ export interface Condition extends Place {
   readonly addTo: (txn: AnyTransaction) => void;
 }
 
-/** What gives a result, and which. */
+/** An operation that produces a result. */
 export interface Operation {
   readonly kind: "put" | "putNumbered" | "del" | "delSpan" | "add" | "get" | "range";
-  /** Of a span, where it begins. */
+  /** For a span, its start. */
   readonly key: Uint8Array;
   readonly addTo: (txn: AnyTransaction) => void;
 }

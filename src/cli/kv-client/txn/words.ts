@@ -1,7 +1,7 @@
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { parseData } from "../data-text.ts";
 
-/** Where something stands in a text, from 1 on; columns count characters. */
+/** A position in a text, counted from 1; columns count characters. */
 export interface Place {
   readonly line: number;
   readonly column: number;
