@@ -66,7 +66,7 @@ export function lockOf(place: Uint8Array): Uint8Array {
 
 function unfitId(lease: Uint8Array): Problem | undefined {
   if (lease.some((byte) => byte !== 0)) return undefined;
-  return refusal(KvStatus.KV_INVALID, "eight zero bytes are no lease: draw eight random ones");
+  return refusal(KvStatus.KV_INVALID, "a lease id cannot be all zeros: use eight random bytes");
 }
 
 function unfitTtl(ttlMs: number): Problem | undefined {

@@ -31,7 +31,7 @@ export function statusText(status: KvStatus): string {
     case KvStatus.KV_FUTURE_REVISION:
       return "the store has not reached that revision";
     case KvStatus.KV_UNSAFE:
-      return "the cluster could lose its majority by it";
+      return "the change could cost the cluster its majority";
     case KvStatus.KV_COMPACTED:
       return "history was compacted: that revision cannot be read any more";
     case KvStatus.KV_GONE:

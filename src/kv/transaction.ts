@@ -96,7 +96,7 @@ function unfitCheck(check: KvCheck): string | undefined {
 
 function unfitLease({ relation, value }: KvCheck): string | undefined {
   if (relation !== KvRelation.KV_EQUAL && relation !== KvRelation.KV_NOT_EQUAL)
-    return "a lease is equal to another one or not, and never less";
+    return "leases can only be compared as equal or not equal";
   return value.length === 0 || value.length === LEASE_BYTES ? undefined : "a lease has eight bytes";
 }
 
@@ -109,7 +109,7 @@ function unfitOp(op: KvOp): string | undefined {
   if (kind === KvOpKind.KV_OP_PUT_NUMBERED && op.key.length > KV_KEY_MAX - NUMBER_DIGITS)
     return "there is no room for a number in the key";
   if (!isOfSpan(members)) return unfitKey(op);
-  if (number < 0) return "so many keys cannot be";
+  if (number < 0) return "the number of keys cannot be negative";
   return kind === KvOpKind.KV_OP_DELETE_SPAN && end.length === 0
     ? "name the end of the keys that are to be deleted"
     : undefined;

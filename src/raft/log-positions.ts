@@ -106,7 +106,7 @@ export class LogPositions {
     if (index < this.first) return;
     invariant(
       index <= this.lastIndex,
-      `cannot discard up to ${index}, behind the last entry ${this.lastIndex}`,
+      `cannot discard up to ${index}, past the last entry ${this.lastIndex}`,
     );
     const run = this.runOf(index);
     this.runs.splice(0, run + 1, { term: this.runs[run]!.term, firstIndex: index });

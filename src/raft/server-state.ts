@@ -171,7 +171,7 @@ export class ServerState {
   commitThrough(index: LogIndex): void {
     invariant(
       index <= this.log.lastIndex,
-      `commit index ${index} is behind the end of the log, ${this.log.lastIndex}`,
+      `commit index ${index} is past the end of the log, ${this.log.lastIndex}`,
     );
     if (index > this.commitIndex) this.commitIndex = index;
   }

@@ -96,7 +96,7 @@ test("what cannot be made is said, with what to do", async () => {
   assert.match(await refused(2, home, "client", "alice"), /ca.crt cannot be read.*kv_client cert ca makes/);
   await made(home, "ca");
   assert.match(await refused(2, home, "server", "db1:9001"), /without its port/);
-  assert.match(await refused(2, home, "server", "*.example.com"), /is no host/);
+  assert.match(await refused(2, home, "server", "*.example.com"), /is not a host/);
   assert.match(await refused(2, home, "client", "../alice"), /cannot be a name/);
   assert.match(await refused(2, home, "client", "a/b"), /cannot be a name/);
 });

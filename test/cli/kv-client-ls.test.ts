@@ -106,8 +106,8 @@ test("in a cluster that is being upgraded, a server that knows lists is found", 
 test("what makes no sense is wrong usage", async () => {
   const cluster = new FakeCluster(1);
   for (const [args, problem] of [
-    [["ls", "--separator="], /--separator: it is one byte/],
-    [["ls", "--separator=::"], /--separator: it is one byte/],
+    [["ls", "--separator="], /--separator: must be one byte/],
+    [["ls", "--separator=::"], /--separator: must be one byte/],
     [["ls", "--limit=0"], /Write a whole number, 1 or more/],
     [["count", "a", "--prefix=b"], /give either START and END or --prefix/],
   ] as const) {

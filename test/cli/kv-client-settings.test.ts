@@ -60,7 +60,7 @@ test("what is wrong is named, with the right form, and nothing is changed", asyn
   for (const [typed, told] of [
     ["quotas=8GiB", `there is no setting "quotas"; ${names}`],
     ["8GiB", `there is no setting "8GiB"; ${names}`],
-    ["quota", "write a value behind quota, as in quota=none"],
+    ["quota", "write a value after quota, as in quota=none"],
     ["quota=8589934592", `quota=8589934592: ${size}`],
     ["quota=8G", `quota=8G: ${size}`],
     ["quota=-1GiB", `quota=-1GiB: ${size}`],

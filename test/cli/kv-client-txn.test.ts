@@ -62,24 +62,24 @@ test("a mistake is named with its line and column, and nothing is sent", async (
       '2:3: there is no command "puts"; there are if, else, put, del, add, get and range',
     ],
     ["put a", "1:1: write: put KEY VALUE"],
-    ["put a Hello World", "1:13: there is a word too many; what has spaces stands in quotes"],
-    ['put a "Hello', '1:7: a " is missing, or a space behind it'],
+    ["put a Hello World", "1:13: there is one word too many; quote text that contains spaces"],
+    ['put a "Hello', '1:7: a " is missing, or a space after it'],
     ['put "\u{1f600}" "a\\q"', "1:9: \\q means nothing; write \\\\ for a backslash"],
     [
       "if a",
       "1:1: write: if KEY = VALUE, !=, <, <=, > or >=; if KEY exists; if KEY missing; if KEY revision N; or if KEY lease LEASE",
     ],
-    ["if a < b", '1:8: "b" is no whole number'],
+    ["if a < b", '1:8: "b" is not a whole number'],
     [
       "if a == b",
       "1:6: write: if KEY = VALUE, !=, <, <=, > or >=; if KEY exists; if KEY missing; if KEY revision N; or if KEY lease LEASE",
     ],
-    ["if a > 9007199254740991", "1:8: no number in a key is beyond that"],
+    ["if a > 9007199254740991", "1:8: this is beyond the range of numbers that a key can hold"],
     ["put a 1\nif a = 1", "2:1: conditions come first; a second branch begins with else"],
     ["put a 1\nelse\nput b 1", "2:1: there is no if before this else, so it would never be done"],
     ["del --prefix", "1:1: write: del --prefix PREFIX or del --range START END"],
     ['del --prefix ""', "1:14: this is empty: name the keys that are meant"],
-    ["add n 1.5", '1:7: "1.5" is no whole number'],
+    ["add n 1.5", '1:7: "1.5" is not a whole number'],
     ["# nothing\n", "1:1: there is nothing to do; the commands are if, else, put, del, add, get and range"],
     [
       Buffer.from("put a \xff", "latin1"),
@@ -167,7 +167,7 @@ test("incr adds, also less than nothing, and prints the sum", async () => {
   await runKvClient(cluster, ["put", "t", "text"]);
   const refused = await runKvClient(cluster, ["incr", "t"]);
   assert.is(refused.exitCode, 4);
-  assert.match(refused.stderr, /the value of "t" is no whole number/);
+  assert.match(refused.stderr, /the value of "t" is not a whole number/);
   assert.is((await runKvClient(cluster, ["incr", "n", "many"])).exitCode, 2);
 });
 

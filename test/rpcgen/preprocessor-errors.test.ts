@@ -217,14 +217,14 @@ test("#if, #elif, #else and #endif belong together, in one file", () => {
       #endif
       ^^^^^^
 
-      test.x:6:1: this #else comes behind the #else of its #if
+      test.x:6:1: this #else comes after the #else of its #if
       #else
       ^^^^^
       test.x:5:1: its #else is here
       #else
       ^^^^^
 
-      test.x:7:1: this #elif comes behind the #else of its #if
+      test.x:7:1: this #elif comes after the #else of its #if
       #elif 1
       ^^^^^
       test.x:5:1: its #else is here

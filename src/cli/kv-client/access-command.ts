@@ -8,7 +8,7 @@ export function addAccess(program: Command, run: Runner): void {
     .command("access")
     .summary("Show or change who may do what.")
     .description(
-      "Show or change who may do what. WHO is user:NAME or group:NAME, as certificates say it; RIGHTS are read, write and admin, with commas between them; PREFIX is what keys begin with, '' for all. Before the first grant everybody with a certificate may do everything.",
+      "Show or change who may do what. WHO is user:NAME or group:NAME, as named in certificates; RIGHTS is a comma-separated list of read, write and admin; PREFIX is a key prefix, or '' for all keys. Before the first grant everybody with a certificate may do everything.",
     );
   const add = (name: string, summary: string, denied: boolean): void => {
     access
@@ -21,11 +21,11 @@ export function addAccess(program: Command, run: Runner): void {
         },
       );
   };
-  add("grant", "Let somebody do something. The first grant must be one of admin.", false);
-  add("deny", "Forbid somebody something, whatever else is granted.", true);
+  add("grant", "Grant rights to a user or group. The first grant must be admin.", false);
+  add("deny", "Deny rights to a user or group, overriding any grant.", true);
   access
     .command("revoke <who> [rights] [prefix]")
-    .description("Take back what was granted or denied.")
+    .description("Remove a grant or a denial.")
     .action(
       async (
         who: string,
@@ -47,8 +47,8 @@ export function addAccess(program: Command, run: Runner): void {
     });
   access
     .command("test <who> <rights> [key]")
-    .description("Say whether somebody may do something with a key, or with all. Exit code 1: no.")
-    .option("--group <name>", "a user's group; several: once for each", gathered)
+    .description("Check whether a user or group has rights to a key, or to all keys. Exit code 1 if not.")
+    .option("--group <name>", "a user's group; may be repeated", gathered)
     .action(
       async (
         who: string,

@@ -11,7 +11,7 @@ export function addCert(program: Command, run: Runner): void {
   const cert = program
     .command("cert")
     .summary("Make or show certificates.")
-    .description("Make or show the certificates by which servers and their users know each other.");
+    .description("Make or show the certificates that identify servers and users.");
   const withDays = (command: Command, days: number): Command =>
     command.option("--days <number>", "how long it is valid", integerParser(1, DAYS_MAX), days);
   withDays(cert.command("ca"), AUTHORITY_DAYS)
@@ -24,7 +24,7 @@ export function addCert(program: Command, run: Runner): void {
   withDays(cert.command("server <host...>"), DAYS)
     .summary("Make a directory of certificates for a server.")
     .description(
-      "Make a directory of certificates for a server, with all names and addresses that it is called by. Do it again to renew them.",
+      "Make a directory of certificates for a server, with all names and addresses at which it is reached. Run it again to renew them.",
     )
     .action(async (hosts: string[], options: CertOptions, command: Command) => {
       const { certServer } = await import("./commands/cert.ts");
@@ -33,9 +33,9 @@ export function addCert(program: Command, run: Runner): void {
   withDays(cert.command("client <name>"), DAYS)
     .summary("Make a directory of certificates for a user.")
     .description(
-      "Make a directory of certificates for a user, by which servers know who calls. Do it again to renew them.",
+      "Make a directory of certificates for a user, which identify the user to servers. Run it again to renew them.",
     )
-    .option("--group <name>", "the user belongs to it; several: once for each", gathered)
+    .option("--group <name>", "a group of the user; may be repeated", gathered)
     .action(async (name: string, options: CertClientOptions, command: Command) => {
       const { certClient } = await import("./commands/cert.ts");
       await run(command, (context) => certClient(context, name, options));
@@ -43,7 +43,7 @@ export function addCert(program: Command, run: Runner): void {
   cert
     .command("show")
     .summary("Print all certificates, and what is wrong.")
-    .description("Print all certificates, until when each is valid, and what is wrong with it.")
+    .description("Print all certificates, with their expiry dates and any problems.")
     .action(async (_options: object, command: Command) => {
       const { certShow } = await import("./commands/cert-show.ts");
       await run(command, certShow);

@@ -11,9 +11,14 @@ export function addDel(program: Command, run: Runner): void {
     .aliases(["rm", "delete"])
     .usage("[options] (<key> | --prefix <prefix> | --range <start> <end>)")
     .description("Delete a key, or many at once.")
-    .addOption(new Option("--prefix <prefix>", "all keys that begin so").conflicts(["range", "ifRevision"]))
     .addOption(
-      new Option("--range", "all keys from start up to, without, end").conflicts(["prefix", "ifRevision"]),
+      new Option("--prefix <prefix>", "all keys with this prefix").conflicts(["range", "ifRevision"]),
+    )
+    .addOption(
+      new Option("--range", "all keys from START up to but not including END").conflicts([
+        "prefix",
+        "ifRevision",
+      ]),
     )
     .addOption(ifRevisionOption())
     .action(async (keys: string[], options: DelOptions, command: Command) => {
@@ -27,7 +32,7 @@ export function addIncr(program: Command, run: Runner): void {
     .command("incr <key>")
     .description("Add to the number in a key, and print the sum.")
     .addArgument(
-      new Argument("[number]", "what to add; less than 0 takes away").argParser(parseNumber).default(1),
+      new Argument("[number]", "the amount to add; may be negative").argParser(parseNumber).default(1),
     )
     .action(async (key: string, number: number, _options: object, command: Command) => {
       const { incr } = await import("./commands/incr.ts");
@@ -63,13 +68,13 @@ Example:
 Conditions:
   if KEY = VALUE       also !=       if KEY exists       if KEY missing
   if KEY < NUMBER      also <= > >=  if KEY revision N   it was last changed by this revision
-  if KEY lease LEASE   it goes away with this lease
+  if KEY lease LEASE   the key is bound to this lease
 
 Commands:
   put KEY VALUE        get KEY       del KEY             add KEY [NUMBER]
   range --prefix PREFIX              del --prefix PREFIX
   range --range START END            del --range START END
-  put --numbered KEY VALUE           a new key: KEY and 16 hex digits that are greater than all before
+  put --numbered KEY VALUE           a new key: KEY followed by an increasing number in 16 hex digits
 
 What has spaces stands in quotes, in which \\n, \\t, \\", \\\\ and \\xff stand for what cannot be written.
 

@@ -16,12 +16,12 @@ export function addLock(program: Command, run: Runner): void {
     .usage("[options] <name> -- <command...>")
     .summary("Run a command while a lock is held.")
     .description(
-      "Wait for a lock, run a command while it is held, and give it back. The command finds its ticket in SUNDIAL_TICKET, a number that is higher for each who holds the lock: what it changes has to refuse a lower one than it has seen. In this store, let transactions check that the key in SUNDIAL_PLACE is there. If the lock is lost, the command is ended.",
+      "Wait for a lock, run a command, and release the lock. SUNDIAL_TICKET gives the command its ticket, a number that increases with each holder: any resource that the command changes must reject tickets lower than the highest it has seen. Within this store, have transactions check that the key in SUNDIAL_PLACE exists. If the lock is lost, the command is ended.",
     )
-    .addOption(ttlOption("how long the others wait for a holder who is not heard of"))
+    .addOption(ttlOption("how long the others wait for a holder that has gone silent"))
     .option(
       "--wait <time>",
-      "how long to wait for it; 0: not at all (default: for as long as it takes)",
+      "how long to wait for the lock; 0: not at all (default: no time limit)",
       waitParser,
     )
     .action(async (name: string, words: string[], options: LockCommandOptions, command: Command) => {
@@ -37,9 +37,9 @@ export function addElect(program: Command, run: Runner): void {
     .command("elect <name> <value>")
     .summary("Stand for election, and lead.")
     .description(
-      "Stand for election, and lead until the program is ended: prints the ticket when it leads. The value says who that is.",
+      "Stand for election, and lead until the program is stopped. Prints the ticket once elected. The value identifies this candidate to observers.",
     )
-    .addOption(ttlOption("how long the others wait for a leader who is not heard of"))
+    .addOption(ttlOption("how long the others wait for a leader that has gone silent"))
     .action(async (name: string, value: string, options: LockCommandOptions, command: Command) => {
       const { elect } = await import("./commands/elect.ts");
       await run(command, (context) => elect(context, name, value, options));
@@ -64,7 +64,7 @@ export function addLease(program: Command, run: Runner): void {
     .description("Let keys expire unless their lease is renewed: see put --lease.");
   lease
     .command("grant")
-    .description("Begin a lease, and print its id.")
+    .description("Create a lease, and print its id.")
     .addArgument(new Argument("<time>", "how long it lives unless it is renewed").argParser(ttlParser))
     .action(async (ttlMs: number, _options: object, command: Command) => {
       const { leaseGrant } = await import("./commands/lease.ts");
@@ -72,8 +72,8 @@ export function addLease(program: Command, run: Runner): void {
     });
   lease
     .command("renew <id...>")
-    .description("Let leases begin anew.")
-    .option("--keep", "and again and again, until the program is ended")
+    .description("Restart the timers of leases.")
+    .option("--keep", "keep renewing until the program is stopped")
     .action(async (ids: string[], options: { readonly keep?: boolean }, command: Command) => {
       const { leaseRenew } = await import("./commands/lease.ts");
       await run(command, (context) => leaseRenew(context, ids, options.keep === true));
@@ -87,7 +87,7 @@ export function addLease(program: Command, run: Runner): void {
     });
   lease
     .command("list")
-    .description("Print all leases, those of locks among them.")
+    .description("Print all leases, except those of locks.")
     .action(async (_options: object, command: Command) => {
       const { leaseList } = await import("./commands/lease.ts");
       await run(command, leaseList);

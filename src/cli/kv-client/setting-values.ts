@@ -44,7 +44,7 @@ export function parseSettings(words: readonly string[]): KvSettingChanges {
     const [name = "", value] = pair.split(/=(.*)/);
     const found = SETTING_NAMES.find((one) => one.name === name.toLowerCase().replaceAll("_", "-"));
     if (found === undefined) throw usage(`there is no setting "${name}"; ${NAMES_TEXT}`);
-    if (value === undefined) throw usage(`write a value behind ${found.name}, as in ${found.name}=none`);
+    if (value === undefined) throw usage(`write a value after ${found.name}, as in ${found.name}=none`);
     if (found.key in changes) throw usage(`${found.name} is given twice`);
     changes[found.key] = limitOf(found, value);
   }

@@ -3,7 +3,7 @@ import { Option } from "commander";
 export function certsOption(): Option {
   const option = new Option(
     "--certs <directory>",
-    "encrypt all calls, and let only those in who have a certificate (kv_client cert makes them)",
+    "encrypt all calls, and accept only callers with a certificate (kv_client cert makes them)",
   );
   // Compose files set a variable that they have no value for to nothing.
   return process.env["SUNDIAL_CERTS"] === "" ? option : option.env("SUNDIAL_CERTS");

@@ -22,15 +22,15 @@ export function describeEvent(event: Exclude<ServerEvent, { kind: "failed" | "re
     case "lostTail":
       return `the end of the log is lost, which no crash does: check the disk. ${
         event.isAccepted
-          ? `The server goes on without what came behind entry ${event.index}, since --accept-loss says so`
-          : `What came behind entry ${event.index} comes back from the other servers, and until then this one does not vote`
+          ? `The server continues without everything after entry ${event.index}, since --accept-loss says so`
+          : `Everything after entry ${event.index} comes back from the other servers, and until then this one does not vote`
       }`;
     case "returning":
       return `asking ${event.addresses.join(" and ")} to be readmitted, which takes a majority without this server; where there is none for good, see --accept-loss in docs/operations.md`;
     case "notReadmitted":
       return `not readmitted yet: ${event.message}`;
     case "snapshotCompleted":
-      return `the store is the snapshot that was being installed; the log goes on behind its last entry, ${event.index}`;
+      return `the store is the snapshot that was being installed; the log continues after its last entry, ${event.index}`;
     case "receivingSnapshot":
       return `receiving a snapshot from server ${event.from}: ${event.percent} %`;
     case "receivedSnapshot":
@@ -46,7 +46,7 @@ export function describeEvent(event: Exclude<ServerEvent, { kind: "failed" | "re
     case "waiting":
       return `waiting for ${awaitedText(event.awaited, " and ")} to form the cluster`;
     case "asking":
-      return `waiting for an answer of ${awaitedText(event.awaited, " or ")}, to learn who is in the cluster`;
+      return `waiting for an answer from ${awaitedText(event.awaited, " or ")}, to learn who is in the cluster`;
     case "joined":
       return `joined the cluster: ${members(event.cluster.members)}`;
     case "membersChanged":
@@ -124,7 +124,7 @@ function describeCertificateEvent(event: CertificateEvent): string {
     case "certificatesRenewed":
       return `new certificates in ${event.directory}, valid until ${event.until}`;
     case "certificatesUnfit":
-      return `the new certificates cannot be used, and those of before serve on: ${event.message}`;
+      return `the new certificates cannot be used, and the previous ones remain in use: ${event.message}`;
     case "callerNotTrusted":
       return `turned away a call from ${event.address}: ${event.message}`;
     case "peerNotTrusted":
@@ -145,11 +145,11 @@ const SHORTAGE_TEXTS: Readonly<Record<Shortage, string>> = {
 
 const DISK_NOTES: Readonly<Record<Exclude<FileSystemKind, "plain">, (name: string) => string>> = {
   network: (name) =>
-    `the data directory lies on a network file system (${name}), as --accept-network-disk allows: never start a second server on it, on whatever machine`,
+    `the data directory is on a network file system (${name}), as --accept-network-disk allows: never start a second server on it, on whatever machine`,
   ofProgram: (name) =>
-    `the data directory lies on a file system that a program provides (${name}): if other machines see it too, never start a second server on it`,
+    `the data directory is on a file system that a program provides (${name}): if other machines see it too, never start a second server on it`,
   copyOnWrite: (name) =>
-    `the data directory lies on ${name}, and "chattr +C" does not work there: a full disk may end this server`,
+    `the data directory is on ${name}, and "chattr +C" does not work there: a full disk may end this server`,
 };
 
 function members(list: readonly RaftSeat[]): string {

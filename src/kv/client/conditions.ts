@@ -105,5 +105,5 @@ export class KvRangeCondition<Transaction> {
 /** @throws RangeError */
 export function wholeNumber(number: number): number {
   if (Number.isSafeInteger(number)) return number;
-  throw new RangeError(`${number} is no whole number within 2^53`);
+  throw new RangeError(`${number} is not a whole number within 2^53`);
 }

@@ -292,9 +292,7 @@ export class KvClient {
     }
   }
 
-  /**
-   * Yields the current holder of the lock `name`, then each successor. An election is a lock with a value.
-   */
+  /** Yields the holder of the lock `name`, then each successor. An election is a lock with a value. */
   holders(name: KvBytes, options: KvCallOptions = NO_OPTIONS): AsyncGenerator<KvHolder | undefined, void> {
     return holdersOf(this, name, options);
   }

@@ -94,5 +94,5 @@ async function* answers(
 function separatorOf(separator: KvBytes): number {
   const bytes = toBytes("separator", separator);
   if (bytes.length === 1) return bytes[0]!;
-  throw new RangeError(`separator: it is one byte, not ${bytes.length}`);
+  throw new RangeError(`separator: must be one byte, not ${bytes.length}`);
 }

@@ -208,7 +208,7 @@ export class KvTransaction<
   /** Without this check, operations after an incomplete condition would run unconditionally. */
   private requireWhole(): void {
     if (this.isHalfSaid)
-      throw new RangeError("if: say what is to hold, such as if(key).exists(), before anything else");
+      throw new RangeError("if: complete the condition, such as if(key).exists(), before anything else");
   }
 
   /** Adds a step, and returns this builder with the type that the chain has at that point. */
@@ -270,7 +270,7 @@ function deletionsOf(range: KvSpanOptions): KvOp[] {
   const { start, end } = boundsOf(range);
   // An unset variable in the caller's program must not empty the store.
   if (start.length === 0 && end.length === 0)
-    throw new RangeError(String.raw`deleteRange: name the keys; { start: "\0" } are all that there are`);
+    throw new RangeError(String.raw`deleteRange: name the keys; { start: "\0" } means all keys`);
   const op = opOf(KvOpKind.KV_OP_DELETE_SPAN, start);
   if (end.length > 0) return [{ ...op, end }];
   return [{ ...op, end: LAST_KEY }, opOf(KvOpKind.KV_OP_DELETE, LAST_KEY)];

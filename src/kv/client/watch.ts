@@ -111,7 +111,7 @@ function spanOf({ key, ...bounds }: KvWatchOptions): KeySpan {
     const span = boundsOf(bounds);
     // On the wire that is a single key.
     if (span.end.length > 0 && Buffer.compare(span.start, span.end) >= 0)
-      throw new RangeError("end: it is not behind start");
+      throw new RangeError("end: must come after start");
     return span;
   }
   if (bounds.prefix !== undefined || bounds.start !== undefined || bounds.end !== undefined)

@@ -178,7 +178,7 @@ export class Membership {
     if (cluster.id !== this.clusterId)
       return refusal(
         RaftStatus.RAFT_WRONG_CLUSTER,
-        `the server at ${address} belongs to another cluster than the data directory of this one; was that made anew, or mixed up with another?`,
+        `the server at ${address} belongs to another cluster than the data directory of this one; was that directory recreated, or mixed up with another?`,
       );
     if (self.server !== server)
       return refusal(RaftStatus.RAFT_WRONG_SERVER, `${address} is server ${self.server}, not ${server}`);

@@ -101,7 +101,7 @@ export class HttpServer {
 
   private async answerTo(request: IncomingMessage): Promise<HttpAnswer> {
     const { method, headers, url = "/" } = request;
-    if (method !== "GET" && method !== "HEAD") return plain(405, "there is nothing here but to be read");
+    if (method !== "GET" && method !== "HEAD") return plain(405, "this site is read-only");
     if (this.isLocal && !isLocalName(headers.host ?? ""))
       return plain(403, "this address is for this machine alone: open it as localhost");
     const { pathname: path, searchParams: query } = new URL(`http://here${url}`);

@@ -19,7 +19,7 @@ export class Site {
   private monitor: Monitor | undefined;
   private watch: ClusterWatch | undefined;
   /** A reason for not being ready that overrides the server's own answer. */
-  private obstacle: string | undefined = "the server is starting: it opens its data";
+  private obstacle: string | undefined = "the server is starting: it is opening its data";
 
   /**
    * Starts listening before the server exists: opening the data can take minutes, and liveness probes must

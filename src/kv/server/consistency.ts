@@ -28,10 +28,10 @@ export interface NewBeginning {
  * Whether the log has to be restarted after the end of the store. There are two reasons, and no others:
  *
  * - A snapshot was installed (`idl/store.x`, store_origin), and the log does not hold its last entry yet. The
- * log must be the one that was there then, or have gone on since: the number of its last record tells it from
- * an older copy. And it cannot have known that entry to be committed, or any after it. - The file ends in an
- * unfinished record, or before its end, and the store says that there was more once, or that what the log has
- * there, or only after that place, gave way to entries of a later term.
+ *   log must be the one that was there then, or have gone on since: the number of its last record tells it
+ *   from an older copy. And it cannot have known that entry to be committed, or any after it.
+ * - The file ends in an unfinished record, or before its end, and the store says that there was more once, or
+ *   that what the log has there, or only after that place, gave way to entries of a later term.
  */
 export function newBeginning(log: ConsistentLog, machine: ConsistentMachine): NewBeginning | null {
   const { appliedIndex: index, appliedTerm: term, store } = machine;

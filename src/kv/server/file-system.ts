@@ -56,7 +56,7 @@ export function fileSystemOf(type: number): FileSystem {
 export function networkRefused(dataDir: string, name: string): KvServerError {
   return new KvServerError(
     "USAGE",
-    `${dataDir} lies on a network file system (${name}): locks do not keep a server on another machine out, and what is synced need not be on a disk; choose a --data-dir on a disk of this machine, or add --accept-network-disk if only one server can ever see it`,
+    `${dataDir} is on a network file system (${name}): locks do not keep a server on another machine out, and what is synced need not be on a disk; choose a --data-dir on a disk of this machine, or add --accept-network-disk if only one server can ever see it`,
   );
 }
 

@@ -45,7 +45,7 @@ export function forServers(
 }
 
 function notFor(problem: string): CallRefusal {
-  return new CallRefusal(`a certificate does not do for a server: ${problem}`, {
+  return new CallRefusal(`the certificate is not valid for a server: ${problem}`, {
     authStat: AuthStat.AUTH_TOOWEAK,
   });
 }

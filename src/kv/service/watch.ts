@@ -62,9 +62,9 @@ const EARLIER = 1 / 16;
 const RANDOM_RANGE = 2 ** 53;
 const NO_VALUE = new Uint8Array(0);
 
-const TOO_MANY = "too many wait for changes at this server; ask another one";
+const TOO_MANY = "too many clients are watching at this server; ask another one";
 const STOPPING = "this server is stopping; ask another one";
-const NO_LEADER = "no server leads now, so there is nothing to hear of; try again or elsewhere";
+const NO_LEADER = "no server leads now, so no changes can be reported; try again, or ask another server";
 
 /** Reports changes, waiting for them if necessary. No state is kept between calls. */
 export function watchAnswers(parts: WatchAnswerParts): Pick<KvV1Handlers, "watch"> {
@@ -189,7 +189,7 @@ function obstacleTo({ oldestRevision, isBetweenHistories }: MvccStore, from: num
 }
 
 function compacted(oldest: number): Refusal {
-  const message = `history was compacted: the oldest revision that can be read is ${oldest}; read the state, and watch from the revision behind it`;
+  const message = `history was compacted: the oldest revision that can be read is ${oldest}; read the state, and watch from the revision after it`;
   return refusal(KvStatus.KV_COMPACTED, message);
 }
 

@@ -113,7 +113,7 @@ export class SnapshotFileReader {
     if (noted.length < SNAPSHOT_HASH_SIZE) throw damaged("the file ends here, before its hash");
     if (Buffer.compare(noted, hash) !== 0) throw damaged("the file does not have the hash that it ends with");
     if (bytes.atHand > 0 || (await bytes.more()))
-      throw bytes.damaged("there is something behind the end of the snapshot");
+      throw bytes.damaged("there is something after the end of the snapshot");
   }
 }
 

@@ -42,7 +42,8 @@ const FULL: NoSnapshot = {
 };
 const UNCLEAN: NoSnapshot = {
   status: KvStatus.KV_BUSY,
-  message: "this server still removes what was compacted before it had it; ask another one, or again",
+  message:
+    "this server is still removing history that was compacted before it arrived; try again, or ask another server",
 };
 const NOTHING: NoSnapshot = { status: KvStatus.KV_UNAVAILABLE, message: "the store has no checkpoint yet" };
 

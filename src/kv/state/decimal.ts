@@ -14,7 +14,7 @@ export function decimalOf(pair: Pair | undefined, key: Uint8Array): number {
   const text = Buffer.from(pair.value).toString("latin1");
   const number = DECIMAL.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(number)) return number;
-  throw new TransactionRefusal(KvStatus.KV_INVALID, `the value of ${quoted(key)} is no whole number`);
+  throw new TransactionRefusal(KvStatus.KV_INVALID, `the value of ${quoted(key)} is not a whole number`);
 }
 
 /** @throws TransactionRefusal when the sum would not be exact */

@@ -11,7 +11,7 @@ import { LEASES_LIMIT, type LeasedState } from "./leases.ts";
 import { isOfTransaction, OTHER_CALL } from "./transactions.ts";
 
 export const PLACE_LOST =
-  "the place in the queue is lost: nobody asked for it in time, or its key was deleted";
+  "the place in the queue is lost: it was not renewed in time, or its key was deleted";
 
 const FIRST = new Uint8Array(0);
 
@@ -133,5 +133,5 @@ function ticketOf({ id }: Lease): number {
 
 export function strangerIn(queue: Uint8Array, key: Uint8Array): string {
   const shown = (bytes: Uint8Array): string => JSON.stringify(Buffer.from(bytes.subarray(0, 100)).toString());
-  return `${shown(key)} is no place in a queue: a lock needs all keys that begin with ${shown(queue)}, so take another name for it`;
+  return `${shown(key)} is not a place in a queue: a lock needs all keys that begin with ${shown(queue)}, so take another name for it`;
 }

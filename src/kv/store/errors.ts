@@ -42,7 +42,7 @@ export class SnapshotError extends Error {
 export class DeletionsLostError extends SnapshotError {
   constructor() {
     super(
-      "the data of this server are so old that keys were deleted since of which no other server knows any more: replace it as if it were dead",
+      "the data of this server are so old that the other servers have forgotten deletions that it missed: replace it as if it were dead",
     );
   }
 }

@@ -62,10 +62,7 @@ export class MvccStore {
   private recordsBytes: number;
   /** Of the last checkpoint that did not come as a snapshot: what the records take up to there was counted. */
   private ownRevision: number;
-  /**
-   * The first revision after the snapshot records that `recordsBytes` counts although they were already in
-   * memory.
-   */
+  /** The next snapshot record to add to `recordsBytes`, among those that were already in memory. */
   private nextCounted = 1;
   private removedBytes = 0;
   /** Takes in the records of a snapshot that was installed; null: there is none. */
@@ -372,7 +369,7 @@ export class MvccStore {
       throw new StoreDamagedError(
         this.records.path,
         null,
-        "in memory the store was another one than on the disk",
+        "the store in memory differed from the store on disk",
       );
     this.hashes.note(this.currentRevision, this.hash);
     return false;

@@ -69,7 +69,7 @@ export class Conditionals {
     }
     if (top.otherwise === undefined) return top;
     const related = { message: "its #else is here", span: top.otherwise };
-    this.report.error(`this ${directive} comes behind the #else of its #if`, span, related);
+    this.report.error(`this ${directive} comes after the #else of its #if`, span, related);
     return undefined;
   }
 }

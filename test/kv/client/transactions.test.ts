@@ -134,7 +134,7 @@ test("conditions behind what they are for, and an else that nothing leads to, ar
     const half = kv.txn();
     half.if("a");
     for (const next of [() => half.put("b", ""), () => half.if("b"), () => half.else()])
-      assert.throws(next, /say what is to hold/);
+      assert.throws(next, /complete the condition/);
     await failureOfClass(RangeError, half.commit());
     assert.is(await kv.count(), 0);
   }));
@@ -172,7 +172,7 @@ test("a value that is no number is refused for what it is, though an earlier ans
     cluster.servers[0]!.faults.push({ kind: "hang-up", isApplied: true });
     const error = await failureOfClass(KvRefusedError, kv.add("t"));
     assert.is(error.status, KvStatus.KV_INVALID);
-    assert.match(error.message, /"t" is no whole number/);
+    assert.match(error.message, /"t" is not a whole number/);
   }));
 
 test("any number of keys is deleted, a thousand at a time", () =>

@@ -61,7 +61,7 @@ test("a server is alive from its first moment, and ready when a read misses noth
     assert.is((await ask(port, "/livez")).status, 200);
     const starting = await ask(port, "/readyz");
     assert.is(starting.status, 503);
-    assert.match(starting.text, "it opens its data");
+    assert.match(starting.text, "it is opening its data");
     site.show(reading(async () => undefined));
     assert.equal(await ask(port, "/readyz").then(({ status, text }) => [status, text]), [200, "ok\n"]);
     site.show(reading(async () => "no majority"));

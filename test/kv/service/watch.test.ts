@@ -300,7 +300,7 @@ test("connections that only wait leave places for others", async () => {
   void bench.watch({}, from("c:1"));
   // The bench allows three connections, each with any number of calls.
   void bench.watch({}, from("c:1"));
-  const message = "too many wait for changes at this server; ask another one";
+  const message = "too many clients are watching at this server; ask another one";
   assert.equal((await bench.watch({}, from("d:1"))).result, failure(KvStatus.KV_BUSY, message));
   // Who has hung up needs no place any more.
   for (const gone of listeners) gone();

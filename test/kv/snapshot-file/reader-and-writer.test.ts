@@ -84,7 +84,7 @@ test("a file that ends early is refused, wherever it ends; so is one that goes o
   const error = await failureOf(readBack(Buffer.concat([bytes, Buffer.of(0)]), 100));
   assert.is(
     (error as Error).message,
-    `/backup, byte ${bytes.length}: there is something behind the end of the snapshot`,
+    `/backup, byte ${bytes.length}: there is something after the end of the snapshot`,
   );
 });
 

@@ -136,7 +136,7 @@ test("a name below which there are other keys is no name for a lock", () => {
   bench.apply("put", { session: NO_SESSION, sequence: 0, key, value: key, condition });
   const { status, message } = bench.lock("jobs");
   assert.is(status, KvStatus.KV_INVALID);
-  assert.match(message, /"jobs\/001" is no place in a queue/);
+  assert.match(message, /"jobs\/001" is not a place in a queue/);
 });
 
 test("nobody reaches a place by the id of its lease, which can be guessed", () => {

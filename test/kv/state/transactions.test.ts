@@ -201,7 +201,7 @@ test("a conflict and a refusal are told again as they were, though they would no
   assert.is(conflict.status, KvStatus.KV_CONFLICT);
   bench.put("t", "text");
   const invalid = bench.txn(add, "you", 1);
-  assert.match(JSON.stringify(invalid), /the value of .*t.* is no whole number/);
+  assert.match(JSON.stringify(invalid), /the value of .*t.* is not a whole number/);
   bench.put("t", "1");
   for (let at = bench.machine.revision; at < 6; at++) bench.put("x", "");
   bench.put("a", "");

@@ -437,7 +437,7 @@ test("a store that is not what the disk says stops when the snapshot is taken in
   const incoming = store.receiveSnapshot();
   await transfer(outgoing, incoming);
   const error = await failureOfClass(StoreDamagedError, install(store, incoming, outgoing));
-  assert.match(error.message, /in memory the store was another one/);
+  assert.match(error.message, /the store in memory differed/);
 });
 
 test.run();

@@ -110,7 +110,7 @@ function mayOf(text: string): number {
   if (unknown === undefined) return words.reduce((may, word) => may | RIGHTS[word]!, 0);
   throw new CommandFailure(
     ExitCode.USAGE,
-    `"${unknown}" is no right: write read, write or admin, with commas between them`,
+    `"${unknown}" is not a right: write read, write or admin, with commas between them`,
   );
 }
 
@@ -144,7 +144,7 @@ function rightsOf(
 async function told({ io, options }: CommandContext, text: string): Promise<void> {
   const json = (): unknown => ({ done: text });
   const table = (): never => {
-    throw new TypeError("there is no table of this");
+    throw new TypeError("this command has no table output");
   };
   const format = options.output === "json" ? "json" : "simple";
   await io.stdout.write(await render(format, { simple: () => `${text}\n`, json, table }));

@@ -36,7 +36,7 @@ export async function certShow({ io, options }: CommandContext): Promise<void> {
   if (shown.length === 0)
     throw new CommandFailure(
       ExitCode.NO,
-      `there are no certificates in ${directory}: kv_client cert ca begins with them, and --certs says where they are`,
+      `there are no certificates in ${directory}: start with kv_client cert ca, and --certs says where they are`,
     );
   const text = await render(options.output === "json" ? "json" : "table", {
     simple: () => "",

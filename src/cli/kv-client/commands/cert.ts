@@ -41,7 +41,7 @@ export async function certCa(context: CommandContext, { days }: CertOptions): Pr
   if (statSync(keyPath, { throwIfNoEntry: false }) !== undefined)
     throw new CommandFailure(
       ExitCode.NO,
-      `there is an authority already: ${keyPath}; with another one, all certificates would have to be made anew`,
+      `there is an authority already: ${keyPath}; with another one, all certificates would have to be reissued`,
     );
   // Two authorities with the same name would be confused, and the errors would not help.
   const name = `Sundial authority ${randomBytes(4).toString("hex")}`;
@@ -128,7 +128,7 @@ function authorityIn(directory: string): MadeCertificate {
   if (asymmetricKeyType !== "ec" || asymmetricKeyDetails?.namedCurve !== "prime256v1")
     throw new CommandFailure(
       ExitCode.USAGE,
-      `${keyPath} was not made by kv_client cert ca: have its owner sign certificates; docs/security.md says how they must be`,
+      `${keyPath} was not made by kv_client cert ca: have its owner sign certificates; docs/security.md lists the requirements`,
     );
   const [own] = certificatesIn(certificate, join(directory, AUTHORITY_FILE));
   if (!own!.checkPrivateKey(privateKeyIn(key, keyPath)))
@@ -179,7 +179,7 @@ function hostOf(word: string): string {
   const why = /^[^:]+:\d+$/.test(host) ? "without its port" : "as in db1.example.com or 10.0.0.1";
   throw new CommandFailure(
     ExitCode.USAGE,
-    `"${word}" is no host: write the name or address by which it is called, ${why}`,
+    `"${word}" is not a host: write the name or address by which it is called, ${why}`,
   );
 }
 

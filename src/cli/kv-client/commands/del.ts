@@ -66,7 +66,7 @@ function spanOf(words: readonly string[], { prefix }: DelOptions, isHex: boolean
       ExitCode.USAGE,
       start === ""
         ? "the start is empty, and that would remove every key before the end"
-        : "the end is empty, and that would remove every key behind the start",
+        : "the end is empty, and that would remove every key from the start on",
     );
   return { start: parseData(start, isHex), end: parseData(end, isHex) };
 }

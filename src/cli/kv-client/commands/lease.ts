@@ -68,7 +68,7 @@ function checkedId(id: string): string {
   if (/^[0-9a-f]{16}$/i.test(id)) return id.toLowerCase();
   throw new CommandFailure(
     ExitCode.USAGE,
-    `"${id}" is no lease: an id has 16 hex digits, as lease grant prints it`,
+    `"${id}" is not a lease id: an id has 16 hex digits, as lease grant prints it`,
   );
 }
 

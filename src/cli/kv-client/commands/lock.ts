@@ -27,7 +27,7 @@ export async function lock(
   if (name === undefined || more.length > 0 || toRun.length === 0)
     throw new CommandFailure(
       ExitCode.USAGE,
-      "write what to run behind --, as in: kv_client lock jobs -- ./work.sh",
+      "write the command after --, as in: kv_client lock jobs -- ./work.sh",
     );
   const given = new AbortController();
   const wait = waitMs === undefined ? {} : { waitMs };

@@ -46,7 +46,7 @@ async function* keyPages(
 ): AsyncGenerator<Page<KvKeyEntry>> {
   const { hex } = context.options;
   const byte = separator === "/" ? Buffer.from("/") : parseData(separator, hex);
-  if (byte.length !== 1) throw new CommandFailure(ExitCode.USAGE, "--separator: it is one byte, such as :");
+  if (byte.length !== 1) throw new CommandFailure(ExitCode.USAGE, "--separator: must be one byte, such as :");
   const pages = context.connect().list({
     ...reading,
     ...(prefix !== undefined && { prefix: parseData(prefix, hex) }),

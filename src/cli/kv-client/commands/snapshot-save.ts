@@ -89,6 +89,6 @@ async function requireReplaceable(path: string): Promise<void> {
   if (found === undefined || found.isFile()) return;
   const problem = found.isDirectory()
     ? `${path} is a directory: name the file, as in "snapshot save ${join(path, "backup.sundial")}"`
-    : `${path} is no file: to write to it, say "snapshot save - > ${path}"`;
+    : `${path} is not a regular file: to write to it, say "snapshot save - > ${path}"`;
   throw new CommandFailure(ExitCode.USAGE, problem);
 }

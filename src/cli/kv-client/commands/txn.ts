@@ -120,7 +120,7 @@ async function readInput({ stdin, stderr }: CommandIo): Promise<Buffer> {
   const input: AsyncIterable<Uint8Array> & { readonly isTTY?: boolean } = stdin();
   if (input.isTTY === true)
     await stderr.write(
-      "Write a line for each condition and change; Ctrl-D behind the last one carries them out.\n",
+      "Write a line for each condition and change; Ctrl-D after the last one carries them out.\n",
     );
   const chunks: Uint8Array[] = [];
   for await (const chunk of input) chunks.push(chunk);

@@ -37,7 +37,7 @@ export async function watch(
     }
   } catch (error) {
     if (last !== undefined && last.kind !== "state" && !(error instanceof CommandFailure))
-      await context.note(`--from ${last.modRevision + 1} goes on where this ends`);
+      await context.note(`--from ${last.modRevision + 1} resumes where this watch ended`);
     throw error;
   }
   await changes.return();
@@ -56,7 +56,7 @@ function parseKeys(
   if (second === undefined) return { key: parseData(first, hex) };
   const span = { start: parseData(first, hex), end: parseData(second, hex) };
   if (Buffer.compare(span.start, span.end) < 0) return span;
-  throw new CommandFailure(ExitCode.USAGE, "END has to be behind START");
+  throw new CommandFailure(ExitCode.USAGE, "END has to come after START");
 }
 
 /** A watch has no end at which a table could be drawn, so `--output table` prints lines, too. */

@@ -166,7 +166,8 @@ export class TransactionText {
         if (compare === undefined) throw this.wrong(relation, IF);
         const { isAtLeast, step } = compare;
         const number = this.number(value) + step;
-        if (!Number.isSafeInteger(number)) throw this.wrong(value, "no number in a key is beyond that");
+        if (!Number.isSafeInteger(number))
+          throw this.wrong(value, "this is beyond the range of numbers that a key can hold");
         return condition((txn) =>
           isAtLeast ? txn.if(bytes).isAtLeast(number) : txn.if(bytes).isAtMost(number),
         );
@@ -177,7 +178,7 @@ export class TransactionText {
   private number(word: Word): number {
     const number = /^[+-]?\d+$/.test(word.text) ? Number(word.text) : Number.NaN;
     if (Number.isSafeInteger(number)) return number;
-    throw this.wrong(word, `${JSON.stringify(word.text)} is no whole number`);
+    throw this.wrong(word, `${JSON.stringify(word.text)} is not a whole number`);
   }
 
   private take(
@@ -193,7 +194,7 @@ export class TransactionText {
 
   private requireEnd(word: Word | undefined): void {
     if (word !== undefined)
-      throw this.wrong(word, "there is a word too many; what has spaces stands in quotes");
+      throw this.wrong(word, "there is one word too many; quote text that contains spaces");
   }
 
   private wrong(place: Place, problem: string): TextError {

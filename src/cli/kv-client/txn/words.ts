@@ -62,7 +62,7 @@ function wordsOfLine(file: string, source: string, line: number, isHex: boolean)
     if (comment !== undefined) break;
     const start = pattern.lastIndex - all.trimStart().length;
     const place = { line, column: [...source.slice(0, start)].length + 1 };
-    if (wrong !== undefined) throw new TextError(file, place, 'a " is missing, or a space behind it');
+    if (wrong !== undefined) throw new TextError(file, place, 'a " is missing, or a space after it');
     const text = quoted ?? plain!;
     const data = quoted === undefined ? text : unescaped(file, quoted, place);
     words.push({
