@@ -7,10 +7,11 @@ import {
   type Load,
   type LoadSummary,
 } from "./harness/kv-cluster.ts";
+import { median } from "./harness/median.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";
 import { runProgram } from "./harness/run-program.ts";
 import type { Workspace } from "./harness/workspace.ts";
-import { prepareEtcd } from "./peers/etcd/etcd.ts";
+import { prepareEtcd, preparePinnedEtcd } from "./peers/etcd/etcd.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
 
 /** A load, and what it has to come to. */
@@ -21,7 +22,9 @@ interface Goal extends Load {
 
 const PARITY: Target = { kind: "atLeast", ratio: 1 };
 const FOURFOLD: Target = { kind: "atLeast", ratio: 4 };
-const NOT_LATER: Target = { kind: "atMost", ratio: 1 };
+const FIVEFOLD: Target = { kind: "atLeast", ratio: 5 };
+const SEVENFOLD: Target = { kind: "atLeast", ratio: 7 };
+const NOT_MORE: Target = { kind: "atMost", ratio: 1 };
 
 /** Clients and connections as etcd's own documentation has them for 1 and 1,000 clients. */
 const ALONE = { clients: 1, connections: 1 };
@@ -30,14 +33,14 @@ const MANY = { clients: 1000, connections: 100 };
 
 /** Long enough that the client's own start, and what V8 compiles in it, is a small part: seconds, not tenths. */
 const GOALS: readonly Goal[] = [
-  { operation: "put", ...ALONE, total: 4_000, target: "leader", rate: PARITY },
-  { operation: "put", ...SOME, total: 150_000, target: "leader", rate: FOURFOLD, p99: NOT_LATER },
-  { operation: "put", ...MANY, total: 300_000, target: "leader", rate: FOURFOLD, p99: NOT_LATER },
+  { operation: "put", ...ALONE, total: 4_000, target: "leader", rate: PARITY, p99: NOT_MORE },
+  { operation: "put", ...SOME, total: 150_000, target: "leader", rate: FIVEFOLD, p99: NOT_MORE },
+  { operation: "put", ...MANY, total: 300_000, target: "leader", rate: SEVENFOLD, p99: NOT_MORE },
   { operation: "get", ...ALONE, total: 4_000, target: "leader" },
   { operation: "get", ...SOME, total: 200_000, target: "leader", rate: FOURFOLD },
   { operation: "get", ...MANY, total: 300_000, target: "leader", rate: FOURFOLD },
-  { operation: "put", ...SOME, total: 60_000, target: "all" },
-  { operation: "put", ...MANY, total: 120_000, target: "all" },
+  { operation: "put", ...SOME, total: 60_000, target: "all", rate: FIVEFOLD },
+  { operation: "put", ...MANY, total: 120_000, target: "all", rate: FIVEFOLD },
   { operation: "get", ...SOME, total: 60_000, target: "all" },
   { operation: "get", ...MANY, total: 120_000, target: "all" },
 ];
@@ -64,6 +67,11 @@ interface Round {
   readonly peakMemoryBytes: readonly number[];
 }
 
+interface Series {
+  readonly contestant: Contestant;
+  readonly rounds: Round[];
+}
+
 /**
  * Three servers against three, on the same disk with their default settings, each write on a majority's disks
  * before it is acknowledged. Only one contestant runs at a time, so that neither waits for the other; they take
@@ -74,23 +82,24 @@ export const cluster: Part = {
   run: async (context: PartContext): Promise<PartReport> => {
     const { workspace, quick } = context;
     const sundial = await prepareSundial(workspace);
-    const etcd = await prepareEtcd(workspace);
+    const prepared = [await prepareEtcd(workspace), await preparePinnedEtcd(workspace)];
+    const etcds = prepared.filter((etcd) => typeof etcd !== "string");
     const goals = quick ? GOALS.map((goal) => ({ ...goal, total: goal.total / QUICK_DIVISOR })) : GOALS;
     const warmUp = quick ? QUICK_WARM_UP : WARM_UP;
     const run = (contestant: Contestant): Promise<Round> => runRound(workspace, contestant, warmUp, goals);
-    const rounds: { sundial: Round[]; etcd: Round[] } = { sundial: [], etcd: [] };
-    for (let round = 1; round <= (quick ? 1 : ROUNDS); round++) {
-      context.progress(`cluster, round ${round}: Sundial`);
-      rounds.sundial.push(await run(sundial));
-      if (typeof etcd === "string") continue;
-      context.progress(`cluster, round ${round}: etcd`);
-      rounds.etcd.push(await run(etcd));
-    }
-    const measured = [sundial.measured, `fdatasync of 4 KiB: ${diskSyncMs(workspace).toFixed(2)} ms`];
+    const all = [sundial, ...etcds].map((contestant): Series => ({ contestant, rounds: [] }));
+    for (let round = 1; round <= (quick ? 1 : ROUNDS); round++)
+      for (const { contestant, rounds } of all) {
+        context.progress(`cluster, round ${round}: ${contestant.name}`);
+        rounds.push(await run(contestant));
+      }
     return {
-      comparisons: compare(goals, rounds.sundial, rounds.etcd),
-      measured: typeof etcd === "string" ? measured : [...measured, etcd.measured],
-      missing: typeof etcd === "string" ? [etcd] : [],
+      comparisons: compare(goals, all[0]!.rounds, all.slice(1)),
+      measured: [
+        ...all.map(({ contestant }) => contestant.measured),
+        `fdatasync of 4 KiB: ${diskSyncMs(workspace).toFixed(2)} ms`,
+      ],
+      missing: prepared.filter((etcd) => typeof etcd === "string"),
     };
   },
 };
@@ -125,18 +134,26 @@ async function checkData(name: string, servers: KvCluster, revision: number): Pr
   }
 }
 
-function compare(goals: readonly Goal[], sundial: readonly Round[], etcd: readonly Round[]): Comparison[] {
-  const figures = (pick: (round: Round) => number): Pick<Comparison, "sundial" | "peer" | "peerName"> => ({
-    sundial: sundial.map(pick),
-    peer: etcd.map(pick),
-    peerName: "etcd",
-  });
+/** In each line the peer is the version of etcd that does better there. */
+function compare(goals: readonly Goal[], sundial: readonly Round[], etcds: readonly Series[]): Comparison[] {
+  const figures = (
+    pick: (round: Round) => number,
+    best: "lowest" | "highest" = "lowest",
+  ): Pick<Comparison, "sundial" | "peer" | "peerName"> => {
+    const rising = [...etcds].sort((a, b) => median(a.rounds.map(pick))! - median(b.rounds.map(pick))!);
+    const peer = rising.at(best === "lowest" ? 0 : -1);
+    return {
+      sundial: sundial.map(pick),
+      peer: peer?.rounds.map(pick) ?? [],
+      peerName: peer?.contestant.name ?? "etcd",
+    };
+  };
   const loads = goals.flatMap((goal, i): Comparison[] => {
-    const name = describe(goal);
+    const name = describeLoad(goal);
     const p99 = { ...figures((round) => round.summaries[i]!.p99Ms), benchmark: `${name}: p99`, unit: "ms" };
     return [
       {
-        ...figures((round) => round.summaries[i]!.opsPerSecond),
+        ...figures((round) => round.summaries[i]!.opsPerSecond, "highest"),
         benchmark: name,
         unit: `${goal.operation}s/s`,
         target: goal.rate,
@@ -148,11 +165,12 @@ function compare(goals: readonly Goal[], sundial: readonly Round[], etcd: readon
     ...figures((round) => round.peakMemoryBytes[i]! / MIB),
     benchmark: `peak memory of the server with the ${which}`,
     unit: "MiB",
+    target: NOT_MORE,
   }));
   return [...loads, ...memory];
 }
 
-function describe({ operation, clients, target }: Goal): string {
+export function describeLoad({ operation, clients, target }: Load): string {
   const who = clients === 1 ? "1 client" : `${clients.toLocaleString("en-US")} clients`;
   return `${operation}, ${who}${target === "all" ? ", to all servers" : ""}`;
 }

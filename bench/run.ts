@@ -1,15 +1,17 @@
 /**
- * The benchmarks: `npm run bench [-- codec|rpc|cluster|startup|failover …] [--quick]`.
+ * The benchmarks: `npm run bench [-- codec|rpc|cluster|gateway|startup|failover …] [--quick]`.
  *
  * Each part compares Sundial with peers that run beside it, in turns. The result is one table of ratios, and a
  * JSON file in bench/results/. Exits 1 when a part could not be measured, never because a figure is short.
  */
+
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { cluster } from "./cluster.ts";
 import { codec } from "./codec.ts";
 import { failover } from "./failover.ts";
+import { gateway } from "./gateway.ts";
 import { judge, type Result } from "./harness/comparison.ts";
 import { describeMachine } from "./harness/machine.ts";
 import type { Part, PartContext } from "./harness/part.ts";
@@ -19,7 +21,7 @@ import { Workspace } from "./harness/workspace.ts";
 import { rpc } from "./rpc.ts";
 import { startup } from "./startup.ts";
 
-const PARTS: readonly Part[] = [codec, rpc, cluster, startup, failover];
+const PARTS: readonly Part[] = [codec, rpc, cluster, gateway, startup, failover];
 
 interface Report {
   readonly results: Result[];

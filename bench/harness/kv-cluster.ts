@@ -68,10 +68,10 @@ export interface KvCluster {
 }
 
 /** A kind of cluster. */
-export interface Contestant {
+export interface Contestant<Cluster extends KvCluster = KvCluster> {
   readonly name: string;
   /** What was measured: versions and settings. */
   readonly measured: string;
   /** Starts servers without data and waits until they have a leader. */
-  start(): Promise<KvCluster>;
+  start(): Promise<Cluster>;
 }

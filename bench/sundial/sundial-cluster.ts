@@ -7,7 +7,6 @@ import {
   type Contents,
   type EndSignal,
   KEY_PREFIX,
-  KEY_SPACE,
   type KvCluster,
   type Load,
   type LoadSummary,
@@ -16,9 +15,9 @@ import {
 } from "../harness/kv-cluster.ts";
 import { cpuSeconds, ownMemoryBytes, peakMemoryBytes } from "../harness/machine.ts";
 import { poll } from "../harness/poll.ts";
-import { runForJson } from "../harness/run-program.ts";
 import { ROOT } from "../harness/workers.ts";
 import type { Running, Workspace } from "../harness/workspace.ts";
+import { sendLoad } from "./send-load.ts";
 
 const START_TIMEOUT_MS = 30_000;
 /** With a large store to begin with. */
@@ -32,13 +31,6 @@ const NO_SESSION = new Uint8Array(8);
 
 /** The first key that does not begin with {@link KEY_PREFIX}: its last byte, a slash, plus one. */
 const BEHIND_KEYS = Buffer.from(KEY_PREFIX.replace("/", "0"));
-
-/** What `kv_client --output json bench` prints, as far as it matters here. */
-interface BenchReport extends LoadSummary {
-  readonly completed: number;
-  readonly errors: number;
-  readonly notFound: number;
-}
 
 interface Member {
   readonly name: string;
@@ -98,24 +90,8 @@ export class SundialCluster implements KvCluster {
     return this.members.map(({ port }) => `127.0.0.1:${port}`).join();
   }
 
-  async load(load: Load): Promise<LoadSummary> {
-    const flags = {
-      clients: load.clients,
-      connections: load.connections,
-      total: load.total,
-      "value-size": load.valueBytes ?? VALUE_BYTES,
-      "key-space": load.keySpace ?? KEY_SPACE,
-      ...(load.keyBytes !== undefined && { "key-size": load.keyBytes }),
-    };
-    const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, String(value)]);
-    if (load.target === "leader") args.push("--target-leader");
-    const common = [...this.kvClient, "--server", this.addresses, "--output", "json"];
-    const command = [...common, "bench", load.operation, ...args];
-    const report = await runForJson<BenchReport>(this.workspace, process.execPath, command);
-    if (report.completed !== load.total || report.errors > 0 || report.notFound > 0) {
-      throw new Error(`kv_client bench did not do what it should: ${JSON.stringify(report)}`);
-    }
-    return report;
+  load(load: Load): Promise<LoadSummary> {
+    return sendLoad(this.workspace, this.kvClient, this.addresses, load);
   }
 
   async contents(): Promise<Contents> {

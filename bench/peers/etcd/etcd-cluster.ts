@@ -65,6 +65,10 @@ export class EtcdCluster implements KvCluster {
     return cluster;
   }
 
+  get endpoints(): string {
+    return this.members.map(({ endpoint }) => endpoint).join();
+  }
+
   load(load: Load): Promise<LoadSummary> {
     const flags = {
       clients: load.clients,
@@ -125,7 +129,7 @@ export class EtcdCluster implements KvCluster {
 
   private flags(more: Readonly<Record<string, string | number | boolean>>): string[] {
     const flags = {
-      endpoints: this.members.map(({ endpoint }) => endpoint).join(","),
+      endpoints: this.endpoints,
       "value-size": VALUE_BYTES,
       "key-space": KEY_SPACE,
       ...more,
