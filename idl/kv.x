@@ -68,7 +68,7 @@ enum kv_status {
 /* Identifies the server that answered, and how up to date it was. */
 struct kv_header {
     unsigned hyper cluster;
-    unsigned int server;
+    unsigned int server;        /* 0: a gateway to etcd; docs/etcd.md lists what differs there */
     unsigned hyper term;        /* of the consensus protocol: grows with each change of leader */
     kv_revision revision;       /* of the whole store */
 };

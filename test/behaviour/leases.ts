@@ -91,7 +91,7 @@ export const OF_LEASES: Behaviours = {
       ["alice", "bob"],
     );
     await a.put("taken/00", "");
-    assertStatus(await a.lock("taken"), "KV_INVALID", /no place in a queue/);
+    assertStatus(await a.lock("taken"), "KV_INVALID", /not a place in a queue/);
     assertStatus(await a.lockWait(B("taken/00")), "KV_GONE");
   },
 };

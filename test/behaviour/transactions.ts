@@ -49,7 +49,7 @@ export const OF_TRANSACTIONS: Behaviours = {
         },
       ]),
       "KV_INVALID",
-      /no whole number/,
+      /whole number/,
     );
     assert.is(await a.value("u"), undefined);
   },

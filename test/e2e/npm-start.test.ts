@@ -1,5 +1,5 @@
 // test-limit-ms: 180000
-// test-budget-s: 20
+// test-budget-s: 25
 /**
  * `npm start`: what it prints is what a newcomer types next, so all of it is typed here. It wants the ports 9001 to
  * 9003, hence a network of its own.

@@ -30,15 +30,11 @@ export function describeEvent(event: Exclude<ServerEvent, { kind: "failed" | "re
     case "notReadmitted":
       return `not readmitted yet: ${event.message}`;
     case "snapshotCompleted":
-      return `the store is the snapshot that was being installed; the log continues after its last entry, ${event.index}`;
     case "receivingSnapshot":
-      return `receiving a snapshot from server ${event.from}: ${event.percent} %`;
     case "receivedSnapshot":
-      return `has the snapshot from server ${event.from}, up to revision ${event.revision}`;
     case "snapshotRefused":
-      return `the snapshot from server ${event.from} is refused: ${event.problem}`;
     case "sendingSnapshot":
-      return `server ${event.to} lacks more than the log here holds: sending a snapshot up to revision ${event.revision}`;
+      return describeSnapshot(event);
     case "restoring":
     case "restored":
     case "restoredBefore":
@@ -79,6 +75,23 @@ export function describeEvent(event: Exclude<ServerEvent, { kind: "failed" | "re
       return describeOtherServer(event);
     default:
       return describeCertificateEvent(event);
+  }
+}
+
+type SnapshotEvent = Extract<ServerEvent, { kind: `snapshot${string}` | `${string}Snapshot` }>;
+
+function describeSnapshot(event: SnapshotEvent): string {
+  switch (event.kind) {
+    case "snapshotCompleted":
+      return `the store is the snapshot that was being installed; the log continues after its last entry, ${event.index}`;
+    case "receivingSnapshot":
+      return `receiving a snapshot from server ${event.from}: ${event.percent} %`;
+    case "receivedSnapshot":
+      return `has the snapshot from server ${event.from}, up to revision ${event.revision}`;
+    case "snapshotRefused":
+      return `the snapshot from server ${event.from} is refused: ${event.problem}`;
+    case "sendingSnapshot":
+      return `server ${event.to} lacks more than the log here holds: sending a snapshot up to revision ${event.revision}`;
   }
 }
 

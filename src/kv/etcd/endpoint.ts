@@ -1,3 +1,4 @@
+import { checkServerIdentity } from "node:tls";
 import type { Client, ClientDuplexStream, Metadata, ServiceError } from "@grpc/grpc-js";
 import { KvStatus } from "../gen/kv.ts";
 import type { Clock } from "../ports.ts";
@@ -44,13 +45,10 @@ export class EtcdEndpoint {
   private readonly clock: Clock;
   private isClosed = false;
 
-  constructor(url: string, { ca, cert, key }: EtcdTls, clock: Clock) {
-    const [scheme, address] = url.split("://");
-    const credentials =
-      scheme === "https" ? grpc.credentials.createSsl(ca, key, cert) : grpc.credentials.createInsecure();
+  constructor(url: string, tls: EtcdTls, clock: Clock) {
     this.url = url;
     this.clock = clock;
-    this.client = new grpc.Client(`dns:${address}`, credentials, CHANNEL);
+    this.client = clientOf(url, tls);
   }
 
   ask<Request, Response>(
@@ -118,6 +116,18 @@ export class EtcdEndpoint {
     if (this.isClosed)
       throw new EtcdError("UNREACHABLE", KvStatus.KV_UNAVAILABLE, `the connection to ${this.url} is closed`);
   }
+}
+
+function clientOf(url: string, { ca, cert, key }: EtcdTls): Client {
+  const target = url.replace(/^https?:\/\//, "dns:");
+  if (url.startsWith("http:")) return new grpc.Client(target, grpc.credentials.createInsecure(), CHANNEL);
+  const host = new URL(url).hostname.replace(/^\[|\]$/g, "");
+  const credentials = grpc.credentials.createSsl(ca, key, cert, {
+    checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate),
+  });
+  // grpc-js always sends a server name, and an IP address must not be one (RFC 6066 §3).
+  const name = /^[\d.]+$|:/.test(host) ? { "grpc.ssl_target_name_override": "etcd.invalid" } : {};
+  return new grpc.Client(target, credentials, { ...CHANNEL, ...name });
 }
 
 function metadataOf({ token, needsLeader }: Envelope): Metadata {

@@ -197,6 +197,7 @@ function checkKvStatus(value: number): KvStatus {
 /** Identifies the server that answered, and how up to date it was. */
 export interface KvHeader {
   readonly cluster: number;
+  /** 0: a gateway to etcd; docs/etcd.md lists what differs there */
   readonly server: number;
   /** of the consensus protocol: grows with each change of leader */
   readonly term: number;

@@ -29,7 +29,7 @@ export interface MonitorParts {
 }
 
 /** The handlers that are asked here need to know nothing of their caller. */
-const NOBODY = {} as CallContext;
+const NOBODY = { argBytes: new Uint8Array(0) } as CallContext;
 
 /** Puts together what a server knows of itself. */
 export class Monitor {

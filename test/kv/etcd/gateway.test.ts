@@ -130,6 +130,12 @@ testWithEtcd("TLS and etcd's users, as etcdctl has them", withTls, async (etcd) 
     [wrong.code, wrong.stderr],
     [2, "kv_server: etcd does not accept the name and password of --etcd-user\n"],
   );
+  const misnamed = await etcd.gateway([
+    ...tls,
+    `--etcd=localhost:${etcd.ports[0]}`,
+    "--request-timeout-ms=1000",
+  ]);
+  await misnamed.says(/does not match certificate/);
   const distrusting = await etcd.gateway([
     ...tls,
     `--etcd-cacert=${new Authority("Other").certFile}`,
