@@ -119,9 +119,9 @@ function functionsOf({ path, text }: SourceFile): { readonly name: string; reado
     const match = line.endsWith(";") ? null : opening.exec(line);
     if (match === null) return;
     const indent = match[1]!;
-    const end = lines.findIndex(
-      (later, j) => j >= i && [`${indent}}`, `${indent}},`, `${indent});`].includes(later),
-    );
+    // A method of an object ends with a comma.
+    const ends = [`${indent}}`, `${indent});`, ...(line.endsWith(") {") ? [`${indent}},`] : [])];
+    const end = lines.findIndex((later, j) => j >= i && ends.includes(later));
     const bodyOpens = lines.slice(i, end).some((inner) => inner.endsWith("{"));
     if (end !== -1 && bodyOpens) found.push({ name: `${path}: ${line.trim()}`, lines: end - i + 1 });
   });
