@@ -55,14 +55,14 @@ import { addsToStore, touchedByTransaction, unfitTransaction } from "./transacti
 export type { KeySpan, KvLimits, Problem } from "./arguments.ts";
 
 /*
- * What there is to know of each procedure of the KV program, besides what it does. How calls are dispatched,
- * handed to the leader, guarded and tried again follows from it.
+ * The properties of each procedure of the KV program. Dispatch, forwarding to the leader, rights checks and
+ * retries are all derived from this table.
  */
 
 /** `put`, `get`, …: as the generated handlers and clients have it. */
 export type KvName = keyof KvV1Handlers;
 export type ArgsOf<N extends KvName> =
-  // biome-ignore lint/suspicious/noConfusingVoidType: so it is in the generated procedures
+  // biome-ignore lint/suspicious/noConfusingVoidType: the generated procedures use void
   Parameters<KvV1Handlers[N]> extends [infer Args, CallContext] ? Args : void;
 export type ResOf<N extends KvName> = Awaited<ReturnType<KvV1Handlers[N]>>;
 
@@ -89,9 +89,10 @@ export type WriteName =
 /**
  * Who answers, whichever server is asked:
  *
- * here     that server, by itself read     that server, as soon as it has all that was acknowledged before;
- * at once where the caller says KV_SERIALIZABLE leader   the leader, to which the others hand the call log
- * the leader, when the call is committed as an entry of the log
+ *     here     that server, by itself
+ *     read     that server, once it has all acknowledged writes; immediately with KV_SERIALIZABLE
+ *     leader   the leader, to which the others forward the call
+ *     log      the leader, once the call is committed as a log entry
  */
 export type Route = Reading | "log";
 type Reading = "here" | "read" | "leader";
@@ -101,10 +102,12 @@ type Reading = "here" | "read" | "leader";
  * refused once a cluster has rights.
  */
 export interface Touched {
-  /** Neither keys nor the cluster: everybody may know, and do, what it is for. */
+  /** It needs no right. */
   readonly open?: true;
   readonly reads?: readonly KeySpan[];
   readonly writes?: readonly KeySpan[];
+  /** It names no keys, but needs the right to write at least one. */
+  readonly forWriters?: true;
   /** True: the call is about the members of the cluster, its leader, its settings or rights. */
   readonly cluster?: true;
 }
@@ -114,7 +117,7 @@ export interface Touched {
  *
  *     nothing     it only reads
  *     inSession   a second change, unless it comes with the same session and sequence
- *     sameEnd     nothing more than the first time: what is done already is done
+ *     sameEnd     nothing more than the first time: the call is idempotent
  */
 export type Again = "nothing" | "inSession" | "sameEnd";
 
@@ -123,9 +126,9 @@ export interface KvProcedure<Args, Res, R extends Route = Route> {
   readonly route: R;
   readonly touches: (args: Args) => Touched;
   readonly again: Again;
-  /** Looks at the arguments before anything is asked of anyone. Default: whatever can be decoded is right. */
+  /** Validates the arguments before the call is routed. Default: anything that decodes is valid. */
   readonly problem?: (args: Args, limits: KvLimits) => Problem | undefined;
-  /** The level from which on there is such an entry in the log, see `level.ts`. Default: the first. */
+  /** The level that introduced this kind of log entry, see `level.ts`. Default: the first. */
   readonly since?: number;
   /**
    * What it writes takes room for good, so it is refused when memory is nearly full or the quota is used up.
@@ -150,6 +153,7 @@ const nothing = (): Touched => ({ open: true });
 const readsKey = (args: Keyed): Touched => ({ reads: [oneKey(args)] });
 const readsAll = (): Touched => ({ reads: [{ start: EMPTY, end: EMPTY }] });
 const writesKey = (args: Keyed): Touched => ({ writes: [oneKey(args)] });
+const forWriters = (): Touched => ({ forWriters: true });
 const cluster = (): Touched => ({ cluster: true });
 
 const emptyKey = ({ key }: Keyed): Problem | undefined =>
@@ -161,7 +165,7 @@ function unfitPair(args: ArgsOf<"put">, { valueBytes }: KvLimits): Problem | und
   return refusal(KvStatus.KV_TOO_LARGE, `the value has ${length} bytes; this server takes ${valueBytes}`);
 }
 
-/** All that there are, in the order in which people are shown them. */
+/** All settings, in display order. */
 export const SETTINGS: readonly number[] = [
   KV_HISTORY_BYTES,
   KV_HISTORY_MS,
@@ -201,7 +205,7 @@ function unfitWatch({ spans, flags }: ArgsOf<"watch">): Problem | undefined {
   return refusal(KvStatus.KV_INVALID, "this server knows only some of these flags; a newer one may know all");
 }
 
-/** As KV_WATCH has it: where the end is the start, it is that key alone. */
+/** In KV_WATCH, a span whose end equals its start means that one key. */
 function watchedSpan({ start, end }: KeySpan): KeySpan {
   return end.length > 0 && Buffer.compare(start, end) === 0 ? oneKey({ key: start }) : { start, end };
 }
@@ -210,7 +214,7 @@ function unfitList({ separator }: ArgsOf<"list">): Problem | undefined {
   return separator <= 0xff ? undefined : refusal(KvStatus.KV_INVALID, "the separator is one byte, 0 to 255");
 }
 
-const OF_LEASES = { route: "log", touches: nothing, again: "sameEnd", since: LEASE_LEVEL } as const;
+const OF_LEASES = { route: "log", touches: forWriters, again: "sameEnd", since: LEASE_LEVEL } as const;
 
 export const PROCEDURES: {
   readonly [N in KvName]: KvProcedure<ArgsOf<N>, ResOf<N>, N extends WriteName ? "log" : Reading>;
@@ -277,7 +281,7 @@ export const PROCEDURES: {
     adds: addsToStore,
     problem: unfitTransaction,
   },
-  // Who knows the name of a lease is its owner.
+  // A lease has no recorded owner: any writer who knows its id can renew or revoke it.
   leaseGrant: { call: KV_LEASE_GRANT, ...OF_LEASES, problem: unfitGrant },
   leaseRenew: { call: KV_LEASE_RENEW, ...OF_LEASES, problem: unfitLeases },
   leaseRevoke: { call: KV_LEASE_REVOKE, ...OF_LEASES, problem: unfitLeases },

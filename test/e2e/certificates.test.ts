@@ -218,6 +218,7 @@ async function letsInWhoHasRights(cluster: RealCluster, home: Home, alice: strin
   assert.match(await as(alice, "access", "grant", "user:bob", "read", "app/"), /^4: .*grant admin to a user/);
   assert.is(await as(alice, "access", "grant", "user:alice", "admin"), "user:alice may admin");
   assert.match(await as(bob, "get", "app/x"), /^4: kv_client: denied: it takes the right to read "app\/x"/);
+  assert.match(await as(bob, "lease", "grant", "10s"), /^4: .*the right to write at least one key/);
   assert.match(await as(bob, "access", "grant", "user:bob", "admin"), /^4: .*administer the cluster/);
   assert.is(
     await as(alice, "access", "grant", "group:dev", "read,write", "app/"),
@@ -235,6 +236,7 @@ async function letsInWhoHasRights(cluster: RealCluster, home: Home, alice: strin
     assert.is((await failureOfClass(KvDeniedError, one.put("other", "1"))).code, "DENIED");
     await failureOfClass(KvDeniedError, one.range({ start: "app/" }));
   }
+  await (await client.leases.grant(10_000)).end();
   const watched = client.watch({ prefix: "app/", from: 1 });
   assert.not((await watched.next()).done);
   assert.is(await as(alice, "access", "test", "user:bob", "write", "app/z", "--group=dev"), "yes");

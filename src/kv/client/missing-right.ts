@@ -4,13 +4,14 @@ import { spanText } from "../span-text.ts";
 
 const SPANS_SHOWN = 3;
 
-/** Describes the rights that a call needs, since a server's denial does not name them. */
+/** Describes the rights that a call needs, since the server's denial carries no text. */
 export function missingRight<Args>({ proc }: Procedure<Args, unknown>, args: Args): string {
   const touches = PROCEDURES[nameOf(proc)!].touches as (args: unknown) => Touched;
-  const { reads = [], writes = [], cluster } = touches(args);
+  const { reads = [], writes = [], forWriters, cluster } = touches(args);
   const rights = [
     ...(reads.length > 0 ? [`read ${spansText(reads)}`] : []),
     ...(writes.length > 0 ? [`write ${spansText(writes)}`] : []),
+    ...(forWriters === true ? ["write at least one key"] : []),
     ...(cluster === true ? ["administer the cluster"] : []),
   ];
   return `it takes the right to ${rights.join(" and to ")}; kv_client access shows and grants rights`;

@@ -13,7 +13,7 @@ import { withHandlers } from "./guard.ts";
 /** The rights that a server knows. */
 export interface KnownRights {
   readonly access: Access;
-  /** Resolves when it knows all that was acknowledged before; with false when it cannot. */
+  /** Resolves with true once the server has all acknowledged writes, or false if it cannot get them. */
   catchUp(): Promise<boolean>;
   readonly header: KvHeader;
 }
@@ -21,13 +21,12 @@ export interface KnownRights {
 const NOBODY: Names = new Set();
 
 /**
- * The KV program for those only who have a right to what they call.
+ * Wraps the KV program so that each call needs the rights to what it touches.
  *
- * It is looked at what a call touches before it is answered, and again where rights have changed until its
- * answer is there: so a read shows nothing that its reader may not see any more, however long it has waited,
- * and however late its reader takes it. A write says as of which version of the rights it was looked at, and is
- * not applied behind a later one. Nobody is denied what was granted before he called: this server catches up
- * first.
+ * Rights are checked before a call is handled, and again if they change before its reply is written, so a slow
+ * read or a long poll never shows what its caller may no longer see. A write carries the version of the rights it
+ * was checked against, and is not applied after a later version. The server catches up before it denies a call,
+ * so a right granted before the call always counts.
  *
  * @param known  null: the server takes part in no cluster, and answers nothing that needs a right
  */
@@ -68,7 +67,7 @@ export function withRights(service: RpcService, known: () => KnownRights | null)
         };
         return returned.then((result: unknown) => seeResult(result, look));
       };
-      // What the leader does for others it does not look at again.
+      // The leader does not check forwarded calls again.
       const isDoneElsewhere = route === "leader" && touches(args).cluster === true;
       const mayBeBehind = isDoneElsewhere && (!member.access.isOpen || context.tls !== undefined);
       if (!mayBeBehind && problem() === undefined) return answer();
@@ -87,16 +86,17 @@ function namesIn(certificate: X509Certificate): Names {
   return new Set([`user:${holder.user}`, ...holder.groups.map((group) => `group:${group}`)]);
 }
 
-/** Why somebody may not do that; undefined: he may. */
+/** Why the call is denied; undefined if it is allowed. */
 function missingIn(
   access: Access,
-  { open, reads, writes, cluster }: Touched,
+  { open, reads, writes, forWriters, cluster }: Touched,
   names: Names,
 ): string | undefined {
   if (open === true) return undefined;
-  const isDeclared = reads !== undefined || writes !== undefined || cluster !== undefined;
+  const isDeclared = reads !== undefined || writes !== undefined || forWriters === true || cluster === true;
   if (!isDeclared) return "nothing says what this procedure is about";
   if (cluster === true && !access.mayAdminister(names)) return "it takes an administrator";
+  if (forWriters === true && !access.mayWriteSomeKey(names)) return "no right to write any key";
   for (const span of reads ?? [])
     if (access.gapIn(span, KV_MAY_READ, names) !== undefined) return "no right to read that";
   for (const span of writes ?? [])

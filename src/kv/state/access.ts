@@ -2,6 +2,7 @@ import { decodeXdr, encodeXdr } from "../../xdr/index.ts";
 import type { KeySpan } from "../arguments.ts";
 import {
   KV_MAY_ADMINISTER,
+  KV_MAY_WRITE,
   KV_RIGHTS_MAX,
   type KvChangeAccessArgs,
   type KvChangeAccessResult,
@@ -11,10 +12,10 @@ import {
 } from "../gen/kv.ts";
 import { refusal } from "../refusal.ts";
 
-/** Whoever is to be judged, as `user:NAME` and `group:NAME`. */
+/** A caller's identity, as `user:NAME` and `group:NAME`. */
 export type Names = ReadonlySet<string>;
 
-/** An item of a checkpoint has to have room for them (STORE_SESSION_STATE_MAX). */
+/** All rights must fit into one checkpoint item (STORE_SESSION_STATE_MAX). */
 const BYTES_MAX = 60_000;
 
 const NOBODY_LEFT =
@@ -74,9 +75,9 @@ export class Access {
   }
 
   /**
-   * What somebody lacks to do something with all keys of a span.
+   * Checks that the caller has a right for every key of a span.
    * @param needed  KV_MAY_READ or KV_MAY_WRITE
-   * @returns the part of it that is not allowed first; undefined: all is
+   * @returns the first part that is not allowed; undefined if all of it is
    */
   gapIn(span: KeySpan, needed: number, names: Names): KeySpan | undefined {
     const own = this.rights.filter(({ who }) => names.has(who));
@@ -84,16 +85,17 @@ export class Access {
     if (denial !== undefined) return denial;
     const sufficient = this.mayAdminister(names) ? needed | KV_MAY_ADMINISTER : needed;
     const grants = own.filter(({ denied, may }) => !denied && (may & sufficient) !== 0);
-    grants.sort((a, b) => Buffer.compare(a.start, b.start));
-    // All keys before this one are allowed.
-    let { start } = span;
-    for (const grant of grants) {
-      if (Buffer.compare(grant.start, start) > 0) break;
-      if (grant.end.length === 0) return undefined;
-      if (Buffer.compare(grant.end, start) > 0) start = grant.end;
-    }
-    const isAllowed = span.end.length > 0 && Buffer.compare(start, span.end) >= 0;
-    return isAllowed ? undefined : { start, end: span.end };
+    return uncovered(span, grants.sort(byStart));
+  }
+
+  /** Whether the caller's denials leave at least one key of the caller's grants writable. */
+  mayWriteSomeKey(names: Names): boolean {
+    const own = this.rights.filter(({ who }) => names.has(who));
+    const sufficient = this.mayAdminister(names) ? KV_MAY_WRITE | KV_MAY_ADMINISTER : KV_MAY_WRITE;
+    const denials = own.filter(({ denied, may }) => denied && (may & KV_MAY_WRITE) !== 0).sort(byStart);
+    return own.some(
+      (right) => !right.denied && (right.may & sufficient) !== 0 && uncovered(right, denials) !== undefined,
+    );
   }
 
   mayAdminister(names: Names): boolean {
@@ -123,7 +125,7 @@ function nameOf({ who, denied, start, end }: KvRight): string {
   return JSON.stringify([who, denied, Buffer.from(start).toString("hex"), Buffer.from(end).toString("hex")]);
 }
 
-/** Keys that come from the network are parts of something larger. */
+/** Copies the keys, which are views into a larger network buffer. */
 function owned(right: KvRight): KvRight {
   return { ...right, start: Uint8Array.from(right.start), end: Uint8Array.from(right.end) };
 }
@@ -134,6 +136,23 @@ function isOfAdministrator({ who, denied, may }: KvRight, all: readonly KvRight[
     (right) => right.who === who && right.denied && (right.may & KV_MAY_ADMINISTER) !== 0,
   );
   return !denied && (may & KV_MAY_ADMINISTER) !== 0 && !isDenied;
+}
+
+function byStart(a: KeySpan, b: KeySpan): number {
+  return Buffer.compare(a.start, b.start);
+}
+
+/** The rest of `span` from its first key that is in none of `sorted`; undefined if they cover all of it. */
+function uncovered(span: KeySpan, sorted: readonly KeySpan[]): KeySpan | undefined {
+  // All keys before this one are covered.
+  let { start } = span;
+  for (const cover of sorted) {
+    if (Buffer.compare(cover.start, start) > 0) break;
+    if (cover.end.length === 0) return undefined;
+    if (Buffer.compare(cover.end, start) > 0) start = cover.end;
+  }
+  const isCovered = span.end.length > 0 && Buffer.compare(start, span.end) >= 0;
+  return isCovered ? undefined : { start, end: span.end };
 }
 
 function overlaps(a: KeySpan, b: KeySpan): boolean {

@@ -3,6 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { makeCertificate } from "../../../src/cli/kv-client/certs/make-certificate.ts";
+import { missingRight } from "../../../src/kv/client/missing-right.ts";
 import {
   KV_GET,
   KV_MAY_ADMINISTER,
@@ -73,11 +74,8 @@ const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
   metrics: undefined,
   journal: undefined,
 };
-/** They tell nothing of keys, and change nothing but what nobody else knows the name of. */
-const OPEN: readonly KvName[] = [
-  ...(["null", "status", "replicas", "members", "settings", "metrics", "journal"] as const),
-  ...(["leaseGrant", "leaseRenew", "leaseRevoke"] as const),
-];
+/** These reveal no keys and change nothing. */
+const OPEN: readonly KvName[] = ["null", "status", "replicas", "members", "settings", "metrics", "journal"];
 
 const { certificate } = await makeCertificate({ kind: "client", user: "ann", groups: ["dev"] }, 1);
 const ANN: CallContext = callContext({
@@ -128,7 +126,7 @@ class Bench {
   }
 }
 
-test("every procedure is denied to who has no right, but for those that tell nothing", async () => {
+test("every procedure is denied to a caller without rights, except those that reveal nothing", async () => {
   const bench = new Bench(OF_OPS);
   for (const name of Object.keys(PROCEDURES) as KvName[])
     for (const context of [ANN, NOBODY]) {
@@ -179,7 +177,36 @@ test("a right to some keys is one to these alone: in transactions, watches, list
   await is(false, "txn", guessing as unknown as ArgsOf<"txn">);
 });
 
-test("who has waited for an answer does not get it when the right was taken back meanwhile", async () => {
+test("lease calls need the right to write some key, and the client names that right", async () => {
+  const write = granted("group:dev", KV_MAY_WRITE, "b", "e");
+  const denied = (start: string, end: string): KvRight => ({
+    ...granted("user:ann", KV_MAY_WRITE, start, end),
+    denied: true,
+  });
+  for (const [expected, ...rights] of [
+    ["answered", write],
+    ["answered", write, denied("a", "c"), denied("d", "")],
+    [undefined, write, denied("a", "c"), denied("c", "e")],
+    [undefined, granted("user:ann", KV_MAY_READ)],
+    [undefined, granted("user:ann", KV_MAY_WRITE, "b", "b")],
+  ] as const)
+    for (const name of ["leaseGrant", "leaseRenew", "leaseRevoke"] as const)
+      assert.is(await new Bench(OF_OPS, ...rights).call(name, ANN), expected, name);
+  assert.match(
+    missingRight(PROCEDURES.leaseRenew.call, CALLS.leaseRenew),
+    "the right to write at least one key;",
+  );
+});
+
+test("a procedure that declares nothing is denied, even to an administrator", async () => {
+  const { touches } = PROCEDURES.get;
+  Object.assign(PROCEDURES.get, { touches: () => ({}) });
+  const bench = new Bench(granted("user:ann", KV_MAY_ADMINISTER));
+  Object.assign(PROCEDURES.get, { touches });
+  assert.is(await bench.call("get", ANN), undefined);
+});
+
+test("a caller who has waited for an answer does not get it when the right was taken back meanwhile", async () => {
   const read = granted("user:ann", KV_MAY_READ, "secret/", "secret0");
   const bench = new Bench(OF_OPS, read);
   let tell = (_: unknown): void => {};
@@ -193,7 +220,7 @@ test("who has waited for an answer does not get it when the right was taken back
   assert.equal([await first, await second], [undefined, undefined]);
 });
 
-test("who takes an answer late does not get it when the right was taken back meanwhile", async () => {
+test("a caller who takes an answer late does not get it when the right was taken back meanwhile", async () => {
   const read = granted("user:ann", KV_MAY_READ, "secret/", "secret0");
   const bench = new Bench(OF_OPS, read);
   bench.answer = Promise.resolve(asEncoded(Buffer.from("now")));
