@@ -19,14 +19,24 @@ const DAY_MS = 86_400_000;
 /** Certificates that end within this time are mentioned. */
 export const SOON_DAYS = 30;
 
+/** A certificate and the file that holds it. */
+export interface FiledCertificate {
+  readonly file: string;
+  readonly certificate: X509Certificate;
+}
+
 /** What is shown to the other side, and whom to trust. */
 export interface Identity extends TlsIdentity {
   readonly certificate: X509Certificate;
-  /** The one that ends first of those that are needed. */
-  readonly endingFirst: { readonly file: string; readonly certificate: X509Certificate };
+  /** Everything in `ca.crt`. */
+  readonly authorities: readonly X509Certificate[];
+  /** `certificate`, any intermediates, and the authority that signed them. */
+  readonly chain: readonly FiledCertificate[];
+  /** The member of `chain` that expires first. */
+  readonly endingFirst: FiledCertificate;
 }
 
-/** The certificates that one server or one client uses, as they lie in a directory now. */
+/** The certificates that one server or one client uses, as currently found in a directory. */
 export class CertificateFolder {
   readonly path: string;
   readonly role: CertificateRole;
@@ -50,12 +60,7 @@ export class CertificateFolder {
 
   /** A text that changes whenever one of the files changes. */
   get version(): string {
-    return this.files
-      .map((file) => {
-        const stat = statSync(file, { throwIfNoEntry: false, bigint: true });
-        return stat === undefined ? "none" : [stat.dev, stat.ino, stat.size, stat.mtimeNs].join(":");
-      })
-      .join();
+    return this.files.map(versionOf).join();
   }
 
   /** @throws CertificateError when they are not there, do not belong together, or are for something else */
@@ -79,7 +84,8 @@ export class CertificateFolder {
       throw new CertificateError(
         `${keyPath} is not the private key of ${file}: copy both from where they were made`,
       );
-    if (!isSignedBy(certificate!, between, authorities))
+    const signers = signersOf(certificate!, between, authorities);
+    if (signers === undefined)
       throw new CertificateError(
         `${file} is not signed by ${authorityFile}: the two come from different authorities; copy all files of ${this.path} from where they were made`,
       );
@@ -91,14 +97,16 @@ export class CertificateFolder {
       throw new CertificateError(
         `${file} is not a client's: it must be for clientAuth (extendedKeyUsage), as kv_client cert client makes it`,
       );
-    requireValid(certificate!, file, role);
-    // An old authority may stand beside a new one until nobody needs it any more.
-    const authority = authorities.reduce((last, one) => (endMs(one) > endMs(last) ? one : last));
-    const endingFirst =
-      endMs(authority) < endMs(certificate!)
-        ? { file: authorityFile, certificate: authority }
-        : { file, certificate: certificate! };
-    return { ca, cert, key, certificate: certificate!, endingFirst };
+    const problem = validityProblem(certificate!, file, `make a new one with kv_client cert ${role}`);
+    if (problem !== undefined) throw new CertificateError(problem);
+    const chain = [certificate!, ...signers].map((one) => ({
+      file: authorities.includes(one) ? authorityFile : file,
+      certificate: one,
+    }));
+    const endingFirst = chain.reduce((first, one) =>
+      endMs(one.certificate) < endMs(first.certificate) ? one : first,
+    );
+    return { ca, cert, key, certificate: certificate!, authorities, chain, endingFirst };
   }
 
   private textOf(file: string): string {
@@ -110,6 +118,16 @@ export class CertificateFolder {
         `${file} cannot be read: ${describeSystemError(error)}; ${make} makes a directory with all that is needed`,
       );
     }
+  }
+}
+
+function versionOf(file: string): string {
+  try {
+    const { dev, ino, size, mtimeNs } = statSync(file, { bigint: true });
+    return [dev, ino, size, mtimeNs].join(":");
+  } catch {
+    // Reading the file fails too, and reports why.
+    return "none";
   }
 }
 
@@ -135,31 +153,38 @@ export function privateKeyIn(pem: string, file: string): KeyObject {
   }
 }
 
-/** Whether an authority has signed it, or one of those that stand between the two. */
-export function isSignedBy(
+/** The issuers of a certificate, through the intermediates in `between` up to an authority; undefined if none signed it. */
+export function signersOf(
   certificate: X509Certificate,
   between: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
-): boolean {
+): X509Certificate[] | undefined {
   const hasSigned = (issuer: X509Certificate): boolean =>
     certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
-  if (authorities.some(hasSigned)) return true;
+  // An authority that was renewed with the same key may be listed twice.
+  const [authority] = authorities.filter(hasSigned).sort((a, b) => endMs(b) - endMs(a));
+  if (authority !== undefined) return [authority];
   const next = between.find(hasSigned);
-  return (
-    next !== undefined &&
-    isSignedBy(
-      next,
-      between.filter((one) => one !== next),
-      authorities,
-    )
-  );
+  if (next === undefined) return undefined;
+  const others = between.filter((one) => one !== next);
+  const rest = signersOf(next, others, authorities);
+  return rest && [next, ...rest];
+}
+
+export function startMs({ validFrom }: X509Certificate): number {
+  return Date.parse(validFrom);
+}
+
+/** Whether less than half of this period has passed. */
+export function isEarlyIn(fromMs: number, untilMs: number): boolean {
+  return Date.now() < (fromMs + untilMs) / 2;
 }
 
 export function endMs({ validTo }: X509Certificate): number {
   return Date.parse(validTo);
 }
 
-/** Days until it ends, less than 0 when it has; a part of a day does not count. */
+/** Whole days until it expires; negative once it has. */
 export function daysLeft(certificate: X509Certificate): number {
   return Math.floor((endMs(certificate) - Date.now()) / DAY_MS);
 }
@@ -169,9 +194,9 @@ export function lastDay({ validTo }: X509Certificate): string {
   return new Date(validTo).toISOString().slice(0, 10);
 }
 
-/** The time of day here, for people who have to compare two clocks. */
-export function clockText(): string {
-  return `${new Date().toISOString().slice(0, 16).replace("T", " ")} UTC`;
+/** A time to the minute, for people who have to compare two clocks. Default: now. */
+export function clockText(timeMs: number = Date.now()): string {
+  return `${new Date(timeMs).toISOString().slice(0, 16).replace("T", " ")} UTC`;
 }
 
 export function isNotYetValid({ validFrom }: X509Certificate): boolean {
@@ -182,14 +207,19 @@ export function hasExpired(certificate: X509Certificate): boolean {
   return endMs(certificate) < Date.now();
 }
 
-function requireValid(certificate: X509Certificate, file: string, role: CertificateRole): void {
+/**
+ * Why a certificate is not valid now; undefined if it is.
+ * @param name  how the message refers to it
+ * @param remedy  what to do if it has expired
+ */
+export function validityProblem(
+  certificate: X509Certificate,
+  name: string,
+  remedy: string,
+): string | undefined {
   const clock = `by the clock of this machine, where it is ${clockText()}`;
-  if (hasExpired(certificate))
-    throw new CertificateError(
-      `${file} has expired on ${lastDay(certificate)}, ${clock}; make a new one with kv_client cert ${role}`,
-    );
+  if (hasExpired(certificate)) return `${name} has expired on ${lastDay(certificate)}, ${clock}; ${remedy}`;
   if (isNotYetValid(certificate))
-    throw new CertificateError(
-      `${file} is not valid before ${new Date(certificate.validFrom).toISOString()}, ${clock}: set the clock, or wait`,
-    );
+    return `${name} is not valid before ${new Date(certificate.validFrom).toISOString()}, ${clock}: set the clock, or wait`;
+  return undefined;
 }

@@ -1,7 +1,18 @@
+import type { X509Certificate } from "node:crypto";
 import { errnoOf } from "../../base/system-error.ts";
 import type { HostPort } from "../../oncrpc/address.ts";
 import type { RpcTransportError } from "../../oncrpc/errors.ts";
-import { type CertificateFolder, clockText } from "./folder.ts";
+import { TlsRefusedError } from "../../oncrpc/tls/tls-transport.ts";
+import {
+  type CertificateFolder,
+  clockText,
+  endMs,
+  type Identity,
+  isEarlyIn,
+  signersOf,
+  startMs,
+  validityProblem,
+} from "./folder.ts";
 
 /** The codes for a certificate that no trusted authority has signed. */
 const UNTRUSTED: ReadonlySet<string> = new Set([
@@ -13,65 +24,113 @@ const UNTRUSTED: ReadonlySet<string> = new Set([
   "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
 ]);
 
-/**
- * What is wrong with the certificate of the other side, and what to do; undefined: the code says something
- * else.
- */
-function problemOf(
-  code: string | undefined,
-  whose: string,
-  { authorityFile }: CertificateFolder,
+/** The directory of this side, and the certificates from it that the handshake used. */
+interface OwnSide {
+  readonly folder: CertificateFolder;
+  readonly identity: Identity;
+}
+
+/** How messages refer to the other side and its certificate file. */
+interface OtherSide {
+  readonly whose: string;
+  readonly file: string;
+}
+
+const SERVER: OtherSide = { whose: "the server's", file: "server.crt" };
+const CALLER: OtherSide = { whose: "its", file: "client.crt or server.crt" };
+
+/** Why a connection to a server failed, and what to do; undefined if certificates are not the cause. */
+export function adviceOfClient(
+  own: OwnSide,
+  { host }: HostPort,
+  error: RpcTransportError,
 ): string | undefined {
+  if (error instanceof TlsRefusedError)
+    return ownProblem(own) ?? likelyRefusal(own, error.session.peerCertificate!);
+  const { code, cause } = error;
+  // With a cause, the probe was not answered at all: the server may just be restarting.
+  if (code === "TLS_UNAVAILABLE" && cause === undefined)
+    return "the server does not say that it has TLS: start it with --certs, or call it without";
+  const reason = errnoOf(cause);
+  if (reason === "ERR_TLS_CERT_ALTNAME_INVALID")
+    return `the server's certificate is not for ${host}: make one that is with kv_client cert server, or call the server as its certificate does (${(cause as Error).message})`;
+  return problemOf(reason, SERVER, own);
+}
+
+/** Why a caller's handshake failed, and what to do. */
+export function adviceOfServer(
+  own: OwnSide,
+  { reason, code = "" }: { readonly reason: string; readonly code?: string },
+): string {
+  if (/NOT_RETURN_A_CERTIFICATE/.test(code))
+    return "it shows no certificate: kv_client cert client makes one";
+  if (!/^ECONNRESET$|^EPIPE$|ALERT/.test(code)) return problemOf(code, CALLER, own) ?? reason;
+  const guess = `it may not accept ${own.folder.file}, and says why itself; compare its ca.crt with ${own.folder.authorityFile}, and its clock with ${clockText()}`;
+  return `it ended the connection in the middle of the handshake: ${ownProblem(own) ?? guess}`;
+}
+
+/** Why this side rejected the other's certificate; undefined if the code is about something else. */
+function problemOf(code: string | undefined, { whose, file }: OtherSide, own: OwnSide): string | undefined {
   if (code === undefined) return undefined;
   if (UNTRUSTED.has(code))
-    return `${whose} certificate is not signed by ${authorityFile}: it is of another cluster, or one of the two sides has the wrong ca.crt`;
+    return `${whose} certificate is not signed by ${own.folder.authorityFile}: it is from another cluster, or one side has the wrong ca.crt; check the address, or copy both sides' files from the same authority`;
   const clock = `by the clock of this machine, where it is ${clockText()}`;
+  // OpenSSL gives the same two codes when it is our own ca.crt that is out of date.
   switch (code) {
     case "CERT_HAS_EXPIRED":
-      return `${whose} certificate has expired, ${clock}: make a new one with kv_client cert`;
+      return (
+        ownProblem(own) ??
+        `${whose} certificate has expired, ${clock}: replace its ${file} (kv_client cert), or set this clock`
+      );
     case "CERT_NOT_YET_VALID":
-      return `${whose} certificate is not valid yet, ${clock}: the clocks of the two machines differ`;
+      return (
+        ownProblem(own) ??
+        `${whose} certificate is not valid yet, ${clock}: the clocks of the two machines differ; set them, or wait until its ${file} is valid`
+      );
     case "INVALID_PURPOSE":
-      return `${whose} certificate is for something else (extendedKeyUsage): servers need what kv_client cert server makes, users what kv_client cert client makes`;
+      return `${whose} certificate is for something else (extendedKeyUsage): replace its ${file}; servers need what kv_client cert server makes, users what kv_client cert client makes`;
     default:
       return undefined;
   }
 }
 
-/** Why there is no connection to a server, with the files of this side; undefined: the error says all. */
-export function adviceOfClient(
-  folder: CertificateFolder,
-  { host }: HostPort,
-  { code, cause }: RpcTransportError,
-): string | undefined {
-  if (code === "TLS_UNAVAILABLE")
-    return "the server does not say that it has TLS: start it with --certs, or call it without";
-  const reason = errnoOf(cause);
-  if (reason === "ERR_TLS_CERT_ALTNAME_INVALID")
-    return `the server's certificate is not for ${host}: make one that is with kv_client cert server, or call the server as its certificate does (${(cause as Error).message})`;
-  const problem = problemOf(reason, "the server's", folder);
-  if (problem !== undefined) return problem;
-  if (code !== "TLS_FAILED" || !hasBeenShown(cause)) return undefined;
-  return `the server does not accept ${folder.file}: it is of another cluster, or not valid by the server's clock (here it is ${clockText()}); the server's log says which`;
+/** Describes the first certificate in this side's chain that is not valid now, if there is one. */
+function ownProblem({ folder, identity }: OwnSide): string | undefined {
+  return identity.chain
+    .map(({ file, certificate }) =>
+      certificate === identity.certificate
+        ? validityProblem(certificate, file, `make a new one with kv_client cert ${folder.role}`)
+        : validityProblem(
+            certificate,
+            `the authority ${nameOf(certificate)} in ${file}`,
+            "replace it, and the certificates it signed",
+          ),
+    )
+    .find((problem) => problem !== undefined);
 }
 
 /**
- * The handshake was done, and then the server ended the connection: of TLS 1.3 that is all that a client
- * learns.
+ * Works out why a server refused a certificate that is valid here, since Node hangs up without an alert. A server
+ * always trusts the authority of its own certificate. If ours has the same one, that leaves the server's clock.
  */
-function hasBeenShown(cause: unknown): boolean {
-  const code = errnoOf(cause);
-  return code === undefined || code === "ECONNRESET" || code === "EPIPE" || /ALERT/.test(code);
+function likelyRefusal({ folder, identity }: OwnSide, server: X509Certificate): string {
+  const { certificate, chain, authorities, endingFirst } = identity;
+  const refused = `the server does not accept ${folder.file}`;
+  const ours = chain.at(-1)!.certificate;
+  const theirs = signersOf(server, sentWith(server), authorities)?.at(-1);
+  if (theirs !== undefined && !theirs.publicKey.equals(ours.publicKey))
+    return `${refused}: it is signed by ${nameOf(ours)}, and the server's by another authority, ${nameOf(theirs)}; add the first to the server's ca.crt, or get a certificate from the second`;
+  const fromMs = startMs(certificate);
+  const untilMs = endMs(endingFirst.certificate);
+  const state = isEarlyIn(fromMs, untilMs) ? "is probably not valid yet" : "has probably expired";
+  return `${refused}: the authority is right, so it ${state} by the server's clock (valid from ${clockText(fromMs)} to ${clockText(untilMs)}; here it is ${clockText()}); compare the clocks, the server's log has its time`;
 }
 
-/** Why a server has turned a connection away. */
-export function adviceOfServer(
-  folder: CertificateFolder,
-  { reason, code }: { readonly reason: string; readonly code?: string },
-): string {
-  if (code !== undefined && /NOT_RETURN_A_CERTIFICATE/.test(code))
-    return "it shows no certificate: kv_client cert client makes one";
-  if (code === undefined || code === "ECONNRESET" || code === "EPIPE" || /ALERT/.test(code))
-    return `it ended the connection in the middle of the handshake: it may not accept ${folder.file}, and says why itself`;
-  return problemOf(code, "its", folder) ?? reason;
+/** The certificates that the peer sent after its own. */
+function sentWith({ issuerCertificate }: X509Certificate): X509Certificate[] {
+  return issuerCertificate === undefined ? [] : [issuerCertificate, ...sentWith(issuerCertificate)];
+}
+
+function nameOf({ subject = "" }: X509Certificate): string {
+  return JSON.stringify(subject.replaceAll("\n", ", "));
 }

@@ -10,15 +10,17 @@ import { adviceOfClient } from "./handshake-advice.ts";
 /**
  * Reaches servers over TLS, with the certificates that are in a directory when a connection is made. Their
  * certificates must be signed by `ca.crt`, and be for the host that is called.
+ *
+ * @param current  the certificates for the next connection. Default: what the directory holds
  */
 export function folderTransport(
   folder: CertificateFolder,
   server: HostPort,
   options: Pick<TlsClientOptions, "prog" | "vers" | "mode">,
+  current: () => Identity = () => folder.read(),
 ): ClientTransport {
   let made: { readonly identity: Identity; readonly transport: ClientTransport } | undefined;
-  const transportNow = (): ClientTransport => {
-    const identity = folder.read();
+  const transportFor = (identity: Identity): ClientTransport => {
     if (made?.identity !== identity) {
       const { ca, cert, key } = identity;
       const transport = tlsTransport(server, { ...options, ca: ca!, cert: cert!, key: key! });
@@ -27,11 +29,13 @@ export function folderTransport(
     return made.transport;
   };
   const connect: ClientTransport["connect"] = async (signal, timeoutMs) => {
-    const transport = transportNow();
+    const identity = current();
+    const transport = transportFor(identity);
     try {
       return await transport.connect(signal, timeoutMs);
     } catch (error) {
-      const advice = error instanceof RpcTransportError ? adviceOfClient(folder, server, error) : undefined;
+      const advice =
+        error instanceof RpcTransportError ? adviceOfClient({ folder, identity }, server, error) : undefined;
       if (advice === undefined) throw error;
       throw new RpcTransportError("TLS_FAILED", advice, false, new CertificateError(advice));
     }

@@ -17,8 +17,7 @@ import { toServerError } from "./to-server-error.ts";
 export interface CertificateOptions {
   readonly directory: string;
   /**
-   * Calls in plain text are taken too, and servers without TLS are called so: a cluster is on its way to TLS,
-   * or back.
+   * Also accepts plain-text calls, and calls servers without TLS in plain text, while a cluster changes over.
    */
   readonly takesPlain: boolean;
 }
@@ -34,9 +33,11 @@ interface ServerOptions {
 type EventClock = Pick<Clock, "after" | "nowMs">;
 
 const DAY_MS = 86_400_000;
-/** How long the same message is not repeated. */
+/** The same message is logged at most once in this time. */
 const NEWS_MS = 600_000;
 const NEWS_MAX = 1_000;
+/** Unusable files are read again after this long: time or a `chown` can make them usable. */
+const RETRY_MS = 10_000;
 
 /** The certificates of a server: what it shows to clients and to other servers, and whom it trusts. */
 export class ServerCertificates {
@@ -46,7 +47,10 @@ export class ServerCertificates {
   private readonly folder: CertificateFolder;
   private version: string;
   private identity: Identity;
-  /** When something was told last. */
+  /** What the port was last given. */
+  private served: Identity;
+  private retryAtMs = Number.POSITIVE_INFINITY;
+  /** When each message was last logged. */
   private readonly told = new Map<string, number>();
   private cancel: (() => void) | undefined;
 
@@ -72,6 +76,7 @@ export class ServerCertificates {
     this.folder = new CertificateFolder(options.directory, "server");
     this.version = this.folder.version;
     this.identity = this.folder.read();
+    this.served = this.identity;
     const { host } = parseAddress(advertise);
     const { certificate } = this.identity;
     if (isForHost(certificate, host)) return;
@@ -92,28 +97,28 @@ export class ServerCertificates {
         clientCertificates: "required",
         require: !this.options.takesPlain,
       },
-      // As stunnel and others do it that know nothing of RPC.
+      // For stunnel and other TLS clients that know nothing of RPC.
       ...{ alpn: "optional", probe: "optional" },
       renewal: () => this.renewal(),
       onOutcome: (outcome) => this.turnedAway(outcome),
     };
   }
 
-  /** One ends within some weeks, or has ended. */
+  /** Whether a certificate in the chain expires within `SOON_DAYS`, or already has. */
   get endSoon(): boolean {
-    return daysLeft(this.identity.endingFirst.certificate) <= SOON_DAYS;
+    return daysLeft(this.current().endingFirst.certificate) <= SOON_DAYS;
   }
 
-  /** When the first of those that are needed ends, in ms since 1970. */
+  /** When the first certificate in the chain expires, in ms since 1970. */
   get endMs(): number {
-    return endMs(this.identity.endingFirst.certificate);
+    return endMs(this.current().endingFirst.certificate);
   }
 
-  /** A way to another server. */
+  /** The transport for calling another server. */
   transport(server: HostPort): ClientTransport {
     const { prog, vers } = RAFT_NULL;
     const mode = this.options.takesPlain ? "try" : "require";
-    const transport = folderTransport(this.folder, server, { prog, vers, mode });
+    const transport = folderTransport(this.folder, server, { prog, vers, mode }, () => this.current());
     return {
       target: transport.target,
       connect: (signal, timeoutMs) =>
@@ -126,9 +131,9 @@ export class ServerCertificates {
     };
   }
 
-  /** Tells once a day when a certificate ends soon. */
+  /** Warns once a day when a certificate ends soon. */
   watch(): void {
-    const { file, certificate } = this.identity.endingFirst;
+    const { file, certificate } = this.current().endingFirst;
     if (this.endSoon)
       this.onEvent({
         ...{ kind: "certificateEnds", file, day: lastDay(certificate), daysLeft: daysLeft(certificate) },
@@ -140,18 +145,27 @@ export class ServerCertificates {
     this.cancel?.();
   }
 
-  /** The files as they are now, if they are others than before and can be used. */
+  /** The certificates for the port, if they have changed since it last asked. */
   private renewal(): Identity | undefined {
+    if (this.current() === this.served) return undefined;
+    this.served = this.identity;
+    return this.served;
+  }
+
+  /** The directory's certificates, or the last usable ones if those cannot be used. */
+  private current(): Identity {
     const { version } = this.folder;
-    if (version === this.version) return undefined;
+    if (version === this.version && this.clock.nowMs() < this.retryAtMs) return this.identity;
     this.version = version;
+    this.retryAtMs = Number.POSITIVE_INFINITY;
     try {
       this.identity = this.folder.read();
     } catch (error) {
       if (!(error instanceof CertificateError)) throw error;
-      // They may be on their way, one by one.
+      // The files may be being replaced one at a time.
+      this.retryAtMs = this.clock.nowMs() + RETRY_MS;
       this.tell({ kind: "certificatesUnfit", message: error.message });
-      return undefined;
+      return this.identity;
     }
     const until = lastDay(this.identity.certificate);
     this.onEvent({ kind: "certificatesRenewed", directory: this.folder.path, until });
@@ -161,10 +175,14 @@ export class ServerCertificates {
   private turnedAway(outcome: TlsOutcome): void {
     if (outcome.outcome !== "failed") return;
     const { host } = parseAddress(outcome.peer);
-    this.tell({ kind: "callerNotTrusted", address: host, message: adviceOfServer(this.folder, outcome) });
+    this.tell({
+      kind: "callerNotTrusted",
+      address: host,
+      message: adviceOfServer({ folder: this.folder, identity: this.served }, outcome),
+    });
   }
 
-  /** The times of day in a message do not make it news. */
+  /** Logs an event unless it is a repeat. Digits are ignored, since messages contain the time. */
   private tell(event: ServerEvent & { readonly message: string; readonly address?: string }): void {
     const { told } = this;
     const nowMs = this.clock.nowMs();

@@ -11,7 +11,13 @@ import { isReply, replyXid } from "../message/reply.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { DuplexStream } from "../stream/duplex-stream.ts";
 import { connectTcp, prepareTcp, tcpStream } from "../stream/tcp-stream.ts";
-import { ALPN_SUNRPC, type AlpnRule, type TlsOutcome, tlsSessionOf } from "../tls-session.ts";
+import {
+  ALPN_SUNRPC,
+  type AlpnRule,
+  type TlsOutcome,
+  type TlsSession,
+  tlsSessionOf,
+} from "../tls-session.ts";
 import { isForHost } from "./certificate-host.ts";
 import { certificateProblem, describeTlsError, isTlsError } from "./tls-failure.ts";
 import { type TlsIdentity, tlsContext } from "./tls-identity.ts";
@@ -25,7 +31,7 @@ export interface TlsClientOptions extends TlsIdentity {
   readonly vers: number;
   /**
    * `require`: without TLS there is no connection. `try`: with a server that says that it has no TLS, calls
-   * go in plaintext; whoever can change what it says can have them so. A handshake that fails is a failure
+   * go in plaintext; an attacker who can alter that answer can force this. A handshake that fails is a failure
    * with either. Default: `require`.
    */
   readonly mode?: "require" | "try";
@@ -38,6 +44,17 @@ export interface TlsClientOptions extends TlsIdentity {
   readonly alpn?: AlpnRule;
   /** Told of each connection whether it is protected, and of each attempt that failed at that. */
   readonly onOutcome?: (outcome: TlsOutcome) => void;
+}
+
+/** The server ended the connection right after the handshake, which is how TLS 1.3 refuses a client certificate. */
+export class TlsRefusedError extends RpcTransportError {
+  /** Holds the server's verified certificate, from which a caller may work out the reason. */
+  readonly session: TlsSession;
+
+  constructor(message: string, session: TlsSession, cause: unknown) {
+    super("TLS_FAILED", message, false, cause);
+    this.session = session;
+  }
 }
 
 /** A reply without results has at most 436 bytes (RFC 5531 §9). */
@@ -77,7 +94,7 @@ export function tlsTransport(server: HostPort, options: TlsClientOptions): Clien
   };
 }
 
-/** What becomes of one connected socket. */
+/** Takes one connected socket through the probe and the handshake. */
 class TlsAttempt {
   private readonly socket: Socket;
   private readonly expected: string;
@@ -106,8 +123,8 @@ class TlsAttempt {
     const refusal = await this.probe();
     if (refusal === undefined) {
       const secured = await this.shakeHands();
-      await this.confirm(secured);
       const session = tlsSessionOf(secured);
+      await this.confirm(secured, session);
       this.told({ outcome: "secured", peer: this.target, session });
       return new DuplexStream(secured, "tcp", peer, true, session);
     }
@@ -123,7 +140,7 @@ class TlsAttempt {
     this.socket.write(encodeTlsProbe(xid, this.options));
     try {
       const { record, unread } = await receiveRecord(this.socket, REPLY_LIMIT_BYTES, () => true);
-      // RFC 9289 §5.1.1: what comes in plaintext before the handshake is nothing that the server has said.
+      // RFC 9289 §5.1.1: plaintext that arrives before the handshake must not be trusted.
       if (unread.length > 0) throw new Error("more came in plaintext than the answer");
       return refusalOfTls(record, xid);
     } catch (error) {
@@ -137,7 +154,7 @@ class TlsAttempt {
    * certificate of its client when the client is done with the handshake: without this, the first calls would
    * be sent, and lost, and nobody could tell why.
    */
-  private async confirm(secured: TLSSocket): Promise<void> {
+  private async confirm(secured: TLSSocket, session: TlsSession): Promise<void> {
     const xid = randomXid();
     secured.write(encodeNullCall(xid, this.options));
     try {
@@ -147,7 +164,8 @@ class TlsAttempt {
       if (unread.length > 0) secured.unshift(unread);
     } catch (error) {
       secured.destroy();
-      throw this.failure("TLS_FAILED", this.explainRefusal(error as Error), error);
+      const { message } = this.failure("TLS_FAILED", this.explainRefusal(error as Error));
+      throw new TlsRefusedError(message, session, error);
     }
   }
 
