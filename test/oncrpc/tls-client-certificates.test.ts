@@ -1,5 +1,6 @@
 /** Which hosts a server lets call it over TLS, and what it knows of them (RFC 9289 §4.2, §5.2.1). */
 import { join } from "node:path";
+import type { TLSSocket } from "node:tls";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -23,7 +24,7 @@ import { failureOfClass } from "../support/failure.ts";
 import { lackOf, testThatNeeds } from "../support/needs.ts";
 import { RawPeer } from "../support/raw-peer.ts";
 import { TlsEcho, trusted } from "../support/tls-echo.ts";
-import { securePeer } from "../support/tls-peer.ts";
+import { PROPER, securePeer } from "../support/tls-peer.ts";
 import { until } from "../support/until.ts";
 
 const LACK = lackOf(CERTIFICATE_TOOLS_MISSING);
@@ -288,6 +289,22 @@ testThatNeeds(
       const { reason } = await refusal(echo, { ...trusted().issue(), ca: next.cert });
       assert.match(reason, /no trusted authority has signed it/);
     }),
+);
+
+testThatNeeds(LACK, "no session is resumed, so each connection has its certificate checked", () =>
+  serve({ clientCertificates: "required" }, async ({ address }) => {
+    const { cert, key } = trusted().issue();
+    let session: Buffer | undefined;
+    for (const xid of [2, 3]) {
+      const peer = await securePeer(address, { ...PROPER, cert, key, session });
+      await peer.exchange(echoCall(xid, A));
+      const socket = peer.socket as TLSSocket;
+      const isResumed = socket.isSessionReused();
+      session = socket.getSession();
+      socket.destroy();
+      assert.not(isResumed);
+    }
+  }),
 );
 
 test.run();

@@ -1,6 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Turns } from "../../src/oncrpc/tls/turns.ts";
+import { turns as letRun } from "../support/until.ts";
 
 test("so many begin at once, the others in the order in which they came", () => {
   const turns = new Turns(2);
@@ -28,6 +29,19 @@ test("who gives up waiting is passed by, and takes no turn", () => {
   turns.give();
   turns.take(() => begun.push("d"));
   assert.equal(begun, ["a", "c", "d"]);
+});
+
+test("only a few tasks start in one pass of the event loop; the rest follow in order, up to the limit", async () => {
+  const turns = new Turns(10, 4);
+  const started: number[] = [];
+  for (let i = 0; i < 20; i++) turns.take(() => started.push(i));
+  assert.is(started.length, 4);
+  await letRun();
+  assert.is(started.length, 10);
+  for (let i = 0; i < 10; i++) turns.give();
+  assert.is(started.length, 14);
+  await letRun();
+  assert.equal(started, [...Array(20).keys()]);
 });
 
 test.run();

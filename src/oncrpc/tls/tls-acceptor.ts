@@ -1,3 +1,4 @@
+import { constants } from "node:crypto";
 import { EventEmitter } from "node:events";
 import type { Duplex } from "node:stream";
 import { createServer, type Server, TLSSocket } from "node:tls";
@@ -25,21 +26,20 @@ export interface TlsAcceptorOptions extends TlsIdentity {
   readonly alpn?: AlpnRule;
 }
 
-/** The owner of the connection watches the time, but Node needs a number. */
+/** The connection's owner enforces the timeout, but Node needs a number. */
 const NEVER_MS = 0x7fff_ffff;
 /**
- * One that takes longer lets the next one begin: it waits for its client and costs nothing meanwhile. Clients
- * that never go on would else keep all others out.
+ * A handshake that takes longer gives up its turn: it is only waiting for its client. Otherwise stalled clients
+ * would keep all others out.
  */
 const TURN_MS = 250;
 
 /**
  * The server's side of TLS handshakes, on connections that have been used in plaintext before.
  *
- * All of it is done by one `tls.Server`, which takes connections by its event `connection`, and knows what
- * Node tells nobody else: whether a client's certificate is good. It does not say, however, which of several
- * connections a finished handshake belongs to. So each handshake is given the server in another guise, whose
- * events are those of this handshake alone: the certificates, which can take megabytes, are read once.
+ * One `tls.Server` does the work, fed through its `connection` event, because only there does Node report whether
+ * a client's certificate is valid. Its events do not say which connection a handshake belongs to, so each handshake
+ * gets a view of the server with its own `emit`. The certificates, which can take megabytes, are parsed once.
  */
 export class TlsAcceptor {
   private readonly server: Server;
@@ -63,6 +63,9 @@ export class TlsAcceptor {
       // Without `ca` Node would take any certificate of a public authority for a good one.
       ...tlsContextOptions({ ...options, ca: ca ?? [] }),
       ALPNProtocols: [ALPN_SUNRPC],
+      // Session tickets cost a fifth of a handshake, as OpenSSL parses the client's certificate again for each.
+      // Our clients never resume, and a resumed session would skip the certificate check.
+      secureOptions: constants.SSL_OP_NO_TICKET,
       requestCert: true,
       rejectUnauthorized: clientCertificates === "required",
       handshakeTimeout: NEVER_MS,
@@ -74,7 +77,7 @@ export class TlsAcceptor {
     }
   }
 
-  /** Takes the handshake with which the peer of `plain` begins, and nothing else. See `TlsUpgrade`. */
+  /** Accepts a handshake on `plain`; any other first bytes are refused. See `TlsUpgrade`. */
   accept(plain: Duplex, events: TlsUpgradeEvents): void {
     let stopWaiting = (): void => {};
     const unlisten = (): void => {
@@ -168,7 +171,7 @@ export class TlsAcceptor {
   }
 
   private rejection(socket: TLSSocket): Error {
-    // Node's typings take it for an Error; it is a code.
+    // Node's typings say Error, but it is a code.
     const code = String(socket.authorizationError);
     const problem = certificateProblem(code, "clientAuth") ?? code;
     return new TlsFailure(`the client's certificate is not accepted: ${problem}${this.hint}`, code);
@@ -185,7 +188,7 @@ class TlsFailure extends Error {
   }
 }
 
-/** The same server, except that what it tells goes to `told`. */
+/** The same server, except that its events go to `told`. */
 function inGuise(server: Server, told: (event: unknown, ...args: unknown[]) => void): Server {
   const emit = (event: unknown, ...args: unknown[]): boolean => {
     told(event, ...args);

@@ -49,9 +49,9 @@ export function isTlsError(error: unknown): boolean {
  * What is wrong with a certificate, e.g. `it has expired (CERT_HAS_EXPIRED)`; undefined: the code says
  * nothing of the kind.
  *
- * Node has OpenSSL check certificates for TLS in general, which takes those usages that RFC 9289 §5.2.1.1 has
- * for RPC alone for none. It cannot be told otherwise, and of several problems of a certificate it tells only
- * the last: so this one cannot be let pass.
+ * Node has OpenSSL check certificates for general TLS use, which rejects one that has only the RPC usages of
+ * RFC 9289 §5.2.1.1. That error cannot safely be ignored: only a certificate's last problem is reported, so it
+ * may hide others.
  *
  * @param usage  the extended key usage that a certificate of this side must have, if it has any
  */

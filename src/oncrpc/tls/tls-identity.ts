@@ -24,7 +24,7 @@ export interface TlsIdentity {
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /**
- * An identity as Node wants to have it.
+ * Builds Node's secure context from an identity.
  * @throws RpcTlsOptionsError that says which of its parts is not what it should be
  */
 export function tlsContext(identity: TlsIdentity): SecureContext {
@@ -39,8 +39,8 @@ export function tlsContext(identity: TlsIdentity): SecureContext {
 /**
  * The same, for `tls.createServer`.
  *
- * Each part is looked at here, since OpenSSL says no more than that something is wrong; or, of authorities
- * that it cannot read, nothing, and then it trusts nobody.
+ * Each part is validated here: OpenSSL does not say which one is wrong, and silently ignores authorities that it
+ * cannot parse.
  *
  * @throws RpcTlsOptionsError
  */

@@ -12,7 +12,7 @@ const log = logFor("oncrpc:server");
 export interface TlsServerOptions extends TlsAcceptorOptions {
   /**
    * True: calls in plaintext are denied with AUTH_TOOWEAK, those of procedure 0 too; only the question for
-   * TLS is answered. Default: false, whoever does not ask for TLS goes without.
+   * TLS is answered. Default: false, clients that do not ask for TLS are served in plaintext.
    */
   readonly require?: boolean;
   /**
@@ -35,6 +35,11 @@ export interface TlsServerOptions extends TlsAcceptorOptions {
 }
 
 const DEFAULT_HANDSHAKES_LIMIT = 256;
+/**
+ * Starting a handshake blocks the thread for milliseconds. Hundreds in one pass of the event loop would stall all
+ * established connections, so only this many start in each.
+ */
+const STARTS_PER_PASS = 4;
 
 /** What a server offers to clients that ask for TLS, and what became of it. */
 export class TlsOffer {
@@ -44,7 +49,7 @@ export class TlsOffer {
   private handshakesDone = 0;
   private handshakesFailed = 0;
 
-  /** Takes a connection through the handshake, with the certificate of now. */
+  /** Takes a connection through the handshake, with the current certificate. */
   readonly upgrade: TlsUpgrade = (plain, events) => {
     this.renewIfChanged();
     this.acceptor.accept(plain, events);
@@ -58,7 +63,7 @@ export class TlsOffer {
       throw new RpcTlsOptionsError(
         `tls: handshakesLimit is ${handshakesLimit}; it must be an integer, and at least 1`,
       );
-    this.turns = new Turns(handshakesLimit);
+    this.turns = new Turns(handshakesLimit, STARTS_PER_PASS);
     this.acceptor = new TlsAcceptor(options, this.turns);
   }
 
@@ -76,8 +81,8 @@ export class TlsOffer {
   }
 
   /**
-   * Whether a connection that begins so begins with a handshake, and may. As a record that would have
-   * hundreds of megabytes.
+   * Whether these first bytes start a handshake without a probe, and that is allowed. Read as a record mark they
+   * would announce hundreds of megabytes, so no call is mistaken for one.
    */
   isBegunBy(chunk: Uint8Array): boolean {
     return chunk[0] === TLS_HANDSHAKE_BYTE && this.options.probe === "optional";

@@ -1,11 +1,15 @@
-/** Lets a limited number go on at a time; the others wait, first come, first served. */
+/** Lets a limited number of tasks run at a time; the others wait, first come, first served. */
 export class Turns {
   private readonly limit: number;
+  private readonly startsPerPass: number | undefined;
   private taken = 0;
+  private startsInPass = 0;
   /** In the order in which they came. */
   private readonly waiting = new Set<() => void>();
 
-  constructor(limit: number) {
+  /** @param startsPerPass  how many may start in one pass of the event loop. Default: any number */
+  constructor(limit: number, startsPerPass?: number) {
+    this.startsPerPass = startsPerPass;
     this.limit = limit;
   }
 
@@ -16,28 +20,34 @@ export class Turns {
   /**
    * Calls `begin` when it is its turn, at once if there is room. Whoever has begun calls `give` when it is
    * done.
-   * @returns gives up waiting; does nothing behind `begin`
+   * @returns a function that cancels the wait; it does nothing after `begin` was called
    */
   take(begin: () => void): () => void {
-    if (this.taken < this.limit) {
-      this.taken += 1;
-      begin();
-      return () => {};
-    }
     // Its own function, so that the same one may wait twice.
     const waiter = (): void => begin();
     this.waiting.add(waiter);
+    this.startWaiters();
     return () => void this.waiting.delete(waiter);
   }
 
-  /** The turn of one that has begun passes to the next. */
+  /** Ends a turn and passes it to the next waiter. */
   give(): void {
-    const [next] = this.waiting;
-    if (next === undefined) {
-      this.taken -= 1;
-    } else {
+    this.taken -= 1;
+    this.startWaiters();
+  }
+
+  private startWaiters(): void {
+    for (const next of this.waiting) {
+      if (this.taken === this.limit || this.startsInPass === this.startsPerPass) return;
+      if (this.startsPerPass !== undefined && this.startsInPass++ === 0) setImmediate(() => this.nextPass());
+      this.taken += 1;
       this.waiting.delete(next);
       next();
     }
+  }
+
+  private nextPass(): void {
+    this.startsInPass = 0;
+    this.startWaiters();
   }
 }
