@@ -115,12 +115,13 @@ function secureServer(certificates: CertificateFolder): SecureServer {
   let { version } = certificates;
   const asking = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: REQUEST_TIMEOUT_MS };
   const server = createSecureServer({ ...TIMEOUTS, ...asking, ...filesOf(certificates) });
-  // Replaced certificate files take effect with the next connection.
-  server.on("connection", () => {
-    if (certificates.version === version) return;
-    version = certificates.version;
+  // Runs before Node's own listener, so that replaced files already serve this connection.
+  server.prependListener("connection", () => {
+    const found = certificates.version;
+    if (found === version) return;
     try {
       server.setSecureContext(filesOf(certificates));
+      version = found;
     } catch (error) {
       // The files may be only partly replaced so far. The KV server reports such problems itself.
       if (!(error instanceof CertificateError)) throw error;

@@ -166,7 +166,6 @@ testThatNeeds(
         keyUsages: "serverAuth,clientAuth",
       }),
     );
-    await askWith("/livez", {});
     assert.equal(await askWith("/livez", {}), [200, "second"]);
     await site.close();
   },
