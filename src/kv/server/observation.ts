@@ -6,7 +6,7 @@ import { Meters } from "../monitor/meters.ts";
 import { Monitor } from "../monitor/monitor.ts";
 import { type SlowCall, SlowCalls } from "../monitor/slow-calls.ts";
 import { TimeSpent } from "../monitor/time-spent.ts";
-import type { Network } from "../ports.ts";
+import type { Clock, Network } from "../ports.ts";
 import { type DataDirectory, STORE_FILE } from "./data-directory.ts";
 import { busyMs, KEY_MEMORY_BYTES, realClock } from "./real-ports.ts";
 
@@ -46,10 +46,27 @@ export function processHoldings(
   };
 }
 
+const RECENT_MS = 10_000;
+
+/** Starts `measure` on each call, but waits for it only if there is no recent result. */
+export function recent<T>(measure: () => Promise<T>, clock: Pick<Clock, "nowMs">): () => Promise<T> {
+  let last: { readonly value: T; readonly atMs: number } | undefined;
+  return async () => {
+    const next = measure().then((value) => {
+      last = { value, atMs: clock.nowMs() };
+      return value;
+    });
+    next.catch(() => {});
+    return last !== undefined && clock.nowMs() - last.atMs < RECENT_MS ? last.value : next;
+  };
+}
+
 export function monitorOf(observation: Observation, server: ObservedServer): Monitor {
   const { opened, kv, network, connections, keyMemoryBytes = KEY_MEMORY_BYTES } = server;
+  // Waiting for the thread pool would cost each scrape extra turns of a busy event loop.
+  const usage = recent(() => opened.disk.usage(STORE_FILE), realClock);
   const holdings = async (): Promise<Holdings> => {
-    const { takenBytes, freeBytes } = await opened.disk.usage(STORE_FILE);
+    const { takenBytes, freeBytes } = await usage();
     return {
       ...processHoldings(connections(), server.certificates),
       snapshotPercent: server.snapshotPercent(),
