@@ -4,7 +4,7 @@ import { scale, time } from "./words.js";
 /** @typedef {import("../src/kv/monitor/page-data.ts").PageData} PageData */
 /** @typedef {keyof PageData["charts"]} Figure */
 
-/** `top`: so high the scale is at least. @type {readonly { figure: Figure, title: string, format: (value: number) => string, top: number }[]} */
+/** `top`: the minimum height of the scale. @type {readonly { figure: Figure, title: string, format: (value: number) => string, top: number }[]} */
 const CHARTS = [
   { figure: "writes", title: "Writes a second", format: scale, top: 10 },
   { figure: "reads", title: "Reads a second", format: scale, top: 10 },
@@ -32,7 +32,7 @@ let past;
 let plots = [];
 let drawnFor = "";
 
-/** When the last value was measured that the page has; 0: it has none. */
+/** The time of the page's latest sample; 0 if it has none. */
 export function knownMs() {
   return past?.times.at(-1) ?? 0;
 }
@@ -48,7 +48,7 @@ export function drawCharts(data) {
   } else for (const { plot, figure } of plots) plot.setData(valuesOf(figure));
 }
 
-/** Colours have changed, or servers have come. */
+/** Rebuilds the charts after the colours or the servers have changed. */
 export function drawAnew() {
   if (past === undefined || drawnFor === "") return;
   for (const { plot } of plots) plot.destroy();
@@ -155,7 +155,7 @@ function optionsOf(ids, format, top, place) {
         space: 70,
         values: (_plot, seconds, _axis, _space, step) => seconds.map((at) => moment(at, step)),
       },
-      { ...axis, size: 54, space: 34, values: (_plot, values) => values.map(format) },
+      { ...axis, size: 62, space: 34, values: (_plot, values) => values.map(format) },
     ],
     series: [
       { label: "Time", value: (_plot, seconds) => (seconds === null ? "now" : moment(seconds, 1)) },
@@ -172,14 +172,14 @@ function optionsOf(ids, format, top, place) {
   };
 }
 
-/** Values that no line reaches, as there are none before and behind them. @returns {number[]} */
+/** Values that no line reaches, as there are none before or after them. @returns {number[]} */
 function alone(/** @type {import("uplot")} */ plot, /** @type {number} */ series) {
   const values = plot.data[series] ?? [];
   const isThere = (/** @type {number} */ at) => typeof values[at] === "number";
   return Array.from(values.keys()).filter((at) => isThere(at) && !isThere(at - 1) && !isThere(at + 1));
 }
 
-/** What stands in the legend while nobody points at a moment. */
+/** What the legend shows while the cursor is outside the chart. */
 function latest(
   /** @type {import("uplot")} */ plot,
   /** @type {number} */ series,

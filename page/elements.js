@@ -23,7 +23,7 @@ export function byId(id) {
 const shown = new Map();
 
 /**
- * Shows something anew where it has changed: what stays can be selected and read aloud in peace.
+ * Redraws an element only if its data changed, so that selections and screen readers are not disturbed.
  *
  * @param {string} id
  * @param {unknown} data  all that it depends on

@@ -6,7 +6,7 @@ import { clock, count, size, span, time } from "./words.js";
 /** @typedef {import("../src/kv/monitor/page-data.ts").ServerData} ServerData */
 
 const LOOK_MS = 5_000;
-/** A server that hangs takes the question, and says nothing. */
+/** A hung server accepts the request but never answers. */
 const ANSWER_MS = 5_000;
 /** Until there are two moments to draw a line between. */
 const FIRST_LOOKS_MS = 1_000;
@@ -58,7 +58,7 @@ function totalsOf({ charts, servers }) {
   ];
 }
 
-/** Of the last moment that was told of. @type {{ writes: number, reads: number, writeMs: number } | undefined} */
+/** From the latest sample. @type {{ writes: number, reads: number, writeMs: number } | undefined} */
 let rates;
 
 /** @param {string} label @param {number | undefined} used @param {number | undefined} limit @returns {Total} */
@@ -75,7 +75,7 @@ function total({ label, value, note, used, limit }) {
   return [element("div", {}, element("dt", {}, label), detail)];
 }
 
-/** What a card shows, without what changes with every breath. @param {ServerData} server */
+/** What a card shows, without the values that change on every poll. @param {ServerData} server */
 function cardKey(server) {
   const { values, revision: _, startedMs: __, ...rest } = server;
   return [
@@ -83,6 +83,7 @@ function cardKey(server) {
     size(values["memory_bytes"] ?? 0),
     size(values["disk_free_bytes"] ?? 0),
     values["connections"],
+    values["certificate_expiry_seconds"],
   ];
 }
 
@@ -105,9 +106,19 @@ function card(server, { timeMs }) {
       ? []
       : [row("Disk", `${size(values["file_bytes"] ?? 0)}, ${size(values["disk_free_bytes"] ?? 0)} free`)]),
     ...(values["connections"] === undefined ? [] : [row("Connections", count(values["connections"]))]),
+    ...certificateRows(values["certificate_expiry_seconds"], timeMs),
     row("Version", startedMs === undefined ? (version ?? "") : `${version}, up ${span(timeMs - startedMs)}`),
   ];
   return element("li", {}, head, place, element("dl", {}, ...rows));
+}
+
+/** @param {number | undefined} endSeconds  since 1970; undefined without TLS @param {number} nowMs */
+function certificateRows(endSeconds, nowMs) {
+  if (endSeconds === undefined) return [];
+  const end = new Date(endSeconds * 1_000);
+  return [
+    row("Certificate", `${end.getTime() < nowMs ? "expired" : "until"} ${end.toISOString().slice(0, 10)}`),
+  ];
 }
 
 /** @param {string} label @param {string} value */
@@ -140,7 +151,7 @@ async function look() {
     byId("health").className = "bad";
     document.body.classList.add("lost");
     document.title = "✕ Sundial";
-    const text = `The server that shows this page cannot be asked: ${why.trim()}. What stands below is how it was; each other server that was started with --http shows the cluster, too.`;
+    const text = `The server that shows this page cannot be asked: ${why.trim()}. Below is the last known state; each other server that was started with --http shows the cluster, too.`;
     show("verdict", text, () => [text]);
   }
   setTimeout(look, knownMs() === 0 ? FIRST_LOOKS_MS : LOOK_MS);

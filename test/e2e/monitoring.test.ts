@@ -64,7 +64,12 @@ function poisoned(data: PageData): PageData {
     problems: [...problems, { server: 1, text: "x", advice: "x", isSerious: true }].concat([
       { server: 1, text: SCRIPT, advice: SCRIPT, isSerious: true },
     ]),
-    servers: servers.map((server) => ({ ...server, address: SCRIPT, version: SCRIPT })),
+    servers: servers.map((server) => ({
+      ...server,
+      address: SCRIPT,
+      version: SCRIPT,
+      values: { certificate_expiry_seconds: 86_400 },
+    })),
     events: [{ timeMs: 1, server: 1, severity: "error", text: SCRIPT }, ...events],
   };
 }
@@ -120,6 +125,7 @@ testThatNeeds(
         await page.getByRole("status").getByText(SCRIPT).waitFor();
         for (const id of ["problems", "servers", "events"])
           await page.locator(`#${id}`).getByText(SCRIPT).first().waitFor();
+        await page.locator("#servers").getByText("expired 1970-01-02").first().waitFor();
         assert.is(await page.title(), "✕ Sundial");
         assert.is(await page.locator("main script, main img").count(), 0);
       });

@@ -60,6 +60,7 @@ const SEVERITIES: Readonly<Record<KvSeverity, EventData["severity"]>> = {
 const SHOWN: ReadonlySet<string> = new Set([
   ...["keys", "live_bytes", "quota_bytes", "history_bytes", "history_limit_bytes", "sessions"],
   ...["key_memory_bytes", "key_memory_limit_bytes", "disk_free_bytes", "connections"],
+  "certificate_expiry_seconds",
 ]);
 
 /** @param sinceMs  the page has the charts up to this time already */
