@@ -9,7 +9,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} knows no leader: no writes, and no reads but of its own state"
           action: "Start the servers that are down; kv_client status names them."
-      # Whoever has told of himself within a day is a server of Sundial, whatever the job is called.
+      # Any target that exported Sundial metrics within a day counts, whatever its job is called.
       - alert: SundialNobodyAnswers
         expr: max by (job) (up and on (job, instance) last_over_time(sundial_has_leader[1d])) == 0
         for: 1m

@@ -1,6 +1,7 @@
 /** The files of `ops/` work as they are. */
 import { X509Certificate } from "node:crypto";
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { get } from "node:https";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -13,6 +14,7 @@ import { scratchDirectory } from "../support/scratch-directory.ts";
 
 const place = enterNamespaces();
 const OPS = join(ROOT, "ops");
+const PATH = `${join(ROOT, "bin")}:${process.env["PATH"]}`;
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
 
 testThatNeeds(
@@ -54,14 +56,19 @@ test("alerts and dashboard use metrics that docs/monitoring.md has, and a panel 
   assert.is(new Set(places).size, places.length);
 });
 
-test("the first lines of kubernetes.yaml make certificates that all its servers can use", async () => {
-  const text = read("ops/kubernetes.yaml");
+/** Runs the commands at the top of kubernetes.yaml, and returns the directory that becomes the secret. */
+async function makeSecret(text: string): Promise<string> {
   const cwd = scratchDirectory();
   for (const [, words] of text.matchAll(/^# +kv_client (cert .*)$/gm)) {
     const { code, stderr } = await run([process.execPath, KV_CLIENT, ...words!.split(" ")], { cwd });
     assert.is(code, 0, stderr);
   }
-  const secret = join(cwd, /--from-file=(\S+)/.exec(text)![1]!);
+  return join(cwd, /--from-file=(\S+)/.exec(text)![1]!);
+}
+
+test("the first lines of kubernetes.yaml make certificates that all its servers can use", async () => {
+  const text = read("ops/kubernetes.yaml");
+  const secret = await makeSecret(text);
   assert.equal(readdirSync(secret).sort(), ["ca.crt", "server.crt", "server.key"]);
   const certificate = new X509Certificate(readFileSync(join(secret, "server.crt")));
   const hosts = /--peers=(\S+)/
@@ -92,6 +99,98 @@ testThatNeeds(
     const { code, stderr } = await program.ended;
     assert.is(code, 0);
     assert.match(stderr, /server 1: stopping on SIGTERM\nserver 1: stopped\n$/);
+  },
+);
+
+/** Asks as a kubelet does: by IP address, without showing or checking a certificate. */
+function probe(host: string, path: string): Promise<number | undefined> {
+  return new Promise((resolve) => {
+    get({ host, port: 9101, path, rejectUnauthorized: false, agent: false }, (response) =>
+      resolve(response.resume().statusCode),
+    ).on("error", () => resolve(undefined));
+  });
+}
+
+testThatNeeds(
+  place === "unavailable" ? NO_NAMESPACES : undefined,
+  "the command of the StatefulSet forms a cluster that passes its probes",
+  async () => {
+    const text = read("ops/kubernetes.yaml");
+    const secret = await makeSecret(text);
+    // The pods share one network here, so each listens on a loopback address of its own.
+    const hosts = ["127.0.1.1", "127.0.1.2", "127.0.1.3"];
+    const names = join(scratchDirectory(), "hosts");
+    writeFileSync(
+      names,
+      `127.0.0.1 localhost\n${hosts.map((host, i) => `${host} sundial-${i}.sundial\n`).join("")}`,
+    );
+    assert.is((await run(["mount", "--bind", names, "/etc/hosts"])).code, 0);
+    const line = /- >-\n(.*?)\n +ports:/s
+      .exec(text)![1]!
+      .replace(/\s+/g, " ")
+      .replace("=/certs", `=${secret}`);
+    const pods = hosts.map((host, i) => {
+      const command = line.replaceAll("0.0.0.0", host).replace("=/data", `=${scratchDirectory()}`);
+      return start(["/bin/sh", "-c", command], { env: { PATH, HOSTNAME: `sundial-${i}` } });
+    });
+    const paths = [...text.matchAll(/httpGet: \{ path: (\S+),/g)].map(([, path]) => path!);
+    assert.is(paths.length, 2);
+    for (const host of hosts)
+      for (const path of paths)
+        await eventually(
+          `${host} passes ${path}`,
+          async () => (await probe(host, path)) === 200 || undefined,
+        );
+    for (const pod of pods) {
+      pod.process.kill("SIGTERM");
+      const { code, stderr } = await pod.ended;
+      assert.is(code, 0, stderr);
+      for (const logged of stderr.trimEnd().split("\n")) JSON.parse(logged);
+    }
+  },
+);
+
+/** Stands in for systemd's notification socket, since Node has no Unix datagram sockets. */
+const NOTIFY_LISTENER = `
+  use Socket; $| = 1;
+  socket(S, AF_UNIX, SOCK_DGRAM, 0) && bind(S, pack_sockaddr_un($ARGV[0])) or die $!;
+  print "listening\\n";
+  print "$message\\n" while defined recv(S, $message, 4096, 0);
+`;
+const LACK_FOR_NOTIFY = lackOf([
+  ...(isInstalled("systemd-notify", ["--version"]) ? [] : ["systemd"]),
+  ...(isInstalled("perl", ["--version"]) ? [] : ["perl-base"]),
+]);
+
+testThatNeeds(
+  place === "unavailable" ? NO_NAMESPACES : LACK_FOR_NOTIFY,
+  "sd_notify(3): the command of the unit reports when it is ready and when it stops",
+  async () => {
+    const socket = join(scratchDirectory(), "notify");
+    const manager = start(["perl", "-e", NOTIFY_LISTENER, socket]);
+    const hears = (text: string): Promise<true> =>
+      eventually(text, () => manager.stdout().includes(text) || undefined);
+    await hears("listening");
+    const command = /^ExecStart=(.*)$/m.exec(read("ops/sundial.service"))![1]!;
+    const env = {
+      PATH,
+      NOTIFY_SOCKET: socket,
+      STATE_DIRECTORY: scratchDirectory(),
+      FLAGS: "--id=1 --port=9002",
+    };
+    const server = start(["/bin/sh", "-c", `exec ${command}`], { env });
+    try {
+      await hears("READY=1");
+      assert.is(
+        (await run([process.execPath, KV_CLIENT, "--server=127.0.0.1:9002", "put", "a", "b"])).code,
+        0,
+      );
+      server.process.kill("SIGTERM");
+      await hears("STOPPING=1");
+      assert.is((await server.ended).code, 0);
+    } finally {
+      for (const program of [manager, server]) program.process.kill("SIGKILL");
+    }
   },
 );
 
