@@ -62,7 +62,7 @@ export class SundialCluster implements KvCluster {
     workspace: Workspace,
     root: string = ROOT,
     label = "",
-    flags: readonly string[] = [],
+    flags: readonly string[] | ((server: number) => readonly string[]) = [],
     clientFlags: readonly string[] = [],
   ): Promise<SundialCluster> {
     const ports = await freePorts(SERVERS);
@@ -77,11 +77,14 @@ export class SundialCluster implements KvCluster {
         `--peers=${peers.join()}`,
         `--data-dir=${dataDir}`,
       ];
-      const running = workspace.start(name, process.execPath, [...args, ...flags]);
+      const own = typeof flags === "function" ? flags(i) : flags;
+      const running = workspace.start(name, process.execPath, [...args, ...own]);
       return { name, port, args, running, dataDir };
     });
     const cluster = new SundialCluster(workspace, members, root, clientFlags);
-    await cluster.leader(flags.length > 0 ? FILLED_TIMEOUT_MS : START_TIMEOUT_MS);
+    await cluster.leader(
+      typeof flags === "function" || flags.length > 0 ? FILLED_TIMEOUT_MS : START_TIMEOUT_MS,
+    );
     return cluster;
   }
 
