@@ -1,5 +1,5 @@
 import { byId, element } from "./elements.js";
-import { scale, time } from "./words.js";
+import { nameOf, scale, time } from "./words.js";
 
 /** @typedef {import("../src/kv/monitor/page-data.ts").PageData} PageData */
 /** @typedef {keyof PageData["charts"]} Figure */
@@ -160,7 +160,7 @@ function optionsOf(ids, format, top, place) {
     series: [
       { label: "Time", value: (_plot, seconds) => (seconds === null ? "now" : moment(seconds, 1)) },
       ...ids.map((id, i) => ({
-        label: `Server ${id}`,
+        label: nameOf(id),
         stroke: colour(`--server-${i % DASHES.length}`),
         width: 1.75,
         dash: DASHES[i % DASHES.length] ?? [],

@@ -1,6 +1,6 @@
 import { drawAnew, drawCharts, knownMs, resizeCharts } from "./charts.js";
 import { bar, byId, element, show } from "./elements.js";
-import { clock, count, size, span, time } from "./words.js";
+import { clock, count, nameOf, size, span, time } from "./words.js";
 
 /** @typedef {import("../src/kv/monitor/page-data.ts").PageData} PageData */
 /** @typedef {import("../src/kv/monitor/page-data.ts").ServerData} ServerData */
@@ -18,7 +18,7 @@ function draw(data) {
     problems.length === 0 ? "well" : problems.some(({ isSerious }) => isSerious) ? "bad" : "worry";
   byId("health").className = state;
   document.title = `${{ well: "✓", worry: "!", bad: "✕" }[state]} Sundial`;
-  show("asked", data.self, () => [`as server ${data.self} sees it`]);
+  show("asked", data.self, () => [`as ${nameOf(data.self)} sees it`]);
   // The first problem is what the sentence says.
   show("verdict", sentence, () => [sentence]);
   show("problems", problems.slice(1), () =>
@@ -53,8 +53,12 @@ function totalsOf({ charts, servers }) {
       note: "99 of 100, at most",
     },
     { label: "Keys", value: count(values["keys"] ?? 0) },
-    sized("Data", values["live_bytes"], values["quota_bytes"]),
-    sized("History", values["history_bytes"], values["history_limit_bytes"]),
+    ...(leader?.role === "gateway"
+      ? []
+      : [
+          sized("Data", values["live_bytes"], values["quota_bytes"]),
+          sized("History", values["history_bytes"], values["history_limit_bytes"]),
+        ]),
   ];
 }
 
@@ -93,14 +97,16 @@ function card(server, { timeMs }) {
   const head = element(
     "h3",
     {},
-    `Server ${server.server} `,
+    `${capital(nameOf(server.server))} `,
     element("span", { class: `role ${role}` }, role),
   );
   const place = element("p", { class: "address" }, address);
   if (role === "down") return element("li", { class: "down" }, head, place, element("p", {}, reason ?? ""));
   const disk = (values["file_bytes"] ?? 0) + (values["disk_free_bytes"] ?? 0);
   const rows = [
-    row("Log", behind === 0 ? "up to date" : `${count(behind)} entries behind`),
+    ...(role === "gateway"
+      ? []
+      : [row("Log", behind === 0 ? "up to date" : `${count(behind)} entries behind`)]),
     row("Memory", size(values["memory_bytes"] ?? 0)),
     ...(disk === 0
       ? []
@@ -129,7 +135,7 @@ function row(label, value) {
 /** @param {PageData["events"][number]} event */
 function event({ timeMs, server, severity, text }) {
   const when = element("time", { datetime: new Date(timeMs).toISOString() }, clock(timeMs));
-  const who = element("span", { class: "who" }, `server ${server}`);
+  const who = element("span", { class: "who" }, nameOf(server));
   return element("li", { class: severity }, when, " ", who, " ", element("span", {}, text));
 }
 

@@ -42,3 +42,8 @@ export function clock(ms) {
   const hour = date.toLocaleTimeString([], { timeStyle: "medium", hourCycle: "h23" });
   return isToday ? hour : `${date.toLocaleDateString([], { day: "numeric", month: "short" })}, ${hour}`;
 }
+
+/** A gateway to etcd has no id. @param {number | string} server */
+export function nameOf(server) {
+  return Number(server) === 0 ? "this gateway" : `server ${server}`;
+}
