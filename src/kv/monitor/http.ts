@@ -1,5 +1,7 @@
+import type { EventEmitter } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
+import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { describeSystemError } from "../../base/system-error.ts";
@@ -73,7 +75,7 @@ export class HttpServer {
     this.answer = answer;
     this.isLocal = isLoopbackHost(host);
     this.server = certificates === undefined ? createServer(TIMEOUTS) : secureServer(certificates);
-    this.server.maxConnections = CONNECTIONS_LIMIT;
+    keepNewestConnections(this.server);
     this.server.on("request", (request, response) => void this.serve(request, response));
   }
 
@@ -153,4 +155,15 @@ function cannotListen(error: Error): KvServerError {
     `--http: ${describeSystemError(error)}; choose another port`,
     error,
   );
+}
+
+/** The oldest connection makes room. If new ones were refused, idle ones could fail a probe and get the server restarted. */
+function keepNewestConnections(server: EventEmitter): void {
+  const open = new Set<Duplex>();
+  server.on("connection", (socket: Duplex) => {
+    open.add(socket.once("close", () => open.delete(socket)));
+    if (open.size <= CONNECTIONS_LIMIT) return;
+    const [oldest] = open;
+    open.delete(oldest!.destroy());
+  });
 }
