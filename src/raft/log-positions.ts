@@ -77,8 +77,10 @@ export class LogPositions {
   /** Adds one entry at the end. */
   append(term: Term, sizeBytes: number): void {
     const last = this.runs[this.runs.length - 1]!;
-    invariant(term >= last.term, `an entry of term ${term} follows one of term ${last.term}`);
-    if (term > last.term) this.runs.push({ term, firstIndex: this.lastIndex + 1 });
+    if (term !== last.term) {
+      invariant(term > last.term, `an entry of term ${term} follows one of term ${last.term}`);
+      this.runs.push({ term, firstIndex: this.lastIndex + 1 });
+    }
     this.sizes.push(sizeBytes);
   }
 

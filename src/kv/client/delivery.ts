@@ -97,7 +97,7 @@ export class Delivery {
       const { rpc, answers } = endpoint;
       let failure: TryFailure;
       try {
-        await this.meet(endpoint);
+        if (this.mustMeet(endpoint)) await this.meet(endpoint);
         this.requireMemory();
         const res = await rpc.call(procedure, args, this.callOptions());
         endpoint.answers += 1;
@@ -126,9 +126,12 @@ export class Delivery {
    * Before a write is sent over a new connection, makes sure that the same cluster as before answers there.
    * An answer of another cluster to a read does no harm: the answer names its cluster.
    */
-  private async meet(endpoint: Endpoint): Promise<void> {
+  private mustMeet(endpoint: Endpoint): boolean {
     const { cluster } = this.servers;
-    if (!this.limits.isWrite || cluster === 0 || endpoint.hasMet(cluster)) return;
+    return this.limits.isWrite && cluster !== 0 && !endpoint.hasMet(cluster);
+  }
+
+  private async meet(endpoint: Endpoint): Promise<void> {
     // Other calls may wait for the same answer, so it cannot be cancelled.
     const { timeoutMs } = this.callOptions();
     this.requireCluster(endpoint, await endpoint.ask(timeoutMs === undefined ? {} : { timeoutMs }));

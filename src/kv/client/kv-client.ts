@@ -140,7 +140,8 @@ export class KvClient {
     this.leases = new KvLeases({ world, deliver: (call, rest) => this.delivery(call, rest) });
     this.locks = {
       ...{ world, lines: this.watchLines, timeoutMs: this.timeoutMs },
-      take: (args, rest) => this.write(rest, KV_LOCK, lockOutcome, () => ({ ...NO_SESSION, ...args })),
+      take: (args, rest) =>
+        this.write(rest, KV_LOCK, lockOutcome, () => ({ session: NO_SESSION, sequence: 0, ...args })),
       leave: (place, timeoutMs) => this.delete(place, { timeoutMs }),
     };
   }
@@ -150,7 +151,8 @@ export class KvClient {
     const { lease, ifRevision } = options;
     if (lease !== undefined) return leasedPut(this.txn(options), key, value, lease, ifRevision);
     return this.write(options, KV_PUT, putOutcome, () => ({
-      ...NO_SESSION,
+      session: NO_SESSION,
+      sequence: 0,
       key: keyBytes(key),
       value: valueBytes(value),
       condition: conditionOf(options),
@@ -160,7 +162,8 @@ export class KvClient {
   /** Removes `key`. Undefined: there was no such key, and nothing was changed. */
   delete(key: KvBytes, options: KvWriteOptions = NO_OPTIONS): Promise<KvDeleteOk | undefined> {
     return this.write(options, KV_DELETE, deleteOutcome, () => ({
-      ...NO_SESSION,
+      session: NO_SESSION,
+      sequence: 0,
       key: keyBytes(key),
       condition: conditionOf(options),
     }));
@@ -358,7 +361,11 @@ export class KvClient {
   }
 
   private transact(branches: readonly KvBranch[], options: KvCallOptions): Promise<KvTxnOk> {
-    return this.write(options, KV_TXN, transactionOutcome, () => ({ ...NO_SESSION, branches }));
+    return this.write(options, KV_TXN, transactionOutcome, () => ({
+      session: NO_SESSION,
+      sequence: 0,
+      branches,
+    }));
   }
 
   private delivery({ proc }: KvCall, options: KvCallOptions, extraMs = 0): Delivery {
@@ -372,14 +379,17 @@ export class KvClient {
   }
 
   /** @param argsOf  the arguments except the session; may throw, for invalid keys and values */
-  private async write<Args extends SessionArgs, Res extends StatusResult, Outcome>(
+  private write<Args extends SessionArgs, Res extends StatusResult, Outcome>(
     options: KvWriteOptions,
     procedure: Procedure<Args, Res>,
     outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED,
     argsOf: () => Args,
   ): Promise<Outcome> {
-    const args = argsOf();
-    return writeInSession(this.sessions, this.delivery(procedure, options), procedure, args, outcomeOf);
+    try {
+      return writeInSession(this.sessions, this.delivery(procedure, options), procedure, argsOf(), outcomeOf);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 }
 

@@ -19,7 +19,7 @@ export interface SessionArgs {
 }
 
 /** Stands for the session until one is taken. */
-export const NO_SESSION: SessionArgs = { session: new Uint8Array(0), sequence: 0 };
+export const NO_SESSION: Uint8Array = new Uint8Array(0);
 
 /** Says that a result is a refusal, and no outcome of the write. */
 export const REFUSED: unique symbol = Symbol("refused");

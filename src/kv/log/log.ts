@@ -264,6 +264,11 @@ export class Log {
     return this.discarding;
   }
 
+  /** Entries up to `index` will hardly be read again, and leave memory before V8 takes them for long-lived. */
+  release(index: LogIndex): void {
+    this.tail.discardBefore(Math.min(index, this.durable) + 1);
+  }
+
   /** When the disk was full: tries again to prepare the next segment. To be called now and then. */
   retry(): void {
     if (this.full) this.spare.prepare();

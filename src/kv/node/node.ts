@@ -196,6 +196,7 @@ export class Node {
     for (const read of ready.confirmedReads) reads.confirmed(read);
     for (const id of ready.refusedReads) reads.refused(id);
     this.apply();
+    log.release(Math.min(ready.discardIndex, this.parts.machine.appliedIndex));
     replicas.check();
     changes.check();
     checkpointer.consider(ready.discardIndex);

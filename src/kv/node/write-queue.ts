@@ -6,6 +6,7 @@ import type { KvCall } from "../procedures.ts";
 import { refusal, statusOfReply } from "../refusal.ts";
 import { commandArgs, encodeCommand, stampCommand } from "../state/command.ts";
 import type { WriteResult } from "../state/writes.ts";
+import { IndexQueue } from "./index-queue.ts";
 import type { LeaderLine } from "./leader-line.ts";
 import type { Levels } from "./levels.ts";
 import type { LogTime } from "./log-time.ts";
@@ -81,7 +82,7 @@ export class WriteQueue {
   private waiting: PendingWrite[] = [];
   private waitingBytes = 0;
   /** Proposed in this term of office, by the index of their entries. */
-  private readonly proposed = new Map<LogIndex, PendingWrite>();
+  private readonly proposed = new IndexQueue<PendingWrite>();
   /** Proposed in earlier ones, without a session: what becomes of their entries must be awaited. */
   private undecided: ProposedWrite[] = [];
   /** Calls to the leader whose answers are awaited. */
@@ -148,11 +149,8 @@ export class WriteQueue {
 
   /** The entry at `index` was applied with this result (null: it was no write). */
   applied(index: LogIndex, term: Term, result: WriteResult | null): void {
-    const write = this.proposed.get(index);
-    if (write !== undefined) {
-      this.proposed.delete(index);
-      this.decide(write, term, result);
-    }
+    const write = this.proposed.delete(index);
+    if (write !== undefined) this.decide(write, term, result);
     if (this.undecided.length > 0) this.decideEarlier(index, term, result);
   }
 

@@ -98,6 +98,7 @@ function obstacleTo(
 ): string | undefined {
   if (raft.role !== "leader") return undefined;
   const obstacle = memory.obstacleTo({ adds }) ?? quota.obstacleTo({ adds });
+  if (obstacle === undefined) return undefined;
   const isDone = "session" in args && machine.sessions.remembers(toLatin1(args.session), args.sequence);
   return isDone ? undefined : obstacle;
 }
@@ -117,6 +118,6 @@ export function whyBehind({
 
 /** Eight zero bytes are no session. */
 export function hasSession({ session }: { readonly session: Uint8Array }): boolean {
-  for (const byte of session) if (byte !== 0) return true;
+  for (let at = 0; at < session.length; at++) if (session[at] !== 0) return true;
   return false;
 }

@@ -1,0 +1,64 @@
+import type { LogIndex } from "../../raft/types.ts";
+
+/** Emptied slots at the front are given back when there are this many. */
+const SLACK = 4096;
+
+/**
+ * Items by the index of their log entry; they come in the order of the log, and mostly go in that order.
+ *
+ * A Map would do, but one that is filled and emptied all the time keeps replacing its table, and the dead
+ * tables hold their items through young collections.
+ */
+export class IndexQueue<Item> {
+  private slots: (Item | undefined)[] = [];
+  /** The index of slot 0. */
+  private base: LogIndex = 0;
+  /** All slots before this one are empty. */
+  private head = 0;
+  private count = 0;
+
+  get size(): number {
+    return this.count;
+  }
+
+  /** @param index  greater than that of every item in the queue */
+  set(index: LogIndex, item: Item): void {
+    if (this.count === 0) {
+      this.clear();
+      this.base = index;
+    } else if (this.head >= SLACK && 2 * this.head >= this.slots.length) {
+      this.slots.splice(0, this.head);
+      this.base += this.head;
+      this.head = 0;
+    }
+    while (this.base + this.slots.length < index) this.slots.push(undefined);
+    this.slots.push(item);
+    this.count += 1;
+  }
+
+  /** Returns the item; undefined: there was none. */
+  delete(index: LogIndex): Item | undefined {
+    const { slots } = this;
+    const at = index - this.base;
+    const item = at >= 0 && at < slots.length ? slots[at] : undefined;
+    if (item === undefined) return undefined;
+    slots[at] = undefined;
+    this.count -= 1;
+    while (this.head < slots.length && slots[this.head] === undefined) this.head += 1;
+    return item;
+  }
+
+  clear(): void {
+    this.slots = [];
+    this.head = 0;
+    this.count = 0;
+  }
+
+  /** Items may be deleted meanwhile. */
+  *[Symbol.iterator](): Generator<[LogIndex, Item], void> {
+    for (let at = this.head; at < this.slots.length; at++) {
+      const item = this.slots[at];
+      if (item !== undefined) yield [this.base + at, item];
+    }
+  }
+}
