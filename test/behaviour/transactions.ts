@@ -93,6 +93,21 @@ export const OF_TRANSACTIONS: Behaviours = {
     assert.is(granted(await a.list("seat/", "KV_LIST_COUNT")).count, 3);
   },
 
+  async "of two callers without a session that drain a span, one gets its pairs"(a, b) {
+    const span = { key: "d/", end: "d0" };
+    const drain: BranchText = {
+      ops: [
+        { kind: "KV_OP_RANGE", ...span },
+        { kind: "KV_OP_DELETE_SPAN", ...span },
+      ],
+    };
+    for (let round = 0; round < 5; round++) {
+      await a.fill("d/1", "d/2");
+      const results = await race(a, b, 2, (at) => at.txn([drain], { session: Buffer.alloc(8), sequence: 0 }));
+      assert.equal(results.map((result) => granted(result).results[0]!.pairs.length).sort(), [0, 2]);
+    }
+  },
+
   async "numbered keys are a queue: in the order of their writes, and each is taken once"(a, b) {
     await race(a, b, 16, (at, i) =>
       at.txn([{ ops: [{ kind: "KV_OP_PUT_NUMBERED", key: "q/", value: `${i}` }] }]),

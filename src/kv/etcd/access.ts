@@ -44,7 +44,7 @@ export function etcdAccessAnswers(parts: EtcdParts): EtcdAnswers<"access" | "cha
         success: [{ put: { key: ACCESS_KEY, value: next.save() } }, look],
         failure: [look],
       });
-      rights.answered(responses.at(-1)!, errand.revision);
+      rights.answered(responses.slice(-1), errand.revision);
       if (!succeeded) throw new Refused(KvStatus.KV_UNAVAILABLE, RIGHTS_CHANGED);
       return { status: KvStatus.KV_OK, rightsVersion: errand.revision };
     },

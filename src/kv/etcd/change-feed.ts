@@ -34,7 +34,9 @@ export class ChangeFeed {
   private readonly waiting = new Map<() => void, number>();
   private readonly listening = new Set<() => void>();
   private connection = new AbortController();
-  private lag: { readonly through: number; readonly sinceMs: number } | undefined;
+  private lag:
+    | { readonly through: number; readonly sinceMs: number; readonly patienceMs: number }
+    | undefined;
 
   /** @param present  etcd's revision */
   constructor(parts: EtcdParts, present: number, withPrevious: boolean) {
@@ -83,9 +85,10 @@ export class ChangeFeed {
     const { through, lag } = this;
     const nowMs = this.parts.etcd.clock.nowMs();
     if (through >= present) this.lag = undefined;
-    else if (lag?.through !== through) this.lag = { through, sinceMs: nowMs };
-    else if (nowMs - lag.sinceMs >= STALLED_MS) {
-      this.lag = undefined;
+    else if (lag?.through !== through) this.lag = { through, sinceMs: nowMs, patienceMs: STALLED_MS };
+    else if (nowMs - lag.sinceMs >= lag.patienceMs) {
+      // Or a very large message is on its way, which must get through in the end.
+      this.lag = { through, sinceMs: nowMs, patienceMs: 2 * lag.patienceMs };
       this.connection.abort();
     }
   }

@@ -22,7 +22,6 @@ export interface Envelope {
 }
 
 const CHANNEL = {
-  "grpc.max_receive_message_length": 64 << 20,
   // etcd hangs up on a client that pings more often than every 5 seconds.
   "grpc.keepalive_time_ms": 10_000,
   "grpc.keepalive_timeout_ms": 5_000,
@@ -42,13 +41,16 @@ export class EtcdEndpoint {
   /** `http://host:port` or `https://host:port` */
   readonly url: string;
   private readonly client: Client;
+  /** Streams have a connection of their own, since one message of a watch can hold a thousand revisions. */
+  private readonly streamClient: Client;
   private readonly clock: Clock;
   private isClosed = false;
 
   constructor(url: string, tls: EtcdTls, clock: Clock) {
     this.url = url;
     this.clock = clock;
-    this.client = clientOf(url, tls);
+    this.client = clientOf(url, tls, 64 << 20);
+    this.streamClient = clientOf(url, tls, 256 << 20);
   }
 
   ask<Request, Response>(
@@ -84,7 +86,7 @@ export class EtcdEndpoint {
     if (signal.aborted) return;
     this.requireOpen();
     const { path, requestSerialize, responseDeserialize } = method;
-    const stream: ClientDuplexStream<Request, Response> = this.client.makeBidiStreamRequest(
+    const stream: ClientDuplexStream<Request, Response> = this.streamClient.makeBidiStreamRequest(
       path,
       requestSerialize,
       responseDeserialize,
@@ -110,6 +112,7 @@ export class EtcdEndpoint {
   close(): void {
     this.isClosed = true;
     this.client.close();
+    this.streamClient.close();
   }
 
   private requireOpen(): void {
@@ -118,16 +121,17 @@ export class EtcdEndpoint {
   }
 }
 
-function clientOf(url: string, { ca, cert, key }: EtcdTls): Client {
+function clientOf(url: string, { ca, cert, key }: EtcdTls, messageBytes: number): Client {
+  const options = { ...CHANNEL, "grpc.max_receive_message_length": messageBytes };
   const target = url.replace(/^https?:\/\//, "dns:");
-  if (url.startsWith("http:")) return new grpc.Client(target, grpc.credentials.createInsecure(), CHANNEL);
+  if (url.startsWith("http:")) return new grpc.Client(target, grpc.credentials.createInsecure(), options);
   const host = new URL(url).hostname.replace(/^\[|\]$/g, "");
   const credentials = grpc.credentials.createSsl(ca, key, cert, {
     checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate),
   });
   // grpc-js always sends a server name, and an IP address must not be one (RFC 6066 §3).
   const name = /^[\d.]+$|:/.test(host) ? { "grpc.ssl_target_name_override": "etcd.invalid" } : {};
-  return new grpc.Client(target, credentials, { ...CHANNEL, ...name });
+  return new grpc.Client(target, credentials, { ...options, ...name });
 }
 
 function metadataOf({ token, needsLeader }: Envelope): Metadata {

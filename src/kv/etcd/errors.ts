@@ -99,7 +99,7 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
     /(etcdserver|auth): permission denied/,
     "DENIED",
     KV_INVALID,
-    "etcd denies this to the gateway's user, who needs these keys, the prefix __sundial/, and for watching the right to read all keys",
+    "etcd denies this to the gateway's user, who needs these keys, the prefix __sundial/, for watching the right to read all keys, and for compaction the role root",
   ],
   [/database space exceeded/, "NO_SPACE", KvStatus.KV_NO_SPACE, ETCD_FULL],
   [

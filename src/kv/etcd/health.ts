@@ -47,7 +47,7 @@ export class EtcdHealth {
   /** Makes a linearizable read. Resolves with what is in its way; undefined: nothing. */
   async read(): Promise<EtcdError | undefined> {
     const { etcd, rights, watchers } = this.parts;
-    const before = this.last;
+    const before = { ...this.last, revision: Math.max(this.last.revision, rights.asOf) };
     const reader = new EtcdReader(this.parts, etcd.errand());
     try {
       await reader.read();
@@ -57,8 +57,9 @@ export class EtcdHealth {
     }
     this.last = { cluster: clusterOf(etcd.header), revision: reader.revision };
     if (reader.revision < before.revision || (before.cluster !== 0 && before.cluster !== this.last.cluster)) {
-      rights.startOver();
+      rights.asOf = 0;
       watchers.end(new Refused(KvStatus.KV_UNAVAILABLE, "etcd was restored or replaced"));
+      return this.read();
     }
     watchers.check(reader.revision);
     return undefined;

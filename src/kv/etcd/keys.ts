@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 import type { KeySpan } from "../arguments.ts";
 import { KvStatus } from "../gen/kv.ts";
 import { endOfPrefix } from "../key-prefix.ts";
+import { toLatin1 } from "../store/latin1.ts";
 import { Refused } from "./errors.ts";
 
 /*
@@ -55,6 +56,11 @@ export function rangesOf({ start, end }: KeySpan): EtcdRange[] {
   ]
     .filter((range) => isBefore(range.key, range.rangeEnd))
     .map((range) => (range.rangeEnd.length === 0 ? { ...range, rangeEnd: ZERO } : range));
+}
+
+/** Whether the key has the form of a place in the queue of a lock. */
+export function looksLikePlace(key: Uint8Array): boolean {
+  return /^\/00[0-9a-f]{14}$/.test(toLatin1(key.subarray(-17)));
 }
 
 /** The first key after this one. */

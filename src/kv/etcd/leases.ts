@@ -54,6 +54,10 @@ export function etcdLeaseAnswers(
   parts: EtcdParts,
 ): EtcdAnswers<"leaseGrant" | "leaseRenew" | "leaseRevoke" | "leases"> {
   const { etcd } = parts;
+  const allIds = async (errand: Errand): Promise<string[]> => {
+    const { leases } = await etcd.ask(errand, "repeatable", LEASE_LEASES, {});
+    return leases.map(({ id }) => id).filter((id) => !isOwnLease(id));
+  };
   const stateOf = async (errand: Errand, id: string): Promise<KvLeaseState> => {
     const { ttl, grantedTtl, keys } = await etcd.ask(errand, "repeatable", LEASE_TIME_TO_LIVE, {
       id,
@@ -90,7 +94,10 @@ export function etcdLeaseAnswers(
       await confirmRights(parts, errand);
       const ok = { ended: 0, deleted: 0 };
       // etcd ends the late ones by itself.
-      await someAtOnce(onlyLate ? [] : [...new Set(leases.map(leaseIdOf))], async (id) => {
+      const ids = new Set(onlyLate ? [] : leases.map(leaseIdOf));
+      // A large call may not finish in time. When it comes again, it goes on with the leases that are left.
+      const left = ids.size <= AT_ONCE ? [...ids] : (await allIds(errand)).filter((id) => ids.has(id));
+      await someAtOnce(left, async (id) => {
         const { keys } = await stateOf(errand, id);
         if ((await etcd.ask(errand, "guarded", LEASE_REVOKE, { id }).catch(unless("NO_LEASE"))) === undefined)
           return;
@@ -104,10 +111,8 @@ export function etcdLeaseAnswers(
       // A member lists what it has; after a linearizable read it has all.
       await new EtcdReader(parts, errand, 0, consistency).read();
       const first = Buffer.from(from).readBigUInt64BE();
-      const { leases } = await etcd.ask(errand, "repeatable", LEASE_LEASES, {});
-      const ids = leases
-        .filter(({ id }) => !isOwnLease(id))
-        .map(({ id }) => BigInt(id))
+      const ids = (await allIds(errand))
+        .map(BigInt)
         .filter((id) => id >= first)
         .sort((a, b) => (a < b ? -1 : 1));
       const states = await someAtOnce(ids.slice(0, LISTED_MAX), (id) => stateOf(errand, String(id)));
@@ -124,7 +129,11 @@ async function someAtOnce<Item, Result>(
   work: (item: Item) => Promise<Result>,
 ): Promise<Result[]> {
   const results: Result[] = [];
-  for (let at = 0; at < items.length; at += AT_ONCE)
-    results.push(...(await Promise.all(items.slice(at, at + AT_ONCE).map(work))));
+  for (let at = 0; at < items.length; at += AT_ONCE) {
+    const some = items.slice(at, at + AT_ONCE).map(work);
+    // Nothing may still be on its way when a failure is reported.
+    await Promise.allSettled(some);
+    results.push(...(await Promise.all(some)));
+  }
   return results;
 }

@@ -16,7 +16,7 @@ import { refusal } from "../refusal.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { unless } from "./errors.ts";
 import { isAt, isPresent } from "./guards.ts";
-import { requireOrdinary } from "./keys.ts";
+import { looksLikePlace, requireOrdinary } from "./keys.ts";
 import { isOwnLease, type OwnLeases } from "./own-leases.ts";
 import { pairsIn } from "./pair.ts";
 import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
@@ -38,13 +38,16 @@ function putOf({ key, value, condition }: KvPutArgs): EtcdWrite<KvPutResult> {
   return {
     ...{ proc: KV_PUT.proc, codec: kvPutResultCodec, contended: [] },
     async plan(reader, isFirst) {
-      if (!isFirst && wanted !== undefined) {
-        const modRevision = (await reader.head(key))?.modRevision ?? 0;
-        if (modRevision !== wanted) return { status: KvStatus.KV_CONFLICT, modRevision };
-      }
+      const looks = looksLikePlace(key) || (!isFirst && wanted !== undefined);
+      const { modRevision = 0, lease = "0" } = (looks ? await reader.head(key) : undefined) ?? {};
+      if (looks && modRevision !== (wanted ?? modRevision))
+        return { status: KvStatus.KV_CONFLICT, modRevision };
+      const guarded = looks ? modRevision : wanted;
+      // A put frees a key from its lease, but a place stays in its queue.
+      const put = isOwnLease(lease, "place") ? { key, value, lease } : { key, value };
       return {
-        guards: wanted === undefined ? [] : [isAt(key, wanted)],
-        ops: [{ range: { key, keysOnly: true } }, { put: { key, value } }],
+        guards: guarded === undefined ? [] : [isAt(key, guarded)],
+        ops: [{ range: { key, keysOnly: true } }, { put }],
         result: (revision, [before]) => done(revision, pairsIn(before)[0]),
       };
     },

@@ -1,9 +1,9 @@
 import type { KeySpan } from "../arguments.ts";
 import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
-import { KvConsistency } from "../gen/kv.ts";
+import { KvConsistency, KvStatus } from "../gen/kv.ts";
 import type { EtcdClient } from "./client.ts";
 import type { Errand } from "./errand.ts";
-import { unless } from "./errors.ts";
+import { Refused, unless } from "./errors.ts";
 import { ACCESS_KEY, keyAfter, rangesOf } from "./keys.ts";
 import { bytesOf, type EtcdPair, pairsIn } from "./pair.ts";
 import { TXN } from "./protocol.ts";
@@ -59,11 +59,12 @@ export class EtcdReader {
       serializable,
     } = this;
     const ranges = requests.slice(0, READS_AT_ONCE).map((request) => ({ ...request, revision }));
-    const success = [...ranges, rights.question].map((range) => ({ range: { ...range, serializable } }));
+    const success = [...ranges, ...rights.questions].map((range) => ({ range: { ...range, serializable } }));
     const { header, responses } = await etcd.ask(errand, serializable ? "local" : "repeatable", TXN, {
       success,
     });
-    rights.answered(responses.pop()!, Number(header!.revision));
+    rights.answered(responses.splice(ranges.length), Number(header!.revision));
+    if (revision > Number(header!.revision)) throw new Refused(KvStatus.KV_FUTURE_REVISION);
     this.revision ||= Number(header!.revision);
     return requests.length <= READS_AT_ONCE
       ? responses

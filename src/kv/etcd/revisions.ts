@@ -1,7 +1,7 @@
 import type { KeyValue__Output } from "../gen/etcd.ts";
 import { type KvEvent, KvEventKind, type KvPair } from "../gen/kv.ts";
 import type { Envelope, EtcdEndpoint } from "./endpoint.ts";
-import { compactedAt, etcdErrorOf } from "./errors.ts";
+import { compactedAt, etcdErrorOf, hasCode } from "./errors.ts";
 import { ACCESS_KEY, ALL_KEYS, isReserved } from "./keys.ts";
 import { pairOf } from "./pair.ts";
 import { WATCH } from "./protocol.ts";
@@ -32,10 +32,39 @@ export async function* revisionsFrom(
   endpoint: EtcdEndpoint,
   envelope: Envelope,
   rights: StoredRights,
-  { after, withPrevious, signal }: RevisionsQuery,
+  query: RevisionsQuery,
 ): AsyncGenerator<EtcdRevision[], void> {
+  let { after } = query;
+  // Fragments are the last resort: to cut a message of many small events takes etcd minutes of a processor.
+  for (let fragment = false; !query.signal.aborted; fragment = !fragment) {
+    try {
+      for await (const [revisions, isWhole] of watchAll(
+        endpoint,
+        envelope,
+        rights,
+        { ...query, after },
+        fragment,
+      )) {
+        after = revisions.at(-1)?.revision ?? after;
+        yield revisions;
+        if (fragment && isWhole && revisions.length > 0) break;
+      }
+    } catch (error) {
+      if (fragment || !hasCode(error, "RESPONSE_TOO_LARGE")) throw error;
+    }
+  }
+}
+
+/** Yields the revisions that each response completes, and whether it was the end of a message. */
+async function* watchAll(
+  endpoint: EtcdEndpoint,
+  envelope: Envelope,
+  rights: StoredRights,
+  { after, withPrevious, signal }: RevisionsQuery,
+  fragment: boolean,
+): AsyncGenerator<[EtcdRevision[], boolean], void> {
   // It begins one early: etcd lets a watch begin at the compacted revision, whose deletions it may have lost.
-  const create = { ...ALL_KEYS, startRevision: Math.max(1, after), prevKv: withPrevious, fragment: true };
+  const create = { ...ALL_KEYS, startRevision: Math.max(1, after), prevKv: withPrevious, fragment };
   const revisions: EtcdRevision[] = [];
   for await (const response of endpoint.stream(WATCH, [{ create }], envelope, signal)) {
     if (response.compactRevision !== "0") throw compactedAt(Number(response.compactRevision));
@@ -50,7 +79,10 @@ export async function* revisionsFrom(
         revisions.at(-1)!.events.push({ kind, pair, previous: prevKv && owned(prevKv) });
       else if (ACCESS_KEY.equals(pair.key)) rights.learn(type === "PUT" ? pair : undefined, revision);
     }
-    yield revisions.splice(0, response.fragment ? revisions.length - 1 : revisions.length);
+    yield [
+      revisions.splice(0, response.fragment ? revisions.length - 1 : revisions.length),
+      !response.fragment,
+    ];
   }
 }
 

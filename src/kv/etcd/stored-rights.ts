@@ -12,17 +12,19 @@ import { pairsIn } from "./pair.ts";
 export class StoredRights {
   readonly access: Access = new Access();
   /** The revision of the store for which the copy is known to be right. Answers overtake each other. */
-  private asOf = 0;
+  asOf = 0;
 
-  /** Brings the value only if it is newer than the copy. */
-  get question(): RangeRequest {
-    return { key: ACCESS_KEY, minModRevision: this.access.version + 1 };
+  /** They bring the value only if it is newer than the copy, or older, as after a restore of etcd. */
+  get questions(): RangeRequest[] {
+    const { version } = this.access;
+    const newer = { key: ACCESS_KEY, minModRevision: version + 1 };
+    return version === 0 ? [newer] : [newer, { key: ACCESS_KEY, maxModRevision: version - 1 }];
   }
 
-  /** Takes the answer to `question`. */
-  answered(response: ResponseOp__Output, revision: number): void {
-    const [pair] = pairsIn(response);
-    if (pair !== undefined || response.range?.count === "0") this.learn(pair, revision);
+  /** Takes the answers to `questions`. */
+  answered(responses: readonly ResponseOp__Output[], revision: number): void {
+    const [pair] = responses.flatMap(pairsIn);
+    if (pair !== undefined || responses[0]!.range?.count === "0") this.learn(pair, revision);
   }
 
   /** @param pair  undefined: there are no rights at that revision */
@@ -32,12 +34,6 @@ export class StoredRights {
     const rightsVersion = pair?.modRevision ?? 0;
     if (rightsVersion === this.access.version) return;
     this.access.restore(encodeXdr(kvAccessOkCodec, { rightsVersion, rights: rightsIn(pair) }));
-  }
-
-  /** etcd was restored from a backup: its revisions begin again. */
-  startOver(): void {
-    this.asOf = 0;
-    this.learn(undefined, 0);
   }
 }
 

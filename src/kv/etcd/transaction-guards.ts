@@ -10,11 +10,11 @@ import {
   KvStatus,
 } from "../gen/kv.ts";
 import { compares } from "../state/checks.ts";
-import { TransactionRefusal } from "../state/draft.ts";
+import { type Drafted, TransactionRefusal } from "../state/draft.ts";
 import { toLatin1 } from "../store/latin1.ts";
 import type { FetchedStore } from "./fetched-store.ts";
 import { isAt, isPresent, noneCreatedSince, nonePutSince } from "./guards.ts";
-import { keyAfter } from "./keys.ts";
+import { keyAfter, looksLikePlace } from "./keys.ts";
 
 /*
  * What must not change between the revision at which a transaction was decided and the one at which etcd
@@ -70,6 +70,17 @@ export function guardsOf(
         : [],
     ),
   ];
+}
+
+export function guardsOfChanges(store: FetchedStore, changes: readonly Drafted[]): Compare[] {
+  const put = changes.filter(({ value }) => value !== null).map(({ at }) => at.key);
+  // If others had deleted all the keys, etcd would change nothing, and answer with their revision.
+  if (put.length === 0) return [isPresent(changes.at(-1)!.at.key)];
+  // A place keeps its lease.
+  return put
+    .filter(looksLikePlace)
+    .filter((key) => store.head(key) !== undefined)
+    .map((key) => isAt(key, store.locate(key).modRevision));
 }
 
 /** The count may move, as long as the check comes to the same. */

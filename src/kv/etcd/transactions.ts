@@ -23,9 +23,10 @@ import { Refused, unless } from "./errors.ts";
 import { FetchedStore } from "./fetched-store.ts";
 import { counterKey, keyAfter, rangesOf, requireOrdinary } from "./keys.ts";
 import { leaseIdOf } from "./leases.ts";
+import { isOwnLease } from "./own-leases.ts";
 import { requireCarriable } from "./pair.ts";
 import type { EtcdReader } from "./reader.ts";
-import { guardsOf, isBulkDeletion, isOfSpan, readsKey } from "./transaction-guards.ts";
+import { guardsOf, guardsOfChanges, isBulkDeletion, isOfSpan, readsKey } from "./transaction-guards.ts";
 import { type EtcdWrite, type WriteNotes, WriteOnce, type WritePlan, type WriterParts } from "./writer.ts";
 
 /**
@@ -89,7 +90,11 @@ async function planOf(
     return { guards: [], ops: [], notes, result: () => done(branch, reader.revision, results) };
   const deciding = [...failed.map((at, earlier) => branches[earlier]!.checks[at]!), ...checks];
   return {
-    guards: [...(await store.compute(() => guardsOf(store, deciding, ops, results))), ...counters.guards],
+    guards: [
+      ...(await store.compute(() => guardsOf(store, deciding, ops, results))),
+      ...counters.guards,
+      ...guardsOfChanges(store, changes),
+    ],
     ops: [...requestsFor(store, ops, changes), ...counters.advance(numbered.length)],
     notes,
     // The pairs of spans are not guarded, so they may have been others by then.
@@ -172,7 +177,8 @@ function requestsFor(store: FetchedStore, ops: readonly KvOp[], changes: readonl
     lease,
   } of [...changes].sort((a, b) => Buffer.compare(a.at.key, b.at.key))) {
     if (value !== null) {
-      const id = lease === SAME_LEASE ? store.head(key)?.lease : lease && leaseIdOf(lease);
+      const isPlace = isOwnLease(store.head(key)?.lease ?? "0", "place");
+      const id = lease === SAME_LEASE || isPlace ? store.head(key)?.lease : lease && leaseIdOf(lease);
       puts.push({ put: { key, value, lease: id ?? "0" } });
       run = undefined;
     } else if (run !== undefined && successors.get(toLatin1(run.last)) === toLatin1(key)) {

@@ -5,9 +5,10 @@ import { refusal } from "../refusal.ts";
 import { clusterOf, okWith, type ResultOf } from "./answer.ts";
 import { ChangeFeed } from "./change-feed.ts";
 import { type Errand, within } from "./errand.ts";
-import { etcdErrorOf, hasCode, Refused } from "./errors.ts";
+import { hasCode, Refused } from "./errors.ts";
+import { EtcdHistory } from "./history.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
-import { type EtcdRevision, revisionsFrom } from "./revisions.ts";
+import type { EtcdRevision } from "./revisions.ts";
 import type { Waits } from "./waits.ts";
 import { WatchAnswer } from "./watch-answer.ts";
 
@@ -15,9 +16,10 @@ import { WatchAnswer } from "./watch-answer.ts";
 const IDLE_MS = 2 * KV_WAIT_MAX_MS;
 const BEHIND = "etcd does not send its changes in time; try again or elsewhere";
 
-/** KV_WATCH: recent and coming changes from a shared feed, older ones from a watch of etcd for that one call. */
+/** KV_WATCH: recent and coming changes from a shared feed, older ones from etcd's history. */
 export class EtcdWatchers {
   private readonly parts: EtcdParts;
+  private readonly history: EtcdHistory;
   private readonly waits: Waits;
   private readonly limitBytes: number;
   /** By whether they have previous values, for each of which etcd has to read its store. */
@@ -25,6 +27,7 @@ export class EtcdWatchers {
 
   constructor(parts: EtcdParts, waits: Waits, limitBytes: number) {
     this.parts = parts;
+    this.history = new EtcdHistory(parts);
     this.waits = waits;
     this.limitBytes = limitBytes;
   }
@@ -35,18 +38,33 @@ export class EtcdWatchers {
     if (args.cluster !== 0 && args.cluster !== clusterOf(this.parts.etcd.header))
       return refusal(KvStatus.KV_OTHER_CLUSTER);
     if (args.from === 0) return okWith({ events: [], next: (await this.present(errand)) + 1 });
+    const { clock } = this.parts.etcd;
+    const endMs = clock.nowMs() + PROCEDURES.watch.waitMs!(args);
     const answer = new WatchAnswer(args, this.limitBytes);
     await this.waits.run(context, async (signal) => {
       // Nothing is written at etcd's revision 1.
       answer.skipThrough(1);
-      if (answer.next <= feed.after) await this.readHistory(errand, answer, feed, withPrevious, signal);
-      if (answer.next <= feed.after) return;
+      if (answer.next <= feed.after) {
+        const { next: first } = answer;
+        const read = (late: AbortSignal): Promise<void> =>
+          this.history.read(answer, feed, withPrevious, late);
+        await errand.aside(() => within(clock, errand.leftMs + endMs - clock.nowMs(), read, signal));
+        if (answer.next === first && !answer.isFull) throw new Refused(KvStatus.KV_UNAVAILABLE, BEHIND);
+        if (answer.next <= feed.after) return;
+      }
       for (const revision of feed.since(answer.next)) {
         answer.add(revision);
         if (answer.isFull) break;
       }
       if (answer.hasNews) answer.skipThrough(feed.through);
-      else await this.wait(errand, answer, feed, args, signal);
+      else
+        await this.wait(
+          errand,
+          answer,
+          feed,
+          { ...args, waitMs: Math.max(0, endMs - clock.nowMs()) },
+          signal,
+        );
     });
     errand.revision = Math.max(errand.revision, feed.through);
     return answer.result();
@@ -89,36 +107,6 @@ export class EtcdWatchers {
     return feed;
   }
 
-  /** Goes on until the answer is full, the feed has the rest, or one try's time is over. */
-  private readHistory(
-    errand: Errand,
-    answer: WatchAnswer,
-    feed: ChangeFeed,
-    withPrevious: boolean,
-    gone: AbortSignal,
-  ): Promise<void> {
-    const { etcd, rights } = this.parts;
-    const first = answer.next;
-    return etcd.persist(errand, "repeatable", (endpoint, envelope, timeoutMs) =>
-      within(
-        etcd.clock,
-        timeoutMs,
-        async (signal) => {
-          for await (const revisions of revisionsFrom(endpoint, envelope, rights, {
-            after: answer.next - 1,
-            withPrevious,
-            signal,
-          })) {
-            for (const revision of revisions) answer.add(revision);
-            if (answer.isFull || answer.next > feed.after) return;
-          }
-          if (answer.next === first && !gone.aborted) throw etcdErrorOf(endpoint.url, "deadline exceeded");
-        },
-        gone,
-      ),
-    );
-  }
-
   private async wait(
     errand: Errand,
     answer: WatchAnswer,
@@ -127,7 +115,7 @@ export class EtcdWatchers {
     signal: AbortSignal,
   ): Promise<void> {
     const { clock } = this.parts.etcd;
-    const waitMs = PROCEDURES.watch.waitMs!(args);
+    const { waitMs } = args;
     let wake = (): void => {};
     const woken = new Promise<void>((resolve) => {
       wake = resolve;

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import type { CallContext } from "../../oncrpc/procedure.ts";
-import { type Codec, decodeXdr, encodeXdr } from "../../xdr/index.ts";
+import { type Codec, decodeXdr, encodeXdr, XdrError } from "../../xdr/index.ts";
 import type { Compare, RequestOp, ResponseOp__Output, TxnResponse__Output } from "../gen/etcd.ts";
 import { type GatewayWrite, gatewayWriteCodec } from "../gen/gateway.ts";
 import { KvStatus } from "../gen/kv.ts";
@@ -13,7 +13,7 @@ import { type Errand, sleep } from "./errand.ts";
 import { hasCode, Refused, unless } from "./errors.ts";
 import { isAt } from "./guards.ts";
 import type { KeyTurns } from "./key-turns.ts";
-import { ACCESS_KEY, NO_KEY, sessionKey } from "./keys.ts";
+import { ACCESS_KEY, NO_KEY, sessionKey, shownKey } from "./keys.ts";
 import type { OwnLeases } from "./own-leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
 import { TXN } from "./protocol.ts";
@@ -143,7 +143,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     } = this;
     const compare = [isAt(ACCESS_KEY, this.rightsVersion), ...plan.guards];
     const success = [...plan.ops];
-    const failure = [{ range: rights.question }];
+    const failure = rights.questions.map((range) => ({ range }));
     const lease = key && leases.forSession(sequence === 1);
     if (key !== undefined) {
       const value = encodeXdr(gatewayWriteCodec, {
@@ -176,9 +176,10 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     const revision = Number(response.header!.revision);
     errand.mayBeApplied ||= succeeded;
     if (succeeded) return plan.result(revision, responses);
-    rights.answered(responses[0]!, revision);
+    const [record] = pairsIn(key && responses.pop());
+    rights.answered(responses, revision);
     requireRights(this.parts, this.rightsVersion);
-    return key && this.recorded(pairsIn(responses[1])[0]);
+    return key && this.recorded(record);
   }
 
   /** What the session's record makes of this write; undefined: it is the next one. */
@@ -187,7 +188,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
       if (this.sequence === 1) return undefined;
       throw new Refused(KvStatus.KV_SESSION_EXPIRED);
     }
-    const last = decodeXdr(gatewayWriteCodec, pair.value);
+    const last = recordIn(pair);
     if (last.sequence < this.sequence) return undefined;
     if (last.sequence > this.sequence) throw new Refused(KvStatus.KV_SEQUENCE_OLD);
     if (last.checksum !== this.checksum) throw new Refused(KvStatus.KV_INVALID, OTHER_CALL);
@@ -198,5 +199,17 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
 
   private reader(): EtcdReader {
     return new EtcdReader(this.parts, this.errand);
+  }
+}
+
+function recordIn({ key, value }: EtcdPair): GatewayWrite {
+  try {
+    return decodeXdr(gatewayWriteCodec, value);
+  } catch (error) {
+    if (!(error instanceof XdrError)) throw error;
+    throw new Refused(
+      KvStatus.KV_SESSION_EXPIRED,
+      `somebody has overwritten ${shownKey(key)} in etcd; draw a new session`,
+    );
   }
 }

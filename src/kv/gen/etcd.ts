@@ -295,6 +295,7 @@ export interface RangeRequest {
   'keysOnly'?: (boolean);
   'countOnly'?: (boolean);
   'minModRevision'?: (number | string | Long);
+  'maxModRevision'?: (number | string | Long);
 }
 
 export interface RangeRequest__Output {
@@ -307,6 +308,7 @@ export interface RangeRequest__Output {
   'keysOnly': (boolean);
   'countOnly': (boolean);
   'minModRevision': (string);
+  'maxModRevision': (string);
 }
 
 export interface RangeResponse {

@@ -9,7 +9,15 @@ import { buildServerProgram } from "../../../src/cli/kv-server/program.ts";
 import { certificates } from "../../../src/kv/certs/transport.ts";
 import { KvDeniedError } from "../../../src/kv/client/errors.ts";
 import { KvClient } from "../../../src/kv/client/kv-client.ts";
-import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE } from "../../../src/kv/gen/kv.ts";
+import { EtcdClient } from "../../../src/kv/etcd/client.ts";
+import { ACCESS_KEY } from "../../../src/kv/etcd/keys.ts";
+import { TXN } from "../../../src/kv/etcd/protocol.ts";
+import { EtcdReader } from "../../../src/kv/etcd/reader.ts";
+import { StoredRights } from "../../../src/kv/etcd/stored-rights.ts";
+import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, kvAccessOkCodec } from "../../../src/kv/gen/kv.ts";
+import { realClock } from "../../../src/kv/server/real-ports.ts";
+import { Access } from "../../../src/kv/state/access.ts";
+import { encodeXdr } from "../../../src/xdr/index.ts";
 import { assertStatus, B, Caller, granted, T } from "../../behaviour/caller.ts";
 import { Authority } from "../../support/certificates.ts";
 import { KV_CLIENT, run } from "../../support/child-programs.ts";
@@ -79,6 +87,51 @@ testWithEtcd(
     assert.match(await page("metrics"), /sundial_calls_total\{procedure="put",status="OK"\} 1\n/);
     assert.match(await page("readyz"), /^ok/);
     assert.is(JSON.parse(await page("cluster.json")).servers[0].role, "gateway");
+  },
+);
+
+testWithEtcd(
+  "a revision with 60,000 changes elsewhere holds up no watcher, be it current or behind",
+  { flags: ["--max-txn-ops=1001"] },
+  async (etcd) => {
+    const client = new EtcdClient({ urls: etcd.urls, tls: {}, user: undefined }, realClock, 60_000);
+    for (let round = 0; round < 60; round++) {
+      const success = Array.from({ length: 1_000 }, (_, i) => ({
+        put: { key: B(`big/a-long-name-of-a-service/${round}/${i}`) },
+      }));
+      await client.ask(client.errand(), "once", TXN, { success });
+    }
+    client.close();
+    const caller = new Caller((await etcd.gateway([PATIENT])).stub);
+    const { next } = granted(await caller.watch("w", 0));
+    await etcd.ctl("del", "--prefix", "big/");
+    await caller.put("w", "");
+    for (const events of await Promise.all(
+      [next, 1, 1, 1, 30, 40, 50].map((from) => caller.events("w", from, 1)),
+    ))
+      assert.equal(
+        events.map(({ pair }) => T(pair.key)),
+        ["w"],
+      );
+  },
+);
+
+testWithEtcd(
+  "a gateway takes on rights that are older than its copy, as after a restore of etcd",
+  {},
+  async ({ urls }) => {
+    const parts = {
+      etcd: new EtcdClient({ urls, tls: {}, user: undefined }, realClock, 60_000),
+      rights: new StoredRights(),
+    };
+    const { etcd, rights } = parts;
+    const stored = [{ who: "user:alice", may: KV_MAY_ADMINISTER, denied: false, start: B(""), end: B("") }];
+    await etcd.ask(etcd.errand(), "once", TXN, {
+      success: [{ put: { key: ACCESS_KEY, value: new Access(stored).save() } }],
+    });
+    rights.access.restore(encodeXdr(kvAccessOkCodec, { rightsVersion: 9, rights: [] }));
+    await new EtcdReader(parts, etcd.errand()).read().finally(() => etcd.close());
+    assert.equal([rights.access.version, rights.access.all[0]?.who], [2, "user:alice"]);
   },
 );
 
