@@ -124,7 +124,10 @@ export class FollowerLog {
         replyTo: request.replyTo,
         prevIndex: request.prevIndex,
         round: request.round,
-        ...verdict,
+        success: verdict.success,
+        matchIndex: verdict.matchIndex,
+        hintIndex: verdict.hintIndex,
+        hintTerm: verdict.hintTerm,
       },
       Math.max(after, this.state.durability.afterHardState),
     );

@@ -15,13 +15,11 @@ import {
   KV_TXN,
   KV_WAIT_MAX_MS,
   type KvBranch,
-  type KvCondition,
   type KvDeleteOk,
   type KvPutOk,
   type KvReplicasOk,
   KvStatus,
   type KvTxnOk,
-  KvWhen,
 } from "../gen/kv.ts";
 import { type KvCall, nameOf, PROCEDURES } from "../procedures.ts";
 import type {
@@ -52,6 +50,7 @@ import { ServerList } from "./server-list.ts";
 import { reportOf } from "./server-report.ts";
 import { SessionPool } from "./session-pool.ts";
 import {
+  conditionOf,
   deleteOutcome,
   NO_SESSION,
   putOutcome,
@@ -89,7 +88,6 @@ const DEFAULT_TRY_TIMEOUT_MS = 3_500;
 const TIMEOUT_MAX_MS = 240_000;
 
 const NO_OPTIONS = {};
-const ALWAYS: KvCondition = { when: KvWhen.KV_ALWAYS };
 
 /**
  * A client of a Sundial cluster.
@@ -391,11 +389,6 @@ export class KvClient {
       return Promise.reject(error);
     }
   }
-}
-
-function conditionOf({ ifRevision }: KvWriteOptions): KvCondition {
-  if (ifRevision === undefined) return ALWAYS;
-  return { when: KvWhen.KV_IF_REVISION, modRevision: checkedInteger("ifRevision", ifRevision) };
 }
 
 function checkedTimeout(timeoutMs: number): number {

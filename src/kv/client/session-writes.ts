@@ -1,5 +1,6 @@
 import type { Procedure } from "../../oncrpc/procedure.ts";
 import {
+  type KvCondition,
   type KvDeleteOk,
   type KvDeleteRes,
   type KvPutOk,
@@ -7,9 +8,12 @@ import {
   KvStatus,
   type KvTxnOk,
   type KvTxnRes,
+  KvWhen,
 } from "../gen/kv.ts";
+import type { KvWriteOptions } from "./call-options.ts";
 import type { Delivery, StatusResult } from "./delivery.ts";
 import { KvConditionsError, KvConflictError } from "./errors.ts";
+import { checkedInteger } from "./read-arguments.ts";
 import type { SessionPool } from "./session-pool.ts";
 
 /** The part of a write's arguments that makes it happen exactly once. */
@@ -80,4 +84,11 @@ export function transactionOutcome(result: KvTxnRes["result"]): KvTxnOk | typeof
 
 function isSessionLost(status: KvStatus): boolean {
   return status === KvStatus.KV_SESSION_EXPIRED || status === KvStatus.KV_SEQUENCE_OLD;
+}
+
+const ALWAYS: KvCondition = { when: KvWhen.KV_ALWAYS };
+
+export function conditionOf({ ifRevision }: KvWriteOptions): KvCondition {
+  if (ifRevision === undefined) return ALWAYS;
+  return { when: KvWhen.KV_IF_REVISION, modRevision: checkedInteger("ifRevision", ifRevision) };
 }

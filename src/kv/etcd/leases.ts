@@ -54,22 +54,6 @@ export function etcdLeaseAnswers(
   parts: EtcdParts,
 ): EtcdAnswers<"leaseGrant" | "leaseRenew" | "leaseRevoke" | "leases"> {
   const { etcd } = parts;
-  const allIds = async (errand: Errand): Promise<string[]> => {
-    const { leases } = await etcd.ask(errand, "repeatable", LEASE_LEASES, {});
-    return leases.map(({ id }) => id).filter((id) => !isOwnLease(id));
-  };
-  const stateOf = async (errand: Errand, id: string): Promise<KvLeaseState> => {
-    const { ttl, grantedTtl, keys } = await etcd.ask(errand, "repeatable", LEASE_TIME_TO_LIVE, {
-      id,
-      keys: true,
-    });
-    return {
-      lease: leaseNameOf(BigInt(id)),
-      ttlMs: millisecondsOf(grantedTtl),
-      leftMs: millisecondsOf(ttl),
-      keys: keys.length,
-    };
-  };
   return {
     async leaseGrant({ lease, ttlMs }, errand) {
       const id = leaseIdOf(lease);
@@ -96,9 +80,9 @@ export function etcdLeaseAnswers(
       // etcd ends the late ones by itself.
       const ids = new Set(onlyLate ? [] : leases.map(leaseIdOf));
       // A large call may not finish in time. When it comes again, it goes on with the leases that are left.
-      const left = ids.size <= AT_ONCE ? [...ids] : (await allIds(errand)).filter((id) => ids.has(id));
+      const left = ids.size <= AT_ONCE ? [...ids] : (await allIds(etcd, errand)).filter((id) => ids.has(id));
       await someAtOnce(left, async (id) => {
-        const { keys } = await stateOf(errand, id);
+        const { keys } = await stateOf(etcd, errand, id);
         if ((await etcd.ask(errand, "guarded", LEASE_REVOKE, { id }).catch(unless("NO_LEASE"))) === undefined)
           return;
         errand.mayBeApplied = true;
@@ -111,11 +95,11 @@ export function etcdLeaseAnswers(
       // A member lists what it has; after a linearizable read it has all.
       await new EtcdReader(parts, errand, 0, consistency).read();
       const first = Buffer.from(from).readBigUInt64BE();
-      const ids = (await allIds(errand))
+      const ids = (await allIds(etcd, errand))
         .map(BigInt)
         .filter((id) => id >= first)
         .sort((a, b) => (a < b ? -1 : 1));
-      const states = await someAtOnce(ids.slice(0, LISTED_MAX), (id) => stateOf(errand, String(id)));
+      const states = await someAtOnce(ids.slice(0, LISTED_MAX), (id) => stateOf(etcd, errand, String(id)));
       return okWith({
         leases: states.filter(({ ttlMs }) => ttlMs > 0),
         next: leaseNameOf(ids[LISTED_MAX] ?? 0n),
@@ -136,4 +120,22 @@ async function someAtOnce<Item, Result>(
     results.push(...(await Promise.all(some)));
   }
   return results;
+}
+
+async function allIds(etcd: EtcdClient, errand: Errand): Promise<string[]> {
+  const { leases } = await etcd.ask(errand, "repeatable", LEASE_LEASES, {});
+  return leases.map(({ id }) => id).filter((id) => !isOwnLease(id));
+}
+
+async function stateOf(etcd: EtcdClient, errand: Errand, id: string): Promise<KvLeaseState> {
+  const { ttl, grantedTtl, keys } = await etcd.ask(errand, "repeatable", LEASE_TIME_TO_LIVE, {
+    id,
+    keys: true,
+  });
+  return {
+    lease: leaseNameOf(BigInt(id)),
+    ttlMs: millisecondsOf(grantedTtl),
+    leftMs: millisecondsOf(ttl),
+    keys: keys.length,
+  };
 }

@@ -1,10 +1,8 @@
-import type { LogIndex } from "../../raft/types.ts";
-
 /** Emptied slots at the front are given back when there are this many. */
 const SLACK = 4096;
 
 /**
- * Items by the index of their log entry; they come in the order of the log, and mostly go in that order.
+ * Items by an index that counts up, such as that of their log entry. They mostly go in the order they came.
  *
  * A Map would do, but one that is filled and emptied all the time keeps replacing its table, and the dead
  * tables hold their items through young collections.
@@ -12,7 +10,7 @@ const SLACK = 4096;
 export class IndexQueue<Item> {
   private slots: (Item | undefined)[] = [];
   /** The index of slot 0. */
-  private base: LogIndex = 0;
+  private base = 0;
   /** All slots before this one are empty. */
   private head = 0;
   private count = 0;
@@ -22,7 +20,7 @@ export class IndexQueue<Item> {
   }
 
   /** @param index  greater than that of every item in the queue */
-  set(index: LogIndex, item: Item): void {
+  set(index: number, item: Item): void {
     if (this.count === 0) {
       this.clear();
       this.base = index;
@@ -37,7 +35,7 @@ export class IndexQueue<Item> {
   }
 
   /** Returns the item; undefined: there was none. */
-  delete(index: LogIndex): Item | undefined {
+  delete(index: number): Item | undefined {
     const { slots } = this;
     const at = index - this.base;
     const item = at >= 0 && at < slots.length ? slots[at] : undefined;
@@ -55,7 +53,7 @@ export class IndexQueue<Item> {
   }
 
   /** Items may be deleted meanwhile. */
-  *[Symbol.iterator](): Generator<[LogIndex, Item], void> {
+  *[Symbol.iterator](): Generator<[number, Item], void> {
     for (let at = this.head; at < this.slots.length; at++) {
       const item = this.slots[at];
       if (item !== undefined) yield [this.base + at, item];

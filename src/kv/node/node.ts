@@ -15,6 +15,7 @@ import {
 import { EntriesGoneError } from "../log/errors.ts";
 import type { NodeParts } from "./node-parts.ts";
 import { Outbox } from "./outbox.ts";
+import { appendRequestOf } from "./raft-wire.ts";
 import { TICK_MS, Ticker } from "./ticker.ts";
 
 /** Ticks between two looks for clients whose time is over. */
@@ -52,6 +53,8 @@ export class Node {
   private isHeld = false;
   private isStopped = false;
   private ticks = 0;
+  private appliedAtTick = 0;
+  private isDeferring = false;
   private readonly ticker: Ticker;
   private seenRole: Role = "follower";
   private seenLeader: ServerId = 0;
@@ -112,7 +115,11 @@ export class Node {
     return new Promise((resolve, reject) => {
       const replyTo = this.nextReplyTo++;
       this.responders.set(replyTo, { resolve, reject });
-      this.receive({ ...message, replyTo });
+      this.receive(
+        message.kind === "appendRequest"
+          ? appendRequestOf(message, message.entries, replyTo)
+          : { ...message, replyTo },
+      );
     });
   }
 
@@ -195,7 +202,8 @@ export class Node {
     this.outbox.post(ready.messages);
     for (const read of ready.confirmedReads) reads.confirmed(read);
     for (const id of ready.refusedReads) reads.refused(id);
-    this.apply();
+    this.isDeferring = this.mayDeferApplying();
+    if (!this.isDeferring) this.apply();
     log.release(Math.min(ready.discardIndex, this.parts.machine.appliedIndex));
     replicas.check();
     changes.check();
@@ -221,6 +229,16 @@ export class Node {
     const { raft, log, reads, waiters } = this.parts;
     const isLast = log.durableIndex === log.lastIndex && raft.commitIndex < log.lastIndex;
     if (isLast && waiters.areAny && raft.role === "follower") void reads.pass();
+  }
+
+  /**
+   * While entries keep coming, a follower on which nobody waits applies them once a tick: in one long stretch
+   * they cost much less.
+   */
+  private mayDeferApplying(): boolean {
+    const { raft, reads, waiters } = this.parts;
+    const isStreaming = raft.role === "follower" && raft.commitIndex < raft.lastIndex;
+    return isStreaming && this.appliedAtTick === this.ticks && !reads.awaitEntries && !waiters.areAny;
   }
 
   /** Applies what is committed, a slice now and the rest in later turns. */
@@ -255,6 +273,7 @@ export class Node {
     }
     this.noticeApplied();
     if (machine.appliedIndex < raft.commitIndex) this.wake();
+    else this.appliedAtTick = this.ticks;
   }
 
   private noticeApplied(): void {
@@ -282,14 +301,11 @@ export class Node {
 
   private sendEntries(directive: AppendDirective): void {
     const { log, peers } = this.parts;
-    const { lastIndex, ...header } = directive;
-    if (lastIndex === header.prevIndex) {
-      peers.send({ ...header, entries: [] });
-      return;
-    }
-    const entries = log.entriesFrom(header.prevIndex + 1, lastIndex, Number.POSITIVE_INFINITY);
+    const { prevIndex, lastIndex } = directive;
+    const entries =
+      lastIndex === prevIndex ? [] : log.entriesFrom(prevIndex + 1, lastIndex, Number.POSITIVE_INFINITY);
     if (entries instanceof Promise) void this.sendFromDisk(directive, entries);
-    else peers.send({ ...header, entries });
+    else peers.send(appendRequestOf(directive, entries));
   }
 
   /**
@@ -329,6 +345,7 @@ export class Node {
   }
 
   private quietTicks(): number {
+    if (this.isDeferring) return 0;
     return Math.min(this.parts.raft.quietTicks, SWEEP_TICKS - 1 - (this.ticks % SWEEP_TICKS));
   }
 

@@ -19,7 +19,7 @@ import {
 import type { Membership } from "../members/membership.ts";
 import type { Link, Network } from "../ports.ts";
 import { NOTHING_MISSING } from "../store/record-chain.ts";
-import { fromAppendOk, fromVoteOk } from "./raft-wire.ts";
+import { fromAppendOk, fromVoteOk, toAppendArgs } from "./raft-wire.ts";
 
 const debug = logFor("kv:peer");
 
@@ -153,7 +153,7 @@ export class Peer {
   appendEntries(request: AppendRequest): void {
     const { server } = this.member;
     this.whenMet(() =>
-      this.client.append({ header: this.membership.headerFor(server), ...request }, OPTIONS),
+      this.client.append(toAppendArgs(this.membership.headerFor(server), request), OPTIONS),
     ).then(
       (res) => this.appendAnswered(request, res),
       () => this.events.onLost(server),

@@ -1,9 +1,16 @@
-import type { AppendRequest, AppendResponse, VoteRequest, VoteResponse } from "../../raft/index.ts";
-import type { RaftAppendArgs, RaftAppendOk, RaftVoteArgs, RaftVoteOk } from "../gen/raft.ts";
+import type {
+  AppendDirective,
+  AppendRequest,
+  AppendResponse,
+  Entry,
+  VoteRequest,
+  VoteResponse,
+} from "../../raft/index.ts";
+import type { RaftAppendArgs, RaftAppendOk, RaftHeader, RaftVoteArgs, RaftVoteOk } from "../gen/raft.ts";
 
 /*
- * The Raft program's arguments and results as messages of the consensus core. The other way there is nothing
- * to do: a message has all fields of its arguments, under the same names.
+ * The Raft program's arguments and results as messages of the consensus core. Those of appends are
+ * copied field by field: a spread with further fields takes V8 microseconds.
  */
 
 export function fromVoteArgs({ header: { from, to }, ...vote }: RaftVoteArgs): VoteRequest {
@@ -18,18 +25,73 @@ export function fromVoteOk({ from, to, preVote }: VoteRequest, ok: RaftVoteOk): 
  * The entries' data stay views of the call, which is kept in memory by that: hardly anything else is in it,
  * and copies would cost a seventh of all that a follower does.
  */
-export function fromAppendArgs({ header: { from, to }, entries, ...append }: RaftAppendArgs): AppendRequest {
-  const firstIndex = append.prevIndex + 1;
+export function fromAppendArgs(args: RaftAppendArgs): AppendRequest {
+  const { header, term, prevIndex, prevTerm, commitIndex, discardIndex, round, needsSnapshot } = args;
+  const { from, to } = header;
+  const entries = args.entries.map(({ term, kind, data }, i) => ({
+    index: prevIndex + 1 + i,
+    term,
+    kind,
+    data,
+  }));
   return {
     kind: "appendRequest",
     from,
     to,
+    term,
     replyTo: 0,
-    ...append,
-    entries: entries.map(({ term, kind, data }, i) => ({ index: firstIndex + i, term, kind, data })),
+    prevIndex,
+    prevTerm,
+    commitIndex,
+    discardIndex,
+    round,
+    needsSnapshot,
+    entries,
   };
 }
 
+/** The same message with these entries, or to be answered under this number. */
+export function appendRequestOf(
+  message: AppendDirective | AppendRequest,
+  entries: readonly Entry[],
+  replyTo: number = 0,
+): AppendRequest {
+  const { kind, from, to, term, prevIndex, prevTerm, commitIndex, discardIndex, round, needsSnapshot } =
+    message;
+  return {
+    kind,
+    from,
+    to,
+    term,
+    replyTo,
+    prevIndex,
+    prevTerm,
+    commitIndex,
+    discardIndex,
+    round,
+    needsSnapshot,
+    entries,
+  };
+}
+
+export function toAppendArgs(header: RaftHeader, request: AppendRequest): RaftAppendArgs {
+  const { term, prevIndex, prevTerm, commitIndex, discardIndex, round, needsSnapshot, entries } = request;
+  return { header, term, prevIndex, prevTerm, commitIndex, discardIndex, round, needsSnapshot, entries };
+}
+
 export function fromAppendOk({ from, to, prevIndex }: AppendRequest, ok: RaftAppendOk): AppendResponse {
-  return { kind: "appendResponse", from: to, to: from, replyTo: 0, prevIndex, ...ok };
+  const { term, round, success, matchIndex, hintIndex, hintTerm } = ok;
+  return {
+    kind: "appendResponse",
+    from: to,
+    to: from,
+    term,
+    replyTo: 0,
+    prevIndex,
+    round,
+    success,
+    matchIndex,
+    hintIndex,
+    hintTerm,
+  };
 }

@@ -84,6 +84,11 @@ export class ReadBarriers {
     });
   }
 
+  /** Some readers wait only for entries to be applied. */
+  get awaitEntries(): boolean {
+    return this.ripe.length > 0;
+  }
+
   flush(): void {
     const { raft } = this.options;
     if (this.question !== null && raft.leader !== 0 && raft.leader !== this.question.leader)

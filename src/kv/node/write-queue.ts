@@ -46,6 +46,7 @@ interface ProposedWrite {
 
 /** A write in the hands of another server, which leads or did. */
 interface Forward {
+  readonly number: number;
   readonly write: PendingWrite;
   readonly leader: ServerId;
 }
@@ -86,7 +87,8 @@ export class WriteQueue {
   /** Proposed in earlier ones, without a session: what becomes of their entries must be awaited. */
   private undecided: ProposedWrite[] = [];
   /** Calls to the leader whose answers are awaited. */
-  private readonly forwards = new Set<Forward>();
+  private readonly forwards = new IndexQueue<Forward>();
+  private nextForward = 1;
   private forwardedBytes = 0;
   /** Writes that are newer than what the log may hold, until it may. */
   private readonly held = new Set<PendingWrite>();
@@ -193,7 +195,7 @@ export class WriteQueue {
   stop(): void {
     this.stopped = true;
     this.sweep(Number.POSITIVE_INFINITY);
-    for (const forward of [...this.forwards]) {
+    for (const [, forward] of this.forwards) {
       this.endForward(forward);
       giveUpUncertain(forward.write);
     }
@@ -294,8 +296,8 @@ export class WriteQueue {
 
   private async forward(write: PendingWrite, leader: ServerId): Promise<void> {
     const { line, clock } = this.options;
-    const forward: Forward = { write, leader };
-    this.forwards.add(forward);
+    const forward: Forward = { number: this.nextForward++, write, leader };
+    this.forwards.set(forward.number, forward);
     this.forwardedBytes += write.command.length;
     try {
       const timeoutMs = Math.max(1, write.deadlineMs - clock.nowMs());
@@ -319,7 +321,7 @@ export class WriteQueue {
 
   /** Returns false when its answer is not awaited any more. */
   private endForward(forward: Forward): boolean {
-    if (!this.forwards.delete(forward)) return false;
+    if (this.forwards.delete(forward.number) === undefined) return false;
     this.forwardedBytes -= forward.write.command.length;
     return true;
   }
@@ -330,7 +332,7 @@ export class WriteQueue {
    */
   private leaveFormerLeader(leader: ServerId): void {
     this.askedLeader = leader;
-    for (const forward of [...this.forwards]) {
+    for (const [, forward] of this.forwards) {
       if (forward.leader === leader || !forward.write.exactlyOnce) continue;
       this.endForward(forward);
       this.tryAgainUncertain(forward.write);

@@ -14,7 +14,7 @@ import type { Clock } from "../ports.ts";
 import { PROCEDURES } from "../procedures.ts";
 import { isFirst } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import type { ForwardedContext } from "./routes.ts";
+import { forwardedContext } from "./routes.ts";
 
 /** A wait lasts at most this fraction of the place's time to live, so that the caller can renew in time. */
 const WAIT_PART = 1 / 2;
@@ -43,10 +43,7 @@ export function waitForTurn(
     const argBytes = encodeXdr(kvLockWaitArgsCodec, { place, waitMs: 0 });
     // The version of the rights that the caller was checked against before the wait.
     const { version } = machine.access;
-    const again: ForwardedContext = Object.create(context, {
-      argBytes: { value: argBytes },
-      rightsVersion: { value: version },
-    });
+    const again = forwardedContext(context, argBytes, version);
     const ask = async (): Promise<KvLockRes> => read(await lockWait({ place, waitMs: 0 }, again));
     const before = await ask();
     if (!isWaiting(before)) return before;

@@ -22,7 +22,7 @@ import type { SecondOpinion } from "../node/second-opinion.ts";
 import { isForwarded } from "../procedures.ts";
 import type { SnapshotSource } from "../snapshots/source.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import type { ForwardedContext } from "./routes.ts";
+import { forwardedContext } from "./routes.ts";
 
 export interface RaftServiceParts {
   readonly membership: Membership;
@@ -198,10 +198,7 @@ async function answerForwarded(
   const row = kv.procedures.get(proc);
   if (raft.role !== "leader" || row === undefined || !isForwarded(proc))
     return { status: RAFT_OK, ok: { leads: false, result: NO_RESULT } };
-  const forwarded: ForwardedContext = Object.create(context, {
-    argBytes: { value: args },
-    rightsVersion: { value: rightsVersion },
-  });
+  const forwarded = forwardedContext(context, args, rightsVersion);
   const returned = await row.handler(decodeXdr(row.procedure.args, args), forwarded);
   return { status: RAFT_OK, ok: { leads: true, result: encodeResult(row.procedure.result, returned) } };
 }

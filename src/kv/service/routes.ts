@@ -40,6 +40,27 @@ export interface ForwardedContext extends CallContext {
   readonly rightsVersion?: number;
 }
 
+/** The context of a call that is made on behalf of another one. */
+export function forwardedContext(
+  outer: CallContext,
+  argBytes: Uint8Array,
+  rightsVersion: number,
+): ForwardedContext {
+  const { transport, peer, tls, xid, credential } = outer;
+  return {
+    transport,
+    peer,
+    tls,
+    xid,
+    credential,
+    caller: undefined,
+    argBytes,
+    rightsVersion,
+    onGone: (listener) => outer.onGone(listener),
+    noReply: () => outer.noReply(),
+  };
+}
+
 // biome-ignore lint/suspicious/noExplicitAny: the procedures differ in their types; each is consistent in itself
 type AnyHandler = (args: any, context: CallContext) => unknown;
 
