@@ -12,6 +12,7 @@
  * `--changed` runs only what a change can reach: since this branch left `main`, or since REVISION, with all that is not
  * committed (`runner/changed.ts`).
  */
+
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -23,6 +24,7 @@ import { TestFile } from "./runner/test-file.ts";
 import { Bundles } from "./support/bundle.ts";
 import { ROOT } from "./support/child-programs.ts";
 import { DAY } from "./support/day.ts";
+import { BUNDLE_FLAGS } from "./support/loader-flags.ts";
 
 /** One more than there are processors: many tests spend their time waiting for something. */
 const WORKERS: number = availableParallelism() + 1;
@@ -66,7 +68,7 @@ async function runAll(files: readonly TestFile[]): Promise<Outcome[]> {
     for (const file of waiting) {
       const command = file.compilesAtRunTime
         ? ["--import", "tsx", join(ROOT, file.path)]
-        : ["--enable-source-maps", bundles.pathOf(file.path)];
+        : [...BUNDLE_FLAGS, bundles.pathOf(file.path)];
       const outcome = await runFile(file, command);
       console.log(describe(outcome));
       outcomes.push(outcome);

@@ -27,7 +27,8 @@ export async function runFile(file: TestFile, command: readonly string[]): Promi
   const started = performance.now();
   const child = spawn("sh", ["-c", WITH_TIMES, "sh", process.execPath, ...command], {
     detached: true,
-    env: { ...process.env, NO_COLOR: "1", FORCE_COLOR: "0" },
+    // No test calls the outside world, and with extra authorities each start of Node takes three times as long.
+    env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined, NO_COLOR: "1", FORCE_COLOR: "0" },
     stdio: ["ignore", "pipe", "pipe", "pipe"],
   });
   const pid = child.pid!;

@@ -1,4 +1,4 @@
-import { fork } from "node:child_process";
+import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { loaderFlags } from "../support/loader-flags.ts";
 import { runSeed, type SeedReport } from "./run-seed.ts";
@@ -59,7 +59,7 @@ type Run = (order: SeedOrder) => Promise<TimedReport>;
 
 /** Runs seeds one after the other, in as many processes as are asked for. */
 export async function runSeeds(options: RunOptions): Promise<Totals> {
-  const { from, count, limits, twiceEvery, stopsAtFirst, onFailure } = options;
+  const { from, count, limits, twiceEvery, stopsAtFirst, onFailure, jobs } = options;
   const totals = new Totals();
   let next = from;
   const work = async (run: Run): Promise<void> => {
@@ -70,9 +70,8 @@ export async function runSeeds(options: RunOptions): Promise<Totals> {
       if (report.violation !== undefined) onFailure(report);
     }
   };
-  const jobs = Math.min(options.jobs, count);
   if (jobs === 1) await work(carryOut);
-  else await Promise.all(Array.from({ length: jobs }, () => workInChild(work)));
+  else await Promise.all(Array.from({ length: Math.min(jobs, count) }, () => workInChild(work)));
   return totals;
 }
 
@@ -91,9 +90,26 @@ export async function carryOut({ seed, limits, isTwice }: SeedOrder): Promise<Ti
   };
 }
 
+/** Workers wait for the next series: V8 takes as long to compile the simulator as a dozen seeds take. */
+const idle: ChildProcess[] = [];
+
+// Waiting for their end has their time counted as this process's.
+process.once("beforeExit", () => {
+  for (const child of idle.splice(0)) {
+    child.ref();
+    if (child.connected) child.disconnect();
+  }
+});
+
 async function workInChild(work: (run: Run) => Promise<void>): Promise<void> {
   const worker = new URL("seed-worker.ts", import.meta.url);
-  const child = fork(fileURLToPath(worker), { execArgv: loaderFlags(worker) });
+  const child =
+    idle.pop() ??
+    fork(fileURLToPath(worker), {
+      execArgv: [...loaderFlags(worker), "--min-semi-space-size=64", "--max-semi-space-size=64"],
+    });
+  child.ref();
+  child.channel?.ref();
   const run: Run = (order) =>
     new Promise((resolve, reject) => {
       const over = (): void => reject(new Error(`the process that ran seed ${order.seed} has ended`));
@@ -107,6 +123,8 @@ async function workInChild(work: (run: Run) => Promise<void>): Promise<void> {
   try {
     await work(run);
   } finally {
-    if (child.connected) child.disconnect();
+    child.unref();
+    child.channel?.unref();
+    if (child.connected) idle.push(child);
   }
 }

@@ -76,7 +76,11 @@ async function lookFor(name: RareName): Promise<void> {
 }
 
 test("seeds that have found a bug find none", async () => {
-  for (const seed of KNOWN) await run(seed, 1);
+  const left = KNOWN.values();
+  const work = async (): Promise<void> => {
+    for (const seed of left) await run(seed, 1);
+  };
+  await Promise.all(Array.from({ length: availableParallelism() }, work));
 });
 
 test(`${SEEDS} seeds of the day, from ${FIRST}: no promise is broken, and what is rare is seen`, async () => {

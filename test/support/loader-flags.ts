@@ -1,7 +1,17 @@
 /**
+ * For a bundle of the tests. These end before V8's most thorough compiling pays, and have no processor to spare for
+ * collecting garbage. The product's own programs run without such flags.
+ */
+export const BUNDLE_FLAGS: readonly string[] = [
+  "--enable-source-maps",
+  "--no-turbo-inlining",
+  "--single-threaded-gc",
+];
+
+/**
  * What Node is told to run a TypeScript program of the tests, which is named by `new URL(…, import.meta.url)`:
  * nothing has to be compiled any more if the runner has bundled it (see `Bundles`).
  */
 export function loaderFlags(program: URL): string[] {
-  return program.pathname.endsWith(".ts") ? ["--import", "tsx"] : ["--enable-source-maps"];
+  return program.pathname.endsWith(".ts") ? ["--import", "tsx"] : [...BUNDLE_FLAGS];
 }
