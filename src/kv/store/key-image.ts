@@ -139,7 +139,7 @@ export async function readKeyImage(file: DiskFile, hashKey?: HashKey): Promise<K
     else {
       // Copying aligns the bytes for typed arrays.
       const { buffer } = new Uint8Array(piece);
-      for (const place of new Uint32Array(buffer)) index.adopt(place);
+      index.adopt(new Uint32Array(buffer));
     }
   }
   return { ...about, index };

@@ -101,14 +101,24 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
     this.places.reserve(keys);
   }
 
-  /** Adds a key whose entry is already in the arena, and which sorts after all keys in the index. */
-  adopt(place: number): void {
+  /** Adds keys whose entries are already in the arena. They are sorted, and come after all keys in the index. */
+  adopt(places: Uint32Array): void {
     const { entries } = this;
-    this.places.add(this.hashAt(place), place);
-    const lives = this.exists(place);
-    (lives ? this.living : this.deleted).append(place);
-    if (lives) this.latestBytes += entries.recordBytes(place);
-    this.latest = Math.max(this.latest, entries.modRevision(place));
+    const hashes = new Uint32Array(places.length);
+    const living: number[] = [];
+    const deleted: number[] = [];
+    for (let at = 0; at < places.length; at++) {
+      const place = places[at]!;
+      hashes[at] = this.hashAt(place);
+      const lives = this.exists(place);
+      (lives ? living : deleted).push(place);
+      if (lives) this.latestBytes += entries.recordBytes(place);
+      this.latest = Math.max(this.latest, entries.modRevision(place));
+    }
+    // Each insertion misses the processor's cache. In a short loop of their own, the misses overlap.
+    for (let at = 0; at < places.length; at++) this.places.add(hashes[at]!, places[at]!);
+    this.living.append(living);
+    this.deleted.append(deleted);
   }
 
   /** The revision that gave the key the value which it had at `revision`; 0: there was no such key then. */

@@ -81,12 +81,18 @@ export class KeyOrder {
     }
   }
 
-  /** Adds a key that comes after all others. */
-  append(place: number): void {
-    this.count += 1;
-    const last = this.blocks[this.blocks.length - 1];
-    if (last === undefined || last.count === BLOCK_PLACES) this.addBlock(place);
-    else last.insert(last.count, place);
+  /** Adds sorted keys that come after all others. */
+  append(places: readonly number[]): void {
+    this.count += places.length;
+    for (let at = 0; at < places.length; ) {
+      const last = this.blocks[this.blocks.length - 1];
+      if (last === undefined || last.count === BLOCK_PLACES) this.addBlock(places[at++]!);
+      else {
+        const fitting = places.slice(at, at + BLOCK_PLACES - last.count);
+        last.append(fitting);
+        at += fitting.length;
+      }
+    }
   }
 
   /** Removes a key that is there. */

@@ -85,8 +85,13 @@ export class SortedPlaces {
 
   /** Appends the places of `next`, whose keys all sort after these. */
   join(next: SortedPlaces): void {
-    this.places.set(next.places.subarray(0, next.count), this.count);
-    this.count += next.count;
+    this.append(next.places.subarray(0, next.count));
+  }
+
+  /** Appends sorted places, whose keys all come after these. They must fit the capacity. */
+  append(places: ArrayLike<number>): void {
+    this.places.set(places, this.count);
+    this.count += places.length;
     this.shareAll();
   }
 
