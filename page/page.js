@@ -18,7 +18,7 @@ function draw(data) {
     problems.length === 0 ? "well" : problems.some(({ isSerious }) => isSerious) ? "bad" : "worry";
   byId("health").className = state;
   document.title = `${{ well: "✓", worry: "!", bad: "✕" }[state]} Sundial`;
-  show("asked", data.self, () => [`as ${nameOf(data.self)} sees it`]);
+  show("asked", data.self, () => [`as ${data.self === 0 ? "this gateway" : nameOf(data.self)} sees it`]);
   // The first problem is what the sentence says.
   show("verdict", sentence, () => [sentence]);
   show("problems", problems.slice(1), () =>

@@ -45,5 +45,5 @@ export function clock(ms) {
 
 /** A gateway to etcd has no id. @param {number | string} server */
 export function nameOf(server) {
-  return Number(server) === 0 ? "this gateway" : `server ${server}`;
+  return Number(server) === 0 ? "gateway" : `server ${server}`;
 }

@@ -306,7 +306,7 @@ async function serve(options: EngineOptions, { rpcbind, http, logFormat }: Serve
   news = new PeerNews(server.monitor, realClock, onEvent);
   site?.show(server.monitor);
   tellServiceManager("READY=1");
-  if (http !== undefined) say(`how it is doing is shown at ${urlOf(http, options.certs?.directory)}`);
+  if (http !== undefined) say(`status page and metrics at ${urlOf(http, options.certs?.directory)}`);
   if (!rpcbind || isStopping) return;
   try {
     await listing.begin(server.address!);
