@@ -1,3 +1,4 @@
+import { withSourceLines } from "./source-lines.ts";
 import type { TestFile } from "./test-file.ts";
 
 /** How the process of a test file ended. */
@@ -46,7 +47,7 @@ export function describe(outcome: Outcome): string {
   const took = `${seconds.toFixed(1)} s (processor ${cpuSeconds?.toFixed(1) ?? "unknown"})`;
   const lines = [`${failed === 0 ? "ok  " : "FAIL"}  ${file.path}  ${told}  ${took}`];
   if (problem !== undefined) lines.push(`      ${problem}`);
-  if (failed > 0 || skipped > 0) lines.push(output.replace(/^/gm, "      ").trimEnd());
+  if (failed > 0 || skipped > 0) lines.push(withSourceLines(output).replace(/^/gm, "      ").trimEnd());
   return lines.join("\n");
 }
 

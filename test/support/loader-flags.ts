@@ -2,11 +2,7 @@
  * For a bundle of the tests. These end before V8's most thorough compiling pays, and have no processor to spare for
  * collecting garbage. The product's own programs run without such flags.
  */
-export const BUNDLE_FLAGS: readonly string[] = [
-  "--enable-source-maps",
-  "--no-turbo-inlining",
-  "--single-threaded-gc",
-];
+export const BUNDLE_FLAGS: readonly string[] = ["--no-turbo-inlining", "--single-threaded-gc"];
 
 /**
  * What Node is told to run a TypeScript program of the tests, which is named by `new URL(…, import.meta.url)`:
