@@ -25,11 +25,11 @@ export type RpcErrorCode =
   | "BAD_ADDRESS";
 
 export type RpcTransportErrorCode =
-  /** No connection came about: the server does not run, or cannot be reached. */
+  /** The connection failed: the server is not running, or cannot be reached. */
   | "CONNECT_FAILED"
-  /** No connection came about in the time allowed. */
+  /** Connecting timed out. */
   | "CONNECT_TIMEOUT"
-  /** TLS is required, and the server does not say that it has it. Nothing but the question was sent. */
+  /** TLS is required, but the server does not offer it. Only the probe was sent. */
   | "TLS_UNAVAILABLE"
   /**
    * The TLS handshake failed, or one side does not accept the other's certificate. Nothing was sent in
@@ -38,10 +38,7 @@ export type RpcTransportErrorCode =
   | "TLS_FAILED"
   /** The connection ended before the reply came. */
   | "CONNECTION_LOST"
-  /**
-   * The server does not take the calls that were made before, or is not connected yet; those fill the memory
-   * set aside for them.
-   */
+  /** The send buffer is full of earlier calls: the server is not reading, or is not connected yet. */
   | "SEND_BUFFER_FULL"
   /** A server could not listen on its address. */
   | "LISTEN_FAILED";
@@ -81,7 +78,7 @@ export type RpcCancelledErrorCode =
   /** `close()` was called on the client. */
   | "CLIENT_CLOSED";
 
-/** The caller itself took the call back. */
+/** The caller cancelled the call. */
 export class RpcCancelledError extends RpcError {
   override readonly name: string = "RpcCancelledError";
   override readonly code: RpcCancelledErrorCode;
@@ -109,7 +106,7 @@ export type RpcProtocolErrorCode =
   /** A reply whose header or results do not decode; `cause` is the `XdrError`. */
   | "BAD_REPLY";
 
-/** The other side does not keep to RFC 5531, or to the `.x` file. */
+/** The peer violates RFC 5531 or the `.x` file. */
 export class RpcProtocolError extends RpcError {
   override readonly name: string = "RpcProtocolError";
   override readonly code: RpcProtocolErrorCode;
@@ -184,10 +181,7 @@ export class RpcAddressError extends RpcError {
   override readonly code = "BAD_ADDRESS";
 }
 
-/**
- * A certificate, a key or an authority that TLS was to be used with is not one, or they do not belong
- * together.
- */
+/** A TLS certificate, key or authority is invalid, or they do not match. */
 export class RpcTlsOptionsError extends RpcError {
   override readonly name: string = "RpcTlsOptionsError";
   override readonly code = "BAD_TLS_OPTIONS";
@@ -196,10 +190,10 @@ export class RpcTlsOptionsError extends RpcError {
 export type RpcBindingErrorCode =
   /** An rpcbind knows of no such program on the transport that was asked about. */
   | "NOT_REGISTERED"
-  /** An rpcbind does not register a program, or does not take its registration back. */
+  /** An rpcbind refuses to register or unregister a program. */
   | "REGISTRATION_REFUSED";
 
-/** A program is not found by its number, or cannot be made to be. */
+/** Looking up or registering a program failed. */
 export class RpcBindingError extends RpcError {
   override readonly name: string = "RpcBindingError";
   override readonly code: RpcBindingErrorCode;

@@ -25,8 +25,8 @@ export interface GssContext {
    */
   readonly peer: string;
   /**
-   * When what the other side has proven ends, such as its Kerberos ticket, in the time of `Date.now()`; known
-   * when the context is established. A server takes no calls in the context from then on. undefined: never.
+   * When the peer's credential (such as a Kerberos ticket) expires, on the clock of `Date.now()`; known when
+   * the context is established. A server takes no calls in the context from then on. undefined: never.
    */
   readonly expiresAtMs?: number | undefined;
   /** The checksum of a message (GSS_GetMIC). */
@@ -35,16 +35,13 @@ export interface GssContext {
   verifyMic(message: Uint8Array, mic: Uint8Array): void;
   /** Encrypts a message (GSS_Wrap, with confidentiality). */
   wrap(message: Uint8Array): Uint8Array;
-  /** What the other side has encrypted (GSS_Unwrap). Throws also when it was not encrypted. */
+  /** Decrypts a message from the peer (GSS_Unwrap). Also throws if the message was not encrypted. */
   unwrap(wrapped: Uint8Array): Uint8Array;
   /** Frees its memory. It is not used afterwards. */
   close(): void;
 }
 
-/**
- * What a GSS-API library says went wrong. The two numbers are told to the other side while a context is
- * established.
- */
+/** An error from a GSS-API library. Its two status codes are sent to the peer during context creation. */
 export class GssError extends Error {
   override readonly name: string = "GssError";
   readonly major: number;

@@ -32,10 +32,10 @@ export function asEncoded<Result>(bytes: Uint8Array): Result {
 }
 
 /**
- * The same result. `see` is called with it, as bytes if that is its form: at once, since the caller may be gone
- * when the reply is to be written; or, if it is made only then, when it is made.
+ * Returns the result, and passes it to `see` (as bytes if it is already encoded). `see` runs at once, since
+ * the caller may be gone before the reply is written; for a late result it runs when the result is computed.
  *
- * @param failed  called instead when it is made late, and that fails
+ * @param failed  called instead if computing a late result fails
  */
 export function seeResult<Result>(
   returned: Result,

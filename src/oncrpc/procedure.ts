@@ -3,7 +3,10 @@ import type { CallCredential } from "./call-credential.ts";
 import type { GssIdentity } from "./gss-context.ts";
 import type { TlsSession } from "./tls-session.ts";
 
-/** One remote procedure, as `rpcgen-ts` makes it from a `.x` file: its number and the types on both ways. */
+/**
+ * One remote procedure, as `rpcgen-ts` makes it from a `.x` file: its number and its argument and result
+ * types.
+ */
 export interface Procedure<Args, Result> {
   readonly name: string;
   readonly prog: number;
@@ -84,7 +87,7 @@ export interface CallContext {
    * Calls `listener` when the caller has hung up, or ended its side of the connection, which looks the same:
    * most likely nobody waits for the result any more. For calls that wait for long, which should then return
    * early. Over UDP nobody hangs up: it is called only when the server closes without waiting for the call
-   * any longer. Returns a function that takes it back.
+   * any longer. Returns a function that removes the listener.
    */
   onGone(listener: () => void): () => void;
   /**
@@ -98,13 +101,13 @@ export interface CallContext {
    */
   noReply(): void;
   /**
-   * Has somebody told what becomes of the call.
+   * Reports the outcome of the call to an observer.
    * @internal
    */
   observe?(observer: CallObserver): void;
 }
 
-/** An observer sees very many calls. So it gets numbers, and no object that would have to be made for it. */
+/** An observer sees very many calls, so it is passed numbers to avoid an allocation per call. */
 export interface CallObserver {
   /** The returned value, such as a time, is passed to `ended`. */
   began(): number;
@@ -112,10 +115,7 @@ export interface CallObserver {
   ended(began: number, result: unknown, context: CallContext): void;
 }
 
-/**
- * Why there was no result: the handler refused the call, it failed, or nobody was there any more to be
- * answered.
- */
+/** Why there was no result: the handler refused the call or failed, or the caller had gone. */
 export const Unanswered = { REFUSED: "refused", FAILED: "failed", GONE: "gone" } as const;
 export type Unanswered = (typeof Unanswered)[keyof typeof Unanswered];
 

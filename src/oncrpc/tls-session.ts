@@ -17,8 +17,8 @@ export interface TlsSession {
 }
 
 /**
- * How it was settled whether a connection is protected. RFC 9289 §6.1 wants that on record, since with an
- * optional TLS nobody would notice that there is none.
+ * The outcome of TLS negotiation on a connection. RFC 9289 §6.1 requires a record of it, since a fallback to
+ * plaintext would otherwise go unnoticed.
  */
 export type TlsOutcome =
   | { readonly outcome: "secured"; readonly peer: string; readonly session: TlsSession }
@@ -50,9 +50,9 @@ export const TLS_HANDSHAKE_BYTE = 0x16;
 export const ALPN_SUNRPC = "sunrpc";
 
 /**
- * Whether the other side must say that it speaks RPC, by ALPN. RFC 9289 §5 wants that of both; some
- * implementations do not know of it (oncrpc4j). `optional`: one that says nothing of the kind is taken for
- * one that does; one that says something else never is.
+ * Whether the peer must announce RPC by ALPN. RFC 9289 §5 requires this of both sides, but some
+ * implementations omit it (oncrpc4j). `optional`: a peer without ALPN is accepted; one that announces another
+ * protocol never is.
  */
 export type AlpnRule = "required" | "optional";
 

@@ -17,8 +17,8 @@ export interface CompileOptions {
   /** The module from which the code imports the types of the RPC runtime. Default: "sundial-kv/oncrpc". */
   readonly importOncrpc?: string;
   /**
-   * Take the languages of RFC 4506 and RFC 5531 alone: all else is an error that says what to write. Default:
-   * false.
+   * Accept only the languages of RFC 4506 and RFC 5531; an extension is an error that suggests a replacement.
+   * Default: false.
    */
   readonly strict?: boolean;
   /**
@@ -38,8 +38,8 @@ export interface CompileOptions {
    */
   readonly readFile?: (path: string) => string | undefined;
   /**
-   * Definitions that another module has, so that the code imports them and does not declare them: modules by
-   * what they are the module of.
+   * Definitions to import from other modules instead of declaring them. Each value is a module, and each key
+   * is one of:
    *
    * - A `.x` file (`"nfs.x"`, `"rpcsvc/nis.x"`): its definitions, with those of the files that it includes,
    *   where the source includes it or uses a name that is defined nowhere else. It is read to know them.

@@ -40,7 +40,7 @@ export class Report {
     this.add(message, span, related);
   }
 
-  /** An error that leaves no definition out but those of the names that `hide` is told. */
+  /** An error that loses no definitions except those named to `hide`. */
   mistake(message: string, span: Span, related?: RelatedPlace): void {
     this.add(message, span, related);
   }
@@ -56,7 +56,7 @@ export class Report {
     this.isClosed = true;
   }
 
-  /** @param flag  what would help against one of the errors */
+  /** @param flag  a flag that would fix one of the errors */
   advise(flag: string): void {
     this.flags.add(flag);
   }
@@ -86,7 +86,7 @@ export class Report {
   }
 
   /**
-   * Something that is understood but is not in the RFCs, which is an error if only these are taken.
+   * Reports an extension to the RFCs, which is an error only in strict mode.
    *
    * @param message  the section that has no such thing, and what to write instead
    */

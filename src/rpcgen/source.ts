@@ -3,7 +3,7 @@ export interface Span {
   readonly source: Source;
   readonly start: number;
   readonly end: number;
-  /** The macro whose name stands there, when what is meant is something that it stands for. */
+  /** The macro used here, if the span refers to part of its expansion. */
   readonly macro?: MacroOrigin;
 }
 

@@ -17,7 +17,7 @@ class PlainBuffer extends Uint8Array {
 type NodeBuffer = typeof globalThis.Buffer;
 
 /**
- * Node's, where there is one: it writes text faster, and its memory need not be cleared first.
+ * Node's Buffer, where there is one: it writes text faster, and its memory need not be cleared first.
  * @internal
  */
 export const Buffer: NodeBuffer = globalThis.Buffer ?? (PlainBuffer as unknown as NodeBuffer);

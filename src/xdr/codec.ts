@@ -35,20 +35,17 @@ export function encodeXdr<T>(codec: Codec<T>, value: T): Uint8Array {
   }
 }
 
-/** Unless it has no room for another value like the last one, or a large value has made it large. */
+/** Keeps the writer for reuse, unless it lacks room for another such value or has grown. */
 function keepSlab(writer: XdrWriter, valueBytes: number): void {
   if (writer.roomBytes >= valueBytes && writer.capacityBytes === SLAB_BYTES) slab = writer;
 }
 
-/**
- * What `decodeXdr` reads with; undefined while it is in use, or when it was given up since something failed.
- */
+/** The reader of `decodeXdr`; undefined while in use, or after a failure discarded it. */
 let idleReader: XdrReader | undefined;
 const NOTHING = new Uint8Array(0);
 
 /**
- * The value whose XDR form `bytes` is.
- * Opaque data in it are views of `bytes`.
+ * Decodes one value. Opaque data in the result are views of `bytes`.
  * @throws XdrError
  */
 export function decodeXdr<T>(codec: Codec<T>, bytes: Uint8Array, options?: XdrReaderOptions): T {
@@ -57,7 +54,7 @@ export function decodeXdr<T>(codec: Codec<T>, bytes: Uint8Array, options?: XdrRe
   idleReader = undefined;
   reader.reset(bytes);
   const value = decodeAll(codec, reader);
-  // It must not keep the bytes alive.
+  // The cached reader must not keep the bytes alive.
   reader.reset(NOTHING);
   idleReader = reader;
   return value;

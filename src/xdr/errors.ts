@@ -18,7 +18,7 @@ export type XdrErrorCode =
   | "XDR_BAD_UNION"
   /** A string has half a surrogate pair in it, which has no UTF-8 and stands for no byte. */
   | "XDR_BAD_STRING"
-  /** A number does not fit its type, or a value is of another JavaScript type than belongs there. */
+  /** A number does not fit its type, or a value has the wrong JavaScript type. */
   | "XDR_OUT_OF_RANGE"
   /** Values nest deeper than the reader's `depthLimit`. */
   | "XDR_TOO_DEEP";
@@ -47,8 +47,8 @@ export function outOfRange(value: unknown, type: string, field: string | undefin
 }
 
 /**
- * A value of the wrong JavaScript type, for people. Its own `toString` is not asked: there may be none, or
- * one that throws.
+ * Describes a value of the wrong JavaScript type, without calling its `toString`, which may be missing or
+ * throw.
  */
 function describe(value: unknown): string {
   if (typeof value === "function") return "a function";

@@ -1,7 +1,7 @@
 import { outOfRange } from "./errors.ts";
 
 /**
- * Checks a number for a side that has a shorter integer than an int for it, such as a `short` of C.
+ * Checks that a number fits a peer's integer type that is narrower than an int, such as C's `short`.
  * @throws XdrError `XDR_OUT_OF_RANGE`
  */
 export function intWithin(value: number, low: number, high: number, field?: string): number {

@@ -15,8 +15,8 @@ export interface XdrReaderOptions {
 }
 
 /**
- * An array of elements that take no bytes at all could claim 2^32 − 1 of them; this many are believed, of all
- * such arrays in a message together, since each takes no more than four bytes to claim as many.
+ * An array of zero-size elements can claim 2^32 − 1 of them in four bytes. This limit therefore applies to
+ * the total of all such arrays in a message.
  */
 const ZERO_WIDTH_ELEMENTS_LIMIT = 4096;
 const DEFAULT_DEPTH_LIMIT = 128;
@@ -27,7 +27,7 @@ const SAFE_HIGH_MAX = 0x1f_ffff;
 /** From this many numbers on, a DataView saves more time than it takes to make one. */
 const MANY = 64;
 
-/** What all views of no bytes are. */
+/** Shared by all empty views. */
 const NO_BYTES = new Uint8Array(0);
 
 /**
@@ -190,8 +190,8 @@ export class XdrReader {
    * The element count of a variable-length array (RFC 4506 §4.13).
    *
    * @param limit  the declared bound
-   * @param elementBytesMin  the least bytes that one element takes; no count that the rest cannot hold is
-   *   returned
+   * @param elementBytesMin  the minimum size of an element; a count that cannot fit the remaining bytes is
+   *   rejected
    */
   arrayLength(limit: number, elementBytesMin: number, field?: string): number {
     const length = this.uint32(field);
@@ -321,7 +321,7 @@ export class XdrReader {
     return at;
   }
 
-  /** Passes `length` bytes and their padding, which must be zeros (RFC 4506 §3). */
+  /** Skips `length` bytes and their padding, which must be zeros (RFC 4506 §3). */
   private advancePadded(length: number, field: string | undefined): number {
     const padding = paddingOf(length);
     const at = this.advance(length + padding, field);
@@ -343,7 +343,7 @@ export class XdrReader {
     return new Uint8Array(buffer, this.byteOffset + at, length);
   }
 
-  /** Passes `length` bytes, to be read as numbers. */
+  /** Consumes `length` bytes, to be read as numbers. */
   private numbers(length: number): DataView {
     const at = this.advance(length);
     const buffer = this.buffer ?? this.locate();

@@ -1,7 +1,4 @@
-/**
- * Eight bytes, seen as numbers of each kind: how bits become a number of another kind without an object being
- * made.
- */
+/** Eight bytes with a view for each number type, to reinterpret bits without allocating. */
 const bytes = new ArrayBuffer(8);
 
 export const words: Uint32Array = new Uint32Array(bytes);

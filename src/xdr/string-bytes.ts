@@ -1,23 +1,22 @@
 import { XdrError } from "./errors.ts";
 
 /*
- * A string of XDR is bytes: ASCII to RFC 4506 §4.11, to C whatever there is. One of JavaScript is UTF-16.
- * Here the bytes are taken for UTF-8, and a byte that is part of none becomes half a surrogate pair that
- * stands alone, U+DC00 plus the byte. Written again, it is that byte. Python does the same to the names of
- * files (PEP 383).
+ * An XDR string is bytes: ASCII in RFC 4506 §4.11, arbitrary in C. A JavaScript string is UTF-16. We decode
+ * the bytes as UTF-8, and map each invalid byte to the lone surrogate U+DC00 plus the byte, which encodes
+ * back to that byte. Python does the same for file names (PEP 383).
  */
 const BYTES = 0xdc00;
 
 /** How many code units become a string at once: as arguments of a function they take stack. */
 const UNITS_MAX = 8192;
 
-/** Puts this character in the place of what is no UTF-8, which costs far less than an error. */
+/** The decoder substitutes this character for invalid UTF-8, which costs far less than an error. */
 const REPLACEMENT = "\ufffd";
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
- * The string that bytes stand for: their UTF-8. Whatever they are, none is lost: {@link stringToBytes} gives
- * them back. `text.isWellFormed()` tells whether all of them were UTF-8.
+ * Decodes bytes as UTF-8. Invalid bytes are preserved: {@link stringToBytes} gives them back.
+ * `text.isWellFormed()` tells whether all of them were UTF-8.
  */
 export function stringFromBytes(bytes: Uint8Array): string {
   const text = utf8.decode(bytes);
@@ -25,7 +24,7 @@ export function stringFromBytes(bytes: Uint8Array): string {
 }
 
 /**
- * The bytes that a string stands for: its UTF-8, and those that {@link stringFromBytes} found not to be any.
+ * Encodes a string as UTF-8, restoring the invalid bytes that {@link stringFromBytes} preserved.
  * @throws XdrError `XDR_BAD_STRING` for half a surrogate pair that stands for no byte
  */
 export function stringToBytes(text: string, field?: string): Uint8Array {
@@ -94,7 +93,7 @@ function codePoint(bytes: Uint8Array, at: number, length: number): number {
   return code;
 }
 
-/** How many bytes the character takes that begins at `at`; 0: none does (Unicode, table 3-7). */
+/** The byte length of the character at `at`; 0: invalid UTF-8 (Unicode, table 3-7). */
 function utf8Length(bytes: Uint8Array, at: number): number {
   const first = bytes[at]!;
   if (first < 0x80) return 1;
@@ -107,7 +106,7 @@ function utf8Length(bytes: Uint8Array, at: number): number {
   return length;
 }
 
-/** The second byte after some first ones: others would be a longer way to write a character, or none. */
+/** Some lead bytes restrict the second byte, to exclude overlong forms and invalid code points. */
 const LOWEST: ReadonlyMap<number, number> = new Map([
   [0xe0, 0xa0],
   [0xf0, 0x90],

@@ -1,10 +1,10 @@
-/** In a regular expression that knows pairs, a surrogate that matches is one without its other half. */
+/** In a Unicode-aware regular expression, only lone surrogates match. */
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
 const ASCII_MAX = 0x7f;
 
 /*
- * Most text in messages is short and ASCII, and what Node has for text first costs 50 ns to call. Measured
+ * Most text in messages is short and ASCII, and Node's text functions have a call overhead of 50 ns. Measured
  * with Node 20: up to these lengths JavaScript is faster.
  */
 export const SHORT_WRITE_MAX = 40;
@@ -40,7 +40,7 @@ export function readAscii(bytes: Uint8Array, at: number, length: number): string
 
 const char = String.fromCharCode;
 
-/** One call that is told all characters makes a string in half the time of anything with a loop. */
+/** One call with all characters as arguments builds a string twice as fast as any loop. */
 function latin1(b: Uint8Array, i: number, length: number): string | undefined {
   // biome-ignore format: as few lines as there can be
   switch (length) {

@@ -1,13 +1,13 @@
 /**
- * What typed arrays have on their prototype, called without looking it up there: V8 (Node 20) does not do
- * that look-up when it compiles, so that each costs as much as writing five numbers.
+ * Cached members of the typed-array prototype. V8 (Node 20) does not resolve these look-ups at compile time,
+ * so each would cost as much as writing five numbers.
  */
 const prototype: Uint8Array = Object.getPrototypeOf(Uint8Array.prototype);
 
 const { set } = prototype;
 const getBuffer = getter("buffer") as (this: Uint8Array) => ArrayBufferLike;
 const getByteOffset = getter("byteOffset") as (this: Uint8Array) => number;
-/** undefined of what is not a typed array. */
+/** Yields undefined for anything but a typed array. */
 const getTag = getter(Symbol.toStringTag) as (this: unknown) => string | undefined;
 
 function getter(property: string | symbol): () => unknown {

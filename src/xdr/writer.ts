@@ -10,8 +10,8 @@ const TWO_32 = 0x1_0000_0000;
 const INITIAL_BYTES = 1024;
 
 /*
- * What a codec calls is compiled into it only as long as all of it together is short, and calls that remain
- * take longer than what they do. So the methods here write in place what a helper would make longer.
+ * V8 inlines these methods into a codec only while their total size is small, and a remaining call costs more
+ * than its work. So the methods avoid helpers that would add to that size.
  */
 
 /**
@@ -44,7 +44,7 @@ export class XdrWriter {
     return this.capacity;
   }
 
-  /** How many more bytes can be written before that. */
+  /** How many more bytes can be written before the buffer grows. */
   get roomBytes(): number {
     return this.capacity - this.offset;
   }
@@ -195,8 +195,8 @@ export class XdrWriter {
   }
 
   /**
-   * string<limit> (RFC 4506 §4.11), as UTF-8; `limit` counts bytes. What a reader made of other bytes becomes
-   * these again.
+   * string<limit> (RFC 4506 §4.11), as UTF-8; `limit` counts bytes. Invalid bytes that a reader preserved are
+   * restored.
    * @throws XdrError `XDR_BAD_STRING` for half a surrogate pair that stands for no byte
    */
   string(value: string, limit: number, field?: string): void {
@@ -332,7 +332,7 @@ export class XdrWriter {
     return at;
   }
 
-  /** Passes `length` bytes, at least one, and their padding, which it makes zeros (RFC 4506 §3). */
+  /** Reserves `length` bytes, at least one, and zeroes their padding (RFC 4506 §3). */
   private advancePadded(length: number): number {
     const at = this.advance(length + paddingOf(length));
     this.numbers.setInt32(this.offset - 4, 0);

@@ -9,9 +9,9 @@ const watched = new WeakMap<AbortSignal, Set<Listener>>();
  * Calls `listener` when `signal` is aborted.
  *
  * A caller may use one signal for thousands of calls. The signal has one listener for all of them, since Node
- * takes more than ten for a leak, and says so on the standard error.
+ * prints a leak warning for more than ten.
  *
- * @returns a function that takes the listener back
+ * @returns a function that removes the listener
  */
 export function onAbort(signal: AbortSignal, listener: Listener): () => void {
   const listeners = watched.get(signal) ?? watch(signal);

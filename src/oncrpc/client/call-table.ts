@@ -13,9 +13,9 @@ import { type PendingCall, PendingCalls } from "./pending-calls.ts";
 export interface CallTableOptions {
   /** The name of the called server, for messages. */
   readonly target: string;
-  /** How long a call waits for its reply when it does not say; `Infinity`: for ever. */
+  /** The timeout for calls that do not set one; `Infinity`: none. */
   readonly timeoutMs: number;
-  /** The most that the message of a call may have. */
+  /** The maximum size of a call message. */
   readonly messageLimitBytes: number;
   /** The option that sets this limit; undefined: nothing can raise it. */
   readonly messageLimitOption: "recordLimitBytes" | "callLimitBytes" | undefined;
@@ -29,7 +29,7 @@ export interface CallTableOptions {
 export interface CallTableOwner {
   /**
    * The timer went off, and calls whose time was up have failed.
-   * @returns when it must go off again at the latest, whatever the calls want
+   * @returns the latest time for the timer to fire again, regardless of the calls' deadlines
    */
   onTimer(nowMs: number): number;
   /** Makes a call. */
@@ -37,8 +37,8 @@ export interface CallTableOwner {
 }
 
 /*
- * A promise hands out its two functions only to a callback. One callback for all promises does, since it runs
- * within `new Promise`.
+ * A promise passes `resolve` and `reject` only to its executor. All promises can share one executor, since it
+ * runs synchronously.
  */
 let newResolve: (result: never) => void;
 let newReject: (error: Error) => void;
@@ -48,8 +48,8 @@ const captureSettlers = (resolve: (result: never) => void, reject: (error: Error
 };
 
 /**
- * The calls of one side that wait for their replies, over any transport: gives them their xids, their
- * time-outs and their way back, and makes results of replies.
+ * One side's pending calls, over any transport. Assigns xids, enforces timeouts, and matches and decodes
+ * replies.
  */
 export class CallTable {
   private readonly options: CallTableOptions;
@@ -80,8 +80,8 @@ export class CallTable {
   }
 
   /**
-   * Who the caller says it is in a call with these options. A credential that comes with a call is for that
-   * call alone: a server's AUTH_SHORT for it is not kept, nor taken for the credential of others.
+   * The credential for a call with these options. A per-call credential applies to that call alone: an
+   * AUTH_SHORT returned for it is not kept or used for other calls.
    * @throws XdrError when a part of it is beyond the limits of RFC 5531 appendix A
    */
   credentialOf(options: SendOptions | undefined): CallCredential {
@@ -196,7 +196,7 @@ export class CallTable {
   }
 
   /**
-   * Takes a message for the reply to one of the calls.
+   * Handles a message as the reply to a pending call.
    * @returns the call, which is settled now; undefined when none waits for it
    * @throws RpcProtocolError `BAD_MESSAGE` when the message is not a reply at all
    */
@@ -218,7 +218,7 @@ export class CallTable {
     return call;
   }
 
-  /** Takes a call out, whatever becomes of it. */
+  /** Removes a call, whatever its outcome. */
   remove(call: PendingCall): PendingCall {
     this.pending.remove(call);
     if (this.pending.size === 0) this.timer.unref();

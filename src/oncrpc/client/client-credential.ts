@@ -5,7 +5,7 @@ import { encodeCredential } from "../message/credential.ts";
 import type { Credential } from "../procedure.ts";
 
 /**
- * Who a client says it is, in each of its calls.
+ * The credential that a client sends with each call.
  *
  * A server may answer an AUTH_SYS credential with a verifier of the flavor AUTH_SHORT (RFC 5531 appendix A):
  * its body then stands for the credential, until the server forgets it and says AUTH_REJECTEDCRED.

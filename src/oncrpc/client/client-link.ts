@@ -61,7 +61,7 @@ export class ClientLink {
     return this.current;
   }
 
-  /** Sees to it that there will be an `onLinkUp`, or an `onLinkDown` that says why not. */
+  /** Ensures that `onLinkUp` follows, or `onLinkDown` with the reason. */
   open(): void {
     if (this.current !== "idle") return;
     const delayMs = Math.ceil(this.notBeforeMs - performance.now());

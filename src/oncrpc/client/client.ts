@@ -13,7 +13,7 @@ import { ClientLink, type ClientState } from "./client-link.ts";
 import type { PendingCall } from "./pending-calls.ts";
 
 export interface RpcClientOptions extends RecordReaderOptions {
-  /** How long a call waits for its reply when it does not say; `Infinity`: for ever. Default: 30 s. */
+  /** The timeout for calls that do not set one; `Infinity`: none. Default: 30 s. */
   readonly timeoutMs?: number;
   /** How long making a connection may take, looking up the name included. Default: 5 s. */
   readonly connectTimeoutMs?: number;
@@ -23,13 +23,13 @@ export interface RpcClientOptions extends RecordReaderOptions {
    */
   readonly silenceTimeoutMs?: number;
   /**
-   * Bytes of calls that wait for the connection to be made, or on it because the server does not read;
-   * beyond, calls fail at once. Those that wait on it are sent when the server reads again, also when they
-   * have timed out. Default: 64 MiB.
+   * The most bytes of calls queued while connecting or while the server is not reading; further calls fail at
+   * once. Calls queued on a connection are sent when the server reads again, even if they have timed out.
+   * Default: 64 MiB.
    */
   readonly unsentLimitBytes?: number;
   readonly backoff?: BackoffOptions;
-  /** Who the caller claims to be, in calls that do not say. Default: nobody, AUTH_NONE. */
+  /** The credential for calls that do not set one. Default: AUTH_NONE. */
   readonly credential?: Credential;
   /** How strictly results are read. */
   readonly xdr?: XdrReaderOptions;
@@ -45,7 +45,7 @@ const DEFAULT_UNSENT_LIMIT_BYTES = 64 << 20;
 
 /** Counts of events that nobody would notice otherwise. */
 export interface RpcClientStats {
-  /** Replies to calls that nobody waits for: timed out, taken back, or never made. */
+  /** Replies to calls that nobody waits for: timed out, cancelled, or never made. */
   readonly repliesDropped: number;
 }
 

@@ -2,7 +2,7 @@ import { timerDelay } from "../../base/timer-delay.ts";
 
 /**
  * One timer for any number of deadlines: it is set for the earliest, and whoever owns the deadlines looks at
- * all of them when it goes off. Deadlines that are met cost nothing, since nobody takes them back.
+ * all of them when it goes off. Deadlines that are met cost nothing, since they are never cancelled.
  */
 export class DeadlineTimer {
   private readonly onDue: (nowMs: number) => void;
@@ -49,8 +49,7 @@ export class DeadlineTimer {
 
   private due(): void {
     this.armedForMs = Number.POSITIVE_INFINITY;
-    // After a pause of the process, replies that came in time are still unread: they are read before that
-    // runs.
+    // After a process pause, replies that arrived in time may be unread. Let them be read before `onDue`.
     setImmediate(() => this.onDue(performance.now()));
   }
 }

@@ -10,15 +10,15 @@ export interface PendingCall {
   readonly timeoutMs: number;
   /** When the time is up, on the clock of `performance.now()`; may be infinite. */
   readonly deadlineMs: number;
-  /** Of the result. */
+  /** Resolves to the result. */
   readonly promise: Promise<unknown>;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: Error) => void;
   /** False: the server has certainly not seen it. */
   isSent: boolean;
-  /** What it was sent with. */
+  /** The credential that the call was sent with. */
   readonly credential: CallCredential;
-  /** What to make the call again with, where that may become necessary. */
+  /** Kept for calls that may have to be retried. */
   readonly again: { readonly args: unknown; readonly options: CallOptions | undefined } | undefined;
   /** Takes the listener off the caller's `AbortSignal`, where there is one. */
   releaseSignal: (() => void) | undefined;

@@ -47,7 +47,7 @@ export type Authenticate = (
 const STATS: ReadonlySet<unknown> = new Set(Object.values(AuthStat));
 
 /**
- * Looks at what the hook has returned: a program that is not type-checked may return anything.
+ * Validates the hook's result: untyped code may return anything.
  * @throws TypeError
  */
 export function requireDecision(decision: AuthStat | AuthAcceptance): void {

@@ -45,12 +45,13 @@ export interface CallOrigin {
   /** The reply to such a call was written, unless `isOpen` is false. */
   callEnded(): void;
   /**
-   * Calls `listener` when the caller has hung up, or ended its side. Returns a function that takes it back.
+   * Calls `listener` when the caller has hung up, or ended its side. Returns a function that removes the
+   * listener.
    */
   onGone(listener: () => void): () => void;
   /**
-   * The connection never has to make room for others, see `CallContext.keepConnection`. undefined: there is
-   * no connection.
+   * Exempts the connection from eviction, see `CallContext.keepConnection`. undefined: there is no
+   * connection.
    */
   isKept?: boolean;
 }
@@ -80,7 +81,7 @@ export class ServedCall implements CallContext {
   readonly message: Uint8Array;
   /** Where in `message` the arguments begin. */
   readonly argsStart: number;
-  /** Of its reply; undefined: AUTH_NONE. */
+  /** The verifier of the reply; undefined: AUTH_NONE. */
   readonly verifier: OpaqueAuth | undefined;
   /** undefined: it came without RPCSEC_GSS. */
   readonly secured: SecuredCall | undefined;

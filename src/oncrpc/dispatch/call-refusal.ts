@@ -8,9 +8,8 @@ export type RefusedWith =
   | { readonly acceptStat: Exclude<FailedAcceptStat, typeof AcceptStat.PROG_MISMATCH> };
 
 /**
- * What a handler throws to refuse a call with a status of its own choice (RFC 5531 §9), where anything else
- * that it throws is SYSTEM_ERR: because the arguments are none of the caller's business, or because the
- * answer is that of another server.
+ * Thrown by a handler to refuse a call with a specific status (RFC 5531 §9), for example to deny access or
+ * relay another server's answer. Any other exception becomes SYSTEM_ERR.
  */
 export class CallRefusal extends Error {
   override readonly name: string = "CallRefusal";

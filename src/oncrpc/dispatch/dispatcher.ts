@@ -49,7 +49,7 @@ export interface DispatcherOptions {
   readonly authenticate?: Authenticate;
   /** Serves callers that prove who they are by RPCSEC_GSS. Default: they are told AUTH_REJECTEDCRED. */
   readonly gss?: GssServerOptions;
-  /** True: in plaintext only the question for TLS is answered. */
+  /** True: in plaintext only the TLS probe is answered. */
   readonly requireTls?: boolean;
 }
 
@@ -62,7 +62,7 @@ interface JudgedCall {
   readonly credential: Credential;
   readonly message: Uint8Array;
   readonly origin: CallOrigin;
-  /** Of its reply, where the hook does not say. */
+  /** The verifier of the reply, unless the hook supplies one. */
   readonly verifier?: OpaqueAuth;
   readonly secured?: SecuredCall;
 }
@@ -102,7 +102,7 @@ export class Dispatcher {
   }
 
   /**
-   * Answers the call that `message` is: at once, or when the promise of the handler is settled.
+   * Answers the call in `message`: at once, or when the promise of the handler is settled.
    * @returns false: it is not a call, and there is nothing to answer
    */
   dispatch(message: Uint8Array, origin: CallOrigin): boolean {
@@ -114,8 +114,8 @@ export class Dispatcher {
       return true;
     }
     if (this.options.requireTls === true && origin.tls === undefined) {
-      // RFC 9289 §4.1 leaves to policy whether to go on without TLS; RFC 5531 §9 has the reason for those
-      // that do not.
+      // RFC 9289 §4.1 leaves to policy whether to go on without TLS; RFC 5531 §9 defines the status for
+      // refusing.
       this.denyAuth(header.xid, AuthStat.AUTH_TOOWEAK, origin);
       return true;
     }

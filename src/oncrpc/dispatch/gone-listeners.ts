@@ -4,7 +4,7 @@ export class GoneListeners {
 
   /**
    * Calls `listener` at the next {@link tell}; in a moment, when the caller has gone already.
-   * @returns a function that takes it back
+   * @returns a function that removes the listener
    */
   add(listener: () => void, isGone: boolean): () => void {
     this.listeners ??= new Set();

@@ -32,16 +32,16 @@ export interface GssServerOptions {
   /** Makes this side of a new security context, for a client that begins one. */
   readonly accept: () => GssContext;
   /**
-   * The most contexts that are kept. Beyond, the longest unused go, and their clients make new ones. Default:
-   * 4096.
+   * The most contexts that are kept. Beyond that, the least recently used are evicted, and their clients make
+   * new ones. Default: 4096.
    */
   readonly contextsLimit?: number;
 }
 
-/** The call that a message has turned out to be, with its arguments in the open. */
+/** A verified call, with its arguments unwrapped. */
 export interface AdmittedCall extends Pick<CallHeader, "xid" | "prog" | "vers" | "proc" | "argsStart"> {
   readonly message: Uint8Array;
-  /** As it came: of the flavor RPCSEC_GSS, and nothing that a program could read. */
+  /** The RPCSEC_GSS credential as received; opaque to programs. */
   readonly credential: Credential;
   readonly verifier: OpaqueAuth;
   readonly secured: SecuredCall;
@@ -62,7 +62,7 @@ const NO_BYTES = new Uint8Array(0);
 const FAILURE = 13 << 16;
 const CONTINUE_NEEDED = 1;
 
-/** Lets those calls in that are made in a security context, and establishes such contexts (RFC 2203 §5). */
+/** Admits calls made in a security context, and establishes such contexts (RFC 2203 §5). */
 export class GssGate {
   private readonly options: GssServerOptions;
   private readonly owner: GssGateOwner;
@@ -199,7 +199,7 @@ export class GssGate {
   }
 }
 
-/** undefined: it throws. */
+/** Returns undefined if the function throws. */
 function attempt<T>(make: () => T): T | undefined {
   try {
     return make();

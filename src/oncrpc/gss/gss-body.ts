@@ -10,7 +10,7 @@ export const SERVICES: Readonly<Record<GssProtection, RpcGssService>> = {
   privacy: RpcGssService.RPC_GSS_SVC_PRIVACY,
 };
 
-/** A number as it is signed: in the order of the network. */
+/** A number in network byte order, for signing. */
 export function wordOf(value: number): Uint8Array {
   const bytes = new Uint8Array(WORD_BYTES);
   new DataView(bytes.buffer).setUint32(0, value);
@@ -37,9 +37,9 @@ export function sealBody(
 }
 
 /**
- * The way back.
- * @throws XdrError, or what `context` throws where it is not the other side's, or Error where it belongs to
- *   another call
+ * Unwraps protected arguments or results.
+ * @throws XdrError, or what `context` throws if verification fails, or Error if the body belongs to another
+ *   call
  */
 export function openBody(
   context: GssContext,

@@ -20,10 +20,7 @@ const WINDOW_SIZE = 1024;
 const UNFINISHED_LIMIT = 64;
 const HANDLE_BYTES = 16;
 
-/**
- * The contexts of a server, by the handles that it gives them. Where there are too many, those that were not
- * used for longest go.
- */
+/** A server's contexts, by handle. When there are too many, the least recently used are evicted. */
 export class GssContexts {
   private readonly limit: number;
   /** In the order in which they were last used. */
@@ -35,13 +32,13 @@ export class GssContexts {
   }
 
   begin(context: GssContext): ServedContext {
-    // Nobody shall find another's context by trying handles.
+    // Handles must not be guessable.
     const handle = new Uint8Array(randomBytes(HANDLE_BYTES));
     const window = new SequenceWindow(WINDOW_SIZE);
     return { handle, context, window, isEstablished: false, callsUnderWay: 0, isEnded: false };
   }
 
-  /** Keeps one for calls to come. */
+  /** Stores a context for later calls. */
   keep(served: ServedContext): void {
     const [all, limit] = served.isEstablished
       ? [this.established, this.limit]
@@ -51,7 +48,7 @@ export class GssContexts {
     if (all.size > limit && oldest !== undefined) this.end(oldest);
   }
 
-  /** One that is established, and has not expired; it counts as used now. */
+  /** Finds an established, unexpired context, and marks it as used. */
   use(handle: Uint8Array): ServedContext | undefined {
     const key = keyOf(handle);
     const served = this.established.get(key);
@@ -63,7 +60,7 @@ export class GssContexts {
     return served;
   }
 
-  /** Takes out one that is being established. */
+  /** Removes a context that is being established. */
   resume(handle: Uint8Array): ServedContext | undefined {
     const key = keyOf(handle);
     const served = this.unfinished.get(key);

@@ -84,7 +84,7 @@ class FirstCredential implements CallCredential {
   }
 }
 
-/** @throws RpcProtocolError unless the reply comes from who the context was made with */
+/** @throws RpcProtocolError unless the reply comes from the context's peer */
 function checkVerifier(context: GssContext, signed: number, verifier: OpaqueAuth | undefined): void {
   try {
     if (verifier?.flavor !== AuthFlavor.RPCSEC_GSS) throw new Error("there is none of RPCSEC_GSS");
@@ -127,14 +127,14 @@ export class GssSession {
     this.turns = new Turns(Math.max(seqWindow, 1));
   }
 
-  /** Whom the context is with. */
+  /** The authenticated peer. */
   get peer(): string {
     return this.context.peer;
   }
 
   /**
-   * False: it was given up, or its numbers are used up (RFC 2203 §5.3.3.1), and another has to take its
-   * place.
+   * False: the context was abandoned or ran out of sequence numbers (RFC 2203 §5.3.3.1), and must be
+   * replaced.
    */
   get isFresh(): boolean {
     return !this.isRetired && this.seqNum < RPCSEC_GSS_MAXSEQ - 1;
@@ -279,7 +279,7 @@ export class GssSession {
       },
       result: {
         encode: (writer, value) => result.encode(writer, value),
-        // By the same reader, which is as strict as the program wants it.
+        // Reuse the reader, to keep the program's strictness options.
         decode: (reader) => {
           reader.reset(opened(context, protection, seqNum, reader.rest()));
           return result.decode(reader);

@@ -5,7 +5,7 @@
 export class SequenceWindow {
   readonly size: number;
   private highest = 0;
-  /** By the remainder of a number, the last one with it that was seen; −1: none. */
+  /** The last number seen in each slot, indexed modulo the window size; −1: none. */
   private readonly seen: Float64Array;
 
   constructor(size: number) {

@@ -3,7 +3,7 @@ import { AUTH_BODY_MAX, AuthFlavor, MsgType, RPC_VERSION } from "../gen/rpc.ts";
 
 /*
  * The header of a call, in the hot path of both sides. Byte for byte what `rpcMsgCodec` makes of an `rpc_msg`
- * whose body is a `call_body`; a property test holds the two together.
+ * whose body is a `call_body`; a property test checks that they agree.
  */
 
 /** The first words of a call (RFC 5531 §9), each four bytes. */
@@ -18,7 +18,7 @@ const CRED = 24;
 /**
  * Writes the header of a call; the arguments follow it.
  * @param credential  an encoded `opaque_auth`
- * @param sign  makes the verifier, see `CallCredential`. Default: one that says nothing
+ * @param sign  makes the verifier, see `CallCredential`. Default: AUTH_NONE
  */
 export function encodeCallHeader(
   writer: XdrWriter,
@@ -76,7 +76,7 @@ export class CallHeader {
   /** Where the arguments begin. */
   argsStart = 0;
 
-  /** Reads the header of the call that `message` is, in the order in which RFC 5531 wants it judged. */
+  /** Reads the call header in `message`, checking it in the order that RFC 5531 requires. */
   read(message: Uint8Array): CallStatus {
     if (message.length < PROG) return CallStatus.NOT_A_CALL;
     this.xid = word(message, XID) >>> 0;

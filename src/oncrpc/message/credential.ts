@@ -5,9 +5,7 @@ import type { Credential } from "../procedure.ts";
 const NO_BYTES = new Uint8Array(0);
 const NONE: Credential = { flavor: "none" };
 
-/**
- * An `opaque_auth` that says nothing: the credential of a caller without a name, and everybody's verifier.
- */
+/** An empty `opaque_auth`: the anonymous credential, and the usual verifier. */
 export const AUTH_NONE: OpaqueAuth = { flavor: AuthFlavor.AUTH_NONE, body: NO_BYTES };
 
 /**

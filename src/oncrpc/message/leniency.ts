@@ -6,7 +6,7 @@ const OPTIONS: { readonly [Code in XdrErrorCode]?: keyof XdrReaderOptions } = {
   XDR_BAD_PADDING: "allowNonZeroPadding",
 };
 
-/** For the end of a message about bytes that do not decode: the option with which they would. */
+/** A suffix for a decoding error, naming the option that would accept the bytes. */
 export function leniencyFor({ code }: XdrError): string {
   const option = OPTIONS[code];
   return option === undefined ? "" : `; the option xdr: { ${option}: true } accepts that`;

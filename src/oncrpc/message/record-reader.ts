@@ -6,7 +6,7 @@ export interface RecordReaderOptions {
   readonly recordLimitBytes?: number;
   /** Fragments in a record. Default: 1024. */
   readonly fragmentsLimit?: number;
-  /** Where the memory for unfinished records is taken from. Default: there is enough. */
+  /** Where the memory for unfinished records is taken from. Default: unlimited. */
   readonly budget?: ByteBudget;
 }
 
@@ -59,7 +59,7 @@ export class RecordReader {
     return this.headerBytes > 0 || this.fragments > 0;
   }
 
-  /** Memory that the record takes which is being put together. */
+  /** Memory held by the unfinished record. */
   get heldBytes(): number {
     return this.joined.length;
   }
@@ -165,8 +165,7 @@ export class RecordReader {
   }
 
   private grow(needed: number): boolean {
-    // Growing by a factor keeps the copying linear; what the headers have announced is as much as can be of
-    // use.
+    // Geometric growth keeps copying linear; there is no use in exceeding the announced size.
     const announced = this.joinedBytes + this.fragmentRemaining;
     const generous = Math.max(this.joined.length * GROWTH_FACTOR, JOINED_BYTES_MIN);
     const capacity = Math.max(needed, Math.min(generous, announced));

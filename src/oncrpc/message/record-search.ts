@@ -5,7 +5,7 @@ const LENGTH_MASK = 0x7fff_ffff;
 /** Records before the one that is wanted. */
 const OTHERS_MAX = 1024;
 
-/** Looks for one record among others, and keeps the bytes of those. */
+/** Searches a stream for one record, and keeps the bytes of the others. */
 export class RecordSearch {
   private readonly reader: RecordReader;
   private readonly limitBytes: number;
@@ -53,7 +53,7 @@ export class RecordSearch {
     return undefined;
   }
 
-  /** How many bytes come next of which only the last can end a record (RFC 5531 §11). */
+  /** How many bytes can be read without passing the end of a record (RFC 5531 §11). */
   private pieceOf(chunk: Buffer, at: number): number {
     const available = chunk.length - at;
     if (this.fragmentRemaining > 0) {

@@ -3,7 +3,7 @@ import { AcceptStat, AuthFlavor, MsgType, type OpaqueAuth, opaqueAuthCodec, Repl
 
 /*
  * The header of an accepted reply with SUCCESS and an empty verifier, in the hot path of both sides. Byte for
- * byte what `rpcMsgCodec` makes of it; a property test holds the two together. All other replies go through
+ * byte what `rpcMsgCodec` makes of it; a property test checks that they agree. All other replies go through
  * `rpcMsgCodec` itself.
  */
 
@@ -20,7 +20,7 @@ export function encodeSuccessHeader(writer: XdrWriter, xid: number): void {
   writer.uint32(AcceptStat.SUCCESS);
 }
 
-/** Writes the header of a reply with a verifier that says something. */
+/** Writes the header of a reply with a non-empty verifier. */
 export function encodeVerifiedHeader(writer: XdrWriter, xid: number, verifier: OpaqueAuth): void {
   writer.uint32(xid);
   writer.uint32(MsgType.REPLY);

@@ -12,14 +12,14 @@ export interface ServedProgram extends BoundProgram {
   readonly at: ServiceAddress;
 }
 
-/** Programs that are registered, until they are taken back. */
+/** Programs that stay registered until they are unregistered. */
 export interface RpcbindRegistration {
   /**
-   * Takes all of them back. A port mapper, which has version 2 only, then also forgets what else is
+   * Unregisters all the programs. A port mapper, which has version 2 only, then also forgets what else is
    * registered for the same programs and versions.
    *
    * @throws RpcTransportError when rpcbind cannot be reached
-   * @throws RpcBindingError `REGISTRATION_REFUSED` when it does not let this user
+   * @throws RpcBindingError `REGISTRATION_REFUSED` when rpcbind denies this user
    */
   unregister(): Promise<void>;
 }
@@ -32,10 +32,10 @@ const PING_TIMEOUT_MS = 1_000;
  * Registers programs with an rpcbind, usually that of this machine, so that others find them by their number:
  * all, or none. What a server that has ended left behind at another address is replaced.
  *
- * @throws RpcAddressError when one of the addresses in `programs` is none
+ * @throws RpcAddressError when one of the addresses in `programs` is invalid
  * @throws RpcTransportError when there is no rpcbind
  * @throws RpcBindingError `REGISTRATION_REFUSED` when another server has registered one of them, or rpcbind
- *   does not let this user
+ *   denies this user
  */
 export async function registerWithRpcbind(
   programs: readonly ServedProgram[],
@@ -102,7 +102,7 @@ async function makingSense<T>(program: ServedProgram, read: () => Promise<T>): P
   }
 }
 
-/** Whether somebody is there, be it with another program: only a refused connection shows that nobody is. */
+/** Whether any server is at the address, whatever its program. Only a refused connection counts as no. */
 async function isServed({ prog, vers, netid, at }: ServedProgram): Promise<boolean> {
   const name = `program ${prog} version ${vers}`;
   const ping: Procedure<void, void> = { name, prog, vers, proc: 0, args: voidCodec, result: voidCodec };

@@ -42,9 +42,9 @@ export interface RpcbindClientOptions {
  * programs that are served over TCP, and nothing else (RFC 1833 §2.2.1).
  *
  * All methods reject as `RpcCaller.call` does: with `RpcAcceptedError` `PROG_MISMATCH` or `PROC_UNAVAIL` when
- * none of the versions that have such a procedure is served, and with `RpcDeniedError` when rpcbind does not
- * let the caller. Addresses are handed on as rpcbind gives them, and may be none; a port of a port mapper
- * that is none is an `RpcAddressError`.
+ * none of the versions that have such a procedure is served, and with `RpcDeniedError` when rpcbind denies
+ * the caller. Addresses are returned unchecked and may be invalid; an invalid port from a port mapper is an
+ * `RpcAddressError`.
  */
 export class RpcbindClient {
   private readonly owner: string;
@@ -86,10 +86,10 @@ export class RpcbindClient {
   }
 
   /**
-   * Takes registrations of a program and version back: that on one transport, or on all when `netid` is left
-   * away. The port mapper always takes those on all back.
+   * Unregisters a program version on one transport, or on all if `netid` is omitted. The port mapper always
+   * unregisters on all.
    *
-   * @returns false: they belong to another owner. That there were none is no failure with most rpcbinds
+   * @returns false: they belong to another owner. Most rpcbinds report success if there were none
    */
   unset(
     program: Omit<BoundProgram, "netid"> & { readonly netid?: string },
@@ -154,7 +154,7 @@ export class RpcbindClient {
   /**
    * The port of a program, over whatever transport this client calls.
    * @returns undefined when it is not registered, or not on a port
-   * @throws RpcAddressError when rpcbind answers with an address, or a number of a port, that is none
+   * @throws RpcAddressError when rpcbind answers with an invalid address or port
    */
   async getPort(program: BoundProgram, options?: CallOptions): Promise<number | undefined> {
     const pmap = pmapOf(program, 0);
@@ -176,8 +176,8 @@ export class RpcbindClient {
   }
 
   /**
-   * Has rpcbind call a procedure of a program on its machine, over UDP. Of a call that fails nothing is
-   * heard, so it then fails with `RpcTimeoutError`.
+   * Has rpcbind call a procedure of a program on its machine, over UDP. A failed call gets no reply, and so
+   * ends in `RpcTimeoutError`.
    */
   callIt<Args, Result>(
     procedure: Procedure<Args, Result>,
@@ -195,7 +195,7 @@ export class RpcbindClient {
     });
   }
 
-  /** The same, but a failure is told (`RpcAcceptedError`). Only version 4 has it. */
+  /** The same, but a failure is reported (`RpcAcceptedError`). Only version 4 has it. */
   async indirect<Args, Result>(
     procedure: Procedure<Args, Result>,
     args: Args,
@@ -216,7 +216,7 @@ export class RpcbindClient {
 
   /**
    * A universal address as the system of rpcbind has it: a `struct sockaddr` of the transport of this call.
-   * @returns nothing, 0 bytes, when it is none of that transport
+   * @returns 0 bytes if the address is invalid for that transport
    */
   async uaddr2taddr(address: string, options?: CallOptions): Promise<Uint8Array> {
     const { buf } = await this.versions.first({
@@ -227,8 +227,8 @@ export class RpcbindClient {
   }
 
   /**
-   * The way back. @returns the universal address; undefined when `address` is none of the transport of this
-   * call
+   * Converts a `struct sockaddr` to a universal address.
+   * @returns undefined if `address` is invalid for the transport of this call
    */
   async taddr2uaddr(address: Uint8Array, options?: CallOptions): Promise<string | undefined> {
     const netbuf = { maxlen: address.length, buf: address };

@@ -18,7 +18,7 @@ const BYTE = /^(?:0|[1-9][0-9]{0,2})$/;
  * low byte, with dots between them, as in `127.0.0.1.35.41` or `::1.35.41`; for a Unix-domain socket its
  * path, as rpcbind on Linux has it.
  *
- * @throws RpcAddressError when the host is a name, the port is none, or the path is not absolute
+ * @throws RpcAddressError when the host is a name, the port is invalid, or the path is not absolute
  */
 export function toUniversalAddress(address: ServiceAddress): string {
   if ("path" in address) {

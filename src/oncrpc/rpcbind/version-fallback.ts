@@ -4,13 +4,13 @@ import { AcceptStat } from "../gen/rpc.ts";
 /** A version of the binding protocol: 2 is the port mapper. */
 export type RpcbindVersion = 2 | 3 | 4;
 
-/** How one thing is asked for in the versions that have it. */
+/** One request, in each version that supports it. */
 export type ByVersion<T> = { readonly [Version in RpcbindVersion]?: () => Promise<T> };
 
 const NEWEST_FIRST: readonly RpcbindVersion[] = [4, 3, 2];
 export const OLDEST_FIRST: readonly RpcbindVersion[] = [2, 3, 4];
 
-/** Asks in the first version that both sides have. What the other side has not got is not asked for again. */
+/** Uses the first version that both sides support, and does not retry what the peer lacks. */
 export class VersionFallback {
   private readonly allowed: readonly RpcbindVersion[];
   private versions: readonly RpcbindVersion[];

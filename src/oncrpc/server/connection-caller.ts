@@ -7,11 +7,11 @@ import type { CallOptions, Credential, Procedure, RpcCaller, RpcSender, SendOpti
 import type { CorkedOutput } from "../stream/corked-output.ts";
 
 export interface ConnectionCallerOptions {
-  /** How long a call waits for its reply when it does not say. */
+  /** The timeout for calls that do not set one. */
   readonly callTimeoutMs: number;
   readonly recordLimitBytes: number;
   readonly unsentLimitBytes: number;
-  /** Who this side claims to be, in calls that do not say. Default: nobody, AUTH_NONE. */
+  /** The credential for calls that do not set one. Default: AUTH_NONE. */
   readonly credential?: Credential | undefined;
   readonly xdr?: XdrReaderOptions | undefined;
 }

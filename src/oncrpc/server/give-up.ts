@@ -9,8 +9,8 @@ export interface Holding {
 }
 
 /**
- * Gives up the connections that have held most for longest, until enough memory is free. A peer that does its
- * part holds little, and not for long.
+ * Drops the connections that have held the most memory for longest, until enough is free. A well-behaved peer
+ * holds little, and only briefly.
  * @returns how many
  */
 export function giveUpWorst(holdings: Iterable<Holding>, isEnough: () => boolean): number {

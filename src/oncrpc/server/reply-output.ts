@@ -10,13 +10,13 @@ const UNCOUNTED_BYTES = 16 * 1024;
  */
 export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   heldBytes = 0;
-  /** Since when the peer has taken nothing of what waits for it. */
+  /** Since when the peer has read none of its pending output. */
   heldSinceMs: number | undefined;
-  /** Memory of what can only go on when the peer reads. */
+  /** Memory held by work that is blocked until the peer reads. */
   behindBytes = 0;
   private readonly unread: UnreadReplies;
   private readonly onGivenUp: () => void;
-  /** Where the writer has to come to before it is counted again. */
+  /** The writer position at which memory is next counted. */
   private nextCount = UNCOUNTED_BYTES;
   private isOver = false;
 
@@ -28,7 +28,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
     unread.add(this);
   }
 
-  /** To be called after each reply: it may be too much for the server. */
+  /** Call after each reply, which may exceed the server's memory limit. */
   replied(): void {
     if (this.writer.position >= this.nextCount) this.count();
   }

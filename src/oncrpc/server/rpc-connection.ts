@@ -18,7 +18,7 @@ export interface RpcConnection {
   readonly isOpen: boolean;
   /** Calls what the other side serves on the same connection. */
   readonly caller: RpcCaller & RpcSender;
-  /** Calls `listener` when the other side has ended. Returns a function that takes it back. */
+  /** Calls `listener` when the other side has ended. Returns a function that removes the listener. */
   onGone(listener: () => void): () => void;
   /** Reads no more calls; ends the connection when those in flight are answered. */
   finish(): void;
@@ -41,7 +41,7 @@ export interface ServerConnectionOwner<Connection extends RpcConnection> {
   readonly unread: UnreadReplies;
   /** undefined: a client that asks for TLS is told that there is none. */
   readonly tls: TlsOffer | undefined;
-  /** How strictly results of calls back are read. */
+  /** How strictly results of callbacks are read. */
   readonly xdr: XdrReaderOptions | undefined;
   /** Who this side claims to be when it calls back; undefined: nobody. */
   readonly credential: Credential | undefined;

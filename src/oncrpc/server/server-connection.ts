@@ -69,7 +69,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   /** Calls that could be replied to if there were room for the reply, oldest first. */
   private roomWaiters: (() => void)[] = [];
 
-  /** Moments on the clock of `performance.now()`; undefined: it is not so now. */
+  /** Moments on the clock of `performance.now()`; undefined: not in that state. */
   private activeMs: number = performance.now();
   private endingSinceMs: number | undefined;
   private securingSinceMs: number | undefined;
@@ -341,7 +341,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (this.state === "securing" && this.securingSinceMs === undefined) this.secure();
     this.output.behindBytes = this.held.bytes + this.callsInFlight * CALL_BYTES;
     this.output.flush();
-    // One at a time: only when its reply is written is it known how much room that leaves.
+    // One at a time: the remaining room is known only after each reply is written.
     if (this.hasRoom) this.roomWaiters.shift()?.();
     if (this.hasPeerEnded && this.state === "open" && this.held.length === 0) this.state = "finishing";
     if (this.state === "open") this.pauseOrResume();
@@ -374,7 +374,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.reverse?.close();
     this.endingSinceMs = performance.now();
     this.stream.end();
-    // Reading on, into nothing, is how the end of the peer's side is seen.
+    // Keep reading and discarding, to see the peer end its side.
     this.stream.resume();
   }
 

@@ -2,7 +2,7 @@ import { DEFAULT_FRAGMENTS_LIMIT, DEFAULT_RECORD_LIMIT_BYTES } from "../message/
 import { DEFAULT_ALL_UNSENT_LIMIT_BYTES } from "./unread-replies.ts";
 
 /**
- * What a server lets strangers use up. All times are watched by one coarse timer, so they may run over by a
+ * Resource limits for untrusted clients. One coarse timer checks all timeouts, so they may run over by a
  * quarter.
  */
 export interface ServerLimits {
@@ -50,7 +50,7 @@ export interface ServerLimits {
   readonly writeTimeoutMs: number;
   /** A TLS handshake must be done within this time after the reply that allows it. Default: 10 s. */
   readonly handshakeTimeoutMs: number;
-  /** How long a call back to a client waits for its reply when it does not say. Default: 30 s. */
+  /** The timeout for callbacks to a client that do not set one. Default: 30 s. */
   readonly callTimeoutMs: number;
   /** How long `close` waits for calls in flight, and for clients to take their replies. Default: 5 s. */
   readonly closeTimeoutMs: number;
@@ -77,14 +77,14 @@ export const DEFAULT_SERVER_LIMITS: ServerLimits = {
 
 const SWEEP_MIN_MS = 5;
 
-/** How often connections must be looked at to keep the times of `limits`. */
+/** How often to check connections to enforce the timeouts in `limits`. */
 export function sweepIntervalMs(limits: ServerLimits): number {
   const { idleTimeoutMs, recordTimeoutMs, writeTimeoutMs, handshakeTimeoutMs } = limits;
   const shortestMs = Math.min(idleTimeoutMs, recordTimeoutMs, writeTimeoutMs, handshakeTimeoutMs);
   return Math.min(Math.max(Math.floor(shortestMs / 4), SWEEP_MIN_MS), SECOND_MS);
 }
 
-/** Whether something has gone on for longer than it may. @param sinceMs  undefined: it does not go on */
+/** Whether something has gone on for longer than it may. @param sinceMs  undefined: not in progress */
 export function isOverdue(sinceMs: number | undefined, limitMs: number, nowMs: number): boolean {
   return sinceMs !== undefined && nowMs - sinceMs > limitMs;
 }

@@ -45,8 +45,8 @@ export interface RpcServerOptions {
   readonly onHandlerError?: (error: unknown, call: FailedCall) => void;
   /**
    * Judges the credential of each call: lets it in, says who the caller is, or denies it. Default: AUTH_NONE
-   * and AUTH_SYS are let in, any other flavor is denied with AUTH_REJECTEDCRED. Of RPCSEC_GSS it sees only
-   * calls that are genuine.
+   * and AUTH_SYS are let in, any other flavor is denied with AUTH_REJECTEDCRED. RPCSEC_GSS calls reach the
+   * hook only after verification.
    */
   readonly authenticate?: Authenticate;
   /**
@@ -93,9 +93,9 @@ export interface RpcServerStats {
  * Serves RPC programs, on TCP ports (`listen`), UDP ports (`listenUdp`), Unix-domain sockets (`listenUnix`),
  * and any other stream that it is handed (`serve`).
  *
- * Replies are as RFC 5531 wants them; what a handler throws becomes SYSTEM_ERR. Opaque data in arguments are
- * views of what the network brought. That memory is not used again: a handler may keep them, and copies them
- * where they are a small part of what it would keep in memory.
+ * Replies follow RFC 5531; a handler's exception becomes SYSTEM_ERR. Opaque data in arguments are views of
+ * receive buffers, which are never reused. A handler may keep them, but should copy a small view that would
+ * pin a large buffer.
  */
 export class RpcServer {
   private readonly limits: ServerLimits;
@@ -114,7 +114,7 @@ export class RpcServer {
 
   /**
    * @throws RangeError when two services have the same program and version
-   * @throws RpcTlsOptionsError when `tls` has not what TLS needs
+   * @throws RpcTlsOptionsError when `tls` is incomplete or invalid
    * @throws XdrError when `credential` is beyond the limits of RFC 5531 appendix A
    */
   constructor(options: RpcServerOptions) {
@@ -146,7 +146,7 @@ export class RpcServer {
     this.sweeper.unref();
   }
 
-  /** Where it listens on TCP, the first of them; undefined when it does not. */
+  /** The first TCP address that the server listens on; undefined if there is none. */
   get address(): HostPort | undefined {
     return this.tcpAddress;
   }
@@ -166,8 +166,8 @@ export class RpcServer {
   }
 
   /**
-   * Changes what is shown to clients that ask for TLS from now on, and whom of them to trust: when a
-   * certificate is renewed, for example. Connections that have TLS already keep it as it is.
+   * Replaces the certificate and trusted authorities for later TLS handshakes: when a certificate is renewed,
+   * for example. Connections that have TLS already keep it as it is.
    *
    * @throws RpcTlsOptionsError  everything stays as it was
    * @throws TypeError when the server was made without TLS

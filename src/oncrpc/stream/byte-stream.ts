@@ -78,8 +78,7 @@ export interface ClientTransport {
    * Makes one connection.
    *
    * @param signal  aborting it gives up; if it is aborted already, nothing is begun
-   * @param timeoutMs  when it will be given up: a transport that tries several addresses has to share that
-   *   time out
+   * @param timeoutMs  the total timeout, which a transport divides among the addresses that it tries
    * @throws Error of the system, with its errno in `code`
    */
   connect(signal: AbortSignal, timeoutMs?: number): Promise<ByteStream>;

@@ -2,9 +2,7 @@ import { XdrWriter } from "../../xdr/index.ts";
 import type { ByteStream } from "./byte-stream.ts";
 
 const NEW_BUFFER_BYTES = 4096;
-/**
- * A larger write goes in parts, so that it shows whether the peer takes some of it; its buffer is given up.
- */
+/** A larger write is split, so that the peer's progress is visible; its buffer is not reused. */
 const PART_BYTES = 256 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
@@ -18,7 +16,7 @@ export class CorkedOutput {
   readonly writer: XdrWriter = new XdrWriter(NEW_BUFFER_BYTES);
   private readonly stream: ByteStream;
   private keptBytes = 0;
-  /** Of a large write, what the stream has not been given yet. */
+  /** The part of a large write not yet passed to the stream. */
   private rest: Uint8Array = NO_BYTES;
   private closed = false;
   private flushScheduled = false;

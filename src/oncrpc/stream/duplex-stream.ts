@@ -42,7 +42,7 @@ export class DuplexStream implements ByteStream {
   };
 
   /**
-   * @param takesAtOnce  what it has written when `write` returns it needs no more: true of sockets
+   * @param takesAtOnce  `duplex` does not keep bytes that it wrote before `write` returned: true of sockets
    * @param session  the TLS session that `duplex` is, if it is one
    */
   constructor(duplex: Duplex, kind: TransportKind, peer: string, takesAtOnce: boolean, session?: TlsSession) {
@@ -62,7 +62,7 @@ export class DuplexStream implements ByteStream {
     this.receiver = receiver;
     this.listen();
     const { duplex } = this;
-    // What has happened since it was connected, or before, it does not tell again.
+    // The stream does not repeat events that it emitted earlier.
     if (duplex.destroyed) {
       this.error ??= duplex.errored ?? undefined;
       setImmediate(this.tellClose);
@@ -186,9 +186,7 @@ export function duplexStream(duplex: Duplex, peer: string = "stream"): ByteStrea
   return new DuplexStream(duplex, "stream", peer, false);
 }
 
-/**
- * Reaches a server over a connection that there is already. When it ends there is no other: later calls fail.
- */
+/** A transport over an existing connection. It cannot reconnect: once the stream ends, calls fail. */
 export function streamTransport(stream: ByteStream): ClientTransport {
   let isTaken = false;
   return {

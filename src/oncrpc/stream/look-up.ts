@@ -4,7 +4,7 @@ import { errnoOf } from "../../base/system-error.ts";
 
 /** A name server that has the answer gives it sooner. */
 const PATIENCE_MS = 250;
-/** More names than a program connects to; beyond, the one that was not asked for longest is forgotten. */
+/** More names than a program normally uses; beyond this, the least recently used is evicted. */
 const NAMES_MAX = 1_000;
 
 type Resolve = (
@@ -14,7 +14,7 @@ type Resolve = (
 ) => void;
 
 interface Name {
-  /** The question that is under way. */
+  /** The lookup in progress. */
   asking: Promise<LookupAddress[]> | undefined;
   /** The last answer. */
   known: LookupAddress[] | undefined;
@@ -38,7 +38,7 @@ export function sharedLookUp(resolve: Resolve, patienceMs: number = PATIENCE_MS)
           name.known = addresses;
           settle(addresses);
         } else {
-          // No name server could say: the name may well exist.
+          // No name server answered: the name may well exist.
           if (name.known !== undefined && errnoOf(error) === "EAI_AGAIN") settle(name.known);
           else fail(error);
         }

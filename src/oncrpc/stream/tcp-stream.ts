@@ -51,7 +51,7 @@ export async function connectTcp(
     return await connectSocket({ host: first, port }, signal);
   } catch (error) {
     if (signal.aborted) throw error;
-    // Nobody is there by the second address either: the first one's error tells as much.
+    // The second address failed too; the first error is just as informative.
     return connectSocket({ host: second, port }, signal).catch(() => Promise.reject(error));
   }
 }

@@ -12,9 +12,9 @@ import { unixStream } from "./unix-stream.ts";
  * Listens on a Unix-domain socket, and hands each connection to `accept`. A socket file that a server left
  * behind when it was killed is replaced; one that a server listens on is not, nor a file of another kind.
  *
- * The socket is made under a name of its own beside `path`, and gets its place when it listens. So nobody
- * finds a socket there that does not, and Node, which at the end removes the name that it made, leaves the
- * file of a successor alone.
+ * The socket is created under a temporary name beside `path`, and moved there once it listens. So clients
+ * never find a socket that is not listening yet, and Node, which unlinks the original name on close, leaves a
+ * successor's file alone.
  *
  * @throws RpcTransportError `LISTEN_FAILED`
  */
@@ -49,7 +49,7 @@ export async function listenUnix(
   }
 }
 
-/** @param path  of the socket, for the error when nobody may look */
+/** @param path  of the socket, for the error when access is denied */
 function isDirectory(directory: string, path: string): boolean {
   try {
     return statSync(directory, { throwIfNoEntry: false })?.isDirectory() === true;

@@ -1,7 +1,7 @@
 /** Linux keeps the path of a Unix-domain socket in 108 bytes, a zero after it included (unix(7)). */
 export const UNIX_PATH_BYTES_MAX = 107;
 
-/** What keeps a path from being that of a Unix-domain socket; undefined: nothing. */
+/** Why a path is invalid for a Unix-domain socket; undefined if it is valid. */
 export function unixPathProblem(path: string): string | undefined {
   if (path === "") return "the path is empty";
   if (path.startsWith("\0")) return "it has to be the path of a file, not an abstract name";
@@ -11,7 +11,7 @@ export function unixPathProblem(path: string): string | undefined {
   return `the path has ${bytes} bytes, ${UNIX_PATH_BYTES_MAX} is the limit`;
 }
 
-/** A path, for messages: also one that is none. */
+/** Formats a path for messages, even an invalid one. */
 export function showPath(path: string): string {
   return path === "" || path.includes("\0") ? JSON.stringify(path) : path;
 }

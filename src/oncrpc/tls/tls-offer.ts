@@ -11,8 +11,8 @@ const log = logFor("oncrpc:server");
 
 export interface TlsServerOptions extends TlsAcceptorOptions {
   /**
-   * True: calls in plaintext are denied with AUTH_TOOWEAK, those of procedure 0 too; only the question for
-   * TLS is answered. Default: false, clients that do not ask for TLS are served in plaintext.
+   * True: calls in plaintext are denied with AUTH_TOOWEAK, those of procedure 0 too; only the TLS probe is
+   * answered. Default: false, clients that do not ask for TLS are served in plaintext.
    */
   readonly require?: boolean;
   /**
@@ -26,8 +26,8 @@ export interface TlsServerOptions extends TlsAcceptorOptions {
    */
   readonly probe?: "required" | "optional";
   /**
-   * Called before each handshake. What it returns is used from then on, as `setTls` does it; undefined:
-   * nothing has changed. Where that cannot be used, everything stays as it was, and `onOutcome` is not told.
+   * Called before each handshake. A returned identity is applied as by `setTls`; undefined: no change. An
+   * invalid identity is ignored, without a call of `onOutcome`.
    */
   readonly renewal?: () => TlsIdentity | undefined;
   /** Told of each connection whether it is protected, and of each handshake that failed. */

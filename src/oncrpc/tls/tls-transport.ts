@@ -64,8 +64,8 @@ const REPLY_LIMIT_BYTES = 512;
  * Reaches a server over TCP with TLS (RFC 9289): asks it in plaintext whether it has TLS, in a call without
  * arguments, and sends nothing else before the handshake is done and the server's certificate was found to be
  * good. A connection counts as made when the server has answered a call of procedure 0 within TLS, and so has
- * accepted this side's certificate. `ca` says who may sign it; without it, the public authorities that Node
- * knows.
+ * accepted this side's certificate. `ca` says who may sign the server's certificate; without it, the public
+ * authorities that Node knows.
  *
  * Connections fail with `RpcTransportError` `TLS_UNAVAILABLE` or `TLS_FAILED`, besides what `tcpTransport`
  * fails with.
@@ -134,7 +134,7 @@ class TlsAttempt {
     return tcpStream(this.socket);
   }
 
-  /** Asks whether the server has TLS. Returns why not, if so. */
+  /** Asks whether the server has TLS. Returns the reason if it does not. */
   private async probe(): Promise<string | undefined> {
     const xid = randomXid();
     this.socket.write(encodeTlsProbe(xid, this.options));
@@ -150,9 +150,8 @@ class TlsAttempt {
   }
 
   /**
-   * Makes a call that does nothing, and waits for what the server says. A server of TLS 1.3 looks at the
-   * certificate of its client when the client is done with the handshake: without this, the first calls would
-   * be sent, and lost, and nobody could tell why.
+   * Calls procedure 0 and waits for the reply. In TLS 1.3 the server checks the client's certificate after
+   * the client has finished the handshake, so otherwise the first calls could be lost without explanation.
    */
   private async confirm(secured: TLSSocket, session: TlsSession): Promise<void> {
     const xid = randomXid();

@@ -23,7 +23,7 @@ export class Turns {
    * @returns a function that cancels the wait; it does nothing after `begin` was called
    */
   take(begin: () => void): () => void {
-    // Its own function, so that the same one may wait twice.
+    // A fresh closure, so that the same callback can be queued twice.
     const waiter = (): void => begin();
     this.waiting.add(waiter);
     this.startWaiters();

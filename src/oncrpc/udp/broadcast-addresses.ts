@@ -1,7 +1,7 @@
 import { isIPv4 } from "node:net";
 import { networkInterfaces } from "node:os";
 
-/** Of a network with fewer addresses none is left for broadcast (RFC 3021). */
+/** A smaller network has no broadcast address (RFC 3021). */
 const PREFIX_BITS_MAX = 30;
 
 /** The broadcast address of each IPv4 network that this machine is on. */

@@ -156,7 +156,7 @@ function openSocket(onMessage: (message: Uint8Array, from: RemoteInfo) => void):
   });
 }
 
-/** The first time it must work for one of the addresses at least. */
+/** The first send must succeed for at least one address. */
 async function sendToAll(
   socket: Socket,
   message: Uint8Array,

@@ -3,8 +3,8 @@ import { callChecksum, wordAt } from "./call-checksum.ts";
 
 export interface DuplicateCacheLimits {
   /**
-   * Answered calls that are remembered; beyond, those that were longest not asked for are forgotten. Each
-   * takes about 80 bytes besides its reply. Default: 65,536.
+   * The most answered calls to remember; the least recently used are evicted. Each takes about 80 bytes
+   * besides its reply. Default: 65,536.
    */
   readonly entriesLimit: number;
   /** Bytes of their replies, likewise. Default: 8 MiB. */
@@ -43,7 +43,7 @@ const E_PROG = 2;
 const E_VERS = 3;
 const E_PROC = 4;
 const E_PORT = 5;
-/** How much less the number is of the entry that was the newest of the same bucket before. */
+/** The distance, in entry numbers, to the previous entry of the same bucket. */
 const E_NEXT = 6;
 const E_REPLY_START = 7;
 const E_REPLY_BYTES = 8;
@@ -51,7 +51,7 @@ const E_REPLY_BYTES = 8;
 const E_REPLIED_MS = 9;
 
 const NEXT_MAX = 0x7fff_ffff;
-/** A bucket has more entries than this only if somebody aims at it. Entries beyond are not found any more. */
+/** Only an attacker makes a bucket longer than this. Look-ups ignore further entries. */
 const BUCKET_ENTRIES_LIMIT = 16;
 const NO_BYTES = new Uint8Array(0);
 const NO_CALLS: CallKey[] = [];
@@ -64,16 +64,15 @@ const NO_CALLS: CallKey[] = [];
  * its message: all of them, since two callers may use the same xid, and one caller the same xid for different
  * calls, when it was restarted.
  *
- * While it is in progress it is among `running`. Its outcome becomes an entry, after the last; an entry that
- * is asked for, and lies in the older half of what may be kept, is put in again. So the oldest was not asked
- * for for long, and it goes first when there are too many, when their replies have too many bytes, or when it
- * is too old. A reply larger than all that may be kept displaces nothing: it is not kept, and duplicates of
- * its call have no answer.
+ * A call in progress is in `running`. Its outcome is appended as an entry, and a hit in the older half of the
+ * cache is appended again. So the oldest entry has long been unused, and is evicted first when there are too
+ * many, when their replies have too many bytes, or when it is too old. A reply larger than all that may be
+ * kept displaces nothing: it is not kept, and duplicates of its call have no answer.
  *
- * Entries are numbered; those from `oldest` up to `next` are there. They lie in flat memory, since objects by
- * the ten thousand, each for a moment, are what a garbage collector is worst at. An entry that has gone is
- * not taken out of its bucket: numbers only fall along a bucket, so whatever follows a number below
- * `oldest` has gone, too.
+ * Entries are numbered; those from `oldest` up to `next` are there. They lie in flat memory, since tens of
+ * thousands of briefly kept objects are what a garbage collector is worst at. An entry that has gone is not
+ * taken out of its bucket: numbers only fall along a bucket, so whatever follows a number below `oldest` has
+ * gone, too.
  */
 export class DuplicateCache {
   private readonly limits: DuplicateCacheLimits;
@@ -212,10 +211,7 @@ export class DuplicateCache {
     this.next = number + 1;
   }
 
-  /**
-   * The same address, as the same string as in the entry before where that can be: else there are as many as
-   * entries.
-   */
+  /** Reuses the previous entry's address string if it is equal, to avoid keeping one string per entry. */
   private shared(address: string): string {
     if (address !== this.latestAddress) this.latestAddress = address;
     return this.latestAddress;

@@ -16,7 +16,7 @@ export interface UdpCallOwner {
   replied(call: UdpCall, start: number): void;
   /** The call is not answered within this turn. */
   wentOn(call: UdpCall): void;
-  /** A call that went on is done with. */
+  /** An asynchronous call has finished. */
   ended(call: UdpCall): void;
 }
 

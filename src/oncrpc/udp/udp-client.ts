@@ -14,7 +14,7 @@ import { UDP_MESSAGE_MAX, UDP_MESSAGE_STOCK } from "./udp-socket.ts";
 import { portTarget, type UdpTarget } from "./udp-target.ts";
 
 export interface RpcUdpClientOptions {
-  /** How long a call waits for its reply when it does not say; `Infinity`: for ever. Default: 30 s. */
+  /** The timeout for calls that do not set one; `Infinity`: none. Default: 30 s. */
   readonly timeoutMs?: number;
   /** When calls are sent again, within their time. */
   readonly retransmission?: RetransmissionOptions;
@@ -30,7 +30,7 @@ export interface RpcUdpClientOptions {
    * there. Default: false.
    */
   readonly anyPort?: boolean;
-  /** Who the caller claims to be, in calls that do not say. Default: nobody, AUTH_NONE. */
+  /** The credential for calls that do not set one. Default: AUTH_NONE. */
   readonly credential?: Credential;
   /** How strictly results are read. */
   readonly xdr?: XdrReaderOptions;
@@ -43,17 +43,14 @@ const GRAIN_MS = 10;
 const SLAB_BYTES = 16 * 1024;
 const SLAB_FULL_BYTES = 12 * 1024;
 
-/** Errors of a moment: the datagram is lost, and will be sent again. */
+/** Transient errors: the datagram is lost, and will be sent again. */
 const PASSING_ERRORS: ReadonlySet<string | undefined> = new Set(["EAGAIN", "ENOBUFS", "ENOMEM"]);
 
 /** Counts of events that nobody would notice otherwise. */
 export interface RpcUdpClientStats {
   /** Datagrams that were sent again. */
   readonly retransmissions: number;
-  /**
-   * Replies to calls that nobody waits for, the second reply to a call that was sent twice among them; and
-   * what is no reply.
-   */
+  /** Replies that match no pending call, including duplicates, and datagrams that are not replies. */
   readonly repliesDropped: number;
 }
 
@@ -167,7 +164,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     throw new RpcTransportError("CONNECT_FAILED", message, false, error);
   }
 
-  /** Ends it. Calls in flight, and later ones, fail with `RpcCancelledError` `CLIENT_CLOSED`. */
+  /** Closes the client. Calls in flight, and later ones, fail with `RpcCancelledError` `CLIENT_CLOSED`. */
   close(): void {
     if (this.link.isClosed) return;
     this.link.close();

@@ -1,7 +1,7 @@
 import { DEFAULT_DUPLICATE_CACHE_LIMITS, type DuplicateCacheLimits } from "./duplicate-cache.ts";
 import { UDP_MESSAGE_MAX, UDP_MESSAGE_STOCK } from "./udp-socket.ts";
 
-/** What a server lets strangers use up of one UDP socket. */
+/** Resource limits for untrusted clients of one UDP socket. */
 export interface UdpLimits {
   /** Bytes in the message of a call; larger ones are ignored. At most, and by default, 65,507. */
   readonly callLimitBytes: number;

@@ -65,7 +65,7 @@ export class UdpLink {
     return this.state === "closed";
   }
 
-  /** Sees to it that there will be an `onLinkUp`, or an `onLinkDown` that says why not. */
+  /** Ensures that `onLinkUp` follows, or `onLinkDown` with the reason. */
   open(): void {
     if (this.state !== "idle") return;
     this.state = "opening";
@@ -121,7 +121,7 @@ export class UdpLink {
     };
     try {
       if (!this.anyPort) {
-        // In the types of Node the callback is told nothing; in fact, it is told the error.
+        // Node's typings omit the error that the callback receives.
         socket.connect(port, host, onConnect as () => void);
       } else if (port > 0 && port < 0x1_0000) {
         socket.bind(0, onConnect);
@@ -129,7 +129,7 @@ export class UdpLink {
         throw new RangeError(`${port} is not a port`);
       }
     } catch (error) {
-      // A port that is none.
+      // An invalid port.
       this.abandon(socket, error as Error);
       return;
     }

@@ -69,7 +69,7 @@ export async function listenUdp(
   const name = `${formatAddress(host, port)} (UDP)`;
   let socket: Socket | undefined;
   try {
-    // Node itself takes 65,536 for 0.
+    // Node would treat 65,536 as 0.
     if (!(port >= 0 && port <= PORT_MAX))
       throw new RangeError(`port ${port} is not between 0 and ${PORT_MAX}`);
     const [ip] = await hostAddresses(host);
@@ -159,8 +159,7 @@ export class UdpListener implements Listener<HostPort>, UdpCallOwner {
     const reply = this.writer.viewFrom(start);
     this.send(reply, call.address, call.port);
     this.settle(call, reply);
-    // What the system has not taken yet must stay as it is; and what a result far too large has made is of no
-    // further use.
+    // Do not reuse a buffer that the system has yet to send, or that an oversized result has grown.
     const isToReplace = this.isBlocked || this.writer.capacityBytes > KEPT_BUFFER_BYTES;
     if (isToReplace) this.writer.take(NEW_BUFFER_BYTES);
     else this.writer.truncate(start);

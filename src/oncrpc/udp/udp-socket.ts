@@ -20,16 +20,16 @@ const DEFAULT_RECEIVE_BUFFER_BYTES = 1 << 20;
 export function createUdpSocket(ip: string, ipv6Only: boolean = false): Socket {
   return createSocket({
     type: isIPv6(ip) ? "udp6" : "udp4",
-    // For the other family the system takes it for an error.
+    // The system rejects this option for IPv4.
     ipv6Only: ipv6Only && isIPv6(ip),
-    // Only IP addresses are ever handed to it. To look them up would put each datagram off to another turn.
+    // The socket is only given IP addresses. A look-up would delay each datagram by a turn.
     lookup: (address, family, done) => done(null, address, Number(family)),
   });
 }
 
 /**
- * Sets how many bytes of datagrams that nobody has read yet the system keeps for a bound socket. Systems have
- * a limit of their own, and some refuse what is beyond it: then what they give by themselves must do.
+ * Sets the receive buffer size of a bound socket. Some systems refuse a size above their limit; their default
+ * then applies.
  */
 export function setReceiveBuffer(socket: Socket, bytes: number = DEFAULT_RECEIVE_BUFFER_BYTES): void {
   try {

@@ -13,8 +13,8 @@ export interface CodecBodies {
 /**
  * `export const fooCodec: Codec<Foo> = {…};`
  *
- * The decoder of a type that may contain itself stands in a function of its own, so that the codec can count
- * around it how deep it is.
+ * The decoder of a type that may contain itself is a separate function, so that the codec can track the
+ * nesting depth around it.
  */
 export function codec(type: NamedType, bodies: CodecBodies, context: EmitContext): Printable[] {
   if (!context.recursion.isRecursive(type)) return [codecConstant(type, bodies, context)];

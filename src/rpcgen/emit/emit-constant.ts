@@ -14,7 +14,7 @@ export function emitConstant(constant: ConstantModel, context: EmitContext): Pri
   return [docComment(doc), `${declaration} ${isExact ? literal : `${literal}n`};`];
 }
 
-/** A text in the quotation marks that need fewer backslashes, double ones if that is the same. */
+/** A string literal in the quotes that need fewer escapes; double quotes on a tie. */
 function textLiteral(text: string): string {
   const doubleQuoted = JSON.stringify(text);
   const doubles = text.split('"').length;

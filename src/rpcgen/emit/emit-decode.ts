@@ -15,7 +15,7 @@ export function needsStatements(type: Type, context: EmitContext): type is Array
 
 /**
  * The expression that reads a value of `type`, which must not need statements.
- * @param field  what an error says of the place, as a TypeScript string
+ * @param field  the field's name in errors, as a TypeScript string
  */
 export function decodeExpression(type: Type, field: string, context: EmitContext): Printable {
   const inner = inPlace(type);

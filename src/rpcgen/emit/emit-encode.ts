@@ -81,7 +81,7 @@ export function inPlace(type: Type): Type {
 
 /**
  * The statements that write `value`, an expression, as `type`.
- * @param field  what an error says of the place, as a TypeScript string
+ * @param field  the field's name in errors, as a TypeScript string
  */
 export function encodeStatements(
   type: Type,

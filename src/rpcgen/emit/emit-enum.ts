@@ -43,7 +43,7 @@ function codecAndCheck(type: EnumModel, context: EmitContext): Printable[] {
   ];
 }
 
-/** One member a value: a second name for it adds nothing to a switch. */
+/** One member per value: an alias adds nothing to a switch. */
 function withoutAliases(members: readonly EnumMemberModel[]): EnumMemberModel[] {
   const seen = new Set<number>();
   return members.filter(({ value }) => !seen.has(value) && seen.add(value));

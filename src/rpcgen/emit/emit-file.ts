@@ -17,8 +17,8 @@ import { hardLine, join, type Printable, print } from "./printable.ts";
 const WIDTH = 110;
 
 /**
- * The TypeScript of a whole `.x` file. Of the name of the source only the last part goes into the code, so
- * that this does not depend on where the compiler was started.
+ * The TypeScript of a whole `.x` file. Only the source's base name is emitted, so the output does not depend
+ * on the working directory.
  * @param known  the names that other models have in their own modules, as far as they were needed before
  */
 export function emitFile(

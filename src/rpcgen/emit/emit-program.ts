@@ -58,7 +58,7 @@ function emitProcedure(
   ];
 }
 
-/** One that has a name may be of a module that is not loaded yet; it is there when it is asked for. */
+/** A named codec may come from a module that is not loaded yet, so it is resolved on access. */
 function codecEntry(name: string, codec: Printable, { isInCircle }: EmitContext): Printable {
   return isInCircle && typeof codec === "string"
     ? [`get ${name}() `, block([["return ", codec, ";"]])]

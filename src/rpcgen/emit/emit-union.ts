@@ -30,7 +30,7 @@ import {
   whenBroken,
 } from "./printable.ts";
 
-/** A union: a TypeScript union with an object type an arm, told apart by the discriminant, and a codec. */
+/** A union: a TypeScript union with one object type per arm, told apart by the discriminant, and a codec. */
 export function emitUnion(type: UnionModel, context: EmitContext): Printable[] {
   const emitter = new UnionEmitter(type, context);
   const bodies = { encode: emitter.encode(), decode: emitter.decode() };

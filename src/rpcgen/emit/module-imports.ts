@@ -18,7 +18,7 @@ export class ModuleImports {
     this.imports.set(local, { specifier, exported, local });
   }
 
-  /** To be called when `local` is put into the code, which may be a name that comes from nowhere else. */
+  /** Call whenever `local` is emitted, whether or not it is an imported name. */
   use(local: string, as: "type" | "value"): void {
     if (this.imports.has(local)) this.used.set(local, as === "value" || this.used.get(local) === true);
   }

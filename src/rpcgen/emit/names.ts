@@ -114,7 +114,7 @@ export class Names {
       }
     }
     if (isForOthers) return;
-    // What is imported gives way to all that is declared here: it can be renamed where it comes in.
+    // Local declarations take precedence, since an import can be aliased.
     for (const imported of importedModules(model)) this.nameImported(imported, known);
     for (const type of model.externals) this.nameExternal(type);
     for (const type of namedTypes(model)) this.nameLocals(type);
@@ -246,7 +246,7 @@ export class Names {
     }
   }
 
-  /** In the methods that have them, only these and the constant of the procedure have names without a dot. */
+  /** Inside these methods, the only other unqualified name is the procedure's constant. */
   private nameParameters(procedure: ProcedureModel): void {
     const names = this.procedure(procedure);
     const given = givenParameters(procedure);
@@ -263,7 +263,7 @@ export class Names {
     this.procedures.set(procedure, { ...names, parameters });
   }
 
-  /** Names that another module exports: what it calls them itself, unless something here is called so. */
+  /** Imported names keep their exported spelling, unless it collides with a local name. */
   private nameImported({ specifier, model }: ImportedModule, known: Map<Model, Names>): void {
     const theirs = known.get(model) ?? new Names(model, known, true);
     known.set(model, theirs);
@@ -300,7 +300,7 @@ export class Names {
   }
 }
 
-/** What arguments are called that have no names: `args`, or `arg1`, `arg2`, … if there are several. */
+/** Names for unnamed arguments: `args`, or `arg1`, `arg2`, … if there are several. */
 function givenParameters(procedure: ProcedureModel): string[] {
   if (procedure.args.length === 1) return ["args"];
   return procedure.args.map((_, index) => `arg${index + 1}`);
@@ -320,9 +320,7 @@ function repeated<Item extends { readonly name: string }>(items: readonly Item[]
   return ({ name }) => counts.get(name)! > 1;
 }
 
-/**
- * The words that the procedures of each version begin with alike; a lone one is compared with its program.
- */
+/** The common name prefix of each version's procedures; a single procedure is compared with its program. */
 function methodPrefixes(program: ProgramModel): (version: VersionModel) => string {
   const all = program.versions.flatMap((version) => version.procedures.map((procedure) => procedure.name));
   // With an underscore after it, program CALC shares CALC_ with its procedure CALC_ADD.

@@ -19,7 +19,7 @@ import type { Token } from "../syntax/token.ts";
 import type { TokenCursor } from "./token-cursor.ts";
 
 /**
- * Parses values, types and declarations, a method a production of RFC 4506 §6.3, and what rpcgen adds to
+ * Parses values, types and declarations, one method per production of RFC 4506 §6.3, and what rpcgen adds to
  * them.
  */
 export abstract class DeclarationParser {
@@ -219,10 +219,7 @@ export abstract class DeclarationParser {
     return { kind: "constant", value: BigInt(code), text, span, macro: undefined };
   }
 
-  /**
-   * A name; or as other compilers have it, names with `::` between them, and in front for those of no
-   * namespace.
-   */
+  /** A name, or as in other compilers a `::`-qualified name; a leading `::` means the global namespace. */
   private reference(what: string): Reference {
     const { cursor } = this;
     const first = cursor.current;
@@ -245,10 +242,10 @@ export abstract class DeclarationParser {
   }
 }
 
-/** What is said of a constant that is a text. */
+/** The error for a string constant. */
 export const NOT_A_TEXT = "a constant is a number (RFC 4506 §6.3): say it in a comment";
 
-/** What is said of a type that only C has. */
+/** The error for a type that only C has. */
 export function noType(name: string, instead: string): string {
   return `"${name}" is no type of RFC 4506 §6.3: write "${instead}"`;
 }

@@ -166,8 +166,8 @@ function withTypedef(what: string, declaration: string): string {
 }
 
 /**
- * Stock rpcgen sends the only argument of a procedure by itself, also where a pointer to it is asked for. Of
- * several, which are members of a struct, a pointer is optional data, as everywhere else.
+ * Stock rpcgen sends a single argument by value, even if it is declared as a pointer. Several arguments form
+ * a struct, in which a pointer is optional data as usual.
  */
 function withoutPointer(argument: ArgumentDeclaration): ArgumentDeclaration {
   return argument.kind === "optional" ? { ...argument, kind: "plain" } : argument;

@@ -30,7 +30,7 @@ export class TokenCursor {
   private readonly headComments: readonly Comment[];
   private readonly report: Report;
   private readonly claimed = new Set<Comment>();
-  /** The one that the current token is in. */
+  /** The namespace of the current token. */
   namespace: string = "";
   private index = 0;
   private braces = 0;
@@ -148,7 +148,7 @@ export class TokenCursor {
   /**
    * Goes to where the next definition seems to begin: after the `;` of this one, or at a keyword in column
    * 1. Whatever names are passed by may have been defined there.
-   * @param isInBraces  whether a brace that ends nothing of this definition ends what is around it
+   * @param isInBraces  whether an unmatched brace closes the enclosing block
    */
   recover(isInBraces: boolean): void {
     while (!this.at("end of file")) {

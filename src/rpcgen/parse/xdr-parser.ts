@@ -28,12 +28,12 @@ import { SyntaxFailure } from "./token-cursor.ts";
 /** How many types may be written one inside the other. */
 const NESTING_MAX = 256;
 
-/** Parses the XDR language, a method a production of RFC 4506 §6.3. */
+/** Parses the XDR language, one method per production of RFC 4506 §6.3. */
 export class XdrParser extends DeclarationParser {
   /** How many types the current token is in. */
   private nesting = 0;
   private readonly namespaces = new Set<string>();
-  /** Where those begin that have no end yet, and what is around them. */
+  /** The open namespaces: where each begins, and its parent. */
   private readonly openNamespaces: { readonly span: Span; readonly outer: string }[] = [];
 
   /** specification: definition * */
@@ -49,7 +49,7 @@ export class XdrParser extends DeclarationParser {
         if (!this.namespaceBoundary() && !this.packageName()) definitions.push(this.definition());
       } catch (error) {
         if (!(error instanceof SyntaxFailure)) throw error;
-        // A ";" too many is an error of its own, and the next definition begins right after it.
+        // A stray ";" is an error of its own, and the next definition begins right after it.
         const isStray = cursor.current === start && cursor.advance().kind === ";";
         if (!isStray) cursor.recover(this.openNamespaces.length > 0);
       }

@@ -40,9 +40,7 @@ export function matched(
   return isVariadic && found.length === names.length - 1 ? [...found, []] : undefined;
 }
 
-/**
- * Whether one was written for the last parameter of a variadic macro. What is between "()" is none to GNU C.
- */
+/** Whether a variadic macro's last parameter was given an argument. In GNU C, "()" gives none. */
 export function isRestGiven({ names }: Parameters, found: readonly Token[][]): boolean {
   const isNothing = names.length === 1 && found[0]?.length === 0;
   return found.length >= names.length && !isNothing;

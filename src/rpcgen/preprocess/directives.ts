@@ -14,10 +14,10 @@ import { valueOfPlainName } from "./predefined.ts";
 
 const LINE_MAX = 0x7fff_ffff;
 
-/** Those that say something to C compilers only. */
+/** Directives that only matter to C compilers. */
 const IGNORED: ReadonlySet<string> = new Set(["ident", "sccs", "warning"]);
 
-/** A line for the preprocessor, under way. */
+/** The directive being processed. */
 interface DirectiveLine {
   readonly line: Span;
   /** `#` and the name of the directive. */
@@ -160,7 +160,7 @@ export class Directives {
     return name !== undefined && this.macros.has(name.text);
   }
 
-  /** Of `#if` or `#elif`. What has no value is reported, and false. */
+  /** Evaluates the condition of `#if` or `#elif`. An invalid one is reported, and counts as false. */
   private condition({ lexer, head, line }: DirectiveLine): boolean {
     const found = this.report.diagnostics.length;
     try {
@@ -218,7 +218,7 @@ export class Directives {
     return this.opened(found, span);
   }
 
-  /** What macros in the place of a file stand for. */
+  /** Expands macros used as a file name. */
   private textOfMacros(lexer: Lexer): string {
     const tokens = this.macros.expandAll(lexer.rest());
     return tokens.map(({ text }) => text).join("");

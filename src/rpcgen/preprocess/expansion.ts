@@ -3,7 +3,7 @@ import { isRestGiven, matched, readArguments, wrongNumber } from "./arguments.ts
 import type { Macro } from "./macro.ts";
 import { inPlaceOf, substituted } from "./substitution.ts";
 
-/** How deep uses of macros may stand in the arguments of others. */
+/** The maximum nesting of macro calls in arguments. */
 const DEPTH_MAX = 200;
 
 /** What follows the name of a macro, where its arguments may be. */
@@ -17,12 +17,12 @@ export interface Following {
 /** Knows the macros, and receives errors in their use. */
 export interface ExpansionHost {
   readonly named: (token: Token) => Macro | undefined;
-  /** Takes steps from what may be spent. @returns whether there are any left */
+  /** Charges steps to the budget. @returns whether there are any left */
   readonly spend: (steps: number) => boolean;
   readonly report: (message: string, macro: Macro) => void;
 }
 
-/** A list of tokens that is under way, which a macro stands for. */
+/** A macro's replacement tokens, while they are being read. */
 interface Frame {
   readonly name: string;
   readonly tokens: readonly Token[];
@@ -32,14 +32,14 @@ interface Frame {
 const NOTHING: Following = { opens: () => false, next: () => undefined };
 
 /**
- * Replaces macros as C does (C17 §6.10.3): the arguments first, each for itself, then what comes out,
- * together with what follows. In what a macro stands for, its own name is only a name.
+ * Expands macros as C does (C17 §6.10.3): first each argument separately, then the result together with the
+ * following tokens. A macro is not expanded inside its own expansion.
  */
 export class Expansion {
   private readonly host: ExpansionHost;
   private readonly following: Following;
   private readonly depth: number;
-  /** The macros that are under way, here and where this is an argument. */
+  /** The macros being expanded, including those of enclosing calls. */
   private readonly active: Set<string>;
   private readonly frames: Frame[] = [];
 
@@ -50,9 +50,7 @@ export class Expansion {
     this.active = active;
   }
 
-  /**
-   * @returns the tokens that are left when nothing in them is a macro any more; none when that went too far
-   */
+  /** @returns the fully expanded tokens; none if a limit was exceeded */
   run(tokens: readonly Token[]): Token[] {
     const result: Token[] = [];
     this.frames.push({ name: "", tokens, index: 0 });
@@ -88,9 +86,7 @@ export class Expansion {
     return isWord(token) && this.active.has(token.text) ? { ...token, isFinal: true } : token;
   }
 
-  /**
-   * What the macro stands for where its name was taken; undefined if it is not meant there, or used wrongly.
-   */
+  /** Expands the macro whose name was just read; undefined if this is not a call, or an invalid one. */
   private bodyOf(macro: Macro): readonly Token[] | undefined {
     const { parameters } = macro;
     if (parameters === undefined) return this.substituted(macro, [], true);
@@ -124,7 +120,7 @@ export class Expansion {
     });
   }
 
-  /** An argument with its macros replaced, of which none continues after it. */
+  /** Expands an argument in isolation from the tokens after it. */
   private argument(tokens: readonly Token[]): Token[] {
     const { host, depth, active } = this;
     if (depth === DEPTH_MAX) host.spend(Number.POSITIVE_INFINITY);

@@ -2,7 +2,7 @@ import type { Span } from "../source.ts";
 import { characterCode, cNumberValue, isUnsignedInC } from "../syntax/literals.ts";
 import { isWord, type Token } from "../syntax/token.ts";
 
-/** How deep parentheses, signs and questions may stand one inside the other. */
+/** The maximum nesting of parentheses, unary operators and `?:`. */
 const NESTING_MAX = 200;
 
 /** No number of C is larger, and without a limit a line could compute for hours. */
@@ -12,7 +12,7 @@ const VALUE_MAX = 1n << BITS_MAX;
 /** The preprocessor has one unsigned type, uintmax_t (C17 §6.10.1 (4)). */
 const UNSIGNED_BITS = 64;
 
-/** How tightly the operators bind that stand between two numbers, as in C. */
+/** The precedence of binary operators, as in C. */
 const PRECEDENCE: ReadonlyMap<string, number> = new Map([
   ["||", 1],
   ["&&", 2],
@@ -56,8 +56,8 @@ type Result = Integer | undefined;
 type ValueOfName = (name: Token) => bigint | undefined;
 
 /**
- * Computes an expression of integers as C does, but with numbers of any size up to 128 bits, none of which is
- * unsigned: what of that is left depends on the type that the value is for.
+ * Evaluates an integer expression as C does, but with signed numbers of up to 128 bits. Any narrowing depends
+ * on the type that the value is used for.
  *
  * @param tokens  the expression, without macros
  * @param line  where it stands, for what is missing at its end
@@ -67,7 +67,7 @@ export function evaluate(tokens: readonly Token[], line: Span, valueOfName: Valu
   return new Expression(tokens, line, valueOfName, false).result().value;
 }
 
-/** Whether what follows `#if` holds, to which `-1 > 0u` does. For the rest see {@link evaluate}. */
+/** Evaluates an `#if` condition, in which `-1 > 0u` is true. Otherwise like {@link evaluate}. */
 export function holds(tokens: readonly Token[], line: Span, valueOfName: ValueOfName): boolean {
   return isTrue(new Expression(tokens, line, valueOfName, true).result());
 }
@@ -113,7 +113,7 @@ class Expression {
     });
   }
 
-  /** Numbers with operators between them that bind at least so tightly. */
+  /** A binary expression whose operators have at least this precedence. */
   private binary(precedenceMin: number): Result {
     let left = this.unary();
     for (;;) {
@@ -196,7 +196,7 @@ function withoutSign(token: Token): Token[] {
 }
 
 function apply(operator: string, left: Result, right: Result): Result {
-  // These two may know without their right side.
+  // These two operators short-circuit.
   if (operator === "&&" && left?.value === 0n) return integer(0n, false);
   if (operator === "||" && left !== undefined && isTrue(left)) return integer(1n, false);
   if (left === undefined || right === undefined) return undefined;

@@ -5,7 +5,7 @@ import { type CDefine, isWord } from "../syntax/token.ts";
 import type { Macros } from "./macros.ts";
 
 const DEFINE = /^%\s*#\s*define\s/;
-/** One that only gives a type that is written in words another name. */
+/** A typedef that only renames a type spelled in plain words. */
 const TYPEDEF = /^%\s*typedef\s[\w\s]+;\s*$/;
 const INCLUDE = /^%\s*#\s*include\s/;
 /** Texts, characters and comments of C. Only the beginning of a comment: it continues after the line. */
@@ -24,7 +24,7 @@ export class CLines {
     this.report = report;
   }
 
-  /** Whether what comes next is a part of a comment in the C code, where no definition is one. */
+  /** Whether the next line is inside a C comment, where definitions do not count. */
   get isInComment(): boolean {
     return this.openComment !== undefined;
   }
@@ -68,7 +68,7 @@ export class CLines {
     if (isOver) this.openComment = opensComment(text.slice(start)) ? line : undefined;
   }
 
-  /** Once for lines that stand together. */
+  /** Once per run of consecutive lines. */
   private tellOfRfc(line: Span): void {
     const { source } = line;
     const isFirst =

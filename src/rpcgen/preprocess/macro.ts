@@ -22,10 +22,10 @@ export interface Part {
 
 export interface Macro {
   readonly origin: MacroOrigin;
-  /** undefined for a macro that is its name alone. */
+  /** undefined for an object-like macro. */
   readonly parameters: Parameters | undefined;
   readonly body: readonly Part[];
-  /** What it stands for instead where a name stands, for those that tell of the place. */
+  /** Computes the expansion of macros that depend on their location. */
   readonly bodyAt?: (use: Token) => readonly Part[];
 }
 
@@ -41,7 +41,7 @@ export function macroOf(
 ): Macro | undefined {
   const [first] = behind;
   const origin = { name: name.text, span: name.span, doc };
-  // A parenthesis that does not touch the name begins what it stands for.
+  // A parenthesis separated from the name begins the macro's body.
   const hasParameters = first?.kind === "(" && !first.isApart;
   const end = hasParameters ? behind.findIndex(({ kind }) => kind === ")") : -1;
   if (hasParameters && end === -1) {

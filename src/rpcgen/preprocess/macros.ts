@@ -7,7 +7,7 @@ import { ExpressionProblem, evaluate } from "./integer-expression.ts";
 import type { Limits } from "./limits.ts";
 import { type Macro, macroOf } from "./macro.ts";
 
-/** How many tokens an expression has at most that stands for a number. */
+/** The most tokens in an expression that is folded to a number. */
 const EXPRESSION_TOKENS_MAX = 200;
 
 const EXPRESSION_STARTS: ReadonlySet<TokenKind> = new Set(["number", "character", "(", "operator"]);
@@ -17,7 +17,7 @@ export class Macros {
   private readonly report: Report;
   private readonly table = new Map<string, Macro>();
   private readonly limits: Limits;
-  /** Whether one was used wrongly, so that nobody knows what should stand there. */
+  /** Whether a macro was misused, so that its expansion is unknown. */
   private isMisused = false;
 
   constructor(limits: Limits, report: Report) {
@@ -25,7 +25,7 @@ export class Macros {
     this.report = report;
   }
 
-  /** Whether all that macros stand for is there. */
+  /** Whether all expansions are complete. */
   get isSound(): boolean {
     return !this.isMisused && this.limits.macroSteps > 0;
   }
@@ -70,10 +70,10 @@ export class Macros {
   }
 
   /**
-   * What a macro stands for where it is used. If that is a number or an expression of numbers, it is one
-   * number, which knows the name of the macro unless it comes of arguments.
+   * Expands one use of a macro. A numeric expression is folded to one number, which keeps the macro's name
+   * unless it came from arguments.
    *
-   * @param use  the token that names it; it lends its place to what comes out
+   * @param use  the token that names it; the result gets its location
    * @param following  where its arguments are taken from, if it has parameters
    */
   expand(use: Token, macro: Macro, following: Following): Token[] {

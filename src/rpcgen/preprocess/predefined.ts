@@ -87,8 +87,7 @@ function ofTypes(
 }
 
 /**
- * What a name is in `#if` that stands for nothing else: 0 in C, but for those that are 1 there and names
- * here.
+ * The value of an unexpanded name in `#if`: 0, except for names that C defines as 1 and we leave unexpanded.
  */
 export function valueOfPlainName(name: string, isDefined: boolean): bigint {
   return isDefined && PREDEFINED[name] === name ? 1n : 0n;

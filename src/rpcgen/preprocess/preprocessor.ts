@@ -14,7 +14,7 @@ import { macrosOfPlace, PREDEFINED } from "./predefined.ts";
 
 export interface Preprocessed {
   /**
-   * Those of the file and of all that it includes, in the order in which they are read; the last is the end.
+   * The tokens of the file and its includes, in reading order, ending with "end of file".
    */
   readonly tokens: readonly Token[];
   /** The comments of the file before its first token and its first line for the preprocessor. */
@@ -144,7 +144,7 @@ class Preprocessor {
     for (const other of others) this.deliver(this.checked(other));
   }
 
-  /** What a macro stands for may be no number although it looks like one. */
+  /** An expansion may look like a number without being a valid one. */
   private checked(token: Token): Token {
     const problem = token.kind === "number" ? numberProblem(token.text) : undefined;
     if (problem === undefined) return token;

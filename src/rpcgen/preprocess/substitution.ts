@@ -10,9 +10,9 @@ export interface Substitutes {
   readonly written: (index: number) => readonly Token[];
   /** The same with its macros replaced. */
   readonly expanded: (index: number) => readonly Token[];
-  /** Whether there was one for the parameter that takes all that are left, be it without tokens. */
+  /** Whether the variadic parameter got an argument, even an empty one. */
   readonly isRestGiven: boolean;
-  /** Takes steps from what may be spent. @returns whether there are any left */
+  /** Charges steps to the budget. @returns whether there are any left */
   readonly spend: (steps: number) => boolean;
   readonly report: (message: string) => void;
 }
@@ -33,7 +33,7 @@ export function substituted(
       for (const token of last) result.push(token);
       last = piece;
     } else if (isRest(part, parameters) && last.at(-1)?.kind === ",") {
-      // GNU C: a comma before arguments that are not there is not there either.
+      // GNU C drops the comma before absent variadic arguments.
       last = substitutes.isRestGiven ? [...last, ...piece] : last.slice(0, -1);
     } else {
       last = glued(last, piece, substitutes);
@@ -61,7 +61,7 @@ function pieceOf(
   return spend(tokens.length) ? inPlaceOf(token, tokens) : [];
 }
 
-/** The blanks before a name are those before what takes its place. */
+/** A replacement inherits the whitespace before the name. */
 export function inPlaceOf({ isApart }: Token, tokens: readonly Token[]): readonly Token[] {
   const [first, ...others] = tokens;
   return first === undefined || first.isApart === isApart ? tokens : [{ ...first, isApart }, ...others];

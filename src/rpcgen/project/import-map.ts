@@ -30,7 +30,7 @@ export class ImportMap {
     return this.types.get(name);
   }
 
-  /** By what the options call a file, if they do it one by one. */
+  /** The key under which the options list a file, if they list it explicitly. */
   keyOf(path: string): string | undefined {
     return this.files.find(({ file }) => endsWithPath(path, file))?.file;
   }

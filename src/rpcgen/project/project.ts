@@ -36,7 +36,7 @@ export class Project implements UnitHost {
   /** @returns what each of the files that are compiled means, in their order */
   analyze(): Unit[] {
     const units = [...this.sources.values()].map((source) => this.open(source));
-    // Both lists grow while they are gone through: a name that is looked up may be the first of another file.
+    // Both lists grow during iteration: looking up a name may load another file.
     for (const unit of this.order) unit.complete();
     for (const unit of this.order) {
       unit.complete();
@@ -65,7 +65,7 @@ export class Project implements UnitHost {
       const text = readFile(path);
       if (text !== undefined) return { path, text };
     }
-    // Some compilers include the headers that they make: here it is what they make them of.
+    // Some compilers include their generated headers; we include the header's source instead.
     const found = name.endsWith(".h") ? this.find({ ...request, name: name.replace(/h$/, "x") }) : [];
     return "text" in found ? found : [...new Set(paths)];
   }
@@ -231,10 +231,7 @@ export class Project implements UnitHost {
   }
 }
 
-/**
- * The files that define one of the names themselves, and do not only include it: for the nearest that any
- * defines.
- */
+/** The files that directly define (not merely include) the nearest of the names that any file defines. */
 function ownersOf(keys: readonly string[], candidates: readonly UsedUnit[]): readonly UsedUnit[] {
   for (const key of keys) {
     const owners = candidates.filter(({ unit }) => unit.names.get(key)?.span?.source === unit.source);

@@ -38,7 +38,7 @@ export interface UnitHost {
   near(user: Unit): readonly Unit[];
   /** See `OutsideSources`. */
   importFor(keys: readonly string[], user: Unit): string | undefined;
-  /** Where a name is that several files have, none of them nearer than the others. */
+  /** Says where an ambiguous name is defined: in several equally near files. */
   placeOf(name: string, user: Unit): RelatedPlace | undefined;
   reportMissing(user: Span, report: Report): void;
 }

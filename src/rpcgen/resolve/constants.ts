@@ -29,7 +29,7 @@ type Known = ConstantModel | EnumMemberModel;
 
 /** Computes what stands where the grammar says `value`. */
 export class Constants {
-  /** What macros stand for that are used as the name of a number: constants that no `const` declares. */
+  /** Constants that come from numeric macros instead of a `const`. */
   readonly ofMacros: Map<string, ConstantModel> = new Map();
   private readonly scope: Scope;
   private readonly ofIncludedMacros: readonly ReadonlyMap<string, ConstantModel>[];
@@ -78,7 +78,7 @@ export class Constants {
     }
   }
 
-  /** The constant that stands for a macro, if it always is this number, and no other name of the file. */
+  /** The constant for a macro, if the macro always has this value and its name is otherwise unused. */
   private ofMacro({ macro, value, text }: Extract<Value, { kind: "constant" }>): ConstantModel | undefined {
     if (macro === undefined || this.scope.has(macro.name)) return undefined;
     for (const ofMacros of this.ofIncludedMacros) {
@@ -104,7 +104,7 @@ export class Constants {
     return known?.kind === "member" ? known : undefined;
   }
 
-  /** What another file sees of a constant or member: its value, from when it is asked for. */
+  /** A constant or member as other files see it: a lazily computed value. */
   forOthers(declared: Own): Extract<Declared, { kind: "known" }> {
     const computed = (): Known => this.resolve(declared) ?? this.compute(declared);
     return {
@@ -125,7 +125,7 @@ export class Constants {
       return undefined;
     }
     if (known !== undefined) return known;
-    // Those that the value comes from first, in a loop: a chain of them may be longer than the stack is deep.
+    // Resolve dependencies first, iteratively: a long chain could overflow the stack.
     let computed: Known | undefined;
     for (const link of this.unknownBehind(declared).reverse()) computed = this.compute(link);
     return computed;

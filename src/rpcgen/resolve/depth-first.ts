@@ -1,16 +1,16 @@
 /**
- * Walks over types that refer to each other. In loops, since a file may chain more of them than the stack is
- * deep, and over each of them once, since it may have many.
+ * Traverses types that refer to each other. Iterative, since a long chain could overflow the stack; each type
+ * is visited once.
  */
 
 /** What a node leads to. */
 export type Next<Node> = (node: Node) => readonly Node[];
 
 /**
- * All nodes that `roots` lead to, each after those that it leads to, but for the circles.
+ * All nodes reachable from `roots`, each after its successors, except within cycles.
  *
- * @param onCycle  called for each way back to where the walk came from: with the nodes on the way from a
- *   root, and the place among them of the one that the last of them leads to
+ * @param onCycle  called for each back edge, with the path from a root and the index of the edge's target in
+ *   that path
  */
 export function depthFirst<Node>(
   roots: Iterable<Node>,
@@ -43,8 +43,8 @@ export function depthFirst<Node>(
 
 /** The nodes that lead back to themselves. */
 export function onCycles<Node>(nodes: readonly Node[], next: Next<Node>): Set<Node> {
-  // Kosaraju's algorithm: against the arrows, last node first, a walk stays among nodes that lead to each
-  // other.
+  // Kosaraju's algorithm: a walk along reversed edges, last node first, stays within one strongly connected
+  // component.
   const order = [...depthFirst(nodes, next)].reverse();
   const back = reversed(order, next);
   const found = new Set<Node>();

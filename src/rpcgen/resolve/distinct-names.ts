@@ -5,9 +5,7 @@ const UNDERSCORES_MAX = 3;
 export class NameSpace {
   private readonly taken: Set<string>;
   private readonly outer: NameSpace | undefined;
-  /**
-   * How often a name had to be changed: without this, many that are alike would be compared with each other.
-   */
+  /** How often each name has collided; avoids quadratic work when many names are equal. */
   private readonly changes = new Map<string, number>();
 
   constructor(unsafe: Iterable<string>, outer?: NameSpace) {

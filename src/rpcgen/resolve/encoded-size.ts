@@ -5,12 +5,10 @@ import type { NamedType, Type } from "./model.ts";
 const WORD_BYTES = 4;
 
 /**
- * The least bytes that a value of each type takes (RFC 4506 §4). Infinity for a type of which no value can
- * end, because each holds another one.
+ * The minimum encoded size of each type (RFC 4506 §4); Infinity if every value must contain another.
  *
- * Types refer to each other in circles, so the sizes are brought down from Infinity until none changes any
- * more. A type is looked at when its contents have been, so that where there is no circle the first time is
- * the last.
+ * Types may form cycles, so sizes are lowered from Infinity to a fixed point. A type is visited after its
+ * contents, so one pass suffices without cycles.
  */
 export class EncodedSizes {
   private readonly sizes = new Map<NamedType, number>();

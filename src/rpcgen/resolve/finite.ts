@@ -5,7 +5,7 @@ import { EncodedSizes } from "./encoded-size.ts";
 import type { NamedType } from "./model.ts";
 import type { Scope } from "./scope.ts";
 
-/** How many types of a circle an error names, beside the one that it begins and ends with. */
+/** How many types of a cycle an error names, beside the one that it begins and ends with. */
 const NAMES_MAX = 20;
 
 /**
@@ -19,7 +19,7 @@ export function reportInfinite(places: ReadonlyMap<NamedType, Identifier>, scope
   const isInfinite = (type: NamedType): boolean => sizes.bytesMin(type) === Number.POSITIVE_INFINITY;
   const infinite = [...places.keys()].filter(isInfinite);
   const next = (type: NamedType): NamedType[] => contentsOf(type).filter(isInfinite);
-  // Without a circle, a size is only more than a number can say: the type ends.
+  // Without a cycle the type is finite: its size merely overflowed.
   depthFirst(infinite, next, (path, at) => {
     const type = path[at]!;
     const place = places.get(type);

@@ -8,13 +8,13 @@ import type { Token } from "../syntax/token.ts";
 import type { Entry } from "./scope.ts";
 import { scalar } from "./type-resolver.ts";
 
-/** The routine that encodes a type in C, which may be told to be that of another one. */
+/** A type's C encoding routine, which may be defined as that of another type. */
 const ROUTINE = /^xdr_(\w+)$/;
 
 type Look = (name: string) => Entry | undefined;
 
 /**
- * Finds out what a name stands for that only lines for C define, and no constant of the file is:
+ * Resolves a name that only lines for C define, and that is not a constant of the file:
  *
  * - `%#define count u_int` and `%typedef u_int count;`: another name for a type
  * - `%#define xdr_count xdr_u_int`: the type is somewhere in C, and looks like this one on the wire

@@ -13,7 +13,7 @@ export interface Bound {
 
 export interface ScalarType {
   readonly kind: "int" | "uint" | "hyper" | "uhyper" | "float" | "double" | "quadruple" | "bool";
-  /** What of an `int` may be sent, if the other side has a shorter one for it. */
+  /** The range that may be sent, if the peer stores this `int` in a narrower type. */
   readonly range?: IntRange | undefined;
 }
 
@@ -40,7 +40,7 @@ export interface OptionalType {
   readonly element: Type;
 }
 
-/** A type that only its name is known of: a module has it, and a codec for it. */
+/** A type known only by name: another module exports it and its codec. */
 export interface ExternalType {
   readonly kind: "external";
   readonly name: string;
@@ -122,7 +122,7 @@ export interface UnionModel {
 export interface TypedefModel {
   readonly kind: "typedef";
   readonly name: string;
-  /** The file has no such name: there is a codec by it, but code that users read says what it stands for. */
+  /** The name is synthetic: the codec uses it, but public signatures show the underlying type. */
   readonly isGiven: boolean;
   readonly doc: Doc;
   target: Type;
@@ -175,10 +175,7 @@ export interface ImportedModule {
   readonly model: Model;
 }
 
-/**
- * Whether modules import each other in a circle with this one, so that one of them is loaded before those it
- * imports.
- */
+/** Whether this module is in an import cycle, so that some module loads before its imports. */
 export function isInCircle(model: Model): boolean {
   return importedModules(model).some((imported) =>
     imported.model.imports.some((next) => next.model === model),
@@ -242,8 +239,8 @@ export function coversAll(union: UnionModel): boolean {
 }
 
 /**
- * Whether only the fields of a union tell its arms apart: to TypeScript a default arm has any number, so
- * beside it a number as the discriminant does not.
+ * Whether only fields distinguish the union's arms. A default arm's discriminant has the type `number`, so
+ * TypeScript cannot narrow on it.
  */
 export function isToldApartByFields(union: UnionModel): boolean {
   const { kind } = discriminantType(union);

@@ -15,9 +15,9 @@ export interface OutsideSources {
   readonly moduleOfType: (name: string) => string | undefined;
   /** In other `.x` files, which code then imports. */
   readonly inFiles: (keys: readonly string[]) => Entry | undefined;
-  /** The flag that takes a name from a file that is there and has it. */
+  /** The flag that would import a name from an existing file that defines it. */
   readonly importFor: (keys: readonly string[]) => string | undefined;
-  /** Where a name is that several files have, none of them nearer than the others. */
+  /** Says where an ambiguous name is defined: in several equally near files. */
   readonly placeOf: (name: string) => RelatedPlace | undefined;
   /** Reports files that are not there, once, at a name that may be in one of them. */
   readonly reportMissing: (user: Span) => void;

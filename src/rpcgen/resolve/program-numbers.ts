@@ -4,7 +4,7 @@ import type { OwnConstant } from "./scope.ts";
 /**
  * The names of programs, versions and procedures, each with its number. In C they are constants, which `.x`
  * files make use of: `const rpcb_highproc_4 = RPCBPROC_GETSTAT;` in RFC 1833. A name that has several numbers
- * is none.
+ * is not a constant.
  */
 export function programNumbers(definitions: readonly Definition[]): Map<string, OwnConstant> {
   const numbers = new Map<string, OwnConstant>();

@@ -10,7 +10,7 @@ import {
   withoutTypedefs,
 } from "./model.ts";
 
-/** Which types may contain themselves, and so need more care when bytes of a stranger are decoded. */
+/** Which types may contain themselves, and so need more care when untrusted bytes are decoded. */
 export class Recursion {
   private readonly recursive: ReadonlySet<NamedType>;
 

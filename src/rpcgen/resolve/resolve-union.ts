@@ -186,8 +186,8 @@ class Labels {
   }
 
   /**
-   * Rpcgen takes these too. Constants are numbers in the code, and a hyper is none: the label has no name
-   * there.
+   * Rpcgen takes these too. Generated constants are numbers and a hyper is not, so the label is emitted
+   * without its name.
    */
   private hyperLabel(value: Value, low: bigint, high: bigint): LabelModel | undefined {
     const evaluated = this.types.constants.evaluate(value);

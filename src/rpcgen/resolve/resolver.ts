@@ -28,14 +28,14 @@ import { resolveArms } from "./resolve-union.ts";
 import { type Entry, type OutsideNames, type OwnMember, reportDuplicates, Scope } from "./scope.ts";
 import { TypeResolver } from "./type-resolver.ts";
 
-/** What an included file has that is a module of its own. */
+/** The exports of an included file that is a separate module. */
 export interface Included {
   readonly names: ReadonlyMap<string, Entry>;
   /** See `Resolver`. It fills up while that file is completed. */
   readonly ofMacros: ReadonlyMap<string, ConstantModel>;
 }
 
-/** What is still to be done for a definition once all names are known; nothing comes of some. */
+/** The work left for a definition once all names are known; some definitions yield nothing. */
 type Completion = () => DefinitionModel | undefined;
 
 /**
@@ -55,7 +55,7 @@ export class Resolver {
   private readonly programs: ProgramResolver;
   private readonly places = new Map<NamedType, Identifier>();
   private readonly labelChecks: (() => void)[] = [];
-  /** What the definitions say that may be said twice, by full name. */
+  /** The text of the definitions that may be repeated, by full name. */
   private readonly repeatable = new Map<string, string>();
   private readonly completions: readonly Completion[];
   private models: readonly DefinitionModel[] = [];
@@ -118,7 +118,7 @@ export class Resolver {
     }
   }
 
-  /** To C it does no harm to say the same typedef or constant again. */
+  /** C allows an identical typedef or constant to be repeated. */
   private isRepeated(definition: Definition): boolean {
     if (definition.kind !== "typedef" && definition.kind !== "const") return false;
     const { name } = definition;

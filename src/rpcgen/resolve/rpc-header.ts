@@ -1,7 +1,6 @@
 /**
- * What all C code of rpcgen has from <rpc/rpc.h> without a word in the `.x` file, as a `.x` file would
- * declare it. The structs are what their routines in libtirpc put on the wire, with the names of RFC 5531 and
- * RFC 1833 for their fields.
+ * The definitions that rpcgen's C code gets implicitly from <rpc/rpc.h>, in `.x` syntax. The structs are what
+ * their routines in libtirpc put on the wire, with the names of RFC 5531 and RFC 1833 for their fields.
  */
 export const RPC_HEADER: ReadonlyMap<string, string> = new Map(
   [
@@ -49,10 +48,7 @@ export const ERRNO: ReadonlyMap<string, bigint> = new Map(
     .map((name, index) => [name, BigInt(index + 1)]),
 );
 
-/**
- * What names of C most often are that only its headers define; to be suggested, never to be taken for
- * granted.
- */
+/** The usual meanings of names that only C headers define. They are suggested, never assumed. */
 export const LIKELY: ReadonlyMap<string, string> = new Map([
   ...["Bool", "BOOL", "boolean", "boolean_t"].map((name): [string, string] => [name, "bool"]),
   ...["dev_t", "size_t", "mode_t", "time_t", "ino_t"].map((name): [string, string] => [name, "u_int"]),

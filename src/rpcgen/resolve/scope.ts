@@ -16,7 +16,7 @@ import type {
 export interface OwnConstant {
   readonly kind: "const";
   readonly node: ConstantDefinition;
-  /** It is no constant but a program, version or procedure, which in C is the constant that its number is. */
+  /** The name is a program, version or procedure, whose number is a constant in C. */
   readonly isNumber?: true;
 }
 
@@ -80,7 +80,7 @@ export interface OutsideNames {
 /** What somebody who uses a name expects of it. */
 export type Usage = "type" | "value";
 
-/** A name that nothing stands for, where it is used first. */
+/** An undefined name, with its first use. */
 interface UnknownName {
   readonly name: Reference;
   readonly usage: Usage;
@@ -92,13 +92,13 @@ export class Scope {
   readonly report: Report;
   /** By full name. */
   private readonly entries = new Map<string, Entry>();
-  /** All members of enums that have one name, by the first: other compilers take them. */
+  /** Enum members that share a name, keyed by the first; other compilers accept this. */
   private readonly namesakes = new Map<Entry, Entry[]>();
   private readonly outside: OutsideNames;
   private readonly numbers: ReadonlyMap<string, OwnConstant>;
   /** Some definitions could not be understood, so unknown names are not reported. */
   private readonly isIncomplete: boolean;
-  /** The names that nothing stands for, by name and usage, with the first place that uses each. */
+  /** Undefined names, by name and usage, with the first place that uses each. */
   private readonly unknown = new Map<string, UnknownName>();
 
   /** @param numbers  those of programs, versions and procedures, by name */
@@ -150,7 +150,7 @@ export class Scope {
     return this.entry(name)?.declared;
   }
 
-  /** What `name` stands for where a value is: a program, a version and a procedure for their numbers. */
+  /** Looks up `name` as a value; programs, versions and procedures yield their numbers. */
   lookForValue(name: Reference): Declared | undefined {
     return this.valueEntry(name)?.declared;
   }
@@ -162,7 +162,7 @@ export class Scope {
     return { declared: number, span: number.node.name.span };
   }
 
-  /** What `name` stands for. When nothing does, `reportUnknown` tells of it. */
+  /** Looks up `name`. If it is undefined, `reportUnknown` reports it. */
   find(name: Reference, usage: Usage): Declared | undefined {
     const entry = usage === "value" ? this.valueEntry(name) : this.entry(name);
     if (entry === undefined) {
@@ -194,12 +194,12 @@ export class Scope {
     else known.uses += 1;
   }
 
-  /** Reports the names that nothing stands for, each once. */
+  /** Reports each undefined name once. */
   reportUnknown(): void {
     for (const unknown of this.unknown.values()) this.reportUndefined(unknown);
   }
 
-  /** Says which flag would define a value that nothing defines, without a word of an error. */
+  /** Suggests the flag that would define a missing value, without reporting an error. */
   adviseOn(value: Value): void {
     if (value.kind !== "reference" || this.valueEntry(value) !== undefined) return;
     this.report.advise(this.outside.flagFor(keysOf(value), value.text, "value"));

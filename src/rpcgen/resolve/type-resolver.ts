@@ -78,7 +78,7 @@ export class TypeResolver {
       case "external":
         return declared;
       default:
-        // C has no unions that know which arm is meant, so rpcgen makes a struct of one.
+        // C has no tagged unions, so rpcgen turns a union into a struct.
         if (tag !== undefined && declared.kind !== tag && !(tag === "struct" && declared.kind === "union")) {
           const article = tag === "enum" ? "an" : "a";
           const message = `"${name.text}" is ${describe(declared)}, not ${article} ${tag}`;

@@ -11,7 +11,7 @@ export type Doc = readonly string[];
 export interface Identifier {
   readonly text: string;
   readonly span: Span;
-  /** The namespace that it stands in, `a::b`; empty outside of all, and so always in the RFCs. */
+  /** The enclosing namespace, `a::b`; empty at the top level, and so always in RFC syntax. */
   readonly namespace: string;
 }
 
@@ -53,10 +53,7 @@ export type BuiltinName =
   | "quadruple"
   | "bool";
 
-/**
- * What fits into one of C's integers that are shorter than four bytes, which they take on the wire all the
- * same.
- */
+/** The range of a C integer narrower than four bytes. It still takes four on the wire. */
 export type IntRange = readonly [low: number, high: number];
 
 export interface BuiltinType {
@@ -219,6 +216,6 @@ export interface Specification {
   /** The comment at the head of the file, when a blank line sets it off from the first definition. */
   readonly doc: Doc;
   readonly definitions: readonly (Definition | CDefinition)[];
-  /** All that are begun in the file, `a::b`. */
+  /** All namespaces that the file opens, as `a::b`. */
   readonly namespaces: readonly string[];
 }

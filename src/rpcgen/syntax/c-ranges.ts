@@ -1,9 +1,8 @@
 import type { IntRange } from "./ast.ts";
 
 /**
- * What fits into the integers of C that are shorter than an `int`. All travel in four bytes, and a C program
- * that is sent more takes the lower ones without a word. Whether a plain `char` has a sign depends on its
- * machine.
+ * The ranges of C integers narrower than an `int`. All take four bytes on the wire, and C silently truncates
+ * larger values. Whether a plain `char` is signed depends on the machine.
  */
 export const C_RANGES: Readonly<Record<string, IntRange>> = {
   char: [-0x80, 0xff],

@@ -1,6 +1,6 @@
 /** Namespaces, which some compilers have and the RFCs have not. */
 
-/** How many of them may stand one inside the other. */
+/** The maximum nesting of namespaces. */
 export const NAMESPACES_MAX = 16;
 
 /** The full name of what is called `name` in a namespace: `a::b::name`. */
@@ -8,7 +8,7 @@ export function inNamespace(namespace: string, name: string): string {
   return namespace === "" ? name : `${namespace}::${name}`;
 }
 
-/** A namespace and those around it, from the inside out; the last is that of all files. */
+/** A namespace and those around it, from the inside out; the last is the global one. */
 export function outwardsFrom(namespace: string): string[] {
   const found: string[] = [];
   let next = namespace;

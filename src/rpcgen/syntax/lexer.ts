@@ -40,7 +40,7 @@ export class Lexer {
   /** Where the last token ended. */
   private tokenEnd = -1;
   private comments: Comment[] = [];
-  /** Whether something was reported since the last token that should have been one. */
+  /** Whether an invalid token was reported since the last valid one. */
   private isBehindMistake = false;
 
   constructor(source: Source, report: Report, mode: LexerMode = "text", range?: Span) {
@@ -50,7 +50,7 @@ export class Lexer {
     this.mode = mode;
     this.end = range?.end ?? source.text.length;
     this.offset = range?.start ?? 0;
-    // The mark that some editors put in front of a text in UTF-8.
+    // Skip a byte order mark.
     if (this.offset === 0 && this.text.startsWith("\uFEFF")) this.offset = 1;
   }
 
@@ -150,7 +150,7 @@ export class Lexer {
       const end = this.commentEnd(start);
       if (end === undefined) {
         this.offset += 2;
-        // What follows may be the comment, so that names in it are none.
+        // The rest may belong to the comment, so its words may not be names.
         this.report.error("this comment has no end", this.before(2));
         this.offset = this.end;
         return true;
@@ -227,7 +227,7 @@ export class Lexer {
     return this.made(mark === '"' ? "text" : "character", this.text.slice(start, this.offset));
   }
 
-  /** Of a character in quotation marks, or of a backslash with what it makes something else of. */
+  /** The length of a quoted character or escape sequence. */
   private lengthAt(offset: number): number {
     if (this.text[offset] !== "\\") return 1;
     SPLICE.lastIndex = offset;
@@ -304,7 +304,7 @@ export class Lexer {
     this.report.mistake(message, this.before(length));
   }
 
-  /** What a line of the preprocessor has in it is not told of: the line itself is. */
+  /** Inside a directive only the line as a whole is reported, not its contents. */
   private beyondRfc(message: string, length: number): void {
     if (this.mode === "line") return;
     this.report.beyondRfc(message, this.before(length));

@@ -5,7 +5,7 @@ const C_SUFFIX = /(?:[uU][lL]{0,2}|[lL]{1,2}[uU]?)$/;
 
 const INTMAX_MAX = 2n ** 63n - 1n;
 
-/** How many digits a number may have. What is computed of longer ones would take time. */
+/** The most digits in a number; longer ones would be slow to compute with. */
 const DIGITS_MAX = 1000;
 
 /** The simple escapes of C: what follows the backslash, and its code. */
@@ -26,7 +26,7 @@ const ESCAPES: ReadonlyMap<string, number> = new Map([
 /** A line that goes on in the next one, which C does not see, or an escape. */
 const ESCAPE = /\\[ \t]*\r?\n|\\(?:x([0-9A-Fa-f]{1,2})|([0-7]{1,3})|(.))/gs;
 
-/** What is wrong with a number that is written so; undefined when nothing is. */
+/** Why a number literal is invalid; undefined if it is valid. */
 export function numberProblem(text: string): string | undefined {
   if (text.length > DIGITS_MAX) return `a number of more than ${DIGITS_MAX} digits`;
   if (NUMBER.test(text)) return undefined;

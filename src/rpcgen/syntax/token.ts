@@ -25,7 +25,7 @@ const XDR_KEYWORDS = [
 /** What RFC 5531 §12.3 (1) adds to them. */
 const RPC_KEYWORDS = ["program", "version"] as const;
 
-/** `::` is none of the RFCs'. */
+/** `::` is not in the RFCs. */
 const PUNCTUATION = ["{", "}", "(", ")", "[", "]", "<", ">", "*", ",", ";", ":", "=", "::"] as const;
 
 export type Keyword = (typeof XDR_KEYWORDS)[number] | (typeof RPC_KEYWORDS)[number];
@@ -81,11 +81,9 @@ export interface Token {
   readonly defines: readonly CDefine[];
   /** Set on a number that is all that a macro stands for. */
   readonly constant?: MacroOrigin;
-  /** Set on the name of a macro that came out of this macro, where it is only a name. */
+  /** Set on a macro's name inside its own expansion, where it is not expanded again. */
   readonly isFinal?: boolean;
-  /**
-   * Set where a character before this token is none, which was reported: what is missing there is no news.
-   */
+  /** Set if an invalid character before this token was reported, to suppress follow-up errors. */
   readonly isBehindMistake?: boolean;
 }
 
