@@ -57,7 +57,7 @@ export class FollowerLog {
     this.learnCommit(request.term, request.commitIndex);
     // Committed entries are in the leader's log, too. After a snapshot they need not be sent again.
     const lastEqual = request.needsSnapshot ? Math.max(lastNew, this.state.commitIndex) : lastNew;
-    // A heartbeat is answered at once, for what is on disk already; entries are acknowledged when they are.
+    // A heartbeat is answered at once with the durable index; entries are acknowledged once durable.
     const matchIndex = request.entries.length === 0 ? Math.min(lastEqual, durability.durableIndex) : lastNew;
     const accepted = { success: true, matchIndex, hintIndex: 0, hintTerm: 0 };
     this.reply(request, accepted, durability.afterEntries(matchIndex));
@@ -70,9 +70,9 @@ export class FollowerLog {
   private requireAgreement({ from, prevIndex, prevTerm, entries }: AppendRequest): void {
     const { log, commitIndex } = this.state;
     const check = (index: LogIndex, term: Term): void => {
-      // Term 0: the leader has discarded the entry, and does not know any more.
+      // Term 0: the leader has discarded the entry, and no longer knows its term.
       if (term === 0) return;
-      // What is discarded here is compared with where the log begins: terms never decrease along a log.
+      // For an entry discarded here, compare with the start of the log: terms never decrease along a log.
       const nearest = Math.max(index, log.firstIndex - 1);
       const own = log.termAt(nearest)!;
       if (nearest === index ? term === own : term <= own) return;

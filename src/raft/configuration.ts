@@ -9,9 +9,9 @@ export interface Configuration {
   readonly learners: readonly ServerId[];
 }
 
-/** What an entry of the log holds that makes a configuration. */
+/** The content of a configuration entry. */
 export interface ConfigurationEntry {
-  /** 0: no entry made it, the cluster began with it. */
+  /** 0: the initial configuration, which has no entry. */
   readonly index: LogIndex;
   readonly data: Uint8Array;
 }
@@ -24,8 +24,8 @@ export type ReadConfiguration = (data: Uint8Array) => Configuration;
  * The configurations that the log holds. The latest one is in force as soon as it is in the log, committed or
  * not, and goes out of force when its entry is cut off (dissertation §4.1).
  *
- * One of them is always there: the base. It is committed, and may be newer than the log, where this server
- * was told of it by others; what the log says of older times is then of no interest.
+ * The base configuration always exists and is committed. If this server learned it from others, it may be
+ * newer than the log; older configurations in the log are then ignored.
  */
 export class ConfigurationLog {
   private readonly read: ReadConfiguration;
@@ -47,17 +47,14 @@ export class ConfigurationLog {
     return this.placed[this.placed.length - 1]!;
   }
 
-  /** The latest that is committed, where the log is up to `commitIndex`. */
+  /** The latest configuration that is committed at `commitIndex`. */
   committed(commitIndex: LogIndex): PlacedConfiguration {
     let at = this.placed.length - 1;
     while (at > 0 && this.placed[at]!.index > commitIndex) at -= 1;
     return this.placed[at]!;
   }
 
-  /**
-   * An entry with a configuration is at the end of the log. What was committed before that is not needed any
-   * more.
-   */
+  /** Records a configuration entry appended to the log, and drops superseded committed ones. */
   append(entry: ConfigurationEntry, commitIndex: LogIndex): void {
     if (entry.index <= this.placed[0]!.index) return;
     this.placed.splice(0, this.placed.indexOf(this.committed(commitIndex)));
@@ -86,7 +83,7 @@ export class ConfigurationLog {
 
 /**
  * Two configurations may follow each other when any majority of one has a server in common with any majority
- * of the other; so it is when their voters differ by one (dissertation §4.1).
+ * of the other; this holds when their voters differ by one (dissertation §4.1).
  */
 export function areAdjacent(a: Configuration, b: Configuration): boolean {
   const gone = a.voters.filter((voter) => !b.voters.includes(voter));

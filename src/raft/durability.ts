@@ -41,7 +41,7 @@ export class Durability {
     return this.hardStateBatch > this.persistedId ? this.hardStateBatch : 0;
   }
 
-  /** The batch that must be on disk before a message may say that the log is, up to `index`. */
+  /** The batch that must be on disk before a message may acknowledge the log up to `index`. */
   afterEntries(index: LogIndex): number {
     return index > this.durable ? Math.max(this.entriesBatch, this.afterHardState) : this.afterHardState;
   }

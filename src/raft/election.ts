@@ -6,10 +6,9 @@ import type { ServerId } from "./types.ts";
 type Phase = "preVote" | "vote";
 
 /**
- * A candidate tries again after this part of a follower's time-out. Answers mostly come within a round trip,
- * so it need not wait as long as one that waits for a silent leader; a split vote is over that much sooner.
- * But a vote also takes a write on two disks, and where all that takes longer no try would ever succeed
- * (§5.6): each further try in a row has twice the time, up to the whole.
+ * A candidate retries after this fraction of a follower's time-out. Votes usually arrive within a round trip,
+ * so a shorter wait resolves a split vote sooner. But a vote also takes a write on two disks, and if that
+ * exceeds the wait no attempt would succeed (§5.6). So each retry doubles the wait, up to the full time-out.
  */
 const FIRST_PATIENCE = 1 / 8;
 
@@ -58,7 +57,7 @@ export class Election {
   /**
    * Gives or refuses this server's vote. For a real request of a new term, this server has entered that term
    * before.
-   * @param isHeard  false: a live leader stands against the request
+   * @param isHeard  false: the request is refused because a leader is alive
    */
   handleRequest(request: VoteRequest, isHeard: boolean): void {
     const granted = isHeard && this.wouldVoteFor(request);
@@ -145,7 +144,7 @@ export class Election {
   }
 
   /**
-   * One vote a term, first come first served, and only for a log at least as up to date as this one (§5.2,
+   * One vote per term, first come first served, and only for a log at least as up to date as this one (§5.2,
    * §5.4.1).
    */
   private wouldVoteFor(request: VoteRequest): boolean {

@@ -1,6 +1,6 @@
 /**
  * A rule of the algorithm is broken: by a bug here, by a peer that does not follow the protocol, or by a disk
- * that forgot what it had promised. There is no way on from it: the server must stop before it spreads.
+ * that forgot what it had promised. Recovery is impossible: the server must stop before the damage spreads.
  */
 export class RaftInvariantError extends Error {
   override readonly name: string = "RaftInvariantError";

@@ -48,7 +48,7 @@ export class LeaderTransfer {
     return this.elapsedTicks < this.state.config.electionTicks;
   }
 
-  /** Tells the target, once, when it has all. */
+  /** Tells the target to stand for election, once, when it has the whole log. */
   flush(): void {
     const { state } = this;
     if (this.told || this.leadership.progressOf(this.target)?.matchIndex !== state.log.lastIndex) return;

@@ -20,7 +20,7 @@ export class Leadership {
   readonly reads: ReadIndexQueue;
   /** Index of the first entry of this term. */
   private readonly termStart: LogIndex;
-  /** Of this term's entries. */
+  /** Counts only this term's entries. */
   private uncommittedBytes = 0;
   /** The commit index when the quorum was checked last. */
   private checkedCommitIndex: LogIndex = 0;
@@ -97,13 +97,13 @@ export class Leadership {
     return { outcome: "accepted", firstIndex, term: currentTerm };
   }
 
-  /** The leader is not among those who vote any more, and that is committed: another one has to lead. */
+  /** The leader's removal from the voters is committed: another server has to lead. */
   get isDismissed(): boolean {
     const { configurations, commitIndex, config } = this.state;
     return !this.votes && !configurations.committed(commitIndex).voters.includes(config.id);
   }
 
-  /** Tells all at the next `flush` how far the log is committed. */
+  /** Sends the commit index to all followers at the next `flush`. */
   announceCommit(): void {
     this.heartbeatDue = true;
   }
@@ -123,8 +123,8 @@ export class Leadership {
   }
 
   /**
-   * One tick. Returns false when the leader is to step down, since for an election time-out it heard of no
-   * majority, or its disk kept still.
+   * One tick. Returns false if the leader must step down: for an election time-out no majority answered, or
+   * its own disk stalled.
    */
   tick(): boolean {
     const { state } = this;
@@ -155,9 +155,7 @@ export class Leadership {
     this.progress.get(peer)?.lost();
   }
 
-  /**
-   * Commits what a majority has on disk, if it is of this term; what is older is committed with it (§5.4.2).
-   */
+  /** Commits the entries that a majority has on disk, if the last of them is of this term (§5.4.2). */
   advanceCommit(): void {
     const { state } = this;
     const { durableIndex } = state.durability;
@@ -188,9 +186,8 @@ export class Leadership {
   }
 
   /**
-   * The servers that take part have changed: those that are new are sent the log, and those that left nothing
-   * any more.
-   * @param nextIndex  of an entry that is about to be sent: with it begins the search for where the logs part
+   * Applies a membership change: starts replicating to new members, and stops for removed ones.
+   * @param nextIndex  an entry about to be sent; the search for where the logs diverge starts there
    */
   private followConfiguration(nextIndex: LogIndex): void {
     const { state, progress } = this;
@@ -211,7 +208,7 @@ export class Leadership {
     );
     const isNews = progress.acknowledged(response.matchIndex);
     if (progress.state === "stranded" && isNews) progress.becomeProbe(progress.matchIndex + 1);
-    // A probe has found the place when the follower accepts what stands right before nextIndex.
+    // A probe succeeds when the follower accepts the entry just before nextIndex.
     else if (progress.state === "probe" && response.prevIndex + 1 >= progress.nextIndex)
       progress.becomeReplicate();
     else if (progress.state === "probe" && isNews) progress.becomeReplicate();
@@ -219,8 +216,8 @@ export class Leadership {
   }
 
   /**
-   * A message did not find its place. In `replicate` it was overtaken, or one before it was lost: also when
-   * that one has been accepted meanwhile, the refused entries are still missing.
+   * The follower rejected a message. In `replicate`, messages were reordered or an earlier one was lost. Even
+   * if the earlier one has since been accepted, the rejected entries are still missing.
    */
   private refused(progress: Progress, response: AppendResponse): void {
     const wasCompared = response.hintIndex < response.prevIndex;
@@ -243,9 +240,9 @@ export class Leadership {
   }
 
   /**
-   * A leader commits without its own disk, so one whose disk hangs would go on, and hold in memory all that
-   * it cannot write. When others have had on disk for an election time-out what this server still has not,
-   * one of them leads better. As long as they have not, nobody does.
+   * A leader can commit without its own disk, so with a hung disk it would keep buffering entries in memory.
+   * It steps down if it still has not written what others have had on disk for an election time-out. Until
+   * then, no other server would do better.
    */
   private checkDisk(): boolean {
     const isStuck = this.state.durability.durableIndex < this.checkedCommitIndex;
@@ -264,9 +261,9 @@ export class Leadership {
   }
 
   /**
-   * A heartbeat compares at `matchIndex`, where it cannot fail, or nowhere when that is discarded: to find
-   * where logs part is the business of probes. With a stranded follower it compares where this log begins: if
-   * that fits, the follower can be helped after all, and else it learns from it that it needs a snapshot.
+   * A heartbeat checks the log at `matchIndex`, which cannot fail, or not at all if that entry is discarded;
+   * finding where logs diverge is left to probes. For a stranded follower it checks the start of this log: on
+   * a match replication can resume, and otherwise the follower learns that it needs a snapshot.
    */
   private sendHeartbeat(to: ServerId, progress: Progress): void {
     const beforeFirst = this.state.log.firstIndex - 1;
@@ -294,8 +291,8 @@ export class Leadership {
   }
 
   /**
-   * More entries may come that go with the next message, which cannot be used before. A whole message waits
-   * for nothing.
+   * Whether to hold the next message for more entries, since the follower cannot write it yet. A full message
+   * is never held.
    */
   private hadBetterWait(progress: Progress): boolean {
     const { log, config, durability } = this.state;

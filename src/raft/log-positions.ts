@@ -120,10 +120,7 @@ export class LogPositions {
     }
   }
 
-  /**
-   * How far a message goes that begins at `from`: the last index with which it stays within both limits,
-   * at least `from` itself.
-   */
+  /** The last index of a message that starts at `from` and stays within both limits; at least `from`. */
   lastIndexWithin(from: LogIndex, bytesLimit: number, entriesLimit: number): LogIndex {
     const end = Math.min(this.lastIndex, from + entriesLimit - 1);
     let bytes = this.sizeAt(from);
@@ -147,7 +144,7 @@ export class LogPositions {
     return this.sizes[index - this.sizesBase]!;
   }
 
-  /** The run that holds `index`, searched from the end, where nearly all questions are asked. */
+  /** The run that holds `index`, searched from the end, where nearly all look-ups fall. */
   private runOf(index: LogIndex): number {
     let run = this.runs.length - 1;
     while (run > 0 && this.runs[run]!.firstIndex > index) run -= 1;

@@ -23,7 +23,7 @@ export interface VoteRequest extends Envelope {
   readonly lastTerm: Term;
   /** Asks whether the vote *would* be given in `term`; nobody's state changes (dissertation §9.6). */
   readonly preVote: boolean;
-  /** The leader asked for this election, so its lease does not stand against it (dissertation §3.10). */
+  /** The leader asked for this election, so its lease does not block it (dissertation §3.10). */
   readonly transfer: boolean;
 }
 

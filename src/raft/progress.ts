@@ -14,14 +14,14 @@ export interface InflightLimits {
 /**
  * What a leader knows of one follower's log, and how it sends entries there.
  *
- * `probe`: where the logs part is not known. One message at a time; each answer moves `nextIndex`. It begins
- * here, and comes back here when a message is refused or lost.
+ * `probe`: where the logs diverge is not known. One message at a time; each answer moves `nextIndex`. A
+ * follower starts in this state, and returns to it when a message is refused or lost.
  *
  * `replicate`: the logs match at `matchIndex`. Messages follow each other without waiting for answers, up to
  * the window's limits; `nextIndex` runs ahead of `matchIndex` by what is on its way.
  *
  * `stranded`: the follower needs entries that this log has discarded. Heartbeats tell it so, and it fetches a
- * snapshot; with that, it has more than was known of it.
+ * snapshot; its `matchIndex` then grows.
  *
  *     probe ──success──▶ replicate ──refused, lost──▶ probe
  *       └──nextIndex discarded──▶ stranded ──matchIndex grows──▶ probe
@@ -39,8 +39,7 @@ export class Progress {
   /** The commit index that was sent last. */
   sentCommitIndex: LogIndex = 0;
   /**
-   * In `probe`, what comes before the next message: the answer to the last one, or, when that was lost, any
-   * answer.
+   * In `probe`, what the next message waits for: the answer to the last one, or any answer if that was lost.
    */
   private awaits: "nothing" | "answer" | "signOfLife" = "nothing";
   private readonly inflights: Inflight[] = [];
@@ -65,10 +64,7 @@ export class Progress {
     );
   }
 
-  /**
-   * Its log can be brought up to date, as far as is known: no message to it was lost without a sign of life
-   * since.
-   */
+  /** The follower seems able to catch up: it is not stranded, and has answered since any lost message. */
   get isWithinReach(): boolean {
     return this.state !== "stranded" && this.awaits !== "signOfLife";
   }
@@ -78,10 +74,9 @@ export class Progress {
   }
 
   /**
-   * True while new entries had better wait for each other: those before them are on their way, and not on the
-   * leader's own disk yet. The follower writes those just now, too, and would not begin with more. So there
-   * are as many messages as writes to a disk, which halves them under load. Where the leader's disk is the
-   * slower one, they wait for a tick at most.
+   * True while new entries should be batched: earlier ones are in flight and not yet on the leader's disk.
+   * The follower is writing those too, and could not start on more. This gives one message per disk write,
+   * which halves the messages under load. If the leader's disk is slower, entries wait at most one tick.
    */
   isGathering(durableIndex: LogIndex): boolean {
     const isUnderWay = this.state === "replicate" && this.inflights.length > 0;
@@ -117,8 +112,8 @@ export class Progress {
   }
 
   /**
-   * The follower does not have what it acknowledged: its disk has lost the end of the log. That is against
-   * the rules, and may have cost what no other server has; but it is to get back what the leader has.
+   * The follower does not have what it acknowledged: its disk has lost the end of the log. This violates
+   * Raft's assumptions and may have lost the only copy of an entry, but the leader still resends what it has.
    */
   forgets(matchIndex: LogIndex): void {
     this.matchIndex = Math.min(this.matchIndex, matchIndex);
@@ -131,7 +126,7 @@ export class Progress {
     this.nextIndex = this.matchIndex + 1;
   }
 
-  /** Where the logs part must be found out (again), beginning before `nextIndex`. */
+  /** Starts searching for where the logs diverge, beginning before `nextIndex`. */
   becomeProbe(nextIndex: LogIndex): void {
     this.state = "probe";
     this.clearInflights();
@@ -139,8 +134,8 @@ export class Progress {
   }
 
   /**
-   * What is on its way is lost, or part of it. Goes on after what the follower is known to have, or, where
-   * that is not known yet, with the same probe; but not before the follower gives a sign of life.
+   * Some messages in flight were lost. Once the follower answers again, sending resumes after its last known
+   * entry, or repeats the probe if that is unknown.
    */
   lost(): void {
     if (this.state === "stranded") return;

@@ -115,8 +115,8 @@ export class Raft {
   }
 
   /**
-   * For this many ticks nothing happens but that they are counted, unless there are other inputs. The owner
-   * may sleep, and call `tick` as often afterwards.
+   * How many ticks can pass without effect, absent other inputs. The owner may sleep that long and then make
+   * up the calls of `tick`.
    */
   get quietTicks(): number {
     const { state, leadership, transfer } = this;
@@ -144,8 +144,7 @@ export class Raft {
       message.to === this.state.config.id,
       `a message to server ${message.to} reached ${this.state.config.id}`,
     );
-    // A pre-vote asks about, and its grant names, a term in which nobody is yet; votes see to new terms
-    // themselves.
+    // Pre-votes and their grants name a term that has not begun; vote handling enters new terms itself.
     const isAboutFuture =
       message.kind === "voteRequest" || (message.kind === "voteResponse" && isGrantedPreVote(message));
     if (message.term > this.state.currentTerm && !isAboutFuture) {
@@ -183,8 +182,8 @@ export class Raft {
   }
 
   /**
-   * Proposes to change who takes part (dissertation §4). Voters change by one at a time; learners as one
-   * likes. A leader that takes itself out leads until that is committed, and then steps down.
+   * Proposes to change the membership (dissertation §4). Voters change by one at a time; learners in any
+   * number. A leader that takes itself out leads until that is committed, and then steps down.
    */
   changeConfiguration(data: Uint8Array): ConfigurationResult {
     if (this.leadership === null) return { outcome: "notLeader", leader: this.state.leader };
@@ -242,8 +241,8 @@ export class Raft {
   }
 
   /**
-   * The state machine is on disk as another server had it when it had applied `position` and all before: a
-   * snapshot was installed (§7). Does nothing where this server has come as far by itself.
+   * Reports an installed snapshot (§7): another server's state machine as of `position` is now on disk. Does
+   * nothing if this server has already reached that position.
    *
    * It does not matter whether that server leads, or is in office still: what a server has applied is
    * committed, and so in the log of whoever leads in its term or a later one.
@@ -256,8 +255,8 @@ export class Raft {
     invariant(position.term <= term, `an entry of term ${position.term} was applied in term ${term}`);
     if (position.index <= state.commitIndex) return;
     if (term > state.currentTerm) this.stepDown(term, 0);
-    // A leader without a committed entry was deposed and has not heard of it yet; votes for the old log are
-    // no good.
+    // A leader that lacks a committed entry was deposed without knowing it; votes for the old log are
+    // invalid.
     const isLogVoid = !state.log.matches(position.index, position.term);
     if (isLogVoid && state.role !== "follower") this.stepDown(state.currentTerm, 0);
     state.restore(position, configuration);
@@ -316,8 +315,8 @@ export class Raft {
   }
 
   private receiveVoteRequest(request: VoteRequest): void {
-    // As long as a leader is heard, and for a leader as long as it hears its majority, nobody stands against
-    // it (§6), not even by a higher term, unless it asked for the election itself.
+    // While a follower hears its leader, or a leader its majority, vote requests are refused (§6), even with
+    // a higher term, unless the leader asked for the election.
     const isHeard = request.transfer || !this.state.hasLiveLeader;
     if (isHeard && !request.preVote && request.term > this.state.currentTerm) this.stepDown(request.term, 0);
     this.election.handleRequest(request, isHeard);
@@ -338,8 +337,8 @@ export class Raft {
   }
 
   /**
-   * The sender's term is over. It may lead again by the time it reads this, in the term that this names, so
-   * the hint must rule out nothing: the logs were not compared.
+   * The sender's term is over. The sender may be leader of the term in this response by the time it arrives,
+   * so the hint must rule out nothing: the logs were not compared.
    */
   private refuseOldTerm(request: AppendRequest): void {
     const { state } = this;

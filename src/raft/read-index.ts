@@ -15,9 +15,9 @@ export class ReadIndexQueue {
   private readonly state: ServerState;
   private readonly ackedRounds: (id: ServerId) => number;
   private currentRound = 0;
-  /** Wait for the round that is on its way. */
+  /** Reads waiting for the round in flight. */
   private confirming: ConfirmedRead[] = [];
-  /** Wait for the next round. */
+  /** Reads waiting for the next round. */
   private waiting: number[] = [];
   private confirmed: ConfirmedRead[] = [];
   private refused: number[] = [];
@@ -47,7 +47,7 @@ export class ReadIndexQueue {
     if (this.confirming.length > 0 || this.waiting.length === 0) return false;
     if (state.log.termAt(state.commitIndex) !== state.currentTerm) return false;
     this.currentRound += 1;
-    // What was acknowledged before a read came in is at or before the commit index of now.
+    // The current commit index covers every write acknowledged before these reads arrived.
     this.confirming = this.waiting.map((id) => ({ id, index: state.commitIndex }));
     this.waiting = [];
     this.collectConfirmed();

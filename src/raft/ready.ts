@@ -3,7 +3,7 @@ import type { Entry, HardState, LogIndex, LogPosition, ServerId, Term } from "./
 
 export type Role = "follower" | "candidate" | "leader";
 
-/** What is to be done since the last `takeReady`. All of it is data; doing it is the owner's. */
+/** The work that has accumulated since the last `takeReady`, as data for the owner to act on. */
 export interface Ready {
   /** To be written in this order, batch after batch; `Raft.persisted(id)` when it is on disk. */
   readonly persist: PersistBatch | null;
@@ -12,10 +12,7 @@ export interface Ready {
   readonly commitIndex: LogIndex;
   /** All members have the log on disk up to here: older entries are needed by none of them. */
   readonly discardIndex: LogIndex;
-  /**
-   * The leader, when it has discarded what this server needs next: a snapshot is to be fetched from it (§7).
-   * 0: nothing is.
-   */
+  /** The leader to fetch a snapshot from, since it has discarded entries this server needs (§7); 0: none. */
   readonly snapshotFrom: ServerId;
   /** Reads that may be answered once the entries up to `index` are applied. */
   readonly confirmedReads: readonly ConfirmedRead[];
@@ -24,9 +21,9 @@ export interface Ready {
 }
 
 export interface PersistBatch {
-  /** Grows by one a batch. */
+  /** Increases by one per batch. */
   readonly id: number;
-  /** As of this batch, changed or not: it costs less to repeat than to tell apart. */
+  /** Always included: repeating the state is cheaper than tracking whether it changed. */
   readonly hardState: HardState;
   /** Not null: all that the log holds is void, and it restarts after this position, with the entries. */
   readonly restart: LogPosition | null;
@@ -64,7 +61,7 @@ export type ConfigurationResult =
       readonly outcome: "refused";
       /**
        * `pending`: another change is not committed yet. `tooEarly`: this leader has committed nothing in its
-       * term yet. Both pass by themselves. `notOneVoter`: the voters change by more than one. `noVoter`: none
+       * term yet. Both are temporary. `notOneVoter`: the voters change by more than one. `noVoter`: none
        * would be left.
        */
       readonly reason: "pending" | "tooEarly" | "notOneVoter" | "noVoter";
@@ -80,6 +77,6 @@ export interface RaftStatus {
   readonly commitIndex: LogIndex;
   readonly voters: readonly ServerId[];
   readonly learners: readonly ServerId[];
-  /** What the leader knows to be on the disk of each of them, and of its own; empty on other servers. */
+  /** Each member's durable index as the leader knows it, including its own; empty on other servers. */
   readonly matchIndex: ReadonlyMap<ServerId, LogIndex>;
 }

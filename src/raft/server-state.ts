@@ -64,20 +64,20 @@ export class ServerState {
     return { currentTerm: this.currentTerm, votedFor: this.votedFor, commitIndex: this.commitIndex };
   }
 
-  /** All whose votes and disks count, by the latest configuration in the log. */
+  /** The voters of the latest configuration in the log. */
   get voters(): readonly ServerId[] {
     return this.configurations.current.voters;
   }
 
-  /** All others that take part, by the latest configuration in the log. */
+  /** The other members of the latest configuration in the log. */
   get peers(): ServerId[] {
     const { voters, learners } = this.configurations.current;
     return [...voters, ...learners].filter((server) => server !== this.config.id);
   }
 
   /**
-   * A server that is to leave stays of use until that is committed: it may be the only one whose log is long
-   * enough to be elected (dissertation §4.2.2).
+   * A server being removed may still be needed until its removal is committed: it may be the only one whose
+   * log is long enough to be elected (dissertation §4.2.2).
    */
   get mayStandForElection(): boolean {
     const { id } = this.config;
@@ -131,7 +131,7 @@ export class ServerState {
     return this.leader !== 0 && this.electionElapsed < this.config.electionTicks;
   }
 
-  /** Adds entries to the log, in the place of what stood at and after the first one's index. */
+  /** Appends entries, replacing any at or after the first one's index. */
   writeEntries(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;

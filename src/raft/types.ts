@@ -17,7 +17,7 @@ export const EntryKind = {
   COMMAND: 1,
   /** The members from now on, see `Configuration`. */
   CONFIGURATION: 2,
-  /** What the owner of the log may put into it from now on. */
+  /** Sets what the log's owner may append from now on. */
   LEVEL: 3,
 } as const;
 export type EntryKind = (typeof EntryKind)[keyof typeof EntryKind];
@@ -41,6 +41,6 @@ export interface HardState {
   readonly currentTerm: Term;
   /** The server that this one has voted for in `currentTerm`; 0: none. */
   readonly votedFor: ServerId;
-  /** How far the log was known to be committed. A help at restart, not a promise: it may lag. */
+  /** How far the log was known to be committed. A hint for restarts, not a promise: it may lag. */
   readonly commitIndex: LogIndex;
 }

@@ -4,9 +4,9 @@ import type { Entry, HardState, LogIndex, LogPosition, Term } from "../../raft/t
 export interface LogBatch {
   /** Grows from batch to batch. */
   readonly id: number;
-  /** null: as it was. */
+  /** null: unchanged. */
   readonly hardState: HardState | null;
-  /** All that the log holds is void, and it restarts after this position. Default: null, it goes on. */
+  /** The log discards all entries and restarts after this position. Default: null, no restart. */
   readonly restart?: LogPosition | null;
   /** Without gaps. The first may take the place of an older entry; all after that one are then void. */
   readonly entries: readonly Entry[];

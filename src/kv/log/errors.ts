@@ -24,8 +24,7 @@ export class LogDamagedError extends Error {
 }
 
 /**
- * There is no log where there has to be one. No new one was made: the next start would take it for the
- * missing one.
+ * A log that must exist is missing. None was created: the next start would mistake it for the missing one.
  */
 export class LogGoneError extends Error {
   override readonly name: string = "LogGoneError";
@@ -36,7 +35,7 @@ export class EntriesGoneError extends Error {
   override readonly name: string = "EntriesGoneError";
 }
 
-/** What the system has run out of for now. */
+/** A resource that the system has temporarily run out of. */
 export type Shortage = "space" | "files";
 
 const SHORTAGES: Readonly<Record<string, Shortage>> = {
@@ -46,9 +45,7 @@ const SHORTAGES: Readonly<Record<string, Shortage>> = {
   ENFILE: "files",
 };
 
-/**
- * Why an operation failed, where nothing is broken, and it may work later; undefined: something is broken.
- */
+/** The shortage that made an operation fail, so that a retry may work; undefined: a real fault. */
 export function shortageOf(error: unknown): Shortage | undefined {
   return SHORTAGES[errnoOf(error) ?? ""];
 }

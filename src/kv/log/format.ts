@@ -90,7 +90,7 @@ export function decodeHeader(bytes: Uint8Array, path: string, segment: number): 
 }
 
 /**
- * Content that passes its checksum and is wrong nevertheless was written wrong.
+ * Malformed content with a valid checksum was already wrong when it was written.
  * @param damaged  makes the error out of the problem
  */
 export function decodeChecked<T>(
@@ -128,7 +128,7 @@ export function recordAt(segment: Buffer, at: number, seed: number): FramedRecor
   return { sequence: sequenceAt(segment, at), body: segment.subarray(at + FRAME_BYTES, end), end };
 }
 
-/** Where the record at `at` ends if its frame tells the truth; undefined when that cannot be. */
+/** Where the record at `at` ends according to its frame; undefined if that is impossible. */
 export function claimedEnd(segment: Buffer, at: number): number | undefined {
   if (at + FRAME_BYTES > segment.length) return undefined;
   const length = segment.readUInt32BE(at + 4);

@@ -33,7 +33,7 @@ export class GroupCommit {
   private savedSequence: number;
   private reportedId = 0;
   private isWriting = false;
-  /** Ends when all that waited is written, or cannot be. */
+  /** Resolves when all queued records are written, or cannot be. */
   private writing: Promise<void> = Promise.resolve();
   private failed = false;
 
@@ -56,7 +56,7 @@ export class GroupCommit {
     return this.newestHardState;
   }
 
-  /** Of the last record that is durable. */
+  /** The sequence number of the last durable record. */
   get durableSequence(): number {
     return this.savedSequence;
   }
@@ -65,7 +65,7 @@ export class GroupCommit {
     return this.savedHardState.currentTerm === this.newestHardState.currentTerm;
   }
 
-  /** The log restarts with a record that waits. */
+  /** A queued record restarts the log. */
   get willBeginAnew(): boolean {
     return this.queue.some((record) => record.beginsAnew);
   }
@@ -79,7 +79,8 @@ export class GroupCommit {
 
   /**
    * Term and vote ride along with the next record that is written. That may be one that was begun before:
-   * they are on the disk earlier than asked, never later. Not so the commit index, which speaks of entries.
+   * they are on the disk earlier than asked, never later. This does not apply to the commit index, which
+   * refers to entries.
    */
   setHardState(hardState: HardState): void {
     if (!isSame(hardState, this.newestHardState)) this.newestHardState = hardState;
@@ -100,7 +101,7 @@ export class GroupCommit {
     this.beginRecord(firstIndex, prevTerm, true);
   }
 
-  /** Makes sure that a record waits with which the hard state will be written. */
+  /** Ensures that a record is queued to carry the hard state. */
   requireRecord(nextIndex: LogIndex, lastTerm: Term): void {
     if (this.queue.length === 0) this.beginRecord(nextIndex, lastTerm);
   }
@@ -119,9 +120,7 @@ export class GroupCommit {
     this.startWriting();
   }
 
-  /**
-   * How far the log, as it is now, is durable once it was up to `index`: not where a waiting record cuts in.
-   */
+  /** Lowers the durable `index` to just before the first entry that a queued record overwrites. */
   stillValid(index: LogIndex): LogIndex {
     let valid = index;
     for (const record of this.queue) {

@@ -8,7 +8,7 @@ export interface LogOptions {
   /** Bytes in a segment. Default: 16 MiB. */
   readonly segmentBytes?: number;
   /**
-   * Data of durable entries beyond this are let go from memory and read from disk when asked for. Default: 16
+   * Beyond this many bytes, durable entries are evicted from memory and read from disk on demand. Default: 16
    * MiB.
    */
   readonly tailLimitBytes?: number;
@@ -24,7 +24,7 @@ export interface LogOptions {
   readonly isExpected?: boolean;
 }
 
-/** How an owner that knows the other options has the log opened. */
+/** Opens the log; supplied by an owner that knows the other options. */
 export type LogOpening = Pick<LogOptions, "reach" | "isExpected">;
 
 /** The content of the log when it was opened. */
@@ -36,6 +36,6 @@ export interface RecoveredLog {
   readonly lastIndex: LogIndex;
   /** Bytes of an unfinished last record that were cut off: it was never reported durable. */
   readonly tornBytes: number;
-  /** The last file is shorter than it was made, which no crash does: what was after its end is lost. */
+  /** The last file is shorter than its allocated size, which a crash cannot cause. Its tail is lost. */
   readonly isShort: boolean;
 }

@@ -30,7 +30,7 @@ import { SPARE_NAME, SpareSegment } from "./spare-segment.ts";
 import type { TermRuns } from "./term-runs.ts";
 
 const DEFAULT_SEGMENT_BYTES = 16 << 20;
-/** Twice what may be on its way to a follower. More would be objects that V8 moves about until nobody needs them. */
+/** Twice what may be in flight to a follower. Keeping more would only add work for the garbage collector. */
 const DEFAULT_TAIL_LIMIT_BYTES = 16 << 20;
 /** The part of a segment that `hasRoomFor` keeps for votes and the like when the disk is full. */
 const RESERVE_PART = 64;
@@ -38,9 +38,9 @@ const RECORD_PART = 16;
 const XDR_PADDING_MAX = 3;
 
 export class Log {
-  /** Random, drawn with the log: tells it from all others. */
+  /** A random id, chosen when the log is created. */
   readonly id: number;
-  /** Called once a durable write, with the highest id of the batches that are durable. */
+  /** Called once per durable write, with the highest id of the batches that are durable. */
   onDurable: (batchId: number) => void = () => {};
   /** Called once, with the first error of a write or a sync. It is never tried again: the owner ends the process. */
   onFailure: (error: unknown) => void = () => {};
@@ -61,7 +61,7 @@ export class Log {
 
   private durable: LogIndex;
   private discarding: Promise<void> = Promise.resolve();
-  /** Counts how often entries gave way. */
+  /** Counts how often entries were replaced. */
   private cuts = 0;
   private wasFull = false;
   private found: RecoveredLog;
@@ -88,7 +88,7 @@ export class Log {
     if (!isNew && (await disk.list()).includes(SPARE_NAME)) await disk.remove(SPARE_NAME);
     await disk.syncDirectory();
     const log = new Log(disk, options, segmentBytes, state);
-    // Where the log was restarted, a crash may have left older segments, in which nothing counts.
+    // After a restart of the log, a crash may have left obsolete segments.
     await log.discardSegments(log.firstIndex - 1);
     return log;
   }
@@ -151,7 +151,7 @@ export class Log {
     return this.commit.isTermDurable;
   }
 
-  /** There was no room for the next segment, or no file. What is left of the current one still takes records. */
+  /** The next segment lacks disk space or a file descriptor. The current one still takes records. */
   get full(): boolean {
     return this.shortage !== null;
   }
@@ -170,7 +170,7 @@ export class Log {
     return this.segments.sizeBytes;
   }
 
-  /** Without the entries up to here the log takes `limitBytes` on disk, or one segment if that is more. */
+  /** The index to discard up to so that the log fits `limitBytes`, or one segment if that is more. */
   lastIndexBeyond(limitBytes: number): LogIndex {
     return this.segments.lastIndexBeyond(limitBytes);
   }
@@ -227,7 +227,7 @@ export class Log {
    *
    * @throws RangeError when the log does not hold them all
    * @throws LogDamagedError (the promise) when they are not what was written there
-   * @throws EntriesGoneError (the promise) when they gave way while they were read
+   * @throws EntriesGoneError (the promise) when they were replaced while they were read
    */
   entriesFrom(
     from: LogIndex,
@@ -242,7 +242,7 @@ export class Log {
 
   /**
    * Notes that the server is in a term, and has voted in it. Nothing may have been appended yet. Durable when it resolves.
-   * @throws what the disk says
+   * @throws the disk's error
    */
   async enterTerm(currentTerm: Term, votedFor: ServerId): Promise<void> {
     const { hardState } = this.found;
@@ -264,7 +264,7 @@ export class Log {
     return this.discarding;
   }
 
-  /** Entries up to `index` will hardly be read again, and leave memory before V8 takes them for long-lived. */
+  /** Evicts entries up to `index`, which are unlikely to be read again, before V8 promotes them. */
   release(index: LogIndex): void {
     this.tail.discardBefore(Math.min(index, this.durable) + 1);
   }
@@ -308,7 +308,7 @@ export class Log {
     this.terms.restart(index, term);
     this.table.restart(index + 1);
     this.tail.restart(index + 1);
-    // Nothing of it is on disk, not even where it begins.
+    // None of the restarted log is on disk yet, not even its start position.
     this.durable = index - 1;
     this.commit.beginAnew(index + 1, term);
   }
@@ -369,7 +369,7 @@ export class Log {
 
   private fail(error: unknown): void {
     if (this.failure !== null) return;
-    // A write that waited for room has ended with the log; nobody was told that it was done.
+    // Closing the log ended a write that waited for space; it was never reported durable.
     if (this.closing && shortageOf(error) !== undefined) return;
     this.failure = { error };
     this.onFailure(error);

@@ -16,14 +16,11 @@ export class RecordBuilder {
   readonly sequence: number;
   readonly firstIndex: LogIndex;
   readonly prevTerm: Term;
-  /** The log restarts with it: it is the first of a segment, and all before it is void. */
+  /** This record restarts the log: it begins a segment, and all earlier records are obsolete. */
   readonly beginsAnew: boolean;
-  /** The newest of the batches that are durable with it. */
+  /** The newest batch that becomes durable with this record. */
   lastBatchId = 0;
-  /**
-   * As of that batch: a later one may have been learned of entries that a later record brings in the place of
-   * others.
-   */
+  /** The commit index as of that batch. A newer one may refer to replacement entries in a later record. */
   commitIndex: LogIndex;
   private entryCount = 0;
 

@@ -1,5 +1,5 @@
 /**
- * What the log finds on the disk when it is opened, and how it puts the end of it in order.
+ * Reads the log from disk when it is opened, and repairs its end.
  *
  * Each record is written only after the one before it was durable, and a segment gets its name only after its
  * header and first record were. So a crash can leave exactly one thing behind: a last record, in the last
@@ -53,7 +53,7 @@ export interface RecoveredState {
   readonly nextSequence: number;
   /** Bytes of an unfinished last record that were cut off. */
   readonly tornBytes: number;
-  /** The file of the last segment ended before its end. */
+  /** The file of the last segment was truncated. */
   readonly isShort: boolean;
 }
 
@@ -312,8 +312,8 @@ class Recovery {
   }
 
   /**
-   * The server may have been killed between the first record of the last segment and the note of it in the
-   * one before.
+   * The server may have been killed after writing the last segment's first record, but before marking the
+   * previous segment as continued.
    */
   private async markSecondLast(): Promise<void> {
     const before = this.segments[this.segments.length - 2];

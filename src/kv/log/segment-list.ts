@@ -5,7 +5,7 @@ import { encodeHeader, type SegmentHeader, segmentName } from "./format.ts";
 /** One file of the log. */
 export interface Segment {
   readonly number: number;
-  /** Not the file's own: that is the one under which it was prepared. */
+  /** Differs from the open file's own, which dates from when it was the spare. */
   readonly name: string;
   readonly file: DiskFile;
   readonly header: SegmentHeader;
@@ -34,8 +34,7 @@ export function newSegment(file: DiskFile, header: SegmentHeader, usedBytes: num
 }
 
 /**
- * Notes in a segment that there is a next one, which is on the disk: were it lost, nobody would miss it
- * otherwise.
+ * Marks a segment as having a durable successor, whose loss would otherwise go unnoticed.
  * @param carryOut  does the write. Default: at once
  */
 export async function markFollowed(
@@ -98,8 +97,7 @@ export class SegmentList {
   }
 
   /**
-   * The last entry in front of the newest segments that together have at most `limitBytes`; of the current
-   * one at least.
+   * The last entry before the newest segments that fit `limitBytes`, which always include the current one.
    */
   lastIndexBeyond(limitBytes: number): LogIndex {
     let bytes = this.current.capacityBytes;

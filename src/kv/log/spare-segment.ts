@@ -1,7 +1,7 @@
 import type { Disk, DiskFile } from "../ports.ts";
 import { type Shortage, shortageOf } from "./errors.ts";
 
-/** The name under which the next segment lies until it is begun. */
+/** The file name of the next segment until it is used. */
 export const SPARE_NAME = "next.tmp";
 
 const ZEROS = new Uint8Array(1 << 20);
@@ -14,7 +14,7 @@ export async function writeZeros(file: DiskFile, from: number, to: number): Prom
 }
 
 export interface SpareSegmentEvents {
-  /** It became ready, or could not for lack of space or files; or a write had to wait, and was done. */
+  /** The spare became ready, or lacks space or file descriptors; or a write stalled, or then completed. */
   changed(): void;
   /** It could not be prepared for any other reason. */
   failed(error: unknown): void;
@@ -53,15 +53,15 @@ export class SpareSegment {
     return this.blocked ? "space" : this.lack;
   }
 
-  /** A write waits, for which there should have been room. */
+  /** A write is waiting for space although its blocks were preallocated. */
   get isBlocked(): boolean {
     return this.blocked;
   }
 
   /**
-   * Writes, and where there is no room, again when there may be some. Nothing was synced in between, so it is
-   * as if it had been written once.
-   * @throws what the disk says, also when the spare was closed meanwhile
+   * Writes, and if the disk is full, retries when there may be space. No sync happens in between, so this is
+   * equivalent to a single write.
+   * @throws the disk's error, also when the spare was closed meanwhile
    */
   async writeWhenPossible(write: () => Promise<void>): Promise<void> {
     for (;;) {
@@ -80,7 +80,7 @@ export class SpareSegment {
     this.setBlocked(false);
   }
 
-  /** Begins to prepare one in the background, unless there is one or it is under way. */
+  /** Starts preparing a spare in the background, unless one is ready or being prepared. */
   prepare(): void {
     this.tryAgain?.();
     if (this.file !== undefined || this.preparing !== undefined || this.closed) return;
@@ -112,7 +112,7 @@ export class SpareSegment {
     this.wake();
     this.tryAgain?.();
     await this.preparing;
-    // Taken before it is closed: while a log ends, a disk that has just become full closes its spare as well.
+    // Take the file before closing it: during shutdown, a full disk may close the spare concurrently.
     const { file } = this;
     this.file = undefined;
     await file?.close();

@@ -31,11 +31,11 @@ export interface HashedRevision {
   readonly hash: StoreHash;
 }
 
-/** What a checkpoint is of. */
+/** The state that a checkpoint captures. */
 export interface StorePoint extends HashedRevision {
   /** The oldest revision that can be read. */
   readonly compacted: number;
-  /** What all records take. */
+  /** The total size of all records. */
   readonly recordBytes: number;
   /** Of the records that no checkpoint has yet. */
   readonly recentXor: number;
@@ -76,7 +76,7 @@ export class CheckpointWriter {
     this.savedSessions = sessionSum;
   }
 
-  /** How often something else than a checkpoint was written: records came from elsewhere, or went. */
+  /** Counts writes other than checkpoints: records received or removed. */
   get otherWrites(): number {
     return this.others;
   }
@@ -128,12 +128,12 @@ export class CheckpointWriter {
     }
   }
 
-  /** What the last durable checkpoint holds besides its records, all of one and the same. */
+  /** The last durable checkpoint's data other than records, read consistently. */
   read(): Promise<CheckpointContent | undefined> {
     return this.exclusively(() => this.records.checkpoint());
   }
 
-  /** Puts records of a snapshot to the disk, but for those that a checkpoint of this server has by now. */
+  /** Writes snapshot records to disk, except those that a local checkpoint already has. */
   stage(items: readonly Uint8Array[]): Promise<void> {
     this.others += 1;
     return this.exclusively(async () => {
@@ -174,8 +174,7 @@ export class CheckpointWriter {
   }
 
   /**
-   * What was staged counts from now on, with exactly these sessions. It is durable when this resolves, as a
-   * whole or not at all.
+   * Commits the staged records atomically, with exactly these sessions; durable when it resolves.
    *
    * @param history  what is missing in it
    * @param pause  lets other things happen
@@ -234,7 +233,7 @@ export class CheckpointWriter {
     return sealed;
   }
 
-  /** All of `sessions`, and that all others on the disk are gone. */
+  /** The changes that store `sessions` and delete all other sessions on disk. */
   private async changesTo(
     sessions: ReadonlyMap<string, Uint8Array>,
     pause: () => Promise<void>,

@@ -30,8 +30,8 @@ export class StoreTooLargeError extends Error {
 }
 
 /**
- * What another server sends as its snapshot is not what it says: damaged on the way or there, or of another
- * history than this server's. Nothing of it counts.
+ * A received snapshot is invalid: damaged in transit or at its source, or from a different history. None of
+ * it takes effect.
  */
 export class SnapshotError extends Error {
   override readonly name: string = "SnapshotError";

@@ -13,11 +13,10 @@ const SLICE_RECORDS = 1000;
 const SLICE_BYTES = 1 << 20;
 
 /**
- * A snapshot of another server on its way into the store (`idl/store.x`). Its records go to the disk as they
- * come, after those that count, and stay there when the transfer is interrupted: also after a restart it
- * goes on where it was, and with any other server, since all have the same records. Nothing of it counts
- * before `switchTo`, and that is not to be called before the hash of all records, and the sum of all
- * sessions, are those that the other server has.
+ * A snapshot being received from another server (`idl/store.x`). Its records are staged on disk after the
+ * committed ones, and survive interruptions and restarts. The transfer can resume from any server, since all
+ * have the same records. Nothing takes effect before `switchTo`, which may be called only once the record
+ * hash and the session sum match the sender's.
  */
 export class IncomingSnapshot {
   private readonly records: RecordStore;
@@ -53,16 +52,16 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Goes on with another snapshot, in which this is missing.
-   * @returns false when what has come is of no use for it
+   * Continues with another snapshot, given what compaction has removed from that one.
+   * @returns false when the records received so far cannot be reused
    */
   goOnWith(other: MissingHistory): boolean {
     const { gapsUntil, compacted } = other;
     const { missing, chain } = this;
     const hasDeletions = knowsDeletions(missing, chain.revision, other);
     const hasRecords = gapsUntil === missing.gapsUntil || !(chain.isInGaps || gapsUntil > chain.revision);
-    // What a transaction comes to can depend on how far history was compacted, so that must be as of the end
-    // of the snapshot.
+    // A transaction's outcome can depend on how far history was compacted, so that must be as of the end of
+    // the snapshot.
     const isEarlier = compacted < this.compacted;
     if (!hasDeletions || !hasRecords || isEarlier) return false;
     this.compacted = compacted;
@@ -79,11 +78,9 @@ export class IncomingSnapshot {
     return this.checkpoints.saved.revision > this.chain.revision;
   }
 
-  /**
-   * Counts in some of the records that an earlier try has left. Returns false when there are no more of use.
-   */
+  /** Adopts some records left by an earlier attempt. Returns false when no usable ones remain. */
   takeLeftovers(lastRevision: number): boolean {
-    // Among those nobody knows whether all have come.
+    // Where gaps are allowed, leftovers cannot be checked for completeness.
     if (!this.trustsLeftovers || this.chain.isInGaps) return false;
     const before = this.chain.revision;
     const last = Math.min(lastRevision, before + SLICE_RECORDS);
@@ -99,7 +96,7 @@ export class IncomingSnapshot {
 
   /**
    * The next records. They are on disk when it resolves.
-   * @throws SnapshotError when they are others, or damaged
+   * @throws SnapshotError when they are not the expected ones, or damaged
    * @throws CheckpointError when they cannot be written; they are to come again then
    */
   async addRecords(items: readonly Uint8Array[]): Promise<void> {
@@ -112,8 +109,7 @@ export class IncomingSnapshot {
       if (!chain.add(revisionOf(item), checksumOf(item)))
         throw new SnapshotError(`the record of revision ${expected} is that of ${revisionOf(item)}`);
     }
-    // Between records with gaps others would count that an earlier try has left, even of a history that was
-    // lost.
+    // Otherwise leftovers of an earlier attempt, even from a lost history, would fill the gaps.
     if (this.chain.isInGaps && !this.hasRoomForGaps) await this.checkpoints.unstage();
     this.hasRoomForGaps = true;
     await this.checkpoints.stage(items);
@@ -171,8 +167,8 @@ export class IncomingSnapshot {
   }
 
   /**
-   * The store is that of the snapshot from now on, which must be verified: durable when it resolves, as a
-   * whole or not at all. The records in memory are to follow, see `MvccStore.catchUp`.
+   * Switches the store atomically to the snapshot, which must be verified; durable when it resolves. The
+   * records in memory are to follow, see `MvccStore.catchUp`.
    * @throws CheckpointError (the promise)
    */
   switchTo(position: CheckpointPosition, origin: StoreOrigin, pause: () => Promise<void>): Promise<void> {

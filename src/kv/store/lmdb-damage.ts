@@ -1,9 +1,6 @@
 import { StoreDamagedError } from "./errors.ts";
 
-/**
- * Errors by which LMDB says that its file is not what it wrote, or shows it by stumbling (lmdb.h, "Return
- * Codes").
- */
+/** LMDB errors that indicate a damaged file, directly or indirectly (lmdb.h, "Return Codes"). */
 const DAMAGE_CODES: ReadonlySet<unknown> = new Set([
   -30797, // MDB_PAGE_NOTFOUND
   -30796, // MDB_CORRUPTED

@@ -31,10 +31,10 @@ interface MetaPage {
 }
 
 /**
- * LMDB takes its file at its word, and the process with it where a number in it leads nowhere. So all pages
- * that it could come to are looked at before it is opened; a gigabyte takes about two seconds.
+ * LMDB trusts its file, and crashes the process on a bad reference. So all reachable pages are checked before
+ * the file is opened; a gigabyte takes about two seconds.
  *
- * @throws StoreDamagedError; a file that is not there, or empty, is none of its business
+ * @throws StoreDamagedError; a missing or empty file is not an error
  */
 export async function requireLmdbFile(path: string): Promise<void> {
   const file = await openIfThere(path);
@@ -85,7 +85,7 @@ class LmdbFile {
     const second = await this.readMeta(first.pageBytes);
     if (first.pageBytes !== second.pageBytes || first.flags !== second.flags)
       throw this.damaged(second.at, "contradicts the first one");
-    // Of the other one the pages may have been used again.
+    // The pages of the older meta page may have been reused.
     const { at, trees, pageBytes, transaction } = second.transaction > first.transaction ? second : first;
     const pages = new LmdbTrees({ pageBytes, sizeBytes: this.sizeBytes, transaction }, (target, at) =>
       readSync(this.file.fd, target, 0, target.length, at),
@@ -113,7 +113,7 @@ class LmdbFile {
     return { ...read, transaction: meta.u64(128) };
   }
 
-  /** What a meta page says of pages can be true of this file. */
+  /** Checks that a meta page's page numbers are plausible for this file. */
   private requirePages({ at, pageBytes, trees, lastPage }: Omit<MetaPage, "transaction">): void {
     const pages = Math.ceil(this.sizeBytes / pageBytes);
     if (lastPage >= pages + UNWRITTEN_PAGES_MAX)

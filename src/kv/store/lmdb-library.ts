@@ -3,7 +3,7 @@ import { KvServerError } from "../errors.ts";
 export type LmdbLibrary = typeof import("lmdb");
 
 /**
- * LMDB is machine code: where there is none for this machine, only the store does without, and says so.
+ * Loads LMDB's native code. If there is no build for this machine, only the store fails, with an explanation.
  * @throws KvServerError `INTERNAL` (the promise)
  */
 export async function loadLmdb(

@@ -31,7 +31,7 @@ const LOOSE_MIN_BYTES = 64 << 20;
 /** How much room is left for others on the disk while there are two files. */
 const COPY_SPARE_BYTES = 512 << 20;
 
-/** LMDB passes on the errno of the system: these say that there is no room, or no file more, for now. */
+/** LMDB passes on the errno of the system: these mean a temporary lack of space or file descriptors. */
 const { ENOSPC, EDQUOT, EMFILE, ENFILE } = constants.errno;
 const PASSING: ReadonlySet<unknown> = new Set([ENOSPC, EDQUOT, EMFILE, ENFILE]);
 
@@ -163,7 +163,7 @@ export class LmdbRecordStore implements RecordStore {
   async commit(writes: CheckpointWrites): Promise<void> {
     let sessionBytes = 0;
     for (const state of writes.sessions.values()) sessionBytes += state?.length ?? 0;
-    // What only removes needs less than it gives.
+    // A commit that only removes records frees more space than it needs.
     if (writes.removed === undefined) await this.requireRoomFor(writes.recordBytes + 2 * sessionBytes);
     try {
       if (this.hasStagedSessions()) await this.applyStagedSessions();
@@ -233,7 +233,7 @@ export class LmdbRecordStore implements RecordStore {
     });
     this.requireHeld();
     const before = this.file;
-    // The system gives back the room of a large file when nobody has it open any more: not on this thread.
+    // The system frees a large file's space on the last close; keep that off this thread.
     const last = await openFile(this.path, "r");
     try {
       await rename(copy.path, this.path);
@@ -378,7 +378,7 @@ async function syncDirectoryOf(path: string): Promise<void> {
   await directory.sync().finally(() => directory.close());
 }
 
-/** How much the file system has room for on which a file lies. */
+/** The free space of the file system that holds a file. */
 export async function freeBytesAt(path: string): Promise<number> {
   const { bavail, bsize } = await statfs(dirname(path));
   return bavail * bsize;

@@ -19,7 +19,7 @@ export class StoreFormatError extends Error {
   override readonly name: string = "StoreFormatError";
 }
 
-/** As long as nothing was compacted, the item is as release 0.1.0 wrote it, and that can go on with it. */
+/** Until the first compaction the item keeps the format of release 0.1.0, which can still read it. */
 export const metaItemCodec: Codec<MetaItem> = {
   encode(writer, { history, ...about }) {
     const isWhole = history.compacted === 0 && history.gapsUntil === 0;

@@ -30,7 +30,7 @@ import { SpanChanges } from "./span-changes.ts";
 import type { StoreHash } from "./store-hash.ts";
 import { StoreUpkeep } from "./store-upkeep.ts";
 
-/** Of a snapshot no more is taken in at a time: some milliseconds. */
+/** The most of a snapshot to load in one step, which takes a few milliseconds. */
 const CATCH_UP_RECORDS = 1000;
 
 export class MvccStore {
@@ -42,7 +42,7 @@ export class MvccStore {
   readonly imageRevision: number;
   /** Its sessions; to be taken over once and then forgotten. */
   readonly recoveredSessions: RecoveredStore["sessions"];
-  /** What gives room back. */
+  /** Reclaims space. */
   readonly upkeep: StoreUpkeep;
   /** Reads by level, backwards or without values. */
   readonly lists: KeyLists;
@@ -58,7 +58,7 @@ export class MvccStore {
   private compacted: number;
   private recent: RecentRecords;
   private currentRevision: number;
-  /** What all records take that are there. */
+  /** The total size of all existing records. */
   private recordsBytes: number;
   /** Of the last checkpoint that did not come as a snapshot: what the records take up to there was counted. */
   private ownRevision: number;
@@ -124,12 +124,12 @@ export class MvccStore {
     return this.index.liveCount;
   }
 
-  /** All that there ever were, as far as anything is left of them. */
+  /** All keys in the index, including deleted ones that are not purged yet. */
   get keysEver(): number {
     return this.index.size;
   }
 
-  /** What the keys that exist take on the disk with their values: the same on every server. */
+  /** The disk size of existing keys and their values: the same on every server. */
   get liveBytes(): number {
     return this.index.liveBytes;
   }
@@ -191,7 +191,7 @@ export class MvccStore {
 
   /** Makes all these changes at once, as one revision. They are of different keys, and delete only keys that exist. */
   changeTogether(changes: readonly KeyChange[]): void {
-    // To that nobody notices anything. But release 0.1.0, which does not know such records, does not open a store that was compacted.
+    // Invisible to clients, but release 0.1.0, which cannot read such records, refuses a compacted store.
     if (changes.length > 1) this.compacted = Math.max(1, this.compacted);
     const last = changes.length - 1;
     changes.forEach(({ at, value }, before) => {
@@ -246,12 +246,12 @@ export class MvccStore {
     return this.following !== null && (this.following.isInGaps || this.currentRevision < this.compacted);
   }
 
-  /** From now on the store is not read as of older revisions than this one, which must have been. */
+  /** Makes revisions before this one unreadable. The store must have reached it. */
   compact(revision: number): void {
     if (revision > this.compacted) this.compacted = Math.max(1, this.changes.lastUpTo(revision));
   }
 
-  /** All that nobody can read any more is off the disk. */
+  /** All compacted history has been removed from disk. */
   get isClean(): boolean {
     return this.checkpoints.history.cleaned >= this.compacted;
   }
@@ -314,8 +314,8 @@ export class MvccStore {
   }
 
   /**
-   * What is on the disk becomes a snapshot that was received and verified: durable when it resolves, as a whole or not
-   * at all. In memory the store stays where it was, and must not be changed, until `catchUp` has come to its end.
+   * Installs a verified snapshot on disk, atomically; durable when it resolves. In memory the store stays
+   * where it was, and must not be changed, until `catchUp` has come to its end.
    *
    * @param pause  lets other things happen
    * @throws CheckpointError (the promise)
@@ -332,7 +332,7 @@ export class MvccStore {
     this.recent = new RecentRecords(saved.revision + 1);
     this.following = new RecordChain(history, this.currentRevision, this.rollingHash);
     this.compacted = history.compacted;
-    // Of what was in memory alone, some may be missing in the snapshot.
+    // The snapshot may lack some records that were only in memory.
     this.recordsBytes = history.recordBytes;
     this.nextCounted = this.ownRevision + 1;
   }

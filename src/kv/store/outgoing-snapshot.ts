@@ -7,7 +7,7 @@ import { CHECKSUM_BYTES, checksumOf } from "./record-codec.ts";
 import type { CheckpointContent, RecordStore } from "./record-store.ts";
 import { META_ITEM, unsealOrDamaged } from "./recover-store.ts";
 
-/** How far a snapshot goes, and what it must come to. */
+/** The extent of a snapshot, and the values to verify it against. */
 export type SnapshotPosition = Pick<
   StoreMeta,
   "appliedIndex" | "appliedTerm" | "revision" | "logTimeMs" | "storeHash" | "sessionsSum"
@@ -21,15 +21,15 @@ export type SnapshotPosition = Pick<
  * and its sessions. Records never change, so they are read when they are asked for; the sessions, which do,
  * are kept.
  *
- * Everything goes as it lies in the store, checksums included, and is checked before it goes: what is damaged
- * here is for this server to find.
+ * Items are sent as stored, with their checksums, and are checked first so that this server detects its own
+ * damage.
  */
 export class OutgoingSnapshot {
   readonly position: SnapshotPosition;
   /** It came from another server itself, which was in this term; 0: it did not. */
   readonly originTerm: number;
   readonly missing: MissingHistory;
-  /** Records are missing, and others of the same keys that should be are still there. */
+  /** Compaction has removed some records, but not yet all obsolete records of the same keys. */
   readonly isBeingCleaned: boolean;
   private readonly records: RecordStore;
   private readonly sessions: readonly Uint8Array[];

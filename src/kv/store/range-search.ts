@@ -11,9 +11,9 @@ export interface SearchedRange {
 }
 
 /**
- * Finds the pairs of a range. As of now that costs what it finds. As of an old revision it may have to look
- * at any number of keys that did not exist then, and so it can be done in steps, with other things in
- * between: what existed at a revision never changes.
+ * Finds the pairs of a range. At the current revision the cost is proportional to the result. As of an old
+ * revision it may have to look at any number of keys that did not exist then, and so it can be done in steps,
+ * with other things in between: what existed at a revision never changes.
  */
 export class RangeSearch {
   readonly revision: number;

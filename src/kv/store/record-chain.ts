@@ -2,12 +2,11 @@ import type { StoreHistory } from "../gen/store.ts";
 import { StoreHash } from "./store-hash.ts";
 
 /**
- * Up to where records may be missing since history was compacted, and the hash of all that there ever were up
- * to there.
+ * The revision up to which compaction may have removed records, and the hash of the full history up to there.
  */
 export type Gaps = Pick<StoreHistory, "gapsUntil" | "hashLow" | "hashHigh">;
 
-/** What there is not in a store, or a snapshot of it, since history was compacted. */
+/** What compaction has removed from a store or its snapshot. */
 export type MissingHistory = Gaps &
   Pick<StoreHistory, "compacted" | "purgedUntil"> & {
     /** Up to here nothing is left to be removed. Default: nobody knows. */

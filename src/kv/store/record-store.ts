@@ -26,7 +26,7 @@ export interface CheckpointContent {
   readonly sessions: readonly Uint8Array[];
 }
 
-/** A second file, into which what is needed of the first one is copied, to take its place. */
+/** A second file that receives the live data of the first, and then replaces it. */
 export interface RecordCopy {
   /** @throws CheckpointError (the promise) */
   add(records: readonly StagedRecord[]): Promise<void>;
@@ -41,8 +41,8 @@ export interface RecordCopy {
 /**
  * The durable half of the store: records by revision, sessions by id, and one meta item, all opaque bytes.
  *
- * A checkpoint takes effect as a whole or not at all, whenever the process ends or the power fails. Checksums
- * are the caller's, and so it is that of `commit`, `stage` and `checkpoint` one is called at a time.
+ * A checkpoint takes effect as a whole or not at all, whenever the process ends or the power fails. The
+ * caller handles checksums, and must not overlap calls of `commit`, `stage` and `checkpoint`.
  */
 export interface RecordStore {
   /** The file, for messages to people. */
@@ -79,7 +79,7 @@ export interface RecordStore {
    * @throws CheckpointError (the promise)
    */
   unstage(revision: number): Promise<void>;
-  /** Most of the room that it takes is free. */
+  /** Most of the file is free space. */
   readonly isLoose: boolean;
   /** @throws CheckpointError `ENOSPC` (the promise) when there is no room for two */
   beginCopy(): Promise<RecordCopy>;

@@ -54,9 +54,9 @@ export interface RecoveryOptions {
   readonly indexLimitBytes?: number | undefined;
   /** See `KeyIndex`. */
   readonly hashKey?: HashKey | undefined;
-  /** Fewer deleted keys are not worth to be looked for. Default: what is worth it. */
+  /** Fewer deleted keys are not looked for. Default: the fewest that are worth a pass. */
   readonly purgedMin?: number | undefined;
-  /** The index as it was once. Default: it is made from all records. */
+  /** A saved image of the index. Default: the index is rebuilt from all records. */
   readonly image?: KeyImage | undefined;
 }
 
@@ -68,8 +68,8 @@ interface Indexed {
 }
 
 /**
- * Rebuilds the key index from all records, and checks each of them and their hash. With an image of the index
- * that holds for those records that came later.
+ * Rebuilds the key index from all records, and checks each of them and their hash. With an image of the
+ * index, this applies only to later records.
  *
  * @throws StoreDamagedError, StoreTooLargeError
  */
@@ -107,8 +107,8 @@ function indexFrom(
   limitBytes: number,
 ): Indexed | undefined {
   if (image === undefined || image.until > meta.revision) return undefined;
-  // Of a snapshot that has just come nobody has counted what its records take. And keys may have been deleted
-  // of which nothing is left.
+  // The size of a newly installed snapshot's records has not been counted, and keys may have been deleted
+  // without trace.
   if (meta.origin !== null || image.revision < meta.history.purgedUntil) return undefined;
   const { index, revision, recordBytes } = image;
   const chain = new RecordChain(meta.history, revision, StoreHash.of(image));

@@ -24,7 +24,7 @@ export class StoreHash {
     return hash;
   }
 
-  /** All of it, to go on from later. */
+  /** The full state, to resume from later. */
   get state(): HashState {
     return { hashLow: this.low >>> 0, hashHigh: this.high >>> 0 };
   }
@@ -36,7 +36,7 @@ export class StoreHash {
     this.high = high ^ (high >>> 13);
   }
 
-  /** The same hash, to be gone on with by itself. */
+  /** An independent copy. */
   copy(): StoreHash {
     const copy = new StoreHash();
     copy.low = this.low;
