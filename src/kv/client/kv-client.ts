@@ -129,6 +129,8 @@ export class KvClient {
    * @throws TypeError when `servers` is not an array of strings
    */
   constructor(options: KvClientOptions) {
+    if (typeof options !== "object" || options === null || Array.isArray(options))
+      throw new TypeError('options: expected an object, such as { servers: ["localhost:9001"] }');
     const { servers, transport = tcpTransport, world = realWorld(transport) } = options;
     this.timeoutMs = checkedTimeout(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
     this.tryTimeoutMs = checkedTimeout(options.tryTimeoutMs ?? DEFAULT_TRY_TIMEOUT_MS);

@@ -75,6 +75,11 @@ test("servers that are no array of strings are refused by what they are", () => 
   assert.is(messageOf([9001]), 'TypeError: servers: a number is not a string, such as "localhost:9001"');
 });
 
+test("options that are missing or not an object are refused with an example", () => {
+  for (const options of [undefined, null, "localhost:9001", ["localhost:9001"]])
+    assert.throws(() => new KvClient(options as never), /^options: expected an object, such as \{ servers:/);
+});
+
 test("get reads an older revision, or this one server alone", async () => {
   const { kv } = clusterWithClient();
   await kv.put("k", "one");
