@@ -168,17 +168,17 @@ const REFUSALS: readonly (readonly [string, readonly string[], string])[] = [
   [
     "all addresses of the machine, without a word on how it is protected",
     [...VALID, "--host=0.0.0.0"],
-    "--host=0.0.0.0 can be reached from outside, and nothing is encrypted or authenticated: give it certificates with --certs (kv_client cert makes them), or add --insecure if that is meant; and --host=0.0.0.0 is no address to be reached at; add --advertise=<host:port>",
+    "--host=0.0.0.0 can be reached from outside, and nothing is encrypted or authenticated: give it certificates with --certs (kv_client cert makes them), or add --insecure if that is meant; and --host=0.0.0.0 is not an address that others can connect to; add --advertise=<host:port>",
   ],
   [
     "all addresses of the machine",
     [...VALID, "--host=0.0.0.0", "--insecure"],
-    "--host=0.0.0.0 is no address to be reached at; add --advertise=<host:port>",
+    "--host=0.0.0.0 is not an address that others can connect to; add --advertise=<host:port>",
   ],
   [
     "all IPv6 addresses of the machine",
     [...VALID, "--host=::", "--insecure"],
-    "--host=:: is no address to be reached at; add --advertise=<host:port>",
+    "--host=:: is not an address that others can connect to; add --advertise=<host:port>",
   ],
   [
     "an address to advertise without a port",

@@ -183,7 +183,7 @@ test("RFC 9289 §5.1.1: bytes in plaintext behind STARTTLS end the connection, b
   for (const mode of ["require", "try"] as const)
     for (const extra of [record(echoReply(1, A)), bytes("80"), words(0)]) {
       const error = await refusedWith((xid) => concat(record(startTlsReply(xid)), extra), { mode });
-      assert.match(error.message, /more came in plaintext than the answer/);
+      assert.match(error.message, /extra plaintext followed the answer/);
     }
 });
 
@@ -307,7 +307,7 @@ test("RFC 9289 §6.1.1: what is not TLS in answer to the ClientHello ends in TLS
         const error = await failureOfClass(RpcTransportError, call);
         assert.is(error.code, "TLS_FAILED");
         assert.is(error.sent, false);
-        assert.match(error.message, /what came is not TLS/);
+        assert.match(error.message, /the received data is not TLS/);
         await peer.untilClosed();
         assert.is(scripted.raw.peers.length, 1);
       },

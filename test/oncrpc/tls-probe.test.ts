@@ -67,7 +67,7 @@ async function isDropped(data: Uint8Array, replies: number = 0): Promise<void> {
       assert.is(peer.chunks, replies);
       assert.equal(seen.xids, []);
       await until(() => echo.failures.length === 1, "the failure is told");
-      assert.match(echo.failures[0]!, /plaintext behind the AUTH_TLS probe/);
+      assert.match(echo.failures[0]!, /plaintext after the AUTH_TLS probe/);
       assert.is(echo.server.stats.tlsHandshakesFailed, 1);
     },
     {},
@@ -301,7 +301,7 @@ testThatNeeds(
         await peer.untilClosed();
         assert.equal(peer.messages.map(xidOf), [1]);
         assert.equal(seen.xids, [1]);
-        assert.match(echo.failures[0]!, /plaintext behind the AUTH_TLS probe/);
+        assert.match(echo.failures[0]!, /plaintext after the AUTH_TLS probe/);
       },
       {},
       { services: [echoService(seen.handler)] },

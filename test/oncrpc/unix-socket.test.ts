@@ -101,7 +101,7 @@ test("a file that is no socket is not touched", () =>
   withSocket(async (path, listen) => {
     writeFileSync(path, "precious");
     const error = await failureOfClass(RpcTransportError, listen());
-    assert.is(error.message, `cannot listen on ${path}: a file is there that is no socket`);
+    assert.is(error.message, `cannot listen on ${path}: the file exists and is not a socket`);
     assert.is(readFileSync(path, "utf8"), "precious");
   }));
 

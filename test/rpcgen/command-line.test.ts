@@ -198,7 +198,7 @@ test("--strict takes what the RFCs have, and nothing else", async () => {
   assert.is((await rpcgen(["-", "--strict"], "const A = 1;")).status, 0);
   const { status, error } = await rpcgen(["-", "--strict"], "struct s { u_int a; };");
   assert.is(status, 1);
-  assert.match(error, '<stdin>:1:12: "u_int" is no type of RFC 4506 §6.3: write "unsigned int"');
+  assert.match(error, '<stdin>:1:12: "u_int" is not a type of RFC 4506 §6.3: write "unsigned int"');
 });
 
 test("--import says which module has what", () =>

@@ -284,7 +284,7 @@ test("namespaces stand 16 deep at most, and names have 16 qualifiers at most", (
   const nested = (depth: number): string =>
     `${"namespace n { ".repeat(depth)}const A = 1;${" }".repeat(depth)}`;
   assert.is(errorsOf(nested(16)), "");
-  assert.match(errorsOf(nested(17)), "test.x:1:225: at most 16 namespaces may stand one inside the other\n");
+  assert.match(errorsOf(nested(17)), "test.x:1:225: at most 16 namespaces may be nested\n");
   assert.match(errorsOf(`typedef ${"n::".repeat(17)}a b;`), "test.x:1:9: a name has at most 16 qualifiers\n");
 });
 

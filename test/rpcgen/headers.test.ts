@@ -67,7 +67,7 @@ test("a struct may be asked for where there is a union, since rpcgen makes one o
 test("a case may be a member of another enum, which counts as its value", () => {
   const text = "enum a { A = 1 };\nenum b { B = 1 };\nunion u switch (b k) { case A: int v; };";
   assert.match(codeOf(text), "readonly k: typeof B.B;");
-  assert.match(errorsOf(text, { strict: true }), '"A" is no value of enum b');
+  assert.match(errorsOf(text, { strict: true }), '"A" is not a value of enum b');
 });
 
 test("the same typedef or constant may be there twice, as in C; another one of its name may not", () => {

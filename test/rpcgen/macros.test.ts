@@ -236,7 +236,7 @@ test("#define: parameters are names, each once; # and ## have something beside t
 
 test("macros that make more and more of their arguments come to an end", () => {
   const tooMuch = (text: string): void =>
-    assert.match(errorsOf(text), "macros stand for too much, up to this one");
+    assert.match(errorsOf(text), "macro expansion exceeds its size limit here");
   const nested = (count: number): string => `${"F(".repeat(count)}x${")".repeat(count)}`;
   tooMuch(`#define F(x) x x\n${nested(100)}`);
   tooMuch(`#define F(x) x\n${nested(100_000)}`);

@@ -542,13 +542,13 @@ test("macros that stand for more and more come to an end", () => {
   const doubled = Array.from({ length: 60 }, (_, n) => `#define A${n} A${n + 1} A${n + 1}`).join("\n");
   const report = (last: string): string => errorsOf(`${doubled}\n#define A60 ${last}\nconst X = 1; A0\nA0`);
   const expected =
-    "test.x:62:14: macros stand for too much, up to this one\nconst X = 1; A0\n             ^^";
+    "test.x:62:14: macro expansion exceeds its size limit here\nconst X = 1; A0\n             ^^";
   assert.is(report(""), expected);
   assert.is(report("x"), expected);
   const inside = errorsOf(`${doubled}\n#define A60\nstruct s { foo a[A0]; };`);
   assert.is(
     inside,
-    "test.x:62:18: macros stand for too much, up to this one\nstruct s { foo a[A0]; };\n                 ^^",
+    "test.x:62:18: macro expansion exceeds its size limit here\nstruct s { foo a[A0]; };\n                 ^^",
   );
 });
 

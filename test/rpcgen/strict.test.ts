@@ -204,67 +204,67 @@ test("RFC 4506 §6.3 type-specifier: the types of C have other names there", () 
       program P { version V { u_long F(short) = 1; } = 1; } = 1;
     `),
     lines`
-      test.x:2:5: "unsigned" is no type of RFC 4506 §6.3: write "unsigned int"
+      test.x:2:5: "unsigned" is not a type of RFC 4506 §6.3: write "unsigned int"
           unsigned a; hyper int b; unsigned hyper int c;
           ^^^^^^^^
 
-      test.x:2:17: "hyper int" is no type of RFC 4506 §6.3: write "hyper"
+      test.x:2:17: "hyper int" is not a type of RFC 4506 §6.3: write "hyper"
           unsigned a; hyper int b; unsigned hyper int c;
                       ^^^^^^^^^
 
-      test.x:2:30: "unsigned hyper int" is no type of RFC 4506 §6.3: write "unsigned hyper"
+      test.x:2:30: "unsigned hyper int" is not a type of RFC 4506 §6.3: write "unsigned hyper"
           unsigned a; hyper int b; unsigned hyper int c;
                                    ^^^^^^^^^^^^^^^^^^
 
-      test.x:3:5: "unsigned long" is no type of RFC 4506 §6.3: write "unsigned int"
+      test.x:3:5: "unsigned long" is not a type of RFC 4506 §6.3: write "unsigned int"
           unsigned long d; long int e; long long f; unsigned char g; short int h;
           ^^^^^^^^^^^^^
 
-      test.x:3:22: "long int" is no type of RFC 4506 §6.3: write "int"
+      test.x:3:22: "long int" is not a type of RFC 4506 §6.3: write "int"
           unsigned long d; long int e; long long f; unsigned char g; short int h;
                            ^^^^^^^^
 
-      test.x:3:34: "long long" is no type of RFC 4506 §6.3: write "hyper"
+      test.x:3:34: "long long" is not a type of RFC 4506 §6.3: write "hyper"
           unsigned long d; long int e; long long f; unsigned char g; short int h;
                                        ^^^^^^^^^
 
-      test.x:3:47: "unsigned char" is no type of RFC 4506 §6.3: write "unsigned int"
+      test.x:3:47: "unsigned char" is not a type of RFC 4506 §6.3: write "unsigned int"
           unsigned long d; long int e; long long f; unsigned char g; short int h;
                                                     ^^^^^^^^^^^^^
 
-      test.x:3:64: "short int" is no type of RFC 4506 §6.3: write "int"
+      test.x:3:64: "short int" is not a type of RFC 4506 §6.3: write "int"
           unsigned long d; long int e; long long f; unsigned char g; short int h;
                                                                      ^^^^^^^^^
 
-      test.x:4:5: "char" is no type of RFC 4506 §6.3: write "int"
+      test.x:4:5: "char" is not a type of RFC 4506 §6.3: write "int"
           char i; long j; u_int k; uint64_t l; bool_t m;
           ^^^^
 
-      test.x:4:13: "long" is no type of RFC 4506 §6.3: write "int"
+      test.x:4:13: "long" is not a type of RFC 4506 §6.3: write "int"
           char i; long j; u_int k; uint64_t l; bool_t m;
                   ^^^^
 
-      test.x:4:21: "u_int" is no type of RFC 4506 §6.3: write "unsigned int"
+      test.x:4:21: "u_int" is not a type of RFC 4506 §6.3: write "unsigned int"
           char i; long j; u_int k; uint64_t l; bool_t m;
                           ^^^^^
 
-      test.x:4:30: "uint64_t" is no type of RFC 4506 §6.3: write "unsigned hyper"
+      test.x:4:30: "uint64_t" is not a type of RFC 4506 §6.3: write "unsigned hyper"
           char i; long j; u_int k; uint64_t l; bool_t m;
                                    ^^^^^^^^
 
-      test.x:4:42: "bool_t" is no type of RFC 4506 §6.3: write "bool"
+      test.x:4:42: "bool_t" is not a type of RFC 4506 §6.3: write "bool"
           char i; long j; u_int k; uint64_t l; bool_t m;
                                                ^^^^^^
 
-      test.x:6:17: "u_char" is no type of RFC 4506 §6.3: write "unsigned int"
+      test.x:6:17: "u_char" is not a type of RFC 4506 §6.3: write "unsigned int"
       union u switch (u_char n) { case 1: void; };
                       ^^^^^^
 
-      test.x:7:25: "u_long" is no type of RFC 4506 §6.3: write "unsigned int"
+      test.x:7:25: "u_long" is not a type of RFC 4506 §6.3: write "unsigned int"
       program P { version V { u_long F(short) = 1; } = 1; } = 1;
                               ^^^^^^
 
-      test.x:7:34: "short" is no type of RFC 4506 §6.3: write "int"
+      test.x:7:34: "short" is not a type of RFC 4506 §6.3: write "int"
       program P { version V { u_long F(short) = 1; } = 1; } = 1;
                                        ^^^^^
     `,
@@ -339,19 +339,19 @@ test("RFC 4506 §6.3: programs, versions and procedures are no constants", () =>
       const F_ = 4;
     `),
     lines`
-      test.x:1:58: the number of a procedure is no name (RFC 5531 §12.2): write 4
+      test.x:1:58: the number of a procedure cannot be a name (RFC 5531 §12.2): write 4
       program P { version V { void F(void) = 1; void G(void) = F_; } = 2; } = 3;
                                                                ^^
 
-      test.x:2:11: a program, version or procedure is no constant (RFC 4506 §6.3): write 1
+      test.x:2:11: a program, version or procedure is not a constant (RFC 4506 §6.3): write 1
       const A = F;
                 ^
 
-      test.x:3:18: a program, version or procedure is no constant (RFC 4506 §6.3): write 2
+      test.x:3:18: a program, version or procedure is not a constant (RFC 4506 §6.3): write 2
       struct s { int a<V>; };
                        ^
 
-      test.x:4:14: a program, version or procedure is no constant (RFC 4506 §6.3): write 3
+      test.x:4:14: a program, version or procedure is not a constant (RFC 4506 §6.3): write 3
       enum e { B = P };
                    ^
     `,
@@ -427,11 +427,11 @@ test("RFC 4506 §6.3: there are no characters and no namespaces", () => {
       namespace n::m {
       ^^^^^^^^^^^^^^^^
 
-      test.x:5:17: "::" is in no name (RFC 4506 §6.2): write "e"
+      test.x:5:17: "::" is not allowed in a name (RFC 4506 §6.2): write "e"
       union v switch (n::m::e k) { case ::n::m::A: void; };
                       ^^^^^^^
 
-      test.x:5:35: "::" is in no name (RFC 4506 §6.2): write "A"
+      test.x:5:35: "::" is not allowed in a name (RFC 4506 §6.2): write "A"
       union v switch (n::m::e k) { case ::n::m::A: void; };
                                         ^^^^^^^^^
     `,
@@ -455,7 +455,7 @@ test("RFC 5531 §12.2: numbers in digits, arguments and results that are types, 
               void F() = N;
                      ^
 
-      test.x:4:20: the number of a procedure is no name (RFC 5531 §12.2): write 3
+      test.x:4:20: the number of a procedure cannot be a name (RFC 5531 §12.2): write 3
               void F() = N;
                          ^
 
@@ -487,11 +487,11 @@ test("RFC 5531 §12.2: numbers in digits, arguments and results that are types, 
               void H(int *, int a, string b<N>, string<>) = 2;
                                                 ^^^^^^^^
 
-      test.x:7:9: the number of a version is no name (RFC 5531 §12.2): write 3
+      test.x:7:9: the number of a version cannot be a name (RFC 5531 §12.2): write 3
           } = N;
               ^
 
-      test.x:8:5: the number of a program is no name (RFC 5531 §12.2): write 3
+      test.x:8:5: the number of a program cannot be a name (RFC 5531 §12.2): write 3
       } = N;
           ^
     `,

@@ -322,7 +322,7 @@ test("types may be written one inside the other 256 deep", () => {
     `struct a {\n${"struct {\n".repeat(depth - 1)}int x;\n${"} y;\n".repeat(depth - 1)}};`;
   assert.is(errorsOf(nested(256)), "");
   const report = lines`
-    test.x:257:1: nested too deep: at most 256 types may stand one inside the other
+    test.x:257:1: nested too deep: at most 256 types may be nested
     struct {
     ^^^^^^
   `;

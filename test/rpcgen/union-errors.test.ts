@@ -80,18 +80,18 @@ test("RFC 4506 §4.15: the labels of a union on an enum are values of it", () =>
       };
     `),
     lines`
-      test.x:7:6: "C" is no value of enum e: leave this case out, or add a member for it
+      test.x:7:6: "C" is not a value of enum e: leave this case out, or add a member for it
       case C: void;
            ^
       test.x:2:10: declared here
       enum f { C = 3, F = 2 };
                ^
 
-      test.x:9:6: 7 is no value of enum e: leave this case out, or add a member for it
+      test.x:9:6: 7 is not a value of enum e: leave this case out, or add a member for it
       case 7: void;
            ^
 
-      test.x:10:6: "E" is no value of enum e: leave this case out, or add a member for it
+      test.x:10:6: "E" is not a value of enum e: leave this case out, or add a member for it
       case E: void;
            ^
       test.x:4:7: declared here

@@ -60,7 +60,7 @@ export function describeEvent(event: Exclude<ServerEvent, { kind: "failed" | "re
     case "following":
       return `following server ${event.leader} in term ${event.term}`;
     case "leaderless":
-      return "no server leads, since no majority of them can be reached: writes and linearizable reads wait. kv_client status says who is missing; if others have taken the places of all whom this server knows, start it with --join=<one of them>";
+      return "no server leads, since no majority of them can be reached: writes and linearizable reads wait. kv_client status says who is missing; if all members that this server knows were replaced, start it with --join=<a current member>";
     case "shortage":
       return event.of === null ? "the disk has room again" : SHORTAGE_TEXTS[event.of];
     case "fewerConnections":
@@ -122,7 +122,7 @@ function describeRestore(event: RestoreEvent): string {
     case "restoring":
       return `restoring ${event.file} up to revision ${event.revision}`;
     case "restored":
-      return `has the store of the file; the next write has revision ${event.revision + 1}`;
+      return `restored the store from the file; the next write has revision ${event.revision + 1}`;
     case "restoredBefore":
       return `the data directory began with ${event.file}: there is nothing to restore`;
   }

@@ -159,7 +159,7 @@ function checkAddresses(flags: ServerFlags, named: string | undefined): string {
       `--host=${host} can be reached from outside, and nothing is encrypted or authenticated: give it certificates with --certs (kv_client cert makes them), or add --insecure if that is meant`,
     );
   if ((host === "0.0.0.0" || host === "::") && advertise === undefined)
-    problems.push(`--host=${host} is no address to be reached at; add --advertise=<host:port>`);
+    problems.push(`--host=${host} is not an address that others can connect to; add --advertise=<host:port>`);
   if (problems.length > 0) throw usage(problems.join("; and "));
   if (advertise === undefined) return formatAddress(host, port!);
   try {

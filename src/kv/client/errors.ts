@@ -125,7 +125,7 @@ export class KvCancelledError extends KvError {
   readonly uncertain: boolean;
 
   constructor(code: KvCancelledErrorCode, uncertain: boolean, cause?: unknown) {
-    const why = code === "ABORTED" ? "taken back by the caller" : "the client is closed";
+    const why = code === "ABORTED" ? "cancelled by the caller" : "the client is closed";
     super(uncertain ? `${why}; the write may or may not have been applied` : why, undefined, cause);
     this.code = code;
     this.uncertain = uncertain;

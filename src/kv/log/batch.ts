@@ -46,7 +46,7 @@ export function requireRun(entries: readonly Entry[], prevTerm: Term, limitBytes
   let term = prevTerm;
   let { index } = entries[0]!;
   for (const entry of entries) {
-    if (entry.index !== index) throw new RangeError(`entry ${entry.index} stands where ${index} is due`);
+    if (entry.index !== index) throw new RangeError(`entry ${entry.index} found where ${index} was expected`);
     if (entry.term < term) throw new RangeError(`entry ${index} of term ${entry.term} follows term ${term}`);
     if (entry.data.length > limitBytes) {
       throw new RangeError(`entry ${index} has ${entry.data.length} bytes, over ${limitBytes}`);

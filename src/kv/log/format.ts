@@ -101,7 +101,7 @@ export function decodeChecked<T>(
   try {
     return decodeXdr(codec, bytes);
   } catch (error) {
-    if (error instanceof XdrError) throw damaged(`what lies here is malformed (${error.message})`);
+    if (error instanceof XdrError) throw damaged(`the content is malformed (${error.message})`);
     throw error;
   }
 }

@@ -336,7 +336,7 @@ export class Log {
     const entries = await this.reader.read(from, to, limitBytes);
     if (cuts === this.cuts) return entries;
     if (from < this.firstIndex || to > this.lastIndex) {
-      throw new EntriesGoneError(`entries ${from} to ${to} gave way to others while they were read`);
+      throw new EntriesGoneError(`entries ${from} to ${to} were replaced while being read`);
     }
     return this.entriesFrom(from, to, limitBytes);
   }

@@ -123,7 +123,7 @@ export class LmdbTrees {
       throw damaged(number, "has a value that does not end in it");
     if (isBig) this.checkOverflow(page.u64(valueAt), valueBytes);
     else if ((flags & SUB_DATA) !== 0) {
-      if (valueBytes !== TREE_BYTES) throw damaged(number, "has a database that is none");
+      if (valueBytes !== TREE_BYTES) throw damaged(number, "has an invalid database");
       this.check(treeAt(page, valueAt), `a database of page ${number}`);
     } else if (flags !== 0) throw damaged(number, "has a value of an unknown kind");
     return 1;

@@ -269,7 +269,7 @@ export class CallTable {
 }
 
 export function abortedError(name: string, signal: AbortSignal, sent: boolean): RpcCancelledError {
-  return new RpcCancelledError("CALL_ABORTED", `${name}: taken back by the caller`, sent, signal.reason);
+  return new RpcCancelledError("CALL_ABORTED", `${name}: cancelled by the caller`, sent, signal.reason);
 }
 
 /** The other side does not read, and `limitBytes` or more wait for it by now. */

@@ -57,7 +57,7 @@ export function requireDecision(decision: AuthStat | AuthAcceptance): void {
   const { verifier } = decision;
   if (verifier === undefined) return;
   if (!Number.isInteger(verifier.flavor) || !(verifier.body instanceof Uint8Array))
-    throw new TypeError("authenticate returned a verifier that is no opaque_auth");
+    throw new TypeError("authenticate returned a verifier that is not an opaque_auth");
   if (verifier.body.length > AUTH_BODY_MAX)
     throw new TypeError(
       `authenticate returned a verifier of ${verifier.body.length} bytes, the limit is ${AUTH_BODY_MAX}`,

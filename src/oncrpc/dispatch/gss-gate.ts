@@ -210,7 +210,7 @@ function attempt<T>(make: () => T): T | undefined {
 
 function protectionOf(service: number): GssProtection {
   const found = (Object.keys(SERVICES) as GssProtection[]).find((name) => SERVICES[name] === service);
-  if (found === undefined) throw new RangeError(`${service} is no rpc_gss_service`);
+  if (found === undefined) throw new RangeError(`${service} is not an rpc_gss_service`);
   return found;
 }
 

@@ -87,7 +87,7 @@ class FirstCredential implements CallCredential {
 /** @throws RpcProtocolError unless the reply comes from the context's peer */
 function checkVerifier(context: GssContext, signed: number, verifier: OpaqueAuth | undefined): void {
   try {
-    if (verifier?.flavor !== AuthFlavor.RPCSEC_GSS) throw new Error("there is none of RPCSEC_GSS");
+    if (verifier?.flavor !== AuthFlavor.RPCSEC_GSS) throw new Error("no RPCSEC_GSS verifier");
     context.verifyMic(wordOf(signed), verifier.body);
   } catch (error) {
     throw notGenuine("its verifier", error);

@@ -31,7 +31,7 @@ export function isReply(record: Uint8Array): boolean {
  * @throws RpcProtocolError `BAD_MESSAGE` when the record is not a reply at all
  */
 export function replyXid(record: Uint8Array): number {
-  if (!isReply(record)) throw new RpcProtocolError("BAD_MESSAGE", "what came is not a reply");
+  if (!isReply(record)) throw new RpcProtocolError("BAD_MESSAGE", "the message is not a reply");
   return ((record[0]! << 24) | (record[1]! << 16) | (record[2]! << 8) | record[3]!) >>> 0;
 }
 

@@ -326,7 +326,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.state = "securing";
     if (this.held.length > 0 || this.reader.isInsideRecord || this.reader.failure !== undefined) {
       // RFC 9289 §5.1.1: discard it. An answer inside TLS would let anybody on the way make calls.
-      this.close("something came in plaintext behind the AUTH_TLS probe");
+      this.close("received plaintext after the AUTH_TLS probe");
     } else if (this.hasPeerEnded || this.owner.tls === undefined) {
       this.close("the peer asked for TLS, and ended its side");
     } else {

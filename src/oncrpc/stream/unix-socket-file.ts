@@ -46,7 +46,7 @@ export class UnixSocketFile {
         }
         const present = lstatSync(path, { bigint: true, throwIfNoEntry: false });
         if (present === undefined) continue;
-        if (!present.isSocket()) throw listenProblem(path, "a file is there that is no socket");
+        if (!present.isSocket()) throw listenProblem(path, "the file exists and is not a socket");
         if (await isServed(path)) throw listenProblem(path, "another server listens there");
         claim = `${path}.${present.ino}`;
         if (replace(made, path, present, claim)) return new UnixSocketFile(path, id);

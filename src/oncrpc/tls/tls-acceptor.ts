@@ -94,7 +94,7 @@ export class TlsAcceptor {
     const begun = (first: Buffer): void => {
       // RFC 9289 §5.1.1: anything else is discarded without a response. TLS would answer with an alert.
       if (first[0] !== TLS_HANDSHAKE_BYTE) {
-        settle(new Error("something came in plaintext behind the AUTH_TLS probe"));
+        settle(new Error("received plaintext after the AUTH_TLS probe"));
         return;
       }
       plain.off("data", begun);

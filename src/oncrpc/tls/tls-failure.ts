@@ -7,7 +7,7 @@ const CERTIFICATE_PROBLEMS: Readonly<Record<string, string>> = {
   CERT_CHAIN_TOO_LONG: "there are too many certificates between it and its authority",
   DEPTH_ZERO_SELF_SIGNED_CERT: "it is signed by nobody but itself",
   ERR_TLS_CERT_ALTNAME_INVALID: "it is for another host",
-  INVALID_CA: "what signed it is no authority",
+  INVALID_CA: "its issuer is not a certificate authority",
   INVALID_PURPOSE: "its extended key usage does not allow it",
   SELF_SIGNED_CERT_IN_CHAIN: "no trusted authority has signed it",
   UNABLE_TO_GET_ISSUER_CERT: "no trusted authority has signed it",
@@ -29,7 +29,7 @@ const HANDSHAKE_PROBLEMS: readonly (readonly [RegExp, string])[] = [
   [/ALERT_UNKNOWN_CA/, "the other side does not trust who signed the certificate it was shown"],
   [/ALERT_CERTIFICATE_EXPIRED/, "the other side found the certificate it was shown to have expired"],
   [/ALERT_(BAD_)?CERTIFICATE/, "the other side does not accept the certificate it was shown"],
-  [/WRONG_VERSION_NUMBER|PACKET_LENGTH|BAD_RECORD_TYPE/, "what came is not TLS"],
+  [/WRONG_VERSION_NUMBER|PACKET_LENGTH|BAD_RECORD_TYPE/, "the received data is not TLS"],
   [/HANDSHAKE_TIMEOUT/, "it took too long"],
   [/^ECONNRESET$|^EPIPE$/, "the other side ended the connection"],
 ];

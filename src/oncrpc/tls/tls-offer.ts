@@ -115,7 +115,7 @@ export class TlsOffer {
       const identity = this.options.renewal?.();
       if (identity !== undefined) this.renew(identity);
     } catch (error) {
-      log("what was to be used for TLS from now on is not: %s", describeTlsError(error));
+      log("the renewed TLS identity was rejected: %s", describeTlsError(error));
     }
   }
 }

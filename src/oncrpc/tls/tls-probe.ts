@@ -72,7 +72,7 @@ function encodeCall(xid: number, { prog, vers }: ProgramVersion, credential: Uin
  */
 export function refusalOfTls(record: Uint8Array, xid: number): string | undefined {
   if (replyXid(record) !== xid)
-    throw new RpcProtocolError("BAD_MESSAGE", "what came is not the reply to the AUTH_TLS probe");
+    throw new RpcProtocolError("BAD_MESSAGE", "the message is not the reply to the AUTH_TLS probe");
   let verifier: OpaqueAuth | undefined;
   const watch = {
     onVerifier: (seen: OpaqueAuth): void => {

@@ -141,7 +141,7 @@ class TlsAttempt {
     try {
       const { record, unread } = await receiveRecord(this.socket, REPLY_LIMIT_BYTES, () => true);
       // RFC 9289 §5.1.1: plaintext that arrives before the handshake must not be trusted.
-      if (unread.length > 0) throw new Error("more came in plaintext than the answer");
+      if (unread.length > 0) throw new Error("extra plaintext followed the answer");
       return refusalOfTls(record, xid);
     } catch (error) {
       const problem = `the AUTH_TLS probe got no proper answer: ${describeSystemError(error)}`;
@@ -203,7 +203,7 @@ class TlsAttempt {
     const text = `the server's certificate is not accepted: ${problem}`;
     if (error instanceof WrongNameError) return `${text}: ${error.message}`;
     return problem.includes("authority has signed") || problem.includes("signed by nobody")
-      ? `${text}; if it is the right one, give who signed it as the option ca`
+      ? `${text}; if it is the right one, pass its issuer as the option ca`
       : text;
   }
 

@@ -236,7 +236,7 @@ export abstract class DeclarationParser {
     const { text, namespace } = name;
     const span = cursor.spanFrom(first);
     if (cursor.previous !== first) {
-      cursor.beyondRfc(`"::" is in no name (RFC 4506 §6.2): write "${text}"`, span);
+      cursor.beyondRfc(`"::" is not allowed in a name (RFC 4506 §6.2): write "${text}"`, span);
     }
     return { text, span, qualifiers, namespace: isGlobal ? "" : namespace };
   }
@@ -247,5 +247,5 @@ export const NOT_A_TEXT = "a constant is a number (RFC 4506 §6.3): say it in a 
 
 /** The error for a type that only C has. */
 export function noType(name: string, instead: string): string {
-  return `"${name}" is no type of RFC 4506 §6.3: write "${instead}"`;
+  return `"${name}" is not a type of RFC 4506 §6.3: write "${instead}"`;
 }

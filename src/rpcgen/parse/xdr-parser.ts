@@ -81,7 +81,7 @@ export class XdrParser extends DeclarationParser {
     cursor.expect("{");
     const span = cursor.spanFrom(first);
     if (path.split("::").length > NAMESPACES_MAX) {
-      cursor.fail(`at most ${NAMESPACES_MAX} namespaces may stand one inside the other`, span);
+      cursor.fail(`at most ${NAMESPACES_MAX} namespaces may be nested`, span);
     }
     cursor.namespace = path;
     cursor.beyondRfc(`there are no namespaces in RFC 4506 §6.3: leave this and its "}" out`, span);
@@ -189,7 +189,7 @@ export class XdrParser extends DeclarationParser {
     // A type inside this one is parsed by a call inside this one.
     this.nesting += 1;
     if (this.nesting > NESTING_MAX) {
-      const message = `nested too deep: at most ${NESTING_MAX} types may stand one inside the other`;
+      const message = `nested too deep: at most ${NESTING_MAX} types may be nested`;
       this.cursor.fail(message, keyword.span);
     }
     const type = this.bodyAfter(keyword.kind, keyword);

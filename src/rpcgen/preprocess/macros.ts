@@ -124,7 +124,7 @@ export class Macros {
     if (limits.macroSteps === 0) return false;
     limits.macroSteps = Math.max(0, limits.macroSteps - steps);
     if (limits.macroSteps > 0) return true;
-    this.report.error("macros stand for too much, up to this one", use.span);
+    this.report.error("macro expansion exceeds its size limit here", use.span);
     return false;
   }
 }

@@ -57,7 +57,7 @@ export class Constants {
     if (typeof constant.value !== "string") {
       const value = BigInt(constant.value);
       if (declared.kind !== "const" || declared.isNumber !== true) return { value, constant };
-      const message = `a program, version or procedure is no constant (RFC 4506 §6.3): write ${value}`;
+      const message = `a program, version or procedure is not a constant (RFC 4506 §6.3): write ${value}`;
       this.scope.report.beyondRfc(message, node.span);
       return { value, constant: undefined };
     }
@@ -245,7 +245,7 @@ export class Constants {
     const { value, constant } = evaluated;
     if (node.kind === "reference") {
       this.scope.report.beyondRfc(
-        `the number of ${what} is no name (RFC 5531 §12.2): write ${value}`,
+        `the number of ${what} cannot be a name (RFC 5531 §12.2): write ${value}`,
         node.span,
       );
     }

@@ -154,7 +154,7 @@ class Labels {
     if (member === undefined || (isForeign && this.types.scope.report.isStrict)) {
       const related = value.kind === "reference" ? this.types.scope.placeOf(value) : undefined;
       const name = value.kind === "reference" ? `"${value.text}"` : value.text;
-      const message = `${name} is no value of enum ${type.name}: leave this case out, or add a member for it`;
+      const message = `${name} is not a value of enum ${type.name}: leave this case out, or add a member for it`;
       this.types.scope.report.error(message, value.span, related);
       return undefined;
     }

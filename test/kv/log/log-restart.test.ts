@@ -141,7 +141,7 @@ test("entries that were being read when the log began anew are gone, not those o
   void driver.append([], hardState(2), AT(20, 2));
   assert.match(
     (await failureOfClass(EntriesGoneError, Promise.resolve(read))).message,
-    /entries 4 to 6 gave way/,
+    /entries 4 to 6 were replaced/,
   );
 });
 

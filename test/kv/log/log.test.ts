@@ -155,7 +155,7 @@ test("batches that contradict the log are refused as a whole", async () => {
   };
   refused([entry(5, 5)], /entry 5 does not join/);
   refused([entry(0, 5)], /entry 0 does not join/);
-  refused([entry(4, 5), entry(6, 5)], /entry 6 stands where 5 is due/);
+  refused([entry(4, 5), entry(6, 5)], /entry 6 found where 5 was expected/);
   refused([entry(4, 4)], /entry 4 of term 4 follows term 5/);
   refused([entry(4, 5, "x".repeat(9000))], /entry 4 has 9000 bytes/);
 });
