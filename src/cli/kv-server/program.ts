@@ -11,7 +11,7 @@ import { PeerNews } from "../../kv/server/peer-news.ts";
 import { realClock } from "../../kv/server/real-ports.ts";
 import { KvServer, type KvServerOptions } from "../../kv/server/server.ts";
 import { toServerError } from "../../kv/server/to-server-error.ts";
-import { ARENA_LIMIT_BYTES } from "../../kv/store/arena.ts";
+import { ARENA_LIMIT_BYTES } from "../../kv/store/place.ts";
 import type { HostPort } from "../../oncrpc/index.ts";
 import { endWithHelpReader } from "../help-output.ts";
 import { sayLine } from "../operator-output.ts";

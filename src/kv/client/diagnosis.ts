@@ -47,7 +47,7 @@ const ALARMS: readonly Alarm[] = [
   {
     alarm: KV_ALARM_MEMORY_FULL,
     text: "has no memory for more keys, so puts are refused",
-    advice: "delete keys, or start it with a larger --key-memory-mib",
+    advice: "delete keys and give up history (kv_client compact), or start it with a larger --key-memory-mib",
     isSerious: true,
   },
   {

@@ -9,6 +9,10 @@ const SPARED_SHARE = 1 / 4;
 /** How many more changes than wanted may gather, so that history is compacted in few steps. */
 const SURPLUS_SHARE = 1 / 16;
 
+/** While memory is full, each step gives up this share of history, and at least a whole transaction. */
+const MEMORY_STEP_SHARE = 3 / 4;
+const MEMORY_STEP_MIN = 1024;
+
 /** The store at some time. */
 interface Moment {
   readonly revision: number;
@@ -37,10 +41,20 @@ export class HistoryBudget {
   /**
    * The revision to compact to; 0: there is nothing to do.
    * @param nowMs  in log time
+   * @param isMemoryFull  see `KeyMemory`
    */
-  goal(nowMs: number): number {
-    const goal = Math.max(this.goalByBytes(), this.goalByAge(nowMs), this.goalByChanges(nowMs));
+  goal(nowMs: number, isMemoryFull: boolean): number {
+    const forMemory = isMemoryFull ? this.goalByMemory() : 0;
+    const goal = Math.max(forMemory, this.goalByBytes(), this.goalByAge(nowMs), this.goalByChanges(nowMs));
     return goal > this.machine.store.oldestRevision ? goal : 0;
+  }
+
+  /** History gives way to new keys, except in a cluster that keeps it whatever its size. */
+  private goalByMemory(): number {
+    const { oldestRevision, revision, historyBytes, isClean } = this.machine.store;
+    if (!isClean || historyBytes === 0 || !Number.isFinite(limitOf(this.machine, KV_HISTORY_BYTES))) return 0;
+    const step = Math.max(MEMORY_STEP_MIN, Math.ceil((revision - oldestRevision) * MEMORY_STEP_SHARE));
+    return Math.min(revision, oldestRevision + step);
   }
 
   private goalByBytes(): number {

@@ -13,6 +13,7 @@ import type { Clock } from "../ports.ts";
 import { limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { HistoryBudget } from "./history-budget.ts";
+import type { KeyMemory } from "./key-memory.ts";
 import { LeaseKeeper } from "./lease-keeper.ts";
 import type { Levels } from "./levels.ts";
 import type { LogTime } from "./log-time.ts";
@@ -29,6 +30,7 @@ export interface HousekeeperParts {
   readonly writes: Pick<WriteQueue, "submit">;
   readonly levels: Pick<Levels, "reach" | "obstacleTo">;
   readonly logTime: Pick<LogTime, "nowMs">;
+  readonly memory: Pick<KeyMemory, "isFull">;
   readonly clock: Clock;
 }
 
@@ -70,11 +72,11 @@ export class Housekeeper {
   }
 
   private lookAtHistory(): void {
-    const { machine, logTime } = this.parts;
+    const { machine, logTime, memory } = this.parts;
     const nowMs = logTime.nowMs();
     if (nowMs === undefined) return;
     this.budget ??= new HistoryBudget(machine);
-    const revision = this.budget.goal(nowMs);
+    const revision = this.budget.goal(nowMs, memory.isFull);
     if (revision > 0) void this.write(KV_COMPACT, encodeXdr(kvCompactArgsCodec, { revision }));
     else if (nowMs - machine.logTimeMs >= this.timeStepMs)
       void this.write(KV_CHANGE_SETTINGS, encodeXdr(kvChangeSettingsArgsCodec, { changes: [] }));

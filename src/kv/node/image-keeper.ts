@@ -3,6 +3,7 @@ import type { Clock, Disk, DiskFile } from "../ports.ts";
 import type { HashKey } from "../store/key-hash.ts";
 import { type KeyImage, readKeyImage } from "../store/key-image.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
+import type { KeyMemory } from "./key-memory.ts";
 
 const debug = logFor("kv:images");
 
@@ -28,8 +29,16 @@ export interface ImageKeeperParts {
   readonly freeBytes: () => Promise<number>;
   readonly store: Pick<
     MvccStore,
-    "revision" | "savedRevision" | "imageRevision" | "indexBytes" | "keysEver" | "writeImage"
+    | "revision"
+    | "savedRevision"
+    | "imageRevision"
+    | "indexBytes"
+    | "keysEver"
+    | "oldestRevision"
+    | "upkeep"
+    | "writeImage"
   >;
+  readonly memory: Pick<KeyMemory, "isFull">;
   readonly clock: Clock;
   /**
    * The minimum number of changes between images. Default: as many as can be replayed in under two seconds.
@@ -90,7 +99,9 @@ export class ImageKeeper {
   }
 
   private get isDue(): boolean {
-    const { store, changesMin = CHANGES_MIN } = this.parts;
+    const { store, memory, changesMin = CHANGES_MIN } = this.parts;
+    // Deleted keys are purged only as far as the image knows of them, and full memory admits no more changes.
+    if (store.oldestRevision > this.savedRevision && store.upkeep.hasDeleted && memory.isFull) return true;
     return store.revision - this.lastRevision >= Math.max(changesMin, CHANGES_SHARE * store.keysEver);
   }
 

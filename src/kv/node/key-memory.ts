@@ -47,7 +47,7 @@ export class KeyMemory implements Room {
     const taken = `keys and their history take ${megabytes(this.parts.store.indexBytes)} MB`;
     const goesOn = adds ? "reads and deletes go on" : "reads go on";
     const more = "start the servers with a larger --key-memory-mib";
-    const advice = adds ? `give up history (kv_client compact), or ${more}` : more;
+    const advice = adds ? `delete keys, give up history (kv_client compact), or ${more}` : more;
     return `the servers' memory is full: ${taken}; nothing was written, ${goesOn}; ${advice}`;
   }
 

@@ -132,8 +132,8 @@ export class MemberNode implements KvEngine {
     const { level = LEVEL } = options;
     this.levels = new Levels({ raft, machine, membership, peers, clock, wake, level });
     this.writes = this.makeWriteQueue();
-    const { writes, levels, logTime } = this;
-    this.housekeeper = new Housekeeper({ raft, machine, writes, levels, logTime, clock });
+    const { writes, levels, logTime, memory } = this;
+    this.housekeeper = new Housekeeper({ raft, machine, writes, levels, logTime, memory, clock });
     this.reads = new ReadBarriers({ raft, line, clock, wake, machine, requestTimeoutMs });
     this.replicas = new ReplicaCounter(() => raft.status(), clock);
     const { rangeBytes: answerBytes } = options.limits;
@@ -141,7 +141,7 @@ export class MemberNode implements KvEngine {
     this.changes = new MemberChanges({ raft, membership, peers, clock, wake, electionTimeoutMs });
     this.source = new SnapshotSource({ raft, store, membership, clock, random, pieceBytes, events });
     const { images } = options;
-    this.images = images && new ImageKeeper({ ...images, store, clock });
+    this.images = images && new ImageKeeper({ ...images, store, memory, clock });
     this.checkpointer = this.makeCheckpointer();
     const { checkpointer } = this;
     this.snapshots = new ClientSnapshots({

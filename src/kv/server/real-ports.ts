@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { totalmem } from "node:os";
 import type { Clock, Random } from "../ports.ts";
-import { ARENA_LIMIT_BYTES } from "../store/arena.ts";
+import { ARENA_LIMIT_BYTES } from "../store/place.ts";
 
 const TWO_32 = 0x1_0000_0000;
 

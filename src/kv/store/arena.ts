@@ -1,50 +1,35 @@
+import { Holes } from "./holes.ts";
+import { CHUNK_BYTES, CHUNK_UNITS, chunkOf, PLACES_MAX, UNIT_BYTES, unitOf } from "./place.ts";
 import { PLACE_MIN } from "./place-table.ts";
 
-/** The unit of a place: 32-bit places can address 32 GiB. */
-export const UNIT_BYTES = 8;
-const CHUNK_SHIFT = 17;
-export const CHUNK_UNITS: number = 1 << CHUNK_SHIFT;
-export const CHUNK_BYTES: number = CHUNK_UNITS * UNIT_BYTES;
-const PLACES_MAX = 2 ** 32;
-/** The size that the owner may allow. A third more is reserved for allocations that cannot be refused. */
-export const ARENA_LIMIT_BYTES: number = (PLACES_MAX * UNIT_BYTES * 3) / 4;
-
-/** The offset of a place within its chunk. */
-export function unitOf(place: number): number {
-  return place & (CHUNK_UNITS - 1);
-}
-
-/** The number of the chunk that holds a place. */
-export function chunkOf(place: number): number {
-  return place >>> CHUNK_SHIFT;
-}
+/** Small holes count as room up to this share of the arena, since the next items may be too large for them. */
+const SMALL_HOLES_SHARE = 1 / 8;
 
 /**
  * Memory outside V8's heap, for millions of small items that the garbage collector would otherwise have to
  * scan. An item is addressed by its place, a 32-bit number, and never crosses the end of a chunk. Freed space
- * is reused for items of the same size.
+ * is reused, but not returned to the system.
  */
 export class Arena {
   /** Three views of each chunk. */
   readonly numbers: Float64Array[] = [];
   readonly words: Uint32Array[] = [];
   readonly bytes: Uint8Array[] = [];
-  /** The head of a free list for each size in units. The first word of a free place links to the next. */
-  private readonly free = new Map<number, number>();
+  private readonly holes = new Holes(this.words);
   private next = 0;
 
-  /** The size in memory. */
-  get sizeBytes(): number {
-    return this.numbers.length * CHUNK_BYTES;
+  /** The size in memory, without the freed space that new items can be expected to fill. */
+  get takenBytes(): number {
+    const units = this.numbers.length * CHUNK_UNITS;
+    const { largeUnits, smallUnits } = this.holes;
+    const room = largeUnits + Math.min(smallUnits, units * SMALL_HOLES_SHARE, PLACES_MAX - units);
+    return (units - room) * UNIT_BYTES;
   }
 
   /** Reserves a place of `units` units, at most `CHUNK_UNITS`. Its content is undefined. */
   allocate(units: number): number {
-    const free = this.free.get(units) ?? 0;
-    if (free !== 0) {
-      this.free.set(units, this.words[chunkOf(free)]![unitOf(free) * 2]!);
-      return free;
-    }
+    const freed = this.holes.take(units);
+    if (freed !== 0) return freed;
     if (unitOf(this.next) + units > CHUNK_UNITS || unitOf(this.next) === 0) this.addChunk();
     const place = this.next;
     this.next += units;
@@ -53,8 +38,7 @@ export class Arena {
 
   /** Frees a place. */
   release(place: number, units: number): void {
-    this.words[chunkOf(place)]![unitOf(place) * 2] = this.free.get(units) ?? 0;
-    this.free.set(units, place);
+    this.holes.add(place, units);
   }
 
   /** Copies an item to `target`, and returns its place there. */

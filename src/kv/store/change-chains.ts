@@ -1,4 +1,5 @@
-import { type Arena, chunkOf, unitOf } from "./arena.ts";
+import type { Arena } from "./arena.ts";
+import { chunkOf, unitOf } from "./place.ts";
 
 /**
  * Most keys that change do so only once. For a key that keeps changing, blocks double up to this capacity.

@@ -48,7 +48,10 @@ export class DeletionPurger {
    */
   isDue(known: number): boolean {
     if (this.checkpoints.isForeign) return false;
-    return this.next !== null || this.endFor(known) >= this.checkpoints.history.purgedUntil + this.keysMin;
+    const { purgedUntil } = this.checkpoints.history;
+    // The last pass before a restart may have been cut short.
+    const mayBeUnfinished = this.end === 0 && purgedUntil > 0;
+    return this.next !== null || this.endFor(known) >= purgedUntil + (mayBeUnfinished ? 0 : this.keysMin);
   }
 
   /**
@@ -112,7 +115,7 @@ export class DeletionPurger {
     let removedBytes = 0;
     for (const revision of revisions) {
       const item = this.records.record(revision);
-      // An image of the index may have brought a key back that is gone from the disk.
+      // A snapshot may have lacked a deletion that this server had applied.
       if (item === undefined && revision > this.checkpoints.history.purgedUntil)
         throw new StoreDamagedError(this.records.path, revision, "the record is missing");
       if (item === undefined) continue;

@@ -1,6 +1,7 @@
-import { type Arena, chunkOf, UNIT_BYTES, unitOf } from "./arena.ts";
+import type { Arena } from "./arena.ts";
 import { type HashKey, keyHash } from "./key-hash.ts";
 import { headOf } from "./key-head.ts";
+import { chunkOf, UNIT_BYTES, unitOf } from "./place.ts";
 
 /*
  * The layout of an entry: the key's last change (53 bits) and the number of later changes in the same

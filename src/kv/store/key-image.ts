@@ -9,11 +9,12 @@ import { endianness } from "node:os";
 import { crc32 } from "node:zlib";
 import { STORE_KEYS_FORMAT, type StoreKeys, type StorePiece, storeKeysCodec } from "../gen/store.ts";
 import type { DiskFile } from "../ports.ts";
-import { Arena, CHUNK_BYTES } from "./arena.ts";
+import { Arena } from "./arena.ts";
 import { ChangeChains } from "./change-chains.ts";
 import { KeyEntries } from "./key-entries.ts";
 import type { HashKey } from "./key-hash.ts";
 import { KeyIndex } from "./key-index.ts";
+import { CHUNK_BYTES } from "./place.ts";
 import { SealError, seal, unseal } from "./record-codec.ts";
 
 const IS_LITTLE = endianness() === "LE";

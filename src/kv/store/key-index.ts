@@ -59,10 +59,10 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
     return this.latest;
   }
 
-  /** The total size in memory. */
+  /** The size in memory, without the space that is free for new keys. */
   get bytes(): number {
     const { entries, living, deleted, places } = this;
-    return entries.arena.sizeBytes + living.sizeBytes + deleted.sizeBytes + places.sizeBytes;
+    return entries.arena.takenBytes + living.sizeBytes + deleted.sizeBytes + places.sizeBytes;
   }
 
   find(key: Uint8Array): number {
@@ -139,6 +139,19 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
   forgetBefore(place: number, revision: number): void {
     const { entries, chains } = this;
     entries.setChain(place, chains.forgetBefore(entries.chain(place), revision));
+  }
+
+  /** Drops the changes of all keys that were superseded up to `revision`. */
+  forgetReplacedUpTo(revision: number): void {
+    const { entries, chains } = this;
+    for (const order of [this.living, this.deleted])
+      for (const cursor = order.from(new Uint8Array(0)); cursor.place !== 0; cursor.next()) {
+        const { place } = cursor;
+        const chain = entries.chain(place);
+        if (chain === 0) continue;
+        const latest = entries.modRevision(place);
+        this.forgetBefore(place, latest <= revision ? latest : Math.abs(chains.latestAt(chain, revision)));
+      }
   }
 
   /**

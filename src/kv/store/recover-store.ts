@@ -111,6 +111,7 @@ function indexFrom(
   // without trace.
   if (meta.origin !== null || image.revision < meta.history.purgedUntil) return undefined;
   const { index, revision, recordBytes } = image;
+  forgetRemoved(index, records, meta.history);
   const chain = new RecordChain(meta.history, revision, StoreHash.of(image));
   const { bytes } = readInto(index, chain, records, meta.revision, limitBytes);
   if (chain.revision !== meta.revision || chain.hash.value !== meta.storeHash) return undefined;
@@ -118,6 +119,19 @@ function indexFrom(
   const isWhole = meta.history.compacted === 0 && meta.history.gapsUntil === 0;
   const history = isWhole ? { ...meta.history, recordBytes: recordBytes + bytes } : meta.history;
   return { index, chain, history };
+}
+
+/** An image may hold history and deleted keys that were removed later. Newer keys may need their memory. */
+function forgetRemoved(index: KeyIndex, records: RecordStore, { cleaned, purgedUntil }: StoreHistory): void {
+  if (cleaned === 0) return;
+  const purged: number[] = [];
+  index.walkDeleted(new Uint8Array(0), (place) => {
+    const revision = index.entries.modRevision(place);
+    if (revision <= purgedUntil && records.record(revision) === undefined) purged.push(place);
+    return true;
+  });
+  for (const place of purged) index.remove(place, index.entries.modRevision(place));
+  index.forgetReplacedUpTo(cleaned);
 }
 
 function indexAll(index: KeyIndex, records: RecordStore, meta: MetaItem, limitBytes: number): Indexed {

@@ -439,4 +439,17 @@ test("the store knows nothing to be committed that was committed in a term of wh
   assert.is(bench.checkpointIndex, 3);
 });
 
+test("compacted history stays on disk for as long as a snapshot is read", async () => {
+  const bench = await Bench.start();
+  const { store } = bench.machine;
+  await bench.write(10);
+  store.compact(store.revision);
+  bench.isBeingRead = true;
+  await bench.pass(20_000);
+  assert.ok(store.upkeep.isToBeCleaned);
+  bench.isBeingRead = false;
+  await bench.pass(1_000);
+  assert.ok(store.isClean);
+});
+
 test.run();

@@ -146,4 +146,23 @@ test("a new cluster has a budget of 1 GiB; data that release 0.1.0 began are kep
   assert.is(keepsAllUnasked(machine), false);
 });
 
+test("history gives way while memory is full, unless its size has no limit", async () => {
+  const bench = new LeaderBench();
+  const step = async () => {
+    await bench.pass(SECOND_MS);
+    await bench.tidyUp();
+    return bench.machine.store.oldestRevision;
+  };
+  for (let change = 0; change < 4_000; change++) bench.put("key");
+  bench.set({ name: KV_HISTORY_BYTES, limit: 0 });
+  bench.memory.isFull = true;
+  assert.is(await step(), 0);
+  bench.set({ name: KV_HISTORY_BYTES, limit: 2 ** 30 });
+  assert.is(await step(), 3_000);
+  bench.memory.isFull = false;
+  assert.is(await step(), 3_000);
+  bench.memory.isFull = true;
+  assert.is(await step(), 4_000);
+});
+
 test.run();

@@ -19,6 +19,7 @@ class Bench {
   readonly records = new MemoryRecordStore();
   store = MvccStore.open(this.records);
   freeBytes = Number.POSITIVE_INFINITY;
+  readonly memory = { isFull: false };
   keeper = this.newKeeper();
 
   private newKeeper(): ImageKeeper {
@@ -26,6 +27,7 @@ class Bench {
       disk: this.disk.mount(),
       freeBytes: async () => this.freeBytes,
       store: this.store,
+      memory: this.memory,
       clock: new ProcessClock(this.clock, 123),
       changesMin: CHANGES_MIN,
     });
@@ -135,6 +137,34 @@ test("where there is no room for a newer image the old one goes, since deleted k
   bench.freeBytes = 1 << 30;
   await bench.pass();
   assert.equal([bench.names, bench.keeper.savedRevision], [[], Number.POSITIVE_INFINITY]);
+});
+
+test("full memory renews an image that keeps deleted keys, and a restart does not bring them or history back", async () => {
+  const bench = new Bench();
+  const { store } = bench;
+  const settle = async () => {
+    await bench.checkpoint();
+    await bench.pass();
+    await bench.pass();
+  };
+  for (let round = 0; round < 3; round++) bench.put(20_000);
+  await settle();
+  for (let at = 0; at < 2_000; at++) store.delete(Buffer.from(`key ${at}`));
+  bench.put(1);
+  store.compact(store.revision);
+  await settle();
+  assert.is(bench.keeper.savedRevision, 60_000);
+  bench.memory.isFull = true;
+  await settle();
+  assert.is(bench.keeper.savedRevision, store.revision);
+
+  const full = store.indexBytes;
+  while (store.upkeep.isToBeCleaned) await store.upkeep.clean();
+  await store.upkeep.purge(store.revision);
+  await bench.restart();
+  assert.is(bench.store.imageRevision, store.revision);
+  assert.is(bench.store.keysEver, 19_000);
+  assert.ok(bench.store.indexBytes < full - 200_000, `${bench.store.indexBytes} of ${full}`);
 });
 
 test.run();

@@ -109,4 +109,17 @@ test("a start from an image shows the past as any other: keys too that were dele
   assert.is(restarted.range(all).pairs.length, 5);
 });
 
+test("purging that a restart has cut short is finished without further writes", async () => {
+  const server = new Server();
+  fill([server], "key ", 1_500);
+  for (let at = 0; at < 1_500; at++) server.store.delete(bytes(`key ${at}`));
+  fill([server], "last", 1);
+  await server.clean();
+  await server.store.upkeep.purge(server.store.revision);
+  server.store = MvccStore.open(server.records, { purgedMin: 1 });
+  assert.is(server.store.keysEver, 501);
+  await server.purge(server.store.revision);
+  assert.is(server.store.keysEver, 1);
+});
+
 test.run();

@@ -32,6 +32,7 @@ export class LeaderBench {
   readonly written: number[] = [];
   /** What members do not understand yet stands against all that is new. */
   obstacle: string | undefined;
+  readonly memory: { isFull: boolean } = { isFull: false };
   housekeeper!: Housekeeper;
   private logTime!: LogTime;
 
@@ -50,6 +51,7 @@ export class LeaderBench {
     this.logTime.follow(machine, 1);
     this.housekeeper = new Housekeeper({
       raft: { role: "leader" },
+      memory: this.memory,
       machine,
       writes: {
         submit: (procedure, argBytes) => {
