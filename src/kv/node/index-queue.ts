@@ -19,7 +19,7 @@ export class IndexQueue<Item> {
     return this.count;
   }
 
-  /** @param index  greater than that of every item in the queue */
+  /** @param index  greater than all that were set since the queue was last empty */
   set(index: number, item: Item): void {
     if (this.count === 0) {
       this.clear();
@@ -29,6 +29,7 @@ export class IndexQueue<Item> {
       this.base += this.head;
       this.head = 0;
     }
+    if (index < this.base + this.slots.length) throw new RangeError(`index ${index} was passed already`);
     while (this.base + this.slots.length < index) this.slots.push(undefined);
     this.slots.push(item);
     this.count += 1;

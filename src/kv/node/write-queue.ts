@@ -10,34 +10,16 @@ import { IndexQueue } from "./index-queue.ts";
 import type { LeaderLine } from "./leader-line.ts";
 import type { Levels } from "./levels.ts";
 import type { LogTime } from "./log-time.ts";
+import {
+  giveUp,
+  giveUpUncertain,
+  isTrueOf,
+  type PendingWrite,
+  uncertainOr,
+  type WriteAnswer,
+} from "./pending-write.ts";
 
-/**
- * The answer to a write: computed here, or by the leader to which the call was handed (its reply, as it
- * came).
- */
-export type WriteAnswer = WriteResult | Uint8Array;
-
-/** A write whose client waits. */
-interface PendingWrite {
-  readonly procedure: KvCall;
-  /** See `Command`. */
-  readonly rightsVersion: number;
-  /**
-   * Once proposed, these bytes are the log's: they are on their way to disks and servers, and must not
-   * change.
-   */
-  command: Buffer;
-  /** It carries a session, so it may be tried again though an earlier try may have been applied. */
-  readonly exactlyOnce: boolean;
-  readonly deadlineMs: number;
-  /** By the time of day. */
-  readonly takenAtMs: number;
-  readonly resolve: (answer: WriteAnswer) => void;
-  /** In which term it was proposed here last; 0: it never was. */
-  term: Term;
-  /** An earlier try may have been applied. */
-  uncertain: boolean;
-}
+export type { WriteAnswer };
 
 interface ProposedWrite {
   readonly index: LogIndex;
@@ -95,6 +77,11 @@ export class WriteQueue {
   private heldBytes = 0;
   /** The leader that was asked last. */
   private askedLeader: ServerId = 0;
+  /**
+   * The last entry whose write timed out, until it is applied; 0: none. Nothing is proposed meanwhile. Retries
+   * could otherwise fill the log faster than slow disks take it, and no write would ever be in time again.
+   */
+  private overdueIndex: LogIndex = 0;
   private stopped = false;
 
   constructor(options: WriteQueueOptions) {
@@ -154,6 +141,7 @@ export class WriteQueue {
     const write = this.proposed.delete(index);
     if (write !== undefined) this.decide(write, term, result);
     if (this.undecided.length > 0) this.decideEarlier(index, term, result);
+    if (this.overdueIndex !== 0 && index >= this.overdueIndex) this.resume();
   }
 
   /**
@@ -170,6 +158,7 @@ export class WriteQueue {
       }
     }
     this.proposed.clear();
+    this.overdueIndex = 0;
   }
 
   /** Answers the writes whose time is over. */
@@ -183,6 +172,7 @@ export class WriteQueue {
     for (const write of this.held) if (write.deadlineMs <= nowMs && this.release(write)) giveUp(write);
     for (const [index, write] of this.proposed) {
       if (write.deadlineMs > nowMs) continue;
+      this.overdueIndex = Math.max(this.overdueIndex, index);
       this.proposed.delete(index);
       giveUpUncertain(write);
     }
@@ -199,6 +189,18 @@ export class WriteQueue {
       this.endForward(forward);
       giveUpUncertain(forward.write);
     }
+  }
+
+  /** The log has caught up. Writes with little time left would only time out in it, and delay the others. */
+  private resume(): void {
+    const { clock, requestTimeoutMs, wake } = this.options;
+    this.overdueIndex = 0;
+    const soonMs = clock.nowMs() + requestTimeoutMs / 2;
+    for (const write of this.takeWaiting()) {
+      if (write.deadlineMs > soonMs) this.enqueue(write);
+      else write.resolve(refusal(uncertainOr(write, KvStatus.KV_BUSY)));
+    }
+    wake();
   }
 
   private decide(write: PendingWrite, term: Term, result: WriteResult | null): void {
@@ -278,7 +280,7 @@ export class WriteQueue {
       return;
     }
     const nowMs = logTime.nowMs();
-    if (nowMs === undefined) return;
+    if (nowMs === undefined || this.overdueIndex !== 0) return;
     for (const write of this.waiting) stampCommand(write.command, nowMs);
     const result = raft.propose(this.waiting.map((write) => write.command));
     // While leadership is handed over, or too much is uncommitted, they go on waiting.
@@ -347,38 +349,5 @@ export class WriteQueue {
     write.uncertain = true;
     if (this.options.clock.timeOfDayMs() - write.takenAtMs >= KV_SESSION_MIN_MS) giveUp(write);
     else this.tryAgain(write);
-  }
-}
-
-function giveUpUncertain(write: PendingWrite): void {
-  write.uncertain = true;
-  giveUp(write);
-}
-
-function giveUp(write: PendingWrite): void {
-  write.resolve(refusal(uncertainOr(write, KvStatus.KV_UNAVAILABLE)));
-}
-
-/** A refusal is only true when no earlier try may have been applied. */
-function uncertainOr<Status extends KvStatus>(
-  write: PendingWrite,
-  status: Status,
-): Status | typeof KvStatus.KV_UNCERTAIN {
-  return write.uncertain ? KvStatus.KV_UNCERTAIN : status;
-}
-
-/** What came out of the last try holds for all tries, also where an earlier one may have been applied. */
-function isTrueOf(write: PendingWrite, status: KvStatus): boolean {
-  switch (status) {
-    case KvStatus.KV_OK:
-    case KvStatus.KV_NOT_FOUND:
-    case KvStatus.KV_CONFLICT:
-    case KvStatus.KV_INVALID:
-    case KvStatus.KV_SESSION_EXPIRED:
-    case KvStatus.KV_SEQUENCE_OLD:
-      // By the session table, which would have known the earlier one.
-      return true;
-    default:
-      return !write.uncertain;
   }
 }

@@ -308,4 +308,36 @@ test("what a member does not understand is refused with its name; what waits for
   assert.is(bench.raft.log.length, 0);
 });
 
+test("nothing is proposed behind an entry that timed out, until that is applied or the term of office ends", async () => {
+  for (const isApplied of [true, false]) {
+    const bench = new Bench();
+    await bench.proposed(3, { session: true });
+    await bench.pass(REQUEST_TIMEOUT_MS);
+    bench.put("b");
+    bench.queue.flush();
+    assert.is(bench.raft.log.length, 1);
+    if (isApplied) bench.queue.applied(1, 3, DONE);
+    else bench.queue.leadershipLost();
+    bench.queue.flush();
+    assert.is(bench.raft.log.length, 2);
+  }
+});
+
+test("a write that has spent half its time behind such an entry is KV_BUSY, and a newer one goes ahead", async () => {
+  const bench = new Bench();
+  await bench.proposed(3, { session: true });
+  await bench.pass(REQUEST_TIMEOUT_MS);
+  const old = bench.put("old");
+  await bench.pass(REQUEST_TIMEOUT_MS / 2);
+  bench.put("new");
+  bench.queue.applied(1, 3, DONE);
+  bench.queue.flush();
+  await bench.settle();
+  assert.is(statusOf(old), KvStatus.KV_BUSY);
+  assert.equal(
+    bench.raft.log.slice(1).map(({ data }) => keyOf(new CommandDecoder().decode(data))),
+    ["new"],
+  );
+});
+
 test.run();

@@ -46,7 +46,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "checklist 27: what may have been applied is told to have failed",
-    file: "src/kv/node/write-queue.ts",
+    file: "src/kv/node/pending-write.ts",
     find: "return write.uncertain ? KvStatus.KV_UNCERTAIN : status;",
     replace: "return status;",
   },

@@ -1,0 +1,66 @@
+import type { Term } from "../../raft/index.ts";
+import { KvStatus } from "../gen/kv.ts";
+import type { KvCall } from "../procedures.ts";
+import { refusal } from "../refusal.ts";
+import type { WriteResult } from "../state/writes.ts";
+
+/**
+ * The answer to a write: computed here, or by the leader to which the call was handed (its reply, as it
+ * came).
+ */
+export type WriteAnswer = WriteResult | Uint8Array;
+
+/** A write whose client waits. */
+export interface PendingWrite {
+  readonly procedure: KvCall;
+  /** See `Command`. */
+  readonly rightsVersion: number;
+  /**
+   * Once proposed, these bytes are the log's: they are on their way to disks and servers, and must not
+   * change.
+   */
+  command: Buffer;
+  /** It carries a session, so it may be tried again though an earlier try may have been applied. */
+  readonly exactlyOnce: boolean;
+  readonly deadlineMs: number;
+  /** By the time of day. */
+  readonly takenAtMs: number;
+  readonly resolve: (answer: WriteAnswer) => void;
+  /** In which term it was proposed here last; 0: it never was. */
+  term: Term;
+  /** An earlier try may have been applied. */
+  uncertain: boolean;
+}
+
+export function giveUpUncertain(write: PendingWrite): void {
+  write.uncertain = true;
+  giveUp(write);
+}
+
+export function giveUp(write: PendingWrite): void {
+  write.resolve(refusal(uncertainOr(write, KvStatus.KV_UNAVAILABLE)));
+}
+
+/** A refusal is only true when no earlier try may have been applied. */
+export function uncertainOr<Status extends KvStatus>(
+  write: PendingWrite,
+  status: Status,
+): Status | typeof KvStatus.KV_UNCERTAIN {
+  return write.uncertain ? KvStatus.KV_UNCERTAIN : status;
+}
+
+/** What came out of the last try holds for all tries, also where an earlier one may have been applied. */
+export function isTrueOf(write: PendingWrite, status: KvStatus): boolean {
+  switch (status) {
+    case KvStatus.KV_OK:
+    case KvStatus.KV_NOT_FOUND:
+    case KvStatus.KV_CONFLICT:
+    case KvStatus.KV_INVALID:
+    case KvStatus.KV_SESSION_EXPIRED:
+    case KvStatus.KV_SEQUENCE_OLD:
+      // By the session table, which would have known the earlier one.
+      return true;
+    default:
+      return !write.uncertain;
+  }
+}
