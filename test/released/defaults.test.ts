@@ -4,6 +4,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_ALARM_HISTORY_KEPT } from "../../src/kv/gen/kv.ts";
 import { KV_SERVER } from "../support/child-programs.ts";
+import { eventually } from "../support/eventually.ts";
 import { type RealCluster, withCluster } from "../support/real-cluster.ts";
 import { RELEASED } from "./release.ts";
 
@@ -34,7 +35,11 @@ test(`a new cluster has limits; it can go back to ${first!.version}, and has the
     await replaceAll(cluster, KV_SERVER);
     await client.put("key", "3");
     assert.equal(await limits(cluster), [2 ** 30, null, null, 2 ** 33]);
-    for (const { status } of await cluster.settled()) assert.is(status.alarms, 0);
+    // A server that started beside older ones learns a moment later that they were upgraded.
+    await eventually(
+      "no alarm is left",
+      async () => (await cluster.settled()).every(({ status }) => status.alarms === 0) || undefined,
+    );
   });
 });
 

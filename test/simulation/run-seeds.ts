@@ -103,6 +103,7 @@ process.once("beforeExit", () => {
 
 async function workInChild(work: (run: Run) => Promise<void>): Promise<void> {
   const worker = new URL("seed-worker.ts", import.meta.url);
+  while (idle.at(-1)?.connected === false) idle.pop();
   const child =
     idle.pop() ??
     fork(fileURLToPath(worker), {

@@ -5,6 +5,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { Log } from "../../../src/kv/log/log.ts";
 import type { Entry, HardState } from "../../../src/raft/types.ts";
+import { firstSeedOfTheDay } from "../../support/day.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 import { SimulatedDisk } from "../../support/simulated-disk.ts";
 import { contentOf, describe, entries, entry, hardState, openLog } from "./log-harness.ts";
@@ -234,7 +235,8 @@ async function run(seed: number): Promise<void> {
 }
 
 test("whatever was reported durable is there after any crash, and nothing that was not appended", async () => {
-  for (let seed = 1; seed <= RUNS; seed++) {
+  const first = firstSeedOfTheDay(RUNS);
+  for (let seed = first; seed < first + RUNS; seed++) {
     try {
       await run(seed);
     } catch (error) {
