@@ -111,7 +111,6 @@ async function scrapeLargeStore(workspace: Workspace, keys: number, total: numbe
   await writeStoreFile(file, keys, SIZES.keyBytes, SIZES.valueBytes);
   const { cluster, ports } = await monitored(workspace, "filled-", `--restore=${file}`);
   const port = ports[await cluster.leader()]!;
-  console.log();
   printRow(`ms, leader of ${keys.toLocaleString("en-US")} keys`, ["median", "p90", "longest", "requests"]);
   await timeScrapes(port, "idle", sleep(IDLE_MS));
   const puts = cluster.load({ operation: "put", ...CLIENTS, ...SIZES, keySpace: keys, total });

@@ -70,10 +70,11 @@ async function main([name, ...command]: readonly string[]): Promise<void> {
     throw new Error(
       "say npm run record -- NAME COMMAND…, such as npm run record -- codec npm run bench -- codec",
     );
-  const commit = execFileSync("git", ["describe", "--always", "--dirty"], {
-    cwd: ROOT,
-    encoding: "utf8",
-  }).trim();
+  const git = (...args: string[]): string =>
+    execFileSync("git", args, { cwd: ROOT, encoding: "utf8" }).trim();
+  // Documents change no figure, and the previous recording has changed one of them.
+  const isDirty = git("status", "--porcelain", "--", ":!*.md") !== "";
+  const commit = `${git("describe", "--always")}${isDirty ? "-dirty" : ""}`;
   const output = await run(command);
   const date = new Date().toISOString().slice(0, "2026-12-20".length);
   const recording = { name, command: command.join(" "), date, commit, machine: describeMachine(), output };

@@ -208,7 +208,7 @@ async function main(): Promise<void> {
     console.log(`${name.padEnd(26)}${cells.join("")}${ratio.toFixed(2).padStart(8)}`);
   });
   const bareMicros = Math.round(median(rounds.map((one) => one.bare))!).toLocaleString("en-US");
-  console.log(`${"µs of a bare Node server".padEnd(36)}${bareMicros.padStart(10)}\n\n${stalled}`);
+  console.log(`${"µs of a bare Node server".padEnd(36)}${bareMicros.padStart(10)}\n${stalled}`);
   for (const { cluster } of [plain, secure]) await cluster.stop();
   process.exit();
 }
