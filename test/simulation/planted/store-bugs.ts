@@ -160,6 +160,44 @@ export const STORE_BUGS: readonly PlantedBug[] = [
       "await this.records.commit({ ...writes, removed: [], meta: seal(metaItemCodec, meta) });\n      this.savedMeta = meta;",
   },
   {
+    name: "compaction at a deletion leaves the value before it",
+    file: "src/kv/store/history-cleaner.ts",
+    find: "successors.set(this.index.find(key), revision);",
+    replace:
+      "if (this.index.valueAt(this.index.find(key), revision) !== 0) successors.set(this.index.find(key), revision);",
+  },
+  {
+    name: "compaction at a deletion purges the key while its history can be read",
+    file: "src/kv/store/deletion-purger.ts",
+    find: "Math.min(known, history.cleaned, ",
+    replace: "Math.min(known, ",
+  },
+  {
+    name: "compaction with a crash in the middle: records go first, and the note of it later",
+    file: "src/kv/store/checkpoint-writer.ts",
+    find: "await this.records.commit({ ...writes, removed, meta:",
+    replace:
+      "await this.records.commit({ ...writes, removed, meta: seal(metaItemCodec, this.savedMeta) });\n      await this.records.commit({ ...writes, meta:",
+  },
+  {
+    name: "compaction with a server behind: deletions that it lacks are purged",
+    file: "src/kv/node/checkpointer.ts",
+    find: "Math.min(savedElsewhere(), ",
+    replace: "Math.min(",
+  },
+  {
+    name: "compaction with a snapshot: records are removed while it is read",
+    file: "src/kv/node/checkpointer.ts",
+    find: " && !isBeingRead();",
+    replace: ";",
+  },
+  {
+    name: "compaction with a snapshot: one taken meanwhile says that it is finished",
+    file: "src/kv/store/outgoing-snapshot.ts",
+    find: "this.missing = { compacted, gapsUntil, ",
+    replace: "this.missing = { compacted, gapsUntil: compacted > 1 ? compacted : gapsUntil, ",
+  },
+  {
     name: "one server forgets with a restart that history was compacted",
     file: "src/kv/store/mvcc-store.ts",
     find: "this.compacted = recovered.meta.history.compacted;",
