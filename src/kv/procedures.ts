@@ -134,6 +134,8 @@ export interface KvProcedure<Args, Res, R extends Route = Route> {
    * What it writes takes room for good, so it is refused when memory is nearly full or the quota is used up.
    */
   readonly adds?: (args: Args) => boolean;
+  /** It can make room, so it is taken even when memory is too full for deletes. */
+  readonly frees?: boolean;
   /** How long the caller allows it to wait for something to happen. Default: it does not wait. */
   readonly waitMs?: (args: Args) => number;
 }
@@ -240,6 +242,7 @@ export const PROCEDURES: {
   moveLeader: { call: KV_MOVE_LEADER, route: "leader", touches: cluster, again: "sameEnd" },
   compact: {
     call: KV_COMPACT,
+    frees: true,
     route: "log",
     touches: cluster,
     again: "sameEnd",
@@ -251,6 +254,7 @@ export const PROCEDURES: {
   settings: { call: KV_SETTINGS, route: "read", touches: nothing, again: "nothing" },
   changeSettings: {
     call: KV_CHANGE_SETTINGS,
+    frees: true,
     route: "log",
     touches: cluster,
     again: "sameEnd",

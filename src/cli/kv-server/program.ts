@@ -198,7 +198,7 @@ function addLimits(program: Command): Command {
     .option(
       "--key-memory-mib <number>",
       "MiB of memory for keys and their history (default: half of the machine's memory)",
-      wholeNumber(1, KEY_MEMORY_MIB_MAX),
+      wholeNumber(16, KEY_MEMORY_MIB_MAX),
     );
 }
 

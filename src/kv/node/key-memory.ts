@@ -1,10 +1,10 @@
-import type { Room } from "./quota.ts";
+import { ARENA_LIMIT_BYTES } from "../store/place.ts";
+import type { Room, RoomNeed } from "./quota.ts";
 
-/**
- * How much more memory deletes may use. A deletion costs memory as long as history is kept: at most a third
- * of what the key has cost.
- */
+/** How much more memory deletes may use: a deletion costs memory until history is compacted. */
 const DELETING_SHARE = 4 / 3;
+/** The log takes entries for longer than that, or the compaction that frees memory could not be committed. */
+const LOGGING_SHARE = 1.45;
 /** Start-up allows a little more still, because everything that was written must load again. */
 const OPENING_SHARE = 3 / 2;
 
@@ -38,16 +38,20 @@ export class KeyMemory implements Room {
 
   /** No write of any kind can be accepted. */
   get isExhausted(): boolean {
-    return this.taken > DELETING_SHARE;
+    return this.taken > LOGGING_SHARE || this.parts.store.indexBytes > DELETING_SHARE * ARENA_LIMIT_BYTES;
   }
 
   /** Why a write is refused, in one line for people; undefined: it is not. */
-  obstacleTo({ adds }: { readonly adds: boolean }): string | undefined {
-    if (!(adds ? this.isFull : this.isExhausted)) return undefined;
+  obstacleTo({ adds, frees }: RoomNeed): string | undefined {
+    if (frees === true && !this.isExhausted) return undefined;
+    if (!(adds ? this.isFull : this.taken > DELETING_SHARE)) return undefined;
     const taken = `keys and their history take ${megabytes(this.parts.store.indexBytes)} MB`;
-    const goesOn = adds ? "reads and deletes go on" : "reads go on";
+    const mayDelete = this.taken <= DELETING_SHARE;
+    const goesOn = mayDelete ? "reads and deletes go on" : "reads go on";
     const more = "start the servers with a larger --key-memory-mib";
-    const advice = adds ? `delete keys, give up history (kv_client compact), or ${more}` : more;
+    const advice = this.isExhausted
+      ? more
+      : `${mayDelete ? "delete keys, " : ""}give up history (kv_client compact), or ${more}`;
     return `the servers' memory is full: ${taken}; nothing was written, ${goesOn}; ${advice}`;
   }
 

@@ -41,6 +41,10 @@ export function giveUp(write: PendingWrite): void {
   write.resolve(refusal(uncertainOr(write, KvStatus.KV_UNAVAILABLE)));
 }
 
+export function giveUpBusy(write: PendingWrite): void {
+  write.resolve(refusal(uncertainOr(write, KvStatus.KV_BUSY)));
+}
+
 /** A refusal is only true when no earlier try may have been applied. */
 export function uncertainOr<Status extends KvStatus>(
   write: PendingWrite,

@@ -3,10 +3,17 @@ import { KV_QUOTA_BYTES } from "../gen/kv.ts";
 import { limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
+/** What a write does to the size of the store. */
+export interface RoomNeed {
+  readonly adds: boolean;
+  /** It changes no key, and may be the way to make room. */
+  readonly frees?: boolean | undefined;
+}
+
 /** A limited resource that writes use up. */
 export interface Room {
   /** Why a write is refused, in one line for people; undefined: it is not. */
-  obstacleTo(write: { readonly adds: boolean }): string | undefined;
+  obstacleTo(write: RoomNeed): string | undefined;
 }
 
 /** Limits the size of current keys and their values. History has its own limits. */
@@ -21,7 +28,7 @@ export class Quota implements Room {
     return this.machine.store.liveBytes >= this.limitBytes;
   }
 
-  obstacleTo({ adds }: { readonly adds: boolean }): string | undefined {
+  obstacleTo({ adds }: RoomNeed): string | undefined {
     if (!adds || !this.isFull) return undefined;
     const taken = `keys and values take ${sizeText(this.machine.store.liveBytes)} of ${sizeText(this.limitBytes)}`;
     const advice = `delete some, or allow more: kv_client settings quota=${sizeText(2 * this.limitBytes, "")}`;

@@ -12,6 +12,7 @@ import type { Levels } from "./levels.ts";
 import type { LogTime } from "./log-time.ts";
 import {
   giveUp,
+  giveUpBusy,
   giveUpUncertain,
   isTrueOf,
   type PendingWrite,
@@ -165,7 +166,8 @@ export class WriteQueue {
   sweep(nowMs: number): void {
     if (this.waiting.some((write) => write.deadlineMs <= nowMs)) {
       const kept = this.waiting.filter((write) => write.deadlineMs > nowMs);
-      for (const write of this.waiting) if (write.deadlineMs <= nowMs) giveUp(write);
+      const refuse = this.overdueIndex === 0 || this.stopped ? giveUp : giveUpBusy;
+      for (const write of this.waiting) if (write.deadlineMs <= nowMs) refuse(write);
       this.waiting = kept;
       this.waitingBytes = kept.reduce((bytes, write) => bytes + write.command.length, 0);
     }
@@ -198,7 +200,7 @@ export class WriteQueue {
     const soonMs = clock.nowMs() + requestTimeoutMs / 2;
     for (const write of this.takeWaiting()) {
       if (write.deadlineMs > soonMs) this.enqueue(write);
-      else write.resolve(refusal(uncertainOr(write, KvStatus.KV_BUSY)));
+      else giveUpBusy(write);
     }
     wake();
   }

@@ -2,7 +2,7 @@ import { asEncoded } from "../../oncrpc/late-result.ts";
 import type { CallContext } from "../../oncrpc/procedure.ts";
 import type { Raft } from "../../raft/index.ts";
 import { KvConsistency, KvStatus, type KvV1Handlers } from "../gen/kv.ts";
-import type { Room } from "../node/quota.ts";
+import type { Room, RoomNeed } from "../node/quota.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { WriteAnswer, WriteQueue } from "../node/write-queue.ts";
 import {
@@ -81,14 +81,14 @@ export function routed(answers: KvAnswers, parts: RouteParts): KvV1Handlers {
 
 function wayTo(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler {
   const { writes, reads } = parts;
-  const { route, call, since, again } = PROCEDURES[name];
+  const { route, call, since, again, frees } = PROCEDURES[name];
   if (isWrite(name)) {
     const answered = (answer: WriteAnswer): unknown =>
       answer instanceof Uint8Array ? asEncoded(answer) : { header: answerHeader(parts), result: answer };
     const adds = PROCEDURES[name].adds as ((args: ArgsOf<WriteName>) => boolean) | undefined;
     const written = { proc: call.proc, since };
     return (args, { argBytes, rightsVersion = parts.machine.access.version }: ForwardedContext) => {
-      const obstacle = obstacleTo(args, adds?.(args) ?? false, parts);
+      const obstacle = obstacleTo(args, { adds: adds?.(args) ?? false, frees }, parts);
       if (obstacle !== undefined) return answered(refusal(KvStatus.KV_NO_SPACE, obstacle));
       const exactlyOnce = again === "sameEnd" || hasSession(args);
       return writes.submit(written, argBytes, exactlyOnce, rightsVersion).then(answered);
@@ -114,11 +114,11 @@ function wayTo(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler 
  */
 function obstacleTo(
   args: ArgsOf<WriteName>,
-  adds: boolean,
+  need: RoomNeed,
   { raft, machine, memory, quota }: RouteParts,
 ): string | undefined {
   if (raft.role !== "leader") return undefined;
-  const obstacle = memory.obstacleTo({ adds }) ?? quota.obstacleTo({ adds });
+  const obstacle = memory.obstacleTo(need) ?? quota.obstacleTo(need);
   if (obstacle === undefined) return undefined;
   const isDone = "session" in args && machine.sessions.remembers(toLatin1(args.session), args.sequence);
   return isDone ? undefined : obstacle;

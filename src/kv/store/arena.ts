@@ -2,7 +2,10 @@ import { Holes } from "./holes.ts";
 import { CHUNK_BYTES, CHUNK_UNITS, chunkOf, PLACES_MAX, UNIT_BYTES, unitOf } from "./place.ts";
 import { PLACE_MIN } from "./place-table.ts";
 
-/** Small holes count as room up to this share of the arena, since the next items may be too large for them. */
+/**
+ * The next items may be too large for small holes. So these count as room in full up to this share of the
+ * arena, and beyond it with this share of their size.
+ */
 const SMALL_HOLES_SHARE = 1 / 8;
 
 /**
@@ -22,7 +25,9 @@ export class Arena {
   get takenBytes(): number {
     const units = this.numbers.length * CHUNK_UNITS;
     const { largeUnits, smallUnits } = this.holes;
-    const room = largeUnits + Math.min(smallUnits, units * SMALL_HOLES_SHARE, PLACES_MAX - units);
+    const inFull = Math.min(smallUnits, units * SMALL_HOLES_SHARE);
+    const small = inFull + Math.floor((smallUnits - inFull) * SMALL_HOLES_SHARE);
+    const room = largeUnits + Math.min(small, PLACES_MAX - units);
     return (units - room) * UNIT_BYTES;
   }
 

@@ -3,6 +3,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
+import { LEVEL } from "../../../src/kv/level.ts";
 import { CheckpointError } from "../../../src/kv/store/errors.ts";
 import type { SimulatedClient } from "../../support/simulated-client.ts";
 import { SimulatedCluster } from "../../support/simulated-cluster.ts";
@@ -326,6 +327,16 @@ test("a server whose disk fails ends; the others go on, and it comes back on wha
   await cluster.startServer(leader);
   await cluster.converge();
   requireAgreement(cluster, client.history);
+});
+
+test("memory that is too full for deletes still lets the cluster compact history", async () => {
+  const cluster = await SimulatedCluster.start({ level: LEVEL });
+  await fill(cluster, 100);
+  for (const server of cluster.servers) server.keyMemoryBytes = server.machine.store.indexBytes / 1.4;
+  const isCompacted = () => cluster.servers.every(({ machine }) => machine.store.oldestRevision === 100);
+  assert.not(isCompacted());
+  await cluster.until(isCompacted, "all have compacted", 30_000);
+  requireAgreement(cluster);
 });
 
 test.run();

@@ -35,7 +35,7 @@ test("scattered holes count as little room; merged, they take larger items", () 
   const arena = new Arena();
   const places = Array.from({ length: CHUNK_UNITS - 1 }, () => arena.allocate(8));
   for (const [at, place] of places.entries()) if (at % 2 === 0) arena.release(place, 8);
-  assert.is(arena.takenBytes, 7 * CHUNK_BYTES);
+  assert.is(arena.takenBytes, (8 - 1 - 3 / 8) * CHUNK_BYTES);
   for (const [at, place] of places.entries()) if (at % 2 === 1) arena.release(place, 8);
   for (let item = 0; item < 10_000; item++) arena.allocate(100);
   assert.is(arena.bytes.length, 8);

@@ -27,10 +27,10 @@ export const DISK_STRIKES: Readonly<Record<DiskFault, Strike>> = {
     victim.records.failNextCommit(new CheckpointError("ENOSPC", "no space left on device"));
     return undefined;
   },
-  /** Keys fill the memory, as far as the server knows: it takes no puts, or nothing at all. */
+  /** Keys fill the memory, as far as the server knows: it takes no puts, no deletes either, or nothing at all. */
   fullMemory(victim, { dice }) {
     if (!victim.isUp) return undefined;
-    victim.keyMemoryBytes = victim.machine.store.indexBytes / dice.pick([1.1, 1.1, 1.4]);
+    victim.keyMemoryBytes = victim.machine.store.indexBytes / dice.pick([1.1, 1.4, 1.5]);
     return () => {
       victim.keyMemoryBytes = Number.POSITIVE_INFINITY;
     };
