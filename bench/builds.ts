@@ -6,6 +6,7 @@
  * both. Prints medians; processor time is of all processes together, in microseconds a put. Differences of less than
  * three in a hundred are chance.
  */
+import { resolve } from "node:path";
 import type { Load } from "./harness/kv-cluster.ts";
 import { cpuSeconds } from "./harness/machine.ts";
 import { median } from "./harness/median.ts";
@@ -66,8 +67,8 @@ async function main(): Promise<void> {
   process.on("exit", () => workspace.close());
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => process.exit(1));
   const builds = [
-    { label: "A", cluster: await SundialCluster.start(workspace, first, "a-") },
-    { label: "B", cluster: await SundialCluster.start(workspace, second, "b-") },
+    { label: "A", cluster: await SundialCluster.start(workspace, resolve(first), "a-") },
+    { label: "B", cluster: await SundialCluster.start(workspace, resolve(second), "b-") },
   ];
   for (const { cluster } of builds) for (const load of WARM_UP) await cluster.load(load);
   const figures = new Map<string, Figures[]>();
