@@ -75,8 +75,9 @@ async function runAll(files: readonly TestFile[]): Promise<Outcome[]> {
     }
   };
   await work(files.filter((file) => file.runsAlone));
-  const others = files.filter((file) => !file.runsAlone).values();
-  await Promise.all(Array.from({ length: WORKERS }, () => work(others)));
+  const others = files.filter((file) => !file.runsAlone && !file.mostlyWaits).values();
+  const waiting = work(files.filter((file) => !file.runsAlone && file.mostlyWaits));
+  await Promise.all([waiting, ...Array.from({ length: WORKERS }, () => work(others))]);
   return outcomes;
 }
 

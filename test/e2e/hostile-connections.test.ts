@@ -1,3 +1,4 @@
+// test-mostly-waits
 // test-limit-ms: 240000
 /**
  * Connections that mean no good, or mean nothing: whatever they do, the server lives, serves everybody else, and gets

@@ -1,3 +1,4 @@
+// test-mostly-waits
 /** What an operator gets from real servers over HTTP. */
 import { existsSync } from "node:fs";
 import { type BrowserContextOptions, chromium, type Page } from "playwright-core";

@@ -1,3 +1,4 @@
+// test-mostly-waits
 // test-limit-ms: 300000
 /** Nobody looks after the size of a cluster: its history stays within its budget, and its quota holds (docs/operations.md). */
 import { readdirSync, statSync } from "node:fs";

@@ -1,3 +1,4 @@
+// test-mostly-waits
 // test-limit-ms: 400000
 // test-budget-s: 30
 /** A fuzzer that finds nothing has to be one that would have found something: a third of the defects each day. */

@@ -1,3 +1,4 @@
+// test-mostly-waits
 // test-limit-ms: 240000
 /**
  * Clients whose machine is gone from one moment to the next: nothing tells the server, for which the connections are

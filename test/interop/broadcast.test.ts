@@ -1,3 +1,4 @@
+// test-mostly-waits
 // test-limit-ms: 240000
 /**
  * Programs that are found over UDP, by broadcast and by name of the host: a C server, with rpcbind of Debian and ours, on a machine

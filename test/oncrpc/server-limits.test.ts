@@ -1,3 +1,4 @@
+// test-mostly-waits
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {

@@ -15,6 +15,8 @@ export class TestFile {
   readonly budgetSeconds: number;
   /** `// test-runs-alone`: the file uses all processors itself, so that there must be none beside it. */
   readonly runsAlone: boolean;
+  /** `// test-mostly-waits`: the file waits for the product's timers, and runs in addition to the others. */
+  readonly mostlyWaits: boolean;
   /** `// test-compiles-at-run-time`: the file loads TypeScript that it has just made, together with modules of `src`. */
   readonly compilesAtRunTime: boolean;
 
@@ -29,6 +31,7 @@ export class TestFile {
     this.limitMs = Number(asked("limit-ms") ?? DEFAULT_LIMIT_MS);
     this.budgetSeconds = Number(asked("budget-s") ?? DEFAULT_BUDGET_S);
     this.runsAlone = asked("runs-alone") !== undefined;
+    this.mostlyWaits = asked("mostly-waits") !== undefined;
     this.compilesAtRunTime = asked("compiles-at-run-time") !== undefined;
   }
 }

@@ -1,3 +1,4 @@
+// test-mostly-waits
 // test-limit-ms: 300000
 // test-budget-s: 20
 /** Real servers lose nothing when the power fails, and torture would notice if they did not sync. */

@@ -1,3 +1,4 @@
+// test-mostly-waits
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_SESSION_MIN_MS } from "../../../src/kv/gen/kv.ts";

@@ -332,7 +332,8 @@ test("a server whose disk fails ends; the others go on, and it comes back on wha
 test("memory that is too full for deletes still lets the cluster compact history", async () => {
   const cluster = await SimulatedCluster.start({ level: LEVEL });
   await fill(cluster, 100);
-  for (const server of cluster.servers) server.keyMemoryBytes = server.machine.store.indexBytes / 1.4;
+  for (const server of cluster.servers)
+    server.keyMemoryBytes = cluster.leader!.machine.store.indexBytes / 1.4;
   const isCompacted = () => cluster.servers.every(({ machine }) => machine.store.oldestRevision === 100);
   assert.not(isCompacted());
   await cluster.until(isCompacted, "all have compacted", 30_000);

@@ -1,3 +1,4 @@
+// test-mostly-waits
 // test-budget-s: 30
 // test-limit-ms: 300000
 

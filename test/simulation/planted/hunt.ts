@@ -1,5 +1,6 @@
 import { Bundles } from "../../support/bundle.ts";
 import { run } from "../../support/child-programs.ts";
+import { BUNDLE_FLAGS } from "../../support/loader-flags.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 
 const SIMULATOR = "test/simulation/main.ts";
@@ -63,7 +64,12 @@ async function play(
 ): Promise<Failure | undefined> {
   const options = ["--seeds", String(seeds), "--from", String(from), "--jobs", "1", "--first"];
   if (faults !== undefined) options.push("--faults", faults);
-  const { code, stdout, stderr } = await run([process.execPath, bundles.pathOf(SIMULATOR), ...options]);
+  const { code, stdout, stderr } = await run([
+    process.execPath,
+    ...BUNDLE_FLAGS,
+    bundles.pathOf(SIMULATOR),
+    ...options,
+  ]);
   const failure = /^seed (\d+): (.*)$/m.exec(stdout);
   if (code === 1 && failure !== null) return { seed: Number(failure[1]), violation: failure[2]! };
   if (code === 0) return undefined;

@@ -1,3 +1,4 @@
+// test-mostly-waits
 /** The network of torture loses what it is told to lose, in the direction that it is told, and is whole again after. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
