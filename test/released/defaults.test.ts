@@ -2,7 +2,7 @@
 /** Which limits a cluster has that nobody has set depends on which version began it, whatever runs there later. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KV_ALARM_HISTORY_KEPT } from "../../src/kv/gen/kv.ts";
+import { KV_ALARM_HISTORY_KEPT, KV_ALARM_OLDER_MEMBER } from "../../src/kv/gen/kv.ts";
 import { KV_SERVER } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
 import { type RealCluster, withCluster } from "../support/real-cluster.ts";
@@ -35,6 +35,7 @@ test(`a new cluster has limits; it can go back to ${first!.version}, and has the
     await replaceAll(cluster, KV_SERVER);
     await client.put("key", "3");
     assert.equal(await limits(cluster), [2 ** 30, null, null, 2 ** 33]);
+    for (const { status } of await cluster.settled()) assert.is(status.alarms & ~KV_ALARM_OLDER_MEMBER, 0);
     // A server that started beside older ones learns a moment later that they were upgraded.
     await eventually(
       "no alarm is left",
