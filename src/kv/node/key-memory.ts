@@ -8,6 +8,10 @@ const LOGGING_SHARE = 1.45;
 /** Start-up allows a little more still, because everything that was written must load again. */
 const OPENING_SHARE = 3 / 2;
 
+/** Near the largest limit these shares would exceed what the index can address, so each has a ceiling. */
+const DELETING_BYTES_MAX = 1.2 * ARENA_LIMIT_BYTES;
+const LOGGING_BYTES_MAX = 1.3 * ARENA_LIMIT_BYTES;
+
 /** The memory limit for the index while a store is being opened. */
 export function openingLimitBytes(limitBytes: number): number {
   return OPENING_SHARE * limitBytes;
@@ -38,15 +42,15 @@ export class KeyMemory implements Room {
 
   /** No write of any kind can be accepted. */
   get isExhausted(): boolean {
-    return this.taken > LOGGING_SHARE || this.parts.store.indexBytes > DELETING_SHARE * ARENA_LIMIT_BYTES;
+    return this.taken > LOGGING_SHARE || this.parts.store.indexBytes > LOGGING_BYTES_MAX;
   }
 
   /** Why a write is refused, in one line for people; undefined: it is not. */
   obstacleTo({ adds, frees }: RoomNeed): string | undefined {
     if (frees === true && !this.isExhausted) return undefined;
-    if (!(adds ? this.isFull : this.taken > DELETING_SHARE)) return undefined;
+    const mayDelete = this.taken <= DELETING_SHARE && this.parts.store.indexBytes <= DELETING_BYTES_MAX;
+    if (adds ? !this.isFull : mayDelete) return undefined;
     const taken = `keys and their history take ${megabytes(this.parts.store.indexBytes)} MB`;
-    const mayDelete = this.taken <= DELETING_SHARE;
     const goesOn = mayDelete ? "reads and deletes go on" : "reads go on";
     const more = "start the servers with a larger --key-memory-mib";
     const advice = this.isExhausted
