@@ -1,22 +1,25 @@
 /**
- * What monitoring costs: `npx tsx bench/monitoring.ts [--rounds=9] [--calls=100000] [--keys=1000000]`.
+ * What monitoring costs: `npx tsx bench/monitoring.ts [--rounds=12] [--calls=100000] [--keys=1000000]`.
  *
- * Two clusters take turns with the same load. One has `--http`, and each of its servers is scraped and asked for the
- * page's data every five seconds. Then scrapes are timed on a cluster with many keys, idle and under load.
+ * Two clusters get the same calls at the same time, so that a busy machine slows both alike. One has `--http`, and
+ * each of its servers is scraped and asked for the page's data every five seconds. Then scrapes are timed on a
+ * cluster with many keys, idle and under load.
  */
 import { get } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { KvClient } from "../src/kv/index.ts";
 import { freePorts } from "./harness/free-port.ts";
-import { KEY_SPACE, type Load, SERVERS } from "./harness/kv-cluster.ts";
-import { median } from "./harness/median.ts";
+import { KEY_SPACE, type Load, SERVERS, VALUE_BYTES } from "./harness/kv-cluster.ts";
+import { cpuSeconds } from "./harness/machine.ts";
 import { ROOT } from "./harness/workers.ts";
 import { Workspace } from "./harness/workspace.ts";
 import { writeStoreFile } from "./size/filled-store.ts";
 import { SundialCluster } from "./sundial/sundial-cluster.ts";
 
 const CLIENTS = { clients: 64, connections: 8, target: "leader" } as const;
+const VALUE = new Uint8Array(VALUE_BYTES);
 const SIZES = { keyBytes: 40, valueBytes: 100 } as const;
 /** As often as an open page asks. */
 const LOOK_MS = 5_000;
@@ -48,43 +51,77 @@ function printRow(name: string, cells: readonly string[]): void {
   console.log(name.padEnd(32) + cells.map((cell) => cell.padStart(10)).join(""));
 }
 
-/** Calls a second, and the processor time of all servers for one call in microseconds. */
-async function measure(cluster: SundialCluster, load: Load): Promise<readonly number[]> {
-  const cpuSeconds = (): number => cluster.cpuSeconds().reduce((sum, one) => sum + one);
-  const before = cpuSeconds();
-  const { opsPerSecond } = await cluster.load(load);
-  return [opsPerSecond, ((cpuSeconds() - before) * 1e6) / load.total];
+/** @returns what ends it */
+function keepLooking(ports: readonly number[]): () => Promise<unknown> {
+  const look = (): Promise<unknown> => {
+    const paths = ["/metrics", `/cluster.json?since=${Date.now() - LOOK_MS}`];
+    return Promise.all(ports.flatMap((port) => paths.map((path) => requestMs(port, path))));
+  };
+  let looked = look();
+  const timer = setInterval(() => {
+    looked = look();
+  }, LOOK_MS);
+  return () => {
+    clearInterval(timer);
+    return looked;
+  };
 }
 
-async function compareThroughput(workspace: Workspace, rounds: number, total: number): Promise<void> {
-  const plain = await SundialCluster.start(workspace, ROOT, "plain-");
-  const { cluster: watched, ports } = await monitored(workspace, "watched-");
-  let looked: Promise<unknown> = Promise.resolve();
-  const timer = setInterval(() => {
-    const paths = ["/metrics", `/cluster.json?since=${Date.now() - LOOK_MS}`];
-    looked = Promise.all(ports.flatMap((port) => paths.map((path) => requestMs(port, path))));
-  }, LOOK_MS);
-  printRow("", ["without", "--http", "ratio", "lowest", "highest"]);
-  for (const operation of ["put", "get"] as const) {
-    const load = { operation, ...CLIENTS, total };
-    const sides = [plain, watched].map((cluster) => ({ cluster, results: [] as (readonly number[])[] }));
-    // Warms up, and writes every key that the gets read.
-    for (const { cluster } of sides) await cluster.load({ ...load, total: Math.max(total, KEY_SPACE) });
-    for (let round = 0; round < rounds; round++)
-      for (const { cluster, results } of round % 2 === 0 ? sides : [...sides].reverse())
-        results.push(await measure(cluster, load));
-    [`${operation}s/s, 64 clients`, "  µs of all servers for each"].forEach((name, at) => {
-      const columns = sides.map(({ results }) => results.map((result) => result[at]!));
-      const ratios = columns[1]!.map((figure, round) => figure / columns[0]![round]!);
-      printRow(name, [
-        ...columns.map((column) => Math.round(median(column)!).toLocaleString("en-US")),
-        ...[median(ratios)!, Math.min(...ratios), Math.max(...ratios)].map((ratio) => ratio.toFixed(3)),
-      ]);
-    });
+/** Makes each call on all clusters at once. Returns the processor time for a call on each, with its client's, in µs. */
+async function inStep(
+  clusters: readonly SundialCluster[],
+  operation: Load["operation"],
+  ms: number,
+): Promise<number[]> {
+  const clients = await Promise.all(
+    clusters.map(async (one) => new KvClient({ servers: [one.addresses.split(",")[await one.leader()]!] })),
+  );
+  const seconds = (): number[] =>
+    clusters.map((cluster) => sum(cluster.cpuSeconds()) + cpuSeconds("self").own / clusters.length);
+  const before = seconds();
+  const endMs = performance.now() + ms;
+  let calls = 0;
+  const callAll = async (): Promise<void> => {
+    while (performance.now() < endMs) {
+      const key = String(calls++ % KEY_SPACE);
+      await Promise.all(clients.map((kv) => (operation === "put" ? kv.put(key, VALUE) : kv.get(key))));
+    }
+  };
+  await Promise.all(Array.from({ length: CLIENTS.clients }, callAll));
+  for (const kv of clients) await kv.close();
+  return seconds().map((after, at) => ((after - before[at]!) * 1e6) / calls);
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((all, one) => all + one, 0);
+}
+
+function mean(values: readonly number[]): number {
+  return sum(values) / values.length;
+}
+
+async function compareCost(workspace: Workspace, rounds: number): Promise<void> {
+  const results = { put: [] as number[][], get: [] as number[][] };
+  for (let round = 0; round < rounds; round++) {
+    // New processes each time, since V8 does not compile the same code equally well twice.
+    const plain = await SundialCluster.start(workspace, ROOT, "plain-");
+    const { cluster: watched, ports } = await monitored(workspace, "watched-");
+    const stopLooking = keepLooking(ports);
+    const inTurn = <T>(pair: T[]): T[] => (round % 2 === 0 ? pair : pair.reverse());
+    for (const operation of ["put", "get"] as const) {
+      await inStep(inTurn([plain, watched]), operation, LOOK_MS);
+      results[operation].push(inTurn(await inStep(inTurn([plain, watched]), operation, 2 * LOOK_MS)));
+    }
+    await stopLooking();
+    for (const cluster of [plain, watched]) await cluster.stop();
   }
-  clearInterval(timer);
-  await looked;
-  for (const cluster of [plain, watched]) await cluster.stop();
+  printRow("µs of processor time", ["without", "--http", "ratio", "± 2 s.e."]);
+  for (const [operation, pairs] of Object.entries(results)) {
+    const ratios = pairs.map(([plain, watched]) => watched! / plain!);
+    const error = Math.sqrt(mean(ratios.map((ratio) => (ratio - mean(ratios)) ** 2)) / (rounds - 1));
+    const costs = [0, 1].map((side) => mean(pairs.map((pair) => pair[side]!)).toFixed(1));
+    printRow(`a ${operation}, 64 clients`, [...costs, mean(ratios).toFixed(3), (2 * error).toFixed(3)]);
+  }
 }
 
 /** `/livez` does no work, so its times show how long any request waits for the server's thread. */
@@ -120,14 +157,13 @@ async function scrapeLargeStore(workspace: Workspace, keys: number, total: numbe
 
 const { values } = parseArgs({
   options: {
-    rounds: { type: "string", default: "9" },
+    rounds: { type: "string", default: "12" },
     calls: { type: "string", default: "100000" },
     keys: { type: "string", default: "1000000" },
   },
 });
 const workspace = new Workspace();
 process.on("exit", () => workspace.close());
-if (Number(values.rounds) > 0)
-  await compareThroughput(workspace, Number(values.rounds), Number(values.calls));
+if (Number(values.rounds) > 0) await compareCost(workspace, Number(values.rounds));
 await scrapeLargeStore(workspace, Number(values.keys), Number(values.calls));
 process.exit();

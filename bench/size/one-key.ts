@@ -3,20 +3,12 @@
  *
  * Three servers with default settings. Prints what each takes on the disk and in memory after each tenth.
  */
-import { readdirSync, statSync } from "node:fs";
-import { join } from "node:path";
 import type { Load } from "../harness/kv-cluster.ts";
 import { Workspace } from "../harness/workspace.ts";
 import { SundialCluster } from "../sundial/sundial-cluster.ts";
 
 const CHANGES = Number(process.argv[2] ?? 5_000_000);
 const STEPS = 10;
-
-function bytesIn(directory: string): number {
-  return readdirSync(directory, { withFileTypes: true, recursive: true })
-    .filter((entry) => entry.isFile())
-    .reduce((sum, entry) => sum + statSync(join(entry.parentPath, entry.name)).size, 0);
-}
 
 async function main(): Promise<void> {
   const workspace = new Workspace();
@@ -31,7 +23,7 @@ async function main(): Promise<void> {
     bytes.map((one) => Math.round(one / 1e6)).join(", ");
   for (let step = 1; step <= STEPS; step++) {
     await cluster.load(load);
-    const disk = megabytes(cluster.dataDirs.map(bytesIn));
+    const disk = megabytes(cluster.diskBytes());
     console.log(
       `${(CHANGES / STEPS) * step} changes: ${disk} MB on the disk, ${megabytes(cluster.memoryBytes())} MB in memory`,
     );
