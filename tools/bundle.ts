@@ -3,9 +3,11 @@
  *
  * Node takes longer to find and load hundreds of small modules than a command takes to do what it is for, or a server to be ready.
  */
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { setFlagsFromString } from "node:v8";
+import { Script } from "node:vm";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
@@ -24,22 +26,6 @@ const NO_CHILD_PROCESSES: Plugin = {
   },
 };
 
-/**
- * Modules of Node that not every run needs, and that take milliseconds to load. In one file all imports would come first; so these
- * are asked for when a module that imports them is first run.
- */
-const lateBuiltins = (filter: RegExp): Plugin => ({
-  name: "late-builtins",
-  setup({ onResolve, onLoad }) {
-    onResolve({ filter }, ({ path, namespace }) =>
-      namespace === "late" ? { path, external: true } : { path, namespace: "late" },
-    );
-    onLoad({ filter: /./, namespace: "late" }, ({ path }) => ({
-      contents: `module.exports = require("${path}")`,
-    }));
-  },
-});
-
 /** `bin/kv_server` has this module at work before it loads the program, and there must be one of it. */
 const SHARED_SIGNALS: Plugin = {
   name: "shared-signals",
@@ -54,9 +40,9 @@ function licenceOf(name: string): string {
 }
 
 /** @param packages  those that the program has in it, and not beside it */
-async function bundle(name: string, packages: readonly string[], options: BuildOptions): Promise<void> {
+function optionsFor(name: string, packages: readonly string[], prologue: string): BuildOptions {
   const file = join(ROOT, "dist", "cli", name, "program.js");
-  await build({
+  return {
     entryPoints: [file],
     outfile: file,
     allowOverwrite: true,
@@ -64,20 +50,49 @@ async function bundle(name: string, packages: readonly string[], options: BuildO
     platform: "node",
     format: "esm",
     target: "node20",
-    banner: { js: `${packages.map(licenceOf).join("\n")}\n${REQUIRE}` },
+    banner: { js: `${packages.map(licenceOf).join("\n")}\n${prologue}` },
     logLevel: "warning",
-    ...options,
-  });
+  };
 }
 
-await bundle("kv-client", ["commander"], {
+/**
+ * Bundles a program as a script, since Node 20 can take compiled code for scripts but not for modules.
+ * `program.js` becomes a module that loads it (`src/cli/load-script.ts`).
+ */
+async function bundleScript(name: string, main: string, options: BuildOptions): Promise<void> {
+  const directory = join(ROOT, "dist", "cli", name);
+  const outfile = join(directory, "script.js");
+  await build({
+    ...optionsFor(name, ["commander"], `(function (module, require, scriptUrl) { "use strict";`),
+    footer: { js: "})" },
+    outfile,
+    format: "cjs",
+    minifyWhitespace: true,
+    lineLimit: 200,
+    define: { "import.meta.url": "scriptUrl" },
+    supported: { "dynamic-import": false },
+    ...options,
+  });
+  // V8 would leave each function to its first call. The flag is put back, as the result records the flags.
+  setFlagsFromString("--no-lazy");
+  const script = new Script(readFileSync(outfile, "utf8"), { filename: `sundial/${name}/script.js` });
+  setFlagsFromString("--lazy");
+  writeFileSync(join(directory, "script.v8"), script.createCachedData());
+  const hasSignals = options.plugins?.includes(SHARED_SIGNALS) === true;
+  const contents = `import { loadScript } from "../load-script.js";
+    ${hasSignals ? `import * as signals from "../signals.js";` : ""}
+    export const { ${main} } = loadScript(import.meta.url, { ${hasSignals ? `"../signals.js": signals` : ""} });`;
+  const stdin = { contents, resolveDir: directory };
+  await build({ ...optionsFor(name, [], ""), entryPoints: [], stdin, plugins: [SHARED_SIGNALS] });
+}
+
+await build({ ...optionsFor("rpcinfo-ts", [], REQUIRE), external: ["debug"] });
+await bundleScript("kv-server", "runServer", {
+  external: ["debug", "lmdb", "prom-client"],
+  plugins: [SHARED_SIGNALS],
+});
+await bundleScript("kv-client", "runClient", {
   external: ["debug", "@peculiar/x509"],
-  plugins: [NO_CHILD_PROCESSES, lateBuiltins(/^node:(child_process|crypto|tls|zlib|fs|fs\/promises)$/)],
-  minifyWhitespace: true,
+  plugins: [NO_CHILD_PROCESSES],
   minifySyntax: true,
 });
-await bundle("kv-server", ["commander"], {
-  external: ["debug", "lmdb", "prom-client"],
-  plugins: [SHARED_SIGNALS, lateBuiltins(/^node:(http|https)$/)],
-});
-await bundle("rpcinfo-ts", [], { external: ["debug"] });
