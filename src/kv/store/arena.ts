@@ -65,17 +65,17 @@ export class Arena {
     return bytes;
   }
 
-  /** Loads a saved chunk. All of it counts as allocated. */
+  /** Loads a saved chunk. All of it counts as allocated, and the caller must not use it any more. */
   restore(chunk: Uint8Array): void {
-    this.addChunk();
-    this.bytes[this.bytes.length - 1]!.set(chunk);
+    const isWhole = chunk.length === CHUNK_BYTES && chunk.buffer.byteLength === CHUNK_BYTES;
+    this.addChunk(isWhole ? chunk.buffer : undefined);
+    if (!isWhole) this.bytes[this.bytes.length - 1]!.set(chunk);
     this.next = this.bytes.length * CHUNK_UNITS;
   }
 
-  private addChunk(): void {
+  private addChunk(buffer: ArrayBufferLike = new ArrayBuffer(CHUNK_BYTES)): void {
     const chunk = this.numbers.length;
     if (chunk * CHUNK_UNITS >= PLACES_MAX) throw new RangeError("the arena is full");
-    const buffer = new ArrayBuffer(CHUNK_BYTES);
     this.numbers.push(new Float64Array(buffer));
     this.words.push(new Uint32Array(buffer));
     this.bytes.push(new Uint8Array(buffer));

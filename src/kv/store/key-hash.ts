@@ -9,8 +9,9 @@ export interface HashKey {
  * @param start  where the key begins in `bytes`
  */
 export function keyHash(bytes: Uint8Array, start: number, length: number, { low, high }: HashKey): number {
-  let v0 = low;
-  let v1 = high;
+  // As signed words, or V8 would keep them as doubles.
+  let v0 = low | 0;
+  let v1 = high | 0;
   let v2 = 0x6c79_6765 ^ low;
   let v3 = 0x7465_6462 ^ high;
   const whole = length & ~3;

@@ -24,6 +24,8 @@ const LENGTH_BYTES = 4;
 const SLICE_KEYS = 2_000;
 /** How much is written between syncs. Small amounts cause less delay for other users of the disk. */
 const SYNC_PIECES = 16;
+/** How many are read at once, on several threads. */
+const READ_PIECES = 16;
 const FIRST_KEY = new Uint8Array(0);
 
 /** What the index was made from. */
@@ -132,9 +134,14 @@ export async function readKeyImage(file: DiskFile, hashKey?: HashKey): Promise<K
   const index = new KeyIndex(hashKey);
   index.reserve(keys);
   let position = 0;
-  for (const [number, { bytes, checksum }] of pieces.entries()) {
-    const piece = await file.read(position, bytes);
+  const readNext = ({ bytes }: StorePiece): Promise<Uint8Array> => {
     position += bytes;
+    return file.read(position - bytes, bytes);
+  };
+  let read: Uint8Array[] = [];
+  for (const [number, { bytes, checksum }] of pieces.entries()) {
+    if (read.length === 0) read = await Promise.all(pieces.slice(number, number + READ_PIECES).map(readNext));
+    const piece = read.shift()!;
     if (piece.length !== bytes || crc32(piece) !== checksum) return undefined;
     if (number < arenaPieces) index.entries.arena.restore(piece);
     else {

@@ -115,8 +115,7 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
       if (lives) this.latestBytes += entries.recordBytes(place);
       this.latest = Math.max(this.latest, entries.modRevision(place));
     }
-    // Each insertion misses the processor's cache. In a short loop of their own, the misses overlap.
-    for (let at = 0; at < places.length; at++) this.places.add(hashes[at]!, places[at]!);
+    this.places.addAll(hashes, places);
     this.living.append(living);
     this.deleted.append(deleted);
   }

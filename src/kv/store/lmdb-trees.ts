@@ -25,8 +25,8 @@ export const NO_PAGE: number = Number.POSITIVE_INFINITY;
 /** The size of the stack, in pages, with which LMDB descends into a tree. */
 const DEPTH_MAX = 32;
 
-/** How many bytes are read at a time, since neighbouring pages are mostly needed together. */
-const READ_AHEAD_BYTES = 1 << 20;
+/** How many bytes are read at a time at most, since neighbouring pages are mostly needed together. */
+const READ_AHEAD_BYTES = 1 << 18;
 
 export interface LmdbTree {
   readonly depth: number;
@@ -58,7 +58,10 @@ export class LmdbTrees {
   private readonly pages: number;
   private readonly transaction: number;
   private readonly seen: Uint8Array;
-  private window: Buffer = Buffer.alloc(0);
+  /** Databases that were found in a leaf. They wait, since reading them would overwrite that leaf. */
+  private readonly databases: (readonly [tree: LmdbTree, name: string])[] = [];
+  private readonly window = Buffer.allocUnsafeSlow(READ_AHEAD_BYTES);
+  private windowBytes = 0;
   private windowAt = 0;
 
   /**
@@ -82,6 +85,7 @@ export class LmdbTrees {
     if (depth < 1 || depth > DEPTH_MAX) throw new LmdbTreeError(`${name} is a tree of ${depth} levels`);
     const found = this.checkPage(root, depth);
     if (found !== entries) throw new LmdbTreeError(`${name} has ${found} entries instead of ${entries}`);
+    for (const database of this.databases.splice(0)) this.check(...database);
   }
 
   /** @returns the entries below the page */
@@ -124,7 +128,7 @@ export class LmdbTrees {
     if (isBig) this.checkOverflow(page.u64(valueAt), valueBytes);
     else if ((flags & SUB_DATA) !== 0) {
       if (valueBytes !== TREE_BYTES) throw damaged(number, "has an invalid database");
-      this.check(treeAt(page, valueAt), `a database of page ${number}`);
+      this.databases.push([treeAt(page, valueAt), `a database of page ${number}`]);
     } else if (flags !== 0) throw damaged(number, "has a value of an unknown kind");
     return 1;
   }
@@ -155,19 +159,23 @@ export class LmdbTrees {
     return page;
   }
 
+  /** A leaf is valid until the next one is read. Of an overflow page only the header is needed. */
   private pageAt(at: number, kind: number): Buffer {
-    const isAtHand = at >= this.windowAt && at + this.pageBytes <= this.windowAt + this.window.length;
-    // What leads to many pages lies elsewhere than they do.
-    if (!isAtHand && kind === BRANCH) return this.readAt(at, this.pageBytes);
-    if (!isAtHand) {
-      this.window = this.readAt(at, Math.min(READ_AHEAD_BYTES, this.pages * this.pageBytes - at));
+    if (kind !== LEAF)
+      return this.readInto(Buffer.allocUnsafe(kind === BRANCH ? this.pageBytes : PAGE_HEADER_BYTES), at);
+    const beyond = at - this.windowAt - this.windowBytes;
+    if (at < this.windowAt || beyond >= 0) {
+      // Read ahead only while leaves follow each other: in a file whose pages were reused they do not.
+      const follows = beyond >= 0 && beyond <= this.windowBytes;
+      const wanted = follows ? 2 * this.windowBytes : this.pageBytes;
+      this.windowBytes = Math.min(wanted, READ_AHEAD_BYTES, this.pages * this.pageBytes - at);
       this.windowAt = at;
+      this.readInto(this.window.subarray(0, this.windowBytes), at);
     }
     return this.window.subarray(at - this.windowAt, at - this.windowAt + this.pageBytes);
   }
 
-  private readAt(at: number, lengthBytes: number): Buffer {
-    const bytes = Buffer.allocUnsafeSlow(lengthBytes);
+  private readInto(bytes: Buffer, at: number): Buffer {
     let filled = 0;
     while (filled < bytes.length) {
       const count = this.readFile(bytes.subarray(filled), at + filled);

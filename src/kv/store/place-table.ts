@@ -75,6 +75,20 @@ export class PlaceTable<Id> {
     this.count += 1;
   }
 
+  /** Adds many, one part after the other: in any other order each would miss the processor's caches. */
+  addAll(hashes: Uint32Array, places: Uint32Array): void {
+    const ends = new Uint32Array(PARTS);
+    for (let at = 0; at < hashes.length; at++) ends[hashes[at]! & (PARTS - 1)]! += 2;
+    for (let number = 1; number < PARTS; number++) ends[number]! += ends[number - 1]!;
+    const pairs = new Uint32Array(2 * hashes.length);
+    for (let at = 0; at < hashes.length; at++) {
+      const number = hashes[at]! & (PARTS - 1);
+      pairs[--ends[number]!] = places[at]!;
+      pairs[--ends[number]!] = hashes[at]!;
+    }
+    for (let at = 0; at < pairs.length; at += 2) this.add(pairs[at]!, pairs[at + 1]!);
+  }
+
   delete(id: Id, hash: number): void {
     const part = this.parts[hash & (PARTS - 1)];
     const slot = part === undefined ? -1 : this.slotOf(part, id, hash);
