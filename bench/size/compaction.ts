@@ -1,54 +1,79 @@
 /**
- * What clients notice of compaction: `npx tsx bench/size/compaction.ts [CHANGES]`, some two minutes.
+ * What clients notice of compaction: `npx tsx bench/size/compaction.ts [CHANGES]`, some three minutes.
  *
- * Three servers get so many changes of some keys, then 64 clients write all the time. Their p99 is measured without compaction, and from
- * the moment on in which all that history is compacted until it is gone from the disk.
+ * Three servers get that many changes of some keys; then 64 clients write all the time. All puts count from the first
+ * removal of old history until every server has removed all of it. They are compared with those before and after.
  */
+import { loadKey } from "../../src/cli/kv-client/load.ts";
 import { KvClient } from "../../src/kv/index.ts";
-import { KEY_SPACE, type Load } from "../harness/kv-cluster.ts";
-import { median } from "../harness/median.ts";
+import { KEY_SPACE, VALUE_BYTES } from "../harness/kv-cluster.ts";
+import { sleep } from "../harness/poll.ts";
 import { Workspace } from "../harness/workspace.ts";
 import { SundialCluster } from "../sundial/sundial-cluster.ts";
 
 const CHANGES = Number(process.argv[2] ?? 1_000_000);
-const ROUNDS = 9;
-const FILL: Load = { operation: "put", clients: 1_000, connections: 100, total: CHANGES, target: "leader" };
-const LOAD: Load = { operation: "put", clients: 64, connections: 8, total: 40_000, target: "leader" };
+const CLIENTS = 64;
+const KEY_BYTES = 14;
+const VALUE = new Uint8Array(VALUE_BYTES);
+const WARM_UP_MS = 3_000;
+const PLAIN_MS = 15_000;
+const LOOK_MS = 200;
 
-async function p99s(
-  cluster: SundialCluster,
-  isDone: (rounds: number) => boolean | Promise<boolean>,
-): Promise<number[]> {
-  const measured: number[] = [];
-  do measured.push((await cluster.load(LOAD)).p99Ms);
-  while (!(await isDone(measured.length)));
-  return measured;
-}
-
-async function main(): Promise<void> {
-  const workspace = new Workspace();
-  process.on("exit", () => workspace.close());
-  for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => process.exit(1));
-  const cluster = await SundialCluster.start(workspace);
-  const kv = new KvClient({ servers: cluster.addresses.split(",") });
-  await cluster.load(FILL);
-  const before = await p99s(cluster, (rounds) => rounds === ROUNDS);
-  const { revision } = await kv.put("bench-end", "");
-  const historyBytes = async (): Promise<number> => (await kv.settings()).historyBytes.used;
-  const bytesOfChange = (await historyBytes()) / (revision - KEY_SPACE);
-  await kv.compact(revision);
-  // Done when history is no more than what the rounds themselves have added.
-  const during = await p99s(
-    cluster,
-    async (rounds) => (await historyBytes()) / bytesOfChange < rounds * LOAD.total + KEY_SPACE,
-  );
-  const text = (values: readonly number[]): string => values.map((ms) => ms.toFixed(1)).join(", ");
-  console.log(`p99 before: ${text(before)} ms; while ${CHANGES} changes are compacted: ${text(during)} ms`);
-  console.log(`medians: ${(median(during)! / median(before)!).toFixed(2)} times`);
-  process.exit(0);
-}
-
-await main().catch((error: unknown) => {
-  console.error(error instanceof Error ? error.message : error);
-  process.exit(2);
+const workspace = new Workspace();
+process.on("exit", () => workspace.close());
+for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => process.exit(1));
+const cluster = await SundialCluster.start(workspace);
+const servers = cluster.addresses.split(",").map((address) => new KvClient({ servers: [address] }));
+await cluster.load({
+  operation: "put",
+  clients: 1_000,
+  connections: 100,
+  keyBytes: KEY_BYTES,
+  total: CHANGES,
+  target: "leader",
 });
+const kv = servers[await cluster.leader()]!;
+const bytesOfChange = (await kv.settings()).historyBytes.used / (CHANGES - KEY_SPACE);
+
+let timesMs: number[] = [];
+let puts = 0;
+
+async function write(): Promise<never> {
+  for (;;) {
+    const beganMs = performance.now();
+    await kv.put(loadKey(puts++ % KEY_SPACE, KEY_BYTES), VALUE);
+    timesMs.push(performance.now() - beganMs);
+  }
+}
+
+/** Waits until every server has less than this share of the old changes. */
+async function leftBelow(share: number): Promise<void> {
+  for (const server of servers)
+    while ((await server.settings()).historyBytes.used / bytesOfChange - puts > share * (CHANGES - KEY_SPACE))
+      await sleep(LOOK_MS);
+}
+
+async function p99(name: string, phase: Promise<void>): Promise<number> {
+  timesMs = [];
+  const beganMs = performance.now();
+  await phase;
+  const seconds = (performance.now() - beganMs) / 1_000;
+  const sorted = Float64Array.from(timesMs).sort();
+  const at = (share: number): number => sorted[Math.ceil(share * sorted.length) - 1]!;
+  const cells = [0.5, 0.99, 1].map((share) => at(share).toFixed(1));
+  console.log(`| ${[name, seconds.toFixed(0), Math.round(sorted.length / seconds), ...cells].join(" | ")} |`);
+  return at(0.99);
+}
+
+for (let client = 0; client < CLIENTS; client++) void write();
+await sleep(WARM_UP_MS);
+console.log("| | seconds | puts/s | median, ms | p99, ms | longest, ms |\n|---|--:|--:|--:|--:|--:|");
+const before = await p99("before", sleep(PLAIN_MS));
+await kv.compact(CHANGES);
+await leftBelow(0.99);
+const during = await p99("during", leftBelow(0.005));
+await p99("after", sleep(PLAIN_MS));
+console.log(
+  `\np99 while ${CHANGES} changes are compacted: ${(during / before).toFixed(2)} times that before`,
+);
+process.exit();

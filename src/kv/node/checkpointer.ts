@@ -4,6 +4,7 @@ import type { Log } from "../log/log.ts";
 import type { Membership } from "../members/membership.ts";
 import type { Clock } from "../ports.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import { CleaningPace } from "./cleaning-pace.ts";
 import type { ImageKeeper } from "./image-keeper.ts";
 
 const debug = logFor("kv:checkpointer");
@@ -80,6 +81,7 @@ class ShrinkingEndedError extends Error {}
  */
 export class Checkpointer {
   private readonly parts: CheckpointerParts;
+  private readonly pace: CleaningPace;
   private checkpointIndex: LogIndex;
   private cutIndex: LogIndex;
   private lastMs: number;
@@ -101,6 +103,7 @@ export class Checkpointer {
 
   constructor(parts: CheckpointerParts) {
     this.parts = parts;
+    this.pace = new CleaningPace(parts.machine.store, parts.clock);
     this.checkpointIndex = parts.machine.appliedIndex;
     this.cutIndex = parts.log.firstIndex - 1;
     this.lastMs = parts.clock.nowMs();
@@ -123,6 +126,7 @@ export class Checkpointer {
     if (this.isSuspended) return;
     this.cut(discardIndex);
     this.parts.images?.consider();
+    this.pace.look();
     if (this.running !== null) return;
     if (this.isDue()) this.begin();
     else if (this.hasUpkeep && this.isIdle) this.beginUpkeep();
@@ -226,6 +230,7 @@ export class Checkpointer {
   private get isIdle(): boolean {
     const { clock, isBeingRead } = this.parts;
     if (this.isEnding || this.isSuspended || this.isForeign || this.shrinking !== null) return false;
+    if (this.pace.allowed === 0) return false;
     return clock.nowMs() >= this.cleanFromMs && !this.isDue() && !isBeingRead();
   }
 
@@ -270,7 +275,7 @@ export class Checkpointer {
     const { upkeep } = this.parts.machine.store;
     try {
       while (this.hasUpkeep && this.isIdle)
-        await (upkeep.isToBeCleaned ? upkeep.clean() : upkeep.purge(this.knownRevision));
+        await (upkeep.isToBeCleaned ? upkeep.clean(this.pace.take()) : upkeep.purge(this.knownRevision));
       this.mayBeLoose = true;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ENOSPC") this.parts.onFailure(error);

@@ -44,11 +44,12 @@ export class HistoryCleaner {
 
   /**
    * Scans the next slice, and atomically removes the records that it supersedes; durable when it resolves.
+   * @param records  how many to scan at most
    * @returns the size of the removed records
    * @throws StoreDamagedError, CheckpointError (the promise)
    */
-  async step(): Promise<number> {
-    const { successors, cleaned, chain } = this.nextSlice();
+  async step(records: number = SLICE_RECORDS): Promise<number> {
+    const { successors, cleaned, chain } = this.nextSlice(Math.min(records, SLICE_RECORDS));
     const gaps = { gapsUntil: chain.revision, ...chain.hash.state };
     const replaced = this.replacedBy(successors);
     await this.checkpoints.clean({ cleaned, ...gaps, ...replaced });
@@ -61,7 +62,7 @@ export class HistoryCleaner {
     return Math.min(history.compacted, saved.revision);
   }
 
-  private nextSlice(): Slice {
+  private nextSlice(limit: number): Slice {
     const { records, end } = this;
     const { history } = this.checkpoints;
     const successors = new Map<number, number>();
@@ -78,7 +79,7 @@ export class HistoryCleaner {
       cleaned = revision;
       count += 1;
       bytes += item.length;
-      isFull = count === SLICE_RECORDS || bytes >= SLICE_BYTES;
+      isFull = count >= limit || bytes >= SLICE_BYTES;
       return !isFull;
     });
     return { successors, cleaned: isFull ? cleaned : end, chain };
@@ -93,16 +94,16 @@ export class HistoryCleaner {
     let removedXor = 0;
     let removedBytes = 0;
     for (const change of earlier) {
-      this.records.scan(change, change, (_, item) => {
+      const item = this.records.record(change);
+      if (item !== undefined) {
         removed.push(change);
         removedXor ^= checksumOf(item);
         removedBytes += item.length;
-        return false;
-      });
+      }
       const mayBeMissing = change <= gapsUntil;
       // This server may have applied it, and then got a snapshot in which it was missing, before a checkpoint
       // had it.
-      if (removed.at(-1) !== change && !mayBeMissing)
+      if (item === undefined && !mayBeMissing)
         throw new StoreDamagedError(this.records.path, change, "the record is missing");
     }
     return { removed, removedXor, removedBytes };

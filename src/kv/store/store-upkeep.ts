@@ -39,11 +39,11 @@ export class StoreUpkeep {
   }
 
   /**
-   * Removes some of it.
+   * Removes some of it, looking at `records` records at most.
    * @throws StoreDamagedError, CheckpointError (the promise)
    */
-  async clean(): Promise<void> {
-    this.onRemoved(await this.cleaner.step());
+  async clean(records?: number): Promise<void> {
+    this.onRemoved(await this.cleaner.step(records));
   }
 
   /** Enough keys were deleted to make a pass worthwhile. */

@@ -1,0 +1,68 @@
+import type { Clock } from "../ports.ts";
+import type { MvccStore } from "../store/mvcc-store.ts";
+
+/** What is cleaned for each new change: more than one, so that history shrinks. */
+const PACE = 1.25;
+/** Records in addition, so that a trickle of writes does not hold cleaning up. */
+const FOR_EACH_MS = 2;
+/** Fewer are not worth a transaction. */
+const RECORDS_MIN = 150;
+/** After this time without a change there is no writer to spare. */
+const QUIET_MS = 500;
+/** How far cleaning may fall behind that pace in bytes: new values can be larger than old ones. */
+const OWED_BYTES_MAX = 16 << 20;
+
+type Store = Pick<MvccStore, "revision" | "historyBytes" | "historyBytesEver"> & {
+  readonly upkeep: { readonly isToBeCleaned: boolean };
+};
+
+/**
+ * How fast compacted history is removed. At full speed that takes most of the processor from clients that write,
+ * so it goes only a little faster than they do, as long as that is enough.
+ */
+export class CleaningPace {
+  private readonly store: Store;
+  private readonly clock: Pick<Clock, "nowMs">;
+  private revision: number;
+  private changedMs = Number.NEGATIVE_INFINITY;
+  private slicedRevision = 0;
+  private slicedMs = Number.NEGATIVE_INFINITY;
+  private owedBytes = 0;
+  private balance: number | undefined;
+
+  constructor(store: Store, clock: Pick<Clock, "nowMs">) {
+    this.store = store;
+    this.clock = clock;
+    this.revision = store.revision;
+  }
+
+  /** To be called when the store may have changed. */
+  look(): void {
+    const { store } = this;
+    const removedBytes = store.historyBytesEver - store.historyBytes;
+    const balance = PACE * store.historyBytesEver - removedBytes;
+    const { isToBeCleaned } = store.upkeep;
+    this.owedBytes = isToBeCleaned ? Math.max(0, this.owedBytes + balance - (this.balance ?? balance)) : 0;
+    this.balance = balance;
+    if (!isToBeCleaned) return;
+    if (store.revision !== this.revision) this.changedMs = this.clock.nowMs();
+    this.revision = store.revision;
+  }
+
+  /** How many records may be cleaned now; 0: none yet. */
+  get allowed(): number {
+    const nowMs = this.clock.nowMs();
+    if (this.owedBytes > OWED_BYTES_MAX || nowMs - this.changedMs >= QUIET_MS)
+      return Number.POSITIVE_INFINITY;
+    const earned = PACE * (this.revision - this.slicedRevision) + (nowMs - this.slicedMs) * FOR_EACH_MS;
+    return earned < RECORDS_MIN ? 0 : earned;
+  }
+
+  /** Uses up what is allowed. */
+  take(): number {
+    const { allowed } = this;
+    this.slicedRevision = this.revision;
+    this.slicedMs = this.clock.nowMs();
+    return allowed;
+  }
+}

@@ -1,0 +1,54 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { CleaningPace } from "../../../src/kv/node/cleaning-pace.ts";
+
+const ALL = Number.POSITIVE_INFINITY;
+
+function busy() {
+  const store = {
+    revision: 0,
+    historyBytes: 2 ** 30,
+    historyBytesEver: 2 ** 30,
+    upkeep: { isToBeCleaned: true },
+  };
+  let nowMs = 0;
+  const pace = new CleaningPace(store, { nowMs: () => nowMs });
+  const after = (ms: number, changes: number, mib = 0) => {
+    nowMs += ms;
+    store.revision += changes;
+    store.historyBytes += mib * 2 ** 20;
+    store.historyBytesEver += Math.max(0, mib) * 2 ** 20;
+    pace.look();
+    return pace.allowed;
+  };
+  after(0, 1);
+  pace.take();
+  return { store, pace, after };
+}
+
+test("beside writers, cleaning goes a little faster than they do", () => {
+  const { pace, after } = busy();
+  let cleaned = 0;
+  for (let ms = 0; ms < 1_000; ms++) if (after(1, 10) > 0) cleaned += pace.take();
+  assert.ok(cleaned > 11_000 && cleaned < 15_000, String(cleaned));
+});
+
+test("it goes at full speed when they have stopped, and not in a short gap", () => {
+  const { after } = busy();
+  assert.is(after(10, 0), 0);
+  assert.is(after(500, 0), ALL);
+});
+
+test("it goes at full speed until it has freed more than was added", () => {
+  const { store, after } = busy();
+  assert.is(after(1, 1, -500), 0);
+  assert.is(after(1, 1, 80), ALL);
+  assert.is(after(1, 1, -80), ALL);
+  assert.is(after(1, 1, -10), 0);
+  store.upkeep.isToBeCleaned = false;
+  after(1, 1, 500);
+  store.upkeep.isToBeCleaned = true;
+  assert.is(after(1, 1), 0);
+});
+
+test.run();
