@@ -22,6 +22,7 @@ import { describeSlowCall } from "./call-log.ts";
 import { certsOption } from "./certs-option.ts";
 import { addEtcdFlags, requireFlagsOf } from "./etcd-options.ts";
 import { describeEvent, severityOf } from "./event-text.ts";
+import { allowHeapGrowth } from "./heap-growth.ts";
 import { openSite, parseHttp, urlOf } from "./http-option.ts";
 import { LOG_FORMATS, type LogFormat, ServerLog } from "./server-log.ts";
 import { gatewayOptions, type ServerFlags, serverOptions } from "./server-options.ts";
@@ -306,6 +307,7 @@ async function serve(options: EngineOptions, { rpcbind, http, logFormat }: Serve
   news = new PeerNews(server.monitor, realClock, onEvent);
   site?.show(server.monitor);
   tellServiceManager("READY=1");
+  void allowHeapGrowth();
   if (http !== undefined) say(`status page and metrics at ${urlOf(http, options.certs?.directory)}`);
   if (!rpcbind || isStopping) return;
   try {
