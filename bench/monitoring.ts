@@ -1,8 +1,8 @@
 /**
  * What monitoring costs: `npx tsx bench/monitoring.ts [--rounds=12] [--calls=100000] [--keys=1000000]`.
  *
- * Two clusters get the same calls at the same time, so that a busy machine slows both alike. One has `--http`, and
- * each of its servers is scraped and asked for the page's data every five seconds. Then scrapes are timed on a
+ * Two clusters get the same calls at the same time, so that a busy machine slows both alike. One has `--http`,
+ * its page is open, and each of its servers is scraped every 15 seconds. Then scrapes are timed on a
  * cluster with many keys, idle and under load.
  */
 import { get } from "node:http";
@@ -53,10 +53,12 @@ function printRow(name: string, cells: readonly string[]): void {
 
 /** @returns what ends it */
 function keepLooking(ports: readonly number[]): () => Promise<unknown> {
-  const look = (): Promise<unknown> => {
-    const paths = ["/metrics", `/cluster.json?since=${Date.now() - LOOK_MS}`];
-    return Promise.all(ports.flatMap((port) => paths.map((path) => requestMs(port, path))));
-  };
+  let looks = 0;
+  const look = (): Promise<unknown> =>
+    Promise.all([
+      requestMs(ports[looks++ % ports.length]!, "/metrics"),
+      requestMs(ports[0]!, `/cluster.json?since=${Date.now() - LOOK_MS}`),
+    ]);
   let looked = look();
   const timer = setInterval(() => {
     looked = look();

@@ -22,7 +22,7 @@ const SLOW_MS = 100;
 /** Called for each slow call, except for procedures that are meant to wait. */
 export type SlowListener = (name: KvName, ms: number, outcome: Outcome, context: CallContext) => void;
 
-/** Counts the calls of one procedure. Those that may wait for something to happen are not timed. */
+/** Counts the calls of one procedure. Those that may wait, and those of monitoring, are not timed. */
 export class CallCounter implements CallObserver, TurnEnder {
   readonly name: KvName;
   readonly times: Histogram = new Histogram();
@@ -30,8 +30,6 @@ export class CallCounter implements CallObserver, TurnEnder {
   private readonly turns: TurnClock;
   private readonly onSlow: SlowListener;
   private readonly isTimed: boolean;
-  /** Whether slow calls are reported. The status page's polling would crowd out calls that users wait for. */
-  private readonly isTold: boolean;
   /** Calls that ended in this turn, grouped by start time: calls that start together usually end together. */
   private beganMs = 0;
   private ending = 0;
@@ -41,8 +39,7 @@ export class CallCounter implements CallObserver, TurnEnder {
     this.name = name;
     this.turns = turns;
     this.onSlow = onSlow;
-    this.isTimed = PROCEDURES[name].waitMs === undefined;
-    this.isTold = !SIDELINES.has(name);
+    this.isTimed = PROCEDURES[name].waitMs === undefined && !SIDELINES.has(name);
   }
 
   began(): number {
@@ -54,7 +51,7 @@ export class CallCounter implements CallObserver, TurnEnder {
     this.counts[placeOf(outcome)]! += 1;
     if (!this.isTimed) return;
     const ms = this.turns.nowMs - beganMs;
-    if (ms > SLOW_MS && this.isTold) this.onSlow(this.name, ms, outcome, context);
+    if (ms > SLOW_MS) this.onSlow(this.name, ms, outcome, context);
     if (this.ending === 0) this.turns.atEnd(this);
     else if (beganMs !== this.beganMs) {
       this.earlier.push({ beganMs: this.beganMs, count: this.ending });

@@ -1,5 +1,8 @@
+import { createRequire } from "node:module";
 import type { Metric, Registry, RegistryContentType } from "prom-client";
 import type { MetricFamily } from "./metric-family.ts";
+
+const load = createRequire(import.meta.url);
 
 export interface Exposition {
   readonly contentType: string;
@@ -11,7 +14,8 @@ export interface Exposition {
  * counters are too slow for the path of every call.
  */
 export async function expose(families: readonly MetricFamily[], isOpenMetrics: boolean): Promise<Exposition> {
-  const { Registry: Registers } = await import("prom-client");
+  // The whole package would also load its collectors and OpenTelemetry, which every full collection then has to scan.
+  const Registers: typeof Registry = load("prom-client/lib/registry.js");
   const contentType = isOpenMetrics ? Registers.OPENMETRICS_CONTENT_TYPE : Registers.PROMETHEUS_CONTENT_TYPE;
   const registry: Registry<RegistryContentType> = new Registers();
   registry.setContentType(contentType);

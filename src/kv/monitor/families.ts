@@ -166,7 +166,7 @@ function ofCalls({ meters }: Findings): MetricFamily[] {
     ),
     histogram(
       "call_seconds",
-      "How long they took; those that may wait for something to happen are left out.",
+      "How long they took; those that may wait for something to happen, and those of monitoring, are left out.",
       calls.filter(({ times }) => !times.isEmpty).map(({ name, times }) => [{ procedure: name }, times]),
     ),
     counter(

@@ -52,9 +52,12 @@ function growthOf(before: Metrics, after: Metrics): Metrics {
   const started = (metrics: Metrics): number | undefined =>
     metrics.find(({ name }) => name === "process_start_time_seconds")?.value;
   if (started(before) !== started(after)) return after;
-  const key = ({ name, labels }: KvMetric): string => `${name}{${labels}}`;
-  const values = new Map(before.map((metric) => [key(metric), metric.value]));
-  return after.map((metric) => ({ ...metric, value: metric.value - (values.get(key(metric)) ?? 0) }));
+  return after.map(({ name, labels, value }, at) => {
+    const isSame = (other: KvMetric | undefined): boolean => other?.labels === labels && other.name === name;
+    // Metrics keep their positions, unless a new one has appeared.
+    const earlier = isSame(before[at]) ? before[at] : before.find(isSame);
+    return { name, labels, value: value - (earlier?.value ?? 0) };
+  });
 }
 
 const SHARE = 0.99;
@@ -62,8 +65,8 @@ const SHARE = 0.99;
 /** The 99th percentile, estimated from a histogram's buckets; null: there were no samples. */
 function mostMs(growth: Metrics, name: string, has: (labels: string) => boolean): number | null {
   const ends = new Map<number, number>();
-  for (const { labels, value, ...metric } of growth) {
-    if (metric.name !== name || !has(labels)) continue;
+  for (const { name: found, labels, value } of growth) {
+    if (found !== name || !has(labels)) continue;
     const le = /le="([^"]+)"/.exec(labels)![1]!;
     const end = le === "+Inf" ? Number.POSITIVE_INFINITY : Number(le) * 1_000;
     ends.set(end, (ends.get(end) ?? 0) + value);

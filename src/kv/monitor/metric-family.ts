@@ -43,13 +43,15 @@ function samplesOf(values: Values): readonly Sample[] {
   return values.map(([labels, value]) => ({ labels, value }));
 }
 
+const BUCKETS: readonly Labels[] = [...BOUNDS_MS.map((ms) => String(ms / 1_000)), "+Inf"].map((le) => ({
+  le,
+}));
+
 function histogramSamples(labels: Labels, { counts, sumMs }: Histogram): readonly Sample[] {
   let sum = 0;
   const buckets = Array.from(counts, (count, i) => {
     sum += count;
-    const bound = BOUNDS_MS[i];
-    const le = bound === undefined ? "+Inf" : String(bound / 1_000);
-    return { suffix: "_bucket", labels: { ...labels, le }, value: sum };
+    return { suffix: "_bucket", labels: Object.assign({}, labels, BUCKETS[i]), value: sum };
   });
   return [
     ...buckets,

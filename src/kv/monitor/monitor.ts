@@ -107,7 +107,7 @@ export class Monitor {
 }
 
 function labelText(labels: Labels): string {
-  return Object.entries(labels)
-    .map(([name, value]) => `${name}=${JSON.stringify(value)}`)
-    .join();
+  let text = "";
+  for (const name in labels) text += `${text === "" ? "" : ","}${name}=${JSON.stringify(labels[name])}`;
+  return text;
 }
