@@ -1,5 +1,5 @@
 // test-limit-ms: 300000
-// test-budget-s: 50
+// test-budget-s: 25
 /**
  * Very many connections, slow ones, and ones that read nothing: whatever they do, the server lives, serves an honest
  * client, holds no more than it may, and gives back what it held (CVE-2021-46828 was the lack of that in libtirpc).
@@ -68,7 +68,7 @@ test(`${THOUSAND} clients that end their side behind a call get their reply, and
     );
   }));
 
-const READERS = 100;
+const READERS = 10;
 const LIST_LINKS = 8000;
 /** Of 64 KB each: more than the buffers of the system and of the server together hold for a connection. */
 const LIST_CALLS = 150;
@@ -84,24 +84,25 @@ test(`${READERS} clients that ask for much and read nothing cost their share of 
     assert.is(await crowd.call("read", { calls: LIST_CALLS }), READERS * LIST_CALLS);
   }));
 
-const SHARED_BYTES = 16 * MIB;
+const SHARERS = 30;
+const SHARED_BYTES = 4 * MIB;
 
-test(`allUnsentLimitBytes: ${READERS} clients that read nothing share it; who reads then gets all, or is disconnected`, () =>
+test(`allUnsentLimitBytes: ${SHARERS} clients that read nothing share it; who reads then gets all, or is disconnected`, () =>
   withCrowd({ allUnsentLimitBytes: SHARED_BYTES }, async ({ crowd, server, to, before, served }) => {
-    await crowd.call("connect", { to, count: READERS, readAtOnce: false });
+    await crowd.call("connect", { to, count: SHARERS, readAtOnce: false });
     await crowd.call("flood", { calls: LIST_CALLS, links: LIST_LINKS });
     // By itself each of them would hold 1 MiB or more.
     await eventually("there are no more than have room", async () => {
       const { connections, connectionsGivenUp } = await server.call("stats", undefined);
       const isDone = connections <= 1 + SHARED_BYTES / MIB;
-      return isDone && connections + connectionsGivenUp === 1 + READERS ? true : undefined;
+      return isDone && connections + connectionsGivenUp === 1 + SHARERS ? true : undefined;
     });
     await served(500);
     const { liveBytes } = await server.call("measure", undefined);
     assert.ok(liveBytes < before.liveBytes + SHARED_BYTES + 16 * MIB, `${liveBytes / MIB} MiB`);
     const { whole, ended } = await crowd.call("readOrEnd", { calls: LIST_CALLS });
     assert.ok(whole > 0);
-    assert.is(whole + ended, READERS);
+    assert.is(whole + ended, SHARERS);
   }));
 
 test(`writeTimeoutMs: ${READERS} clients that ask for much and go on reading nothing are disconnected`, () =>

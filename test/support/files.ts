@@ -12,14 +12,14 @@ export function flipBit(path: string, offset: number, bit: number): void {
   closeSync(file);
 }
 
-/** The SHA-256 of each regular file below a directory, by its path in it. */
+/** The SHA-1 of each regular file below a directory, by its path in it. */
 export function digests(directory: string): Record<string, string> {
   const names = readdirSync(directory, { recursive: true, encoding: "utf8" }).sort();
   const files = names.filter((name) => statSync(join(directory, name)).isFile());
   return Object.fromEntries(
     files.map((name) => [
       name,
-      createHash("sha256")
+      createHash("sha1")
         .update(readFileSync(join(directory, name)))
         .digest("hex"),
     ]),
