@@ -148,12 +148,24 @@ export function findLaterRecord(
   seed: number,
 ): number | undefined {
   const highestPossible = sequence + segment.length / FRAME_BYTES;
-  for (let at = from; at + FRAME_BYTES <= segment.length; at += 4) {
+  const end = endBeforeZeros(segment, from);
+  for (let at = from; at < end && at + FRAME_BYTES <= segment.length; at += 4) {
     const found = sequenceAt(segment, at);
     if (found < sequence || found > highestPossible) continue;
     if (recordAt(segment, at, seed) !== undefined) return at;
   }
   return undefined;
+}
+
+const ZEROS = new Uint8Array(16_384);
+
+/** Where the zeros at the end of a segment begin, but not before `from`. */
+export function endBeforeZeros(segment: Buffer, from: number): number {
+  let end = segment.length;
+  while (end - ZEROS.length >= from && segment.subarray(end - ZEROS.length, end).equals(ZEROS))
+    end -= ZEROS.length;
+  while (end > from && segment[end - 1] === 0) end -= 1;
+  return end;
 }
 
 function sequenceAt(segment: Buffer, at: number): number {

@@ -9,6 +9,7 @@
  * We assume that the disk writes sectors as a whole or not at all, and does not touch bytes beside
  * those that it is told to write: a record begins in the sector in which the one before it ends.
  */
+
 import type { ConfigurationEntry } from "../../raft/index.ts";
 import {
   type Entry,
@@ -29,6 +30,7 @@ import {
   decodeChecked,
   decodeHeader,
   encodeHeader,
+  endBeforeZeros,
   type FramedRecord,
   findLaterRecord,
   HEADER_BYTES,
@@ -301,13 +303,12 @@ class Recovery {
     if (last.header.isFollowed)
       throw this.damaged(segmentName(last.number + 1), 0, "this segment of the log is missing");
     const from = this.end.usedBytes;
+    const dirtyEnd = endBeforeZeros(this.bytes, from);
     const later = findLaterRecord(this.bytes, from, this.nextSequence, this.seed);
     if (later !== undefined) {
       const problem = `record ${this.nextSequence} is damaged: there is a later one, whole, at byte ${later}`;
       throw this.damaged(last.name, from, problem);
     }
-    let dirtyEnd = this.bytes.length;
-    while (dirtyEnd > from && this.bytes[dirtyEnd - 1] === 0) dirtyEnd -= 1;
     this.end = { ...this.end, tornBytes: dirtyEnd - from };
   }
 
