@@ -1,5 +1,5 @@
 /**
- * The test runner: `tsx test/run.ts [--changed[=REVISION]] [part-of-a-path …]`.
+ * The test runner: `tsx test/run.ts [--all] [--changed[=REVISION]] [part-of-a-path …]`.
  *
  * uvu exits 0 for a file that forgot `.run()`, that ran no test, or that threw something other than an Error.
  * So each `*.test.ts` file runs in a process of its own, with a time limit, and its summary is read: a file
@@ -8,6 +8,8 @@
  * The files are bundled first, since Node takes longer to compile and load hundreds of modules than most tests take. What
  * a file may ask for in comments is said in `runner/test-file.ts`. Those with the largest budgets and time limits begin
  * first, so that no processor waits in the end for a long one.
+ *
+ * `--all` also runs the cases whose turn is on other days (`support/day.ts`).
  *
  * `--changed` runs only what a change can reach: since this branch left `main`, or since REVISION, with all that is not
  * committed (`runner/changed.ts`).
@@ -33,8 +35,8 @@ const CHANGED = /^--changed(?:=(.+))?$/;
 const BUILT = join(ROOT, "dist", "cli", "kv-client", "program.js");
 
 function chosenFiles(args: readonly string[], reach: Reach): TestFile[] {
-  const unknown = args.find((arg) => arg.startsWith("-") && !CHANGED.test(arg));
-  if (unknown !== undefined) throw new Error(`${unknown}: there is only --changed[=REVISION]`);
+  const unknown = args.find((arg) => arg.startsWith("-") && arg !== "--all" && !CHANGED.test(arg));
+  if (unknown !== undefined) throw new Error(`${unknown}: there are only --all and --changed[=REVISION]`);
   const patterns = args.filter((arg) => !arg.startsWith("-"));
   const paths = readdirSync(join(ROOT, "test"), { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith(".test.ts"))
@@ -74,9 +76,8 @@ async function runAll(files: readonly TestFile[]): Promise<Outcome[]> {
       outcomes.push(outcome);
     }
   };
-  await work(files.filter((file) => file.runsAlone));
-  const others = files.filter((file) => !file.runsAlone && !file.mostlyWaits).values();
-  const waiting = work(files.filter((file) => !file.runsAlone && file.mostlyWaits));
+  const others = files.filter((file) => !file.mostlyWaits).values();
+  const waiting = work(files.filter((file) => file.mostlyWaits));
   await Promise.all([waiting, ...Array.from({ length: WORKERS }, () => work(others))]);
   return outcomes;
 }
@@ -87,6 +88,7 @@ async function main(args: readonly string[]): Promise<void> {
   if (reach.startsPrograms(files.map(({ path }) => path))) buildIfOld();
   // For the tests, too, which may go on beyond midnight.
   process.env["SUNDIAL_DAY"] = String(DAY);
+  if (args.includes("--all")) process.env["SUNDIAL_ALL"] = "1";
   console.log(`seeds of day ${DAY} (SUNDIAL_DAY=${DAY} plays them again)`);
   const outcomes = await runAll(files);
   const sum = (pick: (outcome: Outcome) => number): number =>

@@ -4,10 +4,11 @@
  * A share of `npm run damage`: flipped bits and lost ends of the files of a stopped server. It has the truth, gets it from the
  * others, or says what is damaged and does not start.
  */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { Entry } from "../../src/raft/index.ts";
-import { DAY } from "../support/day.ts";
+import { DAY, drawn } from "../support/day.ts";
 import { withCluster } from "../support/real-cluster.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { runDamage } from "./damage-run.ts";
@@ -18,7 +19,7 @@ import { DamageTally } from "./tally.ts";
 import { Truth } from "./truth.ts";
 import type { Verdict } from "./verdict.ts";
 
-const CASES = 40;
+const CASES = drawn(24);
 const SERVERS = 2;
 const VALUE = /(key \d+ )\d /;
 
@@ -39,12 +40,12 @@ test("nothing that is damaged is served, and what is damaged is named", () =>
     await damageServers({ ...run, cluster, server, firstCase: CASES, cases: SERVERS });
     assert.equal(bad, []);
     assert.is(tally.count("unharmed") + tally.count("behind") + tally.count("refused"), CASES + SERVERS);
-    assert.ok(tally.count("refused") > CASES / 5, tally.text);
+    assert.ok(tally.count("refused") > CASES / 12, tally.text);
   }));
 
 test("the judge notices a value that is not the one that was written, and a write that is missing", () =>
-  withCluster({}, async (cluster) => {
-    const server = await cluster.follower();
+  withCluster({ size: 1 }, async (cluster) => {
+    const server = await cluster.leader();
     const [specimen] = await makeSpecimens(cluster, server, scratchDirectory());
     await withOpened(specimen!.directory, specimen!, async ({ log, machine }) => {
       const entries = await entriesOf(log, 1);

@@ -3,9 +3,11 @@
  * The first fdatasync that fails ends the process, since nobody knows what the disk holds then; what was
  * acknowledged is on the other servers. strace(1) makes the system call fail.
  */
+
 import { spawnSync } from "node:child_process";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { inTurn } from "../support/day.ts";
 import { logDirectory } from "../support/log-files.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { type RealCluster, withCluster } from "../support/real-cluster.ts";
@@ -34,7 +36,7 @@ function withFailingSyncs(
   return cluster.variant(server, { wrapper });
 }
 
-for (const role of ["leader", "follower"] as const) {
+for (const role of inTurn(["leader", "follower"])) {
   testThatNeeds(lack, `fdatasync of the log fails on the ${role}: it ends at once, and loses nothing`, () =>
     withCluster({}, async (cluster) => {
       const kv = cluster.client();

@@ -3,12 +3,13 @@
  * A torn record at the very end of the log is cut off. The log of one server is cut short within its
  * last 64 bytes, again and again; each time the server starts, gets what it lacks from the others, and has what they have.
  */
+
 import { cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { SPARE_NAME } from "../../src/kv/log/spare-segment.ts";
-import { DAY } from "../support/day.ts";
+import { DAY, inTurn } from "../support/day.ts";
 import { readSegments } from "../support/log-files.ts";
 import { type RealCluster, withCluster } from "../support/real-cluster.ts";
 
@@ -34,10 +35,10 @@ async function commonHash(cluster: RealCluster): Promise<string> {
   return [...seen][0]!;
 }
 
-for (const [how, signal, cuts] of [
+for (const [how, signal, cuts] of inTurn([
   ["a clean stop", "SIGTERM", CUTS.slice(1)],
   ["kill -9", "SIGKILL", CUTS],
-] as const) {
+])) {
   test(`after ${how}, a log that lacks its last ${cuts.join(" or ")} bytes is made whole by the others`, () =>
     withCluster({}, async (cluster) => {
       const kv = cluster.client();

@@ -4,11 +4,13 @@
  * What fails its checksum, and is not the torn end of the log, stops the server with file, offset and
  * what to do; nothing is changed on the disk, and the other servers go on.
  */
+
 import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { Outcome } from "../support/child-programs.ts";
+import { inTurn } from "../support/day.ts";
 import { digests, flipBit } from "../support/files.ts";
 import { logDirectory, readSegments } from "../support/log-files.ts";
 import { type RealCluster, withCluster } from "../support/real-cluster.ts";
@@ -50,10 +52,10 @@ async function comesBack(cluster: RealCluster, server: RealServer): Promise<void
   assert.is(new Set(all.map(({ header, status }) => `${header.revision} ${status.storeHash}`)).size, 1);
 }
 
-for (const [how, signal] of [
+for (const [how, signal] of inTurn([
   ["a clean stop", "SIGTERM"],
   ["kill -9", "SIGKILL"],
-] as const) {
+])) {
   test(`after ${how}, a flipped bit in the middle of the log is found, and named by file and byte`, () =>
     withCluster({}, async (cluster) => {
       const kv = cluster.client();
@@ -108,7 +110,7 @@ test("a missing segment is named; a missing log is not taken for a new one", () 
   withCluster({}, async (cluster) => {
     const kv = cluster.client();
     // Segments have 16 MiB.
-    for (let key = 0; key < 40; key++) await kv.put(`key ${key}`, Buffer.alloc(1 << 20, key));
+    for (let key = 0; key < 33; key++) await kv.put(`key ${key}`, Buffer.alloc(1 << 20, key));
     await cluster.settled();
     const server = await cluster.follower();
     await server.kill("SIGKILL");

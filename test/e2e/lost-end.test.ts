@@ -4,9 +4,11 @@
  * A server whose disk has lost the end of its log has forgotten votes, and entries that a majority was made of. It counts for
  * nothing until a leader has readmitted it, which takes a majority of the others.
  */
+
 import { rmSync, truncateSync } from "node:fs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { inTurn } from "../support/day.ts";
 import { eventually } from "../support/eventually.ts";
 import { logDirectory, readSegments } from "../support/log-files.ts";
 import { type RealCluster, withCluster } from "../support/real-cluster.ts";
@@ -99,7 +101,7 @@ function killAll(servers: readonly RealServer[]): Promise<unknown> {
   return Promise.all(servers.map((server) => server.kill("SIGKILL")));
 }
 
-for (const losses of [1, 2])
+for (const losses of inTurn([1, 2]))
   test(`a server that has what others were told to do without (${losses}) does not mix its data with theirs`, () =>
     withCluster({}, async (cluster) => {
       const last = await cluster.leader();

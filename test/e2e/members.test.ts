@@ -1,10 +1,12 @@
 // test-budget-s: 30
 /** Servers that are added, replaced, moved and removed, by the commands of docs/operations.md alone. */
 // test-limit-ms: 300000
+
 import { rmSync } from "node:fs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { Outcome } from "../support/child-programs.ts";
+import { inTurn } from "../support/day.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { type RealCluster, withCluster } from "../support/real-cluster.ts";
 import { RealServer } from "../support/real-server.ts";
@@ -91,7 +93,7 @@ test("a server moves to another address with its data", () =>
     assert.is(await done(cluster, `--server=${moved.address}`, "get", "key"), "value\n");
   }));
 
-for (const role of ["leader", "follower"] as const)
+for (const role of inTurn(["leader", "follower"]))
   test(`of two servers the ${role} moves`, () =>
     withCluster({ size: 2 }, async (cluster) => {
       await done(cluster, "put", "key", "value");

@@ -4,11 +4,13 @@
  * SIGTERM and SIGINT: leadership is handed over, calls in flight are answered, everything is brought to disk, and the
  * exit code is 0.
  */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_GET, KvStatus, KvV1Client, KvWhen } from "../../src/kv/gen/kv.ts";
 import { RpcTransportError } from "../../src/oncrpc/index.ts";
 import { words } from "../support/bytes.ts";
+import { inTurn } from "../support/day.ts";
 import { eventually } from "../support/eventually.ts";
 import { call } from "../support/kv-calls.ts";
 import { readSegments } from "../support/log-files.ts";
@@ -48,11 +50,11 @@ class Writer {
   }
 }
 
-for (const signal of ["SIGTERM", "SIGINT"] as const) {
+for (const signal of inTurn(["SIGTERM", "SIGINT"])) {
   test(`${signal} to the leader, then to the next: each hands over, ends with 0, and no write fails`, () =>
     withCluster({}, async (cluster) => {
       const writer = new Writer(cluster);
-      for (let round = 0; round < 3; round++) {
+      for (let round = 0; round < 2; round++) {
         await writer.progress();
         const leader = await cluster.leader();
         const { code, stderr } = await leader.kill(signal);

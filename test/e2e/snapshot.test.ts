@@ -4,12 +4,14 @@
  * A server comes back when the others have cut the log that it needs, and gets a snapshot; kill -9 of either end in the
  * middle of it, again and again (checklist 9).
  */
+
 import { randomBytes } from "node:crypto";
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { KvClient } from "../../src/kv/index.ts";
+import { inTurn } from "../support/day.ts";
 import { eventually } from "../support/eventually.ts";
 import { type RealCluster, withCluster } from "../support/real-cluster.ts";
 import type { RealServer } from "../support/real-server.ts";
@@ -94,7 +96,7 @@ test("a server that lacks more than the log of the others holds gets a snapshot,
     assert.is(value.length, VALUE_BYTES);
   }));
 
-for (const who of ["receiver", "sender"] as const) {
+for (const who of inTurn(["receiver", "sender"])) {
   test(`kill -9 of the ${who} at ${KILLS} moments of a transfer: in the end all have the same`, () =>
     withCluster({ flags: FLAGS }, async (cluster) => {
       const kv = cluster.client();

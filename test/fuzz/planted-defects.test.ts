@@ -4,7 +4,7 @@
 /** A fuzzer that finds nothing has to be one that would have found something: a third of the defects each day. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { aThirdOf } from "../support/day.ts";
+import { inTurn } from "../support/day.ts";
 import { runFuzz, type Transport } from "./fuzz-run.ts";
 import { DEFECTS, type Defect } from "./planted-defects.ts";
 
@@ -40,7 +40,7 @@ async function isFoundOut(defect: Defect, over: Transport): Promise<void> {
   for (const problem of problems) assert.ok(FINDINGS[defect].test(problem), problem);
 }
 
-for (const defect of aThirdOf(DEFECTS))
+for (const defect of inTurn(DEFECTS, 3))
   test(`a server that ${defect} is found out`, () => isFoundOut(defect, "tcp"));
 
 for (const defect of ["does not answer", "answers something else"] as const)

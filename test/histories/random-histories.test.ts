@@ -2,8 +2,10 @@
  * Both checkers on histories of a correct store with random interleavings: as they are, and with one thing broken that
  * nothing in them can explain.
  */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { drawn, firstSeedOfTheDay, inTurn } from "../support/day.ts";
 import { checkLinearizability } from "../support/histories/check-linearizability.ts";
 import { checkRevisions } from "../support/histories/check-revisions.ts";
 import type { HistoryEvent } from "../support/histories/event.ts";
@@ -13,7 +15,8 @@ import { seededRandom } from "../support/seeded-random.ts";
 import { CORRUPTIONS } from "./corruptions.ts";
 import { type RandomHistoryOptions, randomHistory } from "./random-history.ts";
 
-const SOUND_SEEDS = 1_500;
+const SOUND_SEEDS = drawn(500);
+const FIRST = firstSeedOfTheDay(SOUND_SEEDS);
 const BROKEN_SEEDS = 250;
 /** Each corruption is tried on so many histories at least. */
 const LEAST_BROKEN = 100;
@@ -34,7 +37,7 @@ function requireNothing(
 }
 
 test(`${SOUND_SEEDS} histories of a correct store are accepted, of which a third repeat values`, () => {
-  for (let seed = 0; seed < SOUND_SEEDS; seed++) {
+  for (let seed = FIRST; seed < FIRST + SOUND_SEEDS; seed++) {
     const values = seed % 3 === 0 ? { values: ["x", "y", "z"] } : {};
     const events = randomHistory({ ...optionsOf(seed), ...values });
     requireWellFormed(events);
@@ -45,7 +48,7 @@ test(`${SOUND_SEEDS} histories of a correct store are accepted, of which a third
   }
 });
 
-for (const { name, isOfOneKey, corrupt } of CORRUPTIONS) {
+for (const { name, isOfOneKey, corrupt } of inTurn(CORRUPTIONS, 3)) {
   const who = isOfOneKey ? "both checkers" : "the revisions";
   test(`rejected by ${who} in ${BROKEN_SEEDS} random histories, where it can be: ${name}`, () => {
     let tried = 0;

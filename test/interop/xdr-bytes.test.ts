@@ -6,6 +6,7 @@
  *
  * `SEED=n npx tsx test/run.ts xdr-bytes` takes other values. Each message of a failure names the seed.
  */
+
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -21,6 +22,7 @@ import { type NamedType, namedTypes } from "../../src/rpcgen/resolve/model.ts";
 import { type Codec, decodeXdr, encodeXdr, XdrError, type XdrErrorCode } from "../../src/xdr/index.ts";
 import * as rfc4506 from "../golden/rfc4506.ts";
 import { modelOf, ROOT } from "../rpcgen/support.ts";
+import { DAY, drawn } from "../support/day.ts";
 import { lackOf, testThatNeeds } from "../support/needs.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { seededRandom } from "../support/seeded-random.ts";
@@ -31,10 +33,10 @@ import { RandomValues } from "./random-value.ts";
 import { ValueText } from "./value-text.ts";
 
 const LACK = lackOf(missingCPackages());
-const SEED = Number(process.env["SEED"] ?? 1);
+const SEED = Number(process.env["SEED"] ?? DAY);
 /** Values of all types of a file together, in each direction. */
-const VALUES = 10_000;
-const CONTRACT_VALUES = 2000;
+const VALUES = drawn(4_000);
+const CONTRACT_VALUES = drawn(700);
 
 type Module = Readonly<Record<string, unknown>>;
 

@@ -2,7 +2,7 @@
 // test-budget-s: 25
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { aThirdOf } from "../support/day.ts";
+import { inTurn } from "../support/day.ts";
 import { buggyModule, failuresWith } from "./support/planted-bug.ts";
 import { PLANTED_BUGS } from "./support/planted-bugs.ts";
 import { playSeed } from "./support/play-seed.ts";
@@ -24,7 +24,10 @@ function isFoundAtRandom(module: RaftModule, from: number): boolean {
 }
 
 // The others are planted in test/simulation/planted/planted.test.ts.
-for (const bug of aThirdOf(PLANTED_BUGS.filter(({ caughtBy }) => caughtBy !== "simulation"))) {
+for (const bug of inTurn(
+  PLANTED_BUGS.filter(({ caughtBy }) => caughtBy !== "simulation"),
+  3,
+)) {
   const { name, caughtBy, fromSeed = 1 } = bug;
   test(`caught by ${caughtBy}: ${name}`, async () => {
     if (caughtBy === "random") assert.ok(isFoundAtRandom(await buggyModule(bug), fromSeed), "no run failed");

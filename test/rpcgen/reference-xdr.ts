@@ -2,6 +2,7 @@
  * A second, slow implementation of RFC 4506 §4 that follows the resolved model, to compare generated codecs with; and
  * arbitrary values of each type.
  */
+
 import fc from "fast-check";
 import type { Names } from "../../src/rpcgen/emit/names.ts";
 import {
@@ -12,6 +13,7 @@ import {
   type UnionModel,
 } from "../../src/rpcgen/resolve/model.ts";
 import { isBoxed } from "../../src/rpcgen/resolve/recursion.ts";
+import { anyText } from "../support/any-text.ts";
 
 /** How far arbitrary values go into types that contain themselves. */
 const DEPTH_MAX = 4;
@@ -114,12 +116,10 @@ export class ReferenceXdr {
       case "variable opaque":
         return fc.uint8Array({ maxLength: Math.min(type.bound?.value ?? 9, 9) });
       case "string":
-        return fc
-          .string({ unit: "binary", maxLength: 9 })
-          .filter(
-            (text) =>
-              Buffer.from(text).toString() === text && Buffer.byteLength(text) <= (type.bound?.value ?? 9),
-          );
+        return anyText(9).filter(
+          (text) =>
+            Buffer.from(text).toString() === text && Buffer.byteLength(text) <= (type.bound?.value ?? 9),
+        );
       case "fixed array":
         return this.arbitraryArray(type.element, type.bound!.value, type.bound!.value, depth);
       case "variable array":

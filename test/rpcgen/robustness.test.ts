@@ -1,9 +1,11 @@
 // test-budget-s: 30
 /** Whatever it is given, the compiler compiles it or reports errors that have a place in it. */
+
 import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type CompileOptions, compile, RpcgenError, Source } from "../../src/rpcgen/index.ts";
+import { anyText } from "../support/any-text.ts";
 import { codeOf, compileFiles, errorsOf, lines, modelOf, readGolden } from "./support.ts";
 
 const WORDS =
@@ -152,7 +154,7 @@ test("any definitions and any lines for the preprocessor, in files that include 
 });
 
 test("any text", () => {
-  const text = fc.string({ unit: "binary", maxLength: 60 });
+  const text = anyText(60);
   fc.assert(fc.property(text, compilesOrReportsInAllWays), { numRuns: 300 });
   const marks = fc.constantFrom(...`#%"'\\/*:<>(){}-+!~?&|= \n\r\tab01;,`.split(""));
   const ofMarks = fc.array(marks, { maxLength: 60 }).map((list) => list.join(""));

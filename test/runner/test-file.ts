@@ -13,8 +13,6 @@ export class TestFile {
   readonly limitMs: number;
   /** `// test-budget-s: 40`: what the file and all that it starts may take of the processor before the runner tells. */
   readonly budgetSeconds: number;
-  /** `// test-runs-alone`: the file uses all processors itself, so that there must be none beside it. */
-  readonly runsAlone: boolean;
   /** `// test-mostly-waits`: the file waits for the product's timers, and runs in addition to the others. */
   readonly mostlyWaits: boolean;
   /** `// test-compiles-at-run-time`: the file loads TypeScript that it has just made, together with modules of `src`. */
@@ -30,7 +28,6 @@ export class TestFile {
         .map((value) => value ?? "")[0];
     this.limitMs = Number(asked("limit-ms") ?? DEFAULT_LIMIT_MS);
     this.budgetSeconds = Number(asked("budget-s") ?? DEFAULT_BUDGET_S);
-    this.runsAlone = asked("runs-alone") !== undefined;
     this.mostlyWaits = asked("mostly-waits") !== undefined;
     this.compilesAtRunTime = asked("compiles-at-run-time") !== undefined;
   }

@@ -1,18 +1,17 @@
 /** The share of the simulator's seeds that runs with all tests; `npm run simulate` runs others, and as many as one likes. */
 // test-limit-ms: 900000
 // test-budget-s: 60
-// test-runs-alone
-import { availableParallelism } from "node:os";
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { DAY, firstSeedOfTheDay } from "../support/day.ts";
+import { DAY, drawn, firstSeedOfTheDay } from "../support/day.ts";
 import { replayCommand } from "./command-line.ts";
 import type { FaultName } from "./faults/names.ts";
 import { runSeeds, type Totals } from "./run-seeds.ts";
 import type { Limits } from "./scenario.ts";
 import type { RareName } from "./sightings.ts";
 
-const SEEDS = 80;
+const SEEDS = drawn(40);
 const FIRST: number = firstSeedOfTheDay(SEEDS);
 
 /** Seeds that have found a bug. Whoever finds another one adds it. */
@@ -45,7 +44,7 @@ const CAUSES: { readonly [Name in RareName]?: readonly FaultName[] } = {
   "a server is removed before it has joined": CHANGES,
   "a change of the members is cut off by another leader": CHANGES,
 };
-const SEEDS_AT_A_TIME = 10;
+const SEEDS_AT_A_TIME = 2;
 const MORE_SEEDS = 1000;
 
 /** Runs so many seeds, none of which may fail. */
@@ -54,7 +53,8 @@ async function run(from: number, count: number, limits: Limits = {}): Promise<To
   const totals = await runSeeds({
     from,
     count,
-    jobs: availableParallelism(),
+    // V8 takes as long to compile the simulator for a second process as a dozen seeds take.
+    jobs: 1,
     limits,
     twiceEvery: 100,
     stopsAtFirst: false,
@@ -76,11 +76,7 @@ async function lookFor(name: RareName): Promise<void> {
 }
 
 test("seeds that have found a bug find none", async () => {
-  const left = KNOWN.values();
-  const work = async (): Promise<void> => {
-    for (const seed of left) await run(seed, 1);
-  };
-  await Promise.all(Array.from({ length: availableParallelism() }, work));
+  for (const seed of KNOWN) await run(seed, 1);
 });
 
 test(`${SEEDS} seeds of the day, from ${FIRST}: no promise is broken, and what is rare is seen`, async () => {

@@ -6,9 +6,20 @@ const DAY_MS = 86_400_000;
  */
 export const DAY: number = Number(process.env["SUNDIAL_DAY"] ?? Math.floor(Date.now() / DAY_MS));
 
-/** Every third one of these, others each day: for tests of the tests themselves. */
-export function aThirdOf<T>(all: readonly T[]): T[] {
-  return all.filter((_, at) => at % 3 === DAY % 3);
+/** `npm test -- --all`: nothing is left to other days. */
+const IS_ALL = process.env["SUNDIAL_ALL"] === "1";
+
+/**
+ * Today's share of cases that take turns: variants of one fault with real processes, and tests of the tests themselves.
+ * @param days  within so many each case has its turn. Default: one case a day
+ */
+export function inTurn<const T>(all: readonly T[], days: number = all.length): T[] {
+  return all.filter((_, at) => IS_ALL || at % days === DAY % days);
+}
+
+/** How many cases a series draws from the seeds of the day. `--all` draws four times as many. */
+export function drawn(count: number): number {
+  return IS_ALL ? 4 * count : count;
 }
 
 /** The first of so many seeds that no other day has. */

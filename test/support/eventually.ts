@@ -1,6 +1,8 @@
 /** So long a condition may take that has to come true, on a machine that is busy with other things. */
 const PATIENCE_MS = 60_000;
-const PAUSE_MS = 20;
+/** Pauses grow: asking takes processor time from those who are to bring the answer about. */
+const PAUSE_MS = 10;
+const PAUSE_MAX_MS = 80;
 
 /** What is asked for will never be: `eventually` asks no more. */
 export class HopelessError extends Error {
@@ -18,6 +20,7 @@ export async function eventually<T>(
   patienceMs: number = PATIENCE_MS,
 ): Promise<T> {
   const giveUpMs = performance.now() + patienceMs;
+  let tries = 0;
   let cause: unknown;
   do {
     try {
@@ -28,7 +31,7 @@ export async function eventually<T>(
       if (error instanceof HopelessError) throw error;
       cause = error;
     }
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    await new Promise((resolve) => setTimeout(resolve, Math.min(PAUSE_MAX_MS, PAUSE_MS * ++tries)));
   } while (performance.now() < giveUpMs);
   throw new Error(`waited in vain: ${what}`, { cause });
 }

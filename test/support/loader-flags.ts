@@ -2,7 +2,11 @@
  * For a bundle of the tests. These end before V8's most thorough compiling pays, and have no processor to spare for
  * collecting garbage. The product's own programs run without such flags.
  */
-export const BUNDLE_FLAGS: readonly string[] = ["--no-turbo-inlining", "--single-threaded-gc"];
+export const BUNDLE_FLAGS: readonly string[] = [
+  "--no-turbo-inlining",
+  "--single-threaded-gc",
+  "--min-semi-space-size=16",
+];
 
 /**
  * What Node is told to run a TypeScript program of the tests, which is named by `new URL(…, import.meta.url)`:

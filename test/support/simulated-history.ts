@@ -161,19 +161,23 @@ export class SimulatedHistory {
     for (const write of this.writes) {
       const { key, value, end } = write;
       const revisions = value === null ? [] : (made.get(`${key}=${shortValue(value)}`) ?? []);
-      const at = end.kind === "ok" ? store.get(Buffer.from(key), end.revision) : undefined;
-      const name = describeWrite(write);
-      if (revisions.length > 1) problems.push(`${name} was carried out at ${revisions.join(" and ")}`);
+      const at = end.kind === "ok" && value === null ? store.get(Buffer.from(key), end.revision) : undefined;
+      if (revisions.length > 1)
+        problems.push(`${describeWrite(write)} was carried out at ${revisions.join(" and ")}`);
       if (end.kind === "ok" && value !== null && revisions[0] !== end.revision)
-        problems.push(`${name}, but the store has it at ${revisions.join() || "no revision"}`);
-      if (end.kind === "ok" && value === null && at !== undefined) problems.push(`${name}, but it is there`);
+        problems.push(
+          `${describeWrite(write)}, but the store has it at ${revisions.join() || "no revision"}`,
+        );
+      if (end.kind === "ok" && value === null && at !== undefined)
+        problems.push(`${describeWrite(write)}, but it is there`);
       if (end.kind === "ok") {
         const before = store.get(Buffer.from(key), end.revision - 1)?.modRevision ?? 0;
         if (end.revision > 1 && before !== end.prevRevision)
-          problems.push(`${name}, before it there was ${before}`);
+          problems.push(`${describeWrite(write)}, before it there was ${before}`);
       }
       const wasRefused = end.kind === "refused" || end.kind === "conflict";
-      if (wasRefused && revisions.length > 0) problems.push(`${name}, and yet was carried out`);
+      if (wasRefused && revisions.length > 0)
+        problems.push(`${describeWrite(write)}, and yet was carried out`);
     }
     return problems;
   }

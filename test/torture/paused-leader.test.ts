@@ -4,12 +4,14 @@
  * takes itself for the leader for a moment, and must neither answer a read with what is out of date nor lose or
  * double a write.
  */
+
 import { test } from "uvu";
+import { drawn } from "../support/day.ts";
 import { eventually } from "../support/eventually.ts";
 import { withCluster } from "../support/real-cluster.ts";
 import { Ordeal } from "./ordeal.ts";
 
-const PAUSES = Number(process.env["SUNDIAL_KILLS"] ?? 3);
+const PAUSES = Number(process.env["SUNDIAL_KILLS"] ?? drawn(1));
 
 test(`64 clients write while the leader is paused ${PAUSES} times for longer than an election takes`, () =>
   withCluster({}, async (cluster) => {

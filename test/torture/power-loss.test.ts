@@ -2,11 +2,13 @@
 // test-limit-ms: 300000
 // test-budget-s: 20
 /** Real servers lose nothing when the power fails, and torture would notice if they did not sync. */
+
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Bundles } from "../support/bundle.ts";
+import { inTurn } from "../support/day.ts";
 import type { Mutation } from "../support/mutation.ts";
 import { lackOf, testThatNeeds } from "../support/needs.ts";
 import { isInstalled } from "../support/program.ts";
@@ -62,17 +64,28 @@ testThatNeeds(lack, `servers lose their power, and nothing else (SUNDIAL_SEED=${
   assert.is(report.tally.faults, 1);
 });
 
-testThatNeeds(lack, "a log without its fdatasync loses acknowledged writes, which is noticed", async () => {
-  const file = "src/kv/log/segment-writer.ts";
-  const mutation = { file, find: "await segment.file.sync();", replace: "" };
-  assert.match(await failureWith(mutation, BLACKOUT), /^ *#\d+ .* → revision \d+/m);
-});
+const MISTAKES = [
+  {
+    name: "a log without its fdatasync loses acknowledged writes",
+    mutation: { file: "src/kv/log/segment-writer.ts", find: "await segment.file.sync();", replace: "" },
+    kind: BLACKOUT,
+    failure: /^ *#\d+ .* → revision \d+/m,
+  },
+  {
+    name: "LMDB without its syncs loses the store",
+    mutation: {
+      file: "src/kv/store/lmdb-environment.ts",
+      find: "overlappingSync: false,",
+      replace: "overlappingSync: false, noSync: true,",
+    },
+    kind: LATE_BLACKOUT,
+    failure: /the store ends at entry 0/,
+  },
+];
 
-testThatNeeds(lack, "LMDB without its syncs loses the store, which is noticed", async () => {
-  const file = "src/kv/store/lmdb-environment.ts";
-  const find = "overlappingSync: false,";
-  const mutation = { file, find, replace: `${find} noSync: true,` };
-  assert.match(await failureWith(mutation, LATE_BLACKOUT), /the store ends at entry 0/);
-});
+for (const { name, mutation, kind, failure } of inTurn(MISTAKES))
+  testThatNeeds(lack, `${name}, which is noticed`, async () => {
+    assert.match(await failureWith(mutation, kind), failure);
+  });
 
 test.run();

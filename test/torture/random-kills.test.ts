@@ -4,12 +4,14 @@
  * Under a load of 64 clients any of the servers is killed with -9, also two or three in the same moment, also before
  * the last ones are back. SUNDIAL_KILLS makes it longer; SUNDIAL_SEED repeats the choice of servers.
  */
+
 import { test } from "uvu";
+import { drawn } from "../support/day.ts";
 import { withCluster } from "../support/real-cluster.ts";
 import { seededRandom } from "../support/seeded-random.ts";
 import { Ordeal } from "./ordeal.ts";
 
-const BLOWS = Number(process.env["SUNDIAL_KILLS"] ?? 2);
+const BLOWS = Number(process.env["SUNDIAL_KILLS"] ?? drawn(1));
 const seed = Number(process.env["SUNDIAL_SEED"] ?? Math.floor(Math.random() * 1e9));
 
 test(`64 clients write while servers are killed at random (SUNDIAL_SEED=${seed})`, () =>

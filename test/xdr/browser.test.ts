@@ -1,4 +1,5 @@
 /** The codec, bundled for browsers, in a world that has nothing of Node. */
+
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { createContext, runInContext } from "node:vm";
@@ -8,6 +9,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import * as here from "../../src/xdr/index.ts";
 import { type File, fileCodec } from "../golden/rfc4506.ts";
+import { anyText } from "../support/any-text.ts";
 import { hex } from "../support/bytes.ts";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
@@ -51,11 +53,7 @@ function agree<T>(codecOf: (xdr: typeof here) => here.Codec<T>, value: T): void 
 }
 
 test("text of every length and script has the same bytes as in Node", () => {
-  fc.assert(
-    fc.property(fc.string({ unit: "binary", maxLength: 100 }), (text) =>
-      agree(({ stringCodec }) => stringCodec(), text),
-    ),
-  );
+  fc.assert(fc.property(anyText(100), (text) => agree(({ stringCodec }) => stringCodec(), text)));
   agree(({ stringCodec }) => stringCodec(), "a".repeat(300_000));
 });
 

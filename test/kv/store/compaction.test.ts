@@ -1,10 +1,11 @@
 /** History that was compacted: what can still be read is what it was, and the rest gives its room back. */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { CheckpointError } from "../../../src/kv/store/errors.ts";
 import { readKeyImage } from "../../../src/kv/store/key-image.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
-import { firstSeedOfTheDay } from "../../support/day.ts";
+import { drawn, firstSeedOfTheDay } from "../../support/day.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
@@ -12,7 +13,7 @@ import { SimulatedDisk } from "../../support/simulated-disk.ts";
 import { install, ORIGIN, open, transfer } from "./snapshot-transfer.ts";
 import { bytes, type Change, contentOf, StoreModel } from "./store-model.ts";
 
-const SEEDS = 60;
+const SEEDS = drawn(30);
 const STEPS = 120;
 
 function position(appliedIndex: number) {

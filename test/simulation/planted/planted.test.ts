@@ -1,13 +1,13 @@
 // test-limit-ms: 400000
 // test-budget-s: 25
 /**
- * A simulator that finds nothing has to be one that would have found something. These bugs show within a few seeds, and a third of them is tried each day;
+ * A simulator that finds nothing has to be one that would have found something. These bugs show within a few seeds, and one of them is tried each day;
  * `npm run planted` looks for all of them (docs/reliability.md).
  */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { PLANTED_BUGS as CORE_PLANTED_BUGS } from "../../raft/support/planted-bugs.ts";
-import { aThirdOf } from "../../support/day.ts";
+import { inTurn } from "../../support/day.ts";
 import { mutated } from "../../support/mutation.ts";
 import { hunt } from "./hunt.ts";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
@@ -41,7 +41,7 @@ test("what the tests of the core find is not looked for here again", () => {
   assert.equal(QUICK.filter(isOfTheCore), names);
 });
 
-for (const name of aThirdOf(QUICK)) {
+for (const name of inTurn(QUICK)) {
   test(`found: ${name}`, async () => {
     const bug = PLANTED_BUGS.find((one) => one.name === name);
     assert.ok(bug !== undefined, "there is no such bug");

@@ -38,7 +38,8 @@ export function operationsOf(
   writes: readonly LogicalWrite[],
 ): KeyOperation[] {
   const operations: KeyOperation[] = [];
-  addAll(events, writes, (other, operation) => {
+  const own = writes.filter((write) => write.key === key);
+  addAll(events, own, (other, operation) => {
     if (other === key) operations.push(operation);
   });
   return operations;
@@ -78,10 +79,16 @@ function addAll(events: readonly HistoryEvent[], writes: readonly LogicalWrite[]
   events.forEach((event, index) => {
     if (event.op !== "get" && event.op !== "range") return;
     if (event.consistency !== "linearizable" || event.at !== undefined || event.outcome.kind !== "ok") return;
-    const span = { events: [index], call: event.call, return: returnOf(event), write: undefined };
     const addSight = (key: string, pair: SeenPair | null): void => {
       const isAbsurd = pair !== null && (pair.key !== key || pair.modRevision === 0);
-      add(key, { ...span, sight: sightOf(pair), isAbsurd });
+      add(key, {
+        events: [index],
+        call: event.call,
+        return: returnOf(event),
+        write: undefined,
+        sight: sightOf(pair),
+        isAbsurd,
+      });
     };
     if (event.op === "get") {
       addSight(event.key, event.outcome.pair);
@@ -101,20 +108,26 @@ function sightOf(pair: SeenPair | null): Sight {
 /** Undefined: it was refused, and is nothing to the key. */
 function operationOf(write: LogicalWrite): KeyOperation | undefined {
   const { events, call, value, ifRevision, outcome } = write;
-  const span = { events, call, return: write.return };
-  const change: KeyWrite = { value, ifRevision, made: undefined };
   const isAbsurd = absurdity(write) !== undefined;
+  const operation = (change: KeyWrite | undefined, sight?: Sight): KeyOperation => ({
+    events,
+    call,
+    return: write.return,
+    write: change,
+    sight,
+    isAbsurd,
+  });
   switch (outcome.kind) {
     case "ok": {
       const made = { revision: outcome.revision, version: outcome.keyVersion };
-      return { ...span, write: { ...change, made }, sight: { mod: outcome.prevRevision }, isAbsurd };
+      return operation({ value, ifRevision, made }, { mod: outcome.prevRevision });
     }
     case "conflict":
-      return { ...span, write: undefined, sight: { mod: outcome.modRevision }, isAbsurd };
+      return operation(undefined, { mod: outcome.modRevision });
     case "notFound":
-      return { ...span, write: undefined, sight: ABSENT, isAbsurd };
+      return operation(undefined, ABSENT);
     case "unknown":
-      return { ...span, write: change, sight: undefined, isAbsurd };
+      return operation({ value, ifRevision, made: undefined });
     case "refused":
       return undefined;
   }
