@@ -51,6 +51,8 @@ export interface CheckpointerParts {
   readonly images?: Pick<ImageKeeper, "consider" | "savedRevision"> | undefined;
   /** All other members have the changes up to here in their checkpoints. Default: nobody knows. */
   readonly savedElsewhere?: () => number;
+  /** Memory or disk is full. Default: never. */
+  readonly lacksRoom?: () => boolean;
   /** Somebody reads a snapshot, so no record may be removed. */
   readonly isBeingRead: () => boolean;
   /** Called with the time that a checkpoint took. Default: nobody is. */
@@ -103,7 +105,7 @@ export class Checkpointer {
 
   constructor(parts: CheckpointerParts) {
     this.parts = parts;
-    this.pace = new CleaningPace(parts.machine.store, parts.clock);
+    this.pace = new CleaningPace(parts.machine.store, parts.clock, () => parts.lacksRoom?.() ?? false);
     this.checkpointIndex = parts.machine.appliedIndex;
     this.cutIndex = parts.log.firstIndex - 1;
     this.lastMs = parts.clock.nowMs();

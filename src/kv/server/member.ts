@@ -275,7 +275,8 @@ export class MemberNode implements KvEngine {
     const isBeingRead = (): boolean => this.snapshots.areOpen || !source.makeWay();
     const savedElsewhere = (): number => this.opinion.savedRevision;
     const { onCheckpoint: onDone } = this.options;
-    const keeping = { onDone, logRetainBytes, source, images, savedElsewhere, isBeingRead };
+    const lacksRoom = (): boolean => this.memory.isFull || log.full || this.checkpointer.isDiskFull;
+    const keeping = { lacksRoom, onDone, logRetainBytes, source, images, savedElsewhere, isBeingRead };
     return new Checkpointer({ raft, log, machine, clock, membership, ...keeping, onFailure });
   }
 

@@ -4,7 +4,7 @@ import { CleaningPace } from "../../../src/kv/node/cleaning-pace.ts";
 
 const ALL = Number.POSITIVE_INFINITY;
 
-function busy() {
+function busy(isUrgent = false) {
   const store = {
     revision: 0,
     historyBytes: 2 ** 30,
@@ -12,7 +12,7 @@ function busy() {
     upkeep: { isToBeCleaned: true },
   };
   let nowMs = 0;
-  const pace = new CleaningPace(store, { nowMs: () => nowMs });
+  const pace = new CleaningPace(store, { nowMs: () => nowMs }, () => isUrgent);
   const after = (ms: number, changes: number, mib = 0) => {
     nowMs += ms;
     store.revision += changes;
@@ -21,7 +21,8 @@ function busy() {
     pace.look();
     return pace.allowed;
   };
-  after(0, 1);
+  after(0, 500);
+  after(0, 500);
   pace.take();
   return { store, pace, after };
 }
@@ -49,6 +50,13 @@ test("it goes at full speed until it has freed more than was added", () => {
   after(1, 1, 500);
   store.upkeep.isToBeCleaned = true;
   assert.is(after(1, 1), 0);
+});
+
+test("neither a trickle of writes slows it, nor many when memory or disk is full", () => {
+  const { after } = busy();
+  after(500, 1);
+  for (let step = 0; step < 200; step++) assert.is(after(100, 10), ALL);
+  assert.is(busy(true).after(1, 1), ALL);
 });
 
 test.run();
