@@ -3,12 +3,14 @@
  *
  * Node takes longer to find and load hundreds of small modules than a command takes to do what it is for, or a server to be ready.
  */
+
 import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
 import { type BuildOptions, build, type Plugin } from "esbuild";
+import { CODE_FILE } from "../src/cli/load-script.ts";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 
@@ -77,7 +79,7 @@ async function bundleScript(name: string, main: string, options: BuildOptions): 
   setFlagsFromString("--no-lazy");
   const script = new Script(readFileSync(outfile, "utf8"), { filename: `sundial/${name}/script.js` });
   setFlagsFromString("--lazy");
-  writeFileSync(join(directory, "script.v8"), script.createCachedData());
+  writeFileSync(join(directory, CODE_FILE), script.createCachedData());
   const hasSignals = options.plugins?.includes(SHARED_SIGNALS) === true;
   const contents = `import { loadScript } from "../load-script.js";
     ${hasSignals ? `import * as signals from "../signals.js";` : ""}

@@ -1,6 +1,9 @@
 import { createRequire } from "node:module";
 import { Script } from "node:vm";
 
+/** V8 checks its own version, but releases of Node patch it without changing that. */
+export const CODE_FILE: string = `script-${process.version}-${process.arch}.v8`;
+
 /**
  * Runs the bundle that `tools/bundle.ts` has put beside a program, and returns its exports. The code that the
  * build has compiled saves a fifth of a start. Without it, or with another Node, V8 compiles as usual.
@@ -12,7 +15,7 @@ export function loadScript(programUrl: string, shared: Readonly<Record<string, u
   // An import would load all of its parts, streams and promises too.
   const { readFileSync, statSync }: typeof import("node:fs") = require("node:fs");
   const source = new URL("script.js", programUrl);
-  const code = new URL("script.v8", programUrl);
+  const code = new URL(CODE_FILE, programUrl);
   // V8 compares only the length of the source, and could miss that it was edited.
   const isFresh = (statSync(code, { throwIfNoEntry: false })?.mtimeMs ?? -1) >= statSync(source).mtimeMs;
   const cachedData = isFresh ? readFileSync(code) : undefined;
