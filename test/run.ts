@@ -55,7 +55,10 @@ function chosenFiles(args: readonly string[], reach: Reach): TestFile[] {
 function buildIfOld(): void {
   const builtMs = existsSync(BUILT) ? statSync(BUILT).mtimeMs : 0;
   const sources = readdirSync(join(ROOT, "src"), { recursive: true, encoding: "utf8" });
-  if (sources.every((path) => statSync(join(ROOT, "src", path)).mtimeMs <= builtMs)) return;
+  if (
+    [...sources, "../tools/bundle.ts"].every((path) => statSync(join(ROOT, "src", path)).mtimeMs <= builtMs)
+  )
+    return;
   console.log("dist/ is older than src/: npm run build");
   const { status } = spawnSync("npm", ["run", "--silent", "build"], { cwd: ROOT, stdio: "inherit" });
   if (status !== 0) throw new Error("the build has failed");
@@ -89,7 +92,7 @@ async function main(args: readonly string[]): Promise<void> {
   // For the tests, too, which may go on beyond midnight.
   process.env["SUNDIAL_DAY"] = String(DAY);
   if (args.includes("--all")) process.env["SUNDIAL_ALL"] = "1";
-  console.log(`seeds of day ${DAY} (SUNDIAL_DAY=${DAY} plays them again)`);
+  console.log(`seeds of day ${DAY} (SUNDIAL_DAY=${DAY} with the same arguments plays them again)`);
   const outcomes = await runAll(files);
   const sum = (pick: (outcome: Outcome) => number): number =>
     outcomes.reduce((all, one) => all + pick(one), 0);

@@ -1,8 +1,8 @@
 /**
  * What clients notice of compaction: `npx tsx bench/size/compaction.ts [CHANGES]`, some three minutes.
  *
- * Three servers get that many changes of some keys; then 64 clients write all the time. All puts count from the first
- * removal of old history until every server has removed all of it. They are compared with those before and after.
+ * Three servers get that many changes of some keys; then 64 clients write all the time, on one connection. Puts count
+ * while between 1 % and 99.5 % of the old history is removed, and are compared with those before and after.
  */
 import { loadKey } from "../../src/cli/kv-client/load.ts";
 import { KvClient } from "../../src/kv/index.ts";

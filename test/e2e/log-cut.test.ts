@@ -14,7 +14,7 @@ import { readSegments } from "../support/log-files.ts";
 import { type RealCluster, withCluster } from "../support/real-cluster.ts";
 
 /** Others each day. `test/kv/log/log-recovery.test.ts` cuts at each byte of the last record. */
-const CUTS = [1, 2 + (DAY % 31), 33 + (DAY % 32)];
+const CUTS = [1, 2 + (DAY % 31), 33 + ((DAY >> 1) % 32)];
 const KEYS = 30;
 const IDENTITY = "identity.json";
 /** What a server makes anew at each start. */

@@ -1,5 +1,5 @@
 // test-limit-ms: 300000
-// test-budget-s: 25
+// test-budget-s: 30
 /**
  * Very many connections, slow ones, and ones that read nothing: whatever they do, the server lives, serves an honest
  * client, holds no more than it may, and gives back what it held (CVE-2021-46828 was the lack of that in libtirpc).

@@ -5,7 +5,8 @@ import { filesUnder, importsOf, type SourceFile } from "../support/source-files.
 import { STARTED } from "./started.ts";
 
 /** What all tests depend on. */
-const CONCERNS_ALL = /^(package(-lock)?\.json|tsconfig.*\.json|test\/run\.ts|test\/runner\/.*)$/;
+const CONCERNS_ALL =
+  /^(package(-lock)?\.json|tsconfig.*\.json|tools\/bundle\.ts|src\/cli\/load-script\.ts|test\/run\.ts|test\/runner\/.*)$/;
 /** They read whatever there is. */
 const CONCERNED_BY_ALL: readonly string[] = ["test/tidy.test.ts", "test/runner/changed.test.ts"];
 

@@ -4,7 +4,7 @@
 
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { DAY, drawn, firstSeedOfTheDay } from "../support/day.ts";
+import { drawn, firstSeedOfTheDay, inTurn } from "../support/day.ts";
 import { replayCommand } from "./command-line.ts";
 import type { FaultName } from "./faults/names.ts";
 import { runSeeds, type Totals } from "./run-seeds.ts";
@@ -82,8 +82,8 @@ test("seeds that have found a bug find none", async () => {
 test(`${SEEDS} seeds of the day, from ${FIRST}: no promise is broken, and what is rare is seen`, async () => {
   const { answered, operations, unseen } = await run(FIRST, SEEDS);
   assert.ok(answered > operations / 2, `only ${answered} of ${operations} operations came to an answer`);
-  const [rarest, today] = [Object.keys(CAUSES), DAY % Object.keys(CAUSES).length];
-  for (const name of unseen) if (!rarest.includes(name) || rarest[today] === name) await lookFor(name);
+  const today = inTurn(Object.keys(CAUSES));
+  for (const name of unseen) if (!(name in CAUSES) || today.includes(name)) await lookFor(name);
 });
 
 test.run();

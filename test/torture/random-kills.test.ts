@@ -11,7 +11,7 @@ import { withCluster } from "../support/real-cluster.ts";
 import { seededRandom } from "../support/seeded-random.ts";
 import { Ordeal } from "./ordeal.ts";
 
-const BLOWS = Number(process.env["SUNDIAL_KILLS"] ?? drawn(1));
+const BLOWS = Number(process.env["SUNDIAL_KILLS"] ?? drawn(2));
 const seed = Number(process.env["SUNDIAL_SEED"] ?? Math.floor(Math.random() * 1e9));
 
 test(`64 clients write while servers are killed at random (SUNDIAL_SEED=${seed})`, () =>
