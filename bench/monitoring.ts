@@ -108,8 +108,9 @@ async function compareCost(workspace: Workspace, rounds: number): Promise<void> 
   const results = { put: [] as number[][], get: [] as number[][] };
   for (let round = 0; round < rounds; round++) {
     // New processes each time, since V8 does not compile the same code equally well twice.
+    const first = round % 4 < 2 ? await monitored(workspace, "watched-") : undefined;
     const plain = await SundialCluster.start(workspace, ROOT, "plain-");
-    const { cluster: watched, ports } = await monitored(workspace, "watched-");
+    const { cluster: watched, ports } = first ?? (await monitored(workspace, "watched-"));
     const stopLooking = keepLooking(ports);
     const inTurn = <T>(pair: T[]): T[] => (round % 2 === 0 ? pair : pair.reverse());
     for (const operation of ["put", "get"] as const) {

@@ -50,7 +50,7 @@ export class CallCounter implements CallObserver, TurnEnder {
     const outcome = typeof result === "string" ? (result as Unanswered) : statusOfAnswer(result);
     this.counts[placeOf(outcome)]! += 1;
     if (!this.isTimed) return;
-    const ms = this.turns.nowMs - beganMs;
+    const ms = this.turns.endingMs - beganMs;
     if (ms > SLOW_MS) this.onSlow(this.name, ms, outcome, context);
     if (this.ending === 0) this.turns.atEnd(this);
     else if (beganMs !== this.beganMs) {

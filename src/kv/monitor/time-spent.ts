@@ -17,7 +17,11 @@ const NOTED_MS = 5;
 export class TimeSpent {
   private readonly intervals: Record<Reason, Interval[]> = { disk: [], busy: [], leaderless: [] };
   /** The start time of each wait in progress. */
-  private readonly since: Partial<Record<Reason, number>> = {};
+  private readonly since: Record<Reason, number | undefined> = {
+    disk: undefined,
+    busy: undefined,
+    leaderless: undefined,
+  };
 
   /** Starts a wait that lasts until `ends`. It also counts for calls that time out before then. */
   begins(reason: Reason, nowMs: number): void {
@@ -26,7 +30,7 @@ export class TimeSpent {
 
   ends(reason: Reason, nowMs: number): void {
     const fromMs = this.since[reason];
-    delete this.since[reason];
+    this.since[reason] = undefined;
     if (fromMs !== undefined) this.note(reason, fromMs, nowMs);
   }
 

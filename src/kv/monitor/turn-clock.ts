@@ -41,6 +41,18 @@ export class TurnClock {
     return this.beganMs;
   }
 
+  /**
+   * The same for a call that ends. If none has begun in this turn, it ends with the answers that are ready:
+   * waiting for the event loop would make that go round once more for each batch of writes.
+   */
+  get endingMs(): number {
+    if (this.beganMs < 0) {
+      this.beganMs = this.clock.nowMs();
+      void Promise.resolve().then(this.end);
+    }
+    return this.beganMs;
+  }
+
   atEnd(ender: TurnEnder): void {
     this.enders.push(ender);
   }
