@@ -1,5 +1,5 @@
 /**
- * What monitoring costs: `npx tsx bench/monitoring.ts [--rounds=8] [--calls=100000] [--keys=1000000]`.
+ * What monitoring costs: `npx tsx bench/monitoring.ts [--rounds=5] [--calls=100000] [--keys=1000000]`.
  *
  * Two clusters get the same calls at the same time, so that a busy machine slows both alike. One has `--http`,
  * its page is open, and each of its servers is scraped every 15 seconds. Then scrapes are timed on a
@@ -24,7 +24,7 @@ const SIZES = { keyBytes: 40, valueBytes: 100 } as const;
 /** As often as an open page asks. */
 const LOOK_MS = 5_000;
 /** The first polls make V8 compile the way of a call again. */
-const WARM_UP_MS = 12_000;
+const WARM_UP_MS = { put: 60_000, get: 8_000 } as const;
 const SCRAPE_PAUSE_MS = 20;
 const IDLE_MS = 5_000;
 
@@ -114,7 +114,7 @@ async function compareCost(workspace: Workspace, rounds: number): Promise<void> 
     const stopLooking = keepLooking(ports);
     const inTurn = <T>(pair: T[]): T[] => (round % 2 === 0 ? pair : pair.reverse());
     for (const operation of ["put", "get"] as const) {
-      await inStep(inTurn([plain, watched]), operation, WARM_UP_MS);
+      await inStep(inTurn([plain, watched]), operation, WARM_UP_MS[operation]);
       results[operation].push(inTurn(await inStep(inTurn([plain, watched]), operation, SERVERS * LOOK_MS)));
     }
     await stopLooking();
@@ -162,7 +162,7 @@ async function scrapeLargeStore(workspace: Workspace, keys: number, total: numbe
 
 const { values } = parseArgs({
   options: {
-    rounds: { type: "string", default: "8" },
+    rounds: { type: "string", default: "5" },
     calls: { type: "string", default: "100000" },
     keys: { type: "string", default: "1000000" },
   },
