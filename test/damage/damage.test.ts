@@ -38,7 +38,7 @@ test("nothing that is damaged is served, and what is damaged is named", () =>
     const run = { seed: DAY, onVerdict };
     await runDamage({ ...run, specimens, directory, firstCase: 0, cases: CASES, openers: 2 });
     await damageServers({ ...run, cluster, server, firstCase: CASES, cases: SERVERS });
-    assert.equal(bad, []);
+    assert.equal(bad, [], bad.join("\n"));
     assert.is(tally.count("unharmed") + tally.count("behind") + tally.count("refused"), CASES + SERVERS);
     assert.ok(tally.count("refused") > CASES / 12, tally.text);
   }));

@@ -83,6 +83,7 @@ export class LmdbTrees {
   check({ depth, entries, root }: LmdbTree, name: string): void {
     if (root === NO_PAGE && depth === 0 && entries === 0) return;
     if (depth < 1 || depth > DEPTH_MAX) throw new LmdbTreeError(`${name} is a tree of ${depth} levels`);
+    if (root === NO_PAGE) throw new LmdbTreeError(`${name} has no valid first page`);
     const found = this.checkPage(root, depth);
     if (found !== entries) throw new LmdbTreeError(`${name} has ${found} entries instead of ${entries}`);
     for (const database of this.databases.splice(0)) this.check(...database);
@@ -125,6 +126,7 @@ export class LmdbTrees {
     const isBig = (flags & BIG_DATA) !== 0;
     if ((isBig ? OVERFLOW_NODE_BYTES : valueBytes) > room)
       throw damaged(number, "has a value that does not end in it");
+    if (isBig && page.u64(valueAt) === NO_PAGE) throw damaged(number, "has a value in no valid page");
     if (isBig) this.checkOverflow(page.u64(valueAt), valueBytes);
     else if ((flags & SUB_DATA) !== 0) {
       if (valueBytes !== TREE_BYTES) throw damaged(number, "has an invalid database");
