@@ -19,7 +19,7 @@ import { DamageTally } from "./tally.ts";
 import { Truth } from "./truth.ts";
 import type { Verdict } from "./verdict.ts";
 
-const CASES = drawn(24);
+const CASES = drawn(40);
 const SERVERS = 2;
 const VALUE = /(key \d+ )\d /;
 
@@ -40,7 +40,7 @@ test("nothing that is damaged is served, and what is damaged is named", () =>
     await damageServers({ ...run, cluster, server, firstCase: CASES, cases: SERVERS });
     assert.equal(bad, [], bad.join("\n"));
     assert.is(tally.count("unharmed") + tally.count("behind") + tally.count("refused"), CASES + SERVERS);
-    assert.ok(tally.count("refused") > CASES / 12, tally.text);
+    assert.ok(tally.count("refused") > CASES / 5, tally.text);
   }));
 
 test("the judge notices a value that is not the one that was written, and a write that is missing", () =>

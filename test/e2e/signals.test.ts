@@ -54,7 +54,7 @@ for (const signal of inTurn(["SIGTERM", "SIGINT"])) {
   test(`${signal} to the leader, then to the next: each hands over, ends with 0, and no write fails`, () =>
     withCluster({}, async (cluster) => {
       const writer = new Writer(cluster);
-      for (let round = 0; round < 2; round++) {
+      for (let round = 0; round < 3; round++) {
         await writer.progress();
         const leader = await cluster.leader();
         const { code, stderr } = await leader.kill(signal);

@@ -1,4 +1,5 @@
 // test-limit-ms: 300000
+// test-budget-s: 20
 /** A run of torture finds a loss that did happen, and keeps what shows it. */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
@@ -44,7 +45,7 @@ test("acknowledged writes that are lost are found, and the data, logs and histor
     seed: 1,
     kinds: [AMNESIA],
     atOnce: { least: 1, most: 1 },
-    size: 1,
+    size: 3,
     isInNamespaces: false,
     goesOn: (rounds) => rounds < 1,
     onProgress: () => {},
@@ -53,7 +54,7 @@ test("acknowledged writes that are lost are found, and the data, logs and histor
   assert.ok(kept !== undefined, `nothing was found: ${report.failure}`);
   try {
     assert.match(report.failure!, /^seed 1, round 1: /);
-    for (const name of ["server-1.log", "server-1/identity.json", "server-1/log"])
+    for (const name of ["server-1.log", "server-1/identity.json", "server-3/log"])
       assert.ok(existsSync(join(kept, name)), name);
     const events = historyFromLines(readFileSync(join(kept, "history.jsonl"), "utf8"));
     assert.ok(brokenInHistory(events).length > 0, "the history does not show it");
