@@ -142,8 +142,11 @@ export class XdrReader {
   uhyperNumber(field?: string): number {
     const at = this.advance(8, field);
     const high = this.word(at) >>> 0;
+    const low = this.word(at + 4) >>> 0;
+    // The product below is a double to V8 however small it is, and is boxed in every object that holds it.
+    if (high === 0) return low;
     if (high > SAFE_HIGH_MAX) throw unsafe(field);
-    return high * TWO_32 + (this.word(at + 4) >>> 0);
+    return high * TWO_32 + low;
   }
 
   /** float: IEEE 754 single precision (RFC 4506 §4.6). */

@@ -4,7 +4,9 @@ import { type Shortage, shortageOf } from "./errors.ts";
 /** The file name of the next segment until it is used. */
 export const SPARE_NAME = "next.tmp";
 
-const ZEROS = new Uint8Array(1 << 20);
+/** Linux caches a file in units as large as the writes that made it, and each later sync walks a whole unit. */
+const ZEROS = new Uint8Array(1 << 17);
+const PIECE_BYTES = 1 << 20;
 
 /** Overwrites `from` to `to` with zeros; not durable before a `sync`. */
 export async function writeZeros(file: DiskFile, from: number, to: number): Promise<void> {
@@ -121,8 +123,8 @@ export class SpareSegment {
   private async make(): Promise<DiskFile> {
     const file = await this.disk.create(SPARE_NAME);
     try {
-      for (let at = 0; at < this.capacityBytes && !this.closed; at += ZEROS.length) {
-        await writeZeros(file, at, Math.min(at + ZEROS.length, this.capacityBytes));
+      for (let at = 0; at < this.capacityBytes && !this.closed; at += PIECE_BYTES) {
+        await writeZeros(file, at, Math.min(at + PIECE_BYTES, this.capacityBytes));
         // Piece by piece: the syncs of the log wait behind at most one piece.
         await file.sync();
       }

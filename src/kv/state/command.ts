@@ -61,7 +61,7 @@ export class CommandDecoder {
     reader.reset(bytes);
     const logTimeMs = reader.uhyperNumber("command.log_time_ms");
     const number = reader.uint32("command.proc");
-    const proc = number % RIGHTS;
+    const proc = number & ~RIGHTS;
     const rightsVersion = proc === number ? 0 : reader.uhyperNumber("command.rights_version");
     const write = WRITES_BY_NUMBER.get(proc);
     if (write === undefined)

@@ -11,7 +11,7 @@ class Chunk {
   readonly capacityBytes: number;
   readonly writer: XdrWriter;
   /** All of the buffer that the writer writes to. */
-  readonly bytes: Uint8Array;
+  private readonly buffer: ArrayBufferLike;
   /** Where the record of `firstRevision + i` begins. */
   readonly starts: number[] = [];
 
@@ -19,8 +19,7 @@ class Chunk {
     this.firstRevision = firstRevision;
     this.capacityBytes = capacityBytes;
     this.writer = new XdrWriter(capacityBytes);
-    const { buffer, byteOffset } = this.writer.view();
-    this.bytes = new Uint8Array(buffer, byteOffset, capacityBytes);
+    this.buffer = this.writer.view().buffer;
   }
 
   /** The sealed record of `revision`, without its first `skipBytes`. */
@@ -28,7 +27,7 @@ class Chunk {
     const slot = revision - this.firstRevision;
     const end = this.starts[slot + 1] ?? this.writer.position;
     const start = this.starts[slot]! + skipBytes;
-    return new Uint8Array(this.bytes.buffer, this.bytes.byteOffset + start, end - start);
+    return new Uint8Array(this.buffer, start, end - start);
   }
 }
 

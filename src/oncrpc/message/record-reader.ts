@@ -83,10 +83,11 @@ export class RecordReader {
   push(chunk: Uint8Array): readonly Uint8Array[] {
     if (this.violation !== undefined) throw this.violation;
     this.records.length = 0;
-    const end = chunk.length;
+    // Each look at `buffer` is a call into V8's runtime.
+    const { buffer, byteOffset, length: end } = chunk;
     let at = 0;
     while (at < end && this.violation === undefined) {
-      at = this.insideFragment ? this.readFragment(chunk, at) : this.readHeader(chunk, at);
+      at = this.insideFragment ? this.readFragment(chunk, at) : this.readHeader(chunk, at, buffer, byteOffset);
     }
     if (this.violation !== undefined && this.records.length === 0) throw this.violation;
     return this.records;
@@ -98,14 +99,14 @@ export class RecordReader {
   }
 
   /** Reads a header, as far as `chunk` has it, and in the usual case the whole record that it begins. */
-  private readHeader(chunk: Uint8Array, at: number): number {
+  private readHeader(chunk: Uint8Array, at: number, buffer: ArrayBufferLike, byteOffset: number): number {
     if (this.headerBytes > 0 || chunk.length - at < HEADER_BYTES) return this.readHeaderByte(chunk, at);
     const header = (chunk[at]! << 24) | (chunk[at + 1]! << 16) | (chunk[at + 2]! << 8) | chunk[at + 3]!;
     const start = at + HEADER_BYTES;
     const length = header & LENGTH_MASK;
     const isWhole = header < 0 && this.fragments === 0 && length <= chunk.length - start;
     if (isWhole && length <= this.recordLimitBytes) {
-      this.records.push(new Uint8Array(chunk.buffer, chunk.byteOffset + start, length));
+      this.records.push(new Uint8Array(buffer, byteOffset + start, length));
       return start + length;
     }
     this.beginFragment(header);
