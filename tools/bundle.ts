@@ -4,12 +4,13 @@
  * Node takes longer to find and load hundreds of small modules than a command takes to do what it is for, or a server to be ready.
  */
 
-import { readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
 import { type BuildOptions, build, type Plugin } from "esbuild";
+import { rollup } from "rollup";
 import { CODE_FILE } from "../src/cli/load-script.ts";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
@@ -88,11 +89,42 @@ async function bundleScript(name: string, main: string, options: BuildOptions): 
   await build({ ...optionsFor(name, [], ""), entryPoints: [], stdin, plugins: [SHARED_SIGNALS] });
 }
 
+/**
+ * Joins the modules of a program into one function, and one more for each part that it loads on demand. esbuild would
+ * turn each `const` and `class` into a `var`, which V8 does not take for constant (ADR 6).
+ * @returns the directory of the result, beside that of the program
+ */
+async function joinModules(name: string): Promise<string> {
+  const dir = join(ROOT, "dist", "cli", `${name}-joined`);
+  const modules = await rollup({
+    input: join(ROOT, "dist", "cli", name, "program.js"),
+    external: (id) => id.endsWith("/signals.js") || !(id.startsWith(".") || isAbsolute(id)),
+    preserveEntrySignatures: "allow-extension",
+    treeshake: false,
+    plugins: [{ name: "script-url", resolveImportMeta: (field) => (field === "url" ? "scriptUrl" : null) }],
+  });
+  await modules.write({
+    dir,
+    format: "cjs",
+    generatedCode: "es2015",
+    dynamicImportInCjs: false,
+    entryFileNames: "[name].cjs",
+    chunkFileNames: "[name].cjs",
+    // As globals these are getters, which run at each use.
+    banner: "((process, performance) => {",
+    footer: "})(process, performance);",
+  });
+  return dir;
+}
+
 await build({ ...optionsFor("rpcinfo-ts", [], REQUIRE), external: ["debug"] });
+const joined = await joinModules("kv-server");
 await bundleScript("kv-server", "runServer", {
+  entryPoints: [join(joined, "program.cjs")],
   external: ["debug", "lmdb", "prom-client"],
   plugins: [SHARED_SIGNALS],
 });
+rmSync(joined, { recursive: true });
 await bundleScript("kv-client", "runClient", {
   external: ["debug", "@peculiar/x509"],
   plugins: [NO_CHILD_PROCESSES],
