@@ -28,8 +28,8 @@ import { ROOT } from "./support/child-programs.ts";
 import { DAY } from "./support/day.ts";
 import { BUNDLE_FLAGS } from "./support/loader-flags.ts";
 
-/** One more than there are processors: many tests spend their time waiting for something. */
-const WORKERS: number = availableParallelism() + 1;
+/** Two more than there are processors: many tests spend their time waiting for something. */
+const WORKERS: number = availableParallelism() + 2;
 const CHANGED = /^--changed(?:=(.+))?$/;
 /** What a build writes last. */
 const BUILT = join(ROOT, "dist", "cli", "kv-client", "program.js");

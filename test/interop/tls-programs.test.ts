@@ -16,6 +16,7 @@ import {
   type TlsServerOptions,
   tlsTransport,
 } from "../../src/oncrpc/index.ts";
+import { Bundles } from "../support/bundle.ts";
 import { bytes, concat, hex } from "../support/bytes.ts";
 import { CERTIFICATE_TOOLS_MISSING } from "../support/certificates.ts";
 import { run as runChild } from "../support/child-programs.ts";
@@ -257,8 +258,8 @@ testThatNeeds(
   "tshark reads the probe, its answer, the handshake, and with its keys the calls; and complains of nothing",
   async () => {
     const keys = join(scratchDirectory(), "keys.log");
-    const node = [process.execPath, `--tls-keylog=${keys}`, "--import", "tsx", "--input-type=module"];
-    const { stdout, stderr } = await runChild([...node, "--eval", ONE_CALL], { cwd: join(HERE, "..") });
+    const script = await Bundles.ofScript(ONE_CALL, join(HERE, ".."));
+    const { stdout, stderr } = await runChild([process.execPath, `--tls-keylog=${keys}`, script]);
     assert.match(stdout, /^\[/, stderr);
     const passed = (JSON.parse(stdout) as [PassedBytes["from"], string][]).map(([from, data]) => ({
       from,

@@ -15,6 +15,7 @@ import {
   type TlsServerOptions,
   type TlsSession,
 } from "../../src/oncrpc/index.ts";
+import { Bundles } from "../support/bundle.ts";
 import { bytes, hex } from "../support/bytes.ts";
 import { Authority, CERTIFICATE_TOOLS_MISSING, type Certified } from "../support/certificates.ts";
 import { ROOT, run } from "../support/child-programs.ts";
@@ -155,9 +156,8 @@ testThatNeeds(
   async () => {
     const { certFile, keyFile } = trusted().issue({ altNames: "IP:127.0.0.1" });
     const { stdout, stderr } = await run(
-      [process.execPath, "--import", "tsx", "--input-type=module", "--eval", WITHOUT_CA],
+      [process.execPath, await Bundles.ofScript(WITHOUT_CA, join(ROOT, "test"))],
       {
-        cwd: join(ROOT, "test"),
         env: { NODE_EXTRA_CA_CERTS: trusted().certFile, CERT_FILE: certFile, KEY_FILE: keyFile },
       },
     );

@@ -20,6 +20,7 @@ import {
 } from "../../src/oncrpc/index.ts";
 import { retransmissionDelayMs } from "../../src/oncrpc/udp/retransmission.ts";
 import { XdrError } from "../../src/xdr/index.ts";
+import { Bundles } from "../support/bundle.ts";
 import { bytes, concat, hex, words } from "../support/bytes.ts";
 import { echoCall, echoReply, xidOf } from "../support/echo-messages.ts";
 import { ECHO, ECHO_LIMIT_BYTES, type EchoHandler, echoService, NULL } from "../support/echo-service.ts";
@@ -495,21 +496,14 @@ const SOURCE = join(dirname(fileURLToPath(import.meta.url)), "../../src");
 const CALL_AND_LEAVE = `
   import { RpcUdpClient } from "./oncrpc/index.ts";
   import { ECHO } from "../test/support/echo-service.ts";
-  const client = new RpcUdpClient({ host: "127.0.0.1", port: Number(process.argv[1]) }, { timeoutMs: 1e9 });
+  const client = new RpcUdpClient({ host: "127.0.0.1", port: Number(process.argv[2]) }, { timeoutMs: 1e9 });
   console.log(Buffer.from(await client.call(ECHO, Buffer.from("hello"))).toString());
 `;
 
 test("a program whose calls are done ends, though it did not close the client; while one waits, it stays", () =>
   withSocket({}, async (_, server) => {
-    const args = [
-      "--import",
-      "tsx",
-      "--input-type=module",
-      "--eval",
-      CALL_AND_LEAVE,
-      String(server.address.port),
-    ];
-    const ended = promisify(execFile)(process.execPath, args, { cwd: SOURCE });
+    const args = [await Bundles.ofScript(CALL_AND_LEAVE, SOURCE), String(server.address.port)];
+    const ended = promisify(execFile)(process.execPath, args);
     const [first] = await server.receive(2);
     server.answer(1, echoReply(xidOf(first!), Buffer.from("hello")));
     assert.is((await ended).stdout, "hello\n");

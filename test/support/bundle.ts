@@ -1,10 +1,19 @@
 import { readFileSync, rmSync, symlinkSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
-import { build, type Plugin } from "esbuild";
+import { type BuildOptions, build, type Plugin } from "esbuild";
 import { ROOT } from "./child-programs.ts";
 import { type Mutation, mutated } from "./mutation.ts";
 import { scratchDirectory } from "./scratch-directory.ts";
+
+const FOR_NODE: BuildOptions = {
+  bundle: true,
+  platform: "node",
+  format: "esm",
+  target: "node20",
+  packages: "external",
+  logLevel: "error",
+};
 
 /**
  * TypeScript programs, each with all that it imports in one file. Such a file loads in a fifth of the time of two hundred
@@ -37,6 +46,18 @@ export class Bundles {
     return bundles;
   }
 
+  /**
+   * Bundles a program that a test has as text, and returns its path.
+   * @param resolveDir  what its imports are relative to
+   */
+  static async ofScript(contents: string, resolveDir: string): Promise<string> {
+    const bundles = new Bundles(undefined);
+    const outfile = bundles.pathOf("script.ts");
+    const plugins = [bundles.urls(new Set(), new Set())];
+    await build({ ...FOR_NODE, stdin: { contents, resolveDir }, outfile, plugins });
+    return outfile;
+  }
+
   private constructor(mutation: Mutation | undefined) {
     this.mutation = mutation;
     symlinkSync(join(ROOT, "node_modules"), join(this.directory, "node_modules"));
@@ -55,33 +76,27 @@ export class Bundles {
   /** @returns the programs that these start */
   private async add(files: readonly string[], sources: Set<string>): Promise<string[]> {
     const started = new Set<string>();
-    const { metafile } = await build({
+    await build({
+      ...FOR_NODE,
       absWorkingDir: ROOT,
       entryPoints: [...files],
       outdir: this.directory,
       outbase: ROOT,
       outExtension: { ".js": ".mjs" },
-      bundle: true,
-      platform: "node",
-      format: "esm",
-      target: "node20",
-      packages: "external",
       sourcemap: true,
       sourcesContent: false,
-      metafile: true,
-      plugins: [this.urls(started)],
-      logLevel: "error",
+      plugins: [this.urls(started, sources)],
     });
-    for (const source of Object.keys(metafile.inputs)) sources.add(source);
     return [...started];
   }
 
-  private urls(started: Set<string>): Plugin {
+  private urls(started: Set<string>, sources: Set<string>): Plugin {
     return {
       name: "urls",
       setup: ({ onLoad }) => {
         onLoad({ filter: /\.ts$/ }, ({ path }) => {
           const { mutation } = this;
+          sources.add(relative(ROOT, path));
           const isChanged = relative(ROOT, path) === mutation?.file;
           const text = isChanged ? mutated(mutation!) : readFileSync(path, "utf8");
           const contents = text

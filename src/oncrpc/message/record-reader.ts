@@ -87,7 +87,9 @@ export class RecordReader {
     const { buffer, byteOffset, length: end } = chunk;
     let at = 0;
     while (at < end && this.violation === undefined) {
-      at = this.insideFragment ? this.readFragment(chunk, at) : this.readHeader(chunk, at, buffer, byteOffset);
+      at = this.insideFragment
+        ? this.readFragment(chunk, at)
+        : this.readHeader(chunk, at, buffer, byteOffset);
     }
     if (this.violation !== undefined && this.records.length === 0) throw this.violation;
     return this.records;
