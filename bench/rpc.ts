@@ -185,7 +185,7 @@ async function build(workspace: Workspace): Promise<{ server: string; load: stri
   const peers = join(ROOT, "bench", "peers");
   const directory = workspace.subdirectory("rpc");
   const generated = rpcgen(join(peers, "libtirpc-echo", "echo.x"), directory);
-  const objects = compileGenerated([generated.xdr, generated.dispatch], directory);
+  const objects = compileGenerated([generated.xdr, generated.dispatch], directory, "-O2");
   await buildWorkers(workspace);
   return {
     server: compileProgram(join(peers, "libtirpc-echo", "echo-server.c"), objects, directory),

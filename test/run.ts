@@ -17,19 +17,17 @@
 
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, statSync } from "node:fs";
-import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { changedFiles, Reach } from "./runner/changed.ts";
 import { describe, describeTimes, type Outcome } from "./runner/outcome.ts";
 import { runFile } from "./runner/run-file.ts";
+import { runAll } from "./runner/schedule.ts";
 import { TestFile } from "./runner/test-file.ts";
 import { Bundles } from "./support/bundle.ts";
 import { ROOT } from "./support/child-programs.ts";
 import { DAY } from "./support/day.ts";
 import { BUNDLE_FLAGS } from "./support/loader-flags.ts";
 
-/** Two more than there are processors: many tests spend their time waiting for something. */
-const WORKERS: number = availableParallelism() + 2;
 const CHANGED = /^--changed(?:=(.+))?$/;
 /** What a build writes last. */
 const BUILT = join(ROOT, "dist", "cli", "kv-client", "program.js");
@@ -48,7 +46,12 @@ function chosenFiles(args: readonly string[], reach: Reach): TestFile[] {
   if (changed !== undefined) console.log(`${chosen.length} of ${paths.length} files reach what has changed`);
   return chosen
     .map((path) => new TestFile(path))
-    .sort((a, b) => b.budgetSeconds - a.budgetSeconds || b.limitMs - a.limitMs);
+    .sort(
+      (a, b) =>
+        Number(b.mostlyWaits) - Number(a.mostlyWaits) ||
+        b.budgetSeconds - a.budgetSeconds ||
+        b.limitMs - a.limitMs,
+    );
 }
 
 /** Tests that start programs of `bin/` run what was built last, which must not be older than the sources. */
@@ -64,24 +67,20 @@ function buildIfOld(): void {
   if (status !== 0) throw new Error("the build has failed");
 }
 
-async function runAll(files: readonly TestFile[]): Promise<Outcome[]> {
+async function runFiles(files: readonly TestFile[]): Promise<Outcome[]> {
   const bundles = await Bundles.build(
     files.filter((file) => !file.compilesAtRunTime).map(({ path }) => path),
   );
   const outcomes: Outcome[] = [];
-  const work = async (waiting: Iterable<TestFile>): Promise<void> => {
-    for (const file of waiting) {
-      const command = file.compilesAtRunTime
-        ? ["--import", "tsx", join(ROOT, file.path)]
-        : [...BUNDLE_FLAGS, bundles.pathOf(file.path)];
-      const outcome = await runFile(file, command);
-      console.log(describe(outcome));
-      outcomes.push(outcome);
-    }
+  const run = async (file: TestFile): Promise<void> => {
+    const command = file.compilesAtRunTime
+      ? ["--import", "tsx", join(ROOT, file.path)]
+      : [...BUNDLE_FLAGS, bundles.pathOf(file.path)];
+    const outcome = await runFile(file, command);
+    console.log(describe(outcome));
+    outcomes.push(outcome);
   };
-  const others = files.filter((file) => !file.mostlyWaits).values();
-  const waiting = work(files.filter((file) => file.mostlyWaits));
-  await Promise.all([waiting, ...Array.from({ length: WORKERS }, () => work(others))]);
+  await runAll(files.map((file) => () => run(file)));
   return outcomes;
 }
 
@@ -93,7 +92,7 @@ async function main(args: readonly string[]): Promise<void> {
   process.env["SUNDIAL_DAY"] = String(DAY);
   if (args.includes("--all")) process.env["SUNDIAL_ALL"] = "1";
   console.log(`seeds of day ${DAY} (SUNDIAL_DAY=${DAY} with the same arguments plays them again)`);
-  const outcomes = await runAll(files);
+  const outcomes = await runFiles(files);
   const sum = (pick: (outcome: Outcome) => number): number =>
     outcomes.reduce((all, one) => all + pick(one), 0);
   const [passed, failed] = [sum((outcome) => outcome.passed), sum((outcome) => outcome.failed)];

@@ -11,14 +11,13 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type KvClient, KvRefusedError, KvUncertainError } from "../../src/kv/index.ts";
 import { eventually } from "../support/eventually.ts";
-import { enterNamespaces, NO_NAMESPACES } from "../support/namespaces.ts";
+import { enterNamespaces } from "../support/namespaces.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { RealCluster } from "../support/real-cluster.ts";
 import type { RealServer } from "../support/real-server.ts";
 import { SmallDisk } from "../support/small-disk.ts";
 
-const place = enterNamespaces();
-const lack = place === "unavailable" ? NO_NAMESPACES : undefined;
+const lack = enterNamespaces();
 
 const DISK_MIB = 200;
 /** What somebody else leaves to a server. */
@@ -224,4 +223,4 @@ testOnSmallDisks("a new server on a full disk says so and ends with exit code 7"
   assert.match(stderr, /^server 1: .*: the disk is full; make room \(ENOSPC\)\n$/);
 });
 
-if (place !== "outside") test.run();
+test.run();

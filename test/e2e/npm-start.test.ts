@@ -12,13 +12,12 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ROOT, type RunningProgram, start } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
-import { enterNamespaces, NO_NAMESPACES } from "../support/namespaces.ts";
+import { enterNamespaces } from "../support/namespaces.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { ETCD_LACK } from "../support/real-etcd.ts";
 import { Shell } from "../support/shell.ts";
 
-const place = enterNamespaces();
-const lack = place === "unavailable" ? NO_NAMESPACES : undefined;
+const lack = enterNamespaces();
 
 const NPM_START = join(ROOT, "dist", "cli", "npm-start.js");
 
@@ -146,32 +145,31 @@ testThatNeeds(lack, "when one server cannot start, npm start stops the others", 
   }),
 );
 
-if (place !== "outside")
-  testThatNeeds(
-    lack ?? ETCD_LACK,
-    "with --engine=etcd it starts an etcd too, which does not outlive even kill -9",
-    () =>
-      withNpmStart(
-        async (program, shell) => {
-          await untilSaid(program, "Ctrl-C stops all three.");
-          const outputs: string[] = [];
-          for (const command of proposals(program)) outputs.push(await shell.run(command));
-          assert.equal(outputs.slice(0, 5), [
-            "OK (replicated to 1 node)\n",
-            "Hello World\n",
-            "mykey\nHello World\n",
-            "",
-            "Hello World\n",
-          ]);
-          assert.match(outputs[5]!, /localhost:9002\s+gateway/);
-          program.process.kill("SIGKILL");
-          await eventually(
-            "nothing listens any more",
-            async () => (await shell.run("ss -Hltn")) === "" || undefined,
-          );
-        },
-        ["--engine=etcd"],
-      ),
-  );
+testThatNeeds(
+  lack ?? ETCD_LACK,
+  "with --engine=etcd it starts an etcd too, which does not outlive even kill -9",
+  () =>
+    withNpmStart(
+      async (program, shell) => {
+        await untilSaid(program, "Ctrl-C stops all three.");
+        const outputs: string[] = [];
+        for (const command of proposals(program)) outputs.push(await shell.run(command));
+        assert.equal(outputs.slice(0, 5), [
+          "OK (replicated to 1 node)\n",
+          "Hello World\n",
+          "mykey\nHello World\n",
+          "",
+          "Hello World\n",
+        ]);
+        assert.match(outputs[5]!, /localhost:9002\s+gateway/);
+        program.process.kill("SIGKILL");
+        await eventually(
+          "nothing listens any more",
+          async () => (await shell.run("ss -Hltn")) === "" || undefined,
+        );
+      },
+      ["--engine=etcd"],
+    ),
+);
 
 test.run();

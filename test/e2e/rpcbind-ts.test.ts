@@ -28,14 +28,14 @@ import { asUser, SOMEBODY_ELSE } from "../support/other-user.ts";
 import { enterRpcbindNamespaces, RPCBIND_TS, withRpcbindProgram } from "../support/rpcbind-programs.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
-const { runsTests, lack: LACK } = enterRpcbindNamespaces([]);
+const LACK = enterRpcbindNamespaces([]);
 /** An address of this machine that is not a loopback one: who calls it comes from it. */
 const OUTSIDE = "192.0.2.1";
 const EXIT_USAGE = 2;
 const EXIT_CANNOT_LISTEN = 3;
 const PROGRAM = { prog: ECHO_PROG, vers: 3, netid: "tcp" };
 
-if (runsTests && LACK === undefined) {
+if (LACK === undefined) {
   spawnSync("ip", ["address", "add", `${OUTSIDE}/24`, "dev", "lo"]);
 }
 
@@ -245,4 +245,4 @@ testThatNeeds(LACK, "a flag that makes no sense is one line and exit code 2", as
   );
 });
 
-if (runsTests) test.run();
+test.run();

@@ -29,9 +29,9 @@ $ kv_client --server=localhost:9002 get mykey
 Hello World
 `;
 
-const place = enterNamespaces();
+const hasOwnNetwork = enterNamespaces() === undefined;
 /** The ports are the user's own where the machine has a network for the test alone. */
-const ports = place === "inside" ? [9001, 9002, 9003] : await freePorts(3);
+const ports = hasOwnNetwork ? [9001, 9002, 9003] : await freePorts(3);
 
 /** A shell in a directory of its own, which the test may leave and come back to. */
 async function inShell(directory: string, test: (terminal: Terminal) => Promise<void>): Promise<void> {
@@ -145,4 +145,4 @@ Hello again
     ));
 }
 
-if (place !== "outside") test.run();
+test.run();

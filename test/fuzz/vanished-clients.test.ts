@@ -8,39 +8,36 @@ import { execFileSync } from "node:child_process";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { eventually } from "../support/eventually.ts";
-import { enterNamespaces, NO_NAMESPACES } from "../support/namespaces.ts";
+import { enterNamespaces } from "../support/namespaces.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { withCrowd } from "./crowd-scene.ts";
 
 const CLIENTS = 2000;
 
-const place = enterNamespaces();
-const lack = place === "unavailable" ? NO_NAMESPACES : undefined;
+const lack = enterNamespaces();
 
 function loopback(state: "up" | "down"): void {
   execFileSync("ip", ["link", "set", "lo", state]);
 }
 
-if (place !== "outside") {
-  testThatNeeds(
-    lack,
-    `idleTimeoutMs, recordTimeoutMs: ${CLIENTS} clients that have vanished, half of them within a record, are forgotten`,
-    () =>
-      withCrowd({ idleTimeoutMs: 8000, recordTimeoutMs: 8000 }, async ({ crowd, server, to, served }) => {
-        await crowd.call("connect", { to, count: CLIENTS, readAtOnce: true });
-        assert.is(await crowd.call("exchange", { halfClose: false }), CLIENTS);
-        await crowd.call("beginRecord", { count: CLIENTS / 2 });
-        await served(10);
-        loopback("down");
-        await crowd.call("leave", undefined);
-        loopback("up");
-        assert.is((await server.call("stats", undefined)).connections, CLIENTS + 1);
-        await eventually("only the honest client is connected", async () =>
-          (await server.call("stats", undefined)).connections === 1 ? true : undefined,
-        );
-        await served(100);
-      }),
-  );
+testThatNeeds(
+  lack,
+  `idleTimeoutMs, recordTimeoutMs: ${CLIENTS} clients that have vanished, half of them within a record, are forgotten`,
+  () =>
+    withCrowd({ idleTimeoutMs: 8000, recordTimeoutMs: 8000 }, async ({ crowd, server, to, served }) => {
+      await crowd.call("connect", { to, count: CLIENTS, readAtOnce: true });
+      assert.is(await crowd.call("exchange", { halfClose: false }), CLIENTS);
+      await crowd.call("beginRecord", { count: CLIENTS / 2 });
+      await served(10);
+      loopback("down");
+      await crowd.call("leave", undefined);
+      loopback("up");
+      assert.is((await server.call("stats", undefined)).connections, CLIENTS + 1);
+      await eventually("only the honest client is connected", async () =>
+        (await server.call("stats", undefined)).connections === 1 ? true : undefined,
+      );
+      await served(100);
+    }),
+);
 
-  test.run();
-}
+test.run();

@@ -30,8 +30,8 @@ import {
 import { missingCPackages } from "../support/stock-rpcgen.ts";
 import { FAR, makeFarMachine, ON_FAR, requireOwnNetwork } from "../support/two-networks.ts";
 
-const { runsTests, lack: LACK } = enterRpcbindNamespaces([...missingCPackages(), ...MISSING_RPCBIND]);
-if (runsTests && LACK === undefined) {
+const LACK = enterRpcbindNamespaces([...missingCPackages(), ...MISSING_RPCBIND]);
+if (LACK === undefined) {
   makeFarMachine();
   requireOwnNetwork();
 }
@@ -112,4 +112,4 @@ testThatNeeds(LACK, "what cannot be sent to any network is an error", async () =
   assert.match(error.message, /cannot send to 192\.0\.2\.255: network unreachable/);
 });
 
-if (runsTests) test.run();
+test.run();

@@ -17,7 +17,7 @@ import {
   withRpcbindProgram,
 } from "../support/rpcbind-programs.ts";
 
-const { runsTests, lack: LACK } = enterRpcbindNamespaces(MISSING_RPCBIND);
+const LACK = enterRpcbindNamespaces(MISSING_RPCBIND);
 
 const EXIT_NOT_REGISTERED = 8;
 const PROG = String(KV_PROGRAM);
@@ -137,4 +137,4 @@ testThatNeeds(LACK, "an rpcbind that has gone is no reason not to stop", () =>
   }),
 );
 
-if (runsTests) test.run();
+test.run();

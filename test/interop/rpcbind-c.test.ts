@@ -25,7 +25,7 @@ import {
 import { missingCPackages } from "../support/stock-rpcgen.ts";
 
 const MISSING = [...missingCPackages(), ...MISSING_RPCBIND];
-const { runsTests, lack: LACK } = enterRpcbindNamespaces(MISSING);
+const LACK = enterRpcbindNamespaces(MISSING);
 
 /** Where CALC is registered: its transports, and who did it. */
 async function registered(): Promise<[string, string][]> {
@@ -123,4 +123,4 @@ for (const kind of KINDS) {
   );
 }
 
-if (runsTests) test.run();
+test.run();

@@ -24,7 +24,7 @@ import {
   withRpcbindProgram,
 } from "../support/rpcbind-programs.ts";
 
-const { runsTests, lack: LACK } = enterRpcbindNamespaces(MISSING_RPCBIND);
+const LACK = enterRpcbindNamespaces(MISSING_RPCBIND);
 
 const PORT = 111;
 const TRANSPORTS: Readonly<Record<string, () => ServiceClient>> = {
@@ -122,4 +122,4 @@ for (const kind of KINDS) {
   );
 }
 
-if (runsTests) test.run();
+test.run();

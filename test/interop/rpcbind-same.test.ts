@@ -18,7 +18,7 @@ import {
   withRpcbindProgram,
 } from "../support/rpcbind-programs.ts";
 
-const { runsTests, lack: LACK } = enterRpcbindNamespaces(MISSING_RPCBIND);
+const LACK = enterRpcbindNamespaces(MISSING_RPCBIND);
 
 const PROG = String(ECHO_PROG);
 /** So that it has the addresses that Debian's has. */
@@ -160,4 +160,4 @@ for (const daemon of KINDS) {
   });
 }
 
-if (runsTests) test.run();
+test.run();

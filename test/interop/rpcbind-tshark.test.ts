@@ -26,7 +26,7 @@ import {
 } from "../support/rpcbind-programs.ts";
 
 const MISSING = [...MISSING_RPCBIND, ...(isInstalled("tshark", ["--version"]) ? [] : ["tshark"])];
-const { runsTests, lack: LACK } = enterRpcbindNamespaces(MISSING);
+const LACK = enterRpcbindNamespaces(MISSING);
 
 const HERE = { host: "127.0.0.1", port: 111 };
 const PROGRAM = { prog: ECHO_PROG, vers: ECHO_VERS };
@@ -130,4 +130,4 @@ testThatNeeds(LACK, "tshark reads what rpcinfo of Debian and our rpcbind say", (
   }),
 );
 
-if (runsTests) test.run();
+test.run();

@@ -7,12 +7,12 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_CLIENT, KV_SERVER, ROOT, run, start } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
-import { enterNamespaces, NO_NAMESPACES } from "../support/namespaces.ts";
+import { enterNamespaces } from "../support/namespaces.ts";
 import { lackOf, testThatNeeds } from "../support/needs.ts";
 import { isInstalled } from "../support/program.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
-const place = enterNamespaces();
+const lack = enterNamespaces();
 const OPS = join(ROOT, "ops");
 const PATH = `${join(ROOT, "bin")}:${process.env["PATH"]}`;
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
@@ -80,7 +80,7 @@ test("the first lines of kubernetes.yaml make certificates that all its servers 
 });
 
 testThatNeeds(
-  place === "unavailable" ? NO_NAMESPACES : undefined,
+  lack,
   "the command of the container works as process 1, and SIGTERM ends it in good order",
   async () => {
     const wordsOf = (instruction: string): string[] =>
@@ -111,44 +111,34 @@ function probe(host: string, path: string): Promise<number | undefined> {
   });
 }
 
-testThatNeeds(
-  place === "unavailable" ? NO_NAMESPACES : undefined,
-  "the command of the StatefulSet forms a cluster that passes its probes",
-  async () => {
-    const text = read("ops/kubernetes.yaml");
-    const secret = await makeSecret(text);
-    // The pods share one network here, so each listens on a loopback address of its own.
-    const hosts = ["127.0.1.1", "127.0.1.2", "127.0.1.3"];
-    const names = join(scratchDirectory(), "hosts");
-    writeFileSync(
-      names,
-      `127.0.0.1 localhost\n${hosts.map((host, i) => `${host} sundial-${i}.sundial\n`).join("")}`,
-    );
-    assert.is((await run(["mount", "--bind", names, "/etc/hosts"])).code, 0);
-    const line = /- >-\n(.*?)\n +ports:/s
-      .exec(text)![1]!
-      .replace(/\s+/g, " ")
-      .replace("=/certs", `=${secret}`);
-    const pods = hosts.map((host, i) => {
-      const command = line.replaceAll("0.0.0.0", host).replace("=/data", `=${scratchDirectory()}`);
-      return start(["/bin/sh", "-c", command], { env: { PATH, HOSTNAME: `sundial-${i}` } });
-    });
-    const paths = [...text.matchAll(/httpGet: \{ path: (\S+),/g)].map(([, path]) => path!);
-    assert.is(paths.length, 2);
-    for (const host of hosts)
-      for (const path of paths)
-        await eventually(
-          `${host} passes ${path}`,
-          async () => (await probe(host, path)) === 200 || undefined,
-        );
-    for (const pod of pods) {
-      pod.process.kill("SIGTERM");
-      const { code, stderr } = await pod.ended;
-      assert.is(code, 0, stderr);
-      for (const logged of stderr.trimEnd().split("\n")) JSON.parse(logged);
-    }
-  },
-);
+testThatNeeds(lack, "the command of the StatefulSet forms a cluster that passes its probes", async () => {
+  const text = read("ops/kubernetes.yaml");
+  const secret = await makeSecret(text);
+  // The pods share one network here, so each listens on a loopback address of its own.
+  const hosts = ["127.0.1.1", "127.0.1.2", "127.0.1.3"];
+  const names = join(scratchDirectory(), "hosts");
+  writeFileSync(
+    names,
+    `127.0.0.1 localhost\n${hosts.map((host, i) => `${host} sundial-${i}.sundial\n`).join("")}`,
+  );
+  assert.is((await run(["mount", "--bind", names, "/etc/hosts"])).code, 0);
+  const line = /- >-\n(.*?)\n +ports:/s.exec(text)![1]!.replace(/\s+/g, " ").replace("=/certs", `=${secret}`);
+  const pods = hosts.map((host, i) => {
+    const command = line.replaceAll("0.0.0.0", host).replace("=/data", `=${scratchDirectory()}`);
+    return start(["/bin/sh", "-c", command], { env: { PATH, HOSTNAME: `sundial-${i}` } });
+  });
+  const paths = [...text.matchAll(/httpGet: \{ path: (\S+),/g)].map(([, path]) => path!);
+  assert.is(paths.length, 2);
+  for (const host of hosts)
+    for (const path of paths)
+      await eventually(`${host} passes ${path}`, async () => (await probe(host, path)) === 200 || undefined);
+  for (const pod of pods) {
+    pod.process.kill("SIGTERM");
+    const { code, stderr } = await pod.ended;
+    assert.is(code, 0, stderr);
+    for (const logged of stderr.trimEnd().split("\n")) JSON.parse(logged);
+  }
+});
 
 /** Stands in for systemd's notification socket, since Node has no Unix datagram sockets. */
 const NOTIFY_LISTENER = `
@@ -163,7 +153,7 @@ const LACK_FOR_NOTIFY = lackOf([
 ]);
 
 testThatNeeds(
-  place === "unavailable" ? NO_NAMESPACES : LACK_FOR_NOTIFY,
+  lack ?? LACK_FOR_NOTIFY,
   "sd_notify(3): the command of the unit reports when it is ready and when it stops",
   async () => {
     const socket = join(scratchDirectory(), "notify");
@@ -194,4 +184,4 @@ testThatNeeds(
   },
 );
 
-if (place !== "outside") test.run();
+test.run();

@@ -3,7 +3,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_CLIENT, KV_SERVER } from "../support/child-programs.ts";
-import { enterNamespaces, NO_NAMESPACES } from "../support/namespaces.ts";
+import { enterNamespaces } from "../support/namespaces.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { seatsFrom9001, withCluster } from "../support/real-cluster.ts";
 import { RELEASED, type Release } from "./release.ts";
@@ -27,8 +27,7 @@ async function requireSame(release: Release, kvClient: string, executable: strin
   });
 }
 
-const place = enterNamespaces();
-const lack = place === "unavailable" ? NO_NAMESPACES : undefined;
+const lack = enterNamespaces();
 
 for (const release of RELEASED) {
   testThatNeeds(lack, `kv_client ${release.version} does and says the same with today's servers`, async () =>
@@ -42,4 +41,4 @@ for (const release of RELEASED) {
   );
 }
 
-if (place !== "outside") test.run();
+test.run();

@@ -15,7 +15,7 @@ import {
 import type { KvClient } from "../../src/kv/index.ts";
 import type { RpcClient } from "../../src/oncrpc/index.ts";
 import { decodeXdr } from "../../src/xdr/index.ts";
-import { enterNamespaces, NO_NAMESPACES } from "../support/namespaces.ts";
+import { enterNamespaces } from "../support/namespaces.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { type RealCluster, type Seat, withCluster } from "../support/real-cluster.ts";
 import { RELEASED } from "./release.ts";
@@ -86,8 +86,7 @@ function seatsOf(directory: string, { members }: Truth): Seat[] {
     .filter(({ dataDir }) => existsSync(dataDir));
 }
 
-const place = enterNamespaces();
-const lack = place === "unavailable" ? NO_NAMESPACES : undefined;
+const lack = enterNamespaces();
 
 for (const release of RELEASED) {
   for (const dataSet of release.dataSets) {
@@ -110,4 +109,4 @@ for (const release of RELEASED) {
   }
 }
 
-if (place !== "outside") test.run();
+test.run();

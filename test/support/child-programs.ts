@@ -40,10 +40,11 @@ process.on("exit", () => {
 });
 
 /** setpriv(1) of util-linux: lets the kernel end a program when the one that started it ends, even by kill -9. */
-const hasSetpriv = spawnSync("setpriv", ["--pdeathsig", "KILL", "true"]).status === 0;
+let hasSetpriv: boolean | undefined;
 
 /** Starts a program that does not outlive this process, however this process ends. */
 export function start(command: readonly string[], options: ProgramOptions = {}): RunningProgram {
+  hasSetpriv ??= spawnSync("setpriv", ["--pdeathsig", "KILL", "true"]).status === 0;
   const [file, ...args] = hasSetpriv ? ["setpriv", "--pdeathsig", "KILL", "--", ...command] : command;
   const child = spawn(file!, args, {
     cwd: options.cwd,

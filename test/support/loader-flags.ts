@@ -3,9 +3,12 @@
  * collecting garbage. The product's own programs run without such flags.
  */
 export const BUNDLE_FLAGS: readonly string[] = [
-  "--no-turbo-inlining",
-  "--single-threaded-gc",
+  "--single-threaded",
+  "--max-inlined-bytecode-size=150",
+  "--max-inlined-bytecode-size-cumulative=300",
+  "--no-flush-bytecode",
   "--min-semi-space-size=16",
+  "--initial-old-space-size=512",
 ];
 
 /**

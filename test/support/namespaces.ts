@@ -15,21 +15,20 @@ export const NO_NAMESPACES =
   "this machine does not let the test make namespaces: it takes root, or unprivileged user namespaces";
 
 /**
- * Runs the calling test file again in namespaces of its own.
+ * Runs the calling program again in namespaces of its own, and returns only there: this process ends with
+ * the exit code of that run.
  *
- * - "inside": this is the run in the namespaces; the file has its tests run.
- * - "outside": that run is over, and has set the exit code; nothing is left to do.
- * - "unavailable": see {@link NO_NAMESPACES}.
+ * @returns for `testThatNeeds`, why there can be no namespaces; undefined: this is the run in them
  */
-export function enterNamespaces(): "inside" | "outside" | "unavailable" {
+export function enterNamespaces(): string | undefined {
   if (process.env[INSIDE] !== undefined) {
     spawnSync("ip", ["link", "set", "lo", "up"], { stdio: "inherit" });
-    return "inside";
+    return undefined;
   }
   const way = WAYS.find(
     (flags) => spawnSync("unshare", [...flags, "ip", "link", "set", "lo", "up"]).status === 0,
   );
-  if (way === undefined) return "unavailable";
+  if (way === undefined) return NO_NAMESPACES;
   // Ctrl-C is for the run inside: if unshare or this process ended by it, that one could not tidy up.
   process.on("SIGINT", () => {});
   const node = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
@@ -38,6 +37,5 @@ export function enterNamespaces(): "inside" | "outside" | "unavailable" {
     env: { ...process.env, [INSIDE]: "yes" },
     stdio: "inherit",
   });
-  process.exitCode = status ?? 1;
-  return "outside";
+  process.exit(status ?? 1);
 }

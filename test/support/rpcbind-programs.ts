@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { connectRpcbind, RPCBIND_SOCKET } from "../../src/oncrpc/index.ts";
 import { type Outcome, ROOT, type RunningProgram, run, start } from "./child-programs.ts";
 import { eventually, HopelessError } from "./eventually.ts";
-import { enterNamespaces, NO_NAMESPACES } from "./namespaces.ts";
+import { enterNamespaces } from "./namespaces.ts";
 import { lackOf } from "./needs.ts";
 import { asUser, lackOfOtherUser } from "./other-user.ts";
 
@@ -23,29 +23,19 @@ const [RPCBIND, RPCINFO] = ["rpcbind", "rpcinfo"].map((name) =>
 export const MISSING_RPCBIND: readonly string[] =
   RPCBIND === undefined || RPCINFO === undefined ? ["rpcbind"] : [];
 
-/** What a test file is to do. */
-export interface RpcbindPlace {
-  /** The file has its tests run. Otherwise that is done elsewhere. */
-  readonly runsTests: boolean;
-  /** Why its tests cannot run here; undefined: they can. */
-  readonly lack: string | undefined;
-}
-
 /**
  * Runs the calling test file in namespaces of its own, with an empty /run, for rpcbinds to start in.
  * @param missing  the Debian packages that the tests need and the machine lacks
+ * @returns why the tests cannot run here; undefined: they can
  */
-export function enterRpcbindNamespaces(missing: readonly string[]): RpcbindPlace {
-  const lack = lackOf(missing);
-  if (lack !== undefined) return { runsTests: true, lack };
-  const place = enterNamespaces();
-  if (place === "outside") return { runsTests: false, lack: undefined };
-  if (place === "unavailable") return { runsTests: true, lack: NO_NAMESPACES };
+export function enterRpcbindNamespaces(missing: readonly string[]): string | undefined {
+  const lack = lackOf(missing) ?? enterNamespaces();
+  if (lack !== undefined) return lack;
   const { status, stderr } = spawnSync("mount", ["-t", "tmpfs", "-o", "mode=755", "tmpfs", "/run"], {
     encoding: "utf8",
   });
   // rpcbind of Debian gives up the superuser's rights, for which there must be other users.
-  return { runsTests: true, lack: status === 0 ? lackOfOtherUser() : `/run cannot be emptied: ${stderr}` };
+  return status === 0 ? lackOfOtherUser() : `/run cannot be emptied: ${stderr}`;
 }
 
 /** Which rpcbind. */

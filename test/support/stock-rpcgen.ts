@@ -61,13 +61,14 @@ export function rpcgen(idl: string, directory: string): RpcgenOutput {
 
 /**
  * Compiles what rpcgen made, to an object file each. Without warnings: rpcgen leaves variables unused.
+ * @param optimization  Default: none, which takes gcc a quarter of the time
  * @param flags  more flags for gcc
  * @returns the object files
  */
 export function compileGenerated(
   sources: readonly string[],
   directory: string,
-  optimization: "-O0" | "-O2" = "-O2",
+  optimization: "-O0" | "-O2" = "-O0",
   flags: readonly string[] = [],
 ): string[] {
   return sources.map((source) => {

@@ -113,14 +113,12 @@ async function main(flags: Flags, isInNamespaces: boolean): Promise<void> {
 
 try {
   const flags = flagsOf(process.argv.slice(2));
-  const place = flags.failovers > 0 ? "unavailable" : enterNamespaces();
-  if (place !== "outside") {
-    // What was started ends with this process, see child-programs.ts and enterNamespaces.
-    for (const signal of ["SIGINT", "SIGTERM"] as const)
-      process.on(signal, () => process.exit(EXIT_INTERRUPTED));
-    if (flags.failovers > 0) await measureFailovers(flags.failovers);
-    else await main(flags, place === "inside");
-  }
+  const hasNamespaces = flags.failovers === 0 && enterNamespaces() === undefined;
+  // What was started ends with this process, see child-programs.ts and enterNamespaces.
+  for (const signal of ["SIGINT", "SIGTERM"] as const)
+    process.on(signal, () => process.exit(EXIT_INTERRUPTED));
+  if (flags.failovers > 0) await measureFailovers(flags.failovers);
+  else await main(flags, hasNamespaces);
 } catch (error) {
   const isUsage = error instanceof UsageError || (error as { code?: string }).code?.startsWith("ERR_PARSE");
   console.error(isUsage ? `${(error as Error).message}\n\n${USAGE}` : (error as Error).message);

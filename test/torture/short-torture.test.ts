@@ -2,7 +2,7 @@
 /** A few rounds of `npm run torture`, which does the same for as long as it is told. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { enterNamespaces, NO_NAMESPACES } from "../support/namespaces.ts";
+import { enterNamespaces } from "../support/namespaces.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { FAULT_KINDS } from "./faults/kinds.ts";
 import { reportText } from "./report-text.ts";
@@ -11,8 +11,7 @@ import { torture } from "./torture.ts";
 const ROUNDS = 2;
 const seed = Number(process.env["SUNDIAL_SEED"] ?? Math.floor(Math.random() * 1e9));
 
-const place = enterNamespaces();
-const lack = place === "unavailable" ? NO_NAMESPACES : undefined;
+const lack = enterNamespaces();
 
 testThatNeeds(
   lack,
@@ -34,4 +33,4 @@ testThatNeeds(
   },
 );
 
-if (place !== "outside") test.run();
+test.run();

@@ -5,7 +5,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT, run } from "../../support/child-programs.ts";
-import { enterNamespaces, NO_NAMESPACES } from "../../support/namespaces.ts";
+import { enterNamespaces } from "../../support/namespaces.ts";
 import { seatsFrom9001, withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { pack } from "../archive.ts";
@@ -53,6 +53,6 @@ async function main([tarball, ...rest]: readonly string[]): Promise<void> {
   console.log(`${release.version} is kept in ${release.kept}`);
 }
 
-const place = enterNamespaces();
-if (place === "unavailable") throw new Error(NO_NAMESPACES);
-if (place === "inside") await main(process.argv.slice(2));
+const lack = enterNamespaces();
+if (lack !== undefined) throw new Error(lack);
+await main(process.argv.slice(2));

@@ -4,7 +4,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { run, start } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
-import { enterNamespaces, NO_NAMESPACES } from "../../support/namespaces.ts";
+import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { type VirtualHost, VirtualNetwork } from "./virtual-network.ts";
 
@@ -25,8 +25,7 @@ const ASK = `
   socket.on("error", () => {});
   setTimeout(() => { console.log("nothing"); process.exit(); }, 1000);`;
 
-const place = enterNamespaces();
-const lack = place === "unavailable" ? NO_NAMESPACES : undefined;
+const lack = enterNamespaces();
 
 async function ask(from: VirtualHost, to: VirtualHost): Promise<string> {
   const { stdout, stderr } = await run([...from.wrapper, process.execPath, "-e", ASK, to.address]);
@@ -70,4 +69,4 @@ testThatNeeds(lack, "packets are lost in one direction, or late, and then no mor
   });
 });
 
-if (place !== "outside") test.run();
+test.run();
