@@ -1,10 +1,10 @@
 /**
- * Whether a change makes puts cheaper: `npx tsx bench/builds.ts DIRECTORY DIRECTORY [ROUNDS]`.
+ * Whether a change makes puts cheaper: `npx tsx bench/builds.ts DIRECTORY DIRECTORY… [ROUNDS]`.
  *
- * Each directory holds `bin/`, `dist/` and `node_modules/` of one build. Both clusters run all the time, and short
- * loads go to one and the other in turns, so that a machine that is slower in one minute than in the next is so for
- * both. Prints medians; processor time is of all processes together, in microseconds a put. Differences of less than
- * three in a hundred are chance.
+ * Each directory holds `bin/`, `dist/` and `node_modules/` of one build. All clusters run all the time, and short
+ * loads go to them in turns, so that a machine that is slower in one minute than in the next is so for all. Prints
+ * medians; processor time is of all processes together, in microseconds a put, and its ratio to that of the first build
+ * in the same round. Differences of less than three in a hundred are chance.
  */
 import { resolve } from "node:path";
 import type { Load } from "./harness/kv-cluster.ts";
@@ -45,34 +45,40 @@ async function measure(cluster: SundialCluster, load: Load): Promise<Figures> {
   };
 }
 
-function report(label: string, load: Load, figures: readonly Figures[]): string {
+function allUs({ clientUs, leaderUs, followerUs }: Figures): number {
+  return clientUs + leaderUs + 2 * followerUs;
+}
+
+function report(label: string, load: Load, figures: readonly Figures[], first: readonly Figures[]): string {
   const of = (pick: (figure: Figures) => number): number => median(figures.map(pick))!;
-  const all = of(({ clientUs, leaderUs, followerUs }) => clientUs + leaderUs + 2 * followerUs);
+  const ratio = median(figures.map((figure, round) => allUs(figure) / allUs(first[round]!)))!;
   const parts = [
     `${Math.round(of((figure) => figure.opsPerSecond))} puts/s`,
     `p99 ${of((figure) => figure.p99Ms).toFixed(1)} ms`,
     `client ${of((figure) => figure.clientUs).toFixed(1)}`,
     `leader ${of((figure) => figure.leaderUs).toFixed(1)}`,
     `follower ${of((figure) => figure.followerUs).toFixed(1)}`,
-    `all ${all.toFixed(1)} µs`,
+    `all ${of(allUs).toFixed(1)} µs`,
+    ...(figures === first ? [] : [`${ratio.toFixed(2)} of A`]),
   ];
   return `${label}, ${load.clients} clients: ${parts.join(", ")}`;
 }
 
 async function main(): Promise<void> {
-  const [first, second, rounds = String(DEFAULT_ROUNDS)] = process.argv.slice(2);
-  if (first === undefined || second === undefined)
-    throw new Error("usage: bench/builds.ts DIRECTORY DIRECTORY [ROUNDS]");
+  const directories = process.argv.slice(2);
+  const rounds = /^\d+$/.test(directories.at(-1) ?? "") ? Number(directories.pop()) : DEFAULT_ROUNDS;
+  if (directories.length < 2) throw new Error("usage: bench/builds.ts DIRECTORY DIRECTORY… [ROUNDS]");
   const workspace = new Workspace();
   process.on("exit", () => workspace.close());
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => process.exit(1));
-  const builds = [
-    { label: "A", cluster: await SundialCluster.start(workspace, resolve(first), "a-") },
-    { label: "B", cluster: await SundialCluster.start(workspace, resolve(second), "b-") },
-  ];
+  const builds: { label: string; cluster: SundialCluster }[] = [];
+  for (const [at, directory] of directories.entries()) {
+    const label = String.fromCharCode("A".charCodeAt(0) + at);
+    builds.push({ label, cluster: await SundialCluster.start(workspace, resolve(directory), `${label}-`) });
+  }
   for (const { cluster } of builds) for (const load of WARM_UP) await cluster.load(load);
   const figures = new Map<string, Figures[]>();
-  for (let round = 0; round < Number(rounds); round++) {
+  for (let round = 0; round < rounds; round++) {
     for (const load of LOADS) {
       for (const { label, cluster } of round % 2 === 0 ? builds : [...builds].reverse()) {
         const key = `${label} ${load.clients}`;
@@ -82,7 +88,9 @@ async function main(): Promise<void> {
   }
   for (const load of LOADS)
     for (const { label } of builds)
-      console.log(report(label, load, figures.get(`${label} ${load.clients}`)!));
+      console.log(
+        report(label, load, figures.get(`${label} ${load.clients}`)!, figures.get(`A ${load.clients}`)!),
+      );
   process.exit(0);
 }
 

@@ -5,6 +5,7 @@
  * a checkpoint holds the event loop, reads from memory and from LMDB, the scan that opens a store, and batches of
  * several sizes through the write-ahead log.
  */
+
 import { randomBytes, randomInt } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,6 +16,7 @@ import { Log } from "../src/kv/log/log.ts";
 import { RealDisk } from "../src/kv/server/real-disk.ts";
 import { LmdbRecordStore } from "../src/kv/store/lmdb-record-store.ts";
 import { MvccStore } from "../src/kv/store/mvcc-store.ts";
+import { EntryRun } from "../src/raft/index.ts";
 import { MemoryRecordStore } from "../test/support/memory-record-store.ts";
 
 const KEYS = 200_000;
@@ -121,7 +123,7 @@ async function benchLog(directory: string, entriesInBatch: number, batches: numb
         data,
       }));
       since = performance.now();
-      log.append({ id: ++id, hardState: null, entries });
+      log.append({ id: ++id, hardState: null, entries: EntryRun.of(entries) });
     };
     log.onFailure = reject;
     log.onDurable = () => {

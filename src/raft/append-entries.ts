@@ -1,7 +1,8 @@
+import type { EntryRun } from "./entry-run.ts";
 import { LostCommitError } from "./invariant.ts";
 import type { AppendRequest, AppendResponse } from "./messages.ts";
 import type { ServerState } from "./server-state.ts";
-import type { Entry, LogIndex, Term } from "./types.ts";
+import type { LogIndex, Term } from "./types.ts";
 
 /**
  * A follower's side of AppendEntries (§5.3): compare, cut what differs, append, follow the leader's commit
@@ -81,10 +82,8 @@ export class FollowerLog {
       );
     };
     if (prevIndex <= commitIndex) check(prevIndex, prevTerm);
-    for (const { index, term } of entries) {
-      if (index > commitIndex) break;
-      check(index, term);
-    }
+    const last = Math.min(entries.lastIndex, commitIndex);
+    for (let index = entries.firstIndex; index <= last; index++) check(index, entries.termAt(index));
   }
 
   /**
@@ -100,12 +99,11 @@ export class FollowerLog {
    * Appends what is not there yet. Only where an entry differs is the log cut (§5.3): a request that was
    * overtaken by a later one must not take that one's entries away.
    */
-  private writeMissing(entries: readonly Entry[]): void {
+  private writeMissing(entries: EntryRun): void {
     const { log } = this.state;
-    for (let i = 0; i < entries.length; i++) {
-      const entry = entries[i]!;
-      if (entry.index <= this.state.commitIndex || log.matches(entry.index, entry.term)) continue;
-      this.state.writeEntries(i === 0 ? entries : entries.slice(i));
+    for (let index = entries.firstIndex; index <= entries.lastIndex; index++) {
+      if (index <= this.state.commitIndex || log.matches(index, entries.termAt(index))) continue;
+      this.state.writeEntries(entries.slice(index));
       return;
     }
   }

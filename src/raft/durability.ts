@@ -1,6 +1,6 @@
-import { invariant } from "./invariant.ts";
+import { EntryRun } from "./entry-run.ts";
 import type { PersistBatch } from "./ready.ts";
-import type { Entry, HardState, LogIndex, LogPosition } from "./types.ts";
+import type { HardState, LogIndex, LogPosition } from "./types.ts";
 
 /** A batch that was handed out and is not known to be on disk. */
 interface PendingBatch {
@@ -20,7 +20,7 @@ export class Durability {
   private persistedId = 0;
   private durable: LogIndex;
   private readonly pending: PendingBatch[] = [];
-  private unsavedEntries: Entry[] = [];
+  private unsavedEntries: EntryRun[] = [];
   private unsavedRestart: LogPosition | null = null;
   private hardStateChanged = false;
   private hardStateBatch = 0;
@@ -57,20 +57,17 @@ export class Durability {
   }
 
   /** The log has new entries at its end; those at and after the first one's index are void. */
-  changedEntries(entries: readonly Entry[]): void {
-    const first = entries[0];
-    if (first === undefined) return;
-    this.durable = Math.min(this.durable, first.index - 1);
-    for (const batch of this.pending) batch.lastIndex = Math.min(batch.lastIndex, first.index - 1);
+  changedEntries(entries: EntryRun): void {
+    if (entries.length === 0) return;
+    const before = entries.firstIndex - 1;
+    this.durable = Math.min(this.durable, before);
+    for (const batch of this.pending) batch.lastIndex = Math.min(batch.lastIndex, before);
     const unsaved = this.unsavedEntries;
-    const overlapFrom = unsaved.length === 0 ? 0 : first.index - unsaved[0]!.index;
-    if (overlapFrom <= 0) {
-      this.unsavedEntries = [...entries];
-    } else {
-      invariant(overlapFrom <= unsaved.length, "unsaved entries have a gap");
-      unsaved.length = overlapFrom;
-      for (const entry of entries) unsaved.push(entry);
+    while (unsaved.length > 0 && unsaved[unsaved.length - 1]!.lastIndex > before) {
+      const run = unsaved.pop()!;
+      if (run.firstIndex <= before) unsaved.push(run.slice(run.firstIndex, before));
     }
+    unsaved.push(entries);
     this.entriesBatch = this.nextId;
   }
 
@@ -85,12 +82,12 @@ export class Durability {
 
   /** All changes since the last call, as one batch; null when there are none. */
   takeBatch(hardState: HardState): PersistBatch | null {
-    const entries = this.unsavedEntries;
+    const entries = EntryRun.join(this.unsavedEntries);
     const restart = this.unsavedRestart;
     if (!this.hardStateChanged && entries.length === 0 && restart === null) return null;
     const id = this.nextId++;
-    const last = entries[entries.length - 1] ?? restart;
-    if (last !== null) this.pending.push({ id, lastIndex: last.index });
+    const lastIndex = entries.length > 0 ? entries.lastIndex : restart?.index;
+    if (lastIndex !== undefined) this.pending.push({ id, lastIndex });
     this.unsavedEntries = [];
     this.unsavedRestart = null;
     this.hardStateChanged = false;

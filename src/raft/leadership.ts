@@ -1,4 +1,5 @@
 import { areAdjacent } from "./configuration.ts";
+import { EntryEncoder } from "./entry-run.ts";
 import { invariant } from "./invariant.ts";
 import type { AppendResponse } from "./messages.ts";
 import { Progress } from "./progress.ts";
@@ -6,7 +7,7 @@ import { majorityOf, reachedByMajority } from "./quorum.ts";
 import { ReadIndexQueue } from "./read-index.ts";
 import type { ConfigurationResult } from "./ready.ts";
 import type { ServerState } from "./server-state.ts";
-import { type Entry, EntryKind, type LogIndex, type ServerId } from "./types.ts";
+import { EntryKind, type LogIndex, type ServerId } from "./types.ts";
 
 const NO_DATA = new Uint8Array(0);
 
@@ -17,6 +18,7 @@ const NO_DATA = new Uint8Array(0);
 export class Leadership {
   private readonly state: ServerState;
   private readonly progress = new Map<ServerId, Progress>();
+  private readonly encoder = new EntryEncoder();
   readonly reads: ReadIndexQueue;
   /** Index of the first entry of this term. */
   private readonly termStart: LogIndex;
@@ -62,16 +64,11 @@ export class Leadership {
   }
 
   /** Adds entries of the current term to the log. Returns the index of the first. */
-  append(kind: Entry["kind"], payloads: readonly Uint8Array[]): LogIndex {
+  append(kind: EntryKind, payloads: readonly Uint8Array[]): LogIndex {
     const { state } = this;
     const firstIndex = state.log.lastIndex + 1;
-    const entries = payloads.map((data, i) => ({
-      index: firstIndex + i,
-      term: state.currentTerm,
-      kind,
-      data,
-    }));
-    for (const data of payloads) this.uncommittedBytes += data.length;
+    const entries = this.encoder.encode(firstIndex, state.currentTerm, kind, payloads);
+    this.uncommittedBytes += entries.dataBytes;
     state.writeEntries(entries);
     if (kind === EntryKind.CONFIGURATION) {
       this.followConfiguration(firstIndex);

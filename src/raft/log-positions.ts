@@ -1,5 +1,6 @@
+import type { EntryRun } from "./entry-run.ts";
 import { invariant } from "./invariant.ts";
-import type { Entry, LogIndex, Term } from "./types.ts";
+import type { LogIndex, Term } from "./types.ts";
 
 /** Consecutive entries of one term. */
 interface TermRun {
@@ -84,8 +85,9 @@ export class LogPositions {
     this.sizes.push(sizeBytes);
   }
 
-  appendAll(entries: readonly Entry[]): void {
-    for (const entry of entries) this.append(entry.term, entry.data.length);
+  appendAll(entries: EntryRun): void {
+    for (let index = entries.firstIndex; index <= entries.lastIndex; index++)
+      this.append(entries.termAt(index), entries.sizeAt(index));
   }
 
   /** Cuts off `index` and all after it. */

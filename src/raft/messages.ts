@@ -1,4 +1,5 @@
-import type { Entry, LogIndex, ServerId, Term } from "./types.ts";
+import type { EntryRun } from "./entry-run.ts";
+import type { LogIndex, ServerId, Term } from "./types.ts";
 
 /**
  * What servers send each other (figure 2 of the Raft paper; ReadIndex rounds and pre-vote are additions).
@@ -53,7 +54,7 @@ interface AppendHeader extends Envelope {
 
 /** AppendEntries as a follower receives it (§5.3). Without entries it is a heartbeat. */
 export interface AppendRequest extends AppendHeader {
-  readonly entries: readonly Entry[];
+  readonly entries: EntryRun;
 }
 
 /**

@@ -25,11 +25,13 @@ import {
  * The owner feeds it inputs, in any number, and then does what `takeReady` returns:
  *
  * 1. start writing `persist` to the log; report `persisted(id)` when it is on disk. Batches are written in
- * order. The owner need not wait: more inputs may come, and more batches be started, meanwhile. 2. send each
- * message as soon as the batch that it names in `after` is on disk. Report `unreachable(peer)` for each
- * request that got no answer. 3. apply the entries up to `commitIndex`. 4. answer `confirmedReads` once the
- * entries up to their index are applied. 5. fetch a snapshot from `snapshotFrom`, unless one is being
- * fetched, and call `restore` when it is installed.
+ *    order. The owner need not wait: more inputs may come, and more batches be started, meanwhile.
+ * 2. send each message as soon as the batch that it names in `after` is on disk. Report `unreachable(peer)`
+ *    for each request that got no answer.
+ * 3. apply the entries up to `commitIndex`.
+ * 4. answer `confirmedReads` once the entries up to their index are applied.
+ * 5. fetch a snapshot from `snapshotFrom`, unless one is being fetched, and call `restore` when it is
+ *    installed.
  *
  * At most one `Raft` may be alive for a server id, and it must be started from what was persisted last.
  */

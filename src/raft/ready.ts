@@ -1,5 +1,6 @@
+import type { EntryRun } from "./entry-run.ts";
 import type { OutgoingMessage } from "./messages.ts";
-import type { Entry, HardState, LogIndex, LogPosition, ServerId, Term } from "./types.ts";
+import type { HardState, LogIndex, LogPosition, ServerId, Term } from "./types.ts";
 
 export type Role = "follower" | "candidate" | "leader";
 
@@ -27,11 +28,8 @@ export interface PersistBatch {
   readonly hardState: HardState;
   /** Not null: all that the log holds is void, and it restarts after this position, with the entries. */
   readonly restart: LogPosition | null;
-  /**
-   * In order, without gaps. The first may take the place of an older entry; all after that one are then
-   * void.
-   */
-  readonly entries: readonly Entry[];
+  /** The first may take the place of an older entry; all after that one are then void. */
+  readonly entries: EntryRun;
 }
 
 /** A message that must not leave before the batch `after` is on disk; 0: at once. */

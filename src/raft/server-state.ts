@@ -1,13 +1,13 @@
 import type { RaftConfig } from "./config.ts";
 import { type ConfigurationEntry, ConfigurationLog } from "./configuration.ts";
 import { Durability } from "./durability.ts";
-import { invariant } from "./invariant.ts";
+import type { EntryRun } from "./entry-run.ts";
+import { invariant, RaftInvariantError } from "./invariant.ts";
 import type { LogPositions } from "./log-positions.ts";
 import type { OutgoingMessage } from "./messages.ts";
 import { SeededRandom } from "./random.ts";
 import type { HeldMessage, Role } from "./ready.ts";
 import {
-  type Entry,
   EntryKind,
   type HardState,
   type LogIndex,
@@ -132,21 +132,21 @@ export class ServerState {
   }
 
   /** Appends entries, replacing any at or after the first one's index. */
-  writeEntries(entries: readonly Entry[]): void {
-    const first = entries[0];
-    if (first === undefined) return;
-    if (first.index <= this.log.lastIndex) {
-      invariant(first.index > this.commitIndex, `entry ${first.index} is committed and would be replaced`);
-      this.log.truncateFrom(first.index);
-      this.configurations.truncateFrom(first.index);
+  writeEntries(entries: EntryRun): void {
+    if (entries.length === 0) return;
+    const { firstIndex, lastIndex } = entries;
+    if (firstIndex <= this.log.lastIndex) {
+      invariant(firstIndex > this.commitIndex, `entry ${firstIndex} is committed and would be replaced`);
+      this.log.truncateFrom(firstIndex);
+      this.configurations.truncateFrom(firstIndex);
     }
-    invariant(
-      first.index === this.log.lastIndex + 1,
-      `entry ${first.index} does not follow ${this.log.lastIndex}`,
-    );
+    if (firstIndex !== this.log.lastIndex + 1)
+      throw new RaftInvariantError(`entry ${firstIndex} does not follow ${this.log.lastIndex}`);
     this.log.appendAll(entries);
-    for (const entry of entries) {
-      if (entry.kind === EntryKind.CONFIGURATION) this.configurations.append(entry, this.commitIndex);
+    for (let index = firstIndex; index <= lastIndex; index++) {
+      if (entries.kindAt(index) !== EntryKind.CONFIGURATION) continue;
+      // A copy, which does not keep the whole run in memory.
+      this.configurations.append({ index, data: entries.dataAt(index).slice() }, this.commitIndex);
     }
     this.durability.changedEntries(entries);
   }

@@ -60,12 +60,12 @@ export class XdrReader {
     this.depthLimit = options.depthLimit ?? DEFAULT_DEPTH_LIMIT;
   }
 
-  /** Starts over on other bytes, at `start`, so that one reader serves many messages. */
-  reset(bytes: Uint8Array, start: number = 0): void {
+  /** Starts over on other bytes, from `start` to `end`, so that one reader serves many messages. */
+  reset(bytes: Uint8Array, start: number = 0, end: number = bytes.length): void {
+    if (bytes !== this.bytes) this.buffer = undefined;
     this.bytes = bytes;
-    this.buffer = undefined;
     this.offset = start;
-    this.end = bytes.length;
+    this.end = Math.min(end, bytes.length);
     this.depth = 0;
     this.zeroWidthElements = 0;
   }
@@ -175,6 +175,11 @@ export class XdrReader {
   varOpaque(limit: number, field?: string): Uint8Array {
     const length = this.byteLength(limit, field);
     return this.view(this.advancePadded(length, field), length);
+  }
+
+  /** @internal Checks an opaque<limit> and passes over it. */
+  skipVarOpaque(limit: number, field?: string): void {
+    this.advancePadded(this.byteLength(limit, field), field);
   }
 
   /**
@@ -287,6 +292,11 @@ export class XdrReader {
   rest(): Uint8Array {
     const length = this.remaining;
     return this.view(this.advance(length), length);
+  }
+
+  /** @internal What was read since `position` had this value, as a view. */
+  viewFrom(position: number): Uint8Array {
+    return this.view(position, this.offset - position);
   }
 
   /**

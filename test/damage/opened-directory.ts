@@ -6,6 +6,7 @@ import { RealDisk } from "../../src/kv/server/real-disk.ts";
 import { realRandom } from "../../src/kv/server/real-ports.ts";
 import { LmdbRecordStore } from "../../src/kv/store/lmdb-record-store.ts";
 import type { Entry } from "../../src/raft/index.ts";
+import { entriesIn } from "../support/entries.ts";
 
 /** Whose a data directory is, as the flags of the server say it. */
 export interface ServerName {
@@ -46,7 +47,7 @@ export async function withOpened<T>(
 export async function entriesOf(log: Log, firstIndex: number): Promise<Entry[]> {
   const entries: Entry[] = [];
   while (firstIndex + entries.length <= log.lastIndex) {
-    entries.push(...(await log.entriesFrom(firstIndex + entries.length, log.lastIndex, 1 << 20)));
+    entries.push(...entriesIn(await log.entriesFrom(firstIndex + entries.length, log.lastIndex, 1 << 20)));
   }
   return entries;
 }

@@ -2,6 +2,7 @@
  * Process: opens damaged data directories and reads damaged snapshot files, one after the other. LMDB may take the process
  * with it; then there is another one for the next case.
  */
+
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { snapshotFileAt } from "../../src/cli/snapshot-file.ts";
@@ -10,6 +11,7 @@ import { toServerError } from "../../src/kv/server/to-server-error.ts";
 import { SnapshotFileError } from "../../src/kv/snapshot-file/errors.ts";
 import { SnapshotFileReader } from "../../src/kv/snapshot-file/reader.ts";
 import { serveParent } from "../fuzz/worker.ts";
+import { applyEntry } from "../support/entries.ts";
 import { type Damage, damageOf, describeDamage, inflict } from "./damage-case.ts";
 import { entriesOf, type ServerName, withOpened } from "./opened-directory.ts";
 import { Truth } from "./truth.ts";
@@ -71,7 +73,7 @@ function openDirectory(directory: string, name: ServerName, truth: Truth): Promi
 async function judgeState({ log, machine }: OpenState, truth: Truth): Promise<Finding> {
   const before = truth.problemOf(machine);
   if (before !== null) return { outcome: "wrong", text: before };
-  for (const entry of await entriesOf(log, machine.appliedIndex + 1)) machine.apply(entry);
+  for (const entry of await entriesOf(log, machine.appliedIndex + 1)) applyEntry(machine, entry);
   const after = truth.problemOf(machine);
   if (after !== null) return { outcome: "wrong", text: `with its log, ${after}` };
   const { currentTerm, votedFor } = log.recovered.hardState;

@@ -1,4 +1,3 @@
-import { CommandDecoder } from "../../src/kv/state/command.ts";
 import { openStateMachine } from "../../src/kv/state/open-state-machine.ts";
 import { sessionCodec } from "../../src/kv/state/session-codec.ts";
 import type { StateMachine } from "../../src/kv/state/state-machine.ts";
@@ -6,6 +5,7 @@ import { fromLatin1, toLatin1 } from "../../src/kv/store/latin1.ts";
 import type { Pair } from "../../src/kv/store/pairs.ts";
 import { type Entry, EntryKind, type HardState } from "../../src/raft/index.ts";
 import { encodeXdr } from "../../src/xdr/index.ts";
+import { applyEntry, commandIn } from "../support/entries.ts";
 import { MemoryRecordStore } from "../support/memory-record-store.ts";
 
 /** What the server knew before anything was damaged: its whole log, and what that comes to. */
@@ -25,12 +25,11 @@ export class Truth {
     this.lastIndex = entries.length;
     this.machine = openStateMachine(new MemoryRecordStore());
     this.hashes = [this.machine.store.hash];
-    const decoder = new CommandDecoder();
     for (const entry of entries) {
-      this.machine.apply(entry);
+      applyEntry(this.machine, entry);
       this.hashes.push(this.machine.store.hash);
       if (entry.kind !== EntryKind.COMMAND) continue;
-      const { args } = decoder.decode(entry.data);
+      const { args } = commandIn(entry.data);
       if (!("key" in args)) continue;
       const { key, session } = args;
       this.keys.add(toLatin1(key));

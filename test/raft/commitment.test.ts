@@ -10,7 +10,7 @@ test("§8, checklist 12: a leader's first entry is empty and of its own term", (
   leader.becomeLeader();
   const { persist } = leader.take();
   assert.equal(
-    persist?.entries.map(({ index, term, kind, data }) => [index, term, kind, data.length]),
+    [...persist!.entries].map(({ index, term, kind, data }) => [index, term, kind, data.length]),
     [[3, 2, EntryKind.NOOP, 0]],
   );
 });

@@ -1,7 +1,9 @@
 /** Servers come and go, one vote at a time (dissertation §4, checklist 21 to 25). */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import type { ConfigurationResult, PersistBatch } from "../../src/raft/index.ts";
+import type { ConfigurationResult } from "../../src/raft/index.ts";
+import { EntryRun } from "../../src/raft/index.ts";
 import { Cluster } from "./support/cluster.ts";
 import { configurationData, configurationText } from "./support/sim-configuration.ts";
 import { appendsTo, Solo } from "./support/solo.ts";
@@ -188,8 +190,8 @@ test("what the log says of times before a committed configuration that is known 
     term: 1,
     kind: 2,
     data: configurationData([7, 8]),
-  } as PersistBatch["entries"][number];
-  newcomer.receive(newcomer.appendRequest(2, { term: 1, entries: [old], commitIndex: 1 }));
+  } as const;
+  newcomer.receive(newcomer.appendRequest(2, { term: 1, entries: EntryRun.of([old]), commitIndex: 1 }));
   newcomer.work();
   assert.equal(newcomer.raft.status().voters, [2, 3]);
   assert.is(newcomer.raft.committedConfiguration.index, 9);

@@ -24,7 +24,7 @@ test("checklist 2: term and vote go into one batch, with the entries of the same
   assert.is(batch?.id, 1);
   assert.equal(batch?.hardState, HARD_STATE);
   assert.equal(
-    batch?.entries.map(({ index }) => index),
+    [...batch!.entries].map(({ index }) => index),
     [1, 2],
   );
   assert.is(durability.takeBatch(HARD_STATE), null);
@@ -72,7 +72,7 @@ test("entries that give way before they were written are not written", () => {
   durability.changedEntries(entriesOf([2], 2));
   const batch = durability.takeBatch(HARD_STATE);
   assert.equal(
-    batch?.entries.map(({ index, term }) => [index, term]),
+    [...batch!.entries].map(({ index, term }) => [index, term]),
     [
       [1, 1],
       [2, 2],
@@ -117,10 +117,11 @@ const changes = fc.array(
   { maxLength: 40 },
 );
 
-/** How far the log in memory and the one on disk are the same. */
+/** How far the log in memory and the one on disk are the same. Each change has a term of its own. */
 function agreement(memory: SimLog, disk: SimLog): number {
   let index = 0;
-  while (memory.at(index + 1) !== undefined && memory.at(index + 1) === disk.at(index + 1)) index += 1;
+  while (memory.at(index + 1) !== undefined && memory.termAt(index + 1) === disk.termAt(index + 1))
+    index += 1;
   return index;
 }
 
@@ -129,7 +130,7 @@ test("what is called durable is on disk as it is in memory, and when all is writ
     fc.property(changes, (run: Change[]) => {
       const durability = new Durability(0);
       const [memory, disk] = [new SimLog(), new SimLog()];
-      const underWay: { id: number; entries: readonly Entry[] }[] = [];
+      const underWay: { id: number; entries: Iterable<Entry> }[] = [];
       const persist = (count: number): void => {
         for (const batch of underWay.splice(0, count)) {
           disk.write(batch.entries);

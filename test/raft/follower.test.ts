@@ -13,7 +13,7 @@ function receive(follower: Solo, fields: Partial<AppendRequest>): { ready: Ready
 }
 
 function written({ persist }: Ready): [index: number, term: number][] {
-  return (persist?.entries ?? []).map(({ index, term }) => [index, term]);
+  return [...(persist?.entries ?? [])].map(({ index, term }) => [index, term]);
 }
 
 test("§5.3: entries behind a matching one are added, and acknowledged up to the last", () => {

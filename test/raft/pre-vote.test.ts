@@ -129,7 +129,7 @@ test("checklist 14: a server that restarts in a later term gets a leader without
   cluster.run(6 * ELECTION_TICKS);
   assert.ok(cluster.leader!.raft.term > 8);
   assert.equal(
-    cluster.servers.map(({ log }) => log.at(2)?.data.toString()),
+    cluster.servers.map(({ log }) => Buffer.from(log.at(2)!.data).toString()),
     ["x", "x", "x"],
   );
 });

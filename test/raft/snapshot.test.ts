@@ -99,7 +99,7 @@ test("§7: a log that ends before the snapshot begins anew behind it", () => {
   follower.raft.restore(AT(5, 2), FIRST, 2);
   assert.equal([follower.raft.commitIndex, follower.raft.lastIndex, follower.raft.term], [5, 5, 2]);
   const { persist } = follower.take();
-  assert.equal([persist?.restart, persist?.entries], [AT(5, 2), []]);
+  assert.equal([persist?.restart, persist?.entries.length], [AT(5, 2), 0]);
 });
 
 test("§7: a log with another entry there begins anew, and what it had behind that is gone", () => {

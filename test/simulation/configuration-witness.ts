@@ -102,7 +102,8 @@ export class ConfigurationWitness {
   }
 
   /** Returns the changes in a batch that no log had before, for `acted`. */
-  wrote(server: ServerId, { restart, entries }: PersistBatch): Change[] {
+  wrote(server: ServerId, { restart, entries: run }: PersistBatch): Change[] {
+    const entries = [...run];
     const log = this.logs.get(server)!;
     if (restart !== null) log.length = 0;
     const first = entries[0];

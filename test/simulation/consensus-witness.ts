@@ -246,7 +246,8 @@ export class ConsensusWitness {
 
   /** Log matching, and that a committed entry is never cut off, nor anything of a leader's own log. */
   private checkBatch(seen: Seen, raft: Raft, batch: NonNullable<Ready["persist"]>): void {
-    const { entries, restart, hardState } = batch;
+    const { restart, hardState } = batch;
+    const entries = [...batch.entries];
     const { id } = seen.server;
     const last = entries.at(-1) ?? restart;
     if (last !== null && last.term > hardState.currentTerm)

@@ -54,7 +54,7 @@ export class RareWatch {
     };
     raft.takeReady = () => {
       const ready = takeReady();
-      const first = ready.persist?.entries[0];
+      const [first] = ready.persist?.entries ?? [];
       if (first !== undefined && first.index <= this.lastIndex)
         sightings.saw("entries give way to those of a later leader");
       if (ready.persist?.restart) sightings.saw("a snapshot takes the place of the log");
@@ -113,10 +113,10 @@ export class RareWatch {
   private watchMachine(): void {
     const { machine } = this.state;
     const apply = machine.apply.bind(machine);
-    machine.apply = (entry) => {
+    machine.apply = (run, index) => {
       const { revision } = machine;
       this.watchArchive();
-      const outcome = apply(entry);
+      const outcome = apply(run, index);
       if (outcome?.status === KvStatus.KV_OK && machine.revision === revision)
         this.sightings.saw("a retry is answered from the session table");
       return outcome;

@@ -125,9 +125,9 @@ export class Simulation {
     const { machine } = state;
     this.watchCheckpoints(server, machine);
     const apply = machine.apply.bind(machine);
-    machine.apply = (entry) => {
-      const outcome = apply(entry);
-      this.trace.note("e", server.id, entry.index, entry.term, machine.store.hash);
+    machine.apply = (run, index) => {
+      const outcome = apply(run, index);
+      this.trace.note("e", server.id, index, run.termAt(index), machine.store.hash);
       return outcome;
     };
   }

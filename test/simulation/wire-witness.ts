@@ -26,7 +26,9 @@ import {
   type RaftVoteArgs,
   type RaftVoteRes,
 } from "../../src/kv/gen/raft.ts";
+import { APPEND, type AppendArgs } from "../../src/kv/node/append-call.ts";
 import type { LogIndex } from "../../src/raft/index.ts";
+import { decodeXdr } from "../../src/xdr/index.ts";
 import type { AnyProcedure, NetworkObserver, SeenCall } from "../support/simulated-network.ts";
 import type { SimulatedServer } from "../support/simulated-server.ts";
 import type { ConsensusWitness } from "./consensus-witness.ts";
@@ -62,12 +64,14 @@ export class WireWitness implements NetworkObserver {
   called(from: string, to: string, call: SeenCall): void {
     const { procedure, args, argBytes } = call;
     this.trace.note("c", procedure.prog, procedure.proc, crc32(argBytes));
-    this.trace.say(() => `${from} → ${to}: ${procedure.name} ${textOf(args)}`);
+    this.trace.say(
+      () => `${from} → ${to}: ${procedure.name} ${textOf(procedure === APPEND ? appendArgsOf(call) : args)}`,
+    );
     if (isLinearizableRead(call)) this.floors.set(call, this.consensus.commitIndex);
     if (procedure.prog !== RAFT_PROGRAM) return;
     if (procedure.proc === RAFT_VOTE.proc) this.votesAsked(args as RaftVoteArgs);
     if (procedure.proc === RAFT_APPEND.proc) {
-      const { header, term } = args as RaftAppendArgs;
+      const { header, term } = args as AppendArgs;
       this.consensus.leads(header.from, term);
       this.consensus.showsTerm(header.from, term);
     }
@@ -83,7 +87,7 @@ export class WireWitness implements NetworkObserver {
     else if (procedure.proc === RAFT_VOTE.proc)
       this.voteAnswered(args as RaftVoteArgs, result as RaftVoteRes);
     else if (procedure.proc === RAFT_APPEND.proc)
-      this.appendAnswered(args as RaftAppendArgs, result as RaftAppendRes);
+      this.appendAnswered(appendArgsOf(call), result as RaftAppendRes);
   }
 
   replayed(from: string, to: string, procedure: AnyProcedure): void {
@@ -157,6 +161,11 @@ export class WireWitness implements NetworkObserver {
 function isLinearizableRead({ procedure: { prog, proc }, args }: SeenCall): boolean {
   if (prog !== KV_PROGRAM || (proc !== KV_GET.proc && proc !== KV_RANGE.proc)) return false;
   return (args as KvGetArgs | KvRangeArgs).consistency === KvConsistency.KV_LINEARIZABLE;
+}
+
+/** As the generated codec reads them, which is what release 0.1.0 does. */
+function appendArgsOf({ argBytes }: SeenCall): RaftAppendArgs {
+  return decodeXdr(RAFT_APPEND.args, argBytes);
 }
 
 function textOf(value: unknown): string {

@@ -4,6 +4,7 @@ import { openStateMachine } from "../../src/kv/state/open-state-machine.ts";
 import type { StateMachine } from "../../src/kv/state/state-machine.ts";
 import { EntryKind } from "../../src/raft/index.ts";
 import { encodeXdr } from "../../src/xdr/index.ts";
+import { applyEntry } from "./entries.ts";
 import { MemoryRecordStore } from "./memory-record-store.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: what a write comes to depends on its name, and tests look at what they expect
@@ -25,7 +26,7 @@ export class LogOfWrites {
     const data = encodeCommand(call, encodeXdr(call.args as never, args));
     stampCommand(data, this.nowMs);
     const index = this.machine.appliedIndex + 1;
-    return this.machine.apply({ index, term: 1, kind: EntryKind.COMMAND, data });
+    return applyEntry(this.machine, { index, term: 1, kind: EntryKind.COMMAND, data });
   }
 
   /** The keys that there are, one behind the other. */

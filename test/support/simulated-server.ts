@@ -1,5 +1,5 @@
 import { kvV1Service } from "../../src/kv/gen/kv.ts";
-import { type RaftCluster, type RaftMember, raftV1Service } from "../../src/kv/gen/raft.ts";
+import type { RaftCluster, RaftMember } from "../../src/kv/gen/raft.ts";
 import { Log } from "../../src/kv/log/log.ts";
 import type { LogOptions } from "../../src/kv/log/log-options.ts";
 import { introduce } from "../../src/kv/members/agreement.ts";
@@ -8,6 +8,7 @@ import { ClusterSearch } from "../../src/kv/members/cluster-search.ts";
 import { type Identity, loadIdentity, renewIdentity, saveIdentity } from "../../src/kv/members/identity.ts";
 import { Membership } from "../../src/kv/members/membership.ts";
 import { Readmission, settleReadmission } from "../../src/kv/members/readmission.ts";
+import { raftService } from "../../src/kv/node/append-call.ts";
 import { openImage } from "../../src/kv/node/image-keeper.ts";
 import type { Clock, Disk, Random } from "../../src/kv/ports.ts";
 import type { KvLimits } from "../../src/kv/procedures.ts";
@@ -267,7 +268,7 @@ export class SimulatedServer {
     const returning = { ...identity, cluster, former };
     const { beganWith: _, ...self } = identity;
     const introduction = introduce(self, members);
-    host.serve([raftV1Service(unformedRaftHandlers(() => introduction))]);
+    host.serve([raftService(unformedRaftHandlers(() => introduction))]);
     const onObstacle = (): void => {};
     const found = await new Readmission({
       identity: returning,
@@ -436,5 +437,5 @@ export class SimulatedServer {
 }
 
 function servicesOf(node: MemberNode): RpcService[] {
-  return [kvV1Service(node.kv), raftV1Service(node.raft)];
+  return [kvV1Service(node.kv), raftService(node.raft)];
 }

@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import { CommandDecoder } from "../../src/kv/state/command.ts";
+import { type Command, CommandDecoder } from "../../src/kv/state/command.ts";
 import type { ArchivedWrite } from "../../src/kv/state/session-archive.ts";
 import { sessionCodec } from "../../src/kv/state/session-codec.ts";
 import type { Session } from "../../src/kv/state/sessions.ts";
@@ -53,14 +53,16 @@ export class SimulatedWitness {
       this.snapshots += 1;
       this.compareWhole(server, machine);
     };
-    machine.apply = (entry) => {
+    machine.apply = (run, index) => {
       const { appliedIndex, revision } = machine;
-      const outcome = apply(entry);
+      const outcome = apply(run, index);
+      const entry = run.entryAt(index);
+      const command = entry.kind === EntryKind.COMMAND ? decoder.decode(run, index) : null;
       if (entry.index !== appliedIndex + 1)
         this.violations.push(`server ${server} applied entry ${entry.index} after ${appliedIndex}`);
       if (!this.outcomes.has(entry.index) && machine.revision > revision)
-        this.whole.carryOut(decoder.decode(entry.data), machine.store);
-      this.compare(server, machine, entry, outcome, decoder);
+        this.whole.carryOut(command!, machine.store);
+      this.compare(server, machine, entry, outcome, command);
       this.checkRevision(server, entry, revision, machine.revision, outcome);
       return outcome;
     };
@@ -76,9 +78,9 @@ export class SimulatedWitness {
     machine: StateMachine,
     entry: Entry,
     outcome: WriteResult | null,
-    decoder: CommandDecoder,
+    command: Command | null,
   ): void {
-    const args = entry.kind === EntryKind.COMMAND ? decoder.decode(entry.data).args : null;
+    const args = command?.args ?? null;
     const session = args !== null && "session" in args ? args.session : null;
     const id = session === null ? "" : Buffer.from(session).toString("latin1");
     const after = stateOf(machine);
@@ -91,7 +93,7 @@ export class SimulatedWitness {
       this.states.set(entry.index, after);
       // What is in the archive was not changed by a write that came again.
       if (machine.sessions["archive"].find(id) === undefined) this.noteSession(entry.index, id, sessionAfter);
-      if (session !== null && outcome !== null) this.noteWrite(entry, decoder, outcome);
+      if (session !== null && outcome !== null) this.noteWrite(entry, command!, outcome);
     } else if (known !== state) {
       this.violations.push(`entry ${entry.index} on server ${server}: ${state}, elsewhere ${known}`);
     }
@@ -124,8 +126,7 @@ export class SimulatedWitness {
     }
   }
 
-  private noteWrite(entry: Entry, decoder: CommandDecoder, outcome: WriteResult): void {
-    const { args } = decoder.decode(entry.data);
+  private noteWrite(entry: Entry, { args }: Command, outcome: WriteResult): void {
     if (!("session" in args)) return;
     const { session, sequence } = args;
     const revision = revisionIn(outcome);

@@ -36,6 +36,19 @@ export interface DeliveryLimits {
   readonly isWrite: boolean;
 }
 
+/** The call is to be made again, with arguments that were changed in place. */
+export const AGAIN: unique symbol = Symbol("again");
+
+/** Who a call is carried out for. */
+export interface Recipient<Res, Outcome> {
+  /** Gets an answer that says what became of the call. What it throws is the outcome, too. */
+  take(res: Res): Outcome | typeof AGAIN;
+  /** The call has ended, in whichever way. */
+  end(): void;
+}
+
+const AS_IT_IS: Recipient<unknown, unknown> = { take: (res) => res, end: () => {} };
+
 /** Between two rounds over the servers. An election takes some tenths of a second. */
 const ROUND_BACKOFF = { minMs: 25, maxMs: 400 };
 
@@ -90,36 +103,54 @@ export class Delivery {
    *   "uncertain"
    * @throws KvUnavailableError, KvUncertainError, KvCancelledError
    */
-  async carryOut<Args, Res extends StatusResult>(procedure: Procedure<Args, Res>, args: Args): Promise<Res> {
-    for (;;) {
-      if (this.servers.isClosed) throw new KvCancelledError("CLOSED", this.mayBeApplied);
-      const { endpoint } = this;
-      const { rpc, answers } = endpoint;
-      let failure: TryFailure;
-      try {
-        if (this.mustMeet(endpoint)) await this.meet(endpoint);
-        this.requireMemory();
-        const res = await rpc.call(procedure, args, this.callOptions());
-        endpoint.answers += 1;
-        this.requireCluster(endpoint, res.header.cluster);
-        if (this.isFinal(res.result.status)) {
-          if (this.tries > 0) this.servers.prefer(endpoint);
-          return res;
+  carryOut<Args, Res extends StatusResult>(procedure: Procedure<Args, Res>, args: Args): Promise<Res> {
+    return this.carryOutFor(AS_IT_IS as Recipient<Res, Res>, procedure, args);
+  }
+
+  /** The same, with what `recipient` makes of the answer. That saves a write an async function of its own. */
+  async carryOutFor<Args, Res extends StatusResult, Outcome>(
+    recipient: Recipient<Res, Outcome>,
+    procedure: Procedure<Args, Res>,
+    args: Args,
+  ): Promise<Outcome> {
+    try {
+      for (;;) {
+        if (this.servers.isClosed) throw new KvCancelledError("CLOSED", this.mayBeApplied);
+        const { endpoint } = this;
+        const { rpc, answers } = endpoint;
+        let res: Res;
+        try {
+          if (this.mustMeet(endpoint)) await this.meet(endpoint);
+          this.requireMemory();
+          res = await rpc.call(procedure, args, this.callOptions());
+          endpoint.answers += 1;
+          this.requireCluster(endpoint, res.header.cluster);
+        } catch (error) {
+          if (error instanceof RpcTimeoutError && error.sent) endpoint.timedOut(rpc, answers);
+          await this.moveOn(this.failureOf(error, procedure, args));
+          continue;
         }
-        failure = failureOfAnswer(res.result);
-      } catch (error) {
-        if (error instanceof RpcTimeoutError && error.sent) endpoint.timedOut(rpc, answers);
-        if (error instanceof RpcCancelledError) this.throwIfOwn(error);
-        failure = failureOfError(error);
-        if (isDenial(error) && this.servers.world.isPlain !== true)
-          this.missing = missingRight(procedure, args);
-        // This try was cut short: the server had no time to say again that there is no majority.
-        if (error instanceof RpcTimeoutError && error.timeoutMs < this.noMajorityMs)
-          failure = { ...failure, isPremature: true };
+        if (!this.isFinal(res.result.status)) {
+          await this.moveOn(failureOfAnswer(res.result));
+          continue;
+        }
+        if (this.tries > 0) this.servers.prefer(endpoint);
+        const outcome = recipient.take(res);
+        if (outcome !== AGAIN) return outcome;
       }
-      this.failed(failure);
-      await this.moveOn();
+    } finally {
+      recipient.end();
     }
+  }
+
+  /** @throws KvCancelledError */
+  private failureOf<Args>(error: unknown, procedure: Procedure<Args, StatusResult>, args: Args): TryFailure {
+    if (error instanceof RpcCancelledError) this.throwIfOwn(error);
+    const failure = failureOfError(error);
+    if (isDenial(error) && this.servers.world.isPlain !== true) this.missing = missingRight(procedure, args);
+    // This try was cut short: the server had no time to say again that there is no majority.
+    const isPremature = error instanceof RpcTimeoutError && error.timeoutMs < this.noMajorityMs;
+    return isPremature ? { ...failure, isPremature } : failure;
   }
 
   /**
@@ -222,7 +253,8 @@ export class Delivery {
   }
 
   /** Turns to the next server, after a pause where it was the last of a round. */
-  private async moveOn(): Promise<void> {
+  private async moveOn(failure: TryFailure): Promise<void> {
+    this.failed(failure);
     const { servers } = this;
     const remainingMs = this.remainingMs();
     if (remainingMs <= 0 || this.isHopeless()) throw this.noAnswer();

@@ -11,10 +11,10 @@ import {
   KvWhen,
 } from "../gen/kv.ts";
 import type { KvWriteOptions } from "./call-options.ts";
-import type { Delivery, StatusResult } from "./delivery.ts";
+import { AGAIN, type Delivery, type Recipient, type StatusResult } from "./delivery.ts";
 import { KvConditionsError, KvConflictError } from "./errors.ts";
 import { checkedInteger } from "./read-arguments.ts";
-import type { SessionPool } from "./session-pool.ts";
+import type { SessionPool, WriteSession } from "./session-pool.ts";
 
 /** The part of a write's arguments that makes it happen exactly once. */
 export interface SessionArgs {
@@ -34,32 +34,59 @@ export const REFUSED: unique symbol = Symbol("refused");
  * @param args  with any session
  * @param outcomeOf  what a result means; REFUSED: it is none of those that this write is about
  */
-export async function writeInSession<Args extends SessionArgs, Res extends StatusResult, Outcome>(
+export function writeInSession<Args extends SessionArgs, Res extends StatusResult, Outcome>(
   sessions: SessionPool,
   delivery: Delivery,
   procedure: Procedure<Args, Res>,
   args: Args,
   outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED,
 ): Promise<Outcome> {
-  const { startedMs } = delivery;
-  let session = sessions.take(startedMs);
-  try {
-    for (;;) {
-      args.session = session.id;
-      args.sequence = session.nextSequence();
-      const { result } = await delivery.carryOut(procedure, args);
-      const isLost = isSessionLost(result.status);
-      // Where an earlier try may have been applied, a new session could apply the write again.
-      if (isLost && delivery.mayBeApplied) throw delivery.noAnswer();
-      if (!isLost || args.sequence === 1) {
-        const outcome = outcomeOf(result);
-        if (outcome === REFUSED) throw delivery.refusal(result);
-        return outcome;
-      }
-      session = sessions.draw();
+  return delivery.carryOutFor(new SessionWrite(sessions, delivery, args, outcomeOf), procedure, args);
+}
+
+/** Holds a session for as long as its write is under way. */
+class SessionWrite<Res extends StatusResult, Outcome> implements Recipient<Res, Outcome> {
+  private readonly sessions: SessionPool;
+  private readonly delivery: Delivery;
+  private readonly args: SessionArgs;
+  private readonly outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED;
+  private session: WriteSession;
+
+  constructor(
+    sessions: SessionPool,
+    delivery: Delivery,
+    args: SessionArgs,
+    outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED,
+  ) {
+    this.sessions = sessions;
+    this.delivery = delivery;
+    this.args = args;
+    this.outcomeOf = outcomeOf;
+    this.session = this.enter(sessions.take(delivery.startedMs));
+  }
+
+  take({ result }: Res): Outcome | typeof AGAIN {
+    const { delivery } = this;
+    const isLost = isSessionLost(result.status);
+    // Where an earlier try may have been applied, a new session could apply the write again.
+    if (isLost && delivery.mayBeApplied) throw delivery.noAnswer();
+    if (isLost && this.args.sequence !== 1) {
+      this.session = this.enter(this.sessions.draw());
+      return AGAIN;
     }
-  } finally {
-    sessions.giveBack(session, startedMs);
+    const outcome = this.outcomeOf(result);
+    if (outcome === REFUSED) throw delivery.refusal(result);
+    return outcome;
+  }
+
+  end(): void {
+    this.sessions.giveBack(this.session, this.delivery.startedMs);
+  }
+
+  private enter(session: WriteSession): WriteSession {
+    this.args.session = session.id;
+    this.args.sequence = session.nextSequence();
+    return session;
   }
 }
 

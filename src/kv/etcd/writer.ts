@@ -6,7 +6,7 @@ import { type GatewayWrite, gatewayWriteCodec } from "../gen/gateway.ts";
 import { KvStatus } from "../gen/kv.ts";
 import type { Random } from "../ports.ts";
 import { refusal } from "../refusal.ts";
-import { hasSession } from "../service/routes.ts";
+import { hasSession } from "../state/command.ts";
 import { OTHER_CALL } from "../state/transactions.ts";
 import { requireRights } from "./access.ts";
 import { type Errand, sleep } from "./errand.ts";

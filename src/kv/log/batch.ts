@@ -1,4 +1,5 @@
-import type { Entry, HardState, LogIndex, LogPosition, Term } from "../../raft/types.ts";
+import type { EntryRun } from "../../raft/entry-run.ts";
+import type { HardState, LogIndex, LogPosition, Term } from "../../raft/types.ts";
 
 /** What must become durable together with, or after, all that was appended before. */
 export interface LogBatch {
@@ -8,8 +9,8 @@ export interface LogBatch {
   readonly hardState: HardState | null;
   /** The log discards all entries and restarts after this position. Default: null, no restart. */
   readonly restart?: LogPosition | null;
-  /** Without gaps. The first may take the place of an older entry; all after that one are then void. */
-  readonly entries: readonly Entry[];
+  /** The first may take the place of an older entry; all after that one are then void. */
+  readonly entries: EntryRun;
 }
 
 export function changesTermOrVote(before: HardState, { currentTerm, votedFor }: HardState): boolean {
@@ -39,19 +40,16 @@ export function requirePlace(index: LogIndex, firstIndex: LogIndex, lastIndex: L
 }
 
 /**
- * Indexes without gaps, terms that do not go back, data that fit.
+ * Terms that do not go back, data that fit.
  * @throws RangeError
  */
-export function requireRun(entries: readonly Entry[], prevTerm: Term, limitBytes: number): void {
-  let term = prevTerm;
-  let { index } = entries[0]!;
-  for (const entry of entries) {
-    if (entry.index !== index) throw new RangeError(`entry ${entry.index} found where ${index} was expected`);
-    if (entry.term < term) throw new RangeError(`entry ${index} of term ${entry.term} follows term ${term}`);
-    if (entry.data.length > limitBytes) {
-      throw new RangeError(`entry ${index} has ${entry.data.length} bytes, over ${limitBytes}`);
-    }
-    term = entry.term;
-    index += 1;
+export function requireRun(entries: EntryRun, prevTerm: Term, limitBytes: number): void {
+  let before = prevTerm;
+  for (let index = entries.firstIndex; index <= entries.lastIndex; index++) {
+    const term = entries.termAt(index);
+    const size = entries.sizeAt(index);
+    if (term < before) throw new RangeError(`entry ${index} of term ${term} follows term ${before}`);
+    if (size > limitBytes) throw new RangeError(`entry ${index} has ${size} bytes, over ${limitBytes}`);
+    before = term;
   }
 }

@@ -1,13 +1,15 @@
-import type { Entry, LogIndex } from "../../raft/types.ts";
+import { EntryRun } from "../../raft/entry-run.ts";
+import type { LogIndex } from "../../raft/types.ts";
 
-const COMPACT_AFTER = 4096;
+const COMPACT_AFTER = 64;
 
 /**
  * The newest entries, kept in memory: everything not yet durable, and beyond that as much as the limit
  * allows.
  */
 export class EntryTail {
-  private entries: (Entry | undefined)[] = [];
+  /** Those before `head` are let go, and the one at `head` may begin before `first`. */
+  private runs: EntryRun[] = [];
   private head = 0;
   private first: LogIndex;
   private bytes = 0;
@@ -28,27 +30,30 @@ export class EntryTail {
     return this.bytes;
   }
 
-  push(entry: Entry): void {
-    this.entries.push(entry);
-    this.bytes += entry.data.length;
+  /** @param run  not empty */
+  push(run: EntryRun): void {
+    this.runs.push(run);
+    this.bytes += run.dataBytes;
   }
 
   /** Forgets all entries; the next one is at `firstIndex`. */
   restart(firstIndex: LogIndex): void {
-    this.entries = [];
+    this.runs = [];
     this.head = 0;
     this.first = firstIndex;
     this.bytes = 0;
   }
 
   truncateFrom(index: LogIndex): void {
-    if (index < this.first) {
+    if (index <= this.first) {
       this.restart(index);
       return;
     }
-    const length = this.head + index - this.first;
-    for (let at = length; at < this.entries.length; at++) this.bytes -= this.entries[at]!.data.length;
-    this.entries.length = length;
+    while (this.runs.length > this.head && this.runs.at(-1)!.lastIndex >= index) {
+      const run = this.runs.pop()!;
+      this.bytes -= run.slice(index).dataBytes;
+      if (run.firstIndex < index) this.runs.push(run.slice(run.firstIndex, index - 1));
+    }
   }
 
   /** Lets the oldest entries go while the limit is exceeded, but none after `durableIndex`. */
@@ -58,7 +63,7 @@ export class EntryTail {
   }
 
   discardBefore(index: LogIndex): void {
-    while (this.first < index && this.head < this.entries.length) this.dropFirst();
+    while (this.first < index && this.head < this.runs.length) this.dropFirst();
     this.first = Math.max(this.first, index);
     this.compact();
   }
@@ -67,30 +72,45 @@ export class EntryTail {
    * Entries `from` to `to`, both included, as many as fit `limitBytes`, at least one.
    * All of them must be in memory.
    */
-  slice(from: LogIndex, to: LogIndex, limitBytes: number): Entry[] {
-    const start = this.head + from - this.first;
-    const end = start + to - from + 1;
-    const slice = [this.entries[start]!];
-    let bytes = slice[0]!.data.length;
-    for (let at = start + 1; at < end; at++) {
-      const entry = this.entries[at]!;
-      bytes += entry.data.length;
-      if (bytes > limitBytes) break;
-      slice.push(entry);
+  slice(from: LogIndex, to: LogIndex, limitBytes: number): EntryRun[] {
+    const slices: EntryRun[] = [];
+    let bytes = 0;
+    for (let at = this.placeOf(from), next = from; next <= to; at++) {
+      const run = this.runs[at]!;
+      const begin = next;
+      const last = Math.min(to, run.lastIndex);
+      for (; next <= last; next++) {
+        bytes += run.sizeAt(next);
+        if (bytes > limitBytes && next > from) break;
+      }
+      if (next > begin) slices.push(run.slice(begin, next - 1));
+      if (next <= last) break;
     }
-    return slice;
+    return slices;
+  }
+
+  /** Of the run that holds the entry. */
+  private placeOf(index: LogIndex): number {
+    let low = this.head;
+    let high = this.runs.length - 1;
+    while (low < high) {
+      const middle = (low + high + 1) >>> 1;
+      if (this.runs[middle]!.firstIndex <= index) low = middle;
+      else high = middle - 1;
+    }
+    return low;
   }
 
   private dropFirst(): void {
-    this.bytes -= this.entries[this.head]!.data.length;
-    this.entries[this.head] = undefined;
-    this.head += 1;
+    const run = this.runs[this.head]!;
+    this.bytes -= run.sizeAt(this.first);
     this.first += 1;
+    if (this.first > run.lastIndex) this.runs[this.head++] = EntryRun.NONE;
   }
 
   private compact(): void {
-    if (this.head > COMPACT_AFTER && this.head * 2 > this.entries.length) {
-      this.entries.splice(0, this.head);
+    if (this.head > COMPACT_AFTER && this.head * 2 > this.runs.length) {
+      this.runs.splice(0, this.head);
       this.head = 0;
     }
   }

@@ -19,8 +19,6 @@ export const HARD_STATE_BYTES = 20;
  * What a record takes at most besides its entries: frame, first_index, prev_term, count, and the hard state.
  */
 export const RECORD_OVERHEAD_BYTES: number = FRAME_BYTES + 20 + 4 + HARD_STATE_BYTES;
-/** term, kind, and the length of the data. */
-export const ENTRY_FIXED_BYTES = 16;
 
 const CHECKSUM_BYTES = 4;
 const MAGIC: Uint8Array = Buffer.from("sundial\n", "latin1");

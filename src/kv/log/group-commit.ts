@@ -1,4 +1,5 @@
-import type { Entry, HardState, LogIndex, Term } from "../../raft/types.ts";
+import type { EntryRun } from "../../raft/entry-run.ts";
+import type { HardState, LogIndex, Term } from "../../raft/types.ts";
 import { XdrWriter } from "../../xdr/index.ts";
 import { RecordBuilder } from "./record-builder.ts";
 import type { SegmentWriter } from "./segment-writer.ts";
@@ -87,13 +88,17 @@ export class GroupCommit {
   }
 
   /**
-   * Adds the entry to the open record, or to a new one where that is full or the entry does not follow on it.
+   * Adds the entries to the open record, and to new ones where that is full or they do not follow on it.
+   * @param prevTerm  of the entry before the first
    */
-  addEntry(entry: Entry, prevTerm: Term): void {
+  addEntries(entries: EntryRun, prevTerm: Term): void {
     const open = this.queue[this.queue.length - 1];
-    const joins = open?.endIndex === entry.index && open.hasRoomFor(entry.data.length, this.recordLimitBytes);
-    const record = joins ? open : this.beginRecord(entry.index, prevTerm);
-    record.add(entry);
+    let left = open?.endIndex === entries.firstIndex ? open.add(entries, this.recordLimitBytes) : entries;
+    while (left.length > 0) {
+      const { firstIndex } = left;
+      const term = firstIndex === entries.firstIndex ? prevTerm : entries.termAt(firstIndex - 1);
+      left = this.beginRecord(firstIndex, term).add(left, this.recordLimitBytes);
+    }
   }
 
   /** The log restarts, with a record of its own, which takes the entries that follow. */

@@ -1,3 +1,4 @@
+import { EntryRun } from "../../raft/entry-run.ts";
 import type { Entry, LogIndex, Term } from "../../raft/types.ts";
 import { logRecordCodec } from "../gen/log.ts";
 import type { Disk } from "../ports.ts";
@@ -36,7 +37,7 @@ export class LogReader {
    * one.
    * @throws LogDamagedError; also for what passes its checksum but is not what was written there
    */
-  async read(from: LogIndex, to: LogIndex, limitBytes: number): Promise<Entry[]> {
+  async read(from: LogIndex, to: LogIndex, limitBytes: number): Promise<EntryRun> {
     const segment = this.segments.find(from);
     const last = this.lastWithin(segment, from, to, limitBytes);
     const parts = this.partsOf(from, last);
@@ -44,7 +45,7 @@ export class LogReader {
     const bytes = await this.readBytes(segment, start, this.endOfRecordWith(segment, last));
     const entries: Entry[] = [];
     for (const part of parts) this.decodePart(segment, bytes, part.offset - start, part, entries);
-    return entries;
+    return EntryRun.of(entries);
   }
 
   private lastWithin(segment: Segment, from: LogIndex, to: LogIndex, limitBytes: number): LogIndex {

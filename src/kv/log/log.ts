@@ -5,20 +5,15 @@
  * meanwhile is the next one. The order of the stream is the order of the appends; an entry never is on the disk
  * before the term it belongs to.
  */
-import type { Entry, LogIndex, LogPosition, ServerId, Term } from "../../raft/types.ts";
+import { ENTRY_FIXED_BYTES, type EntryRun } from "../../raft/entry-run.ts";
+import type { LogIndex, LogPosition, ServerId, Term } from "../../raft/types.ts";
 import { LOG_ENTRY_MAX } from "../gen/log.ts";
 import type { Disk } from "../ports.ts";
 import { changesTermOrVote, type LogBatch, requireForward, requirePlace, requireRun } from "./batch.ts";
 import type { EntryTable } from "./entry-table.ts";
 import type { EntryTail } from "./entry-tail.ts";
 import { EntriesGoneError, LogGoneError, type Shortage, shortageOf } from "./errors.ts";
-import {
-  checksumSeed,
-  ENTRY_FIXED_BYTES,
-  HEADER_BYTES,
-  RECORD_OVERHEAD_BYTES,
-  segmentNumber,
-} from "./format.ts";
+import { checksumSeed, HEADER_BYTES, RECORD_OVERHEAD_BYTES, segmentNumber } from "./format.ts";
 import { GroupCommit, type GroupCommitEvents } from "./group-commit.ts";
 import type { LogOptions, RecoveredLog } from "./log-options.ts";
 import { LogReader } from "./log-reader.ts";
@@ -205,7 +200,6 @@ export class Log {
    * Puts a batch at the end of the log, in memory at once and on disk soon; `onDurable` tells when.
    * A hard state that differs only in its commitIndex causes no write: it goes along with the next one.
    *
-   * @param batch  the data of its entries are kept, and must not change any more
    * @throws RangeError when the batch contradicts what is in the log; nothing has changed then
    */
   append(batch: LogBatch): void {
@@ -229,11 +223,7 @@ export class Log {
    * @throws LogDamagedError (the promise) when they are not what was written there
    * @throws EntriesGoneError (the promise) when they were replaced while they were read
    */
-  entriesFrom(
-    from: LogIndex,
-    to: LogIndex,
-    limitBytes: number,
-  ): readonly Entry[] | Promise<readonly Entry[]> {
+  entriesFrom(from: LogIndex, to: LogIndex, limitBytes: number): EntryRun[] | Promise<EntryRun[]> {
     this.requireIndex(from, this.firstIndex);
     this.requireIndex(to, from);
     if (from >= this.tail.firstIndex) return this.tail.slice(from, to, limitBytes);
@@ -292,15 +282,14 @@ export class Log {
     };
   }
 
-  private appendEntries(entries: readonly Entry[]): void {
-    const from = entries[0]!.index;
-    if (from <= this.lastIndex) this.truncateFrom(from);
-    for (const entry of entries) {
-      this.commit.addEntry(entry, this.terms.lastTerm);
-      this.terms.append(entry.index, entry.term);
-      this.table.append(entry.data.length);
-      this.tail.push(entry);
+  private appendEntries(entries: EntryRun): void {
+    if (entries.firstIndex <= this.lastIndex) this.truncateFrom(entries.firstIndex);
+    this.commit.addEntries(entries, this.terms.lastTerm);
+    for (let index = entries.firstIndex; index <= entries.lastIndex; index++) {
+      this.terms.append(index, entries.termAt(index));
+      this.table.append(entries.sizeAt(index));
     }
+    this.tail.push(entries);
   }
 
   private beginAnew({ index, term }: LogPosition): void {
@@ -331,10 +320,10 @@ export class Log {
     this.tail.evict(this.durable);
   }
 
-  private async readEntries(from: LogIndex, to: LogIndex, limitBytes: number): Promise<readonly Entry[]> {
+  private async readEntries(from: LogIndex, to: LogIndex, limitBytes: number): Promise<EntryRun[]> {
     const { cuts } = this;
     const entries = await this.reader.read(from, to, limitBytes);
-    if (cuts === this.cuts) return entries;
+    if (cuts === this.cuts) return [entries];
     if (from < this.firstIndex || to > this.lastIndex) {
       throw new EntriesGoneError(`entries ${from} to ${to} were replaced while being read`);
     }
@@ -375,10 +364,10 @@ export class Log {
     this.onFailure(error);
   }
 
-  private requireJoining(entries: readonly Entry[], restart: LogPosition | null): void {
+  private requireJoining(entries: EntryRun, restart: LogPosition | null): void {
     const end = restart ?? { index: this.lastIndex, term: 0 };
     const firstIndex = restart === null ? this.firstIndex : restart.index + 1;
-    const prevIndex = requirePlace(entries[0]!.index, firstIndex, end.index) - 1;
+    const prevIndex = requirePlace(entries.firstIndex, firstIndex, end.index) - 1;
     const prevTerm = restart === null ? this.terms.termAt(prevIndex) : restart.term;
     requireRun(entries, prevTerm, this.entryLimitBytes);
   }

@@ -1,7 +1,8 @@
-import type { Entry, HardState, LogIndex, Term } from "../../raft/types.ts";
+import type { EntryRun } from "../../raft/entry-run.ts";
+import type { HardState, LogIndex, Term } from "../../raft/types.ts";
 import type { XdrWriter } from "../../xdr/index.ts";
-import { LOG_RECORD_ENTRIES_MAX, logEntryCodec, logHardStateCodec } from "../gen/log.ts";
-import { ENTRY_FIXED_BYTES, FRAME_BYTES, HARD_STATE_BYTES, recordChecksum } from "./format.ts";
+import { LOG_RECORD_ENTRIES_MAX, logHardStateCodec } from "../gen/log.ts";
+import { FRAME_BYTES, HARD_STATE_BYTES, recordChecksum } from "./format.ts";
 
 const LENGTH_AT = 4;
 const COUNT_AT = FRAME_BYTES + 16;
@@ -62,23 +63,19 @@ export class RecordBuilder {
   }
 
   /**
-   * True when the record may take `dataBytes` more in one entry without becoming larger than `limitBytes`.
+   * Takes the first entries of the run: as many as keep the record within `limitBytes`, and one in any case if
+   * it has none yet.
+   * @returns the entries that are left
    */
-  hasRoomFor(dataBytes: number, limitBytes: number): boolean {
-    const grown = this.sizeBytes + ENTRY_FIXED_BYTES + dataBytes;
-    return this.entryCount === 0 || (grown <= limitBytes && this.entryCount < LOG_RECORD_ENTRIES_MAX);
-  }
-
-  /** @throws XdrError when the data are larger than an entry may be; the record is as before then */
-  add(entry: Entry): void {
-    const start = this.writer.position;
-    try {
-      logEntryCodec.encode(this.writer, entry);
-    } catch (error) {
-      this.writer.truncate(start);
-      throw error;
-    }
-    this.entryCount += 1;
+  add(entries: EntryRun, limitBytes: number): EntryRun {
+    const { firstIndex } = entries;
+    const endLimit = entries.startOf(firstIndex) + limitBytes - this.sizeBytes;
+    const most = Math.min(entries.length, LOG_RECORD_ENTRIES_MAX - this.entryCount);
+    let count = this.entryCount === 0 ? 1 : 0;
+    while (count < most && entries.startOf(firstIndex + count + 1) <= endLimit) count += 1;
+    this.writer.encoded(entries.slice(firstIndex, firstIndex + count - 1).encoded);
+    this.entryCount += count;
+    return entries.slice(firstIndex + count);
   }
 
   /**

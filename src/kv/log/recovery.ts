@@ -10,6 +10,7 @@
  * those that it is told to write: a record begins in the sector in which the one before it ends.
  */
 
+import { EntryRun } from "../../raft/entry-run.ts";
 import type { ConfigurationEntry } from "../../raft/index.ts";
 import {
   type Entry,
@@ -284,17 +285,17 @@ class Recovery {
     this.table.truncateFrom(record.firstIndex);
     this.tail.truncateFrom(record.firstIndex);
     this.configurations = this.configurations.filter(({ index }) => index < record.firstIndex);
-    let index = record.firstIndex;
+    const entries: Entry[] = [];
     for (const { term, kind, data } of record.entries) {
       if (term < this.terms.lastTerm) throw damaged("has terms that go back");
-      const entry: Entry = { index, term, kind, data };
+      const index = record.firstIndex + entries.length;
+      entries.push({ index, term, kind, data });
       this.terms.append(index, term);
       this.table.append(data.length);
-      this.tail.push(entry);
       // A copy, since the data are a view of the whole segment.
       if (kind === EntryKind.CONFIGURATION) this.configurations.push({ index, data: data.slice() });
-      index += 1;
     }
+    this.tail.push(EntryRun.of(entries));
     this.tail.evict(this.table.lastIndex);
   }
 

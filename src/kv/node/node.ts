@@ -2,8 +2,8 @@ import {
   type AppendDirective,
   type AppendRequest,
   type AppendResponse,
-  type Entry,
   EntryKind,
+  EntryRun,
   type Message,
   type OutgoingMessage,
   type RaftStatus,
@@ -49,7 +49,7 @@ export class Node {
   private nextReplyTo = 1;
   private pumpIsDue = false;
   /** Entries to be applied, on their way from the disk; null: none are. */
-  private reading: Promise<readonly Entry[]> | null = null;
+  private reading: Promise<readonly EntryRun[]> | null = null;
   private isHeld = false;
   private isStopped = false;
   private ticks = 0;
@@ -218,7 +218,8 @@ export class Node {
     this.parts.raft.persisted(batchId);
     this.outbox.persisted(batchId);
     this.askForNews();
-    this.wake();
+    // A follower has just sent its answers, and one that defers applying does the rest at the next tick.
+    if (!this.isDeferring) this.wake();
   }
 
   /**
@@ -251,7 +252,7 @@ export class Node {
   }
 
   /** What was read may be of no use by then: the state machine has got it otherwise. */
-  private async applyWhenRead(reading: Promise<readonly Entry[]>): Promise<void> {
+  private async applyWhenRead(reading: Promise<readonly EntryRun[]>): Promise<void> {
     this.reading = reading;
     try {
       const entries = await reading;
@@ -263,13 +264,15 @@ export class Node {
     }
   }
 
-  private applyEntries(entries: readonly Entry[]): void {
+  private applyEntries(runs: readonly EntryRun[]): void {
     if (this.isStopped) return;
     const { raft, machine, writes, levels } = this.parts;
-    for (const entry of entries) {
-      const outcome = machine.apply(entry);
-      if (entry.kind === EntryKind.LEVEL) levels.requireKnown();
-      writes.applied(entry.index, entry.term, outcome);
+    for (const run of runs) {
+      for (let index = run.firstIndex; index <= run.lastIndex; index++) {
+        const outcome = machine.apply(run, index);
+        if (run.kindAt(index) === EntryKind.LEVEL) levels.requireKnown();
+        writes.applied(index, machine.appliedTerm, outcome);
+      }
     }
     this.noticeApplied();
     if (machine.appliedIndex < raft.commitIndex) this.wake();
@@ -305,25 +308,28 @@ export class Node {
     const entries =
       lastIndex === prevIndex ? [] : log.entriesFrom(prevIndex + 1, lastIndex, Number.POSITIVE_INFINITY);
     if (entries instanceof Promise) void this.sendFromDisk(directive, entries);
-    else peers.send(appendRequestOf(directive, entries));
+    else peers.send(appendRequestOf(directive, EntryRun.join(entries)));
   }
 
   /**
    * For a follower that is far behind. Leadership may be lost while the disk is read; then nothing is sent.
    */
-  private async sendFromDisk(directive: AppendDirective, reading: Promise<readonly Entry[]>): Promise<void> {
+  private async sendFromDisk(
+    directive: AppendDirective,
+    reading: Promise<readonly EntryRun[]>,
+  ): Promise<void> {
     const { log, raft, peers } = this.parts;
     const { lastIndex, ...header } = directive;
     try {
-      const entries = [...(await reading)];
-      while (header.prevIndex + entries.length < lastIndex) {
+      const runs = [...(await reading)];
+      while (runs.at(-1)!.lastIndex < lastIndex) {
         if (raft.role !== "leader" || raft.term !== header.term) break;
-        const from = header.prevIndex + entries.length + 1;
+        const from = runs.at(-1)!.lastIndex + 1;
         if (from < log.firstIndex) throw new EntriesGoneError(`entry ${from} was discarded`);
-        entries.push(...(await log.entriesFrom(from, lastIndex, Number.POSITIVE_INFINITY)));
+        runs.push(...(await log.entriesFrom(from, lastIndex, Number.POSITIVE_INFINITY)));
       }
       if (raft.role === "leader" && raft.term === header.term && !this.isStopped)
-        peers.send({ ...header, entries });
+        peers.send({ ...header, entries: EntryRun.join(runs) });
     } catch (error) {
       // The log was cut while it was read: this server does not lead any more, or the follower needs a
       // snapshot now.

@@ -19,6 +19,7 @@ import {
 import type { Membership } from "../members/membership.ts";
 import type { Link, Network } from "../ports.ts";
 import { NOTHING_MISSING } from "../store/record-chain.ts";
+import { APPEND } from "./append-call.ts";
 import { fromAppendOk, fromVoteOk, toAppendArgs } from "./raft-wire.ts";
 
 const debug = logFor("kv:peer");
@@ -153,7 +154,7 @@ export class Peer {
   appendEntries(request: AppendRequest): void {
     const { server } = this.member;
     this.whenMet(() =>
-      this.client.append(toAppendArgs(this.membership.headerFor(server), request), OPTIONS),
+      this.link.call(APPEND, toAppendArgs(this.membership.headerFor(server), request), OPTIONS),
     ).then(
       (res) => this.appendAnswered(request, res),
       () => this.events.onLost(server),

@@ -15,11 +15,8 @@ export interface PendingWrite {
   readonly procedure: KvCall;
   /** See `Command`. */
   readonly rightsVersion: number;
-  /**
-   * Once proposed, these bytes are the log's: they are on their way to disks and servers, and must not
-   * change.
-   */
-  command: Buffer;
+  /** Each proposal stamps it with a time; the log gets a copy. */
+  readonly command: Buffer;
   /** It carries a session, so it may be tried again though an earlier try may have been applied. */
   readonly exactlyOnce: boolean;
   readonly deadlineMs: number;

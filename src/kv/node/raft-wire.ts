@@ -2,11 +2,12 @@ import type {
   AppendDirective,
   AppendRequest,
   AppendResponse,
-  Entry,
+  EntryRun,
   VoteRequest,
   VoteResponse,
 } from "../../raft/index.ts";
-import type { RaftAppendArgs, RaftAppendOk, RaftHeader, RaftVoteArgs, RaftVoteOk } from "../gen/raft.ts";
+import type { RaftAppendOk, RaftHeader, RaftVoteArgs, RaftVoteOk } from "../gen/raft.ts";
+import type { AppendArgs } from "./append-call.ts";
 
 /*
  * The Raft program's arguments and results as messages of the consensus core. Those of appends are
@@ -21,19 +22,10 @@ export function fromVoteOk({ from, to, preVote }: VoteRequest, ok: RaftVoteOk): 
   return { kind: "voteResponse", from: to, to: from, replyTo: 0, preVote, ...ok };
 }
 
-/**
- * The entries' data stay views of the call, which is kept in memory by that: hardly anything else is in it,
- * and copies would cost a seventh of all that a follower does.
- */
-export function fromAppendArgs(args: RaftAppendArgs): AppendRequest {
+export function fromAppendArgs(args: AppendArgs): AppendRequest {
   const { header, term, prevIndex, prevTerm, commitIndex, discardIndex, round, needsSnapshot } = args;
   const { from, to } = header;
-  const entries = args.entries.map(({ term, kind, data }, i) => ({
-    index: prevIndex + 1 + i,
-    term,
-    kind,
-    data,
-  }));
+  const { entries } = args;
   return {
     kind: "appendRequest",
     from,
@@ -53,7 +45,7 @@ export function fromAppendArgs(args: RaftAppendArgs): AppendRequest {
 /** The same message with these entries, or to be answered under this number. */
 export function appendRequestOf(
   message: AppendDirective | AppendRequest,
-  entries: readonly Entry[],
+  entries: EntryRun,
   replyTo: number = 0,
 ): AppendRequest {
   const { kind, from, to, term, prevIndex, prevTerm, commitIndex, discardIndex, round, needsSnapshot } =
@@ -74,7 +66,7 @@ export function appendRequestOf(
   };
 }
 
-export function toAppendArgs(header: RaftHeader, request: AppendRequest): RaftAppendArgs {
+export function toAppendArgs(header: RaftHeader, request: AppendRequest): AppendArgs {
   const { term, prevIndex, prevTerm, commitIndex, discardIndex, round, needsSnapshot, entries } = request;
   return { header, term, prevIndex, prevTerm, commitIndex, discardIndex, round, needsSnapshot, entries };
 }

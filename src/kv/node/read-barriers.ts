@@ -53,6 +53,8 @@ export class ReadBarriers {
   private readonly confirming = new Map<number, Confirmation>();
   private question: Question | null = null;
   private ripe: RipeReaders[] = [];
+  /** What the readers of this turn share. They are one in `waiting`. */
+  private joinable: Promise<boolean> | null = null;
   private nextId = 1;
   private stopped = false;
 
@@ -65,10 +67,11 @@ export class ReadBarriers {
    */
   pass(): Promise<boolean> {
     if (this.stopped) return Promise.resolve(false);
-    return new Promise((resolve) => {
+    this.joinable ??= new Promise((resolve) => {
       this.waiting.push({ resolve, deadlineMs: this.deadlineMs() });
       this.options.wake();
     });
+    return this.joinable;
   }
 
   /**
@@ -90,6 +93,7 @@ export class ReadBarriers {
   }
 
   flush(): void {
+    this.joinable = null;
     const { raft } = this.options;
     if (this.question !== null && raft.leader !== 0 && raft.leader !== this.question.leader)
       this.leaveFormerLeader(this.question);
@@ -126,6 +130,7 @@ export class ReadBarriers {
 
   /** Turns away the readers whose time is over. */
   sweep(nowMs: number): void {
+    this.joinable = null;
     this.waiting = withoutLate(this.waiting, nowMs);
     if (this.question !== null) this.question.readers = withoutLate(this.question.readers, nowMs);
     for (const ripe of this.ripe) ripe.readers = withoutLate(ripe.readers, nowMs);

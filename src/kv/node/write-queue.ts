@@ -56,6 +56,8 @@ export interface WriteQueueOptions {
 
 const WAITING_BYTES = 64 << 20;
 
+const asItIs = (answer: WriteAnswer): WriteAnswer => answer;
+
 /**
  * Writes on their way into the log. A write waits here until this server can propose it (when it leads) or
  * hand it to the leader, then until its entry is applied; if leadership moves meanwhile it is tried again
@@ -83,6 +85,8 @@ export class WriteQueue {
    * could otherwise fill the log faster than slow disks take it, and no write would ever be in time again.
    */
   private overdueIndex: LogIndex = 0;
+  /** The times of the writes that have come in this turn. */
+  private turn: Pick<PendingWrite, "deadlineMs" | "takenAtMs"> | null = null;
   private stopped = false;
 
   constructor(options: WriteQueueOptions) {
@@ -102,15 +106,28 @@ export class WriteQueue {
     exactlyOnce: boolean,
     rightsVersion: number = 0,
   ): Promise<WriteAnswer> {
+    return this.submitFor(asItIs, procedure, argBytes, exactlyOnce, rightsVersion);
+  }
+
+  /** The same as `submit(…).then(reply)`, for one promise less. */
+  submitFor<Reply>(
+    reply: (answer: WriteAnswer) => Reply,
+    procedure: KvCall,
+    argBytes: Uint8Array,
+    exactlyOnce: boolean,
+    rightsVersion: number,
+  ): Promise<Reply> {
     const { clock, requestTimeoutMs, waitingBytesLimit = WAITING_BYTES, wake } = this.options;
-    if (this.stopped) return Promise.resolve(refusal(KvStatus.KV_UNAVAILABLE));
+    if (this.stopped) return Promise.resolve(reply(refusal(KvStatus.KV_UNAVAILABLE)));
     if (this.waitingBytes + this.forwardedBytes + this.heldBytes > waitingBytesLimit)
-      return Promise.resolve(refusal(KvStatus.KV_BUSY));
+      return Promise.resolve(reply(refusal(KvStatus.KV_BUSY)));
     const command = encodeCommand(procedure, argBytes, rightsVersion);
     if (command.length > LOG_ENTRY_MAX)
-      return Promise.resolve(refusal(KvStatus.KV_TOO_LARGE, "the call has more than 2 MiB; use several"));
-    const deadlineMs = clock.nowMs() + requestTimeoutMs;
-    const takenAtMs = clock.timeOfDayMs();
+      return Promise.resolve(
+        reply(refusal(KvStatus.KV_TOO_LARGE, "the call has more than 2 MiB; use several")),
+      );
+    this.turn ??= { deadlineMs: clock.nowMs() + requestTimeoutMs, takenAtMs: clock.timeOfDayMs() };
+    const { deadlineMs, takenAtMs } = this.turn;
     return new Promise((resolve) => {
       this.enqueue({
         procedure,
@@ -119,7 +136,7 @@ export class WriteQueue {
         exactlyOnce,
         deadlineMs,
         takenAtMs,
-        resolve,
+        resolve: (answer) => resolve(reply(answer)),
         term: 0,
         uncertain: false,
       });
@@ -129,6 +146,7 @@ export class WriteQueue {
 
   /** Moves what waits: into the log, when this server leads; to the leader, when it is known. */
   flush(): void {
+    this.turn = null;
     const { raft } = this.options;
     if (raft.leader !== 0 && raft.leader !== this.askedLeader) this.leaveFormerLeader(raft.leader);
     this.holdNewer();
@@ -164,6 +182,7 @@ export class WriteQueue {
 
   /** Answers the writes whose time is over. */
   sweep(nowMs: number): void {
+    this.turn = null;
     if (this.waiting.some((write) => write.deadlineMs <= nowMs)) {
       const kept = this.waiting.filter((write) => write.deadlineMs > nowMs);
       const refuse = this.overdueIndex === 0 || this.stopped ? giveUp : giveUpBusy;
@@ -229,8 +248,6 @@ export class WriteQueue {
       giveUp(write);
       return;
     }
-    // It will get a time of its own.
-    if (write.term !== 0) write.command = Buffer.from(write.command);
     this.enqueue(write);
   }
 

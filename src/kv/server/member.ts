@@ -1,11 +1,12 @@
 import type { Raft, RaftStatus, ServerId } from "../../raft/index.ts";
 import { type KvHeader, type KvV1Handlers, kvV1Service } from "../gen/kv.ts";
-import type { RaftCluster, RaftV1Handlers } from "../gen/raft.ts";
+import type { RaftCluster } from "../gen/raft.ts";
 import { LEVEL } from "../level.ts";
 import type { Log } from "../log/log.ts";
 import { MemberChanges } from "../members/changes.ts";
 import { votersOf } from "../members/cluster.ts";
 import type { Membership } from "../members/membership.ts";
+import type { RaftHandlers } from "../node/append-call.ts";
 import { ChangeWaiters } from "../node/change-waiters.ts";
 import { Checkpointer } from "../node/checkpointer.ts";
 import { Housekeeper } from "../node/housekeeper.ts";
@@ -85,7 +86,7 @@ const PIECE_BYTES = 1 << 20;
 /** A member of a cluster with all its parts, wired up: the one place that knows them all. */
 export class MemberNode implements KvEngine {
   readonly kv: KvV1Handlers;
-  readonly raft: RaftV1Handlers;
+  readonly raft: RaftHandlers;
   readonly levels: Levels;
   private readonly options: MemberNodeOptions;
   private readonly core: Raft;
@@ -340,7 +341,7 @@ export class MemberNode implements KvEngine {
     });
   }
 
-  private makeRaftService(): RaftV1Handlers {
+  private makeRaftService(): RaftHandlers {
     return raftHandlers({
       membership: this.options.membership,
       raft: this.core,

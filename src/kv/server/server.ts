@@ -2,13 +2,7 @@ import { type ClientTransport, type HostPort, RpcServer, tcpTransport } from "..
 import type { RpcService } from "../../oncrpc/procedure.ts";
 import { KvServerError } from "../errors.ts";
 import { type KvV1Handlers, kvV1Service } from "../gen/kv.ts";
-import {
-  RAFT_MEMBERS_MAX,
-  type RaftCluster,
-  type RaftHelloArgs,
-  type RaftHelloRes,
-  raftV1Service,
-} from "../gen/raft.ts";
+import { RAFT_MEMBERS_MAX, type RaftCluster, type RaftHelloArgs, type RaftHelloRes } from "../gen/raft.ts";
 import { introduce, introduceAbsentee } from "../members/agreement.ts";
 import { hasLeft, memberOf } from "../members/cluster.ts";
 import { type Approach, ClusterSearch, type PeerList } from "../members/cluster-search.ts";
@@ -16,6 +10,7 @@ import { type Identity, saveIdentity } from "../members/identity.ts";
 import { Membership } from "../members/membership.ts";
 import { Readmission, settleReadmission } from "../members/readmission.ts";
 import type { Monitor } from "../monitor/monitor.ts";
+import { raftService } from "../node/append-call.ts";
 import type { Network } from "../ports.ts";
 import { following } from "../service/guard.ts";
 import { forServers } from "../service/peer-guard.ts";
@@ -129,7 +124,7 @@ export class KvServer {
       }
       return cluster === null ? introduction : introduceAbsentee(introduction, cluster, self);
     };
-    this.raft = raftV1Service(unformedRaftHandlers(hello));
+    this.raft = raftService(unformedRaftHandlers(hello));
     const current = following(() => this.kv);
     const raft = following(() => this.raft);
     const { meters } = observation;
@@ -304,7 +299,7 @@ export class KvServer {
       },
     });
     this.kv = kvV1Service(this.member.kv);
-    this.raft = raftV1Service(this.member.raft);
+    this.raft = raftService(this.member.raft);
     this.news.changed("follower", 0, 0);
     this.member.start();
   }

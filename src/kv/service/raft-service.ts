@@ -4,17 +4,11 @@ import { encodeResult } from "../../oncrpc/late-result.ts";
 import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
 import type { Raft, VoteResponse } from "../../raft/index.ts";
 import { decodeXdr } from "../../xdr/index.ts";
-import {
-  type RaftAppendArgs,
-  type RaftForwardRes,
-  type RaftHeader,
-  type RaftRefusal,
-  RaftStatus,
-  type RaftV1Handlers,
-} from "../gen/raft.ts";
+import { type RaftForwardRes, type RaftHeader, type RaftRefusal, RaftStatus } from "../gen/raft.ts";
 import type { MemberChanges } from "../members/changes.ts";
 import { memberOf } from "../members/cluster.ts";
 import type { Membership } from "../members/membership.ts";
+import type { RaftHandlers } from "../node/append-call.ts";
 import type { Node } from "../node/node.ts";
 import { fromAppendArgs, fromVoteArgs } from "../node/raft-wire.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
@@ -57,7 +51,7 @@ function refused<Status extends Exclude<RaftStatus, typeof RAFT_OK>>(
 }
 
 /** The Raft program, version 1: what members of the cluster ask of this server. */
-export function raftHandlers(parts: RaftServiceParts): RaftV1Handlers {
+export function raftHandlers(parts: RaftServiceParts): RaftHandlers {
   const { membership, reads, changes } = parts;
   return {
     null: () => {},
@@ -110,7 +104,7 @@ function forMembers<Args extends { readonly header: RaftHeader }, Res>(
 
 function consensusHandlers(
   parts: RaftServiceParts,
-): Pick<RaftV1Handlers, "vote" | "append" | "timeoutNow" | "readIndex" | "version"> {
+): Pick<RaftHandlers, "vote" | "append" | "timeoutNow" | "readIndex" | "version"> {
   const { membership, raft, node, reads, hasRoomFor, level } = parts;
   const { server } = membership.self;
   const diskFull = (): Refused<typeof RAFT_NO_SPACE> =>
@@ -124,7 +118,7 @@ function consensusHandlers(
 
     append: forMembers(parts, (args) => {
       const { entries } = args;
-      if (entries.length > 0 && !hasRoomFor(dataBytes(args), entries.length)) return diskFull();
+      if (entries.length > 0 && !hasRoomFor(entries.dataBytes, entries.length)) return diskFull();
       return node.request(fromAppendArgs(args)).then((response) => {
         if (response.kind !== "appendResponse") throw new TypeError(`a ${response.kind} answers an append`);
         return { status: RAFT_OK, ok: response };
@@ -152,7 +146,7 @@ function consensusHandlers(
 /** What servers do for others: their clients' calls, snapshots, and a second opinion of their stores. */
 function helpingHandlers(
   parts: RaftServiceParts,
-): Omit<RaftV1Handlers, "null" | "hello" | "readmit" | keyof ReturnType<typeof consensusHandlers>> {
+): Omit<RaftHandlers, "null" | "hello" | "readmit" | keyof ReturnType<typeof consensusHandlers>> {
   const { snapshots, store, opinion } = parts;
   return {
     forward: forMembers(parts, ({ proc, args }, context) => answerForwarded(parts, proc, args, 0, context)),
@@ -205,9 +199,3 @@ async function answerForwarded(
 
 const STORE_IN_DOUBT = refused(RAFT_NO_SNAPSHOT, "another server has a different store: one is damaged");
 const NO_SNAPSHOT = refused(RAFT_NO_SNAPSHOT, "no such snapshot is open");
-
-function dataBytes({ entries }: RaftAppendArgs): number {
-  let bytes = 0;
-  for (const entry of entries) bytes += entry.data.length;
-  return bytes;
-}

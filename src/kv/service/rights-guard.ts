@@ -44,38 +44,46 @@ export function withRights(service: RpcService, known: () => KnownRights | null)
     const { route } = PROCEDURES[name];
     const touches = PROCEDURES[name].touches as (args: unknown) => Touched;
     const isChange = name === "changeAccess";
+    const isWritten = isWrite(name);
+    const problem = ({ access }: KnownRights, args: unknown, context: CallContext): string | undefined => {
+      if (access.isOpen && !isChange) return undefined;
+      const caller = namesOf(context);
+      if (isChange && caller.size === 0) return "rights belong to certificates: call with one";
+      return access.isOpen ? undefined : missingIn(access, touches(args), caller);
+    };
+    const require = (member: KnownRights, args: unknown, context: CallContext): void => {
+      const found = problem(member, args, context);
+      if (found !== undefined) throw new CallRefusal(found, { authStat: AuthStat.AUTH_TOOWEAK });
+    };
+    const read = (member: KnownRights, args: unknown, context: CallContext): unknown => {
+      const { version } = member.access;
+      const returned: unknown = handler(args, context);
+      if (!(returned instanceof Promise)) return returned;
+      const look = (): void => {
+        if (member.access.version !== version) require(member, args, context);
+      };
+      return returned.then((result: unknown) => seeResult(result, look));
+    };
+    const answer = (member: KnownRights, args: unknown, context: CallContext): unknown =>
+      isWritten ? handler(args, context) : read(member, args, context);
+    const answerWhenCurrent = async (
+      member: KnownRights,
+      args: unknown,
+      context: CallContext,
+    ): Promise<unknown> => {
+      if (!(await member.catchUp()))
+        return { header: member.header, result: refusal(KvStatus.KV_UNAVAILABLE) };
+      require(member, args, context);
+      return answer(member, args, context);
+    };
     return (args, context) => {
       const member = known();
       if (member === null) return handler(args, context);
-      const problem = (): string | undefined => {
-        const { access } = member;
-        if (access.isOpen && !isChange) return undefined;
-        const caller = namesOf(context);
-        if (isChange && caller.size === 0) return "rights belong to certificates: call with one";
-        return access.isOpen ? undefined : missingIn(access, touches(args), caller);
-      };
-      const require = (): void => {
-        const found = problem();
-        if (found !== undefined) throw new CallRefusal(found, { authStat: AuthStat.AUTH_TOOWEAK });
-      };
-      const answer = (): unknown => {
-        const { version } = member.access;
-        const returned: unknown = handler(args, context);
-        if (isWrite(name) || !(returned instanceof Promise)) return returned;
-        const look = (): void => {
-          if (member.access.version !== version) require();
-        };
-        return returned.then((result: unknown) => seeResult(result, look));
-      };
       // The leader does not check forwarded calls again.
       const isDoneElsewhere = route === "leader" && touches(args).cluster === true;
       const mayBeBehind = isDoneElsewhere && (!member.access.isOpen || context.tls !== undefined);
-      if (!mayBeBehind && problem() === undefined) return answer();
-      return member.catchUp().then((isCurrent) => {
-        if (!isCurrent) return { header: member.header, result: refusal(KvStatus.KV_UNAVAILABLE) };
-        require();
-        return answer();
-      });
+      const isAllowed = !mayBeBehind && problem(member, args, context) === undefined;
+      return isAllowed ? answer(member, args, context) : answerWhenCurrent(member, args, context);
     };
   });
 }

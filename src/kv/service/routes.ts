@@ -15,6 +15,7 @@ import {
   type WriteName,
 } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
+import { hasSession } from "../state/command.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { toLatin1 } from "../store/latin1.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
@@ -25,7 +26,7 @@ export type KvAnswers = Omit<KvV1Handlers, WriteName>;
 export interface RouteParts extends AnswerHeaderParts {
   readonly raft: Pick<Raft, "term" | "role">;
   readonly machine: Pick<StateMachine, "revision" | "sessions" | "access">;
-  readonly writes: Pick<WriteQueue, "submit">;
+  readonly writes: Pick<WriteQueue, "submitFor">;
   readonly reads: Pick<ReadBarriers, "pass">;
   readonly limits: KvLimits;
   readonly memory: Room;
@@ -91,7 +92,7 @@ function wayTo(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler 
       const obstacle = obstacleTo(args, { adds: adds?.(args) ?? false, frees }, parts);
       if (obstacle !== undefined) return answered(refusal(KvStatus.KV_NO_SPACE, obstacle));
       const exactlyOnce = again === "sameEnd" || hasSession(args);
-      return writes.submit(written, argBytes, exactlyOnce, rightsVersion).then(answered);
+      return writes.submitFor(answered, written, argBytes, exactlyOnce, rightsVersion);
     };
   }
   const answer = answers[name] as AnyHandler;
@@ -135,10 +136,4 @@ export function whyBehind({
   if (isDiskFull()) return "this server cannot catch up, since its disk is full; ask another one";
   if (isFetchingSnapshot()) return "this server is far behind, and is getting a snapshot; ask another one";
   return undefined;
-}
-
-/** Eight zero bytes are no session. */
-export function hasSession({ session }: { readonly session: Uint8Array }): boolean {
-  for (let at = 0; at < session.length; at++) if (session[at] !== 0) return true;
-  return false;
 }

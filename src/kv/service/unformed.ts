@@ -1,12 +1,7 @@
 import { SOFTWARE } from "../../base/version.ts";
 import { KvRole, KvStatus, type KvStatusRes, type KvV1Handlers } from "../gen/kv.ts";
-import {
-  type RaftHelloArgs,
-  type RaftHelloRes,
-  type RaftRefusal,
-  RaftStatus,
-  type RaftV1Handlers,
-} from "../gen/raft.ts";
+import { type RaftHelloArgs, type RaftHelloRes, type RaftRefusal, RaftStatus } from "../gen/raft.ts";
+import type { RaftHandlers } from "../node/append-call.ts";
 import { handlersFrom } from "../procedures.ts";
 import { NOT_FORMED, refusal } from "../refusal.ts";
 import { NO_REPORTS, type Reports, reportAnswers } from "./reports.ts";
@@ -50,7 +45,7 @@ export function unformedKvHandlers(
 /**
  * What a server answers to other servers until it takes part in its cluster: only who it is, as `hello` says.
  */
-export function unformedRaftHandlers(hello: (args: RaftHelloArgs) => RaftHelloRes): RaftV1Handlers {
+export function unformedRaftHandlers(hello: (args: RaftHelloArgs) => RaftHelloRes): RaftHandlers {
   const refusal: RaftRefusal = { message: "the receiver has not joined its cluster yet" };
   const refused = (): { status: typeof RaftStatus.RAFT_NOT_FORMED; refusal: RaftRefusal } => ({
     status: RaftStatus.RAFT_NOT_FORMED,

@@ -1,3 +1,4 @@
+import { ENTRY_FIXED_BYTES, type EntryRun, type LogIndex } from "../../raft/index.ts";
 import { XdrError, XdrReader } from "../../xdr/index.ts";
 import { type ArgsOf, type KvCall, WRITES_BY_NUMBER, type WriteName } from "../procedures.ts";
 
@@ -51,14 +52,15 @@ export function commandArgs(command: Uint8Array): Uint8Array {
   return command.subarray(command[8]! < 0x80 ? HEADER_BYTES : HEADER_BYTES + RIGHTS_BYTES);
 }
 
-/** Reads commands; views in the result are of `bytes`. One decoder serves one log, one command at a time. */
+/** Reads commands; views in the result are of the entries. One decoder serves one log, one command at a time. */
 export class CommandDecoder {
   private readonly reader = new XdrReader(new Uint8Array(0));
 
   /** @throws XdrError for bytes that are no command, which a log of committed entries never holds */
-  decode(bytes: Uint8Array): Command {
+  decode(entries: EntryRun, index: LogIndex): Command {
     const { reader } = this;
-    reader.reset(bytes);
+    const start = entries.startOf(index) + ENTRY_FIXED_BYTES;
+    reader.reset(entries.bytes, start, start + entries.sizeAt(index));
     const logTimeMs = reader.uhyperNumber("command.log_time_ms");
     const number = reader.uint32("command.proc");
     const proc = number & ~RIGHTS;
@@ -70,4 +72,10 @@ export class CommandDecoder {
     reader.finish("command");
     return { logTimeMs, rightsVersion, name: write.name, args };
   }
+}
+
+/** Eight zero bytes are no session. */
+export function hasSession({ session }: { readonly session: Uint8Array }): boolean {
+  for (let at = 0; at < session.length; at++) if (session[at] !== 0) return true;
+  return false;
 }

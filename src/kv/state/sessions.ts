@@ -1,5 +1,6 @@
 import { KV_SESSION_MIN_MS, KvStatus } from "../gen/kv.ts";
 import { ARCHIVE_LEVEL } from "../level.ts";
+import { toLatin1 } from "../store/latin1.ts";
 import { Access } from "./access.ts";
 import { LEASES_ID } from "./lease-pages.ts";
 import { LeaseTable } from "./leases.ts";
@@ -92,6 +93,9 @@ const PAGE_ID = "archive ";
  */
 class Place {
   readonly id: string;
+  /** The id as two words, once the place has been among the recent ones. */
+  high = 0;
+  low = 0;
   session: Session;
   older: Place = this;
   newer: Place = this;
@@ -118,6 +122,9 @@ class Place {
   }
 }
 
+/** A power of two. */
+const RECENT_PLACES = 4096;
+
 const NOBODY: Session = {
   sequence: 0,
   lastUsedMs: Number.POSITIVE_INFINITY,
@@ -139,6 +146,8 @@ export class SessionTable {
   readonly access: Access = new Access();
   readonly leases: LeaseTable = new LeaseTable();
   private readonly sessions = new Map<string, Place>();
+  /** Some of them, by bits of their ids. */
+  private readonly recent = new Array<Place | undefined>(RECENT_PLACES).fill(undefined);
   /** Where the ring begins and ends: the longest idle session is the next newer one. */
   private readonly end = new Place("", NOBODY);
   private readonly archive: SessionArchive;
@@ -213,10 +222,30 @@ export class SessionTable {
     return (this.sessions.get(id)?.session ?? this.archive.find(id))?.sequence === sequence;
   }
 
+  /**
+   * The id of the session that has these eight bytes. For one that keeps writing no string is made and hashed,
+   * here or in `admit`.
+   */
+  idOf(bytes: Uint8Array): string {
+    const high = (bytes[0]! << 24) | (bytes[1]! << 16) | (bytes[2]! << 8) | bytes[3]!;
+    const low = (bytes[4]! << 24) | (bytes[5]! << 16) | (bytes[6]! << 8) | bytes[7]!;
+    let place = this.recent[recentSlot(high, low)];
+    if (place === undefined || place.high !== high || place.low !== low) {
+      const id = toLatin1(bytes);
+      place = this.sessions.get(id);
+      if (place === undefined) return id;
+      place.high = high;
+      place.low = low;
+      this.recent[recentSlot(high, low)] = place;
+    }
+    this.latest = place;
+    return place.id;
+  }
+
   /** Decides, before a write is applied at log time `nowMs`, whether it may be. */
   admit(id: string, sequence: number, nowMs: number): Admission {
     this.expire(nowMs);
-    this.latest = this.sessions.get(id);
+    if (this.latest?.id !== id) this.latest = this.sessions.get(id);
     const session = this.latest?.session ?? this.archive.find(id);
     if (session === undefined) {
       if (sequence !== 1) return KvStatus.KV_SESSION_EXPIRED;
@@ -327,6 +356,11 @@ export class SessionTable {
     place.leave();
     if (this.latest === place) this.latest = undefined;
     this.sessions.delete(place.id);
+    this.recent[recentSlot(place.high, place.low)] = undefined;
     if (place.wasSaved) this.removed.push(place.id);
   }
+}
+
+function recentSlot(high: number, low: number): number {
+  return (high ^ low) & (RECENT_PLACES - 1);
 }

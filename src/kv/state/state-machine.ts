@@ -1,12 +1,11 @@
-import { type Entry, EntryKind, type LogIndex, type Term } from "../../raft/index.ts";
+import { EntryKind, type EntryRun, type LogIndex, type Term } from "../../raft/index.ts";
 import { decodeXdr, encodeXdr, uint32Codec } from "../../xdr/index.ts";
 import { KvStatus } from "../gen/kv.ts";
 import { COMPACTION_LEVEL } from "../level.ts";
 import { refusal } from "../refusal.ts";
-import { toLatin1 } from "../store/latin1.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Access } from "./access.ts";
-import { type Command, CommandDecoder, commandArgs } from "./command.ts";
+import { type Command, CommandDecoder, commandArgs, hasSession } from "./command.ts";
 import type { LeaseTable } from "./leases.ts";
 import { sessionCodec } from "./session-codec.ts";
 import { APPLY, type SessionTable } from "./sessions.ts";
@@ -112,30 +111,30 @@ export class StateMachine {
    * Applies the entry that follows the last one. Returns the result of its write; null for an entry without a
    * write.
    */
-  apply(entry: Entry): WriteResult | null {
-    const command = entry.kind === EntryKind.COMMAND ? this.decoder.decode(entry.data) : null;
-    this.index = entry.index;
-    this.term = entry.term;
-    if (entry.kind === EntryKind.LEVEL)
-      this.sessions.level = Math.max(this.sessions.level, decodeXdr(uint32Codec, entry.data));
+  apply(entries: EntryRun, index: LogIndex): WriteResult | null {
+    const kind = entries.kindAt(index);
+    const command = kind === EntryKind.COMMAND ? this.decoder.decode(entries, index) : null;
+    this.index = index;
+    this.term = entries.termAt(index);
+    if (kind === EntryKind.LEVEL)
+      this.sessions.level = Math.max(this.sessions.level, decodeXdr(uint32Codec, entries.dataAt(index)));
     if (command === null) return null;
     // Each leader continues the time of the one before it, but may have heard less of it.
     const timeMs = Math.max(this.timeMs, command.logTimeMs);
     if (this.level >= COMPACTION_LEVEL) this.upkeep.mark(this.timeMs, this.revision, timeMs);
     this.timeMs = timeMs;
-    return this.execute(command, entry.data);
+    return this.execute(command, entries);
   }
 
   /** Carries a write out, unless its session shows that it was carried out before. */
-  private execute({ name, args, rightsVersion }: Command, data: Uint8Array): WriteResult {
+  private execute({ name, args, rightsVersion }: Command, entries: EntryRun): WriteResult {
     // Its caller may not have them any more. The server that was called looks again when the call comes
     // again.
     if (rightsVersion < this.access.version) return refusal(KvStatus.KV_UNAVAILABLE, RIGHTS_CHANGED);
     const write = writeOf(name);
     // Doing it twice comes to the same.
-    if (!("session" in args)) return write.carryOut(this, args);
-    const id = toLatin1(args.session);
-    if (id === NO_SESSION) return write.carryOut(this, args);
+    if (!("session" in args) || !hasSession(args)) return write.carryOut(this, args);
+    const id = this.sessions.idOf(args.session);
     const { sequence } = args;
     const admission = this.sessions.admit(id, sequence, this.logTimeMs);
     if (admission === KvStatus.KV_BUSY) return refusal(admission, TOO_MANY_SESSIONS);
@@ -144,16 +143,21 @@ export class StateMachine {
     if (admission !== APPLY)
       return again === undefined
         ? resultAgain(name, admission)
-        : again.answer(this, args, commandArgs(data), rememberedBytes(admission));
+        : again.answer(this, args, this.argBytesIn(entries), rememberedBytes(admission));
     const before = this.revision;
     const result = write.carryOut(this, args);
     this.sessions.record(id, {
       sequence,
       lastUsedMs: this.logTimeMs,
       lastUsedIndex: this.appliedIndex,
-      last: again === undefined ? { name, result } : again.remember(commandArgs(data), before, result),
+      last: again === undefined ? { name, result } : again.remember(this.argBytesIn(entries), before, result),
     });
     return result;
+  }
+
+  /** Of the command that is being applied. */
+  private argBytesIn(entries: EntryRun): Uint8Array {
+    return commandArgs(entries.dataAt(this.index));
   }
 }
 
@@ -161,5 +165,3 @@ export const RIGHTS_CHANGED = "rights were changed while the call was under way;
 
 const TOO_MANY_SESSIONS =
   "too many new sessions: the servers remember each for 5 minutes after its last write, and have room for no more; use one session for many writes, one after the other, or try again later";
-
-const NO_SESSION = "\0".repeat(8);

@@ -139,7 +139,11 @@ export class LmdbRecordStore implements RecordStore {
     const recordBytes = records.reduce((bytes, { item }) => bytes + item.length, 0);
     await this.requireRoomFor(recordBytes);
     try {
-      await this.putRecords(records);
+      await this.putRecords(
+        records.length,
+        (at) => records[at]!.revision,
+        (at) => records[at]!.item,
+      );
     } catch (error) {
       throw await this.explain(error);
     }
@@ -167,7 +171,12 @@ export class LmdbRecordStore implements RecordStore {
     if (writes.removed === undefined) await this.requireRoomFor(writes.recordBytes + 2 * sessionBytes);
     try {
       if (this.hasStagedSessions()) await this.applyStagedSessions();
-      await this.putRecords(recordsOf(writes));
+      const { firstRevision, lastRevision, recordAt } = writes;
+      await this.putRecords(
+        lastRevision - firstRevision + 1,
+        (at) => firstRevision + at,
+        (at) => recordAt(firstRevision + at),
+      );
       await this.stageSessions(writes.sessions);
       await this.transaction(() => {
         for (const revision of writes.removed ?? []) this.file.records.remove(revision);
@@ -245,17 +254,18 @@ export class LmdbRecordStore implements RecordStore {
     }
   }
 
-  private async putRecords(records: Iterable<StagedRecord>): Promise<void> {
-    const iterator = records[Symbol.iterator]();
-    let next = iterator.next();
-    while (next.done !== true) {
+  private async putRecords(
+    count: number,
+    revisionAt: (at: number) => number,
+    itemAt: (at: number) => Uint8Array,
+  ): Promise<void> {
+    for (let at = 0; at < count; ) {
       await this.transaction(() => {
-        let bytes = 0;
-        for (let items = 0; items < SLICE_ITEMS && bytes < SLICE_BYTES && next.done !== true; items++) {
-          const { revision, item } = next.value;
-          this.file.records.put(revision, item);
+        const end = Math.min(count, at + SLICE_ITEMS);
+        for (let bytes = 0; at < end && bytes < SLICE_BYTES; at++) {
+          const item = itemAt(at);
+          this.file.records.put(revisionAt(at), item);
           bytes += item.length;
-          next = iterator.next();
         }
       });
     }
@@ -365,11 +375,6 @@ function copyOf(path: string): string {
 async function removeCopy(path: string): Promise<void> {
   const copy = copyOf(path);
   for (const left of [copy, `${copy}-lock`]) await rm(left, { force: true });
-}
-
-function* recordsOf({ firstRevision, lastRevision, recordAt }: CheckpointWrites): Generator<StagedRecord> {
-  for (let revision = firstRevision; revision <= lastRevision; revision++)
-    yield { revision, item: recordAt(revision) };
 }
 
 /** LMDB makes its file, but leaves it to others to make the file's name durable. */

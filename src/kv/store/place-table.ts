@@ -10,12 +10,19 @@ const GONE = 1;
 /** The lowest number that can be a place. */
 export const PLACE_MIN = 2;
 
-/** A power of two. Each part grows separately, which takes a millisecond with ten million places. */
+/** The low bits of a hash lead to a part. Each part grows separately, which takes a millisecond or two. */
 const PARTS = 1024;
 const SLOTS_MIN = 8;
+/**
+ * A part that would be larger splits in two, until there are `PARTS`. So a small table has few, which stay in
+ * the processor's cache.
+ */
+const SPLIT_SLOTS = 8192;
 
 interface Part {
-  slots: Uint32Array;
+  readonly slots: Uint32Array;
+  /** A power of two: the hashes of its ids are equal modulo this. */
+  readonly step: number;
   /** Slots that are not empty, including tombstones. */
   used: number;
   live: number;
@@ -24,9 +31,9 @@ interface Part {
 /** Maps ids to places in about seven bytes each: a hash table of 32-bit numbers. */
 export class PlaceTable<Id> {
   private readonly ids: PlacedIds<Id>;
-  private readonly parts: (Part | undefined)[] = new Array<Part | undefined>(PARTS).fill(undefined);
+  private readonly parts: Part[] = new Array<Part>(PARTS).fill(emptyPart(SLOTS_MIN, 1));
   private count = 0;
-  private slots = 0;
+  private slots = SLOTS_MIN;
 
   constructor(ids: PlacedIds<Id>) {
     this.ids = ids;
@@ -43,35 +50,34 @@ export class PlaceTable<Id> {
 
   /** The place of `id`; 0: it has none. */
   find(id: Id, hash: number): number {
-    const part = this.parts[hash & (PARTS - 1)];
-    if (part === undefined) return 0;
+    const part = this.parts[hash & (PARTS - 1)]!;
     const slot = this.slotOf(part, id, hash);
     return slot === -1 ? 0 : part.slots[slot]!;
   }
 
   /** Sets the place of `id`, and forgets another one that it had. */
   set(id: Id, hash: number, place: number): void {
-    const part = this.parts[hash & (PARTS - 1)];
-    const known = part === undefined ? -1 : this.slotOf(part, id, hash);
+    const part = this.parts[hash & (PARTS - 1)]!;
+    const known = this.slotOf(part, id, hash);
     if (known === -1) this.add(hash, place);
-    else part!.slots[known] = place;
+    else part.slots[known] = place;
   }
 
   /** Makes room for this many ids in all, before any is there. */
   reserve(places: number): void {
     let length = SLOTS_MIN;
-    while ((places / PARTS) * 1.5 > length) length *= 2;
-    for (let number = 0; number < PARTS; number++)
-      this.parts[number] = { slots: new Uint32Array(length), used: 0, live: 0 };
-    this.slots = length * PARTS;
+    while (places * 1.5 > length) length *= 2;
+    const step = Math.min(PARTS, Math.max(1, length / SPLIT_SLOTS));
+    for (let number = 0; number < step; number++) this.install(number, emptyPart(length / step, step));
+    this.slots = length;
   }
 
   /** Sets the place of an id that has none. */
   add(hash: number, place: number): void {
-    const part = this.roomyPart(hash & (PARTS - 1));
-    insert(part.slots, hash, place);
-    part.used += 1;
-    part.live += 1;
+    const number = hash & (PARTS - 1);
+    // A quarter of the slots stay empty.
+    while ((this.parts[number]!.used + 1) * 4 > this.parts[number]!.slots.length * 3) this.rebuild(number);
+    insert(this.parts[number]!, hash, place);
     this.count += 1;
   }
 
@@ -90,11 +96,11 @@ export class PlaceTable<Id> {
   }
 
   delete(id: Id, hash: number): void {
-    const part = this.parts[hash & (PARTS - 1)];
-    const slot = part === undefined ? -1 : this.slotOf(part, id, hash);
+    const part = this.parts[hash & (PARTS - 1)]!;
+    const slot = this.slotOf(part, id, hash);
     if (slot === -1) return;
-    part!.slots[slot] = GONE;
-    part!.live -= 1;
+    part.slots[slot] = GONE;
+    part.live -= 1;
     this.count -= 1;
   }
 
@@ -105,28 +111,44 @@ export class PlaceTable<Id> {
     return -1;
   }
 
-  /** Returns the part, grown so that a quarter of its slots are still empty after one more insertion. */
-  private roomyPart(number: number): Part {
-    const part = this.parts[number];
-    if (part !== undefined && (part.used + 1) * 4 <= part.slots.length * 3) return part;
+  /** Replaces a part by one or two that are about half empty, and have no tombstones. */
+  private rebuild(number: number): void {
+    const part = this.parts[number]!;
     let length = SLOTS_MIN;
-    while (((part?.live ?? 0) + 1) * 2 > length) length *= 2;
-    const slots = new Uint32Array(length);
-    this.slots += length - (part?.slots.length ?? 0);
-    for (const place of part?.slots ?? [])
-      if (place >= PLACE_MIN) insert(slots, this.ids.hashAt(place), place);
-    const live = part?.live ?? 0;
-    const larger = { slots, used: live, live };
-    this.parts[number] = larger;
-    return larger;
+    while ((part.live + 1) * 2 > length) length *= 2;
+    const splits = length > SPLIT_SLOTS && part.step < PARTS;
+    const step = splits ? 2 * part.step : part.step;
+    // Either half has room for all, however the hashes fall.
+    const each = splits ? part.slots.length : length;
+    for (let first = number % part.step; first < step; first += part.step) {
+      this.install(first, emptyPart(each, step));
+      this.slots += each;
+    }
+    this.slots -= part.slots.length;
+    for (const place of part.slots) {
+      if (place < PLACE_MIN) continue;
+      const hash = this.ids.hashAt(place);
+      insert(this.parts[hash & (PARTS - 1)]!, hash, place);
+    }
+  }
+
+  private install(first: number, part: Part): void {
+    for (let number = first; number < PARTS; number += part.step) this.parts[number] = part;
   }
 }
 
-function insert(slots: Uint32Array, hash: number, place: number): void {
+function emptyPart(length: number, step: number): Part {
+  return { slots: new Uint32Array(length), step, used: 0, live: 0 };
+}
+
+function insert(part: Part, hash: number, place: number): void {
+  const { slots } = part;
   const last = slots.length - 1;
   let slot = firstSlot(hash) & last;
   while (slots[slot] !== EMPTY) slot = (slot + 1) & last;
   slots[slot] = place;
+  part.used += 1;
+  part.live += 1;
 }
 
 /** Uses the bits of the hash that do not select the part. */

@@ -1,5 +1,17 @@
 import { connect, type NetConnectOpts, type Socket } from "node:net";
 
+const READ_BYTES = 65_536;
+/** What all sockets with `sharesBuffer` read into. */
+let readBuffer: Buffer | undefined;
+
+export type SocketTarget = NetConnectOpts & {
+  /**
+   * The socket only emits "data", once it is resumed, and has nothing to `read`. That saves Node a buffer and
+   * its stream machinery for each read (ADR 9). Default: false.
+   */
+  readonly sharesBuffer?: boolean;
+};
+
 /**
  * Connects a socket. It is half-open: that the other side has ended is an event of its own, not the end of
  * this one.
@@ -7,10 +19,10 @@ import { connect, type NetConnectOpts, type Socket } from "node:net";
  * @param signal  aborting it gives up
  * @throws Error of the system, with its errno in `code`
  */
-export function connectSocket(to: NetConnectOpts, signal: AbortSignal): Promise<Socket> {
+export function connectSocket(to: SocketTarget, signal: AbortSignal): Promise<Socket> {
   if (signal.aborted) return Promise.reject(signal.reason);
   return new Promise((resolve, reject) => {
-    const socket = connect({ ...to, allowHalfOpen: true });
+    const socket = (to.sharesBuffer === true ? connectSharing : connect)({ ...to, allowHalfOpen: true });
     const giveUp = (): void => {
       socket.destroy();
       reject(signal.reason);
@@ -27,4 +39,17 @@ export function connectSocket(to: NetConnectOpts, signal: AbortSignal): Promise<
       resolve(socket);
     });
   });
+}
+
+function connectSharing(to: NetConnectOpts): Socket {
+  readBuffer ??= Buffer.allocUnsafeSlow(READ_BYTES);
+  const { buffer } = readBuffer;
+  const callback = (length: number): true => {
+    const chunk = Buffer.allocUnsafe(length);
+    chunk.set(new Uint8Array(buffer, 0, length));
+    socket.emit("data", chunk);
+    return true;
+  };
+  const socket = connect({ ...to, onread: { buffer: readBuffer, callback } });
+  return socket.pause();
 }

@@ -27,7 +27,7 @@ export function prepareTcp(socket: Socket): string {
 export function tcpTransport(server: HostPort): ClientTransport {
   return {
     target: formatAddress(server.host, server.port),
-    connect: async (signal, timeoutMs) => tcpStream(await connectTcp(server, signal, timeoutMs)),
+    connect: async (signal, timeoutMs) => tcpStream(await connectTcp(server, signal, timeoutMs, true)),
   };
 }
 
@@ -36,22 +36,24 @@ export function tcpTransport(server: HostPort): ClientTransport {
  *
  * @param signal  aborting it gives up
  * @param timeoutMs  when it will be given up; the first address of several has half of that. Default: 5 s
+ * @param sharesBuffer  see `SocketTarget`
  * @throws Error of the system, with its errno in `code`
  */
 export async function connectTcp(
   { host, port }: HostPort,
   signal: AbortSignal,
   timeoutMs: number = TIMEOUT_MS,
+  sharesBuffer: boolean = false,
 ): Promise<Socket> {
   const autoSelectFamilyAttemptTimeout = Math.max(10, Math.floor(timerDelay(timeoutMs) / 2));
   const how = { lookup: lookUp, autoSelectFamilyAttemptTimeout };
-  if (host !== "localhost") return connectSocket({ host, port, ...how }, signal);
+  if (host !== "localhost") return connectSocket({ host, port, sharesBuffer, ...how }, signal);
   const [first, second] = LOCALHOST;
   try {
-    return await connectSocket({ host: first, port }, signal);
+    return await connectSocket({ host: first, port, sharesBuffer }, signal);
   } catch (error) {
     if (signal.aborted) throw error;
     // The second address failed too; the first error is just as informative.
-    return connectSocket({ host: second, port }, signal).catch(() => Promise.reject(error));
+    return connectSocket({ host: second, port, sharesBuffer }, signal).catch(() => Promise.reject(error));
   }
 }

@@ -1,9 +1,11 @@
 /**
  * The log against a model, with the power failing or the process ending at any operation of the disk.
  */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { Log } from "../../../src/kv/log/log.ts";
+import { EntryRun } from "../../../src/raft/index.ts";
 import type { Entry, HardState } from "../../../src/raft/types.ts";
 import { firstSeedOfTheDay } from "../../support/day.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
@@ -122,7 +124,7 @@ class Life {
     log.append({
       id: this.states.length - 1,
       hardState: world.random() < 0.9 ? state : this.saidAlready(state),
-      entries: batch,
+      entries: EntryRun.of(batch),
     });
   }
 
@@ -138,7 +140,12 @@ class Life {
     );
     const next = hardState(state.currentTerm, state.votedFor, index);
     this.states.push({ first: index + 1, entries: batch.map(describe), hardState: next });
-    log.append({ id: this.states.length - 1, hardState: next, restart: { index, term }, entries: batch });
+    log.append({
+      id: this.states.length - 1,
+      hardState: next,
+      restart: { index, term },
+      entries: EntryRun.of(batch),
+    });
   }
 
   /** null in place of a hard state is for one that did not change. */
@@ -254,11 +261,11 @@ async function replaceWhileVoting(seed: number): Promise<Log> {
       log.onDurable = (reported) => reported >= id && resolve();
     });
   const append = (id: number, state: HardState, from: number, to: number): void =>
-    log.append({ id, hardState: state, entries: entries(from, to, state.currentTerm) });
+    log.append({ id, hardState: state, entries: EntryRun.of(entries(from, to, state.currentTerm)) });
   append(1, hardState(1, 1, 2), 1, 9);
   await world.finish(durable(1));
   append(2, hardState(1, 1, 2), 10, 10);
-  log.append({ id: 3, hardState: hardState(2, 3, 2), entries: [] });
+  log.append({ id: 3, hardState: hardState(2, 3, 2), entries: EntryRun.NONE });
   append(4, hardState(2, 3, 8), 5, 8);
   await world.finish(durable(3));
   world.disk.losePower();

@@ -1,5 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { entriesIn } from "../../support/entries.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 import { SimulatedDisk } from "../../support/simulated-disk.ts";
 import { until } from "../../support/until.ts";
@@ -126,7 +127,7 @@ test("a segment is removed only when the reads in it are done", async () => {
   const read = Promise.resolve(driver.log.entriesFrom(2, 3, 10_000));
   await driver.log.discardThrough(driver.log.lastIndex - 1);
   assert.equal(
-    (await read).map((one) => one.index),
+    entriesIn(await read).map((one) => one.index),
     [2, 3],
   );
 });
@@ -154,7 +155,7 @@ test("entries that are cut off while they are read are not returned", async () =
   await driver.append(entries(1, 8, 1));
   const read = Promise.resolve(driver.log.entriesFrom(4, 6, 10_000));
   void driver.append(entries(5, 9, 2));
-  assert.equal((await read).map(describe), [describe(entry(4, 1))]);
+  assert.equal(entriesIn(await read).map(describe), [describe(entry(4, 1))]);
 });
 
 test("the end of a record is not taken from where an entry behind it lay before, in another segment", async () => {
@@ -164,7 +165,9 @@ test("the end of a record is not taken from where an entry behind it lay before,
   await driver.append([entry(4, 2, "y".repeat(5000))], hardState(2, 1));
   assert.is(log.segmentCount, 2);
   void driver.append([entry(5, 2)]);
-  assert.equal((await log.entriesFrom(4, 4, 1)).map(describe), [describe(entry(4, 2, "y".repeat(5000)))]);
+  assert.equal(entriesIn(await log.entriesFrom(4, 4, 1)).map(describe), [
+    describe(entry(4, 2, "y".repeat(5000))),
+  ]);
 });
 
 test("a removal that fails ends the log like a failed write", async () => {

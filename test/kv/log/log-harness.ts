@@ -1,6 +1,8 @@
 import { Log } from "../../../src/kv/log/log.ts";
 import type { LogOptions } from "../../../src/kv/log/log-options.ts";
+import { EntryRun } from "../../../src/raft/index.ts";
 import type { Entry, EntryKind, HardState, LogPosition } from "../../../src/raft/types.ts";
+import { entriesIn } from "../../support/entries.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 import { SimulatedDisk } from "../../support/simulated-disk.ts";
 
@@ -75,7 +77,7 @@ export class Driver {
     const durable = new Promise<void>((resolve, reject) => {
       this.waiting.push({ id, resolve, reject });
     });
-    this.log.append({ id, hardState: state, restart, entries: batch });
+    this.log.append({ id, hardState: state, restart, entries: EntryRun.of(batch) });
     return durable;
   }
 }
@@ -88,7 +90,7 @@ export async function openDriver(disk: SimulatedDisk, options: Partial<LogOption
 export async function contentOf(log: Log): Promise<string[]> {
   const content: string[] = [];
   for (let index = log.firstIndex; index <= log.lastIndex; ) {
-    const some = await log.entriesFrom(index, log.lastIndex, 1 << 20);
+    const some = entriesIn(await log.entriesFrom(index, log.lastIndex, 1 << 20));
     for (const one of some) content.push(describe(one));
     index += some.length;
   }

@@ -1,14 +1,17 @@
 /**
  * What the log keeps in memory (terms, sizes, the newest entries) against plain arrays, over thousands of entries.
  */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { EntryTable } from "../../../src/kv/log/entry-table.ts";
 import { EntryTail } from "../../../src/kv/log/entry-tail.ts";
 import { TermRuns } from "../../../src/kv/log/term-runs.ts";
+import { EntryRun } from "../../../src/raft/index.ts";
 import type { Entry } from "../../../src/raft/types.ts";
+import { entriesIn } from "../../support/entries.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
-import { entry } from "./log-harness.ts";
+import { describe, entry } from "./log-harness.ts";
 
 const STEPS = 600;
 
@@ -101,15 +104,24 @@ test("the newest entries are in memory, within the limit, and those that are not
     const limitBytes = seed * 5000;
     const tail = new EntryTail(1, limitBytes);
     let durable = 0;
+    const appended: Entry[] = [];
+    const pushRun = (): void => {
+      if (appended.length > 0) tail.push(EntryRun.of(appended.splice(0)));
+    };
     const adapter = {
-      append: (one: Entry): void => tail.push(one),
+      append: (one: Entry): void => void appended.push(one),
       truncateFrom(index: number): void {
+        pushRun();
         tail.truncateFrom(index);
         durable = Math.min(durable, index - 1);
       },
-      discardBefore: (index: number): void => tail.discardBefore(index),
+      discardBefore(index: number): void {
+        pushRun();
+        tail.discardBefore(index);
+      },
     };
     run(seed, adapter, (entries, firstIndex, random) => {
+      pushRun();
       const lastIndex = firstIndex + entries.length - 1;
       durable = Math.max(durable, lastIndex - Math.floor(random() * 100));
       tail.evict(durable);
@@ -121,7 +133,17 @@ test("the newest entries are in memory, within the limit, and those that are not
       );
       assert.ok(tail.firstIndex <= Math.max(durable, firstIndex - 1) + 1);
       if (inMemory.length > 0) {
-        assert.equal(tail.slice(tail.firstIndex, lastIndex, Number.POSITIVE_INFINITY), inMemory);
+        const from = Math.floor(random() * inMemory.length);
+        const sliceBytes = random() < 0.5 ? Number.POSITIVE_INFINITY : random() * 2000;
+        let bytes = 0;
+        const fitting = inMemory.slice(from).filter(({ data }, at) => {
+          bytes += data.length;
+          return at === 0 || bytes <= sliceBytes;
+        });
+        assert.equal(
+          entriesIn(tail.slice(inMemory[from]!.index, lastIndex, sliceBytes)).map(describe),
+          fitting.map(describe),
+        );
       }
     });
   }

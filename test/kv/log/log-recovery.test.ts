@@ -4,6 +4,7 @@ import { LogDamagedError } from "../../../src/kv/log/errors.ts";
 import { FRAME_BYTES, HEADER_BYTES } from "../../../src/kv/log/format.ts";
 import { SPARE_NAME } from "../../../src/kv/log/spare-segment.ts";
 import { type Entry, EntryKind } from "../../../src/raft/types.ts";
+import { entriesIn } from "../../support/entries.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import type { SimulatedDisk } from "../../support/simulated-disk.ts";
 import {
@@ -327,7 +328,7 @@ test("damage under a running log is found when the entry is read, and is not ser
   const whole = disk.contentOf(FIRST);
   const [, second = 0] = recordStarts(whole);
   disk.overwrite(FIRST, withByte(whole, second + 40, whole[second + 40]! ^ 1));
-  assert.equal((await driver.log.entriesFrom(1, 1, 100)).map(describe), [describe(entry(1))]);
+  assert.equal(entriesIn(await driver.log.entriesFrom(1, 1, 100)).map(describe), [describe(entry(1))]);
   const error = await failureOfClass(LogDamagedError, Promise.resolve(driver.log.entriesFrom(2, 2, 100)));
   assert.is(error.offset, second);
 });

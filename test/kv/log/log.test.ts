@@ -1,5 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { EntryRun } from "../../../src/raft/index.ts";
+import { entriesIn } from "../../support/entries.ts";
 import { turns } from "../../support/until.ts";
 import {
   contentOf,
@@ -33,7 +35,10 @@ test("what was appended is there at once, and again after a restart", async () =
   const durable = append(entries(1, 3), hardState(1, 2, 0));
   assert.is(log.lastIndex, 3);
   assert.is(log.durableIndex, 0);
-  assert.equal(log.entriesFrom(2, 3, 1000) as unknown, entries(2, 3));
+  assert.equal(
+    entriesIn(log.entriesFrom(2, 3, 1000) as EntryRun[]).map(describe),
+    entries(2, 3).map(describe),
+  );
   await durable;
   assert.is(log.durableIndex, 3);
   await log.close();
@@ -109,15 +114,15 @@ test("checklist 2: term and vote are one record, also when nothing else is writt
 
 test("checklist 3: a vote is never taken back within its term, and a term never goes back", async () => {
   const { log } = await openDriver(simulatedDisk());
-  log.append({ id: 1, hardState: hardState(2, 1), entries: [] });
+  log.append({ id: 1, hardState: hardState(2, 1), entries: EntryRun.NONE });
   assert.throws(
-    () => log.append({ id: 2, hardState: hardState(2, 0), entries: [] }),
+    () => log.append({ id: 2, hardState: hardState(2, 0), entries: EntryRun.NONE }),
     /goes back: term 2, vote 0/,
   );
-  assert.throws(() => log.append({ id: 2, hardState: hardState(2, 3), entries: [] }), /goes back/);
-  assert.throws(() => log.append({ id: 2, hardState: hardState(1, 1), entries: [] }), /goes back/);
-  log.append({ id: 2, hardState: hardState(3, 0), entries: [] });
-  log.append({ id: 3, hardState: hardState(3, 2), entries: [] });
+  assert.throws(() => log.append({ id: 2, hardState: hardState(2, 3), entries: EntryRun.NONE }), /goes back/);
+  assert.throws(() => log.append({ id: 2, hardState: hardState(1, 1), entries: EntryRun.NONE }), /goes back/);
+  log.append({ id: 2, hardState: hardState(3, 0), entries: EntryRun.NONE });
+  log.append({ id: 3, hardState: hardState(3, 2), entries: EntryRun.NONE });
 });
 
 test("an entry at an index that exists cuts off from there, in memory and after a restart", async () => {
@@ -148,9 +153,9 @@ test("durableIndex falls at once when entries are cut off, and does not rise by 
 
 test("batches that contradict the log are refused as a whole", async () => {
   const { log } = await openDriver(simulatedDisk());
-  log.append({ id: 1, hardState: null, entries: entries(1, 3, 5) });
+  log.append({ id: 1, hardState: null, entries: EntryRun.of(entries(1, 3, 5)) });
   const refused = (batch: ReturnType<typeof entries>, message: RegExp): void => {
-    assert.throws(() => log.append({ id: 2, hardState: null, entries: batch }), message);
+    assert.throws(() => log.append({ id: 2, hardState: null, entries: EntryRun.of(batch) }), message);
     assert.is(log.lastIndex, 3);
   };
   refused([entry(5, 5)], /entry 5 does not join/);
@@ -164,7 +169,10 @@ test("the largest entry that is allowed fills a segment of its own", async () =>
   const disk = simulatedDisk();
   const driver = await openDriver(disk);
   const tooLarge = entry(1, 1, "x".repeat(SEGMENT_BYTES));
-  assert.throws(() => driver.log.append({ id: 1, hardState: null, entries: [tooLarge] }), RangeError);
+  assert.throws(
+    () => driver.log.append({ id: 1, hardState: null, entries: EntryRun.of([tooLarge]) }),
+    RangeError,
+  );
   const largest = SEGMENT_BYTES - 88 - 60 - 16 - 3;
   for (let index = 1; index <= 3; index++)
     await driver.append([entry(index, 1, "x".repeat(largest))], hardState(index));
@@ -181,9 +189,9 @@ test("entries let go from memory are read from disk, in the same pieces of bytes
   const expected = entries(1, 300).map(describe);
   assert.ok(driver.log.segmentCount > 1);
   assert.equal(await contentOf(driver.log), expected);
-  assert.is((await driver.log.entriesFrom(7, 300, 1)).length, 1);
+  assert.is(entriesIn(await driver.log.entriesFrom(7, 300, 1)).length, 1);
   const few = await driver.log.entriesFrom(7, 300, 60);
-  assert.equal(few.map(describe), entries(7, 9).map(describe));
+  assert.equal(entriesIn(few).map(describe), entries(7, 9).map(describe));
   assert.instance(driver.log.entriesFrom(299, 300, 100), Array);
   await driver.log.close();
   assert.equal(await contentOf(await openLog(disk, { tailLimitBytes: 200 })), expected);
@@ -199,21 +207,21 @@ test("entries that were replaced are not read in place of those that replaced th
   assert.equal(await contentOf(driver.log), expected.map(describe));
   for (let from = 1; from <= 30; from++) {
     const one = await driver.log.entriesFrom(from, from, 1);
-    assert.equal(one.map(describe), [describe(expected[from - 1]!)]);
+    assert.equal(entriesIn(one).map(describe), [describe(expected[from - 1]!)]);
   }
 });
 
 test("everything that is not durable stays in memory, whatever the limit", async () => {
   const driver = await openDriver(simulatedDisk(), { tailLimitBytes: 0 });
   const durable = driver.append(entries(1, 100));
-  assert.is((driver.log.entriesFrom(1, 100, 1 << 20) as unknown[]).length, 100);
+  assert.is(entriesIn(driver.log.entriesFrom(1, 100, 1 << 20) as EntryRun[]).length, 100);
   await durable;
   assert.instance(driver.log.entriesFrom(1, 100, 1 << 20), Promise);
 });
 
 test("asking for entries, terms and sizes that the log does not have is an error of the caller", async () => {
   const { log } = await openDriver(simulatedDisk());
-  log.append({ id: 1, hardState: null, entries: entries(1, 3) });
+  log.append({ id: 1, hardState: null, entries: EntryRun.of(entries(1, 3)) });
   for (const [from, to] of [
     [0, 1],
     [2, 1],

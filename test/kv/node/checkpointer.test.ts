@@ -1,4 +1,5 @@
 /** When the state comes to disk, and when the log is cut behind it (checklist 5, 9). */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_PUT, KvWhen, kvPutArgsCodec } from "../../../src/kv/gen/kv.ts";
@@ -8,8 +9,9 @@ import { encodeCommand, stampCommand } from "../../../src/kv/state/command.ts";
 import { openStateMachine } from "../../../src/kv/state/open-state-machine.ts";
 import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
 import { CheckpointError } from "../../../src/kv/store/errors.ts";
-import { type Entry, EntryKind } from "../../../src/raft/index.ts";
+import { type Entry, EntryKind, EntryRun } from "../../../src/raft/index.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
+import { applyEntry } from "../../support/entries.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
@@ -101,9 +103,9 @@ class Bench {
     this.log.append({
       id: this.batchId,
       hardState: { currentTerm: 1, votedFor: 1, commitIndex: 0 },
-      entries: entries.map((entry) => ({ ...entry, data: new Uint8Array(0) })),
+      entries: EntryRun.of(entries.map((entry) => ({ ...entry, data: new Uint8Array(0) }))),
     });
-    for (const entry of entries) this.machine.apply(entry);
+    for (const entry of entries) applyEntry(this.machine, entry);
     await this.clock.advance(5);
   }
 
@@ -431,7 +433,11 @@ test("the store knows nothing to be committed that was committed in a term of wh
   const bench = await Bench.start();
   await bench.write(3);
   bench.hanging.begin();
-  bench.log.append({ id: 2, hardState: { currentTerm: 2, votedFor: 0, commitIndex: 3 }, entries: [] });
+  bench.log.append({
+    id: 2,
+    hardState: { currentTerm: 2, votedFor: 0, commitIndex: 3 },
+    entries: EntryRun.NONE,
+  });
   await bench.pass(DUE_MS + 1_000);
   assert.is(bench.checkpointIndex, 0);
   bench.hanging.end();

@@ -1,4 +1,5 @@
 /** What is new is used when every member understands it, and not before. */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { RaftVersionOk } from "../../../src/kv/gen/raft.ts";
@@ -7,6 +8,7 @@ import { Levels } from "../../../src/kv/node/levels.ts";
 import { openStateMachine } from "../../../src/kv/state/open-state-machine.ts";
 import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
 import { EntryKind, type ProposeResult } from "../../../src/raft/index.ts";
+import { applyEntry } from "../../support/entries.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
 
@@ -58,7 +60,7 @@ class Bench {
 
   /** What was proposed is committed. */
   commit(data: Uint8Array): void {
-    this.machine.apply({ index: this.machine.appliedIndex + 1, term: 1, kind: EntryKind.LEVEL, data });
+    applyEntry(this.machine, { index: this.machine.appliedIndex + 1, term: 1, kind: EntryKind.LEVEL, data });
   }
 }
 
@@ -138,14 +140,14 @@ test("a server that finds the cluster at a level above its own does not go on", 
 test("the level survives a checkpoint, and an older one behind it in the log changes nothing", async () => {
   const records = new MemoryRecordStore();
   const bench = openStateMachine(records);
-  bench.apply({ index: 1, term: 1, kind: EntryKind.LEVEL, data: Uint8Array.of(0, 0, 0, 2) });
+  applyEntry(bench, { index: 1, term: 1, kind: EntryKind.LEVEL, data: Uint8Array.of(0, 0, 0, 2) });
   const changes = bench.takeChanges();
   assert.is(changes.length, 1);
   await bench.store.checkpoint({ logId: 3, appliedIndex: 1, appliedTerm: 1, logTimeMs: 0 }, changes);
   const reopened = openStateMachine(records);
   assert.is(reopened.level, 2);
   assert.is(reopened.sessions.size, 0);
-  reopened.apply({ index: 2, term: 1, kind: EntryKind.LEVEL, data: Uint8Array.of(0, 0, 0, 1) });
+  applyEntry(reopened, { index: 2, term: 1, kind: EntryKind.LEVEL, data: Uint8Array.of(0, 0, 0, 1) });
   assert.is(reopened.level, 2);
 });
 

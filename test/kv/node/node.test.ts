@@ -1,10 +1,12 @@
 /** The I/O loop around the consensus core, where it ends: by a stop or by a failure. */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
-import type { RaftAppendArgs, RaftAppendRes, RaftVoteRes } from "../../../src/kv/gen/raft.ts";
+import type { RaftAppendRes, RaftVoteRes } from "../../../src/kv/gen/raft.ts";
 import { RaftStatus } from "../../../src/kv/gen/raft.ts";
-import { RaftInvariantError } from "../../../src/raft/index.ts";
+import type { AppendArgs } from "../../../src/kv/node/append-call.ts";
+import { EntryRun, RaftInvariantError } from "../../../src/raft/index.ts";
 import { XdrError } from "../../../src/xdr/index.ts";
 import { callContext } from "../../support/call-context.ts";
 import { SimulatedCluster } from "../../support/simulated-cluster.ts";
@@ -17,7 +19,7 @@ function append(
   from: SimulatedServer,
   to: SimulatedServer,
   term: number,
-  rest: Partial<RaftAppendArgs> = {},
+  rest: Partial<AppendArgs> = {},
 ): Promise<RaftAppendRes> {
   const header = from.membership.headerFor(to.id);
   const place = {
@@ -27,7 +29,7 @@ function append(
     discardIndex: 0,
     round: 0,
     needsSnapshot: false,
-    entries: [],
+    entries: EntryRun.NONE,
   };
   return Promise.resolve(to.node.raft.append({ header, term, ...place, ...rest }, CONTEXT));
 }
@@ -98,7 +100,9 @@ test("a committed entry that is no command ends the server: it must not go on wi
   await cluster.converge();
   for (const one of cluster.servers) if (one !== server) cluster.isolate(one);
   const { term, lastIndex } = server.node.status;
-  const entries = [{ term: term + 5, kind: 1 as const, data: Uint8Array.of(1, 2, 3) }];
+  const entries = EntryRun.of([
+    { index: lastIndex + 1, term: term + 5, kind: 1 as const, data: Uint8Array.of(1, 2, 3) },
+  ]);
   const prev = { prevIndex: lastIndex, prevTerm: term, commitIndex: lastIndex + 1 };
   const { machine } = server;
   outcome(append(other, server, term + 5, { ...prev, entries }));
@@ -152,7 +156,7 @@ test("a request that is refused is answered at once, and asks nothing of the cor
     discardIndex: 0,
     round: 0,
     needsSnapshot: false,
-    entries: [],
+    entries: EntryRun.NONE,
   };
   const res = server.node.raft.append({ header, term: term + 100, ...place }, CONTEXT) as RaftAppendRes;
   assert.is(res.status, RaftStatus.RAFT_WRONG_INCARNATION);

@@ -1,4 +1,5 @@
 /** Another server of the cluster, and the calls that are made to it. */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -19,6 +20,7 @@ import { Membership } from "../../../src/kv/members/membership.ts";
 import { Peer } from "../../../src/kv/node/peer.ts";
 import { unformedRaftHandlers } from "../../../src/kv/service/unformed.ts";
 import type { AppendRequest, Message } from "../../../src/raft/index.ts";
+import { EntryRun } from "../../../src/raft/index.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 import { SimulatedClock } from "../../support/simulated-clock.ts";
 import { type SimulatedHost, SimulatedNetwork } from "../../support/simulated-network.ts";
@@ -39,7 +41,7 @@ const HEARTBEAT: AppendRequest = {
   discardIndex: 0,
   round: 3,
   needsSnapshot: false,
-  entries: [],
+  entries: EntryRun.NONE,
 };
 
 const NO_SNAPSHOT = { status: RaftStatus.RAFT_NO_SNAPSHOT, refusal: { message: "" } } as const;
@@ -268,7 +270,7 @@ test("a server can be asked who the members are at any time", async () => {
 
 test("whether a server's disk has room is seen by what it says to entries, not by heartbeats", async () => {
   const bench = new Bench();
-  const entries = [{ index: 1, term: 1, kind: 1 as const, data: new Uint8Array(4) }];
+  const entries = EntryRun.of([{ index: 1, term: 1, kind: 1, data: new Uint8Array(4) }]);
   bench.refuse(RaftStatus.RAFT_NO_SPACE, "the disk of server 2 is full");
   bench.peer.appendEntries({ ...HEARTBEAT, entries });
   await bench.clock.advance(10);

@@ -314,4 +314,17 @@ test("a server that has stopped turns late comers away at once", async () => {
   assert.equal([read.answer, peer.answer], [false, null]);
 });
 
+test("a reader that comes after the question has left, or after those before it were turned away, asks for itself", async () => {
+  const bench = new Bench();
+  const late = bench.read();
+  await bench.pass(REQUEST_TIMEOUT_MS);
+  bench.raft.lead(2);
+  const first = bench.read();
+  bench.reads.flush();
+  const second = bench.read();
+  bench.reads.confirmed({ id: bench.raft.readIds[0]!, index: 5 });
+  await bench.settle();
+  assert.equal([late.answer, first.answer, second.answer], [false, true, undefined]);
+});
+
 test.run();

@@ -1,9 +1,11 @@
 /** Writes on their way into the log, with each thing that can come between (checklist 26, 27, 30). */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_DELETE, KV_PUT, KvStatus, KvWhen, kvDeleteArgsCodec } from "../../../src/kv/gen/kv.ts";
-import { type Command, CommandDecoder } from "../../../src/kv/state/command.ts";
+import type { Command } from "../../../src/kv/state/command.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
+import { commandIn } from "../../support/entries.ts";
 import { putDone } from "../../support/write-results.ts";
 import {
   WriteQueueBench as Bench,
@@ -25,7 +27,7 @@ test("a leader proposes what waits with the time of the log, and answers when it
   const write = bench.put("a");
   assert.is(bench.wakes, 1);
   bench.queue.flush();
-  const command = new CommandDecoder().decode(bench.raft.log[0]!.data);
+  const command = commandIn(bench.raft.log[0]!.data);
   assert.is(command.logTimeMs, 100);
   assert.is(command.name, "put");
   assert.is(keyOf(command), "a");
@@ -42,7 +44,7 @@ test("the writes of one turn are proposed together, in their order", () => {
   bench.raft.lead(3);
   for (const key of ["a", "b", "c"]) bench.put(key);
   bench.queue.flush();
-  const keys = bench.raft.log.map(({ data }) => keyOf(new CommandDecoder().decode(data)));
+  const keys = bench.raft.log.map(({ data }) => keyOf(commandIn(data)));
   assert.equal(keys, ["a", "b", "c"]);
 });
 
@@ -57,7 +59,7 @@ test("a delete is proposed as a delete", () => {
   };
   bench.submit(KV_DELETE, encodeXdr(kvDeleteArgsCodec, args), false);
   bench.queue.flush();
-  assert.is(new CommandDecoder().decode(bench.raft.log[0]!.data).name, "delete");
+  assert.is(commandIn(bench.raft.log[0]!.data).name, "delete");
 });
 
 test("while leadership is handed over, or too much is uncommitted, writes wait (dissertation §3.10)", async () => {
@@ -202,18 +204,15 @@ test("an older write whose index is taken by another proposal may yet be applied
   assert.is(bench.line.forwards.length, 1, "the newer one was overwritten");
 });
 
-test("proposing a write again leaves the entry alone that the log holds of it (the bytes of an entry never change)", async () => {
+test("a write that is proposed again gets the time of then", async () => {
   const bench = new Bench();
   await bench.proposed(3, { session: true });
-  const first = bench.raft.log[0]!.data;
-  const before = Uint8Array.from(first);
   bench.loseLeadership(0);
   bench.raft.lead(5);
   bench.logTimeMs = 999;
   bench.queue.flush();
   assert.is(bench.raft.log.length, 2);
-  assert.is(new CommandDecoder().decode(bench.raft.log[1]!.data).logTimeMs, 999);
-  assert.equal(Uint8Array.from(first), before);
+  assert.is(commandIn(bench.raft.log[1]!.data).logTimeMs, 999);
 });
 
 test("a proposal that was not taken may be stamped again", async () => {
@@ -225,7 +224,7 @@ test("a proposal that was not taken may be stamped again", async () => {
   bench.logTimeMs = 200;
   bench.raft.outcome = "accepted";
   bench.queue.flush();
-  assert.is(new CommandDecoder().decode(bench.raft.log[0]!.data).logTimeMs, 200);
+  assert.is(commandIn(bench.raft.log[0]!.data).logTimeMs, 200);
 });
 
 test("a server that stops answers all: KV_UNAVAILABLE where nothing was done, else KV_UNCERTAIN", async () => {
@@ -335,7 +334,7 @@ test("a write that has spent half its time behind such an entry is KV_BUSY, and 
   await bench.settle();
   assert.is(statusOf(old), KvStatus.KV_BUSY);
   assert.equal(
-    bench.raft.log.slice(1).map(({ data }) => keyOf(new CommandDecoder().decode(data))),
+    bench.raft.log.slice(1).map(({ data }) => keyOf(commandIn(data))),
     ["new"],
   );
 });

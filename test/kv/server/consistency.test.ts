@@ -1,4 +1,5 @@
 /** A data directory of which a part is missing must not be taken for a new one, or an older one (checklist 3, 5, 22). */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { StoreOrigin } from "../../../src/kv/gen/store.ts";
@@ -6,6 +7,7 @@ import { Log } from "../../../src/kv/log/log.ts";
 import { foundingCluster } from "../../../src/kv/members/cluster.ts";
 import type { Identity } from "../../../src/kv/members/identity.ts";
 import { newBeginning, requireConsistent } from "../../../src/kv/server/consistency.ts";
+import { EntryRun } from "../../../src/raft/index.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 import { SimulatedDisk } from "../../support/simulated-disk.ts";
 import { randomPort } from "../../support/simulated-server.ts";
@@ -28,7 +30,11 @@ async function logWith(lastIndex: number): Promise<Log> {
     kind: 1 as const,
     data: new Uint8Array(8),
   }));
-  first.append({ id: 1, hardState: { currentTerm: 1, votedFor: 1, commitIndex: 0 }, entries });
+  first.append({
+    id: 1,
+    hardState: { currentTerm: 1, votedFor: 1, commitIndex: 0 },
+    entries: EntryRun.of(entries),
+  });
   await first.close();
   return openLog(disk);
 }

@@ -1,11 +1,13 @@
 /** What a data directory comes to when the last start was cut short, too. */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Log } from "../../../src/kv/log/log.ts";
 import type { Identity } from "../../../src/kv/members/identity.ts";
 import { type OpenState, openState } from "../../../src/kv/server/open-state.ts";
 import { openStateMachine } from "../../../src/kv/state/open-state-machine.ts";
-import { EntryKind } from "../../../src/raft/index.ts";
+import { EntryKind, EntryRun } from "../../../src/raft/index.ts";
+import { applyEntry } from "../../support/entries.ts";
 import { failureOf } from "../../support/failure.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
@@ -27,9 +29,13 @@ async function makeServer(): Promise<{ disk: SimulatedDisk; records: MemoryRecor
     const isDurable = new Promise<number>((resolve) => {
       log.onDurable = resolve;
     });
-    log.append({ id: index, hardState: { currentTerm: 1, votedFor: 1, commitIndex: 0 }, entries: [entry] });
+    log.append({
+      id: index,
+      hardState: { currentTerm: 1, votedFor: 1, commitIndex: 0 },
+      entries: EntryRun.of([entry]),
+    });
     await isDurable;
-    machine.apply(entry);
+    applyEntry(machine, entry);
   }
   const { appliedIndex, appliedTerm, logTimeMs } = machine;
   await machine.store.checkpoint({ logId: log.id, appliedIndex, appliedTerm, logTimeMs }, []);

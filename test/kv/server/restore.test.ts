@@ -1,4 +1,5 @@
 /** `--restore`: the store of a file or nothing, whenever the power fails, and writes that are in it are not applied again. */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvServerError } from "../../../src/kv/errors.ts";
@@ -20,6 +21,7 @@ import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
 import type { WriteResult } from "../../../src/kv/state/writes.ts";
 import { EntryKind } from "../../../src/raft/index.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
+import { applyEntry } from "../../support/entries.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
@@ -42,7 +44,7 @@ function put(machine: StateMachine, session: number, sequence = 1): WriteResult 
   const data = encodeCommand(KV_PUT, encodeXdr(kvPutArgsCodec, args));
   stampCommand(data, 1000 + session);
   const index = machine.appliedIndex + 1;
-  return machine.apply({ index, term: 4, kind: EntryKind.COMMAND, data })!;
+  return applyEntry(machine, { index, term: 4, kind: EntryKind.COMMAND, data })!;
 }
 
 /** The file of a server that has applied some writes. */

@@ -1,4 +1,5 @@
 /** What members of the cluster ask of a server (idl/raft.x). */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -11,7 +12,6 @@ import {
   kvPutResCodec,
 } from "../../../src/kv/gen/kv.ts";
 import {
-  type RaftEntry,
   type RaftForwardRes,
   type RaftHeader,
   type RaftReadIndexRes,
@@ -20,6 +20,7 @@ import {
   RaftStatus,
 } from "../../../src/kv/gen/raft.ts";
 import { foundingCluster } from "../../../src/kv/members/cluster.ts";
+import { EntryRun } from "../../../src/raft/index.ts";
 import { decodeXdr, encodeXdr } from "../../../src/xdr/index.ts";
 import { callContext } from "../../support/call-context.ts";
 import { SimulatedCluster } from "../../support/simulated-cluster.ts";
@@ -82,7 +83,7 @@ test("every procedure looks at who asks before anything else, and refuses strang
       discardIndex: 0,
       round: 0,
       needsSnapshot: false,
-      entries: [],
+      entries: EntryRun.NONE,
     };
     const vote = { lastIndex: 1_000, lastTerm: 1_000, preVote: false, transfer: true };
     const answers = [
@@ -232,14 +233,14 @@ test("a server whose disk is full refuses entries and takes heartbeats, so that 
     needsSnapshot: false,
     round: 0,
   };
-  const entry: RaftEntry = { term, kind: 1, data: new Uint8Array(65_000) };
-  const refused = await raft.append({ ...place, entries: [entry] }, CONTEXT);
+  const entries = EntryRun.of([{ index: lastIndex + 1, term, kind: 1, data: new Uint8Array(65_000) }]);
+  const refused = await raft.append({ ...place, entries }, CONTEXT);
   assert.equal(refused, {
     status: RaftStatus.RAFT_NO_SPACE,
     refusal: { message: `the disk of server ${follower.id} is full` },
   });
   const heartbeat = Promise.resolve(
-    raft.append({ ...place, prevIndex: 0, prevTerm: 0, entries: [] }, CONTEXT),
+    raft.append({ ...place, prevIndex: 0, prevTerm: 0, entries: EntryRun.NONE }, CONTEXT),
   );
   assert.is((await cluster.complete(heartbeat, "it is answered")).status, RaftStatus.RAFT_OK);
 });
@@ -259,11 +260,11 @@ test("the log keeps the entries of a request as they came, without a copy: the n
     round: 0,
     needsSnapshot: false,
   };
-  const entries: RaftEntry[] = [{ term, kind: 1, data }];
+  const entries = EntryRun.of([{ index: lastIndex + 1, term, kind: 1, data }]);
   const appended = Promise.resolve(follower.node.raft.append({ header, term, ...place, entries }, CONTEXT));
   await cluster.complete(appended, "it is answered");
-  const [entry] = await follower.log.entriesFrom(lastIndex + 1, lastIndex + 1, 1_000);
-  assert.is(entry!.data, data);
+  const [run] = await follower.log.entriesFrom(lastIndex + 1, lastIndex + 1, 1_000);
+  assert.is(run!.bytes, entries.bytes);
 });
 
 test.run();

@@ -1,4 +1,5 @@
 /** What a server answers before it belongs to a cluster, and the texts that people get to see. */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -11,8 +12,9 @@ import {
   KvWhen,
   kvV1Service,
 } from "../../../src/kv/gen/kv.ts";
-import { RaftStatus, raftV1Service } from "../../../src/kv/gen/raft.ts";
+import { RaftStatus } from "../../../src/kv/gen/raft.ts";
 import { foundingCluster } from "../../../src/kv/members/cluster.ts";
+import { raftService } from "../../../src/kv/node/append-call.ts";
 import { statusText } from "../../../src/kv/refusal.ts";
 import { unformedKvHandlers, unformedRaftHandlers } from "../../../src/kv/service/unformed.ts";
 import type { RpcService } from "../../../src/oncrpc/procedure.ts";
@@ -70,7 +72,7 @@ test("clients are told that there is no cluster yet; what a server knows of itse
 });
 
 test("other servers are told who this one is, and that it takes part in nothing yet", async () => {
-  for (const [number, res] of await answers(raftV1Service(unformedRaftHandlers(() => HELLO)), {})) {
+  for (const [number, res] of await answers(raftService(unformedRaftHandlers(() => HELLO)), {})) {
     if (number === 0) assert.is(res, undefined);
     else if (number === 1) assert.equal(res, HELLO);
     else assert.is((res as { status: RaftStatus }).status, RaftStatus.RAFT_NOT_FORMED);

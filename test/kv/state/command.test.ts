@@ -1,4 +1,5 @@
 /** What a COMMAND entry of the log holds. */
+
 import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -12,6 +13,7 @@ import {
 } from "../../../src/kv/gen/kv.ts";
 import { CommandDecoder, commandArgs, encodeCommand, stampCommand } from "../../../src/kv/state/command.ts";
 import { encodeXdr, XdrError } from "../../../src/xdr/index.ts";
+import { commandIn } from "../../support/entries.ts";
 
 const bytes = (maxLength: number): fc.Arbitrary<Uint8Array> => fc.uint8Array({ maxLength });
 const condition: fc.Arbitrary<KvCondition> = fc.oneof(
@@ -55,7 +57,7 @@ test("the argument bytes are copied: they go with the call", () => {
   const command = encodeCommand(KV_DELETE, args);
   stampCommand(command, 1);
   args.fill(0xff);
-  const decoded = new CommandDecoder().decode(command).args;
+  const decoded = commandIn(command).args;
   assert.is("sequence" in decoded && decoded.sequence, 2);
 });
 
@@ -67,7 +69,10 @@ test("a put comes back as it was", () => {
       const command = encodeCommand(KV_PUT, argBytes, rightsVersion);
       assert.is(Buffer.compare(commandArgs(command), argBytes), 0);
       stampCommand(command, logTimeMs);
-      assert.equal(plain(decoder.decode(command)), plain({ logTimeMs, rightsVersion, name: "put", args }));
+      assert.equal(
+        plain(commandIn(command, decoder)),
+        plain({ logTimeMs, rightsVersion, name: "put", args }),
+      );
     }),
   );
 });
@@ -80,7 +85,7 @@ test("a delete comes back as it was, also stamped for the second time", () => {
       stampCommand(command, firstMs);
       stampCommand(command, logTimeMs);
       assert.equal(
-        plain(decoder.decode(command)),
+        plain(commandIn(command, decoder)),
         plain({ logTimeMs, rightsVersion: 0, name: "delete", args }),
       );
     }),
@@ -100,7 +105,7 @@ test("the decoder throws nothing but XdrError on any bytes", () => {
   fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 100 }), nearlyCommands), (some) => {
       try {
-        decoder.decode(some);
+        commandIn(some, decoder);
       } catch (error) {
         assert.instance(error, XdrError);
       }
@@ -120,9 +125,9 @@ test("a command with another procedure, or with bytes left over, is none", () =>
   const command = encodeCommand(KV_DELETE, args);
   stampCommand(command, 1);
   const longer = Buffer.concat([command, Buffer.alloc(4)]);
-  assert.throws(() => decoder.decode(longer), /command/);
+  assert.throws(() => commandIn(longer, decoder), /command/);
   command.writeUInt32BE(2, 8);
-  assert.throws(() => decoder.decode(command), /no write has the procedure number 2/);
+  assert.throws(() => commandIn(command, decoder), /no write has the procedure number 2/);
 });
 
 /** Byte strings compare by their bytes, of whatever class they are. */

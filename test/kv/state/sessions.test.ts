@@ -231,4 +231,29 @@ test("the state of a session is seven XDR items: sequence, time, index, status, 
   assert.is(Buffer.from(state).toString("hex"), `${hypers(1, 2, 3)}00000000${hypers(6, 5, 2)}`);
 });
 
+test("finding a session by its bytes never finds another one, nor one that is forgotten", () => {
+  // Few values in the bytes that choose among the recent places, so that ids meet there.
+  const byte = fc.constantFrom(0, 1, 0x80);
+  const write = fc.tuple(
+    byte,
+    byte,
+    byte,
+    fc.integer({ min: 1, max: 4 }),
+    fc.constantFrom(0, 0, 1, IDLE_LIMIT_MS / 2),
+  );
+  fc.assert(
+    fc.property(fc.array(write, { minLength: 30, maxLength: 100 }), (writes) => {
+      const [byBytes, byText] = [new Bench(6), new Bench(6)];
+      let nowMs = 0;
+      for (const [a, b, c, sequence, laterMs] of writes) {
+        nowMs += laterMs;
+        const bytes = Buffer.of(a, 0, 0, b, c, 0, 0, b);
+        const id = byBytes.table.idOf(bytes);
+        assert.is(id, bytes.toString("latin1"));
+        assert.equal(byBytes.write(id, sequence, nowMs), byText.write(id, sequence, nowMs));
+      }
+    }),
+  );
+});
+
 test.run();

@@ -1,4 +1,5 @@
 /** What the replicated log means: the same on every server, whatever its clock and configuration. */
+
 import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -21,6 +22,7 @@ import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
 import type { WriteResult } from "../../../src/kv/state/writes.ts";
 import { type Entry, EntryKind } from "../../../src/raft/index.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
+import { applyEntry } from "../../support/entries.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { deleteDone, putDone, refused } from "../../support/write-results.ts";
 
@@ -55,7 +57,7 @@ class Bench {
   readonly machine: StateMachine = openStateMachine(new MemoryRecordStore());
 
   apply(write: Write | null): WriteResult | null {
-    return this.machine.apply(entryOf(this.machine.appliedIndex + 1, write));
+    return applyEntry(this.machine, entryOf(this.machine.appliedIndex + 1, write));
   }
 
   put(key: string, value: string, rest: Partial<Write> = {}): WriteResult {
@@ -119,11 +121,11 @@ test("with the sequence of another write a client gets what that came to, also f
   const records = new MemoryRecordStore();
   const machine = openStateMachine(records);
   const once = { session: "me", sequence: 1, key: "a" };
-  machine.apply(entryOf(1, { ...once, value: "1" }));
-  machine.apply(entryOf(2, { ...once, session: "you", value: null }));
+  applyEntry(machine, entryOf(1, { ...once, value: "1" }));
+  applyEntry(machine, entryOf(2, { ...once, session: "you", value: null }));
   for (const one of [machine, await reopened(machine, records)]) {
-    assert.equal(one.apply(entryOf(3, { ...once, value: null })), putDone(1, 0, 1));
-    assert.equal(one.apply(entryOf(4, { ...once, session: "you", value: "2" })), putDone(2, 1, 0));
+    assert.equal(applyEntry(one, entryOf(3, { ...once, value: null })), putDone(1, 0, 1));
+    assert.equal(applyEntry(one, entryOf(4, { ...once, session: "you", value: "2" })), putDone(2, 1, 0));
     assert.is(one.revision, 2);
   }
 });
@@ -148,7 +150,7 @@ test("an entry that is no command is not applied, nor counted", () => {
   const bench = new Bench();
   bench.put("a", "1");
   const bad: Entry = { index: 2, term: 1, kind: EntryKind.COMMAND, data: Uint8Array.of(1) };
-  assert.throws(() => bench.machine.apply(bad), /command/);
+  assert.throws(() => applyEntry(bench.machine, bad), /command/);
   assert.is(bench.machine.appliedIndex, 1);
 });
 
@@ -172,7 +174,7 @@ test("two servers agree, one of them opened from a checkpoint in the middle, wha
     for (const [i, one] of writes.entries()) {
       if (i === at) other = await reopened(other, records);
       const entry = entryOf(i + 1, one);
-      assert.equal(other.apply(entry), through.machine.apply(entry));
+      assert.equal(applyEntry(other, entry), applyEntry(through.machine, entry));
       assert.is(other.store.hash, through.machine.store.hash);
     }
     assert.equal(stateOf(other), stateOf(through.machine));
@@ -205,7 +207,8 @@ test("a write whose caller had the rights of before is not applied; its client m
   ): unknown => {
     const data = encodeCommand(procedure, args, rights);
     stampCommand(data, 1);
-    return machine.apply({ index: machine.appliedIndex + 1, term: 1, kind: EntryKind.COMMAND, data })?.status;
+    return applyEntry(machine, { index: machine.appliedIndex + 1, term: 1, kind: EntryKind.COMMAND, data })
+      ?.status;
   };
   const nobody = { session: new Uint8Array(8), sequence: 0, condition: { when: KvWhen.KV_ALWAYS } } as const;
   const put = encodeXdr(kvPutArgsCodec, { ...nobody, key: Buffer.from("k"), value: Buffer.from("v") });

@@ -1,4 +1,5 @@
 /** What a transaction does (idl/kv.x, KV_TXN): all of it or nothing, once, and the same on every server. */
+
 import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -25,6 +26,7 @@ import type { WriteResult } from "../../../src/kv/state/writes.ts";
 import { unfitTransaction } from "../../../src/kv/transaction.ts";
 import { EntryKind } from "../../../src/raft/index.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
+import { applyEntry } from "../../support/entries.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { type BranchText, type CheckText, type OpText, okOf, txnArgs } from "../../support/transactions.ts";
 
@@ -44,7 +46,7 @@ class Bench {
   apply(data: Buffer): WriteResult {
     const index = this.machine.appliedIndex + 1;
     stampCommand(data, index);
-    return this.machine.apply({ index, term: 1, kind: EntryKind.COMMAND, data })!;
+    return applyEntry(this.machine, { index, term: 1, kind: EntryKind.COMMAND, data })!;
   }
 
   /** One branch without checks. */

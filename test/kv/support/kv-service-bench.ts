@@ -99,9 +99,9 @@ export class KvServiceBench {
       machine: this.machine,
       membership: new Membership({ ...MEMBERS[0]!, cluster: CLUSTER }, CLUSTER, () => Promise.resolve()),
       writes: {
-        submit: ({ proc }, argBytes, exactlyOnce) => {
+        submitFor: (reply, { proc }, argBytes, exactlyOnce) => {
           this.submitted.push({ proc, exactlyOnce, argBytes });
-          return Promise.resolve(this.answer);
+          return Promise.resolve(reply(this.answer));
         },
       },
       reads: {

@@ -18,6 +18,7 @@ import { openStateMachine } from "../../../src/kv/state/open-state-machine.ts";
 import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
 import { EntryKind } from "../../../src/raft/index.ts";
 import { encodeXdr, uint32Codec } from "../../../src/xdr/index.ts";
+import { applyEntry } from "../../support/entries.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
 import { refused } from "../../support/write-results.ts";
@@ -113,6 +114,6 @@ export class LeaderBench {
   }
 
   private apply(kind: EntryKind, data: Uint8Array): WriteAnswer | null {
-    return this.machine.apply({ index: this.machine.appliedIndex + 1, term: 1, kind, data });
+    return applyEntry(this.machine, { index: this.machine.appliedIndex + 1, term: 1, kind, data });
   }
 }

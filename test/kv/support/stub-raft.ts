@@ -8,7 +8,7 @@ export class StubRaft {
   lastIndex = 0;
   /** What a leader says to proposals. */
   outcome: "accepted" | "transferring" | "busy" = "accepted";
-  /** The entries that were proposed, as they were handed over. */
+  /** The entries that were proposed: copies, as the core makes them. */
   readonly log: Entry[] = [];
   readonly readIds: number[] = [];
   readonly learned: { readonly term: number; readonly index: number }[] = [];
@@ -31,7 +31,7 @@ export class StubRaft {
     const firstIndex = this.lastIndex + 1;
     for (const data of payloads) {
       this.lastIndex += 1;
-      this.log.push({ index: this.lastIndex, term: this.term, kind: 1, data });
+      this.log.push({ index: this.lastIndex, term: this.term, kind: 1, data: Uint8Array.from(data) });
     }
     return { outcome: "accepted", firstIndex, term: this.term };
   }

@@ -17,7 +17,7 @@ export interface ClusterOptions {
   /** What servers find on their disks when they start first. */
   readonly disks?: ReadonlyMap<
     ServerId,
-    { readonly hardState: HardState; readonly entries: readonly Entry[] }
+    { readonly hardState: HardState; readonly entries: Iterable<Entry> }
   >;
 }
 

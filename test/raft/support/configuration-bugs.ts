@@ -28,7 +28,7 @@ export const CONFIGURATION_BUGS: readonly PlantedBug[] = [
     caughtBy: "random",
     fromSeed: 58,
     file: "server-state.ts",
-    find: "      this.configurations.truncateFrom(first.index);\n",
+    find: "      this.configurations.truncateFrom(firstIndex);\n",
     replace: "",
   },
   {

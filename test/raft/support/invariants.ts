@@ -193,11 +193,14 @@ export class Invariants implements Observer {
   /** At most one change of who takes part is uncommitted; the one in force is the last in the log (checklist 21). */
   private checkChanges({ id, log, raft }: SimServer): void {
     const changes = configurationsAmong(log.entries);
-    const open = changes.filter((entry) => this.committed[entry.index] !== entry);
+    const open = changes.filter((entry) => !isSame(this.committed[entry.index], entry));
     check(open.length <= 1, () => `server ${id} has ${open.length} uncommitted changes of the configuration`);
     const last = changes.at(-1);
     if (last === undefined || last.index < raft.configuration.index) return;
-    check(last.data === raft.configuration.data, () => `server ${id} does not go by its last configuration`);
+    check(
+      last.index === raft.configuration.index && Buffer.compare(last.data, raft.configuration.data) === 0,
+      () => `server ${id} does not go by its last configuration`,
+    );
   }
 
   /** Log matching: an index and a term name one entry, and all entries before it. */
@@ -211,7 +214,7 @@ export class Invariants implements Observer {
       return;
     }
     check(
-      known.entry === entry && known.prevTerm === prevTerm,
+      isSame(known.entry, entry) && known.prevTerm === prevTerm,
       () => `two logs differ at or before their entry ${entry.index} of term ${entry.term}`,
     );
   }
@@ -220,7 +223,7 @@ export class Invariants implements Observer {
   private checkCut(server: SimServer, cut: readonly Entry[], where: string): void {
     for (const entry of cut) {
       check(
-        this.committed[entry.index] !== entry,
+        !isSame(this.committed[entry.index], entry),
         () => `server ${server.id} lost the committed entry ${entry.index} ${where}`,
       );
     }
@@ -246,7 +249,7 @@ export class Invariants implements Observer {
 
   private checkCommitted(server: SimServer, index: LogIndex): void {
     check(
-      server.log.at(index) === this.committed[index],
+      isSame(server.log.at(index), this.committed[index]),
       () => `server ${server.id} lacks the committed entry ${index}`,
     );
   }
@@ -295,7 +298,7 @@ export class Invariants implements Observer {
   }
 
   private hasOnDisk({ disk: { log } }: SimServer, entry: Entry): boolean {
-    return log.prevIndex >= entry.index || log.at(entry.index) === entry;
+    return log.prevIndex >= entry.index || isSame(log.at(entry.index), entry);
   }
 
   /** What is said to be on all disks is on the disks of all that took part when a leader found it to be so. */
@@ -309,7 +312,9 @@ export class Invariants implements Observer {
     for (const id of membersOf(server.raft.configuration)) {
       const { disk } = this.servers.get(id)!;
       check(
-        !before.includes(id) || disk.log.prevIndex >= discardIndex || disk.log.at(discardIndex) === entry,
+        !before.includes(id) ||
+          disk.log.prevIndex >= discardIndex ||
+          isSame(disk.log.at(discardIndex), entry),
         () => `server ${server.id} would discard ${discardIndex}, which server ${id} does not have on disk`,
       );
     }
@@ -341,7 +346,7 @@ export class Invariants implements Observer {
     );
     const entry = server.log.at(matchIndex) ?? this.committed[matchIndex];
     check(
-      matchIndex <= log.prevIndex || log.at(matchIndex) === entry,
+      matchIndex <= log.prevIndex || isSame(log.at(matchIndex), entry),
       () => `server ${server.id} acknowledges ${matchIndex} with another entry there on disk`,
     );
   }
@@ -367,4 +372,10 @@ export class Invariants implements Observer {
     );
     this.votes.set(key, candidate);
   }
+}
+
+function isSame(a: Entry | undefined, b: Entry | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  const isAlike = a.index === b.index && a.term === b.term && a.kind === b.kind;
+  return isAlike && a.data.length === b.data.length && a.data.every((byte, at) => byte === b.data[at]);
 }

@@ -98,7 +98,7 @@ export function logText({ log, commitIndex, raft }: SimServer): string {
 function batchText({ id, hardState, restart, entries }: PersistBatch): string {
   const anew = restart === null ? "" : `; a new log behind ${restart.index}/${restart.term}`;
   const state = `term ${hardState.currentTerm}, vote ${hardState.votedFor || "none"}${anew}`;
-  const written = entries.length === 0 ? "" : `; ${entriesText(entries)}`;
+  const written = entries.length === 0 ? "" : `; ${entriesText([...entries])}`;
   return `batch ${id}: ${state}${written}`;
 }
 
@@ -128,7 +128,7 @@ function messageText(message: Exclude<OutgoingMessage, { kind: "appendRequest" }
       return `${message.preVote ? "I would" : "I do"}${message.granted ? "" : " not"}, term ${term}`;
     case "appendRequest": {
       const after = `after ${message.prevIndex}/${message.prevTerm}`;
-      const what = message.entries.length === 0 ? "heartbeat" : `append ${entriesText(message.entries)}`;
+      const what = message.entries.length === 0 ? "heartbeat" : `append ${entriesText([...message.entries])}`;
       const stranded = message.needsSnapshot ? ", you need a snapshot" : "";
       return `${what} ${after}; committed ${message.commitIndex}${roundText(message.round)}, term ${term}${stranded}`;
     }

@@ -103,7 +103,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     name: "§5.3: each request cuts the log behind its entries",
     caughtBy: "random",
     file: "append-entries.ts",
-    find: "entry.index <= this.state.commitIndex || log.matches(entry.index, entry.term)",
+    find: "index <= this.state.commitIndex || log.matches(index, entries.termAt(index))",
     replace: "entry.index <= this.state.commitIndex",
   },
   {
@@ -131,14 +131,14 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     name: "an entry that was cut off is still taken for durable",
     caughtBy: "random",
     file: "durability.ts",
-    find: "this.durable = Math.min(this.durable, first.index - 1);",
+    find: "this.durable = Math.min(this.durable, before);",
     replace: "",
   },
   {
     name: "a batch makes entries durable that were cut off after it was begun",
     caughtBy: "durability",
     file: "durability.ts",
-    find: "for (const batch of this.pending) batch.lastIndex = Math.min(batch.lastIndex, first.index - 1);",
+    find: "for (const batch of this.pending) batch.lastIndex = Math.min(batch.lastIndex, before);",
     replace: "",
   },
   {

@@ -6,6 +6,7 @@ import type {
   PersistBatch,
   Term,
 } from "../../../src/raft/index.ts";
+import { EntryRun } from "../../../src/raft/index.ts";
 import type { RaftModule } from "./raft-module.ts";
 
 /** A log with its entries' data, in memory: what an owner keeps beside the core, and what lies on a simulated disk. */
@@ -35,7 +36,8 @@ export class SimLog {
   }
 
   /** Writes entries as a batch says: the first may take an older one's place, all behind that are void. Returns what was cut. */
-  write(entries: readonly Entry[]): Entry[] {
+  write(written: Iterable<Entry>): Entry[] {
+    const entries = [...written];
     const first = entries[0];
     if (first === undefined) return [];
     if (first.index <= this.prevIndex || first.index > this.lastIndex + 1) {
@@ -80,7 +82,7 @@ export class SimLog {
 
   positions(module: RaftModule): LogPositions {
     const positions = new module.LogPositions(this.prevIndex, this.prevTerm);
-    positions.appendAll(this.entries);
+    positions.appendAll(EntryRun.of(this.entries));
     return positions;
   }
 }

@@ -13,6 +13,7 @@ import type {
   ServerId,
   Term,
 } from "../../../src/raft/index.ts";
+import { EntryRun } from "../../../src/raft/index.ts";
 import type { Observer } from "./observer.ts";
 import type { RaftModule } from "./raft-module.ts";
 import { configurationData } from "./sim-configuration.ts";
@@ -302,7 +303,7 @@ export class SimServer {
     if (outgoing.kind !== "appendRequest") return outgoing;
     if (outgoing.term !== this.raft.term) return null;
     const { lastIndex, ...header } = outgoing;
-    const entries = this.log.between(outgoing.prevIndex + 1, lastIndex);
+    const entries = EntryRun.of(this.log.between(outgoing.prevIndex + 1, lastIndex));
     return { ...header, replyTo: this.open(outgoing.to), entries };
   }
 

@@ -4,8 +4,8 @@ import {
   type AppendResponse,
   type ConfigurationEntry,
   DEFAULT_LIMITS,
-  type Entry,
   EntryKind,
+  EntryRun,
   type HardState,
   type LogPosition,
   LogPositions,
@@ -22,13 +22,15 @@ import {
 import { firstConfiguration, readConfiguration } from "./sim-configuration.ts";
 
 /** Entries of these terms, from `firstIndex` on. */
-export function entriesOf(terms: readonly Term[], firstIndex: number = 1): Entry[] {
-  return terms.map((term, i) => ({
-    index: firstIndex + i,
-    term,
-    kind: EntryKind.COMMAND,
-    data: new Uint8Array(1),
-  }));
+export function entriesOf(terms: readonly Term[], firstIndex: number = 1): EntryRun {
+  return EntryRun.of(
+    terms.map((term, i) => ({
+      index: firstIndex + i,
+      term,
+      kind: EntryKind.COMMAND,
+      data: new Uint8Array(1),
+    })),
+  );
 }
 
 export interface SoloOptions {
@@ -170,7 +172,7 @@ export class Solo {
       discardIndex: 0,
       round: 0,
       needsSnapshot: false,
-      entries: [],
+      entries: EntryRun.NONE,
       ...fields,
     };
   }

@@ -92,7 +92,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "a restored archive holds the first write of a session instead of its last",
     file: "src/kv/store/place-table.ts",
-    find: "    else part!.slots[known] = place;\n",
+    find: "    else part.slots[known] = place;\n",
     replace: "",
   },
   {
@@ -125,7 +125,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     find: "if (obstacle !== undefined) return answered(refusal(KvStatus.KV_NO_SPACE, obstacle));",
     replace:
       "if (obstacle !== undefined) {\n" +
-      "        void writes.submit(call, argBytes, hasSession(args));\n" +
+      "        void writes.submitFor(answered, call, argBytes, hasSession(args), rightsVersion);\n" +
       "        return answered(refusal(KvStatus.KV_NO_SPACE, obstacle));\n      }",
   },
   {

@@ -11,7 +11,7 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
   {
     name: "transactions: one that comes again is carried out again",
     file: "src/kv/state/state-machine.ts",
-    find: ": again.answer(this, args, commandArgs(data), rememberedBytes(admission));",
+    find: ": again.answer(this, args, this.argBytesIn(entries), rememberedBytes(admission));",
     replace: ": write.carryOut(this, args);",
   },
   {

@@ -1,0 +1,190 @@
+import { invariant } from "./invariant.ts";
+import type { Entry, EntryKind, LogIndex, Term } from "./types.ts";
+
+const KIND_AT = 8;
+const SIZE_AT = 12;
+/** Term, kind, and the size of the data. */
+export const ENTRY_FIXED_BYTES = 16;
+const TWO_32 = 0x1_0000_0000;
+
+/**
+ * Consecutive entries in their XDR form, which is the same in a message (`raft_entry`) and on the disk
+ * (`log_entry`). So a leader encodes them once, and from there on they are copied as a whole. Neither a run
+ * nor its bytes ever change.
+ */
+export class EntryRun implements Iterable<Entry> {
+  static readonly NONE: EntryRun = new EntryRun(1, new Uint8Array(0), [0]);
+
+  readonly firstIndex: LogIndex;
+  /** How many entries there are. */
+  readonly length: number;
+  /** Holds the entries, and perhaps other things around them. */
+  readonly bytes: Uint8Array;
+  private readonly starts: readonly number[];
+  /** The entry that `starts[0]` is of. Slices share the array. */
+  private readonly base: LogIndex;
+
+  /** @param starts  where in `bytes` each well-formed entry from `base` on begins, and where the last ends */
+  constructor(
+    base: LogIndex,
+    bytes: Uint8Array,
+    starts: readonly number[],
+    firstIndex: LogIndex = base,
+    lastIndex: LogIndex = base + starts.length - 2,
+  ) {
+    this.firstIndex = firstIndex;
+    this.length = lastIndex - firstIndex + 1;
+    this.bytes = bytes;
+    this.starts = starts;
+    this.base = base;
+  }
+
+  /** @throws RangeError when the indexes have a gap */
+  static of(entries: readonly Entry[]): EntryRun {
+    const firstIndex = entries[0]?.index ?? 1;
+    const bytes = new Uint8Array(entries.reduce((sum, { data }) => sum + encodedSize(data), 0));
+    const starts = [0];
+    for (const [at, { index, term, kind, data }] of entries.entries()) {
+      if (index !== firstIndex + at)
+        throw new RangeError(`entry ${index} found where ${firstIndex + at} was expected`);
+      starts.push(writeEntry(bytes, starts[at]!, term, kind, data));
+    }
+    return new EntryRun(firstIndex, bytes, starts);
+  }
+
+  /** One run of several that follow each other. They are copied unless their bytes do, too. */
+  static join(runs: readonly EntryRun[]): EntryRun {
+    const [first = EntryRun.NONE] = runs;
+    if (runs.length <= 1) return first;
+    const isInPlace = runs.every(
+      (run, at) => at === 0 || (run.bytes === first.bytes && run.start === runs[at - 1]!.end),
+    );
+    const bytes = isInPlace
+      ? first.bytes
+      : new Uint8Array(runs.reduce((sum, run) => sum + run.end - run.start, 0));
+    const starts = [isInPlace ? first.start : 0];
+    for (const run of runs) {
+      invariant(run.firstIndex === first.firstIndex + starts.length - 1, "runs of entries have a gap");
+      const shift = starts[starts.length - 1]! - run.start;
+      if (!isInPlace) bytes.set(run.encoded, run.start + shift);
+      for (let index = run.firstIndex; index <= run.lastIndex; index++)
+        starts.push(run.startOf(index + 1) + shift);
+    }
+    return new EntryRun(first.firstIndex, bytes, starts);
+  }
+
+  get lastIndex(): LogIndex {
+    return this.firstIndex + this.length - 1;
+  }
+
+  /** The XDR form of the entries, without their count, as a view. */
+  get encoded(): Uint8Array {
+    return this.bytes.subarray(this.start, this.end);
+  }
+
+  /** The size of all its data. */
+  get dataBytes(): number {
+    let bytes = 0;
+    for (let index = this.firstIndex; index <= this.lastIndex; index++) bytes += this.sizeAt(index);
+    return bytes;
+  }
+
+  /** Where in `bytes` an entry begins; for the one after the last, where the run ends. */
+  startOf(index: LogIndex): number {
+    return this.starts[index - this.base]!;
+  }
+
+  termAt(index: LogIndex): Term {
+    const at = this.startOf(index);
+    const high = wordAt(this.bytes, at);
+    const low = wordAt(this.bytes, at + 4) >>> 0;
+    return high === 0 ? low : high * TWO_32 + low;
+  }
+
+  kindAt(index: LogIndex): EntryKind {
+    return wordAt(this.bytes, this.startOf(index) + KIND_AT) as EntryKind;
+  }
+
+  /** Bytes of data in an entry. They begin `ENTRY_FIXED_BYTES` after its start. */
+  sizeAt(index: LogIndex): number {
+    return wordAt(this.bytes, this.startOf(index) + SIZE_AT);
+  }
+
+  /** A view. */
+  dataAt(index: LogIndex): Uint8Array {
+    const at = this.startOf(index) + ENTRY_FIXED_BYTES;
+    return this.bytes.subarray(at, at + this.sizeAt(index));
+  }
+
+  entryAt(index: LogIndex): Entry {
+    return { index, term: this.termAt(index), kind: this.kindAt(index), data: this.dataAt(index) };
+  }
+
+  /** Those of its entries from `from` to `to`, both included, without a copy. */
+  slice(from: LogIndex, to: LogIndex = this.lastIndex): EntryRun {
+    if (from <= this.firstIndex && to >= this.lastIndex) return this;
+    const first = Math.max(from, this.firstIndex);
+    const last = Math.min(to, this.lastIndex);
+    return last < first ? EntryRun.NONE : new EntryRun(this.base, this.bytes, this.starts, first, last);
+  }
+
+  *[Symbol.iterator](): Iterator<Entry> {
+    for (let index = this.firstIndex; index <= this.lastIndex; index++) yield this.entryAt(index);
+  }
+
+  private get start(): number {
+    return this.startOf(this.firstIndex);
+  }
+
+  private get end(): number {
+    return this.startOf(this.firstIndex + this.length);
+  }
+}
+
+const SLAB_BYTES_MAX = 1 << 20;
+
+/** Encodes new entries. One run lies right after the other, so that `EntryRun.join` seldom has to copy. */
+export class EntryEncoder {
+  private slab = new Uint8Array(0);
+  private used = 0;
+
+  encode(firstIndex: LogIndex, term: Term, kind: EntryKind, payloads: readonly Uint8Array[]): EntryRun {
+    let needed = 0;
+    for (const data of payloads) needed += encodedSize(data);
+    if (this.used + needed > this.slab.length) {
+      this.slab = new Uint8Array(Math.max(needed, Math.min(SLAB_BYTES_MAX, 2 * this.slab.length)));
+      this.used = 0;
+    }
+    const starts = [this.used];
+    for (const data of payloads) {
+      this.used = writeEntry(this.slab, this.used, term, kind, data);
+      starts.push(this.used);
+    }
+    return new EntryRun(firstIndex, this.slab, starts);
+  }
+}
+
+function encodedSize(data: Uint8Array): number {
+  return ENTRY_FIXED_BYTES + ((data.length + 3) & ~3);
+}
+
+/** Into zeros, of which the padding remains. Returns where the entry ends. */
+function writeEntry(bytes: Uint8Array, at: number, term: Term, kind: EntryKind, data: Uint8Array): number {
+  setWord(bytes, at, Math.floor(term / TWO_32));
+  setWord(bytes, at + 4, term);
+  setWord(bytes, at + KIND_AT, kind);
+  setWord(bytes, at + SIZE_AT, data.length);
+  bytes.set(data, at + ENTRY_FIXED_BYTES);
+  return at + encodedSize(data);
+}
+
+function wordAt(bytes: Uint8Array, at: number): number {
+  return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
+}
+
+function setWord(bytes: Uint8Array, at: number, word: number): void {
+  bytes[at] = word >>> 24;
+  bytes[at + 1] = word >>> 16;
+  bytes[at + 2] = word >>> 8;
+  bytes[at + 3] = word;
+}
