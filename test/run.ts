@@ -44,14 +44,15 @@ function chosenFiles(args: readonly string[], reach: Reach): TestFile[] {
   const changed = args.map((arg) => CHANGED.exec(arg)).find((match) => match !== null);
   const chosen = changed === undefined ? paths : reach.testsFor(changedFiles(changed[1]), paths);
   if (changed !== undefined) console.log(`${chosen.length} of ${paths.length} files reach what has changed`);
-  return chosen
-    .map((path) => new TestFile(path))
-    .sort(
-      (a, b) =>
-        Number(b.mostlyWaits) - Number(a.mostlyWaits) ||
-        b.budgetSeconds - a.budgetSeconds ||
-        b.limitMs - a.limitMs,
-    );
+  return inOrder(chosen.map((path) => new TestFile(path)));
+}
+
+/** The longest first. Those that wait take turns with those that work, or the processors would begin idle. */
+function inOrder(files: readonly TestFile[]): TestFile[] {
+  const sorted = files.toSorted((a, b) => b.budgetSeconds - a.budgetSeconds || b.limitMs - a.limitMs);
+  const waiting = sorted.filter((file) => file.mostlyWaits);
+  const working = sorted.filter((file) => !file.mostlyWaits);
+  return [...waiting.flatMap((file) => [file, ...working.splice(0, 1)]), ...working];
 }
 
 /** Tests that start programs of `bin/` run what was built last, which must not be older than the sources. */
@@ -75,7 +76,7 @@ async function runFiles(files: readonly TestFile[]): Promise<Outcome[]> {
   const run = async (file: TestFile): Promise<void> => {
     const command = file.compilesAtRunTime
       ? ["--import", "tsx", join(ROOT, file.path)]
-      : [...BUNDLE_FLAGS, bundles.pathOf(file.path)];
+      : [...(file.computes ? BUNDLE_FLAGS : []), bundles.pathOf(file.path)];
     const outcome = await runFile(file, command);
     console.log(describe(outcome));
     outcomes.push(outcome);

@@ -1,3 +1,4 @@
+// test-computes
 // test-limit-ms: 300000
 // test-budget-s: 25
 /**

@@ -1,3 +1,4 @@
+// test-computes
 // test-mostly-waits
 // test-limit-ms: 400000
 // test-budget-s: 30

@@ -1,3 +1,4 @@
+// test-computes
 /** Both checkers against plain ones that try every order, on thousands of tiny histories, sound and broken. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";

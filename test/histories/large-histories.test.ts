@@ -1,3 +1,4 @@
+// test-computes
 /** Both checkers on histories of the size that torture makes, and on what is too hard. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";

@@ -1,3 +1,4 @@
+// test-computes
 /**
  * Both checkers on histories of a correct store with random interleavings: as they are, and with one thing broken that
  * nothing in them can explain.

@@ -1,3 +1,4 @@
+// test-computes
 // test-limit-ms: 240000
 // test-budget-s: 25
 import { test } from "uvu";

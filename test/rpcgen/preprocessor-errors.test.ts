@@ -1,3 +1,4 @@
+// test-computes
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { compileFiles, errorsOf, lines } from "./support.ts";

@@ -1,3 +1,4 @@
+// test-computes
 // test-budget-s: 30
 /** Whatever it is given, the compiler compiles it or reports errors that have a place in it. */
 

@@ -9,7 +9,7 @@ export interface Processors {
 
 const LOOK_MS = 100;
 /** Less than this is the gap between two programs, not room for a third. */
-const IDLE_MIN = 0.25;
+const IDLE_MIN = 0.15;
 /** Where a quota and not the processors is the limit, they always look idle. */
 const JOBS_PER_PROCESSOR_MAX = 4;
 

@@ -13,8 +13,10 @@ export class TestFile {
   readonly limitMs: number;
   /** `// test-budget-s: 40`: what the file and all that it starts may take of the processor before the runner tells. */
   readonly budgetSeconds: number;
-  /** `// test-mostly-waits`: the file waits for the product's timers, and runs in addition to the others. */
+  /** `// test-mostly-waits`: the file waits for the product's timers, and begins early. */
   readonly mostlyWaits: boolean;
+  /** `// test-computes`: the file's own process works for seconds, so that `BUNDLE_FLAGS` pay. */
+  readonly computes: boolean;
   /** `// test-compiles-at-run-time`: the file loads TypeScript that it has just made, together with modules of `src`. */
   readonly compilesAtRunTime: boolean;
 
@@ -29,6 +31,7 @@ export class TestFile {
     this.limitMs = Number(asked("limit-ms") ?? DEFAULT_LIMIT_MS);
     this.budgetSeconds = Number(asked("budget-s") ?? DEFAULT_BUDGET_S);
     this.mostlyWaits = asked("mostly-waits") !== undefined;
+    this.computes = asked("computes") !== undefined;
     this.compilesAtRunTime = asked("compiles-at-run-time") !== undefined;
   }
 }

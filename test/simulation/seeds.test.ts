@@ -1,3 +1,4 @@
+// test-computes
 /** The share of the simulator's seeds that runs with all tests; `npm run simulate` runs others, and as many as one likes. */
 // test-limit-ms: 900000
 // test-budget-s: 60

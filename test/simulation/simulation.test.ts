@@ -1,3 +1,4 @@
+// test-computes
 /** The simulator itself: its runs can be repeated, and it does find what is wrong (issue 4). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";

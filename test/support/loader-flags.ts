@@ -1,6 +1,7 @@
 /**
- * For a bundle of the tests. These end before V8's most thorough compiling pays, and have no processor to spare for
- * collecting garbage. The product's own programs run without such flags.
+ * For a bundle of the tests that computes. These end before V8's most thorough compiling pays, and have no processor to
+ * spare for collecting garbage. Any such flag costs Node's start some 25 ms, as it voids the code that Node has
+ * compiled in advance. The product's own programs run without them.
  */
 export const BUNDLE_FLAGS: readonly string[] = [
   "--single-threaded",

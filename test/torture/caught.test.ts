@@ -1,3 +1,4 @@
+// test-computes
 // test-limit-ms: 300000
 // test-budget-s: 20
 /** A run of torture finds a loss that did happen, and keeps what shows it. */

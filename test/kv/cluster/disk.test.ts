@@ -1,3 +1,4 @@
+// test-computes
 // test-budget-s: 20
 /** Disks that are slow, full or fail under a server of a cluster, and what is on them afterwards. */
 import { test } from "uvu";

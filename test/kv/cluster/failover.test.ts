@@ -1,3 +1,4 @@
+// test-computes
 /** Leaders that crash, stop and come back, with writes in flight (checklist 26, 27). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";

@@ -1,3 +1,4 @@
+// test-computes
 // test-budget-s: 20
 /** Locks and leases of a cluster whose servers crash and are cut off, as KvClient has them. */
 import { test } from "uvu";

@@ -1,3 +1,4 @@
+// test-computes
 // test-limit-ms: 240000
 // test-budget-s: 30
 /** Followers that come back when the log they need is gone: snapshots (§7 of the paper; checklist 8, 9, 26). */

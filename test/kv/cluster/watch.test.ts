@@ -1,3 +1,4 @@
+// test-computes
 // test-limit-ms: 120000
 // test-budget-s: 20
 /** Watching a cluster whose servers crash, come back, get snapshots, and are cut off (idl/kv.x, KV_WATCH; checklist 29). */

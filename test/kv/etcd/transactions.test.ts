@@ -1,3 +1,4 @@
+// test-computes
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { EtcdClient } from "../../../src/kv/etcd/client.ts";

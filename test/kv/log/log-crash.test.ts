@@ -1,3 +1,4 @@
+// test-computes
 /**
  * The log against a model, with the power failing or the process ending at any operation of the disk.
  */

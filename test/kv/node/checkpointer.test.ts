@@ -1,3 +1,4 @@
+// test-computes
 /** When the state comes to disk, and when the log is cut behind it (checklist 5, 9). */
 
 import { test } from "uvu";

@@ -1,3 +1,4 @@
+// test-computes
 /** When an image of the key index comes to the disk, and what a start makes of it. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";

@@ -1,3 +1,4 @@
+// test-computes
 /** History that was compacted: what can still be read is what it was, and the rest gives its room back. */
 
 import { test } from "uvu";

@@ -1,3 +1,4 @@
+// test-computes
 // test-limit-ms: 300000
 /** A crash at any point of a snapshot leaves the old store or the new one (checklist 9). */
 import { spawn } from "node:child_process";
