@@ -2,6 +2,7 @@
 /** Both checkers against plain ones that try every order, on thousands of tiny histories, sound and broken. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { firstSeedOfTheDay } from "../support/day.ts";
 import { checkLinearizability } from "../support/histories/check-linearizability.ts";
 import { checkRevisions } from "../support/histories/check-revisions.ts";
 import type { HistoryEvent } from "../support/histories/event.ts";
@@ -13,6 +14,7 @@ import { mutated } from "./mutations.ts";
 import { type RandomHistoryOptions, randomHistory } from "./random-history.ts";
 
 const SEEDS = 6_000;
+const FIRST = firstSeedOfTheDay(SEEDS);
 /** So many of them are broken at least. */
 const LEAST_BROKEN = 500;
 /** Of a thousand broken ones the revisions do not show so many: see `checkRevisions`. */
@@ -43,7 +45,7 @@ function isOfThePresent(event: HistoryEvent): boolean {
 
 test(`the search finds an order for just those of ${SEEDS} tiny histories that have one`, () => {
   let broken = 0;
-  for (let seed = 0; seed < SEEDS; seed++) {
+  for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
     const events = tinyHistory(seed, { keys: 1 }).filter(isOfThePresent);
     const hasOrder = hasOrderOfKey(events);
     if (!hasOrder) broken += 1;
@@ -53,10 +55,11 @@ test(`the search finds an order for just those of ${SEEDS} tiny histories that h
   assert.ok(broken > LEAST_BROKEN, `${broken} of ${SEEDS} were broken`);
 });
 
-test(`the revisions show nothing wrong in tiny histories of a store that have an order, and nearly always in others`, () => {
+/** Requires that the revisions show nothing wrong where there is an order, and counts the other histories. */
+function checkByRevisions(from: number, count: number): { broken: number; missed: number } {
   let broken = 0;
   let missed = 0;
-  for (let seed = 0; seed < SEEDS; seed++) {
+  for (let seed = from; seed < from + count; seed++) {
     const events = tinyHistory(seed, {});
     const [first] = checkRevisions(events);
     if (hasOrderOfStore(events)) {
@@ -67,6 +70,16 @@ test(`the revisions show nothing wrong in tiny histories of a store that have an
       if (first === undefined) missed += 1;
     }
   }
+  return { broken, missed };
+}
+
+test("the revisions show nothing wrong in tiny histories of the day that have an order", () => {
+  checkByRevisions(FIRST, SEEDS / 3);
+});
+
+// Always the same ones: the share of another sample is above the limit by chance on one day in eight.
+test("they show nearly all histories that have none", () => {
+  const { broken, missed } = checkByRevisions(0, SEEDS);
   assert.ok(broken > LEAST_BROKEN, `${broken} of ${SEEDS} were broken`);
   assert.ok(missed * 1000 <= broken * MISSED_PER_MILLE, `missed ${missed} of ${broken}`);
 });

@@ -53,7 +53,7 @@ for (const { name, isOfOneKey, corrupt } of inTurn(CORRUPTIONS, 3)) {
   const who = isOfOneKey ? "both checkers" : "the revisions";
   test(`rejected by ${who} in ${BROKEN_SEEDS} random histories, where it can be: ${name}`, () => {
     let tried = 0;
-    for (let seed = 0; seed < BROKEN_SEEDS; seed++) {
+    for (let seed = FIRST; seed < FIRST + BROKEN_SEEDS; seed++) {
       const events = corrupt(randomHistory(optionsOf(seed)), seededRandom(seed));
       if (events === undefined) continue;
       tried += 1;

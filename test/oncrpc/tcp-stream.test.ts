@@ -7,9 +7,8 @@ import { type ByteStream, tcpTransport } from "../../src/oncrpc/index.ts";
 
 const BYTES = 300_000;
 
-function readToEnd(stream: ByteStream): Promise<Uint8Array[]> {
+function readToEnd(stream: ByteStream, chunks: Uint8Array[] = []): Promise<Uint8Array[]> {
   return new Promise((resolve) => {
-    const chunks: Uint8Array[] = [];
     stream.start({
       onData: (chunk) => chunks.push(chunk),
       onEnd: () => resolve(chunks),
@@ -33,6 +32,26 @@ test("what a connection has read stays as it is, and nothing is lost before its 
     assert.ok(Buffer.concat(second).equals(Buffer.alloc(BYTES, 2)));
   } finally {
     for (const stream of [early, late]) stream.destroy();
+    server.close();
+  }
+});
+
+test("a connection that is paused in the turn in which it was started reads once at most", async () => {
+  const server = createServer((socket) => socket.end(Buffer.alloc(BYTES))).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const transport = tcpTransport({ host: "127.0.0.1", port: (server.address() as AddressInfo).port });
+  const { signal } = new AbortController();
+  const [paused, other] = [await transport.connect(signal), await transport.connect(signal)];
+  try {
+    const chunks: Uint8Array[] = [];
+    const ended = readToEnd(paused, chunks);
+    paused.pause();
+    await readToEnd(other);
+    assert.ok(chunks.length <= 1, `${chunks.length} reads`);
+    paused.resume();
+    assert.is(Buffer.concat(await ended).length, BYTES);
+  } finally {
+    for (const stream of [paused, other]) stream.destroy();
     server.close();
   }
 });

@@ -17,7 +17,9 @@ function isFoundAtRandom(module: RaftModule, from: number): boolean {
   for (let seed = from; seed < from + SEEDS; seed++) {
     try {
       playSeed(seed, module);
-    } catch {
+    } catch (error) {
+      // The planted text names what the source does not have: that is not the bug.
+      if (error instanceof ReferenceError) throw error;
       return true;
     }
   }

@@ -61,6 +61,7 @@ test("a program that another one starts by its URL is reached", () => {
 test("a change of a file that is read concerns those that name it, or its directory", () => {
   assert.ok(testsFor("test/raft/transcripts/figure-8.txt").includes("test/raft/transcripts.test.ts"));
   assert.ok(testsFor("test/interop/c/no-such-file.c").includes("test/interop/c-server.test.ts"));
+  assert.ok(testsFor("page/charts.js").includes("test/e2e/monitoring.test.ts"));
   assert.ok(testsFor("idl/log.x").includes("test/kv/log/log-from-c.test.ts"));
 });
 

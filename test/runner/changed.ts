@@ -54,9 +54,7 @@ export class Reach {
   testsFor(changed: readonly string[], tests: readonly string[]): string[] {
     if (changed.some((path) => CONCERNS_ALL.test(path))) return [...tests];
     const names = changed.filter((path) => !path.startsWith("src/")).map(namesOf);
-    const readers = this.files
-      .filter(({ path }) => path.startsWith("test/"))
-      .filter(({ text }) => names.some((pattern) => pattern.test(text)));
+    const readers = this.files.filter(({ text }) => names.some((pattern) => pattern.test(text)));
     const concerned = new Set([...changed, ...readers.map(({ path }) => path)]);
     return tests.filter(
       (test) =>

@@ -67,6 +67,8 @@ export class LeadershipWatch {
   constructor(cluster: SimulatedCluster, electionTimeoutMs: number) {
     this.cluster = cluster;
     this.electionTimeoutMs = electionTimeoutMs;
+    // It may be over before the next look, and have cost the leader its place.
+    cluster.network.onParted = () => this.lookAtReign();
     this.look();
   }
 

@@ -60,6 +60,8 @@ export class SimulatedNetwork {
   /** Errors that handlers threw, which the callers see as SYSTEM_ERR. */
   readonly handlerErrors: unknown[] = [];
   observer: NetworkObserver | undefined;
+  /** Called when some have been parted from others. */
+  onParted: () => void = () => {};
   readonly clock: SimulatedClock;
   private readonly random: () => number;
   private readonly hosts = new Map<string, SimulatedHost>();
@@ -93,6 +95,7 @@ export class SimulatedNetwork {
         this.cut(other, one);
       }
     }
+    this.onParted();
   }
 
   /**

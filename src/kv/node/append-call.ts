@@ -18,7 +18,10 @@ export interface AppendArgs extends Omit<RaftAppendArgs, "entries"> {
   readonly entries: EntryRun;
 }
 
-/** RAFT_APPEND. It writes, accepts and refuses the same bytes as the generated one; a test holds it to that. */
+/**
+ * RAFT_APPEND. It writes the same bytes as the generated one, and accepts and refuses the same; a test holds it to that.
+ * It does not count what it writes: the core's `messageEntriesLimit` is a quarter of `RAFT_ENTRIES_MAX`.
+ */
 export const APPEND: Procedure<AppendArgs, RaftAppendRes> = {
   ...RAFT_APPEND,
   args: {

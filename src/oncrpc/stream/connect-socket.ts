@@ -44,11 +44,12 @@ export function connectSocket(to: SocketTarget, signal: AbortSignal): Promise<So
 function connectSharing(to: NetConnectOpts): Socket {
   readBuffer ??= Buffer.allocUnsafeSlow(READ_BYTES);
   const { buffer } = readBuffer;
-  const callback = (length: number): true => {
+  const callback = (length: number): boolean => {
     const chunk = Buffer.allocUnsafe(length);
     chunk.set(new Uint8Array(buffer, 0, length));
     socket.emit("data", chunk);
-    return true;
+    // A `resume` starts reading in the next tick, whether or not a `pause` has followed it.
+    return !socket.isPaused();
   };
   const socket = connect({ ...to, onread: { buffer: readBuffer, callback } });
   return socket.pause();

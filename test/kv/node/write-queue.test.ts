@@ -99,6 +99,17 @@ test("no leader in time: KV_UNAVAILABLE, since nothing was written", async () =>
   assert.is(statusOf(write), KvStatus.KV_UNAVAILABLE);
 });
 
+test("a write of a later turn has its own time", async () => {
+  const bench = new Bench();
+  const early = bench.put("a");
+  bench.queue.flush();
+  await bench.clock.advance(10);
+  const late = bench.put("b");
+  await bench.pass(REQUEST_TIMEOUT_MS - 10);
+  assert.is(statusOf(early), KvStatus.KV_UNAVAILABLE);
+  assert.is(late.answer, undefined);
+});
+
 test("not committed in time: KV_UNCERTAIN, never a plain failure (checklist 27)", async () => {
   for (const session of [false, true]) {
     const bench = new Bench();

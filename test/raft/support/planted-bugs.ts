@@ -104,7 +104,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     caughtBy: "random",
     file: "append-entries.ts",
     find: "index <= this.state.commitIndex || log.matches(index, entries.termAt(index))",
-    replace: "entry.index <= this.state.commitIndex",
+    replace: "index <= this.state.commitIndex",
   },
   {
     name: "§5.3: entries are added without a look at the one before them",

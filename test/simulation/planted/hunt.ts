@@ -29,6 +29,8 @@ interface Failure {
 export async function hunt(bug: PlantedBug, seeds: number, faults?: string): Promise<Find> {
   const failure = await firstFailure(bug, 1, seeds, faults);
   if (failure === undefined) return { bug, seed: undefined, violation: "" };
+  if (/\bis not defined\b/.test(failure.violation))
+    throw new Error(`the planted text names what the source does not have: ${failure.violation}`);
   // A seed that always fails finds every bug, and so none.
   const otherwise = await firstFailure(null, failure.seed, 1, faults);
   if (otherwise === undefined) return { bug, ...failure };

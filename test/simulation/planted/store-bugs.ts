@@ -57,7 +57,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     name: "checklist 26: a snapshot has no sessions",
     file: "src/kv/snapshots/installer.ts",
     find: "machine.restore(position, await this.tableOf(sessions));",
-    replace: "machine.restore(position, new SessionTable());",
+    replace: "machine.restore(position, machine.sessions.successor());",
   },
   {
     name: "entries are applied while a snapshot is installed",
