@@ -37,7 +37,7 @@ export class SessionPool {
     this.world = world;
   }
 
-  /** A session for one write, which hands it back when it has ended, however it ended. */
+  /** A session for one write, which hands it back when it has ended. */
   take(nowMs: number): WriteSession {
     const session = this.free.pop();
     if (session === undefined) return this.draw();

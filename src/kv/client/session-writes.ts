@@ -51,6 +51,7 @@ class SessionWrite<Res extends StatusResult, Outcome> implements Recipient<Res, 
   private readonly args: SessionArgs;
   private readonly outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED;
   private session: WriteSession;
+  private hasOutcome = false;
 
   constructor(
     sessions: SessionPool,
@@ -74,12 +75,16 @@ class SessionWrite<Res extends StatusResult, Outcome> implements Recipient<Res, 
       this.session = this.enter(this.sessions.draw());
       return AGAIN;
     }
+    this.hasOutcome = true;
     const outcome = this.outcomeOf(result);
     if (outcome === REFUSED) throw delivery.refusal(result);
     return outcome;
   }
 
   end(): void {
+    // A first write that was given up may open its session at any time. Servers of release 0.1.0 could then
+    // apply the second one, after they have refused it for want of a session.
+    if (this.args.sequence === 1 && !this.hasOutcome) return;
     this.sessions.giveBack(this.session, this.delivery.startedMs);
   }
 

@@ -57,11 +57,11 @@ export function isTrueOf(write: PendingWrite, status: KvStatus): boolean {
     case KvStatus.KV_NOT_FOUND:
     case KvStatus.KV_CONFLICT:
     case KvStatus.KV_INVALID:
-    case KvStatus.KV_SESSION_EXPIRED:
     case KvStatus.KV_SEQUENCE_OLD:
       // By the session table, which would have known the earlier one.
       return true;
     default:
+      // KV_SESSION_EXPIRED too: the earlier try may still come, behind a late write that opens the session.
       return !write.uncertain;
   }
 }

@@ -124,4 +124,16 @@ test("the session of a write that was given up goes on with a higher sequence, w
   kv.close();
 });
 
+test("a session whose first write was given up is not used again: that write could still open it", async () => {
+  const { cluster, kv } = clusterWithClient(1);
+  cluster.servers[0]!.standingFault = { kind: "silence", isApplied: false };
+  await failureOfClass(KvUncertainError, kv.put("k", "lost", { timeoutMs: 60 }));
+  cluster.servers[0]!.standingFault = undefined;
+  assert.is((await kv.put("k", "v")).revision, 1);
+  const { writes } = cluster.servers[0]!;
+  assert.equal([...new Set(writes.map(({ sequence }) => sequence))], [1]);
+  assert.is(new Set(writes.map(({ session }) => session)).size, 2);
+  kv.close();
+});
+
 test.run();

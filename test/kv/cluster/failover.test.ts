@@ -2,6 +2,7 @@
 /** Leaders that crash, stop and come back, with writes in flight (checklist 26, 27). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { KvStatus } from "../../../src/kv/gen/kv.ts";
 import { BEGINNING_MS } from "../../../src/kv/state/limits.ts";
 import { SimulatedCluster } from "../../support/simulated-cluster.ts";
 import { SimulatedHistory } from "../../support/simulated-history.ts";
@@ -55,6 +56,28 @@ test("the leader crashes with writes in flight, again and again: each write is c
     assert.match(Buffer.from(counter.value).toString(), /^100 /);
     requireAgreement(cluster, history);
   }
+});
+
+test("a write that a deposed leader still holds, behind the first of its session, is not told to have failed", async () => {
+  const cluster = await SimulatedCluster.start();
+  const leader = await cluster.elect();
+  const follower = cluster.followers()[0]!;
+  await cluster.complete(cluster.client().callPut(follower.id, "k", "all are connected"), "put");
+  await cluster.converge();
+  const client = cluster.client();
+  const { lastIndex } = leader.raft;
+  for (const { address } of cluster.followers()) cluster.network.cut(leader.address, address);
+  const first = client.callPut(leader.id, "first", "given up", 1);
+  await cluster.until(() => leader.raft.lastIndex === lastIndex + 1, "the leader has the first");
+  const second = client.callPut(follower.id, "second", "v", 2);
+  await cluster.until(() => leader.raft.lastIndex === lastIndex + 2, "the leader has the second");
+  const { result } = await cluster.complete(second, "the next leader has refused it");
+  cluster.network.heal();
+  const isApplied = (): boolean => follower.machine.store.get(Buffer.from("second")) !== undefined;
+  await cluster.until(isApplied, "both writes have reached the next leader");
+  await cluster.complete(first, "the first one has ended");
+  // After KV_SESSION_EXPIRED a client would have made the write a second time, in a new session.
+  assert.is(result.status, KvStatus.KV_UNCERTAIN);
 });
 
 test("a write whose reply is lost with the leader is answered by the next one with the first result", async () => {

@@ -199,11 +199,11 @@ test("a refusal by a full disk or a full session table, after a try that may hav
   assert.is(statusOf(other), KvStatus.KV_UNCERTAIN, "the first try may still be on its way");
 });
 
-test("what the session table says of a retry holds, since it knows", async () => {
-  for (const status of [
-    KvStatus.KV_SESSION_EXPIRED,
-    KvStatus.KV_SEQUENCE_OLD,
-    KvStatus.KV_UNCERTAIN,
+test("what the session table says of a retry holds, unless it does not know the session", async () => {
+  for (const [status, told] of [
+    [KvStatus.KV_SESSION_EXPIRED, KvStatus.KV_UNCERTAIN],
+    [KvStatus.KV_SEQUENCE_OLD, KvStatus.KV_SEQUENCE_OLD],
+    [KvStatus.KV_UNCERTAIN, KvStatus.KV_UNCERTAIN],
   ] as const) {
     const bench = new Bench();
     const write = await bench.forwarded({ session: true });
@@ -212,7 +212,7 @@ test("what the session table says of a retry holds, since it knows", async () =>
     bench.queue.flush();
     bench.line.forwards[1]!.answer(refusedReply(status));
     await bench.settle();
-    assert.is(statusOf(write), status);
+    assert.is(statusOf(write), told);
   }
 });
 

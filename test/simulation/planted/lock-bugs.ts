@@ -39,12 +39,6 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     replace: "",
   },
   {
-    name: "lock: the holder counts from the answer, and not from his question",
-    file: "src/kv/client/keep-alive.ts",
-    find: "      this.since = since;\n",
-    replace: "      this.since = now(this.world);\n",
-  },
-  {
     name: "lock: who asks for his place does not keep it by that",
     file: "src/kv/state/locks.ts",
     find: "  state.leases.renew(lease, state.logTimeMs);\n",

@@ -1,0 +1,27 @@
+/** For how long the holder of a lease or lock relies on it. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import type { ClientWorld } from "../../../src/kv/client/client-world.ts";
+import { KeepAlive, now } from "../../../src/kv/client/keep-alive.ts";
+import { SimulatedClock } from "../../support/simulated-clock.ts";
+
+const TTL_MS = 3_000;
+
+test("a renewal counts from when it was asked for, however late its answer comes", async () => {
+  const clock = new SimulatedClock();
+  const nowMs = () => clock.nowMs;
+  const world = { nowMs, timeOfDayMs: nowMs, after: clock.after.bind(clock) } as ClientWorld;
+  const askedMs: number[] = [];
+  const kept = new KeepAlive(world, "the lock", { since: now(world), validMs: TTL_MS }, () => {
+    // The first answer is slow, and no other comes.
+    const isFirst = askedMs.push(clock.nowMs) === 1;
+    return new Promise((resolve) => isFirst && clock.after(TTL_MS / 2, () => resolve(TTL_MS)));
+  });
+  await clock.until(() => kept.signal.aborted, 10 * TTL_MS, "it is lost");
+  assert.is(kept.isHeld, false);
+  assert.ok(clock.nowMs > TTL_MS, "the renewal has counted");
+  // The servers may have renewed it at once, and then give it away.
+  assert.ok(clock.nowMs < askedMs[0]! + TTL_MS, `asked at ${askedMs[0]}, held until ${clock.nowMs}`);
+});
+
+test.run();
