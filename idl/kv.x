@@ -44,8 +44,9 @@ typedef opaque kv_session[KV_SESSION_SIZE];
 typedef opaque kv_lease[8];
 
 /*
- * The outcome of a call. Every status except KV_OK and KV_UNCERTAIN means that nothing was changed. Procedures 0 to 16
- * never return a status greater than KV_UNSAFE.
+ * The outcome of a call. Every status except KV_OK and KV_UNCERTAIN means that this call changed nothing. If an earlier
+ * try got no reply or KV_UNCERTAIN, only KV_OK, KV_NOT_FOUND, KV_CONFLICT and KV_INVALID settle it: after any other
+ * status that try may still be applied. Procedures 0 to 16 never return a status greater than KV_UNSAFE.
  */
 enum kv_status {
     KV_OK = 0,
@@ -513,8 +514,10 @@ struct kv_settings_res {
     kv_settings_result result;
 };
 
-/* Settings that are not listed keep their values. Safe to resend. */
+/* Settings that are not listed keep their values. Without a session, a resent call can undo a later change. */
 struct kv_change_settings_args {
+    kv_session session;
+    unsigned hyper sequence;
     kv_setting changes<KV_SETTINGS_MAX>;
 };
 
@@ -825,7 +828,8 @@ struct kv_txn_res {
  * renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
  *
  * A lease never expires early. It may expire up to a second late, plus any time during which there was no leader. Renew
- * it after a third of ttl_ms, so that one lost answer does no harm.
+ * it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a change of
+ * leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
  */
 const KV_LEASE_MIN_MS = 2000;
 const KV_LEASE_MAX_MS = 2592000000;     /* 30 days */

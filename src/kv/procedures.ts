@@ -117,7 +117,8 @@ export interface Touched {
  *
  *     nothing     it only reads
  *     inSession   a second change, unless it comes with the same session and sequence
- *     sameEnd     nothing more than the first time: the call is idempotent
+ *     sameEnd     nothing more than the first time: the call is idempotent, and a late copy undoes nothing
+ *                 that matters
  */
 export type Again = "nothing" | "inSession" | "sameEnd";
 
@@ -257,7 +258,7 @@ export const PROCEDURES: {
     frees: true,
     route: "log",
     touches: cluster,
-    again: "sameEnd",
+    again: "inSession",
     since: COMPACTION_LEVEL,
     problem: unfitSetting,
   },

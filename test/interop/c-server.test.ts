@@ -104,7 +104,11 @@ testThatNeeds(lackOf(MISSING), "the generated client calls every procedure of a 
     const compacted = await client.compact({ revision: 1 });
     assert.equal(compacted.result, { status: KvStatus.KV_OK, ok: { oldest: 1 } });
     const setting = { name: 4, limit: 2 ** 33 };
-    const changed = await client.changeSettings({ changes: [{ name: 1, limit: 0 }, setting] });
+    const changed = await client.changeSettings({
+      session: new Uint8Array(8),
+      sequence: 0,
+      changes: [{ name: 1, limit: 0 }, setting],
+    });
     assert.is(changed.result.status, KvStatus.KV_OK);
     const told = await client.settings({ consistency: 0 });
     const settings = [{ setting, isDefault: false, used: 1 }];

@@ -55,6 +55,7 @@ test("a change of a module concerns the tests that import it, directly or not, a
 
 test("a program that another one starts by its URL is reached", () => {
   assert.ok(testsFor("test/kv/store/killed-writer.ts").includes("test/kv/store/killed-checkpoint.test.ts"));
+  assert.ok(testsFor("src/cli/end-with-parent.ts").includes("test/e2e/npm-start.test.ts"));
   assert.ok(testsFor("test/fuzz/honest-client.ts").includes("test/fuzz/fuzz.test.ts"));
 });
 

@@ -83,7 +83,8 @@ function pathsIn({ path, text }: SourceFile): string[] {
     ([, name]) => name!,
   );
   const fromHere = [...text.matchAll(/new URL\("([^"]+)", import\.meta\.url\)/g)].map(([, name]) =>
-    normalize(join(dirname(path), name!)),
+    // Sources name what they become in `dist`.
+    normalize(join(dirname(path), name!)).replace(/^(src\/.*)\.js$/, "$1.ts"),
   );
   return [...fromRoot, ...fromHere];
 }

@@ -138,7 +138,10 @@ export class SimulatedClient {
   }
 
   changeSettings(server: number, ...changes: readonly KvSetting[]): Promise<KvChangeSettingsRes> {
-    return this.servers[server - 1]!.changeSettings({ changes }, { timeoutMs: this.tryTimeoutMs });
+    return this.servers[server - 1]!.changeSettings(
+      { session: NO_SESSION, sequence: 0, changes },
+      { timeoutMs: this.tryTimeoutMs },
+    );
   }
 
   status(server: number): Promise<KvStatusRes> {

@@ -52,6 +52,7 @@ import { SessionPool } from "./session-pool.ts";
 import {
   conditionOf,
   deleteOutcome,
+  emptyOutcome,
   NO_SESSION,
   putOutcome,
   type REFUSED,
@@ -59,7 +60,7 @@ import {
   transactionOutcome,
   writeInSession,
 } from "./session-writes.ts";
-import { changeSettings, type KvSettingChanges, type KvSettings, readSettings } from "./settings.ts";
+import { type KvSettingChanges, type KvSettings, readSettings, settingsArgs } from "./settings.ts";
 import { deleteKeys, type KvKeysDeleted, type KvSpanOptions, KvTransaction } from "./transaction.ts";
 import { type KvChange, type KvWatchOptions, watchChanges } from "./watch.ts";
 import { WatchLines } from "./watch-lines.ts";
@@ -330,9 +331,9 @@ export class KvClient {
     return readSettings(this.delivery(KV_SETTINGS, options), consistencyOf(options));
   }
 
-  /** Changes some of the limits, while the cluster runs. Repeating the call does no harm. */
+  /** Changes some of the limits, while the cluster runs. */
   changeSettings(changes: KvSettingChanges, options: KvCallOptions = NO_OPTIONS): Promise<void> {
-    return changeSettings(this.delivery(KV_CHANGE_SETTINGS, options), changes);
+    return this.write(options, KV_CHANGE_SETTINGS, emptyOutcome, () => settingsArgs(changes));
   }
 
   /**

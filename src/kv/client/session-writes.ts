@@ -114,6 +114,10 @@ export function transactionOutcome(result: KvTxnRes["result"]): KvTxnOk | typeof
   return REFUSED;
 }
 
+export function emptyOutcome({ status }: StatusResult["result"]): undefined | typeof REFUSED {
+  return status === KvStatus.KV_OK ? undefined : REFUSED;
+}
+
 function isSessionLost(status: KvStatus): boolean {
   return status === KvStatus.KV_SESSION_EXPIRED || status === KvStatus.KV_SEQUENCE_OLD;
 }

@@ -1,14 +1,15 @@
 import {
-  KV_CHANGE_SETTINGS,
   KV_HISTORY_BYTES,
   KV_HISTORY_CHANGES,
   KV_HISTORY_MS,
   KV_QUOTA_BYTES,
   KV_SETTINGS,
+  type KvChangeSettingsArgs,
   type KvConsistency,
   KvStatus,
 } from "../gen/kv.ts";
 import type { Delivery } from "./delivery.ts";
+import { NO_SESSION } from "./session-writes.ts";
 
 /** A setting of the cluster, and what the server that answers knows to be used of it. */
 export interface KvLimit {
@@ -58,14 +59,13 @@ export async function readSettings(delivery: Delivery, consistency: KvConsistenc
   return Object.fromEntries(limits) as unknown as KvSettings;
 }
 
-/** @throws RangeError (the promise) for a limit that is none */
-export async function changeSettings(delivery: Delivery, wanted: KvSettingChanges): Promise<void> {
+/** @throws RangeError for a limit that is none */
+export function settingsArgs(wanted: KvSettingChanges): KvChangeSettingsArgs {
   const changes = NAMES.filter((name) => wanted[name] !== undefined).map((name) => {
     const limit = wanted[name]!;
     if (limit !== null && !(Number.isSafeInteger(limit) && limit > 0))
       throw new RangeError(`${name}: ${limit} is not an integer from 1 to 2^53 - 1, or null for no limit`);
     return { name: NUMBERS[name], limit: limit ?? 0 };
   });
-  const { result } = await delivery.carryOut(KV_CHANGE_SETTINGS, { changes });
-  if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+  return { session: NO_SESSION, sequence: 0, changes };
 }

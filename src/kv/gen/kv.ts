@@ -125,9 +125,11 @@ export const kvLeaseCodec: Codec<KvLease> = {
 };
 
 /**
- * The outcome of a call. Every status except KV_OK and KV_UNCERTAIN means that nothing was changed.
- * Procedures 0 to 16
- * never return a status greater than KV_UNSAFE.
+ * The outcome of a call. Every status except KV_OK and KV_UNCERTAIN means that this call changed nothing. If
+ * an earlier
+ * try got no reply or KV_UNCERTAIN, only KV_OK, KV_NOT_FOUND, KV_CONFLICT and KV_INVALID settle it: after any
+ * other
+ * status that try may still be applied. Procedures 0 to 16 never return a status greater than KV_UNSAFE.
  */
 export const KvStatus = {
   KV_OK: 0,
@@ -1735,16 +1737,24 @@ export const kvSettingsResCodec: Codec<KvSettingsRes> = {
   },
 };
 
-/** Settings that are not listed keep their values. Safe to resend. */
+/**
+ * Settings that are not listed keep their values. Without a session, a resent call can undo a later change.
+ */
 export interface KvChangeSettingsArgs {
+  readonly session: KvSession;
+  readonly sequence: number;
   readonly changes: readonly KvSetting[];
 }
 export const kvChangeSettingsArgsCodec: Codec<KvChangeSettingsArgs> = {
   encode(writer, value) {
+    writer.fixedOpaque(value.session, KV_SESSION_SIZE, "kv_change_settings_args.session");
+    writer.uhyperNumber(value.sequence, "kv_change_settings_args.sequence");
     writer.arrayLength(value.changes, KV_SETTINGS_MAX, "kv_change_settings_args.changes");
     for (const item of value.changes) kvSettingCodec.encode(writer, item);
   },
   decode(reader) {
+    const session = reader.fixedOpaque(KV_SESSION_SIZE, "kv_change_settings_args.session");
+    const sequence = reader.uhyperNumber("kv_change_settings_args.sequence");
     const changes: KvSetting[] = [];
     for (let left = reader.arrayLength(
       KV_SETTINGS_MAX,
@@ -1752,7 +1762,7 @@ export const kvChangeSettingsArgsCodec: Codec<KvChangeSettingsArgs> = {
       "kv_change_settings_args.changes",
     ); left > 0; left--)
       changes.push(kvSettingCodec.decode(reader));
-    return { changes };
+    return { session, sequence, changes };
   },
 };
 
@@ -2685,7 +2695,9 @@ export const kvTxnResCodec: Codec<KvTxnRes> = {
  *
  * A lease never expires early. It may expire up to a second late, plus any time during which there was no
  * leader. Renew
- * it after a third of ttl_ms, so that one lost answer does no harm.
+ * it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a
+ * change of
+ * leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
  */
 export const KV_LEASE_MIN_MS = 2000;
 /** 30 days */

@@ -5,6 +5,7 @@ import {
   KV_COMPACT,
   KV_HISTORY_BYTES,
   KV_HISTORY_MS,
+  KV_SESSION_SIZE,
   kvChangeSettingsArgsCodec,
   kvCompactArgsCodec,
 } from "../gen/kv.ts";
@@ -23,6 +24,8 @@ import type { WriteQueue } from "./write-queue.ts";
 const LOOK_MS = 1_000;
 /** The step of log time when only the age of history depends on it. */
 const TIME_STEP_MS = 60_000;
+
+const NO_CHANGE = { session: new Uint8Array(KV_SESSION_SIZE), sequence: 0, changes: [] };
 
 export interface HousekeeperParts {
   readonly raft: Pick<Raft, "role">;
@@ -79,7 +82,7 @@ export class Housekeeper {
     const revision = this.budget.goal(nowMs, memory.isFull);
     if (revision > 0) void this.write(KV_COMPACT, encodeXdr(kvCompactArgsCodec, { revision }));
     else if (nowMs - machine.logTimeMs >= this.timeStepMs)
-      void this.write(KV_CHANGE_SETTINGS, encodeXdr(kvChangeSettingsArgsCodec, { changes: [] }));
+      void this.write(KV_CHANGE_SETTINGS, encodeXdr(kvChangeSettingsArgsCodec, NO_CHANGE));
   }
 
   /** Without writes, log time advances in steps of this size. A new leader continues from the last step. */

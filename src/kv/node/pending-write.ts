@@ -58,7 +58,7 @@ export function isTrueOf(write: PendingWrite, status: KvStatus): boolean {
     case KvStatus.KV_CONFLICT:
     case KvStatus.KV_INVALID:
     case KvStatus.KV_SEQUENCE_OLD:
-      // By the session table, which would have known the earlier one.
+      // By the session table, which would have known the earlier one, unless the client has gone on since.
       return true;
     default:
       // KV_SESSION_EXPIRED too: the earlier try may still come, behind a late write that opens the session.

@@ -1,6 +1,13 @@
 import { crc32 } from "node:zlib";
 import { decodeXdr, encodeXdr } from "../../xdr/index.ts";
-import { type KvOp, KvStatus, type KvTxnArgs, type KvTxnOk, type KvTxnRes } from "../gen/kv.ts";
+import {
+  type KvChangeSettingsResult,
+  type KvOp,
+  KvStatus,
+  type KvTxnArgs,
+  type KvTxnOk,
+  type KvTxnRes,
+} from "../gen/kv.ts";
 import { storeTxnCodec } from "../gen/store.ts";
 import { refusal } from "../refusal.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
@@ -42,7 +49,11 @@ function change({ store, leases }: LeasedState, ops: readonly KvOp[]): Omit<KvTx
  * What a session remembers of a transaction: not its results, which can be large.
  * @param before  the revision of the store before it
  */
-export function rememberedOf(argBytes: Uint8Array, before: number, result: Result): Uint8Array {
+export function rememberedOf(
+  argBytes: Uint8Array,
+  before: number,
+  result: Result | KvChangeSettingsResult,
+): Uint8Array {
   const { revision = 0, branch = 0 } = "ok" in result ? result.ok : {};
   return encodeXdr(storeTxnCodec, {
     ...{ status: result.status, revision, before, branch, checksum: crc32(argBytes) },
@@ -73,6 +84,11 @@ export function transactionAgain(
     status,
     ok: { branch, revision, results: results.map((result) => withRevision(result, revision)) },
   };
+}
+
+/** Whether `rememberedOf` made these bytes of a call with the same arguments. */
+export function isSameCall(argBytes: Uint8Array, remembered: Uint8Array): boolean {
+  return isOfTransaction(remembered) && decodeXdr(storeTxnCodec, remembered).checksum === crc32(argBytes);
 }
 
 /** Puts and deletes are remembered by 28 bytes. */

@@ -25,6 +25,7 @@ import { keepPlace, placeAgain, rememberedPlace, takePlace } from "./locks.ts";
 import {
   carryOutTransaction,
   isOfTransaction,
+  isSameCall,
   OTHER_CALL,
   rememberedOf,
   transactionAgain,
@@ -151,6 +152,13 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
       return { status: KvStatus.KV_OK };
     },
     remembered: kvChangeSettingsResultCodec,
+    again: {
+      remember: rememberedOf,
+      answer: (_state, _args, argBytes, remembered) =>
+        isSameCall(argBytes, remembered)
+          ? { status: KvStatus.KV_OK }
+          : refusal(KvStatus.KV_INVALID, OTHER_CALL),
+    },
   },
   changeAccess: {
     carryOut: ({ access }, args) => access.change(args),

@@ -3,6 +3,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
+import { LEVEL } from "../../../src/kv/level.ts";
 import { BEGINNING_MS } from "../../../src/kv/state/limits.ts";
 import { SimulatedCluster } from "../../support/simulated-cluster.ts";
 import { SimulatedHistory } from "../../support/simulated-history.ts";
@@ -78,6 +79,27 @@ test("a write that a deposed leader still holds, behind the first of its session
   await cluster.complete(first, "the first one has ended");
   // After KV_SESSION_EXPIRED a client would have made the write a second time, in a new session.
   assert.is(result.status, KvStatus.KV_UNCERTAIN);
+});
+
+test("a change of settings that a deposed leader still holds does not undo the next one", async () => {
+  const cluster = await SimulatedCluster.start({ level: LEVEL });
+  const leader = await cluster.elect();
+  const follower = cluster.followers()[0]!;
+  const client = cluster.kvClient(cluster.random, { servers: [follower.address] });
+  const change = (quotaBytes: number) => client.changeSettings({ quotaBytes });
+  await cluster.complete(change(1_000_000), "all are connected");
+  await cluster.converge();
+  const { lastIndex } = leader.raft;
+  for (const { address } of cluster.followers()) cluster.network.cut(leader.address, address);
+  const earlier = change(2_000_000);
+  await cluster.until(() => leader.raft.lastIndex > lastIndex, "the leader has the change");
+  await cluster.complete(earlier, "the next leader has made it");
+  await cluster.complete(change(3_000_000), "the later one is made");
+  const { appliedIndex } = cluster.leader!.machine;
+  cluster.network.heal();
+  await cluster.until(() => follower.machine.appliedIndex > appliedIndex, "the late copy has come");
+  assert.is((await cluster.complete(client.settings(), "they are read")).quotaBytes.limit, 3_000_000);
+  client.close();
 });
 
 test("a write whose reply is lost with the leader is answered by the next one with the first result", async () => {

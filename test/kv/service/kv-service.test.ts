@@ -268,7 +268,7 @@ test("when the quota is used up the leader takes no puts, and says how much is t
   await bench.put({ session, sequence: 7 });
   await bench.delete();
   await bench.call("compact", { revision: 2 });
-  await bench.call("changeSettings", { changes: [] });
+  await bench.call("changeSettings", { session: new Uint8Array(8), sequence: 0, changes: [] });
   assert.is(bench.submitted.length, 5, "a retry, and what adds nothing");
   machine.store.delete(Buffer.from("a"));
   machine.store.delete(Buffer.from("b"));
@@ -295,7 +295,13 @@ test("the settings of the cluster are told with what is used of them; a strange 
     [9, 1, "there is no setting 9"],
     [KV_HISTORY_MS, 299_999, "history can only be limited to 5 minutes or more"],
   ] as const) {
-    const refusal = (await bench.call("changeSettings", { changes: [{ name, limit }] })).result;
+    const refusal = (
+      await bench.call("changeSettings", {
+        session: new Uint8Array(8),
+        sequence: 0,
+        changes: [{ name, limit }],
+      })
+    ).result;
     assert.equal(refusal, { status: KvStatus.KV_INVALID, message });
   }
   assert.is(bench.submitted.length, 0);

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvField, KvOpKind, KvRelation, KvStatus } from "../../../src/kv/gen/kv.ts";
+import { DAY } from "../../support/day.ts";
 import { type AnyResult, LogOfWrites } from "../../support/log-of-writes.ts";
 
 const NO_LEASE = Buffer.alloc(8);
@@ -210,7 +211,7 @@ test("whatever happens, checkpoints have the same leases as memory", async () =>
         assert.is(restarted.machine.store.hash, bench.machine.store.hash);
       }
     }),
-    { numRuns: 60, seed: 20 },
+    { numRuns: 60, seed: DAY },
   );
 });
 

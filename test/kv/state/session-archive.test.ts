@@ -9,6 +9,7 @@ import { APPLY, type SessionLimits, SessionTable } from "../../../src/kv/state/s
 import { resultAgain, type WriteResult } from "../../../src/kv/state/writes.ts";
 import { pack, packedBytesMax, packedEnd, unpack } from "../../../src/kv/state/zero-packing.ts";
 import { decodeXdr, encodeXdr } from "../../../src/xdr/index.ts";
+import { DAY } from "../../support/day.ts";
 import { putDone, refused } from "../../support/write-results.ts";
 
 const SMALL: SessionLimits = { sessions: 5, many: 3, active: 2, archive: { pages: 3, pageBytes: 80 } };
@@ -110,7 +111,7 @@ test("each write is carried out once for KV_SESSION_MIN_MS after the last one of
       if (restarts) other.restart();
     }
   });
-  fc.assert(property, { numRuns: 600, seed: 15 });
+  fc.assert(property, { numRuns: 600, seed: DAY });
 });
 
 test("a session for each write: a hundred thousand in a moment are remembered, with 30 bytes for each", () => {
@@ -168,7 +169,7 @@ test("packed bytes come back as they were", () => {
     assert.equal(unpack(packed, at, bytes.length), bytes);
     assert.is(packedEnd(packed, at, bytes.length), end);
   });
-  fc.assert(property, { seed: 15 });
+  fc.assert(property, { seed: DAY });
 });
 
 test.run();

@@ -5,13 +5,16 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
   KV_CHANGE_ACCESS,
+  KV_CHANGE_SETTINGS,
   KV_DELETE,
   KV_MAY_ADMINISTER,
   KV_PUT,
+  KV_QUOTA_BYTES,
   type KvCondition,
   KvStatus,
   KvWhen,
   kvChangeAccessArgsCodec,
+  kvChangeSettingsArgsCodec,
   kvDeleteArgsCodec,
   kvPutArgsCodec,
 } from "../../../src/kv/gen/kv.ts";
@@ -127,6 +130,29 @@ test("with the sequence of another write a client gets what that came to, also f
     assert.equal(applyEntry(one, entryOf(3, { ...once, value: null })), putDone(1, 0, 1));
     assert.equal(applyEntry(one, entryOf(4, { ...once, session: "you", value: "2" })), putDone(2, 1, 0));
     assert.is(one.revision, 2);
+  }
+});
+
+test("a change of settings that comes again is done; with the sequence of another write it is refused, and the other way round", async () => {
+  const change = (index: number, session: string, limit: number): Entry => {
+    const changes = [{ name: KV_QUOTA_BYTES, limit }];
+    const args = { session: Buffer.from(session.padEnd(8, "\0")), sequence: 1, changes };
+    const data = encodeCommand(KV_CHANGE_SETTINGS, encodeXdr(kvChangeSettingsArgsCodec, args));
+    return { index, term: 1, kind: EntryKind.COMMAND, data };
+  };
+  const put = { sequence: 1, key: "a", value: "1" };
+  const records = new MemoryRecordStore();
+  const machine = openStateMachine(records);
+  applyEntry(machine, change(1, "me", 1 << 20));
+  applyEntry(machine, entryOf(2, { ...put, session: "you" }));
+  for (const one of [machine, await reopened(machine, records)]) {
+    const others = [
+      change(4, "me", 2 << 20),
+      change(5, "you", 1 << 20),
+      entryOf(6, { ...put, session: "me" }),
+    ];
+    assert.equal(applyEntry(one, change(3, "me", 1 << 20)), { status: KvStatus.KV_OK });
+    for (const other of others) assert.is(applyEntry(one, other)?.status, KvStatus.KV_INVALID);
   }
 });
 

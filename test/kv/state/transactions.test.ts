@@ -26,6 +26,7 @@ import type { WriteResult } from "../../../src/kv/state/writes.ts";
 import { unfitTransaction } from "../../../src/kv/transaction.ts";
 import { EntryKind } from "../../../src/raft/index.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
+import { DAY } from "../../support/day.ts";
 import { applyEntry } from "../../support/entries.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { type BranchText, type CheckText, type OpText, okOf, txnArgs } from "../../support/transactions.ts";
@@ -405,7 +406,7 @@ test("whatever changes, KV_SPAN_CHANGE is what a list of all changes says", () =
         }
       },
     ),
-    { numRuns: 60, seed: 1 },
+    { numRuns: 60, seed: DAY },
   );
 });
 
@@ -617,7 +618,7 @@ test("random transactions come to what the same operations come to on a map", ()
         );
       }
     }),
-    { numRuns: 300, seed: 1 },
+    { numRuns: 300, seed: DAY },
   );
 });
 

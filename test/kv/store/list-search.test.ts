@@ -4,6 +4,7 @@ import * as assert from "uvu/assert";
 import { KvListWhat } from "../../../src/kv/gen/kv.ts";
 import type { ListQuery, ListSearch } from "../../../src/kv/store/list-search.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
+import { DAY } from "../../support/day.ts";
 import { latin1, listEntries } from "../../support/list-model.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { bytes, StoreModel } from "./store-model.ts";
@@ -143,7 +144,7 @@ test("whatever the store went through, lists are as of one revision, page by pag
       assert.equal([counting.count, found(store, counting)], [names.length, []]);
     },
   );
-  fc.assert(property, { numRuns: 1_000, seed: 1 });
+  fc.assert(property, { numRuns: 1_000, seed: DAY });
 });
 
 test("among thousands of keys, backwards is the reverse of forwards, and counts are right", () => {

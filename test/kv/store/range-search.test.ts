@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
+import { DAY } from "../../support/day.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { bytes, range, readable, StoreModel } from "./store-model.ts";
 
@@ -71,7 +72,7 @@ test("a range that is read in steps is as of one revision, whatever is written b
       assert.is(more, inRange.length > limit);
     },
   );
-  fc.assert(property, { numRuns: 400, seed: 1 });
+  fc.assert(property, { numRuns: 400, seed: DAY });
 });
 
 test.run();

@@ -83,7 +83,10 @@ export class LeaderBench {
 
   set(...changes: readonly KvSetting[]): void {
     const since = 3;
-    this.submit({ proc: KV_CHANGE_SETTINGS.proc, since }, encodeXdr(kvChangeSettingsArgsCodec, { changes }));
+    this.submit(
+      { proc: KV_CHANGE_SETTINGS.proc, since },
+      encodeXdr(kvChangeSettingsArgsCodec, { session: new Uint8Array(8), sequence: 0, changes }),
+    );
   }
 
   /** Lets time pass in steps, with a look after each. */
