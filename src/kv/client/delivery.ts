@@ -31,6 +31,8 @@ export interface DeliveryLimits {
    * towards the time-outs. Default: 0.
    */
   readonly waitMs?: number;
+  /** How much of that time does not count, in all tries together. Default: all of it. */
+  readonly waitedLimitMs?: number;
   readonly signal: AbortSignal | undefined;
   /** The call is a write: a try without an answer may have changed the store. */
   readonly isWrite: boolean;
@@ -238,7 +240,8 @@ export class Delivery {
   }
 
   private remainingMs(): number {
-    return this.startedMs + this.limits.timeoutMs + this.waitedMs - this.servers.world.nowMs();
+    const { timeoutMs, waitedLimitMs = this.waitedMs } = this.limits;
+    return this.startedMs + timeoutMs + Math.min(this.waitedMs, waitedLimitMs) - this.servers.world.nowMs();
   }
 
   private failed(failure: TryFailure): void {

@@ -217,7 +217,9 @@ async function ask(
 ): Promise<KvLockOk | undefined> {
   // If a server hangs, there must be time to ask another one before the place is lost.
   const tryTimeoutMs = Math.min(ANSWER_MS, ttlMs * ANSWER_PART);
-  const delivery = new Delivery(servers, { timeoutMs, tryTimeoutMs, waitMs, signal, isWrite: false });
+  // Servers without a majority take their time to say so, which looks like waiting for the lock.
+  const limits = { timeoutMs, tryTimeoutMs, waitMs, waitedLimitMs: waitMs };
+  const delivery = new Delivery(servers, { ...limits, signal, isWrite: false });
   const { result } = await delivery.carryOut(KV_LOCK_WAIT, { place, waitMs });
   if (result.status === KvStatus.KV_OK) return result.ok;
   if (result.status === KvStatus.KV_GONE) return undefined;

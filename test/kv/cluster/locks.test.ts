@@ -109,6 +109,19 @@ test("a new leader goes on with the time that each lock has left", async () => {
   for (const kv of [one, two]) kv.close();
 });
 
+test("who waits for a lock when the majority is lost hears of it after the time-out", async () => {
+  const cluster = await start();
+  const [one, two] = [clientOf(cluster), clientOf(cluster)];
+  await cluster.complete(one.lock("jobs"), "it is free");
+  const waiter = watched(two.lock("jobs", { ttlMs: 5_000, timeoutMs: 6_000 }));
+  await cluster.advance(1_000);
+  for (const follower of cluster.followers()) follower.crash();
+  await cluster.until(() => waiter.error !== undefined, "the waiter gives up", 15_000);
+  assert.is(waiter.error!.name, "KvUnavailableError");
+  one.close();
+  two.close();
+});
+
 test("who gives up leaves no place behind, though its client is closed at once", async () => {
   const cluster = await start();
   const [one, two, three] = [clientOf(cluster), clientOf(cluster), clientOf(cluster)];
