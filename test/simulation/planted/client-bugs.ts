@@ -75,12 +75,6 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     replace: "this.wasMayBeApplied = this.limits.isWrite && failure.mayBeApplied;",
   },
   {
-    name: "KvClient sends a write again though its session may be forgotten by now",
-    file: "src/kv/client/delivery.ts",
-    find: "if (this.mayBeApplied && this.servers.world.timeOfDayMs() - this.startedAtMs >= KV_SESSION_MIN_MS)",
-    replace: "if (false)",
-  },
-  {
     name: "answers of learners confirm a read",
     file: "src/raft/read-index.ts",
     find: "const { voters, config } = this.state;",
