@@ -6,6 +6,7 @@ import type { Clock } from "../ports.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { CleaningPace } from "./cleaning-pace.ts";
 import type { ImageKeeper } from "./image-keeper.ts";
+import { LogWait, WaitEndedError } from "./log-wait.ts";
 
 const debug = logFor("kv:checkpointer");
 
@@ -84,6 +85,7 @@ class ShrinkingEndedError extends Error {}
 export class Checkpointer {
   private readonly parts: CheckpointerParts;
   private readonly pace: CleaningPace;
+  private readonly logWait: LogWait;
   private checkpointIndex: LogIndex;
   private cutIndex: LogIndex;
   private lastMs: number;
@@ -106,6 +108,7 @@ export class Checkpointer {
   constructor(parts: CheckpointerParts) {
     this.parts = parts;
     this.pace = new CleaningPace(parts.machine.store, parts.clock, () => parts.lacksRoom?.() ?? false);
+    this.logWait = new LogWait(parts.log);
     this.checkpointIndex = parts.machine.appliedIndex;
     this.cutIndex = parts.log.firstIndex - 1;
     this.lastMs = parts.clock.nowMs();
@@ -129,6 +132,7 @@ export class Checkpointer {
     this.cut(discardIndex);
     this.parts.images?.consider();
     this.pace.look();
+    this.logWait.look();
     if (this.running !== null) return;
     if (this.isDue()) this.begin();
     else if (this.hasUpkeep && this.isIdle) this.beginUpkeep();
@@ -156,6 +160,7 @@ export class Checkpointer {
   /** Resolves when no checkpoint is under way. None is begun before `resume`. */
   async suspend(): Promise<void> {
     this.isSuspended = true;
+    this.logWait.end();
     await this.shrinking;
     await this.running;
   }
@@ -174,6 +179,7 @@ export class Checkpointer {
   /** A last checkpoint, so that the next start has nothing to apply. */
   async finish(): Promise<void> {
     this.isEnding = true;
+    this.logWait.end();
     await this.shrinking;
     await this.running;
     const isNeeded = !this.isSuspended && this.parts.machine.appliedIndex > this.checkpointIndex;
@@ -181,19 +187,15 @@ export class Checkpointer {
     await this.running;
   }
 
-  /**
-   * The store must not be ahead of its own log: a restart would find a log that ends too early, or is in an
-   * earlier term than one in which this server knows an entry to be committed.
-   */
   private get isLogDurable(): boolean {
-    const { machine, log } = this.parts;
-    return log.durableIndex >= machine.appliedIndex && log.isTermDurable;
+    return this.logWait.isDurable(this.parts.machine.appliedIndex);
   }
 
   private isDue(): boolean {
-    const { machine, clock } = this.parts;
+    const { machine, clock, log } = this.parts;
     const isNews = machine.appliedIndex > this.checkpointIndex || this.isForeign;
-    if (!isNews || !this.isLogDurable) return false;
+    const mayWait = !log.full && !this.isEnding;
+    if (!isNews || !(mayWait || this.isLogDurable)) return false;
     // As long as a snapshot is the last checkpoint, it cannot be told from one that the log has not followed
     // yet.
     if (this.isForeign && !this.outOfSpace) return true;
@@ -296,8 +298,9 @@ export class Checkpointer {
     const { machine, log, clock, onDone } = this.parts;
     const { appliedIndex, appliedTerm, logTimeMs } = machine;
     const beganMs = clock.nowMs();
+    const logged = this.logWait.until(appliedIndex);
     try {
-      const position = { logId: log.id, appliedIndex, appliedTerm, logTimeMs };
+      const position = { logId: log.id, appliedIndex, appliedTerm, logTimeMs, logged };
       await machine.store.checkpoint(position, machine.takeChanges());
       debug("checkpoint at entry %d", appliedIndex);
       onDone?.(clock.nowMs() - beganMs);
@@ -306,7 +309,7 @@ export class Checkpointer {
       this.outOfSpace = false;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === "ENOSPC") this.outOfSpace = true;
-      else this.parts.onFailure(error);
+      else if (!(error instanceof WaitEndedError)) this.parts.onFailure(error);
     }
   }
 

@@ -18,6 +18,12 @@ export interface CheckpointPosition {
   readonly logTimeMs: number;
 }
 
+/** The position of a checkpoint that is to be written. */
+export interface DuePosition extends CheckpointPosition {
+  /** Resolves when the log is on disk up to there; nothing is written before. If it rejects, the checkpoint fails. */
+  readonly logged?: Promise<void> | undefined;
+}
+
 /** A session as others see it: opaque bytes under an opaque id. */
 export interface SessionChange {
   readonly id: Uint8Array;
@@ -102,7 +108,7 @@ export class CheckpointWriter {
    * @throws CheckpointError (the promise)
    */
   async save(
-    position: CheckpointPosition,
+    { logged, ...position }: DuePosition,
     point: StorePoint,
     recent: RecentRecords,
     changes: Iterable<SessionChange>,
@@ -114,6 +120,7 @@ export class CheckpointWriter {
     const recordAt = (revision: number): Uint8Array => recent.sealedAt(revision);
     this.isSaving = true;
     try {
+      if (logged !== undefined) await logged;
       await this.exclusively(async () => {
         const { revision: lastRevision, compacted, recordBytes, recentXor } = point;
         const count = this.counted(lastRevision - this.savedPoint.revision, recentXor);

@@ -9,7 +9,12 @@ import type { StoreOrigin } from "../gen/store.ts";
 import type { DiskFile } from "../ports.ts";
 import { type Change, changeTo, isLast, stateAfter } from "./change.ts";
 import { ChangeReader } from "./change-reader.ts";
-import { type CheckpointPosition, CheckpointWriter, type SessionChange } from "./checkpoint-writer.ts";
+import {
+  type CheckpointPosition,
+  CheckpointWriter,
+  type DuePosition,
+  type SessionChange,
+} from "./checkpoint-writer.ts";
 import { DeletionsLostError, StoreDamagedError } from "./errors.ts";
 import { IncomingSnapshot } from "./incoming-snapshot.ts";
 import { KeyBindings } from "./key-bindings.ts";
@@ -258,17 +263,15 @@ export class MvccStore {
 
   /**
    * Brings everything that was changed so far to disk, in the background; changes go on meanwhile.
-   *
    * Not before the one that is under way has ended. When it fails, nothing is lost: the next one writes it.
    *
    * @param position  how far the log is applied now
    * @param sessions  those that changed since the last call
    * @throws CheckpointError (the promise): `ENOSPC` when it may be tried again later
    */
-  async checkpoint(position: CheckpointPosition, sessions: Iterable<SessionChange>): Promise<void> {
+  async checkpoint(position: DuePosition, sessions: Iterable<SessionChange>): Promise<void> {
     const { currentRevision: revision, recent, compacted, recordsBytes } = this;
-    const { checksumsXor: recentXor } = recent;
-    const hash = this.rollingHash.copy();
+    const [hash, recentXor] = [this.rollingHash.copy(), recent.checksumsXor];
     const point = { revision, hash, compacted, recordBytes: recordsBytes, recentXor };
     await this.checkpoints.save(position, point, recent, sessions);
     this.ownRevision = revision;
@@ -345,6 +348,7 @@ export class MvccStore {
    */
   catchUp(limitBytes: number): boolean {
     const { saved } = this.checkpoints;
+    const { path } = this.records;
     let bytes = 0;
     let count = 0;
     this.records.scan(this.nextCounted, this.currentRevision, (revision, item) => {
@@ -362,15 +366,11 @@ export class MvccStore {
       return !isLast(change) || (bytes < limitBytes && count < CATCH_UP_RECORDS);
     });
     if (count === 0 && this.currentRevision < saved.revision)
-      throw new StoreDamagedError(this.records.path, this.currentRevision + 1, "the record is missing");
+      throw new StoreDamagedError(path, this.currentRevision + 1, "the record is missing");
     if (this.currentRevision < saved.revision) return true;
     this.following = null;
     if (this.hash !== saved.hash.value)
-      throw new StoreDamagedError(
-        this.records.path,
-        null,
-        "the store in memory differed from the store on disk",
-      );
+      throw new StoreDamagedError(path, null, "the store in memory differed from the store on disk");
     this.hashes.note(this.currentRevision, this.hash);
     return false;
   }

@@ -57,6 +57,32 @@ test("a leader whose disk is slow commits by the disks of the others", async () 
   requireAgreement(cluster);
 });
 
+for (const role of ["leader", "follower"]) {
+  test(`a ${role} whose disk is slower than the others' makes checkpoints, though writes never pause`, async () => {
+    const cluster = await SimulatedCluster.start();
+    const leader = await cluster.elect();
+    const slow = role === "leader" ? leader : cluster.followers()[0]!;
+    await cluster.advance(CHECKPOINT_EVERY_MS - cluster.clock.nowMs - 500);
+    slow.diskDelayMs = 50;
+    const history = new SimulatedHistory();
+    const client = Object.assign(cluster.client(), { history });
+    const writing = (async () => {
+      for (let i = 0; slow.machine.store.savedRevision === 0; i++) {
+        await client.put(`k${i % 4}`, String(i));
+        await new Promise<void>((resolve) => cluster.clock.after(20, resolve));
+      }
+    })();
+    await cluster.complete(writing, "there is a checkpoint", 3_000);
+    assert.ok(slow.machine.appliedIndex > slow.log.durableIndex, "its log is still behind");
+    assert.is(cluster.leader?.id, leader.id);
+    slow.crash("power");
+    slow.recoverDisk();
+    await cluster.startServer(slow);
+    await cluster.converge();
+    requireAgreement(cluster, history);
+  });
+}
+
 test("a leader whose disk hangs gives way, though its followers hear it well (checklist 16)", async () => {
   const cluster = await SimulatedCluster.start();
   const leader = await cluster.elect();

@@ -223,6 +223,24 @@ test("the store is never ahead of its own log on disk: a restart would find a lo
   assert.is(bench.checkpointIndex, 5);
 });
 
+test("a checkpoint that waits for the log gives way to a snapshot, or to the end; its sessions are in the next one", async () => {
+  const bench = await Bench.start();
+  const { checkpointer, clock } = bench;
+  bench.hanging.begin();
+  await bench.write(5);
+  await bench.pass(2 * DUE_MS);
+  await clock.complete(checkpointer.suspend(), 1_000, "it is suspended");
+  checkpointer.resume();
+  await bench.write(2);
+  await bench.pass(2 * DUE_MS);
+  await clock.complete(checkpointer.finish(), 1_000, "it has ended");
+  assert.equal([bench.checkpointIndex, bench.failures], [0, []]);
+  bench.hanging.end();
+  await clock.advance(100);
+  await clock.complete(checkpointer.finish(), 1_000, "it has ended");
+  assert.equal([bench.checkpointIndex, bench.recovered.sessions.size], [7, 7]);
+});
+
 test("the log is cut only up to what is in a durable checkpoint, and on the disk of every member", async () => {
   const bench = await Bench.start();
   await bench.write(CUT_STEP + 10);

@@ -27,8 +27,8 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "a checkpoint holds what is not on disk in the log",
-    file: "src/kv/node/checkpointer.ts",
-    find: "return log.durableIndex >= machine.appliedIndex && log.isTermDurable;",
+    file: "src/kv/node/log-wait.ts",
+    find: "return this.log.durableIndex >= index && this.log.isTermDurable;",
     replace: "return true;",
   },
   {
