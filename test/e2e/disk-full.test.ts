@@ -22,6 +22,8 @@ const lack = enterNamespaces();
 const DISK_MIB = 200;
 /** What somebody else leaves to a server. */
 const LEFT_BYTES = 100 << 10;
+/** More than the segments hold that a new server has made already. */
+const BEYOND_SEGMENTS_MIB = 10;
 const SIZES = [1 << 20, 1 << 16, 1 << 12, 1] as const;
 
 /** Three servers that have room, each on a disk of its own. */
@@ -130,7 +132,7 @@ testOnSmallDisks(
     await kv.put("before", "there was room");
     const follower = await cluster.follower();
     disks.diskOf(follower).fill(LEFT_BYTES);
-    assert.is(await puts.many(50, 1 << 20), undefined);
+    assert.is(await puts.many(BEYOND_SEGMENTS_MIB, 1 << 20), undefined);
     await follower.line(/: the disk is full: writes are refused, reads go on$/);
     const leader = await cluster.leader();
     await leader.line(
@@ -157,7 +159,7 @@ testOnSmallDisks("the disk of the leader is full: another one leads, and no writ
   const puts = new Puts(kv);
   const leader = await cluster.leader();
   disks.diskOf(leader).fill(LEFT_BYTES);
-  assert.is(await puts.many(50, 1 << 20), undefined);
+  assert.is(await puts.many(BEYOND_SEGMENTS_MIB, 1 << 20), undefined);
   await leader.line(/: handing leadership over to server \d$/);
   assert.is.not((await cluster.leader()).id, leader.id);
   disks.diskOf(leader).makeRoom();

@@ -1,5 +1,9 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import * as assert from "uvu/assert";
 import type { KvClient } from "../../src/kv/index.ts";
+
+/** Without it the writers would use all the processor time that the servers leave. */
+const PAUSE_MS = 10;
 
 /** Clients that write and read back all the time; none of their calls may fail. */
 export class SteadyWriters {
@@ -22,6 +26,7 @@ export class SteadyWriters {
       const value = `${this.calls}`;
       await client.put(key, value);
       assert.is((await client.get(key))?.value.toString(), value);
+      await sleep(PAUSE_MS);
     }
   }
 }

@@ -77,8 +77,9 @@ export class Log {
     numbers.sort((a, b) => a - b);
     const isNew = numbers.length === 0;
     if (isNew && options.isExpected === true) throw new LogGoneError(`there is no log in ${disk.path}`);
+    const firstBytes = options.firstSegmentsBytes?.[0] ?? segmentBytes;
     const state = isNew
-      ? await createFirstSegment(disk, options.random.identifier(), segmentBytes, tailLimitBytes)
+      ? await createFirstSegment(disk, options.random.identifier(), firstBytes, tailLimitBytes)
       : await recover(disk, numbers, segmentBytes, tailLimitBytes, options.reach);
     if (!isNew && (await disk.list()).includes(SPARE_NAME)) await disk.remove(SPARE_NAME);
     await disk.syncDirectory();
@@ -98,7 +99,9 @@ export class Log {
     this.tail = state.tail;
     this.durable = state.table.lastIndex;
     this.segments = new SegmentList(state.segments);
-    this.spare = new SpareSegment(disk, segmentBytes, {
+    const nextBytes = (): number =>
+      options.firstSegmentsBytes?.[this.segments.current.number] ?? segmentBytes;
+    this.spare = new SpareSegment(disk, nextBytes, {
       changed: () => this.spareChanged(),
       failed: (error) => this.fail(error),
     });

@@ -34,7 +34,8 @@ export interface SpareSegmentEvents {
  */
 export class SpareSegment {
   private readonly disk: Disk;
-  readonly capacityBytes: number;
+  private readonly nextBytes: () => number;
+  private fileBytes = 0;
   private readonly events: SpareSegmentEvents;
   private file: DiskFile | undefined;
   private preparing: Promise<void> | undefined;
@@ -44,9 +45,10 @@ export class SpareSegment {
   private waiter: (() => void) | undefined;
   private tryAgain: (() => void) | undefined;
 
-  constructor(disk: Disk, capacityBytes: number, events: SpareSegmentEvents) {
+  /** @param nextBytes  how large the next segment is to be */
+  constructor(disk: Disk, nextBytes: () => number, events: SpareSegmentEvents) {
     this.disk = disk;
-    this.capacityBytes = capacityBytes;
+    this.nextBytes = nextBytes;
     this.events = events;
   }
 
@@ -103,10 +105,10 @@ export class SpareSegment {
   }
 
   /** The prepared file, which must be ready. The caller renames it. */
-  take(): DiskFile {
+  take(): { readonly file: DiskFile; readonly fileBytes: number } {
     const file = this.file!;
     this.file = undefined;
-    return file;
+    return { file, fileBytes: this.fileBytes };
   }
 
   async close(): Promise<void> {
@@ -121,10 +123,11 @@ export class SpareSegment {
   }
 
   private async make(): Promise<DiskFile> {
+    this.fileBytes = this.nextBytes();
     const file = await this.disk.create(SPARE_NAME);
     try {
-      for (let at = 0; at < this.capacityBytes && !this.closed; at += PIECE_BYTES) {
-        await writeZeros(file, at, Math.min(at + PIECE_BYTES, this.capacityBytes));
+      for (let at = 0; at < this.fileBytes && !this.closed; at += PIECE_BYTES) {
+        await writeZeros(file, at, Math.min(at + PIECE_BYTES, this.fileBytes));
         // Piece by piece: the syncs of the log wait behind at most one piece.
         await file.sync();
       }

@@ -20,6 +20,9 @@ import { KEY_MEMORY_BYTES, realClock, realRandom } from "./real-ports.ts";
 import { restoreIfAsked } from "./restore.ts";
 import { toServerError } from "./to-server-error.ts";
 
+/** A segment is filled with zeros before it is used, and a new server waits for that. An entry has up to 2 MiB. */
+const FIRST_SEGMENTS_BYTES: readonly number[] = [1 << 20, 4 << 20];
+
 const LOG_DIRECTORY = "log";
 export const STORE_FILE = "store.mdb";
 /** LMDB maps it, and makes it again where it is missing. */
@@ -81,7 +84,11 @@ export async function openDataDirectory(
     if (fileSystem.kind === "copyOnWrite") await prepareCopyOnWrite(options, disk, logDisk);
     const found = await loadIdentity(disk, realRandom, id, advertise);
     const openLog = (how?: LogOpening): Promise<Log> =>
-      Log.open(timedDisk(logDisk, onLogSync), { random: realRandom, ...how });
+      Log.open(timedDisk(logDisk, onLogSync), {
+        random: realRandom,
+        firstSegmentsBytes: FIRST_SEGMENTS_BYTES,
+        ...how,
+      });
     const openRecords = (): Promise<RecordStore> =>
       LmdbRecordStore.open(join(dataDir, STORE_FILE), undefined, requireHeld);
     const restored = await restoreIfAsked(options.restore, {

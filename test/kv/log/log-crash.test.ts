@@ -219,7 +219,12 @@ function checkHardState({ hardState: found, entries }: State, life: Life, lastIn
 
 async function run(seed: number): Promise<void> {
   const world = new World(seed);
-  const options = { segmentBytes: 2048, recordLimitBytes: 512, tailLimitBytes: world.below(2) * 1000 };
+  const options = {
+    segmentBytes: 2048,
+    recordLimitBytes: 512,
+    tailLimitBytes: world.below(2) * 1000,
+    firstSegmentsBytes: seed % 2 === 0 ? [] : [256, 1536],
+  };
   let log = await world.finish(openLog(world.disk, options));
   let state: State = { first: 1, entries: [], hardState: log.recovered.hardState };
   for (let lives = 0; lives < LIVES; lives++) {

@@ -259,6 +259,23 @@ test("a log with shorter segments than this version makes is not taken for one t
   await log.close();
 });
 
+test("the first segments have sizes of their own, also after a restart, and an entry may be larger than the first", async () => {
+  const disk = simulatedDisk();
+  const options = { firstSegmentsBytes: [256, SEGMENT_BYTES / 2] };
+  await (await openLog(disk, options)).close();
+  const driver = await openDriver(disk, options);
+  while (driver.log.segmentCount < 3)
+    await driver.append([entry(driver.log.lastIndex + 1, 1, "x".repeat(700))]);
+  await driver.log.close();
+  assert.equal(
+    [FIRST, SECOND, THIRD].map((name) => disk.contentOf(name).length),
+    [256, SEGMENT_BYTES / 2, SEGMENT_BYTES],
+  );
+  const log = await openLog(disk);
+  assert.equal([log.firstIndex, log.lastIndex, log.recovered.isShort], [1, driver.log.lastIndex, false]);
+  await log.close();
+});
+
 test("a segment under the name of another stops the server", async () => {
   const { disk } = await diskWithThreeSegments();
   disk.overwrite(SECOND, disk.contentOf(THIRD));
