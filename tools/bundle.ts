@@ -29,7 +29,7 @@ const NO_CHILD_PROCESSES: Plugin = {
   },
 };
 
-/** `bin/kv_server` has this module at work before it loads the program, and there must be one of it. */
+/** `bin/kv_server` and `bin/rpcbind-ts` have this module at work before they load the program, and there must be one of it. */
 const SHARED_SIGNALS: Plugin = {
   name: "shared-signals",
   setup({ onResolve }) {
@@ -117,16 +117,27 @@ async function joinModules(name: string): Promise<string> {
   return dir;
 }
 
-await build({ ...optionsFor("rpcinfo-ts", [], REQUIRE), external: ["debug"] });
-const joined = await joinModules("kv-server");
-await bundleScript("kv-server", "runServer", {
-  entryPoints: [join(joined, "program.cjs")],
-  external: ["debug", "lmdb", "prom-client"],
-  plugins: [SHARED_SIGNALS],
-});
-rmSync(joined, { recursive: true });
-await bundleScript("kv-client", "runClient", {
-  external: ["debug", "@peculiar/x509"],
-  plugins: [NO_CHILD_PROCESSES],
-  minifySyntax: true,
-});
+async function bundleServer(): Promise<void> {
+  const joined = await joinModules("kv-server");
+  await bundleScript("kv-server", "runServer", {
+    entryPoints: [join(joined, "program.cjs")],
+    external: ["debug", "lmdb", "prom-client"],
+    plugins: [SHARED_SIGNALS],
+  });
+  rmSync(joined, { recursive: true });
+}
+
+await Promise.all([
+  build({ ...optionsFor("rpcinfo-ts", [], REQUIRE), external: ["debug"] }),
+  build({
+    ...optionsFor("rpcbind-ts", ["commander"], REQUIRE),
+    external: ["debug"],
+    plugins: [SHARED_SIGNALS],
+  }),
+  bundleScript("kv-client", "runClient", {
+    external: ["debug", "@peculiar/x509"],
+    plugins: [NO_CHILD_PROCESSES],
+    minifySyntax: true,
+  }),
+  bundleServer(),
+]);
