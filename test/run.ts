@@ -29,8 +29,8 @@ import { DAY } from "./support/day.ts";
 import { BUNDLE_FLAGS } from "./support/loader-flags.ts";
 
 const CHANGED = /^--changed(?:=(.+))?$/;
-/** What a build writes last. */
-const BUILT = join(ROOT, "dist", "cli", "kv-client", "program.js");
+/** What a build writes near its end. */
+const BUILT = join(ROOT, "dist", "cli", "kv-server", "script.js");
 
 function chosenFiles(args: readonly string[], reach: Reach): TestFile[] {
   const unknown = args.find((arg) => arg.startsWith("-") && arg !== "--all" && !CHANGED.test(arg));

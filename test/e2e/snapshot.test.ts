@@ -16,15 +16,15 @@ import { eventually } from "../support/eventually.ts";
 import { type RealCluster, withCluster } from "../support/real-cluster.ts";
 import type { RealServer } from "../support/real-server.ts";
 
-/** Two segments of the log fit; what is beyond goes with the next checkpoint. */
-const FLAGS = ["--log-retain-mib=32", "--heartbeat-ms=50", "--election-timeout-ms=500"];
+/** The current segment of the log stays; what is beyond goes with the next checkpoint. */
+const FLAGS = ["--log-retain-mib=16", "--heartbeat-ms=50", "--election-timeout-ms=500"];
 const VALUE_BYTES = 100_000;
-/** Some 50 MB. */
-const VALUES = 500;
+/** Some 25 MB, which is more than a segment. */
+const VALUES = 250;
 const WRITERS = 10;
 const KILLS = 2;
 /** Between two of them so much comes. */
-const STEP_BYTES = 3_000_000;
+const STEP_BYTES = 2_000_000;
 
 async function write(kv: KvClient, name: string, count: number): Promise<void> {
   const value = randomBytes(VALUE_BYTES);

@@ -1,12 +1,14 @@
 import { once } from "node:events";
 import { connect, type NetConnectOpts, type Socket } from "node:net";
-import { connect as connectTls, TLSSocket } from "node:tls";
+import { connect as connectTls, createSecureContext, TLSSocket } from "node:tls";
 import { probeCall, startTlsReply } from "../support/tls-peer.ts";
 import { fragment } from "./framing.ts";
 import { PROG, VERSIONS } from "./gauntlet-model.ts";
 import { readRecords } from "./record-stream.ts";
 
 const HANDSHAKE_MS = 60_000;
+/** One for all connections: making it costs as much as a handshake. */
+const ANY_SERVER = createSecureContext({ ca: [] });
 const NO_BYTES = Buffer.alloc(0);
 
 /** The client's end of a connection: bytes out, and replies in, by no code of the runtime. */
@@ -64,7 +66,12 @@ export class Wire {
     if (plain.replies[0]?.equals(startTlsReply(1)) !== true) throw new Error("the server does not begin TLS");
     const { socket } = plain;
     socket.removeAllListeners("data");
-    const secured = connectTls({ socket, ALPNProtocols: ["sunrpc"], rejectUnauthorized: false });
+    const secured = connectTls({
+      socket,
+      secureContext: ANY_SERVER,
+      ALPNProtocols: ["sunrpc"],
+      rejectUnauthorized: false,
+    });
     await once(secured, "secureConnect");
     return new Wire(secured);
   }

@@ -3,6 +3,7 @@ import { dirname, join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { ROOT } from "./child-programs.ts";
+import { BUNDLE_PROLOGUE } from "./loader-flags.ts";
 import { type Mutation, mutated } from "./mutation.ts";
 import { scratchDirectory } from "./scratch-directory.ts";
 
@@ -12,6 +13,7 @@ const FOR_NODE: BuildOptions = {
   format: "esm",
   target: "node20",
   packages: "external",
+  banner: { js: BUNDLE_PROLOGUE },
   logLevel: "error",
 };
 

@@ -1,12 +1,20 @@
 /**
- * For a bundle of the tests that computes. These end before V8's most thorough compiling pays, and have no processor to
- * spare for collecting garbage. Any such flag costs Node's start some 25 ms, as it voids the code that Node has
- * compiled in advance. The product's own programs run without them.
+ * The first line of each bundle. Tests end before V8's most thorough compiling pays. Once a flag has changed, Node
+ * compiles each module of its own that it loads, so this comes after the imports, and after standard output is made.
+ * The product's own programs run without any flags.
+ */
+export const BUNDLE_PROLOGUE: string = [
+  'import { setFlagsFromString as setV8Flags } from "node:v8";',
+  "process.stdout;",
+  'setV8Flags("--max-inlined-bytecode-size=150 --max-inlined-bytecode-size-cumulative=300 --interrupt-budget=500000");',
+].join(" ");
+
+/**
+ * For a bundle of the tests that computes, and has no processor to spare for collecting garbage. These cannot be set
+ * later, and cost Node's start some 25 ms.
  */
 export const BUNDLE_FLAGS: readonly string[] = [
   "--single-threaded",
-  "--max-inlined-bytecode-size=150",
-  "--max-inlined-bytecode-size-cumulative=300",
   "--no-flush-bytecode",
   "--min-semi-space-size=16",
   "--initial-old-space-size=512",
