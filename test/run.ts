@@ -2,12 +2,11 @@
  * The test runner: `tsx test/run.ts [--all] [--changed[=REVISION]] [part-of-a-path …]`.
  *
  * uvu exits 0 for a file that forgot `.run()`, that ran no test, or that threw something other than an Error.
- * So each `*.test.ts` file runs in a process of its own, with a time limit, and its summary is read: a file
- * without one, or with no test in it, has failed. The last line is always `N passed, N failed, N skipped`.
+ * So each `*.test.ts` file has a time limit, and its summary is read: a file without one, or with no test in it, has
+ * failed. The last line is always `N passed, N failed, N skipped`.
  *
- * The files are bundled first, since Node takes longer to compile and load hundreds of modules than most tests take. What
- * a file may ask for in comments is said in `runner/test-file.ts`. Those with the largest budgets and time limits begin
- * first, so that no processor waits in the end for a long one.
+ * Which files share a process, and which begin first, is said in `runner/jobs.ts`; what a file may ask for in comments,
+ * in `runner/test-file.ts`.
  *
  * `--all` also runs the cases whose turn is on other days (`support/day.ts`).
  *
@@ -19,14 +18,13 @@ import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { changedFiles, Reach } from "./runner/changed.ts";
+import { groupsOf, jobsOf } from "./runner/jobs.ts";
 import { describe, describeTimes, type Outcome } from "./runner/outcome.ts";
-import { runFile } from "./runner/run-file.ts";
+import { runJob } from "./runner/run-job.ts";
 import { runAll } from "./runner/schedule.ts";
 import { TestFile } from "./runner/test-file.ts";
-import { Bundles } from "./support/bundle.ts";
 import { ROOT } from "./support/child-programs.ts";
 import { DAY } from "./support/day.ts";
-import { BUNDLE_FLAGS } from "./support/loader-flags.ts";
 
 const CHANGED = /^--changed(?:=(.+))?$/;
 /** What a build writes near its end. */
@@ -44,15 +42,7 @@ function chosenFiles(args: readonly string[], reach: Reach): TestFile[] {
   const changed = args.map((arg) => CHANGED.exec(arg)).find((match) => match !== null);
   const chosen = changed === undefined ? paths : reach.testsFor(changedFiles(changed[1]), paths);
   if (changed !== undefined) console.log(`${chosen.length} of ${paths.length} files reach what has changed`);
-  return inOrder(chosen.map((path) => new TestFile(path)));
-}
-
-/** The longest first. Those that wait take turns with those that work, or the processors would begin idle. */
-function inOrder(files: readonly TestFile[]): TestFile[] {
-  const sorted = files.toSorted((a, b) => b.budgetSeconds - a.budgetSeconds || b.limitMs - a.limitMs);
-  const waiting = sorted.filter((file) => file.mostlyWaits);
-  const working = sorted.filter((file) => !file.mostlyWaits);
-  return [...waiting.flatMap((file) => [file, ...working.splice(0, 1)]), ...working];
+  return chosen.map((path) => new TestFile(path));
 }
 
 /** Tests that start programs of `bin/` run what was built last, which must not be older than the sources. */
@@ -68,20 +58,14 @@ function buildIfOld(): void {
   if (status !== 0) throw new Error("the build has failed");
 }
 
-async function runFiles(files: readonly TestFile[]): Promise<Outcome[]> {
-  const bundles = await Bundles.build(
-    files.filter((file) => !file.compilesAtRunTime).map(({ path }) => path),
-  );
+async function runFiles(files: readonly TestFile[], reach: Reach): Promise<Outcome[]> {
+  const jobs = await jobsOf(groupsOf(files, ({ path }) => reach.needsOwnProcess(path)));
   const outcomes: Outcome[] = [];
-  const run = async (file: TestFile): Promise<void> => {
-    const command = file.compilesAtRunTime
-      ? ["--import", "tsx", join(ROOT, file.path)]
-      : [...(file.computes ? BUNDLE_FLAGS : []), bundles.pathOf(file.path)];
-    const outcome = await runFile(file, command);
+  const tell = (outcome: Outcome): void => {
     console.log(describe(outcome));
     outcomes.push(outcome);
   };
-  await runAll(files.map((file) => () => run(file)));
+  await runAll(jobs.map((job) => () => runJob(job, tell)));
   return outcomes;
 }
 
@@ -93,7 +77,7 @@ async function main(args: readonly string[]): Promise<void> {
   process.env["SUNDIAL_DAY"] = String(DAY);
   if (args.includes("--all")) process.env["SUNDIAL_ALL"] = "1";
   console.log(`seeds of day ${DAY} (SUNDIAL_DAY=${DAY} with the same arguments plays them again)`);
-  const outcomes = await runFiles(files);
+  const outcomes = await runFiles(files, reach);
   const sum = (pick: (outcome: Outcome) => number): number =>
     outcomes.reduce((all, one) => all + pick(one), 0);
   const [passed, failed] = [sum((outcome) => outcome.passed), sum((outcome) => outcome.failed)];

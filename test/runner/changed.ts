@@ -7,6 +7,7 @@ import { STARTED } from "./started.ts";
 /** What all tests depend on. */
 const CONCERNS_ALL =
   /^(package(-lock)?\.json|tsconfig.*\.json|tools\/bundle\.ts|src\/cli\/load-script\.ts|test\/run\.ts|test\/runner\/.*)$/;
+const OWN_PROCESS: readonly string[] = ["test/support/namespaces.ts", "test/support/bundle.ts"];
 /** They read whatever there is. */
 const CONCERNED_BY_ALL: readonly string[] = ["test/tidy.test.ts", "test/runner/changed.test.ts"];
 
@@ -66,6 +67,12 @@ export class Reach {
   /** Whether one of them starts something without importing it. */
   startsPrograms(tests: readonly string[]): boolean {
     return tests.some((test) => [...this.from(test)].some((path) => path in STARTED));
+  }
+
+  /** Whether a test starts a program of the product, bundles one, or enters namespaces, which starts the test anew. */
+  needsOwnProcess(test: string): boolean {
+    const reached = this.from(test);
+    return this.startsPrograms([test]) || OWN_PROCESS.some((path) => reached.has(path));
   }
 
   /** All that a module reaches, itself included. */

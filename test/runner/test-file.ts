@@ -17,6 +17,8 @@ export class TestFile {
   readonly mostlyWaits: boolean;
   /** `// test-computes`: the file's own process works for seconds, so that `BUNDLE_FLAGS` pay. */
   readonly computes: boolean;
+  /** `// test-alone`: the file changes or measures its process, and must not share it. */
+  readonly runsAlone: boolean;
   /** `// test-compiles-at-run-time`: the file loads TypeScript that it has just made, together with modules of `src`. */
   readonly compilesAtRunTime: boolean;
 
@@ -32,6 +34,7 @@ export class TestFile {
     this.budgetSeconds = Number(asked("budget-s") ?? DEFAULT_BUDGET_S);
     this.mostlyWaits = asked("mostly-waits") !== undefined;
     this.computes = asked("computes") !== undefined;
+    this.runsAlone = asked("alone") !== undefined;
     this.compilesAtRunTime = asked("compiles-at-run-time") !== undefined;
   }
 }

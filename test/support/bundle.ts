@@ -28,6 +28,9 @@ const FOR_NODE: BuildOptions = {
 export class Bundles {
   private readonly directory: string = scratchDirectory();
   private readonly mutation: Mutation | undefined;
+  /** Programs that are bundled, or about to be. */
+  private readonly programs = new Set<string>();
+  private readonly sources = new Set<string>();
 
   /**
    * @param files  from the root of the repository
@@ -36,14 +39,8 @@ export class Bundles {
    */
   static async build(files: readonly string[], mutation?: Mutation): Promise<Bundles> {
     const bundles = new Bundles(mutation);
-    const done = new Set<string>();
-    const sources = new Set<string>();
-    for (let next = [...files]; next.length > 0; ) {
-      for (const file of next) done.add(file);
-      const started = await bundles.add(next, sources);
-      next = started.filter((file) => !done.has(file));
-    }
-    if (mutation !== undefined && !sources.has(mutation.file))
+    await bundles.add(files);
+    if (mutation !== undefined && !bundles.sources.has(mutation.file))
       throw new Error(`${files.join(", ")} does not run ${mutation.file}`);
     return bundles;
   }
@@ -52,12 +49,8 @@ export class Bundles {
    * Bundles a program that a test has as text, and returns its path.
    * @param resolveDir  what its imports are relative to
    */
-  static async ofScript(contents: string, resolveDir: string): Promise<string> {
-    const bundles = new Bundles(undefined);
-    const outfile = bundles.pathOf("script.ts");
-    const plugins = [bundles.urls(new Set(), new Set())];
-    await build({ ...FOR_NODE, stdin: { contents, resolveDir }, outfile, plugins });
-    return outfile;
+  static ofScript(contents: string, resolveDir: string): Promise<string> {
+    return new Bundles(undefined).addScript("script.ts", contents, resolveDir);
   }
 
   private constructor(mutation: Mutation | undefined) {
@@ -75,30 +68,46 @@ export class Bundles {
     rmSync(this.directory, { recursive: true });
   }
 
-  /** @returns the programs that these start */
-  private async add(files: readonly string[], sources: Set<string>): Promise<string[]> {
-    const started = new Set<string>();
-    await build({
-      ...FOR_NODE,
-      absWorkingDir: ROOT,
-      entryPoints: [...files],
-      outdir: this.directory,
-      outbase: ROOT,
-      outExtension: { ".js": ".mjs" },
-      sourcemap: true,
-      sourcesContent: false,
-      plugins: [this.urls(started, sources)],
-    });
-    return [...started];
+  /** As `ofScript`, beside the others. */
+  async addScript(name: string, contents: string, resolveDir: string = ROOT): Promise<string> {
+    await this.bundle({ stdin: { contents, resolveDir }, outfile: this.pathOf(name) });
+    return this.pathOf(name);
   }
 
-  private urls(started: Set<string>, sources: Set<string>): Plugin {
+  private async add(files: readonly string[]): Promise<void> {
+    const entryPoints = files.filter((file) => !this.programs.has(file));
+    for (const file of entryPoints) this.programs.add(file);
+    if (entryPoints.length > 0)
+      await this.bundle({
+        entryPoints,
+        outdir: this.directory,
+        outbase: ROOT,
+        outExtension: { ".js": ".mjs" },
+      });
+  }
+
+  /** With the programs that it starts. */
+  private async bundle(what: BuildOptions): Promise<void> {
+    const started = new Set<string>();
+    const plugins = [this.urls(started)];
+    await build({
+      ...FOR_NODE,
+      ...what,
+      absWorkingDir: ROOT,
+      sourcemap: true,
+      sourcesContent: false,
+      plugins,
+    });
+    await this.add([...started]);
+  }
+
+  private urls(started: Set<string>): Plugin {
     return {
       name: "urls",
       setup: ({ onLoad }) => {
         onLoad({ filter: /\.ts$/ }, ({ path }) => {
           const { mutation } = this;
-          sources.add(relative(ROOT, path));
+          this.sources.add(relative(ROOT, path));
           const isChanged = relative(ROOT, path) === mutation?.file;
           const text = isChanged ? mutated(mutation!) : readFileSync(path, "utf8");
           const contents = text

@@ -28,13 +28,14 @@ const RIGHTS_BYTES = 8;
 const TWO_32 = 0x1_0000_0000;
 
 /**
- * A command without its time, see `stampCommand`.
+ * A command with the time 0, see `stampCommand`.
  * @param argBytes  XDR arguments that were decoded once, and so are known to be well-formed; they are copied
  * @param rightsVersion  see `Command`
  */
 export function encodeCommand({ proc }: KvCall, argBytes: Uint8Array, rightsVersion: number = 0): Buffer {
   const headerBytes = rightsVersion === 0 ? HEADER_BYTES : HEADER_BYTES + RIGHTS_BYTES;
   const bytes = Buffer.allocUnsafe(headerBytes + argBytes.length);
+  stampCommand(bytes, 0);
   bytes.writeUInt32BE(rightsVersion === 0 ? proc : proc + RIGHTS, 8);
   if (rightsVersion !== 0) bytes.writeBigUInt64BE(BigInt(rightsVersion), HEADER_BYTES);
   bytes.set(argBytes, headerBytes);

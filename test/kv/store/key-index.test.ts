@@ -1,3 +1,4 @@
+// test-alone
 // test-computes
 /** The index of keys against a sorted list of all that ever happened to them, and what it takes in memory. */
 import { setFlagsFromString } from "node:v8";
