@@ -23,7 +23,7 @@ const DISK_MIB = 200;
 /** What somebody else leaves to a server. */
 const LEFT_BYTES = 100 << 10;
 /** More than the segments hold that a new server has made already. */
-const BEYOND_SEGMENTS_MIB = 10;
+const BEYOND_SEGMENTS_MIB = 22;
 const SIZES = [1 << 20, 1 << 16, 1 << 12, 1] as const;
 
 /** Three servers that have room, each on a disk of its own. */

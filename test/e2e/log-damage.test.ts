@@ -109,8 +109,8 @@ test("a damaged header of a segment is found", () =>
 test("a missing segment is named; a missing log is not taken for a new one", () =>
   withCluster({}, async (cluster) => {
     const kv = cluster.client();
-    // The first two segments have 5 MiB.
-    for (let key = 0; key < 6; key++) await kv.put(`key ${key}`, Buffer.alloc(1 << 20, key));
+    // The first two segments have 17 MiB.
+    for (let key = 0; key < 18; key++) await kv.put(`key ${key}`, Buffer.alloc(1 << 20, key));
     await cluster.settled();
     const server = await cluster.follower();
     await server.kill("SIGKILL");

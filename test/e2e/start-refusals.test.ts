@@ -96,10 +96,10 @@ test("the lock of a server that runs is removed, and it is started again: that f
     assert.ok(end.code === EXIT.CANNOT_LISTEN || end.code === EXIT.IN_USE, end.stderr);
     const kv = cluster.client();
     // More than the log has room for in one file, and in the one that is prepared.
-    for (let i = 0; i < 8; i++) await kv.put(`${i}`, Buffer.alloc(1_000_000, i));
+    for (let i = 0; i < 20; i++) await kv.put(`${i}`, Buffer.alloc(1_000_000, i));
     await first!.kill("SIGTERM");
     first!.start();
-    for (let i = 0; i < 8; i++) assert.is((await kv.get(`${i}`))?.value.length, 1_000_000);
+    for (let i = 0; i < 20; i++) assert.is((await kv.get(`${i}`))?.value.length, 1_000_000);
   }));
 
 test("exit 5: a server whose lock was removed ends before it acknowledges a write beside the one that took its place", () =>

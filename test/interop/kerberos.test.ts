@@ -1,3 +1,4 @@
+// test-alone
 // test-limit-ms: 240000
 /** RPCSEC_GSS with Kerberos: MIT's key distribution centre and library, and programs on libtirpc, in both roles. */
 import { dirname, join } from "node:path";

@@ -2,7 +2,8 @@
 // test-budget-s: 30
 /**
  * Under a load of 64 clients servers are killed with -9: every acknowledged write is there with its value, none was
- * applied twice, and all stores are equal. SUNDIAL_KILLS=10 makes it longer; SUNDIAL_SEED repeats the choice of servers.
+ * applied twice, and all stores are equal. The ways to kill take turns by day; with `--all` each is tried.
+ * SUNDIAL_KILLS=10 makes it longer; SUNDIAL_SEED repeats the choice of servers, where that is random.
  */
 import { test } from "uvu";
 import { drawn, inTurn } from "../support/day.ts";

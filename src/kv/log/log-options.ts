@@ -7,8 +7,11 @@ export interface LogOptions {
   readonly random: Random;
   /** Bytes in a segment. Default: 16 MiB. */
   readonly segmentBytes?: number;
-  /** Bytes in segments 1, 2, …, where they differ. All but the first must hold any record. Default: none differs. */
-  readonly firstSegmentsBytes?: readonly number[];
+  /**
+   * Bytes in the first segment of a new log. Default: as in the others, which must hold all that a server accepts
+   * before it learns that the disk is full.
+   */
+  readonly firstSegmentBytes?: number;
   /**
    * Beyond this many bytes, durable entries are evicted from memory and read from disk on demand. Default: 16
    * MiB.

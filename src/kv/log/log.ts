@@ -77,7 +77,7 @@ export class Log {
     numbers.sort((a, b) => a - b);
     const isNew = numbers.length === 0;
     if (isNew && options.isExpected === true) throw new LogGoneError(`there is no log in ${disk.path}`);
-    const firstBytes = options.firstSegmentsBytes?.[0] ?? segmentBytes;
+    const firstBytes = options.firstSegmentBytes ?? segmentBytes;
     const state = isNew
       ? await createFirstSegment(disk, options.random.identifier(), firstBytes, tailLimitBytes)
       : await recover(disk, numbers, segmentBytes, tailLimitBytes, options.reach);
@@ -99,9 +99,7 @@ export class Log {
     this.tail = state.tail;
     this.durable = state.table.lastIndex;
     this.segments = new SegmentList(state.segments);
-    const nextBytes = (): number =>
-      options.firstSegmentsBytes?.[this.segments.current.number] ?? segmentBytes;
-    this.spare = new SpareSegment(disk, nextBytes, {
+    this.spare = new SpareSegment(disk, segmentBytes, {
       changed: () => this.spareChanged(),
       failed: (error) => this.fail(error),
     });

@@ -68,7 +68,7 @@ export class SegmentWriter {
     record: RecordBuilder,
     hardState: HardState,
   ): Promise<number> {
-    const { file, fileBytes } = this.spare.take();
+    const file = this.spare.take();
     const number = this.segments.current.number + 1;
     const header: SegmentHeader = {
       logId: this.logId,
@@ -78,7 +78,7 @@ export class SegmentWriter {
       prevTerm: record.prevTerm,
       hardState,
       beginsAnew: record.beginsAnew,
-      fileBytes,
+      fileBytes: this.spare.capacityBytes,
       isFollowed: false,
     };
     await this.spare.writeWhenPossible(() => file.write(0, encodeHeader(header)));

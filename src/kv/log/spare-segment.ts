@@ -34,8 +34,7 @@ export interface SpareSegmentEvents {
  */
 export class SpareSegment {
   private readonly disk: Disk;
-  private readonly nextBytes: () => number;
-  private fileBytes = 0;
+  readonly capacityBytes: number;
   private readonly events: SpareSegmentEvents;
   private file: DiskFile | undefined;
   private preparing: Promise<void> | undefined;
@@ -45,10 +44,9 @@ export class SpareSegment {
   private waiter: (() => void) | undefined;
   private tryAgain: (() => void) | undefined;
 
-  /** @param nextBytes  how large the next segment is to be */
-  constructor(disk: Disk, nextBytes: () => number, events: SpareSegmentEvents) {
+  constructor(disk: Disk, capacityBytes: number, events: SpareSegmentEvents) {
     this.disk = disk;
-    this.nextBytes = nextBytes;
+    this.capacityBytes = capacityBytes;
     this.events = events;
   }
 
@@ -105,10 +103,10 @@ export class SpareSegment {
   }
 
   /** The prepared file, which must be ready. The caller renames it. */
-  take(): { readonly file: DiskFile; readonly fileBytes: number } {
+  take(): DiskFile {
     const file = this.file!;
     this.file = undefined;
-    return { file, fileBytes: this.fileBytes };
+    return file;
   }
 
   async close(): Promise<void> {
@@ -123,11 +121,10 @@ export class SpareSegment {
   }
 
   private async make(): Promise<DiskFile> {
-    this.fileBytes = this.nextBytes();
     const file = await this.disk.create(SPARE_NAME);
     try {
-      for (let at = 0; at < this.fileBytes && !this.closed; at += PIECE_BYTES) {
-        await writeZeros(file, at, Math.min(at + PIECE_BYTES, this.fileBytes));
+      for (let at = 0; at < this.capacityBytes && !this.closed; at += PIECE_BYTES) {
+        await writeZeros(file, at, Math.min(at + PIECE_BYTES, this.capacityBytes));
         // Piece by piece: the syncs of the log wait behind at most one piece.
         await file.sync();
       }

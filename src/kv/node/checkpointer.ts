@@ -297,8 +297,10 @@ export class Checkpointer {
   private async run(): Promise<void> {
     const { machine, log, clock, onDone } = this.parts;
     const { appliedIndex, appliedTerm, logTimeMs } = machine;
-    const beganMs = clock.nowMs();
-    const logged = this.logWait.until(appliedIndex);
+    let beganMs = clock.nowMs();
+    const logged = this.logWait.until(appliedIndex)?.then(() => {
+      beganMs = clock.nowMs();
+    });
     try {
       const position = { logId: log.id, appliedIndex, appliedTerm, logTimeMs, logged };
       await machine.store.checkpoint(position, machine.takeChanges());

@@ -20,8 +20,8 @@ import { KEY_MEMORY_BYTES, realClock, realRandom } from "./real-ports.ts";
 import { restoreIfAsked } from "./restore.ts";
 import { toServerError } from "./to-server-error.ts";
 
-/** A segment is filled with zeros before it is used, and a new server waits for that. An entry has up to 2 MiB. */
-const FIRST_SEGMENTS_BYTES: readonly number[] = [1 << 20, 4 << 20];
+/** A segment is filled with zeros before it is used, and a new server waits for that. */
+const FIRST_SEGMENT_BYTES = 1 << 20;
 
 const LOG_DIRECTORY = "log";
 export const STORE_FILE = "store.mdb";
@@ -86,7 +86,7 @@ export async function openDataDirectory(
     const openLog = (how?: LogOpening): Promise<Log> =>
       Log.open(timedDisk(logDisk, onLogSync), {
         random: realRandom,
-        firstSegmentsBytes: FIRST_SEGMENTS_BYTES,
+        firstSegmentBytes: FIRST_SEGMENT_BYTES,
         ...how,
       });
     const openRecords = (): Promise<RecordStore> =>

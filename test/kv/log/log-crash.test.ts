@@ -223,7 +223,7 @@ async function run(seed: number): Promise<void> {
     segmentBytes: 2048,
     recordLimitBytes: 512,
     tailLimitBytes: world.below(2) * 1000,
-    firstSegmentsBytes: seed % 2 === 0 ? [] : [256, 1536],
+    firstSegmentBytes: seed % 2 === 0 ? 2048 : 256,
   };
   let log = await world.finish(openLog(world.disk, options));
   let state: State = { first: 1, entries: [], hardState: log.recovered.hardState };

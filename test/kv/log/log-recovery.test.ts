@@ -259,9 +259,9 @@ test("a log with shorter segments than this version makes is not taken for one t
   await log.close();
 });
 
-test("the first segments have sizes of their own, also after a restart, and an entry may be larger than the first", async () => {
+test("the first segment may be smaller than the others, and than an entry", async () => {
   const disk = simulatedDisk();
-  const options = { firstSegmentsBytes: [256, SEGMENT_BYTES / 2] };
+  const options = { firstSegmentBytes: 256 };
   await (await openLog(disk, options)).close();
   const driver = await openDriver(disk, options);
   while (driver.log.segmentCount < 3)
@@ -269,7 +269,7 @@ test("the first segments have sizes of their own, also after a restart, and an e
   await driver.log.close();
   assert.equal(
     [FIRST, SECOND, THIRD].map((name) => disk.contentOf(name).length),
-    [256, SEGMENT_BYTES / 2, SEGMENT_BYTES],
+    [256, SEGMENT_BYTES, SEGMENT_BYTES],
   );
   const log = await openLog(disk);
   assert.equal([log.firstIndex, log.lastIndex, log.recovered.isShort], [1, driver.log.lastIndex, false]);
