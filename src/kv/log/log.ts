@@ -359,6 +359,8 @@ export class Log {
 
   private fail(error: unknown): void {
     if (this.failure !== null) return;
+    // A record that waits for the next segment would keep the log from closing.
+    if (this.closing) void this.spare.close();
     // Closing the log ended a write that waited for space; it was never reported durable.
     if (this.closing && shortageOf(error) !== undefined) return;
     this.failure = { error };

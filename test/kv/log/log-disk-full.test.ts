@@ -149,6 +149,20 @@ test("another error than a full disk, while the next segment is prepared, ends t
   assert.is((driver.failure as { code: string }).code, "EIO");
 });
 
+test("closing ends as well when a record waits for the next segment, and preparing that fails for good", async () => {
+  const disk = simulatedDisk();
+  await (await openLog(disk)).close();
+  disk.failNext("EIO", "sync", "next.tmp");
+  const driver = await openDriver(disk);
+  const large = "x".repeat(SEGMENT_BYTES / 2);
+  const lost = assertRejectsWith("EIO", driver.append([entry(1, 1, large), entry(2, 1, large)]));
+  let isClosed = false;
+  void driver.log.close().then(() => (isClosed = true));
+  await lost;
+  await turns();
+  assert.ok(isClosed);
+});
+
 test("where the file system takes new blocks for each write, a full disk makes writes wait, and loses none", async () => {
   const disk = simulatedDisk();
   const driver = await openDriver(disk);
