@@ -1,3 +1,7 @@
+const LESS_INLINING = "--max-inlined-bytecode-size=150 --max-inlined-bytecode-size-cumulative=300";
+/** Later versions of Node lack this flag, and would say so on standard error. */
+const LATER_COMPILING = process.versions.node.startsWith("20.") ? " --interrupt-budget=500000" : "";
+
 /**
  * The first line of each bundle. Tests end before V8's most thorough compiling pays. Once a flag has changed, Node
  * compiles each module of its own that it loads, so this comes after the imports, and after standard output is made.
@@ -6,7 +10,7 @@
 export const BUNDLE_PROLOGUE: string = [
   'import { setFlagsFromString as setV8Flags } from "node:v8";',
   "process.stdout;",
-  'setV8Flags("--max-inlined-bytecode-size=150 --max-inlined-bytecode-size-cumulative=300 --interrupt-budget=500000");',
+  `setV8Flags("${LESS_INLINING}${LATER_COMPILING}");`,
 ].join(" ");
 
 /**
