@@ -141,7 +141,8 @@ export class EntryRun implements Iterable<Entry> {
   }
 }
 
-const SLAB_BYTES_MAX = 1 << 20;
+/** One that is in use for longer outlives young collections, and stays until a full one. */
+const SLAB_BYTES_MAX = 1 << 18;
 
 /** Encodes new entries. One run lies right after the other, so that `EntryRun.join` seldom has to copy. */
 export class EntryEncoder {

@@ -22,6 +22,8 @@ import type {
 /** How much a transaction holds at most. Handing it over blocks the event loop for 1 to 3 ms. */
 const SLICE_ITEMS = 1000;
 const SLICE_BYTES = 1 << 20;
+/** Records take less time each, and each transaction leaves pages of the file in the process's memory. */
+const SLICE_RECORDS = 4000;
 
 /** What a checkpoint needs besides its data: copied pages, the free list, and some for others on the disk. */
 const SPARE_BYTES = 8 << 20;
@@ -261,7 +263,7 @@ export class LmdbRecordStore implements RecordStore {
   ): Promise<void> {
     for (let at = 0; at < count; ) {
       await this.transaction(() => {
-        const end = Math.min(count, at + SLICE_ITEMS);
+        const end = Math.min(count, at + SLICE_RECORDS);
         for (let bytes = 0; at < end && bytes < SLICE_BYTES; at++) {
           const item = itemAt(at);
           this.file.records.put(revisionAt(at), item);

@@ -4,21 +4,27 @@ import { type Change, changeCodec } from "./change.ts";
 import { CHECKSUM_BYTES, decodeBody, recordBytes } from "./record-codec.ts";
 
 const CHUNK_BYTES = 1 << 20;
+/** Twice what comes between two checkpoints. */
+const SPARE_CHUNKS_MAX = 32;
+/** Readers get a copy of a record up to this size, so that its chunk can be filled again. */
+const COPIED_BYTES_MAX = 2048;
 
 /** Sealed records of consecutive revisions, one after the other in one buffer that never moves. */
 class Chunk {
   readonly firstRevision: number;
-  readonly capacityBytes: number;
   readonly writer: XdrWriter;
   /** All of the buffer that the writer writes to. */
   private readonly buffer: ArrayBufferLike;
   /** Where the record of `firstRevision + i` begins. */
   readonly starts: number[] = [];
+  /** A reader has got a view of it, and may keep that for any time. */
+  isLent = false;
 
-  constructor(firstRevision: number, capacityBytes: number) {
+  /** @param writer  with room for all that will be written */
+  constructor(firstRevision: number, writer: XdrWriter) {
     this.firstRevision = firstRevision;
-    this.capacityBytes = capacityBytes;
-    this.writer = new XdrWriter(capacityBytes);
+    this.writer = writer;
+    writer.truncate(0);
     this.buffer = this.writer.view().buffer;
   }
 
@@ -34,11 +40,12 @@ class Chunk {
 /**
  * The records that are not in a durable checkpoint yet, sealed as the record store will get them.
  *
- * Each is encoded once, when it is made; reads and the checkpoint get views of that. A view stays valid as
- * long as somebody holds it, also after the record was dropped here.
+ * Each is encoded once, when it is made. While writes keep coming, the memory of dropped records is filled again:
+ * left to V8, it would stay until the next full collection, and bring that about.
  */
 export class RecentRecords {
   private readonly chunks: Chunk[] = [];
+  private spare: XdrWriter[] = [];
   private first: number;
   private next: number;
   private bytes = 0;
@@ -89,28 +96,36 @@ export class RecentRecords {
     return checksum;
   }
 
-  /** The sealed record, a view; it must be here. */
+  /** The sealed record, as a view that is valid until the record is dropped; it must be here. */
   sealedAt(revision: number): Uint8Array {
     return this.chunkOf(revision).at(revision, 0);
   }
 
-  /** The record; undefined when it is older than all here. Key and value are views. */
+  /** The record; undefined when it is older than all here. Its key and value never change. */
   at(revision: number): Change | undefined {
     if (revision < this.first) return undefined;
+    const chunk = this.chunkOf(revision);
     // It never left memory, so its checksum is not looked at.
-    return decodeBody(changeCodec, this.chunkOf(revision).at(revision, CHECKSUM_BYTES));
+    const body = chunk.at(revision, CHECKSUM_BYTES);
+    if (body.length <= COPIED_BYTES_MAX) return decodeBody(changeCodec, copyOf(body));
+    chunk.isLent = true;
+    return decodeBody(changeCodec, body);
   }
 
   /**
-   * Forgets the records up to `revision`; chunks without others give their memory back.
+   * Forgets the records up to `revision`. If none has come since, all memory is given back.
    * @param checksumsXor  of these records
    */
   dropThrough(revision: number, checksumsXor: number): void {
     this.first = revision + 1;
     this.xor ^= checksumsXor;
+    this.spare = [];
+    const wanted = this.next > this.first ? SPARE_CHUNKS_MAX : 0;
     while (this.chunks.length > 0 && this.endOf(0) <= this.first) {
-      this.bytes -= this.chunks[0]!.writer.position;
-      this.chunks.shift();
+      const { writer, isLent } = this.chunks.shift()!;
+      this.bytes -= writer.position;
+      if (!isLent && writer.capacityBytes === CHUNK_BYTES && this.spare.length < wanted)
+        this.spare.push(writer);
     }
   }
 
@@ -121,8 +136,9 @@ export class RecentRecords {
 
   private chunkFor(recordBytes: number): Chunk {
     const last = this.chunks[this.chunks.length - 1];
-    if (last !== undefined && last.writer.position + recordBytes <= last.capacityBytes) return last;
-    const chunk = new Chunk(this.next, Math.max(CHUNK_BYTES, recordBytes));
+    if (last !== undefined && recordBytes <= last.writer.roomBytes) return last;
+    const spare = recordBytes <= CHUNK_BYTES ? this.spare.pop() : undefined;
+    const chunk = new Chunk(this.next, spare ?? new XdrWriter(Math.max(CHUNK_BYTES, recordBytes)));
     this.chunks.push(chunk);
     return chunk;
   }
@@ -137,4 +153,10 @@ export class RecentRecords {
     }
     return this.chunks[low]!;
   }
+}
+
+function copyOf(bytes: Uint8Array): Uint8Array {
+  const copy = Buffer.allocUnsafe(bytes.length);
+  copy.set(bytes);
+  return copy;
 }

@@ -5,7 +5,7 @@ export interface CheckpointWrites {
   readonly lastRevision: number;
   /** Bytes of all these records together. */
   readonly recordBytes: number;
-  /** @returns bytes that do not change any more */
+  /** @returns bytes that do not change before the commit has ended */
   recordAt(revision: number): Uint8Array;
   /** State of each session that changed; null: it is gone. The id is the latin1 form of its bytes. */
   readonly sessions: ReadonlyMap<string, Uint8Array | null>;

@@ -77,7 +77,7 @@ test("killed with the first record of a checkpoint in its hands, it leaves the o
   killAt(`record:${FIRST_RECORDS + 1}`, 1));
 
 test("killed when half of the records are in the file, it leaves the checkpoint before", () =>
-  killAt(`record:${FIRST_RECORDS + 3500}`, 1));
+  killAt(`record:${FIRST_RECORDS + 5000}`, 1));
 
 test("killed when all records and half of the sessions are in the file, it leaves the checkpoint before", () =>
   killAt("session:1500", 1));
