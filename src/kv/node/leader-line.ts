@@ -24,22 +24,19 @@ export class LeaderLine {
    * carried out.
    * @param rightsVersion  see `Command`
    */
-  async forward(
+  forward(
     leader: ServerId,
     proc: number,
     args: Uint8Array,
     timeoutMs: number,
     rightsVersion: number = 0,
   ): Promise<Uint8Array | null> {
-    try {
-      return (await this.peers.get(leader)?.forward(proc, args, timeoutMs, rightsVersion)) ?? null;
-    } catch (error) {
-      if (wasNotSent(error)) return null;
-      throw error;
-    }
+    const peer = this.peers.get(leader);
+    return peer?.forward(proc, args, timeoutMs, rightsVersion).catch(unlessSent) ?? Promise.resolve(null);
   }
 }
 
-function wasNotSent(error: unknown): boolean {
-  return error instanceof RpcError && "sent" in error && error.sent === false;
+function unlessSent(error: unknown): null {
+  if (error instanceof RpcError && "sent" in error && error.sent === false) return null;
+  throw error;
 }

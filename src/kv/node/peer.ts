@@ -5,6 +5,7 @@ import type { CallOptions } from "../../oncrpc/procedure.ts";
 import type { AppendRequest, Message, VoteRequest } from "../../raft/index.ts";
 import {
   type RaftAppendRes,
+  type RaftForwardRes,
   type RaftHelloRes,
   type RaftMember,
   type RaftRefusal,
@@ -85,6 +86,14 @@ export class Peer {
   private saidOn = NEVER;
   private lastRefusal = "";
   private closed = false;
+  private readonly forwardAnswered = (res: RaftForwardRes): Uint8Array | null => {
+    this.endForward();
+    return res.status === RaftStatus.RAFT_OK && res.ok.leads ? res.ok.result : null;
+  };
+  private readonly forwardFailed = (error: unknown): never => {
+    this.endForward();
+    throw error;
+  };
 
   constructor(member: Peer["member"], membership: Membership, network: Network, events: PeerEvents) {
     this.member = member;
@@ -183,24 +192,19 @@ export class Peer {
   }
 
   /** Hands a client's call over; null when the peer does not lead, and so did nothing. */
-  async forward(
+  forward(
     proc: number,
     args: Uint8Array,
     timeoutMs: number,
     rightsVersion: number = 0,
   ): Promise<Uint8Array | null> {
     const header = this.membership.headerFor(this.member.server);
+    const call =
+      rightsVersion === 0
+        ? this.forwardClient.forward({ header, proc, args }, { timeoutMs })
+        : this.forwardClient.forwardChecked({ header, proc, args, rightsVersion }, { timeoutMs });
     this.forwarded += 1;
-    try {
-      const client = this.forwardClient;
-      const res = await (rightsVersion === 0
-        ? client.forward({ header, proc, args }, { timeoutMs })
-        : client.forwardChecked({ header, proc, args, rightsVersion }, { timeoutMs }));
-      return res.status === RaftStatus.RAFT_OK && res.ok.leads ? res.ok.result : null;
-    } finally {
-      this.forwarded -= 1;
-      if (this.closed && this.forwarded === 0) this.forwardLink.close();
-    }
+    return call.then(this.forwardAnswered, this.forwardFailed);
   }
 
   /** Asks for its last checkpoint; null when it has none to give. Rejects when there is no answer. */
@@ -265,6 +269,11 @@ export class Peer {
     this.link.close();
     this.snapshotLink.close();
     if (this.forwarded === 0) this.forwardLink.close();
+  }
+
+  private endForward(): void {
+    this.forwarded -= 1;
+    if (this.closed && this.forwarded === 0) this.forwardLink.close();
   }
 
   /** The server at the other end of the connection is the member. */

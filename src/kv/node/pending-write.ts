@@ -1,3 +1,4 @@
+import type { PendingResult } from "../../oncrpc/pending-result.ts";
 import type { Term } from "../../raft/index.ts";
 import { KvStatus } from "../gen/kv.ts";
 import type { KvCall } from "../procedures.ts";
@@ -22,11 +23,17 @@ export interface PendingWrite {
   readonly deadlineMs: number;
   /** By the time of day. */
   readonly takenAtMs: number;
-  readonly resolve: (answer: WriteAnswer) => void;
+  /** Gets what `reply` makes of the answer. */
+  readonly result: Pick<PendingResult<unknown>, "resolve">;
+  readonly reply: (answer: WriteAnswer) => unknown;
   /** In which term it was proposed here last; 0: it never was. */
   term: Term;
   /** An earlier try may have been applied. */
   uncertain: boolean;
+}
+
+export function answer(write: PendingWrite, answered: WriteAnswer): void {
+  write.result.resolve(write.reply(answered));
 }
 
 export function giveUpUncertain(write: PendingWrite): void {
@@ -35,11 +42,11 @@ export function giveUpUncertain(write: PendingWrite): void {
 }
 
 export function giveUp(write: PendingWrite): void {
-  write.resolve(refusal(uncertainOr(write, KvStatus.KV_UNAVAILABLE)));
+  answer(write, refusal(uncertainOr(write, KvStatus.KV_UNAVAILABLE)));
 }
 
 export function giveUpBusy(write: PendingWrite): void {
-  write.resolve(refusal(uncertainOr(write, KvStatus.KV_BUSY)));
+  answer(write, refusal(uncertainOr(write, KvStatus.KV_BUSY)));
 }
 
 /** A refusal is only true when no earlier try may have been applied. */

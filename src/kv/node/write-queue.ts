@@ -1,3 +1,4 @@
+import { PendingResult } from "../../oncrpc/pending-result.ts";
 import type { LogIndex, Raft, ServerId, Term } from "../../raft/index.ts";
 import { KV_SESSION_MIN_MS, KvStatus } from "../gen/kv.ts";
 import { LOG_ENTRY_MAX } from "../gen/log.ts";
@@ -11,6 +12,7 @@ import type { LeaderLine } from "./leader-line.ts";
 import type { Levels } from "./levels.ts";
 import type { LogTime } from "./log-time.ts";
 import {
+  answer,
   giveUp,
   giveUpBusy,
   giveUpUncertain,
@@ -56,7 +58,7 @@ export interface WriteQueueOptions {
 
 const WAITING_BYTES = 64 << 20;
 
-const asItIs = (answer: WriteAnswer): WriteAnswer => answer;
+const asItIs = (answered: WriteAnswer): WriteAnswer => answered;
 
 /**
  * Writes on their way into the log. A write waits here until this server can propose it (when it leads) or
@@ -105,18 +107,18 @@ export class WriteQueue {
     argBytes: Uint8Array,
     exactlyOnce: boolean,
     rightsVersion: number = 0,
-  ): Promise<WriteAnswer> {
+  ): PromiseLike<WriteAnswer> {
     return this.submitFor(asItIs, procedure, argBytes, exactlyOnce, rightsVersion);
   }
 
-  /** The same as `submit(…).then(reply)`, for one promise less. */
+  /** The same as `submit(…).then(reply)`, without a promise. */
   submitFor<Reply>(
     reply: (answer: WriteAnswer) => Reply,
     procedure: KvCall,
     argBytes: Uint8Array,
     exactlyOnce: boolean,
     rightsVersion: number,
-  ): Promise<Reply> {
+  ): PromiseLike<Reply> {
     const { clock, requestTimeoutMs, waitingBytesLimit = WAITING_BYTES, wake } = this.options;
     if (this.stopped) return Promise.resolve(reply(refusal(KvStatus.KV_UNAVAILABLE)));
     if (this.waitingBytes + this.forwardedBytes + this.heldBytes > waitingBytesLimit)
@@ -128,20 +130,21 @@ export class WriteQueue {
       );
     this.turn ??= { deadlineMs: clock.nowMs() + requestTimeoutMs, takenAtMs: clock.timeOfDayMs() };
     const { deadlineMs, takenAtMs } = this.turn;
-    return new Promise((resolve) => {
-      this.enqueue({
-        procedure,
-        rightsVersion,
-        command,
-        exactlyOnce,
-        deadlineMs,
-        takenAtMs,
-        resolve: (answer) => resolve(reply(answer)),
-        term: 0,
-        uncertain: false,
-      });
-      wake();
+    const result = new PendingResult<Reply>();
+    this.enqueue({
+      procedure,
+      rightsVersion,
+      command,
+      exactlyOnce,
+      deadlineMs,
+      takenAtMs,
+      result,
+      reply,
+      term: 0,
+      uncertain: false,
     });
+    wake();
+    return result;
   }
 
   /** Moves what waits: into the log, when this server leads; to the leader, when it is known. */
@@ -227,7 +230,7 @@ export class WriteQueue {
   private decide(write: PendingWrite, term: Term, result: WriteResult | null): void {
     // Another leader's entry stands in its place: it was not applied, and can be tried again.
     if (write.term !== term || result === null) this.tryAgain(write);
-    else if (isTrueOf(write, result.status)) write.resolve(result);
+    else if (isTrueOf(write, result.status)) answer(write, result);
     else giveUp(write);
   }
 
@@ -271,7 +274,7 @@ export class WriteQueue {
       const { since = 1 } = write.procedure;
       const obstacle = isNewer(write) ? levels.obstacleTo(since) : undefined;
       if (obstacle !== undefined)
-        write.resolve(refusal(uncertainOr(write, KvStatus.KV_UNAVAILABLE), obstacle));
+        answer(write, refusal(uncertainOr(write, KvStatus.KV_UNAVAILABLE), obstacle));
       else if (!isNewer(write) || raft.role !== "leader") this.enqueue(write);
       else {
         this.held.add(write);
@@ -295,7 +298,7 @@ export class WriteQueue {
     const { raft, hasRoomFor, logTime } = this.options;
     if (!hasRoomFor(this.waitingBytes, this.waiting.length)) {
       for (const write of this.takeWaiting())
-        write.resolve(refusal(uncertainOr(write, KvStatus.KV_NO_SPACE)));
+        answer(write, refusal(uncertainOr(write, KvStatus.KV_NO_SPACE)));
       return;
     }
     const nowMs = logTime.nowMs();
@@ -312,31 +315,35 @@ export class WriteQueue {
   }
 
   private forwardWaiting(leader: ServerId): void {
-    for (const write of this.takeWaiting()) void this.forward(write, leader);
+    const nowMs = this.options.clock.nowMs();
+    for (const write of this.takeWaiting()) this.forward(write, leader, nowMs);
   }
 
-  private async forward(write: PendingWrite, leader: ServerId): Promise<void> {
-    const { line, clock } = this.options;
+  private forward(write: PendingWrite, leader: ServerId, nowMs: number): void {
     const forward: Forward = { number: this.nextForward++, write, leader };
+    const { procedure, command, rightsVersion } = write;
     this.forwards.set(forward.number, forward);
-    this.forwardedBytes += write.command.length;
-    try {
-      const timeoutMs = Math.max(1, write.deadlineMs - clock.nowMs());
-      const { procedure, command, rightsVersion } = write;
-      const args = commandArgs(command);
-      const result = await line.forward(leader, procedure.proc, args, timeoutMs, rightsVersion);
-      if (this.endForward(forward)) this.forwarded(write, result);
-    } catch {
-      if (!this.endForward(forward)) return;
-      if (!write.exactlyOnce) giveUpUncertain(write);
-      else this.tryAgainUncertain(write);
-    }
+    this.forwardedBytes += command.length;
+    const timeoutMs = Math.max(1, write.deadlineMs - nowMs);
+    this.options.line.forward(leader, procedure.proc, commandArgs(command), timeoutMs, rightsVersion).then(
+      (result) => {
+        if (this.endForward(forward)) this.forwarded(write, result);
+      },
+      () => {
+        if (this.endForward(forward)) this.unanswered(write);
+      },
+    );
+  }
+
+  private unanswered(write: PendingWrite): void {
+    if (!write.exactlyOnce) giveUpUncertain(write);
+    else this.tryAgainUncertain(write);
   }
 
   /** @param result  null: the other server does not lead, and did nothing */
   private forwarded(write: PendingWrite, result: Uint8Array | null): void {
     if (result === null) this.tryAgain(write);
-    else if (!write.uncertain || isTrueOf(write, statusOfReply(result))) write.resolve(result);
+    else if (!write.uncertain || isTrueOf(write, statusOfReply(result))) answer(write, result);
     else giveUp(write);
   }
 

@@ -1,6 +1,7 @@
 import { SOFTWARE } from "../../base/version.ts";
 import { AcceptStat, CallRefusal } from "../../oncrpc/index.ts";
 import { encodeResult } from "../../oncrpc/late-result.ts";
+import { madeOf } from "../../oncrpc/pending-result.ts";
 import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
 import type { Raft, VoteResponse } from "../../raft/index.ts";
 import { decodeXdr } from "../../xdr/index.ts";
@@ -182,19 +183,21 @@ function helpingHandlers(
 }
 
 /** @param rightsVersion  as of which the caller was found to have the rights to it, at the server that was called */
-async function answerForwarded(
+function answerForwarded(
   { raft, kv }: RaftServiceParts,
   proc: number,
   args: Uint8Array,
   rightsVersion: number,
   context: CallContext,
-): Promise<RaftForwardRes> {
+): RaftForwardRes | Promise<RaftForwardRes> {
   const row = kv.procedures.get(proc);
   if (raft.role !== "leader" || row === undefined || !isForwarded(proc))
     return { status: RAFT_OK, ok: { leads: false, result: NO_RESULT } };
   const forwarded = forwardedContext(context, args, rightsVersion);
-  const returned = await row.handler(decodeXdr(row.procedure.args, args), forwarded);
-  return { status: RAFT_OK, ok: { leads: true, result: encodeResult(row.procedure.result, returned) } };
+  return madeOf(row.handler(decodeXdr(row.procedure.args, args), forwarded), (returned) => ({
+    status: RAFT_OK,
+    ok: { leads: true, result: encodeResult(row.procedure.result, returned) },
+  }));
 }
 
 const STORE_IN_DOUBT = refused(RAFT_NO_SNAPSHOT, "another server has a different store: one is damaged");

@@ -1,7 +1,7 @@
 import type { X509Certificate } from "node:crypto";
 import { CallRefusal } from "../../oncrpc/dispatch/call-refusal.ts";
 import { AuthStat } from "../../oncrpc/gen/rpc.ts";
-import { seeResult } from "../../oncrpc/late-result.ts";
+import { isPromise, seeResult } from "../../oncrpc/late-result.ts";
 import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
 import { holderOf } from "../certs/certificate.ts";
 import { KV_MAY_READ, KV_MAY_WRITE, type KvHeader, KvStatus } from "../gen/kv.ts";
@@ -58,7 +58,7 @@ export function withRights(service: RpcService, known: () => KnownRights | null)
     const read = (member: KnownRights, args: unknown, context: CallContext): unknown => {
       const { version } = member.access;
       const returned: unknown = handler(args, context);
-      if (!(returned instanceof Promise)) return returned;
+      if (!isPromise(returned)) return returned;
       const look = (): void => {
         if (member.access.version !== version) require(member, args, context);
       };

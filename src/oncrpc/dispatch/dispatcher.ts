@@ -7,7 +7,6 @@ import {
   AuthFlavor,
   AuthStat,
   type OpaqueAuth,
-  type RejectedReply,
   RejectStat,
   RPC_VERSION,
 } from "../gen/rpc.ts";
@@ -15,15 +14,16 @@ import type { SecuredCall } from "../gss-context.ts";
 import { isPromise, writeResult } from "../late-result.ts";
 import { CallHeader, CallStatus } from "../message/call-header.ts";
 import { leniencyFor } from "../message/leniency.ts";
-import { encodeDenial, encodeFailure } from "../message/refusal.ts";
 import { encodeSuccessHeader, encodeVerifiedHeader } from "../message/reply-header.ts";
+import { PendingResult } from "../pending-result.ts";
 import { type Credential, type Procedure, Unanswered } from "../procedure.ts";
 import { hasEmptyVerifier, STARTTLS } from "../tls/tls-probe.ts";
 import { type AuthAcceptance, type Authenticate, requireDecision } from "./authenticate.ts";
 import { type CallOrigin, callBegan, callEnded, ServedCall } from "./call-origin.ts";
-import { CallRefusal, type RefusedWith } from "./call-refusal.ts";
+import { CallRefusal } from "./call-refusal.ts";
 import type { DispatchRow, DispatchTable, DispatchVersion } from "./dispatch-table.ts";
 import { type AdmittedCall, GssGate, type GssServerOptions } from "./gss-gate.ts";
+import { denyAuth, denyWith, fail, refuse } from "./refusals.ts";
 
 const log = logFor("oncrpc:server");
 
@@ -67,9 +67,6 @@ interface JudgedCall {
   readonly secured?: SecuredCall;
 }
 
-/** What is known of a call when there is nothing but a refusal to send. */
-type Repliable = Pick<ServedCall, "origin" | "xid" | "verifier">;
-
 // biome-ignore lint/suspicious/noExplicitAny: see DispatchRow
 type AnyProcedure = Procedure<any, any>;
 
@@ -96,8 +93,8 @@ export class Dispatcher {
     if (options.gss !== undefined)
       this.gss = new GssGate(options.gss, {
         admit: (call, origin) => this.admit(call, origin),
-        denyAuth: (xid, authError, origin) => this.denyAuth(xid, authError, origin),
-        fail: (call, failure) => this.fail(call, failure),
+        denyAuth,
+        fail,
       });
   }
 
@@ -116,7 +113,7 @@ export class Dispatcher {
     if (this.options.requireTls === true && origin.tls === undefined) {
       // RFC 9289 §4.1 leaves to policy whether to go on without TLS; RFC 5531 §9 defines the status for
       // refusing.
-      this.denyAuth(header.xid, AuthStat.AUTH_TOOWEAK, origin);
+      denyAuth(header.xid, AuthStat.AUTH_TOOWEAK, origin);
       return true;
     }
     if (header.credFlavor === AuthFlavor.RPCSEC_GSS && this.gss !== undefined) {
@@ -124,12 +121,12 @@ export class Dispatcher {
       return true;
     }
     const credential = origin.credentials.read(header.credFlavor, message, header.credStart, header.credEnd);
-    if (credential === AuthStat.AUTH_BADCRED) this.denyAuth(header.xid, credential, origin);
+    if (credential === AuthStat.AUTH_BADCRED) denyAuth(header.xid, credential, origin);
     else if (this.options.authenticate !== undefined && header.credFlavor !== AuthFlavor.RPCSEC_GSS)
       this.judge(this.options.authenticate, { called: calledOf(header), credential, message, origin });
     else if (credential.flavor === "none" || credential.flavor === "sys")
       this.route(header, credential, undefined, message, origin);
-    else this.denyAuth(header.xid, AuthStat.AUTH_REJECTEDCRED, origin);
+    else denyAuth(header.xid, AuthStat.AUTH_REJECTEDCRED, origin);
     return true;
   }
 
@@ -140,16 +137,16 @@ export class Dispatcher {
   private answerProbe(message: Uint8Array, origin: CallOrigin): void {
     const { xid, prog, vers, proc, credStart, credEnd, argsStart } = this.header;
     if (origin.tls === undefined && origin.startTls === undefined) {
-      this.denyAuth(xid, AuthStat.AUTH_REJECTEDCRED, origin);
+      denyAuth(xid, AuthStat.AUTH_REJECTEDCRED, origin);
     } else if (origin.tls !== undefined || proc !== 0 || credStart !== credEnd) {
-      this.denyAuth(xid, AuthStat.AUTH_BADCRED, origin);
+      denyAuth(xid, AuthStat.AUTH_BADCRED, origin);
     } else if (!hasEmptyVerifier(message)) {
-      this.denyAuth(xid, AuthStat.AUTH_BADVERF, origin);
+      denyAuth(xid, AuthStat.AUTH_BADVERF, origin);
     } else if (argsStart !== message.length) {
-      this.fail({ origin, xid, verifier: undefined }, GARBAGE_ARGS);
+      fail({ origin, xid, verifier: undefined }, GARBAGE_ARGS);
     } else {
       if (this.table.version(prog, vers) !== undefined) this.readyForTls(xid, origin);
-      else this.fail({ origin, xid, verifier: STARTTLS }, this.versionFailure(prog));
+      else fail({ origin, xid, verifier: STARTTLS }, this.versionFailure(prog));
       origin.startTls?.();
     }
   }
@@ -209,14 +206,14 @@ export class Dispatcher {
       return;
     }
     if (decision === AuthStat.AUTH_OK) this.route(called, credential, verifier, message, origin, secured);
-    else if (typeof decision === "number") this.denyAuth(called.xid, decision, origin);
+    else if (typeof decision === "number") denyAuth(called.xid, decision, origin);
     else this.route(called, decision.credential, verifier ?? decision.verifier, message, origin, secured);
   }
 
   /** If the hook fails, the call is denied. */
   private judgingFailed({ called: { xid }, origin }: JudgedCall, error: unknown): void {
     log("authenticating a call from %s failed: %O", origin.peer, error);
-    this.denyAuth(xid, AuthStat.AUTH_FAILED, origin);
+    denyAuth(xid, AuthStat.AUTH_FAILED, origin);
     this.report(error, { procedure: "authenticate", peer: origin.peer, xid });
   }
 
@@ -244,11 +241,11 @@ export class Dispatcher {
     const version = this.table.version(prog, vers);
     const call = new ServedCall(origin, xid, credential, message, argsStart, verifier, secured);
     if (version === undefined) {
-      this.fail(call, this.versionFailure(prog));
+      fail(call, this.versionFailure(prog));
       return;
     }
     const row = version.rows.get(proc);
-    if (row === undefined || isLeftOut(row, version)) this.fail(call, PROC_UNAVAIL);
+    if (row === undefined || isLeftOut(row, version)) fail(call, PROC_UNAVAIL);
     else this.run(row, call);
   }
 
@@ -271,19 +268,27 @@ export class Dispatcher {
       this.handlerFailed(procedure, call, error);
       return;
     }
-    if (isPromise(result)) void this.replyLater(procedure, call, result);
+    if (result instanceof PendingResult) this.replyWhenTold(procedure, call, result);
+    else if (isPromise(result)) void this.replyLater(procedure, call, result);
     else this.reply(procedure, call, result);
   }
 
-  private async replyLater(
-    procedure: AnyProcedure,
-    call: ServedCall,
-    promise: Promise<unknown>,
-  ): Promise<void> {
+  private replyWhenTold(procedure: AnyProcedure, call: ServedCall, pending: PendingResult<unknown>): void {
+    callBegan(call);
+    pending.listen((result) => {
+      if (call.origin.hasRoom) {
+        if (call.origin.isOpen) this.reply(procedure, call, result);
+        call.ended(Unanswered.GONE);
+      } else void this.replyLater(procedure, call, result);
+      callEnded(call);
+    });
+  }
+
+  private async replyLater(procedure: AnyProcedure, call: ServedCall, returned: unknown): Promise<void> {
     const { origin } = call;
     callBegan(call);
     try {
-      const result = await promise;
+      const result = await returned;
       // Many calls may become ready in the same moment; replies are made as the caller takes them.
       if (!origin.hasRoom) await origin.room();
       if (origin.isOpen) this.reply(procedure, call, result);
@@ -321,26 +326,19 @@ export class Dispatcher {
       return;
     }
     log("%s from %s: garbage arguments: %s%s", procedure.name, call.peer, error.message, leniencyFor(error));
-    this.fail(call, GARBAGE_ARGS);
+    fail(call, GARBAGE_ARGS);
   }
 
   private handlerFailed(procedure: AnyProcedure, call: ServedCall, error: unknown): void {
     call.ended(error instanceof CallRefusal ? Unanswered.REFUSED : Unanswered.FAILED);
     if (error instanceof CallRefusal) {
       log("%s from %s refused: %s", procedure.name, call.peer, error.message);
-      if (!call.isOneWay) this.refuse(call, error.refusedWith);
+      if (!call.isOneWay) refuse(call, error.refusedWith);
       return;
     }
     log("%s from %s failed: %O", procedure.name, call.peer, error);
-    if (!call.isOneWay) this.fail(call, SYSTEM_ERR);
+    if (!call.isOneWay) fail(call, SYSTEM_ERR);
     this.report(error, { procedure: procedure.name, peer: call.peer, xid: call.xid });
-  }
-
-  private refuse(call: ServedCall, refusedWith: RefusedWith): void {
-    if ("authStat" in refusedWith) this.denyAuth(call.xid, refusedWith.authStat, call.origin);
-    else if ("mismatchInfo" in refusedWith)
-      this.fail(call, { stat: AcceptStat.PROG_MISMATCH, mismatch: refusedWith.mismatchInfo });
-    else this.fail(call, { stat: refusedWith.acceptStat });
   }
 
   private versionFailure(prog: number): AcceptedReplyData {
@@ -348,39 +346,23 @@ export class Dispatcher {
     return mismatch === undefined ? PROG_UNAVAIL : { stat: AcceptStat.PROG_MISMATCH, mismatch };
   }
 
-  private fail({ origin, xid, verifier }: Repliable, failure: AcceptedReplyData): void {
-    const start = origin.beginReply();
-    encodeFailure(origin.writer, xid, failure, verifier);
-    origin.endReply(start);
-  }
-
   private deny(status: CallStatus, origin: CallOrigin): boolean {
     const { xid } = this.header;
     switch (status) {
       case CallStatus.BAD_RPC_VERSION: {
         const mismatch = { low: RPC_VERSION, high: RPC_VERSION };
-        this.denyWith(xid, { stat: RejectStat.RPC_MISMATCH, mismatch }, origin);
+        denyWith(xid, { stat: RejectStat.RPC_MISMATCH, mismatch }, origin);
         return true;
       }
       case CallStatus.BAD_CREDENTIAL:
-        this.denyAuth(xid, AuthStat.AUTH_BADCRED, origin);
+        denyAuth(xid, AuthStat.AUTH_BADCRED, origin);
         return true;
       case CallStatus.BAD_VERIFIER:
-        this.denyAuth(xid, AuthStat.AUTH_BADVERF, origin);
+        denyAuth(xid, AuthStat.AUTH_BADVERF, origin);
         return true;
       default:
         return false;
     }
-  }
-
-  private denyAuth(xid: number, authError: AuthStat, origin: CallOrigin): void {
-    this.denyWith(xid, { stat: RejectStat.AUTH_ERROR, authError }, origin);
-  }
-
-  private denyWith(xid: number, denial: RejectedReply, origin: CallOrigin): void {
-    const start = origin.beginReply();
-    encodeDenial(origin.writer, xid, denial);
-    origin.endReply(start);
   }
 }
 

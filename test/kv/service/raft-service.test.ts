@@ -54,14 +54,14 @@ async function stage(): Promise<Stage> {
   return { cluster, leader: cluster.leader!, follower, other };
 }
 
-function forward(
+async function forward(
   from: SimulatedServer,
   to: SimulatedServer,
   proc: number,
   args = PUT_ARGS,
 ): Promise<RaftForwardRes> {
   const header = from.membership.headerFor(to.id);
-  return Promise.resolve(to.node.raft.forward({ header, proc, args }, CONTEXT));
+  return to.node.raft.forward({ header, proc, args }, CONTEXT);
 }
 
 test("every procedure looks at who asks before anything else, and refuses strangers", async () => {

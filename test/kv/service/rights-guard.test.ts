@@ -27,6 +27,7 @@ import {
   PROCEDURES,
 } from "../../../src/kv/procedures.ts";
 import { withRights } from "../../../src/kv/service/rights-guard.ts";
+import { routed } from "../../../src/kv/service/routes.ts";
 import { Access } from "../../../src/kv/state/access.ts";
 import { AuthStat } from "../../../src/oncrpc/gen/rpc.ts";
 import { type CallContext, CallRefusal } from "../../../src/oncrpc/index.ts";
@@ -218,6 +219,23 @@ test("a caller who has waited for an answer does not get it when the right was t
   bench.access.change({ granted: [], revoked: [read] });
   tell("answered");
   assert.equal([await first, await second], [undefined, undefined]);
+});
+
+test("nor does one whose linearizable read waited on the real way to it, while the server learned of that", async () => {
+  const read = granted("user:ann", KV_MAY_READ, "secret/", "secret0");
+  const access = new Access([OF_OPS, read]);
+  let news = (): void => {};
+  const catchUp = (): Promise<boolean> =>
+    Promise.resolve()
+      .then(news)
+      .then(() => true);
+  const parts = { reads: { pass: catchUp }, limits: { valueBytes: 1 } };
+  const handlers = routed({ get: () => "answered" } as never, parts as never);
+  const service = withRights(kvV1Service(handlers), () => ({ access, catchUp, header: HEADER }));
+  const get = async (): Promise<unknown> => service.procedures.get(KV_GET.proc)!.handler(CALLS.get, ANN);
+  assert.is(await get(), "answered");
+  news = () => void access.change({ granted: [], revoked: [read] });
+  assert.instance(await get().catch((error: unknown) => error), CallRefusal);
 });
 
 test("a caller who takes an answer late does not get it when the right was taken back meanwhile", async () => {

@@ -25,7 +25,7 @@ async function main(path: string, point: string): Promise<void> {
   await store.checkpoint(position(1), sessions(1));
   const outgoing = await otherSnapshot();
   const incoming = store.receiveSnapshot();
-  await transfer(outgoing, incoming, { records: 1500 });
+  await transfer(outgoing, incoming, { records: 5000 });
   await install(store, incoming, outgoing);
   await records.close();
 }

@@ -76,7 +76,7 @@ test("killed with the first records in its hands, it leaves the store as it was"
   killAt(`stage:${FIRST_RECORDS + 1}`, 1, 0));
 
 test("killed when half of the records are in the file, it leaves the store as it was, and the half is of use", () =>
-  killAt(`stage:${FIRST_RECORDS + 4500 + 1200}`, 1, 4500));
+  killAt(`stage:${FIRST_RECORDS + 4500}`, 1, 4000));
 
 test("killed when all records and half of the sessions are in the file, it leaves the store as it was", () =>
   killAt("session:1500", 1, SECOND_RECORDS));

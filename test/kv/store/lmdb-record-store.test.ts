@@ -45,9 +45,9 @@ test("what a checkpoint wrote is there after it was opened again, at all revisio
   withPath(async (path) => {
     let expected: unknown;
     let hash = 0;
-    const revisions = [1, 500, 2500, 3000];
+    const revisions = [1, 500, 4000, 4001, 9000];
     await withStore(path, async (store) => {
-      fill(store, 3000);
+      fill(store, 9000);
       expected = contentOf(store, revisions);
       hash = store.hash;
       await store.checkpoint(POSITION, [{ id: bytes("\x00\xff"), state: bytes("state") }]);

@@ -35,7 +35,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
   {
     name: "checklist 26: a write without session is sent to the next leader, too",
     file: "src/kv/node/write-queue.ts",
-    find: "if (!write.exactlyOnce) giveUpUncertain(write);\n      else this.tryAgainUncertain(write);",
+    find: "if (!write.exactlyOnce) giveUpUncertain(write);\n    else this.tryAgainUncertain(write);",
     replace: "this.tryAgainUncertain(write);",
   },
   {
