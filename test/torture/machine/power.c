@@ -8,8 +8,7 @@
  * is made, so a SIGKILL may come at any time.
  *
  * What kv_server and LMDB do is followed, and no more: no mkdir, no O_TRUNC on what is there, no maps for writing (of
- * LMDB's lock file, which it makes anew after a crash, what was written to the map is there), paths that are absolute, and
- * the functions by the names that they have for programs with 64-bit file sizes.
+ * LMDB's lock file, which it makes anew after a crash, what was written to the map is there), and paths that are absolute.
  */
 #undef _FORTIFY_SOURCE
 #define _GNU_SOURCE
@@ -112,7 +111,7 @@ static int open_changes(ino_t inode, int flags)
 {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/%lu", state, inode);
-    return open(path, flags | O_RDWR | O_CLOEXEC, 0600);
+    return REAL(open64)(path, flags | O_RDWR | O_CLOEXEC, 0600);
 }
 
 static struct header read_header(int changes)
@@ -139,7 +138,7 @@ static void note_change(int file, const struct stat *about, uint64_t kind, uint6
         /* It is open for writing alone. */
         char link[64];
         snprintf(link, sizeof link, "/proc/self/fd/%d", file);
-        int reader = open(link, O_RDONLY | O_CLOEXEC);
+        int reader = REAL(open64)(link, O_RDONLY | O_CLOEXEC);
         require(pread(reader, change + 1, old_length, (off_t)at) == (ssize_t)old_length, "power.c: read");
         close(reader);
     }
@@ -233,7 +232,7 @@ __attribute__((format(printf, 1, 2))) static void note_name(const char *format, 
     int length = vsnprintf(line, sizeof line, format, values);
     va_end(values);
     snprintf(path, sizeof path, "%s/names", state);
-    int names = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    int names = REAL(open64)(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     require(names >= 0 && REAL(write)(names, line, (size_t)length) == length, "power.c: names");
     close(names);
 }
@@ -377,3 +376,10 @@ int fsync(int file)
 {
     return sync_and_note(REAL(fsync), file);
 }
+
+/* A libuv that was built apart from Node calls these by their plain names, which are the same functions here. */
+_Static_assert(sizeof(off_t) == sizeof(off64_t), "a 64-bit system");
+__typeof__(open) open __attribute__((alias("open64")));
+__typeof__(pwrite) pwrite __attribute__((alias("pwrite64")));
+__typeof__(pwritev) pwritev __attribute__((alias("pwritev64")));
+__typeof__(ftruncate) ftruncate __attribute__((alias("ftruncate64")));
