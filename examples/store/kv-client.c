@@ -36,6 +36,7 @@ struct server {
     const char *port;
     CLIENT *client;
     int attempts;
+    bool is_unsure; /* a try may have been carried out, so a refusal of a later one proves nothing */
 };
 
 static void fail(const char *what, const char *why)
@@ -96,6 +97,8 @@ static bool once_more(struct server *server, const kv_status *status)
 
     if (is_settled)
         return false;
+    if (status == NULL || *status == KV_UNCERTAIN)
+        server->is_unsure = true;
     if (status == NULL)
         clnt_perror(server->client, "kv-client");
     if (--server->attempts <= 0)
@@ -106,6 +109,13 @@ static bool once_more(struct server *server, const kv_status *status)
         connect_server(server);
     }
     return true;
+}
+
+static void fail_write(const struct server *server, const char *key, const char *why)
+{
+    if (server->is_unsure)
+        fprintf(stderr, "kv-client: %s: an earlier try may have been carried out\n", key);
+    fail(key, why);
 }
 
 /* The session of this process, and the number of its next write: one of each is enough for a program like this. */
@@ -149,7 +159,7 @@ static int put(struct server *server, char *key, char *value)
     if (res == NULL)
         fail(key, "no reply; it may or may not have been written");
     if (res->result.status != KV_OK)
-        fail(key, res->result.kv_put_result_u.message);
+        fail_write(server, key, res->result.kv_put_result_u.message);
     printf("revision %llu\n", (unsigned long long)res->result.kv_put_result_u.ok.revision);
     clnt_freeres(server->client, (xdrproc_t)xdr_kv_put_res, (char *)res);
     return DONE;
@@ -197,7 +207,7 @@ static int del(struct server *server, char *key)
     if (was_found)
         printf("revision %llu\n", (unsigned long long)res->result.kv_delete_result_u.ok.revision);
     else if (res->result.status != KV_NOT_FOUND)
-        fail(key, res->result.kv_delete_result_u.message);
+        fail_write(server, key, res->result.kv_delete_result_u.message);
     clnt_freeres(server->client, (xdrproc_t)xdr_kv_delete_res, (char *)res);
     return was_found ? DONE : NOT_FOUND;
 }

@@ -108,6 +108,11 @@ testThatNeeds(lackOf(MISSING), "the C client asks again where the answer says th
     server.faults.push(answering(KvStatus.KV_NO_SPACE, "the disk is full"));
     const refused = await client("put", "mykey", "too much");
     assert.equal(refused, { exitCode: 3, stdout: "", stderr: "kv-client: mykey: the disk is full\n" });
+    server.faults.push(answering(KvStatus.KV_UNCERTAIN), answering(KvStatus.KV_NO_SPACE, "the disk is full"));
+    assert.match(
+      (await client("del", "mykey")).stderr,
+      /an earlier try may have been carried out\n.*disk is full/,
+    );
   });
 });
 
