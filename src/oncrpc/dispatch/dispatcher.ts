@@ -93,8 +93,6 @@ export class Dispatcher {
     if (options.gss !== undefined)
       this.gss = new GssGate(options.gss, {
         admit: (call, origin) => this.admit(call, origin),
-        denyAuth,
-        fail,
       });
   }
 

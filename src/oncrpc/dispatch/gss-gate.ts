@@ -9,14 +9,7 @@ import {
   rpcGssInitArgCodec,
   rpcGssInitResCodec,
 } from "../gen/gss.ts";
-import {
-  type AcceptedReplyData,
-  AcceptStat,
-  AuthFlavor,
-  AuthStat,
-  type OpaqueAuth,
-  opaqueAuthCodec,
-} from "../gen/rpc.ts";
+import { AcceptStat, AuthFlavor, AuthStat, type OpaqueAuth, opaqueAuthCodec } from "../gen/rpc.ts";
 import { openBody, SERVICES, sealBody, wordOf } from "../gss/gss-body.ts";
 import { GssContexts, type ServedContext } from "../gss/gss-contexts.ts";
 import { type GssContext, GssError, type GssProtection, type SecuredCall } from "../gss-context.ts";
@@ -25,6 +18,7 @@ import { AUTH_NONE } from "../message/credential.ts";
 import { encodeVerifiedHeader } from "../message/reply-header.ts";
 import type { Credential } from "../procedure.ts";
 import type { CallOrigin } from "./call-origin.ts";
+import { denyAuth, fail } from "./refusals.ts";
 
 const log = logFor("oncrpc:server");
 
@@ -50,8 +44,6 @@ export interface AdmittedCall extends Pick<CallHeader, "xid" | "prog" | "vers" |
 /** What is done with a message whose credential is of RPCSEC_GSS. */
 export interface GssGateOwner {
   admit(call: AdmittedCall, origin: CallOrigin): void;
-  denyAuth(xid: number, authError: AuthStat, origin: CallOrigin): void;
-  fail(call: { origin: CallOrigin; xid: number; verifier: OpaqueAuth }, failure: AcceptedReplyData): void;
 }
 
 type Header = Pick<CallHeader, "xid" | "prog" | "vers" | "proc" | "credStart" | "credEnd" | "argsStart">;
@@ -80,14 +72,14 @@ export class GssGate {
     const called = { xid, prog, vers, proc, credStart, credEnd, argsStart };
     const credential = attempt(() => decodeXdr(rpcGssCredCodec, message.subarray(credStart, credEnd)));
     if (credential === undefined) {
-      this.owner.denyAuth(xid, AuthStat.AUTH_BADCRED, origin);
+      denyAuth(xid, AuthStat.AUTH_BADCRED, origin);
       return;
     }
     const { call } = credential;
     const isFirst = call.gssProc === RpcGssProc.RPCSEC_GSS_INIT;
     if (isFirst || call.gssProc === RpcGssProc.RPCSEC_GSS_CONTINUE_INIT) {
       const served = proc === 0 ? this.unfinished(isFirst, call.handle, origin) : undefined;
-      if (served === undefined) this.owner.denyAuth(xid, AuthStat.RPCSEC_GSS_CREDPROBLEM, origin);
+      if (served === undefined) denyAuth(xid, AuthStat.RPCSEC_GSS_CREDPROBLEM, origin);
       else void this.establish(served, called, message, origin);
     } else {
       this.check(call, called, message, origin);
@@ -152,11 +144,11 @@ export class GssGate {
       served === undefined ||
       !isSigned(served.context, message.subarray(0, headerEnd), message.subarray(headerEnd, argsStart))
     ) {
-      this.owner.denyAuth(xid, AuthStat.RPCSEC_GSS_CREDPROBLEM, origin);
+      denyAuth(xid, AuthStat.RPCSEC_GSS_CREDPROBLEM, origin);
       return;
     }
     if (seqNum >= RPCSEC_GSS_MAXSEQ) {
-      this.owner.denyAuth(xid, AuthStat.RPCSEC_GSS_CTXPROBLEM, origin);
+      denyAuth(xid, AuthStat.RPCSEC_GSS_CTXPROBLEM, origin);
       return;
     }
     if (!served.window.take(seqNum)) {
@@ -166,13 +158,13 @@ export class GssGate {
     const { context } = served;
     const verifier = attempt(() => verifierOf(context, seqNum));
     if (verifier === undefined) {
-      this.owner.denyAuth(xid, AuthStat.RPCSEC_GSS_CTXPROBLEM, origin);
+      denyAuth(xid, AuthStat.RPCSEC_GSS_CTXPROBLEM, origin);
       return;
     }
     const protection = protectionOf(service);
     const args = attempt(() => openBody(context, protection, seqNum, message.subarray(argsStart)));
     if (args === undefined) {
-      this.owner.fail({ origin, xid, verifier }, { stat: AcceptStat.GARBAGE_ARGS });
+      fail({ origin, xid, verifier }, { stat: AcceptStat.GARBAGE_ARGS });
     } else if (call.gssProc === RpcGssProc.RPCSEC_GSS_DESTROY) {
       reply(
         xid,

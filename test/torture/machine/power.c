@@ -378,8 +378,9 @@ int fsync(int file)
 }
 
 /* A libuv that was built apart from Node calls these by their plain names, which are the same functions here. */
-_Static_assert(sizeof(off_t) == sizeof(off64_t), "a 64-bit system");
+#ifdef __LP64__
 __typeof__(open) open __attribute__((alias("open64")));
 __typeof__(pwrite) pwrite __attribute__((alias("pwrite64")));
 __typeof__(pwritev) pwritev __attribute__((alias("pwritev64")));
 __typeof__(ftruncate) ftruncate __attribute__((alias("ftruncate64")));
+#endif
