@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { build } from "esbuild";
+import { VERSION } from "../../src/base/version.ts";
 import { KV_DELETE, KV_PUT, type KvDeleteArgs, type KvPutRes } from "../../src/kv/gen/kv.ts";
 import { LEVEL } from "../../src/kv/level.ts";
 import type { Procedure } from "../../src/oncrpc/procedure.ts";
@@ -48,7 +49,7 @@ const ADDITIONS: Readonly<Record<string, readonly (readonly [before: string, add
 
 const REPLACEMENTS: Readonly<Record<string, readonly [find: string, replacement: string]>> = {
   "src/kv/level.ts": [`const LEVEL = ${LEVEL};`, `const LEVEL = ${LEVEL + 1};`],
-  "src/base/version.ts": [`VERSION = "0.1.0"`, `VERSION = "9.9.9"`],
+  "src/base/version.ts": [`VERSION = "${VERSION}"`, `VERSION = "9.9.9"`],
 };
 
 /**
