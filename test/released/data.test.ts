@@ -1,50 +1,66 @@
 // test-limit-ms: 300000
-/** What a release has written opens whole: with all keys as they ever were, sessions, members and hash. */
-import { existsSync } from "node:fs";
-import { join } from "node:path";
+// test-budget-s: 25
+/**
+ * What a release has written opens whole: with all keys as they can be read, sessions, members and hash; and with its
+ * leases, locks, rights and settings.
+ */
+import { existsSync, readFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import * as gen from "../../src/kv/gen/kv.ts";
 import {
-  KV_DELETE,
-  KV_PUT,
-  kvDeleteArgsCodec,
-  kvDeleteResultCodec,
-  kvPutArgsCodec,
-  kvPutResultCodec,
-} from "../../src/kv/gen/kv.ts";
-import type { KvClient } from "../../src/kv/index.ts";
-import type { RpcClient } from "../../src/oncrpc/index.ts";
-import { decodeXdr } from "../../src/xdr/index.ts";
+  certificates,
+  type KvClient,
+  KvDeniedError,
+  KvRefusedError,
+  type KvSettings,
+} from "../../src/kv/index.ts";
+import type { Procedure, RpcClient } from "../../src/oncrpc/index.ts";
+import { type Codec, decodeXdr } from "../../src/xdr/index.ts";
+import { failureOfClass } from "../support/failure.ts";
 import { enterNamespaces } from "../support/namespaces.ts";
 import { testThatNeeds } from "../support/needs.ts";
-import { type RealCluster, type Seat, withCluster } from "../support/real-cluster.ts";
+import { type RealCluster, type Seat, withServers } from "../support/real-cluster.ts";
+import { certify, certsOf, clientOf } from "./certified.ts";
 import { RELEASED } from "./release.ts";
-import { type Pair, pairsAt, type Retry, type Truth, toText } from "./truth.ts";
+import {
+  type Holdings,
+  membersOf,
+  pairsAt,
+  pairsOf,
+  type Retry,
+  rightsOf,
+  type Truth,
+  toBytes,
+} from "./truth.ts";
 
-/** All keys as they are or were. */
-async function pairsOf(kv: KvClient, revision: number): Promise<[string, Pair][]> {
-  const pairs: [string, Pair][] = [];
-  for await (const { key, value, ...revisions } of kv.scan({ revision }))
-    pairs.push([toText(key), { value: toText(value), ...revisions }]);
-  return pairs;
-}
+type Result = { readonly status: gen.KvStatus; readonly ok?: object };
+
+const RETRIED: Record<Retry["call"], [Procedure<unknown, { readonly result: Result }>, Codec<Result>]> = {
+  put: [gen.KV_PUT, gen.kvPutResultCodec],
+  delete: [gen.KV_DELETE, gen.kvDeleteResultCodec],
+  txn: [gen.KV_TXN, gen.kvTxnResultCodec],
+  lock: [gen.KV_LOCK, gen.kvLockResultCodec],
+};
 
 async function requireHistory(kv: KvClient, truth: Truth): Promise<void> {
-  for (let revision = 1; revision <= truth.revision; revision++)
+  const oldest = truth.holdings?.oldest ?? 1;
+  if (oldest > 1) await failureOfClass(KvRefusedError, pairsOf(kv, oldest - 1));
+  for (let revision = oldest; revision <= truth.revision; revision++)
     assert.equal(await pairsOf(kv, revision), pairsAt(truth, revision), `revision ${revision}`);
 }
 
-/** Sends the last write of a session again. Texts for people may have changed. */
-async function requireFirstResult(rpc: RpcClient, { call, args, result }: Retry): Promise<void> {
-  const argBytes = Buffer.from(args, "hex");
-  const first = Buffer.from(result, "hex");
-  const [again, expected] =
-    call === "put"
-      ? [await rpc.call(KV_PUT, decodeXdr(kvPutArgsCodec, argBytes)), decodeXdr(kvPutResultCodec, first)]
-      : [
-          await rpc.call(KV_DELETE, decodeXdr(kvDeleteArgsCodec, argBytes)),
-          decodeXdr(kvDeleteResultCodec, first),
-        ];
+/** Sends the last write of a session again. Texts for people may have changed, and a lock tells the revision of now. */
+async function requireFirstResult(
+  rpc: RpcClient,
+  { call, args, result }: Retry,
+  revision: number,
+): Promise<void> {
+  const [procedure, resultCodec] = RETRIED[call];
+  const again = await rpc.call(procedure, decodeXdr(procedure.args, Buffer.from(args, "hex")));
+  const first = decodeXdr(resultCodec, Buffer.from(result, "hex"));
+  const expected = call === "lock" ? { ...first, ok: { ...first.ok, revision } } : first;
   assert.equal(
     { ...again.result, message: "" },
     { ...expected, message: "" },
@@ -52,38 +68,82 @@ async function requireFirstResult(rpc: RpcClient, { call, args, result }: Retry)
   );
 }
 
-async function requireSameStore(cluster: RealCluster, truth: Truth): Promise<void> {
-  const leader = (await cluster.leader()).connect(60_000);
-  for (const retry of truth.retries) await requireFirstResult(leader, retry);
-  leader.close();
-  for (const { header, status } of await cluster.settled()) {
-    assert.is(header.revision, truth.revision);
-    assert.is(status.storeHash, truth.storeHash);
-    assert.is(status.sessions, truth.retries.length);
+/** Each lease is there with its time, and ends with exactly its keys. */
+async function requireLeases(kv: KvClient, { leases }: Holdings): Promise<void> {
+  const listed = new Map<string, number[]>();
+  for await (const { id, ttlMs, keys } of kv.leases.list()) listed.set(id, [ttlMs, keys]);
+  assert.equal(listed, new Map(leases.map(({ id, ttlMs, keys }) => [id, [ttlMs, keys.length]])));
+  for (const { id, keys, endsWithKeys } of leases) {
+    const others = (await pairsOf(kv)).filter(([key]) => !keys.includes(key));
+    if (endsWithKeys) for (const key of keys) await kv.delete(key);
+    assert.is(await kv.leases.revoke(id), endsWithKeys ? undefined : keys.length, `lease ${id}`);
+    assert.equal(await pairsOf(kv), others);
   }
-  const kv = cluster.client();
-  await requireHistory(kv, truth);
-  assert.is((await kv.put("new", "value")).revision, truth.revision + 1);
 }
 
-async function requireSameMembers(cluster: RealCluster, truth: Truth): Promise<void> {
-  const { members } = await cluster.client().cluster.members();
-  assert.equal(
-    members.map(({ server, address, standing }) => ({ server, address, standing })),
-    truth.members,
+/** The lock goes from place to place. */
+async function requireQueue(kv: KvClient, rpc: RpcClient, { queue }: Holdings): Promise<void> {
+  for (const [turn, holder] of queue.entries()) {
+    for (const place of queue.slice(turn)) {
+      const { result } = await rpc.call(gen.KV_LOCK_WAIT, { place: toBytes(place), waitMs: 0 });
+      assert.is("ok" in result ? result.ok.held : result.message, place === holder, place);
+    }
+    await kv.delete(holder);
+  }
+}
+
+/** They are listed as they were, and hold. */
+async function requireRights(cluster: RealCluster, { rights }: Holdings): Promise<void> {
+  assert.equal(await rightsOf(clientOf(cluster)), rights);
+  const guest = cluster.client({ transport: certificates(await certsOf("guest")) });
+  for (const { start, denied } of rights.list.filter(({ who }) => who === "user:guest")) {
+    await (denied ? failureOfClass(KvDeniedError, guest.get(start)) : guest.get(start));
+    await failureOfClass(KvDeniedError, guest.put(start, ""));
+  }
+}
+
+async function requireSettings(kv: KvClient, { settings }: Holdings): Promise<void> {
+  const changed = Object.entries<KvSettings[keyof KvSettings]>({ ...(await kv.settings()) }).filter(
+    ([, { isDefault }]) => !isDefault,
   );
+  assert.equal(Object.fromEntries(changed.map(([name, { limit }]) => [name, limit])), settings);
 }
 
-/** The servers whose directories are there, where they were when they wrote them. */
-function seatsOf(directory: string, { members }: Truth): Seat[] {
-  return members
-    .map(({ server, address }) => ({
-      id: server,
-      port: Number(address.split(":")[1]),
-      dataDir: join(directory, `server-${server}`),
-      flags: [],
-    }))
-    .filter(({ dataDir }) => existsSync(dataDir));
+async function requireSameStore(cluster: RealCluster, truth: Truth): Promise<void> {
+  const { revision, retries, holdings } = truth;
+  const leader = (await cluster.leader()).connect(60_000);
+  for (const retry of retries) await requireFirstResult(leader, retry, revision);
+  for (const { header, status } of await cluster.settled()) {
+    assert.is(header.revision, revision);
+    assert.is(status.storeHash, truth.storeHash);
+    assert.is(status.sessions, holdings?.sessions ?? retries.length);
+  }
+  const kv = clientOf(cluster);
+  await requireHistory(kv, truth);
+  assert.is((await kv.put("new", "value")).revision, revision + 1);
+  if (holdings !== undefined) {
+    await requireLeases(kv, holdings);
+    await requireQueue(kv, leader, holdings);
+    await requireRights(cluster, holdings);
+    await requireSettings(kv, holdings);
+  }
+  leader.close();
+}
+
+async function startAll(cluster: RealCluster, { holdings }: Truth): Promise<void> {
+  for (const server of cluster.servers) {
+    if (holdings !== undefined) await certify(server);
+    server.start();
+  }
+  await cluster.leader();
+}
+
+/** A server removes an image that it has not started from, as the first thing that it does in the background. */
+function imagesOf(seats: readonly Seat[]): Buffer[] {
+  return seats
+    .map(({ dataDir }) => join(dataDir, "store.keys"))
+    .filter((file) => existsSync(file))
+    .map((file) => readFileSync(file));
 }
 
 const lack = enterNamespaces();
@@ -92,19 +152,31 @@ for (const release of RELEASED) {
   for (const dataSet of release.dataSets) {
     testThatNeeds(lack, `data of ${release.version} open whole: ${dataSet}`, async () => {
       const truth = release.truth(dataSet);
-      const seats = seatsOf(await release.data(dataSet), truth);
-      await withCluster({ seats }, async (cluster) => {
-        await requireSameMembers(cluster, truth);
+      const seats = await release.data(dataSet);
+      const images = imagesOf(seats);
+      assert.is(images.length > 0, truth.holdings !== undefined);
+      await withServers({ seats }, async (cluster) => {
+        await startAll(cluster, truth);
+        assert.equal(await membersOf(clientOf(cluster)), truth.members);
         await requireSameStore(cluster, truth);
+        const now = imagesOf(seats);
+        assert.ok(
+          images.every((image, i) => now[i]?.equals(image)),
+          "the key image is used",
+        );
       });
     });
   }
 
-  for (const snapshot of release.snapshots) {
-    testThatNeeds(lack, `a new cluster begins with a snapshot that ${release.version} saved`, () =>
-      withCluster({ size: 1, flags: [`--restore=${snapshot.file}`] }, (cluster) =>
-        requireSameStore(cluster, snapshot.truth),
-      ),
+  for (const { file, truth } of release.snapshots) {
+    testThatNeeds(
+      lack,
+      `a new cluster begins with a snapshot that ${release.version} saved: ${basename(file)}`,
+      () =>
+        withServers({ size: 1, flags: [`--restore=${file}`] }, async (cluster) => {
+          await startAll(cluster, truth);
+          await requireSameStore(cluster, truth);
+        }),
     );
   }
 }

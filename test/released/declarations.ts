@@ -45,12 +45,14 @@ const METHOD = /^( {4}(?:static |abstract )*)(?!constructor\b)([\w$]+|\[[\w.]+\]
  * The same types, but so that those of another version can be assigned where they are compatible, and only there:
  *
  * - Private members are left out: with them no class is assignable to one that was declared elsewhere.
+ *   Protected ones, which a subclass may use, become public for the same reason.
  * - Methods become properties: the compiler lets a method take less than the one that it stands for.
  */
 export function comparable(declarations: string): string {
   const lines: string[] = [];
   let depth = 0;
-  for (const line of declarations.replace(/\/\*.*?\*\//gs, "").split("\n")) {
+  const code = declarations.replace(/\/\*.*?\*\//gs, "").replace(/^( {4})protected /gm, "$1");
+  for (const line of code.split("\n")) {
     if (/^ {4}(private |#private)/.test(line)) continue;
     const isMethod = depth === 0 && METHOD.test(line);
     let changed = isMethod ? line.replace(METHOD, "$1$2$3: { ") : line;

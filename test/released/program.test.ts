@@ -1,5 +1,5 @@
 /** A program that was written for a release, with code that its `rpcgen-ts` made, compiles and runs with today's package. */
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync } from "node:fs";
 import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import fc from "fast-check";
@@ -15,12 +15,20 @@ import { withCluster } from "../support/real-cluster.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { compileProject } from "./compile-project.ts";
 import { exportsOf } from "./declarations.ts";
-import { ENTRIES, RELEASED, type Release } from "./release.ts";
+import { RELEASED, type Release } from "./release.ts";
+
+/** The program of a release has the files of all releases up to it. */
+function upTo(release: Release): Release[] {
+  return RELEASED.slice(0, RELEASED.indexOf(release) + 1);
+}
 
 /** A project as the release's users have it, but with another package. */
 async function projectOf(release: Release, installed: string): Promise<string> {
   const directory = scratchDirectory();
-  cpSync(join(release.kept, "program"), directory, { recursive: true });
+  for (const { kept, version } of upTo(release)) {
+    cpSync(join(kept, "program"), directory, { recursive: true, force: false, errorOnExist: true });
+    renameSync(join(directory, "main.ts"), join(directory, `main-${version}.ts`));
+  }
   mkdirSync(join(directory, "node_modules"));
   symlinkSync(installed, join(directory, "node_modules", "sundial-kv"));
   const rpcgen = await release.program("rpcgen-ts");
@@ -51,11 +59,12 @@ async function requireCodecs(project: string): Promise<void> {
 
 for (const release of RELEASED) {
   test(`the program for ${release.version} uses every name that it exports`, async () => {
-    const program = join(release.kept, "program");
-    const texts = readdirSync(program).map((name) => readFileSync(join(program, name), "utf8"));
+    const texts = upTo(release)
+      .map(({ kept }) => join(kept, "program"))
+      .flatMap((program) => readdirSync(program).map((name) => readFileSync(join(program, name), "utf8")));
     const used = new Set(texts.join("\n").match(/\w+/g));
     const dist = join(await release.package(), "dist");
-    const exported = Object.values(ENTRIES).flatMap((folder) => [
+    const exported = (await release.entries()).flatMap(([, folder]) => [
       ...exportsOf(join(dist, folder, "index.d.ts")).keys(),
     ]);
     assert.ok(exported.length > 100);
@@ -70,9 +79,15 @@ for (const release of RELEASED) {
     assert.is(await compileProject(project, true), "");
     await requireCodecs(project);
     await withCluster({ size: 1 }, async ({ addresses }) => {
-      const { code, stdout, stderr } = await run([process.execPath, join(project, "main.js"), ...addresses]);
-      assert.is(code, 0, stderr);
-      assert.is(stdout, "done\n");
+      for (const { version } of upTo(release)) {
+        const { code, stdout, stderr } = await run([
+          process.execPath,
+          join(project, `main-${version}.js`),
+          ...addresses,
+        ]);
+        assert.is(code, 0, stderr);
+        assert.is(stdout, "done\n");
+      }
     });
   });
 }

@@ -3,21 +3,24 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "n
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { ROOT } from "../support/child-programs.ts";
+import type { Seat } from "../support/real-cluster.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { unpack } from "./archive.ts";
 import type { Exchange } from "./transcript.ts";
-import type { Truth } from "./truth.ts";
+import type { BrokenTruth, Truth } from "./truth.ts";
 
 const RELEASES = join(ROOT, "test", "released");
+export const VERSION_NAME: RegExp = /^\d+\.\d+\.\d+$/;
 
 /** What a program can import of a package. */
-export const ENTRIES = {
+const ENTRIES = {
   "sundial-kv": "kv",
   "sundial-kv/xdr": "xdr",
   "sundial-kv/oncrpc": "oncrpc",
+  "sundial-kv/gssapi": "gssapi",
   "sundial-kv/rpcgen": "rpcgen",
 } as const;
-export type EntryName = keyof typeof ENTRIES;
+type EntryName = keyof typeof ENTRIES;
 
 export class Release {
   readonly version: string;
@@ -39,6 +42,13 @@ export class Release {
   /** A program of the package, such as `kv_server`. */
   async program(name: string): Promise<string> {
     return join(await this.package(), "bin", name);
+  }
+
+  /** What a program can import of it, each with its folder in `dist/`. */
+  async entries(): Promise<[entry: EntryName, folder: string][]> {
+    const dist = join(await this.package(), "dist");
+    const all = Object.entries(ENTRIES) as [EntryName, string][];
+    return all.filter(([, folder]) => existsSync(join(dist, folder)));
   }
 
   /** What the package exports, to be used with the types of today. */
@@ -74,11 +84,16 @@ export class Release {
       .filter(({ file }) => existsSync(file));
   }
 
-  /** Unpacks data directories that it wrote, `server-‹id›` each. */
-  async data(dataSet: string): Promise<string> {
-    const directory = scratchDirectory();
-    await unpack(join(this.kept, "data", `${dataSet}.tar.br`), directory);
-    return directory;
+  /** Unpacks data directories that it wrote. Their ports are fixed: the caller has a network of its own. */
+  data(dataSet: string): Promise<Seat[]> {
+    return seatsIn(join(this.kept, "data", `${dataSet}.tar.br`), this.truth(dataSet).members);
+  }
+
+  /** The same for those that it left broken. */
+  async broken(name: string): Promise<BrokenTruth & { readonly seats: Seat[] }> {
+    const path = join(this.kept, "broken", name);
+    const truth: BrokenTruth = JSON.parse(readFileSync(`${path}.json`, "utf8"));
+    return { ...truth, seats: await seatsIn(`${path}.tar.br`, truth.members) };
   }
 
   private async install(): Promise<string> {
@@ -91,6 +106,20 @@ export class Release {
   }
 }
 
+/** The servers whose directories are in an archive, where they were when they wrote them. */
+async function seatsIn(archive: string, members: Truth["members"]): Promise<Seat[]> {
+  const directory = scratchDirectory();
+  await unpack(archive, directory);
+  return members
+    .map(({ server, address }) => ({
+      id: server,
+      port: Number(address.split(":")[1]),
+      dataDir: join(directory, `server-${server}`),
+      flags: [],
+    }))
+    .filter(({ dataDir }) => existsSync(dataDir));
+}
+
 function linkModule(name: string, modules: string): void {
   const installed = join(ROOT, "node_modules", name);
   if (!existsSync(installed)) throw new Error(`${name} is not installed here, and a release needs it`);
@@ -99,5 +128,5 @@ function linkModule(name: string, modules: string): void {
 }
 
 export const RELEASED: readonly Release[] = readdirSync(RELEASES)
-  .filter((name) => /^\d+\.\d+\.\d+$/.test(name))
+  .filter((name) => VERSION_NAME.test(name))
   .map((version) => new Release(version));

@@ -1,4 +1,5 @@
 /** What `kv_client` prints and how it ends, command by command. */
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT, run } from "../support/child-programs.ts";
 import type { RealCluster } from "../support/real-cluster.ts";
@@ -13,7 +14,19 @@ export interface Exchange {
 const RUN_COMMANDS = join(ROOT, "test", "released", "run-commands.mjs");
 
 /** Their numbers depend on the moment, and a later version may say more. */
-const REPORTS: ReadonlySet<string> = new Set(["status", "member", "bench"]);
+const REPORTS: ReadonlySet<string> = new Set(["status", "member", "bench", "settings", "cert"]);
+
+/** `sale.txt`, for `kv_client txn`. Kept transcripts depend on it. */
+const SALE = `
+if shop/seat missing
+if shop/stock >= 1
+put shop/seat "Ann B."
+add shop/stock -1
+put --numbered shop/sold/ Ann
+else
+get shop/seat
+range --prefix shop/sold/
+`;
 
 /** Runs commands one after the other, against a new cluster of three with the ports 9001 to 9003. */
 export async function converse(
@@ -22,6 +35,7 @@ export async function converse(
   commands: readonly (readonly string[])[],
 ): Promise<Exchange[]> {
   const cwd = scratchDirectory();
+  writeFileSync(join(cwd, "sale.txt"), SALE);
   const env = { SUNDIAL_SERVERS: cluster.addresses.join() };
   await cluster.voting(...cluster.servers);
   const { stdout, stderr } = await run([process.execPath, RUN_COMMANDS, kvClient, JSON.stringify(commands)], {
@@ -56,6 +70,7 @@ function wordsOf(text: string): string[] {
 function comparable([command]: readonly string[], text: string): string {
   if (command === "snapshot")
     return text.replace(/\b[0-9a-f]{64}\b/g, "<hash>").replace(/\d+(?= bytes)|(?<="bytes":)\d+/g, "0");
+  if (command === "lease") return text.replace(/\b[0-9a-f]{16}\b/g, "<lease>");
   if (!REPORTS.has(command!)) return text;
   return text.replace(/(?<!localhost:|\d)\d+(\.\d+)?/g, "0").replace(/ {2,}/g, " ");
 }

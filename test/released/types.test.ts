@@ -7,7 +7,7 @@ import { ROOT } from "../support/child-programs.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { compileProject } from "./compile-project.ts";
 import { codesIn, comparable, type Export, exportsOf, withCodes } from "./declarations.ts";
-import { ENTRIES, type EntryName, RELEASED, type Release } from "./release.ts";
+import { RELEASED, type Release } from "./release.ts";
 
 const HELPERS = `
 /** A type may have been widened where it is given, or narrowed where it is returned: the functions that use it tell. */
@@ -18,7 +18,7 @@ export type KeysOf<T> = T extends unknown ? keyof T : never;
 `;
 
 /** Classes whose constructor takes what no program can have: `KvClient` makes them. */
-const NOT_MADE_BY_PROGRAMS: ReadonlySet<string> = new Set(["KvCluster"]);
+const NOT_MADE_BY_PROGRAMS: ReadonlySet<string> = new Set(["KvCluster", "KvAccess"]);
 
 type Edit = (declarations: string) => string;
 
@@ -47,7 +47,8 @@ function checksOf(name: string, { isValue, typeParameters }: Export, isClass: bo
   if (name.endsWith("ErrorCode"))
     checks.push(`export const code_${name} = (released: r.${name}): t.${name} => released;`);
   if (typeParameters === undefined) return checks;
-  const [declared, given] = typeParameters === "" ? ["", ""] : [`<${typeParameters}>`, `<${typeParameters}>`];
+  const names = typeParameters.replace(/ (extends|=) [^,]*/g, "");
+  const [declared, given] = typeParameters === "" ? ["", ""] : [`<${typeParameters}>`, `<${names}>`];
   checks.push(
     `export const type_${name} = ${declared}(): Fits<r.${name}${given}, t.${name}${given}> => true;`,
     `export const keys_${name} = ${declared}(key: KeysOf<r.${name}${given}>): KeysOf<t.${name}${given}> => key;`,
@@ -80,8 +81,8 @@ async function misfits(release: Release, edit: Edit = (text) => text): Promise<s
     return edited;
   });
   copyDeclarations(dist, join(directory, "released"), (text) => withCodes(text, codes));
-  for (const [entry, folder] of Object.entries(ENTRIES)) {
-    const values = await release.import<object>(entry as EntryName);
+  for (const [entry, folder] of await release.entries()) {
+    const values = await release.import<object>(entry);
     const exports = exportsOf(join(dist, folder, "index.d.ts"));
     const valueNames = [...exports].filter(([, { isValue }]) => isValue).map(([name]) => name);
     assert.equal(valueNames.sort(), Object.keys(values).sort(), `the values that ${entry} exports are known`);

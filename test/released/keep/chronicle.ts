@@ -1,18 +1,24 @@
 import {
   type KvCondition,
   type KvDeleteArgs,
+  type KvLockArgs,
   type KvPutArgs,
   KvStatus,
   KvV1Client,
   KvWhen,
   kvDeleteArgsCodec,
   kvDeleteResultCodec,
+  kvLockArgsCodec,
+  kvLockResultCodec,
   kvPutArgsCodec,
   kvPutResultCodec,
+  kvTxnArgsCodec,
+  kvTxnResultCodec,
 } from "../../../src/kv/gen/kv.ts";
 import type { RpcClient } from "../../../src/oncrpc/index.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
-import { type Retry, type Truth, toBytes } from "../truth.ts";
+import { type BranchText, txnArgs } from "../../support/transactions.ts";
+import { type Retry, type Truth, toBytes, toText } from "../truth.ts";
 
 const ALWAYS: KvCondition = { when: KvWhen.KV_ALWAYS };
 
@@ -50,6 +56,28 @@ export class Chronicle {
       encodeXdr(kvDeleteArgsCodec, args),
       encodeXdr(kvDeleteResultCodec, result),
     );
+  }
+
+  /** What it changes is not among `writes`. */
+  async txn(rpc: RpcClient, session: string, ...branches: readonly BranchText[]): Promise<void> {
+    const args = { ...txnArgs(branches), ...this.next(session) };
+    const { result } = await new KvV1Client(rpc).txn(args);
+    this.remember(session, "txn", encodeXdr(kvTxnArgsCodec, args), encodeXdr(kvTxnResultCodec, result));
+  }
+
+  /** @returns the place, which is not among `writes` */
+  async lock(rpc: RpcClient, session: string, name: string, ttlMs: number): Promise<string> {
+    const args: KvLockArgs = {
+      ...this.next(session),
+      name: toBytes(name),
+      value: toBytes(session),
+      ttlMs,
+      onlyIfFree: false,
+    };
+    const { result } = await new KvV1Client(rpc).lock(args);
+    if (result.status !== KvStatus.KV_OK) throw new Error(result.message);
+    this.remember(session, "lock", encodeXdr(kvLockArgsCodec, args), encodeXdr(kvLockResultCodec, result));
+    return toText(result.ok.place);
   }
 
   private next(session: string): { session: Uint8Array; sequence: number } {

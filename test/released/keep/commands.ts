@@ -43,6 +43,47 @@ member remove 4
 move-leader 2
 move-leader 9
 bench put --total=10 --clients=2
+incr shop/stock
+incr shop/stock 4 --output=json
+incr mykey
+txn sale.txt
+txn sale.txt
+txn sale.txt --output=json
+txn nothing
+ls shop/
+ls shop/ --recursive --output=json
+ls shop --separator=o
+count --prefix=shop/
+count shop/a shop/sp --output=json
+range --prefix=shop/ --reverse --limit=2
+range --prefix=shop/ --output=table
+watch shop/seat --from=1 -- false
+del --prefix shop/sold/
+del --range shop/a shop/sp --output=json
+del shop/a shop/z
+lock jobs -- printenv SUNDIAL_TICKET SUNDIAL_PLACE
+lock jobs --ttl=1m --wait=0 -- false
+lease list
+lease grant 1h
+lease grant 1h --output=json
+lease renew 0123456789abcdef
+lease revoke 0123456789abcdef
+put web/1 here --ttl=1h --no-wait
+put web/2 here --lease=0123456789abcdef
+compact 5
+compact 6 --output=json
+compact 999
+count --revision=1
+settings quota=20GiB history-age=24h --output=json
+settings --output=json
+settings colour=blue
+access list
+access list --output=json
+access test user:alice write shop/ --group=ops
+cert ca
+cert ca
+cert server localhost
+cert client alice --group=ops --output=json
 put mykey
 put mykey value --if-revision=x
 frobnicate

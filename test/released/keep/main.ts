@@ -1,36 +1,33 @@
 /**
- * Keeps a release for the tests, from the file that `npm pack` made of it: `npm run keep-release -- sundial-kv-0.1.0.tgz`.
+ * Keeps a release for the tests, from the file that `npm pack` made of it: `npm run keep-release -- VERSION FILE.tgz`.
  * See ../README.md.
  */
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT, run } from "../../support/child-programs.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { seatsFrom9001, withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { pack } from "../archive.ts";
-import { Release } from "../release.ts";
+import { Release, VERSION_NAME } from "../release.ts";
 import { converse } from "../transcript.ts";
 import { COMMANDS } from "./commands.ts";
+import { recordBroken } from "./record-broken.ts";
 import { recordData } from "./record-data.ts";
+import { recordUsed } from "./record-used.ts";
 
 /** What nobody runs. */
 const NOT_KEPT = ["./docs", "./examples", "./README.md", "./CHANGELOG.md"];
 
 const BIOME = join(ROOT, "node_modules", ".bin", "biome");
 
-/** @returns the version */
-async function keepPackage(tarball: string): Promise<Release> {
+async function keepPackage(release: Release, tarball: string): Promise<void> {
   const directory = scratchDirectory();
   const { code, stderr } = await run(["tar", "-xzf", tarball, "-C", directory]);
   if (code !== 0) throw new Error(`${tarball} is no package: ${stderr}`);
-  const contents = join(directory, "package");
-  const { version } = JSON.parse(readFileSync(join(contents, "package.json"), "utf8")) as { version: string };
-  const release = new Release(version);
   rmSync(join(release.kept, "data"), { recursive: true, force: true });
   mkdirSync(join(release.kept, "data"), { recursive: true });
-  await pack(contents, join(release.kept, "package.tar.br"), NOT_KEPT);
-  return release;
+  await pack(join(directory, "package"), join(release.kept, "package.tar.br"), NOT_KEPT);
 }
 
 /** What its `kv_client` says to its own servers. */
@@ -43,10 +40,14 @@ async function recordTranscript(release: Release): Promise<void> {
   });
 }
 
-async function main([tarball, ...rest]: readonly string[]): Promise<void> {
-  if (tarball === undefined || rest.length > 0) throw new Error("usage: npm run keep-release -- FILE.tgz");
-  const release = await keepPackage(tarball);
+async function main([version = "", tarball, ...rest]: readonly string[]): Promise<void> {
+  if (!VERSION_NAME.test(version) || tarball === undefined || rest.length > 0)
+    throw new Error("usage: npm run keep-release -- VERSION FILE.tgz");
+  const release = new Release(version);
+  await keepPackage(release, tarball);
   await recordData(release, join(release.kept, "data"));
+  await recordUsed(release, join(release.kept, "data"));
+  await recordBroken(release);
   await recordTranscript(release);
   const { code, stdout } = await run([BIOME, "format", "--write", release.kept]);
   if (code !== 0) throw new Error(stdout);

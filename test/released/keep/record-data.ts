@@ -13,9 +13,10 @@ import { RealCluster, type RealClusterOptions, seatsFrom9001 } from "../../suppo
 import type { RealServer } from "../../support/real-server.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { pack } from "../archive.ts";
+import { clientOf } from "../certified.ts";
 import { fillLog, leaveBehind } from "../fill-log.ts";
 import type { Release } from "../release.ts";
-import type { Truth } from "../truth.ts";
+import { type BrokenTruth, membersOf, type Truth } from "../truth.ts";
 import { Chronicle } from "./chronicle.ts";
 
 const LEARNER = "localhost:9009";
@@ -29,7 +30,7 @@ export async function recordData(release: Release, into: string): Promise<void> 
   await recordThree({ executable, flags: ["--log-retain-mib=1"] }, release, into);
 }
 
-async function start(options: RealClusterOptions, size: number): Promise<RealCluster> {
+export async function start(options: RealClusterOptions, size: number): Promise<RealCluster> {
   const directory = scratchDirectory();
   return RealCluster.start({ ...options, directory, seats: seatsFrom9001(size, directory) });
 }
@@ -40,7 +41,7 @@ async function recordOne(options: RealClusterOptions, into: string): Promise<voi
   await write(chronicle, cluster.servers[0]!, "alone");
   await fillLog(cluster);
   await write(chronicle, cluster.servers[0]!, "later");
-  await keep("alone", cluster, chronicle, "SIGTERM", into);
+  await keep(join(into, "alone"), cluster, await truthOf(cluster, chronicle), "SIGTERM");
   await cluster.stop();
 }
 
@@ -49,7 +50,7 @@ async function recordThree(options: RealClusterOptions, release: Release, into: 
   const chronicle = new Chronicle();
   await write(chronicle, await cluster.leader(), "first");
   await write(chronicle, await cluster.follower(), "other");
-  await keep("killed", cluster, chronicle, "SIGKILL", into);
+  await keep(join(into, "killed"), cluster, await truthOf(cluster, chronicle), "SIGKILL");
 
   for (const server of cluster.servers) server.start();
   await leaveBehind(cluster, await cluster.follower());
@@ -59,7 +60,7 @@ async function recordThree(options: RealClusterOptions, release: Release, into: 
   await write(chronicle, await cluster.follower(), "first");
   await command(cluster, "member", "add", LEARNER, "--learner");
   await saveSnapshot(cluster, release, join(into, "changed.sundial"));
-  await keep("changed", cluster, chronicle, "SIGTERM", into);
+  await keep(join(into, "changed"), cluster, await truthOf(cluster, chronicle), "SIGTERM");
   await cluster.stop();
 }
 
@@ -81,7 +82,7 @@ async function write(chronicle: Chronicle, server: RealServer, name: string): Pr
 }
 
 /** The first server makes room for a fourth. */
-async function replace(cluster: RealCluster): Promise<void> {
+export async function replace(cluster: RealCluster): Promise<void> {
   const [removed, ...rest] = cluster.servers;
   await command(cluster, "member", "remove", `${removed!.id}`);
   await removed!.ended();
@@ -95,33 +96,34 @@ async function command(cluster: RealCluster, ...args: readonly string[]): Promis
   if (code !== 0) throw new Error(`kv_client ${args.join(" ")} ended with ${code}: ${stderr}`);
 }
 
-async function saveSnapshot(cluster: RealCluster, release: Release, file: string): Promise<void> {
+export async function saveSnapshot(cluster: RealCluster, release: Release, file: string): Promise<void> {
   const program = await release.program("kv_client");
+  const { certs } = cluster.servers[0]!;
   const args = [`--server=${cluster.addresses.join()}`, "snapshot", "save", file];
+  if (certs !== undefined) args.push(`--certs=${certs}`);
   const { code, stderr } = await run([process.execPath, program, ...args]);
   if (code !== 0) throw new Error(`${KV_CLIENT} ${args.join(" ")} ended with ${code}: ${stderr}`);
 }
 
-/** Ends the servers, and keeps what they leave behind, with what is known of it. */
-async function keep(
-  name: string,
-  cluster: RealCluster,
-  chronicle: Chronicle,
-  signal: NodeJS.Signals,
-  into: string,
-): Promise<void> {
+export async function truthOf(cluster: RealCluster, { writes, retries }: Chronicle): Promise<Truth> {
   const [first] = await cluster.settled();
-  const { members } = await cluster.client().cluster.members();
-  const truth: Truth = {
-    revision: first!.header.revision,
-    storeHash: first!.status.storeHash,
-    members: members.map(({ server, address, standing }) => ({ server, address, standing })),
-    writes: chronicle.writes,
-    retries: chronicle.retries,
-  };
+  const members = await membersOf(clientOf(cluster));
+  return { revision: first!.header.revision, storeHash: first!.status.storeHash, members, writes, retries };
+}
+
+/**
+ * Ends the servers, and keeps what they leave behind, with what is known of it.
+ * @param path  of the two files, without their endings
+ */
+export async function keep(
+  path: string,
+  cluster: RealCluster,
+  truth: Truth | BrokenTruth,
+  signal: NodeJS.Signals,
+): Promise<void> {
   await Promise.all(cluster.servers.map((server) => server.kill(signal)));
   const kept = new Set(cluster.servers.map(({ id }) => `server-${id}`));
   const others = readdirSync(cluster.directory).filter((entry) => !kept.has(entry));
-  await pack(cluster.directory, join(into, `${name}.tar.br`), [...NOT_KEPT, ...others]);
-  writeFileSync(join(into, `${name}.json`), `${JSON.stringify(truth, null, 1)}\n`);
+  await pack(cluster.directory, `${path}.tar.br`, [...NOT_KEPT, ...others]);
+  writeFileSync(`${path}.json`, `${JSON.stringify(truth, null, 1)}\n`);
 }

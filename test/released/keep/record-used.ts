@@ -1,0 +1,157 @@
+/**
+ * The stage `used`: a server with transactions, leases, a lock, rights and settings. Some of each are in its key image,
+ * some only in its checkpoint, and some only in its log. `used.sundial` has all of them.
+ */
+import { join } from "node:path";
+import { KV_LEASE_MAX_MS, KV_MAY_ADMINISTER, KV_MAY_READ } from "../../../src/kv/gen/kv.ts";
+import type { KvClient, KvRight } from "../../../src/kv/index.ts";
+import { LmdbRecordStore } from "../../../src/kv/store/lmdb-record-store.ts";
+import { metaItemCodec } from "../../../src/kv/store/meta-item.ts";
+import { unseal } from "../../../src/kv/store/record-codec.ts";
+import type { RpcClient } from "../../../src/oncrpc/index.ts";
+import { seatsFrom9001, withServers } from "../../support/real-cluster.ts";
+import type { RealServer } from "../../support/real-server.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { certify, clientOf } from "../certified.ts";
+import type { Release } from "../release.ts";
+import { type Holdings, type Lease, pairsOf, rightsOf, toBytes, toText } from "../truth.ts";
+import { Chronicle } from "./chronicle.ts";
+import { keep, saveSnapshot, truthOf } from "./record-data.ts";
+import { checkpoint, makeImages } from "./upkeep.ts";
+
+const SAVED_SETTINGS = { quotaBytes: 3 * 2 ** 30, historyBytes: null };
+const LOGGED_SETTINGS = { historyChanges: 1_000_000 };
+
+export async function recordUsed(release: Release, into: string): Promise<void> {
+  const executable = await release.program("kv_server");
+  const directory = scratchDirectory();
+  await withServers({ executable, directory, seats: seatsFrom9001(1, directory) }, async (cluster) => {
+    const server = cluster.server(1);
+    await certify(server);
+    server.start();
+    await cluster.leader();
+    const kv = clientOf(cluster);
+    const user = new User(kv, server.connect(60_000));
+    await kv.access.change({ granted: [right("user:admin", KV_MAY_ADMINISTER, "", "")] });
+    await user.use("image");
+    const oldest = await makeImages(cluster);
+    await user.use("saved");
+    await kv.changeSettings(SAVED_SETTINGS);
+    await checkpoint(cluster, server);
+    const saved = (await server.status()).header.revision;
+    await user.use("later");
+    await kv.changeSettings(LOGGED_SETTINGS);
+    user.rpc.close();
+
+    const truth = await truthOf(cluster, user.chronicle);
+    const holdings: Holdings = {
+      oldest,
+      changes: await changesOf(kv, oldest, truth.revision),
+      sessions: (await server.status()).status.sessions,
+      leases: user.leases,
+      queue: user.queue,
+      rights: await rightsOf(kv),
+      settings: { ...SAVED_SETTINGS, ...LOGGED_SETTINGS },
+    };
+    await keep(join(into, "used"), cluster, { ...truth, holdings }, "SIGKILL");
+    await requireOnDisk(server, saved);
+    server.start();
+    await saveSnapshot(cluster, release, join(into, "used.sundial"));
+  });
+}
+
+/** Uses each thing once, and remembers what it has. */
+class User {
+  readonly chronicle = new Chronicle();
+  readonly leases: Lease[] = [];
+  readonly queue: string[] = [];
+  readonly rpc: RpcClient;
+  private readonly kv: KvClient;
+
+  constructor(kv: KvClient, rpc: RpcClient) {
+    this.kv = kv;
+    this.rpc = rpc;
+  }
+
+  /** @param name  five characters */
+  async use(name: string): Promise<void> {
+    await this.transact(name);
+    await this.lease(name);
+    const granted = [
+      right("user:guest", KV_MAY_READ, `${name}/`, `${name}0`),
+      { ...right("user:guest", KV_MAY_READ, `${name}/b`, `${name}/c`), denied: true },
+    ];
+    await this.kv.access.change({ granted });
+    this.queue.push(await this.chronicle.lock(this.rpc, `${name}/s4`, "lock", KV_LEASE_MAX_MS));
+  }
+
+  /** Each way in which a transaction can end is the last of a session. */
+  private async transact(name: string): Promise<void> {
+    const { chronicle, rpc, kv } = this;
+    await kv.txn().put(`${name}/a`, "one").put(`${name}/b`, "two").put(`${name}/c`, "three").commit();
+    // What was read before a compaction is not told again, so those sessions go on.
+    const session = name === "image" ? "saved" : name;
+    const checks = [{ key: `${name}/a` }];
+    await chronicle.txn(
+      rpc,
+      `${session}/s1`,
+      { checks },
+      {
+        ops: [
+          { kind: "KV_OP_GET", key: `${name}/a` },
+          { kind: "KV_OP_PUT", key: `${name}/a`, value: "changed" },
+          { kind: "KV_OP_DELETE", key: `${name}/c` },
+          { kind: "KV_OP_ADD", key: "count", number: 7 },
+          { kind: "KV_OP_PUT_NUMBERED", key: "jobs/", value: name },
+          { kind: "KV_OP_RANGE", key: "jobs/", end: "jobs0" },
+        ],
+      },
+    );
+    await chronicle.txn(rpc, `${session}/s2`, { checks });
+    await chronicle.txn(rpc, `${session}/s3`, { ops: [{ kind: "KV_OP_ADD", key: `${name}/a`, number: 1 }] });
+  }
+
+  private async lease(name: string): Promise<void> {
+    for (const endsWithKeys of [false, true]) {
+      const ttlMs = KV_LEASE_MAX_MS - this.leases.length;
+      const { id: lease } = await this.kv.leases.grant(ttlMs, { keepAlive: false, endsWithKeys });
+      const [one, two, free] = ["one", "two", "free"].map((key) => `leased/${this.leases.length}/${key}`) as [
+        string,
+        string,
+        string,
+      ];
+      await this.kv
+        .txn()
+        .put(one, name, { lease })
+        .put(two, name, { lease })
+        .put(free, name, { lease })
+        .commit();
+      await this.kv.put(free, "without a lease");
+      this.leases.push({ id: lease, ttlMs, endsWithKeys, keys: [one, two] });
+    }
+  }
+}
+
+function right(who: string, may: number, start: string, end: string): KvRight {
+  return { who, denied: false, may, start: toBytes(start), end: toBytes(end) };
+}
+
+/** @param last  has changed one key */
+async function changesOf(kv: KvClient, oldest: number, last: number): Promise<Holdings["changes"]> {
+  const changes: Holdings["changes"][number][] = [];
+  for (const [key, pair] of await pairsOf(kv, oldest)) changes.push({ revision: oldest, key, pair });
+  for await (const { kind, key, value, ...revisions } of kv.watch({ from: oldest + 1 })) {
+    const pair = { value: toText(value), ...revisions };
+    changes.push({ revision: pair.modRevision, key: toText(key), ...(kind === "put" && { pair }) });
+    if (pair.modRevision === last) break;
+  }
+  return changes;
+}
+
+/** The server makes checkpoints by itself, too. */
+async function requireOnDisk({ dataDir }: RealServer, saved: number): Promise<void> {
+  const records = await LmdbRecordStore.open(join(dataDir, "store.mdb"));
+  const { revision } = unseal(metaItemCodec, records.meta()!);
+  await records.close();
+  if (revision !== saved) throw new Error("the last writes are not only in the log: try again");
+}
