@@ -131,7 +131,7 @@ testOnSmallDisks(
     const puts = new Puts(kv);
     await kv.put("before", "there was room");
     const follower = await cluster.follower();
-    disks.diskOf(follower).fill(LEFT_BYTES);
+    await disks.diskOf(follower).fill(LEFT_BYTES);
     assert.is(await puts.many(BEYOND_SEGMENTS_MIB, 1 << 20), undefined);
     await follower.line(/: the disk is full: writes are refused, reads go on$/);
     const leader = await cluster.leader();
@@ -158,7 +158,7 @@ testOnSmallDisks("the disk of the leader is full: another one leads, and no writ
   const kv = cluster.client({ timeoutMs: 10_000 });
   const puts = new Puts(kv);
   const leader = await cluster.leader();
-  disks.diskOf(leader).fill(LEFT_BYTES);
+  await disks.diskOf(leader).fill(LEFT_BYTES);
   assert.is(await puts.many(BEYOND_SEGMENTS_MIB, 1 << 20), undefined);
   await leader.line(/: handing leadership over to server \d$/);
   assert.is.not((await cluster.leader()).id, leader.id);
@@ -175,7 +175,7 @@ testOnSmallDisks(
     const puts = new Puts(kv);
     await kv.put("before", "there was room");
     await cluster.settled();
-    for (const server of cluster.servers) disks.diskOf(server).fill(LEFT_BYTES);
+    for (const server of cluster.servers) await disks.diskOf(server).fill(LEFT_BYTES);
     for (const sizeBytes of SIZES) {
       const refusal = await puts.many(1000, sizeBytes);
       assert.is(refusal?.code, "NO_SPACE", `values of ${sizeBytes} bytes`);
@@ -196,7 +196,7 @@ testOnSmallDisks(
     // A server that is killed now finds no room when it starts, and must not need any.
     const killed = await cluster.follower();
     await killed.kill("SIGKILL");
-    disks.diskOf(killed).fill(0);
+    await disks.diskOf(killed).fill(0);
     killed.start();
     await killed.line(/following server/);
     // It may have had no room for what the others committed last, and then cannot say what is the latest.
@@ -217,7 +217,7 @@ testOnSmallDisks("a new server on a full disk says so and ends with exit code 7"
   const { cluster } = disks;
   const [server] = cluster.servers;
   await server!.kill("SIGTERM");
-  disks.diskOf(server!).fill(0);
+  await disks.diskOf(server!).fill(0);
   const late = cluster.variant(server!, { dataDir: join(server!.dataDir, "new"), flags: [] });
   late.start();
   const { code, stderr } = await late.ended();

@@ -51,7 +51,7 @@ const WITHOUT_CA = `
   await server.close();
 `;
 
-/** A server that notes the sessions that calls come in. */
+/** A server that notes the sessions that calls come in. No handshake times out, however slow the machine is. */
 async function serve(
   tls: Partial<TlsServerOptions>,
   use: (echo: TlsEcho, sessions: (TlsSession | undefined)[]) => Promise<void>,
@@ -61,7 +61,7 @@ async function serve(
     sessions.push(session);
     return data;
   });
-  await TlsEcho.serve((echo) => use(echo, sessions), tls, { services: [service] });
+  await TlsEcho.serveInStoppedTime((echo) => use(echo, sessions), tls, { services: [service] });
 }
 
 /** What a call of a client with this identity fails with, and what the server says about it. */

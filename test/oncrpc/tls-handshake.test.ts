@@ -103,15 +103,18 @@ testThatNeeds(
   LACK,
   "handshakeTimeoutMs: whoever does not begin with the handshake, or does not end it, is disconnected",
   () =>
-    TlsEcho.serve(
-      async (echo) => {
+    TlsEcho.serveInStoppedTime(
+      async (echo, pass) => {
         const good = await securePeer(echo.address);
         const [silent, half] = [await probed(echo), await probed(echo)];
         half.send(HALF_HELLO);
-        // Dripping does not help.
-        const drip = setInterval(() => half.send(bytes("00")), 5);
+        pass(60);
+        // Dripping does not help. The server has read the drop when it answers what was sent after it.
+        half.send(bytes("00"));
+        await good.exchange(echoCall(2, A));
+        assert.equal(echo.failures, []);
+        pass(1);
         await Promise.all([silent.untilClosed(), half.untilClosed()]);
-        clearInterval(drip);
         await until(() => echo.failures.length === 2, "the failures are told");
         for (const reason of echo.failures) assert.match(reason, /not finished in time/);
         assert.is(hex(await good.exchange(echoCall(2, A))), hex(echoReply(2, A)));
@@ -254,7 +257,7 @@ testThatNeeds(LACK, "certificates are read once, however many handshakes are und
 );
 
 testThatNeeds(LACK, "handshakesLimit: a client waits until another handshake is done or has failed", () =>
-  TlsEcho.serve(
+  TlsEcho.serveInStoppedTime(
     async (echo) => {
       const half = await halfDone(echo, 3);
       await until(() => echo.server.stats.tlsHandshakesWaiting === 1, "one has to wait");
@@ -282,9 +285,12 @@ testThatNeeds(
   LACK,
   "handshakeTimeoutMs: whoever waits for others is disconnected with them, and others are served",
   () =>
-    TlsEcho.serve(
-      async (echo) => {
-        for (const peer of await halfDone(echo, 5)) await peer.untilClosed();
+    TlsEcho.serveInStoppedTime(
+      async (echo, pass) => {
+        const half = await halfDone(echo, 5);
+        await until(() => echo.server.stats.tlsHandshakesWaiting === 4, "all but one wait");
+        pass(201);
+        for (const peer of half) await peer.untilClosed();
         await until(() => echo.failures.length === 5, "the failures are told");
         assert.is(echo.server.stats.tlsHandshakesWaiting, 0);
         const good = await securePeer(echo.address);
@@ -323,12 +329,19 @@ testThatNeeds(
 );
 
 testThatNeeds(LACK, "a thousand clients that stop in the middle of their handshake keep nobody out", () =>
-  TlsEcho.serve(async (echo) => {
-    const stopped = await Promise.all(Array.from({ length: 1_000 }, () => probed(echo)));
-    for (const peer of stopped) peer.socket.write(HALF_HELLO);
-    await until(() => echo.server.stats.tlsHandshakesWaiting > 0, "there are more than have their turn");
-    // Sooner than the handshakes of the others are given up, which takes 10 s.
-    assert.equal(await echo.client({}, { timeoutMs: 5_000 }).call(ECHO, A), A);
+  TlsEcho.serveInStoppedTime(async (echo, pass) => {
+    const waiting = (count: number): Promise<void> =>
+      until(() => echo.server.stats.tlsHandshakesWaiting === count, `${count} wait for their turn`);
+    const stopped = await halfDone(echo, 1_000);
+    await waiting(1_000 - 256);
+    const answer = echo.client().call(ECHO, A);
+    // Three seconds: sooner than the handshakes of the others are given up, which takes ten.
+    for (const begun of [256, 512, 768]) {
+      await waiting(1_001 - begun);
+      pass(1_000);
+    }
+    await waiting(0);
+    assert.equal(await answer, A);
     assert.is(echo.server.stats.tlsHandshakesFailed, 0);
     for (const peer of stopped) peer.destroy();
   }),

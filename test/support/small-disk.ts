@@ -1,7 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, statfsSync } from "node:fs";
-
-const ATTEMPTS = 10;
+import { eventually } from "./eventually.ts";
 
 /** A file system in memory with a limit, mounted on a directory. Only for tests in namespaces of their own. */
 export class SmallDisk {
@@ -19,18 +18,16 @@ export class SmallDisk {
     this.sizeBytes = sizeBytes;
   }
 
-  /** Takes all room but so much, as another program on the same disk may do. */
-  fill(leaveBytes: number): void {
-    for (let attempt = 1; ; attempt++) {
+  /**
+   * Takes all room but so much, as another program on the same disk may do. A disk cannot be smaller than what is on
+   * it, so this waits while a server writes more than that between measuring and resizing: a spare segment, say.
+   */
+  async fill(leaveBytes: number): Promise<void> {
+    await eventually(`${this.path} is made smaller`, () => {
       const { blocks, bfree, bsize } = statfsSync(this.path);
-      try {
-        this.resize((blocks - bfree) * bsize + leaveBytes);
-        return;
-      } catch (error) {
-        // Who writes to it may have been quicker, and it cannot be smaller than what is on it.
-        if (attempt === ATTEMPTS) throw error;
-      }
-    }
+      this.resize((blocks - bfree) * bsize + leaveBytes);
+      return true;
+    });
   }
 
   /** Gives back what `fill` took. */

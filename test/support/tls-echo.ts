@@ -11,6 +11,7 @@ import {
 } from "../../src/oncrpc/index.ts";
 import { Authority, type Certified } from "./certificates.ts";
 import { ECHO, echoService } from "./echo-service.ts";
+import { withStoppedTime } from "./stopped-time.ts";
 
 const LOOPBACK = "DNS:localhost,IP:127.0.0.1";
 
@@ -62,6 +63,15 @@ export class TlsEcho {
       for (const client of echo.clients) client.close();
       await echo.server.close();
     }
+  }
+
+  /** The same while time stands still, but for what `pass` lets go by. */
+  static serveInStoppedTime(
+    use: (echo: TlsEcho, pass: (ms: number) => void) => Promise<void>,
+    tls: Partial<TlsServerOptions> = {},
+    options: Partial<RpcServerOptions> = {},
+  ): Promise<void> {
+    return TlsEcho.serve((echo) => withStoppedTime((pass) => use(echo, pass)), tls, options);
   }
 
   get address(): { host: string; port: number } {

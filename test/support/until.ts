@@ -1,10 +1,13 @@
-const PATIENCE_MS = 10_000;
+const PATIENCE_MS = 60_000;
+/** The real ones, also within `withStoppedTime`. */
+const nowMs = performance.now.bind(performance);
+const { setTimeout } = globalThis;
 
 /** Waits until `condition` holds; gives up, loudly, after a time in which it must have come to hold. */
 export async function until(condition: () => boolean, what: string): Promise<void> {
-  const giveUpMs = performance.now() + PATIENCE_MS;
+  const giveUpMs = nowMs() + PATIENCE_MS;
   while (!condition()) {
-    if (performance.now() > giveUpMs) throw new Error(`waited in vain until ${what}`);
+    if (nowMs() > giveUpMs) throw new Error(`waited in vain until ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 1));
   }
 }

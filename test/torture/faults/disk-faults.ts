@@ -70,7 +70,7 @@ export const FULL_DISK: FaultKind = {
     const saidBefore = victim.allStderr.length;
     const isNoticed = (): boolean => victim.allStderr.includes("the disk is full", saidBefore);
     let isOver = false;
-    disk.fill(LEFT_BYTES);
+    await disk.fill(LEFT_BYTES);
     const flood = load.flood(victims.cluster.client({ timeoutMs: 1_000 }), () => isOver || isNoticed());
     return async () => {
       const wasNoticed = await comesToBear(isNoticed);
