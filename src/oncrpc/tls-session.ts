@@ -11,7 +11,8 @@ export interface TlsSession {
   /**
    * The certificate of the other side, which was found to be signed by somebody trusted, and valid now;
    * undefined: a client that showed none. It names a host, not a user (RFC 9289 §4.2); serial number and
-   * issuer together are the host's identity (§5.2.1).
+   * issuer together are the host's identity (§5.2.1). Where its subject is empty, `subject` is undefined,
+   * whatever Node's typings say.
    */
   readonly peerCertificate: X509Certificate | undefined;
 }

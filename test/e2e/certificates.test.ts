@@ -1,7 +1,7 @@
 // test-budget-s: 40
 /** Real servers on their way from plain text to TLS, and whom they let in then. */
 // test-limit-ms: 300000
-import { copyFileSync, cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, cpSync, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -16,14 +16,20 @@ import {
   tcpTransport,
   tlsTransport,
 } from "../../src/oncrpc/index.ts";
-import { Authority, CERTIFICATE_TOOLS_MISSING, type Certified } from "../support/certificates.ts";
+import {
+  Authority,
+  CERTIFICATE_TOOLS_MISSING,
+  type Certified,
+  certificateFolder,
+  type Wish,
+} from "../support/certificates.ts";
 import { KV_CLIENT, KV_SERVER, type Outcome, ROOT, run, start } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
 import { failureOfClass } from "../support/failure.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { lackOf, testThatNeeds } from "../support/needs.ts";
 import { runProgram } from "../support/program.ts";
-import { type RealCluster, withCluster } from "../support/real-cluster.ts";
+import { type RealCluster, withCluster, withServers } from "../support/real-cluster.ts";
 import type { RealServer } from "../support/real-server.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { SteadyWriters } from "../support/steady-writers.ts";
@@ -54,19 +60,6 @@ class Home {
     assert.is(code, 0, stderr);
     return join(this.path, args[1]!);
   }
-}
-
-/** A directory with certificates as somebody might put them together. */
-function folder(role: "server" | "client", { cert, key }: Certified, ca: string): string {
-  const path = join(scratchDirectory(), "certs");
-  mkdirSync(path);
-  for (const [name, text] of [
-    ["ca.crt", ca],
-    [`${role}.crt`, cert],
-    [`${role}.key`, key],
-  ] as const)
-    writeFileSync(join(path, name), text);
-  return path;
 }
 
 /** Restarts one server after the other, each when the one before is back. */
@@ -128,6 +121,39 @@ testThatNeeds(
     }),
 );
 
+testThatNeeds(
+  lackOf(CERTIFICATE_TOOLS_MISSING),
+  "RFC 5280 §4.1.2.6: servers and clients with empty subjects work together; such a client is no user",
+  async () => {
+    const authority = new Authority("Cluster");
+    const made = (role: "server" | "client", wish: Wish): string =>
+      certificateFolder(role, authority.issue(wish), authority.cert);
+    const nameless = { commonName: "", altNames: `critical,${LOOPBACK}`, keyUsages: "serverAuth,clientAuth" };
+    const [client, alice] = [made("client", nameless), made("client", { commonName: "alice" })];
+    const audit = join(scratchDirectory(), "audit.log");
+    await withServers(
+      { flags: [`--certs=${made("server", nameless)}`, `--audit=${audit}`] },
+      async (cluster) => {
+        for (const server of cluster.servers) {
+          server.certs = client;
+          server.start();
+        }
+        await cluster.leader();
+        const kv = cluster.client({ transport: certificates(client) });
+        await kv.put("key", "value");
+        for (const { header } of await cluster.settled()) assert.is(header.revision, 1);
+        await eventually(
+          "the write is audited",
+          () => /"user":null.*KV_PUT/.exec(readFileSync(audit, "utf8"))?.[0],
+        );
+        const granted = await cluster.kvClient(`--certs=${alice}`, "access", "grant", "user:alice", "admin");
+        assert.is(granted.code, 0, granted.stderr);
+        await failureOfClass(KvDeniedError, kv.put("key", "other"));
+      },
+    );
+  },
+);
+
 async function refusesPlainText({ port }: RealServer): Promise<void> {
   const at = { host: "127.0.0.1", port };
   assert.is(await denial(new RpcClient(tcpTransport(at))), AuthStat.AUTH_TOOWEAK);
@@ -169,7 +195,7 @@ async function refusesBadCertificates(server: RealServer, { authority }: Home): 
     rpc.close();
     await server.line(line);
   }
-  const wrong = folder("client", stranger.issue(), stranger.cert);
+  const wrong = certificateFolder("client", stranger.issue(), stranger.cert);
   const { stderr } = await run([
     ...[process.execPath, KV_CLIENT, `--server=${server.address}`, `--certs=${wrong}`, "get", "a"],
   ]);
@@ -180,7 +206,7 @@ async function refusesBadCertificates(server: RealServer, { authority }: Home): 
 /** A server that was given the certificates of another cluster is told so, and so are those that it calls. */
 async function refusesOtherClusters(cluster: RealCluster, one: RealServer): Promise<void> {
   const other = new Authority("Other");
-  const certs = folder(
+  const certs = certificateFolder(
     "server",
     other.issue({ altNames: LOOPBACK, keyUsages: "serverAuth,clientAuth" }),
     other.cert,
@@ -316,7 +342,7 @@ testThatNeeds(
     const authority = new Authority();
     const usual = { altNames: LOOPBACK, keyUsages: "serverAuth,clientAuth" };
     const withServer = (wish: object): string =>
-      folder("server", authority.issue({ ...usual, ...wish }), authority.cert);
+      certificateFolder("server", authority.issue({ ...usual, ...wish }), authority.cert);
     assert.match(await refusal("nothing"), /nothing\/ca\.crt cannot be read.*kv_client cert server HOST/);
     assert.match(await refusal(withServer({ keyUsages: "clientAuth" })), /server\.crt is not a server's/);
     assert.match(await refusal(withServer({ valid: "formerly" })), /server\.crt has expired on 2021-01-01/);

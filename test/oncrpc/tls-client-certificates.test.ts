@@ -109,6 +109,15 @@ testThatNeeds(
     }),
 );
 
+testThatNeeds(LACK, "RFC 5280 §4.1.2.6: a certificate with an empty subject is as good as any", () =>
+  serve({ clientCertificates: "required" }, async (echo, sessions) => {
+    const me = trusted().issue({ commonName: "", altNames: "critical,DNS:web.example" });
+    assert.equal(await echo.client(me).call(ECHO, A), A);
+    const { subject, subjectAltName } = sessions[0]!.peerCertificate!;
+    assert.equal([subject, subjectAltName], [undefined, "DNS:web.example"]);
+  }),
+);
+
 testThatNeeds(LACK, "required: a client without a certificate is refused", () =>
   serve({ clientCertificates: "required" }, async (echo, sessions) => {
     const { error, reason } = await refusal(echo, {});

@@ -158,4 +158,21 @@ testThatNeeds(
   },
 );
 
+testThatNeeds(
+  LACK,
+  "RFC 4007 §11: the zone of an address is no part of what a certificate is for",
+  async () => {
+    await isAccepted({ altNames: "IP:fe80::1" }, { servername: "fe80::1%eth0" });
+    await isRefused(trusted().issue({ altNames: "IP:fe80::1" }), /another host/, {
+      servername: "fe80::2%eth0",
+    });
+  },
+);
+
+testThatNeeds(LACK, "a name with a leading dot or a NUL is that of no host", async () => {
+  const shown = trusted().issue({ altNames: "DNS:db1.example.com" });
+  for (const servername of [".example.com", "db1.example.com\0.other"])
+    await isRefused(shown, /another host/, { servername });
+});
+
 test.run();

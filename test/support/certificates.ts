@@ -18,6 +18,7 @@ export interface Certified {
 }
 
 export interface Wish {
+  /** Empty: so is the subject. Default: `test`. */
   readonly commonName?: string;
   /** For example `DNS:localhost,IP:127.0.0.1`. Default: none. */
   readonly altNames?: string;
@@ -94,7 +95,8 @@ export class Authority implements Certified {
       ...(isAuthority === true ? ["-addext", "basicConstraints=critical,CA:TRUE"] : []),
       ...(keyUsages === undefined ? [] : ["-addext", `extendedKeyUsage=${keyUsages}`]),
     ];
-    const request = ["-keyout", file("key"), "-out", file("csr"), "-subj", `/CN=${commonName}`];
+    const subject = commonName === "" ? "/" : `/CN=${commonName}`;
+    const request = ["-keyout", file("key"), "-out", file("csr"), "-subj", subject];
     this.openssl("req", "-new", ...KEY, ...request, ...extensions);
     const [from, to] = VALIDITY[valid];
     const sign = ["-cert", "ca.pem", "-keyfile", "ca.key", "-in", file("csr"), "-out", file("pem")];
@@ -111,6 +113,19 @@ export class Authority implements Certified {
   private openssl(...args: readonly string[]): void {
     execFileSync("openssl", args, { cwd: this.directory, stdio: "pipe" });
   }
+}
+
+/** Puts certificates where `--certs` looks for them. Returns the directory. Default: a new one. */
+export function certificateFolder(
+  role: "server" | "client",
+  { cert, key }: Certified,
+  ca: string,
+  path: string = scratchDirectory(),
+): string {
+  writeFileSync(join(path, "ca.crt"), ca);
+  writeFileSync(join(path, `${role}.crt`), cert);
+  writeFileSync(join(path, `${role}.key`), key);
+  return path;
 }
 
 function altNamesOf(altNames: string | undefined): string[] {

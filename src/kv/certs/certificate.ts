@@ -40,10 +40,7 @@ function usagesOf({ keyUsage }: X509Certificate): readonly string[] | undefined 
   return keyUsage as readonly string[] | undefined;
 }
 
-/** The hosts that it is for. */
-export function hostsOf({ subjectAltName }: X509Certificate): readonly string[] {
-  return (subjectAltName ?? "")
-    .split(", ")
-    .filter((name) => name !== "")
-    .map((name) => name.replace(/^(DNS|IP Address):/, ""));
+/** The hosts that it is for; not its other names, such as URIs. */
+export function hostsOf({ subjectAltName = "" }: X509Certificate): readonly string[] {
+  return subjectAltName.split(", ").flatMap((name) => /^(?:DNS|IP Address):(.+)/.exec(name)?.[1] ?? []);
 }

@@ -2,6 +2,7 @@ import type { X509Certificate } from "node:crypto";
 import { errnoOf } from "../../base/system-error.ts";
 import type { HostPort } from "../../oncrpc/address.ts";
 import type { RpcTransportError } from "../../oncrpc/errors.ts";
+import { nameOf } from "../../oncrpc/tls/certificate-host.ts";
 import { TlsRefusedError } from "../../oncrpc/tls/tls-transport.ts";
 import {
   type CertificateFolder,
@@ -129,8 +130,4 @@ function likelyRefusal({ folder, identity }: OwnSide, server: X509Certificate): 
 /** The certificates that the peer sent after its own. */
 function sentWith({ issuerCertificate }: X509Certificate): X509Certificate[] {
   return issuerCertificate === undefined ? [] : [issuerCertificate, ...sentWith(issuerCertificate)];
-}
-
-function nameOf({ subject = "" }: X509Certificate): string {
-  return JSON.stringify(subject.replaceAll("\n", ", "));
 }

@@ -1,8 +1,9 @@
+import { constants } from "node:crypto";
 import type { EventEmitter } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
 import type { Duplex } from "node:stream";
-import type { TLSSocket } from "node:tls";
+import { type SecureContextOptions, TLSSocket } from "node:tls";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import type { HostPort } from "../../oncrpc/address.ts";
@@ -107,22 +108,28 @@ export class HttpServer {
     if (this.isLocal && !isLocalName(headers.host ?? ""))
       return plain(403, "this address is for this machine alone: open it as localhost");
     const { pathname: path, searchParams: query } = new URL(`http://here${url}`);
-    const { authorized } = request.socket as Partial<TLSSocket>;
-    return this.answer({ path, query, accept: headers.accept ?? "", isKnown: authorized !== false });
+    return this.answer({ path, query, accept: headers.accept ?? "", isKnown: isKnown(request.socket) });
   }
+}
+
+/** In a resumed session Node says `authorized` also of a client that has never shown a certificate. */
+function isKnown(socket: Duplex): boolean {
+  return (
+    !(socket instanceof TLSSocket) || (socket.authorized && socket.getPeerX509Certificate() !== undefined)
+  );
 }
 
 /** Clients without a certificate may connect too, since liveness probes rarely have one. */
 function secureServer(certificates: CertificateFolder): SecureServer {
   let { version } = certificates;
   const asking = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: REQUEST_TIMEOUT_MS };
-  const server = createSecureServer({ ...TIMEOUTS, ...asking, ...filesOf(certificates) });
+  const server = createSecureServer({ ...TIMEOUTS, ...asking, ...contextOf(certificates) });
   // Runs before Node's own listener, so that replaced files already serve this connection.
   server.prependListener("connection", () => {
     const found = certificates.version;
     if (found === version) return;
     try {
-      server.setSecureContext(filesOf(certificates));
+      server.setSecureContext(contextOf(certificates));
       version = found;
     } catch (error) {
       // The files may be only partly replaced so far. The KV server reports such problems itself.
@@ -132,9 +139,10 @@ function secureServer(certificates: CertificateFolder): SecureServer {
   return server;
 }
 
-function filesOf(certificates: CertificateFolder): { ca: string; cert: string; key: string } {
+/** Without session tickets, since a resumed session skips the check of the certificate. */
+function contextOf(certificates: CertificateFolder): SecureContextOptions {
   const { ca, cert, key } = certificates.read();
-  return { ca: String(ca), cert: String(cert), key: String(key) };
+  return { ca: String(ca), cert: String(cert), key: String(key), secureOptions: constants.SSL_OP_NO_TICKET };
 }
 
 export function plain(status: number, text: string): HttpAnswer {

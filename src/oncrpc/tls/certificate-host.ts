@@ -7,8 +7,18 @@ import { isIP } from "node:net";
  * a wildcard.
  */
 export function isForHost(certificate: X509Certificate, host: string): boolean {
+  // Node throws at the zone of an address (`%eth0`) and at a NUL; to OpenSSL a leading dot is a wildcard.
+  if (host.startsWith(".") || host.includes("\0")) return false;
   const found = isIP(host)
-    ? certificate.checkIP(host)
+    ? certificate.checkIP(host.replace(/%.*/, ""))
     : certificate.checkHost(host.replace(/\.$/, ""), { subject: "never", wildcards: false });
   return found !== undefined;
+}
+
+/**
+ * What to call a certificate in a message. Its subject may be empty (RFC 5280 §4.1.2.6), and is undefined then,
+ * whatever Node's typings say.
+ */
+export function nameOf({ subject, subjectAltName }: Partial<X509Certificate>): string {
+  return JSON.stringify(subject?.replaceAll("\n", ", ") ?? subjectAltName ?? "");
 }

@@ -2,6 +2,7 @@ import { logFor } from "../../base/debug-log.ts";
 import { errnoOf } from "../../base/system-error.ts";
 import { RpcTlsOptionsError } from "../errors.ts";
 import { TLS_HANDSHAKE_BYTE, type TlsOutcome, type TlsSession, type TlsUpgrade } from "../tls-session.ts";
+import { nameOf } from "./certificate-host.ts";
 import { TlsAcceptor, type TlsAcceptorOptions } from "./tls-acceptor.ts";
 import { describeTlsError } from "./tls-failure.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
@@ -90,8 +91,9 @@ export class TlsOffer {
 
   succeeded(peer: string, session: TlsSession): void {
     this.handshakesDone += 1;
-    const host = session.peerCertificate?.subject.replaceAll("\n", ", ");
-    log("%s: TLS: %s with %s", peer, session.cipher, host ?? "a client without a certificate");
+    const { cipher, peerCertificate: shown } = session;
+    const client = shown === undefined ? "a client without a certificate" : nameOf(shown);
+    log("%s: TLS: %s with %s", peer, cipher, client);
     this.options.onOutcome?.({ outcome: "secured", peer, session });
   }
 
