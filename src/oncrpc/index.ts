@@ -14,6 +14,7 @@ export { type AuthSysCredential, authSys } from "./auth-sys.ts";
 export type { BackoffOptions } from "./client/backoff.ts";
 export { RpcClient, type RpcClientOptions, type RpcClientStats } from "./client/client.ts";
 export type { ClientState } from "./client/client-link.ts";
+export type { OnConnectionError } from "./contain.ts";
 export type { AuthAcceptance, Authenticate, AuthRequest } from "./dispatch/authenticate.ts";
 export { CallRefusal, type RefusedWith } from "./dispatch/call-refusal.ts";
 export type { FailedCall } from "./dispatch/dispatcher.ts";

@@ -102,6 +102,7 @@ export class RpcbindServer {
         return judge(request.proc, callerOf(request));
       },
       onHandlerError: (error, { procedure, peer }) => this.warn(`${procedure} for ${peer} failed: ${error}`),
+      onConnectionError: (error, peer) => this.warn(`the connection with ${peer} failed: ${error}`),
     });
   }
 

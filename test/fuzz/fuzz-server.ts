@@ -55,6 +55,7 @@ const functions = {
         if (procedure !== "GAUNTLET_FAIL" && !isTooLarge)
           fault(`${procedure} failed: ${(error as Error).stack}`);
       },
+      onConnectionError: (error) => fault(`a connection failed: ${(error as Error).stack}`),
       ...(tls === undefined ? {} : { tls }),
       ...withDefect(defect),
     });

@@ -3,6 +3,7 @@ import { createSocket, type Socket } from "node:dgram";
 import { EventEmitter, once } from "node:events";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { warn } from "../../src/oncrpc/contain.ts";
 import { DispatchTable } from "../../src/oncrpc/dispatch/dispatch-table.ts";
 import { Dispatcher } from "../../src/oncrpc/dispatch/dispatcher.ts";
 import {
@@ -233,8 +234,13 @@ test("a datagram from port 0 is ignored: no reply could be sent there", async ()
   const stats = noUdpStats();
   const socket = createSocket("udp4").bind(0, "127.0.0.1");
   await once(socket, "listening");
-  const dispatcher = new Dispatcher(new DispatchTable([echoService()]));
-  const listener = new UdpListener(socket, udpSettings({}), { dispatcher, stats, onClosed: () => {} });
+  const dispatcher = new Dispatcher(new DispatchTable([echoService()]), { onError: warn });
+  const listener = new UdpListener(socket, udpSettings({}), {
+    dispatcher,
+    stats,
+    onError: warn,
+    onClosed: () => {},
+  });
   socket.emit("message", echoCall(1, A), { address: "127.0.0.1", port: 0 });
   assert.equal(stats, { ...noUdpStats(), datagramsIgnored: 1 });
   listener.close();
@@ -273,8 +279,8 @@ class FakeSocket extends EventEmitter {
 test("unsentLimitBytes: replies that the system does not take stay as they are; beyond so many bytes they are dropped", () => {
   const stats = noUdpStats();
   const socket = new FakeSocket(true);
-  const dispatcher = new Dispatcher(new DispatchTable([echoService()]));
-  const owner = { dispatcher, stats, onClosed: () => {} };
+  const dispatcher = new Dispatcher(new DispatchTable([echoService()]), { onError: warn });
+  const owner = { dispatcher, stats, onError: warn, onClosed: () => {} };
   const listener = new UdpListener(socket as unknown as Socket, udpSettings({ unsentLimitBytes: 80 }), owner);
   for (const xid of [1, 2, 3, 4]) socket.emit("message", echoCall(xid, A), { address: "127.0.0.1", port: 9 });
   assert.equal(
@@ -287,8 +293,10 @@ test("unsentLimitBytes: replies that the system does not take stay as they are; 
 
 test("a result far too large leaves no memory behind", () => {
   const socket = new FakeSocket(false);
-  const dispatcher = new Dispatcher(new DispatchTable([echoService(() => new Uint8Array(1 << 20))]));
-  const owner = { dispatcher, stats: noUdpStats(), onClosed: () => {} };
+  const dispatcher = new Dispatcher(new DispatchTable([echoService(() => new Uint8Array(1 << 20))]), {
+    onError: warn,
+  });
+  const owner = { dispatcher, stats: noUdpStats(), onError: warn, onClosed: () => {} };
   const listener = new UdpListener(socket as unknown as Socket, udpSettings({}), owner);
   socket.emit("message", echoCall(1, A), { address: "127.0.0.1", port: 9 });
   assert.is(hex(socket.sent[0]!), `00000001 ${SYSTEM_ERR}`);

@@ -26,6 +26,8 @@ export interface Wish {
   readonly keyUsages?: string;
   /** Default: valid now. */
   readonly valid?: "now" | "formerly" | "later";
+  /** As `openssl req -newkey` takes it, such as `rsa:512`. Default: an elliptic curve. */
+  readonly keyKind?: string;
   /** It may sign others. */
   readonly isAuthority?: boolean;
 }
@@ -87,7 +89,14 @@ export class Authority implements Certified {
     return new Authority(name, undefined, this.issue({ commonName: name, isAuthority: true }));
   }
 
-  issue({ commonName = "test", altNames, keyUsages, valid = "now", isAuthority }: Wish = {}): Certified {
+  issue({
+    commonName = "test",
+    altNames,
+    keyUsages,
+    valid = "now",
+    isAuthority,
+    keyKind,
+  }: Wish = {}): Certified {
     this.count += 1;
     const file = (ending: string): string => join(this.directory, `${this.count}.${ending}`);
     const extensions = [
@@ -97,7 +106,8 @@ export class Authority implements Certified {
     ];
     const subject = commonName === "" ? "/" : `/CN=${commonName}`;
     const request = ["-keyout", file("key"), "-out", file("csr"), "-subj", subject];
-    this.openssl("req", "-new", ...KEY, ...request, ...extensions);
+    const key = keyKind === undefined ? KEY : ["-newkey", keyKind, "-nodes"];
+    this.openssl("req", "-new", ...key, ...request, ...extensions);
     const [from, to] = VALIDITY[valid];
     const sign = ["-cert", "ca.pem", "-keyfile", "ca.key", "-in", file("csr"), "-out", file("pem")];
     const times = ["-startdate", from, "-enddate", to];

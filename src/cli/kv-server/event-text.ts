@@ -64,9 +64,9 @@ export function describeEvent(event: Exclude<ServerEvent, { kind: "failed" | "re
     case "shortage":
       return event.of === null ? "the disk has room again" : SHORTAGE_TEXTS[event.of];
     case "fewerConnections":
-      return `at most ${event.connections} connections at a time, since the system lets this process open ${event.openFiles} files (ulimit -n)`;
     case "callFailed":
-      return `internal error in ${event.procedure} for ${event.peer}: ${inspect(event.error)}`;
+    case "connectionFailed":
+      return describeConnections(event);
     case "sharedId":
     case "refused":
     case "peerLost":
@@ -75,6 +75,19 @@ export function describeEvent(event: Exclude<ServerEvent, { kind: "failed" | "re
       return describeOtherServer(event);
     default:
       return describeCertificateEvent(event);
+  }
+}
+
+type ConnectionEvent = Extract<ServerEvent, { kind: "fewerConnections" | "callFailed" | "connectionFailed" }>;
+
+function describeConnections(event: ConnectionEvent): string {
+  switch (event.kind) {
+    case "fewerConnections":
+      return `at most ${event.connections} connections at a time, since the system lets this process open ${event.openFiles} files (ulimit -n)`;
+    case "callFailed":
+      return `internal error in ${event.procedure} for ${event.peer}: ${inspect(event.error)}`;
+    case "connectionFailed":
+      return `internal error in the connection with ${event.peer}: ${inspect(event.error)}`;
   }
 }
 
@@ -181,6 +194,7 @@ const STANDING_NOTES: Readonly<Record<RaftStanding, string>> = {
 const SEVERITIES: Partial<Readonly<Record<ServerEvent["kind"], KvSeverity>>> = {
   callFailed: KvSeverity.KV_ERROR,
   certificatesUnfit: KvSeverity.KV_ERROR,
+  connectionFailed: KvSeverity.KV_ERROR,
   leaderless: KvSeverity.KV_ERROR,
   lostTail: KvSeverity.KV_ERROR,
   sharedId: KvSeverity.KV_ERROR,

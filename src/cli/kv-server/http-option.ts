@@ -2,6 +2,7 @@ import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { CertificateFolder } from "../../kv/certs/folder.ts";
 import { KvServerError } from "../../kv/errors.ts";
 import type { Site } from "../../kv/monitor/site.ts";
+import type { ServerEvent } from "../../kv/server/events.ts";
 import { realClock } from "../../kv/server/real-ports.ts";
 import { formatAddress, type HostPort, parseAddress, RpcAddressError } from "../../oncrpc/index.ts";
 
@@ -31,13 +32,15 @@ function placeOf(text: string): HostPort {
 }
 
 /** @throws KvServerError `CANNOT_LISTEN` (the promise) */
-export async function openSite(address: HostPort, certs: string | undefined): Promise<Site> {
+export async function openSite(
+  address: HostPort,
+  certs: string | undefined,
+  onEvent: (event: ServerEvent) => void,
+): Promise<Site> {
   const { Site } = await import("../../kv/monitor/site.ts");
-  return Site.open(
-    address,
-    realClock,
-    certs === undefined ? undefined : new CertificateFolder(certs, "server"),
-  );
+  const certificates = certs === undefined ? undefined : new CertificateFolder(certs, "server");
+  const onError = (error: unknown, peer: string): void => onEvent({ kind: "connectionFailed", peer, error });
+  return Site.open({ address, certificates, onError }, realClock);
 }
 
 /** For people to open. */

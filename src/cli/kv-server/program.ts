@@ -276,7 +276,7 @@ async function serve(options: EngineOptions, { rpcbind, http, logFormat }: Serve
     else log.say({ text: describeEvent(event), severity: severityOf(event), event: event.kind });
   };
   const listing = new RpcbindListing(say);
-  const site = http && (await openSite(http, options.certs?.directory).catch(fail));
+  const site = http && (await openSite(http, options.certs?.directory, onEvent).catch(fail));
   let server: KvServer | EtcdGateway | undefined;
   let news: PeerNews | undefined;
   let isStopping = false;

@@ -2,7 +2,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { describeSystemError } from "../../base/system-error.ts";
-import type { TlsIdentity } from "../../oncrpc/tls/tls-identity.ts";
+import { type TlsIdentity, tlsContext } from "../../oncrpc/tls/tls-identity.ts";
 import { isOfClient, isOfServer } from "./certificate.ts";
 import { CertificateError } from "./errors.ts";
 
@@ -99,6 +99,7 @@ export class CertificateFolder {
       );
     const problem = validityProblem(certificate!, file, `make a new one with kv_client cert ${role}`);
     if (problem !== undefined) throw new CertificateError(problem);
+    if (role === "server") requireUsable({ cert, key }, file);
     const chain = [certificate!, ...signers].map((one) => ({
       file: authorities.includes(one) ? authorityFile : file,
       certificate: one,
@@ -118,6 +119,17 @@ export class CertificateFolder {
         `${file} cannot be read: ${describeSystemError(error)}; ${make} makes a directory with all that is needed`,
       );
     }
+  }
+}
+
+/** OpenSSL has demands of its own, such as the length of a key. A running server must not take up what it refuses. */
+function requireUsable(identity: TlsIdentity, file: string): void {
+  try {
+    tlsContext(identity);
+  } catch (error) {
+    throw new CertificateError(
+      `${file} is refused by OpenSSL (${(error as Error).message}): make a new one with kv_client cert server`,
+    );
   }
 }
 

@@ -47,7 +47,7 @@ export class EtcdGateway {
       ...observation,
       kv: () => this.engine.kv,
       holdings: async () => processHoldings(this.rpc.stats, certificates),
-      network: () => tcpNetwork(options.requestTimeoutMs, tcpTransport, false),
+      network: () => tcpNetwork(options, tcpTransport, false),
       gateway: { address: advertise, read: async () => (await this.engine.health.read())?.message },
     });
     this.engine = new EtcdEngine({
@@ -60,6 +60,7 @@ export class EtcdGateway {
       services: [forClients(kvV1Service(this.engine.kv), () => this.engine, options, observation)],
       limits: { connectionsLimit },
       ...(certificates !== undefined && { tls: certificates.serving }),
+      onConnectionError: (error, peer) => onEvent({ kind: "connectionFailed", peer, error }),
       onHandlerError: (error, { procedure, peer }) => onEvent({ kind: "callFailed", procedure, peer, error }),
     });
   }

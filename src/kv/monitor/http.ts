@@ -6,7 +6,8 @@ import type { Duplex } from "node:stream";
 import { type SecureContextOptions, TLSSocket } from "node:tls";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { describeSystemError } from "../../base/system-error.ts";
-import type { HostPort } from "../../oncrpc/address.ts";
+import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
+import type { OnConnectionError } from "../../oncrpc/contain.ts";
 import { CertificateError } from "../certs/errors.ts";
 import type { CertificateFolder } from "../certs/folder.ts";
 import { KvServerError } from "../errors.ts";
@@ -30,6 +31,14 @@ export interface HttpAnswer {
 
 export type Answerer = (request: HttpRequest) => Promise<HttpAnswer>;
 
+export interface HttpOptions {
+  readonly address: HostPort;
+  /** Of the server, which then speaks HTTPS. Default: it speaks HTTP. */
+  readonly certificates?: CertificateFolder | undefined;
+  /** Told of what was thrown for one request or connection. No other is affected. */
+  readonly onError: OnConnectionError;
+}
+
 /** The maximum number of connections. Viewers are few, and must never get in the way of clients. */
 const CONNECTIONS_LIMIT = 64;
 const REQUEST_TIMEOUT_MS = 5_000;
@@ -48,22 +57,20 @@ const SAFETY: Readonly<Record<string, string>> = {
   "x-content-type-options": "nosniff",
 };
 
+type Socket = IncomingMessage["socket"];
+type Report = (error: unknown, socket: Socket) => void;
+
 /** A read-only HTTP server. */
 export class HttpServer {
   private readonly server: Server;
   private readonly isLocal: boolean;
   private readonly answer: Answerer;
+  private readonly report: Report;
 
-  /**
-   * @param certificates  of the server, which then speaks HTTPS. Default: it speaks HTTP
-   * @throws KvServerError `CANNOT_LISTEN` (the promise)
-   */
-  static async listen(
-    address: HostPort,
-    answer: Answerer,
-    certificates?: CertificateFolder,
-  ): Promise<HttpServer> {
-    const http = new HttpServer(address, answer, certificates);
+  /** @throws KvServerError `CANNOT_LISTEN` (the promise) */
+  static async listen(options: HttpOptions, answer: Answerer): Promise<HttpServer> {
+    const { address } = options;
+    const http = new HttpServer(options, answer);
     await new Promise<void>((resolve, reject) => {
       // A connection that cannot be accepted later on is no reason for a server to end.
       http.server.on("error", (error) => reject(cannotListen(error)));
@@ -72,12 +79,20 @@ export class HttpServer {
     return http;
   }
 
-  private constructor({ host }: HostPort, answer: Answerer, certificates: CertificateFolder | undefined) {
+  private constructor({ address, certificates, onError }: HttpOptions, answer: Answerer) {
     this.answer = answer;
-    this.isLocal = isLoopbackHost(host);
-    this.server = certificates === undefined ? createServer(TIMEOUTS) : secureServer(certificates);
+    this.isLocal = isLoopbackHost(address.host);
+    this.report = (error, { remoteAddress = "unknown", remotePort = 0 }) =>
+      onError(error, formatAddress(remoteAddress, remotePort));
+    this.server =
+      certificates === undefined ? createServer(TIMEOUTS) : secureServer(certificates, this.report);
     keepNewestConnections(this.server);
-    this.server.on("request", (request, response) => void this.serve(request, response));
+    this.server.on("request", (request, response) => {
+      this.serve(request, response).catch((error: unknown) => {
+        this.report(error, request.socket);
+        response.destroy();
+      });
+    });
   }
 
   /** Requests in progress are answered first. */
@@ -89,9 +104,10 @@ export class HttpServer {
   }
 
   private async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const answer = await this.answerTo(request).catch(
-      (error: unknown): HttpAnswer => plain(500, `this did not work: ${String(error)}`),
-    );
+    const answer = await this.answerTo(request).catch((error: unknown) => {
+      this.report(error, request.socket);
+      return plain(500, `this did not work: ${String(error)}`);
+    });
     const { status, contentType, body, maxAgeSeconds = 0 } = answer;
     response.writeHead(status, {
       ...SAFETY,
@@ -107,6 +123,7 @@ export class HttpServer {
     if (method !== "GET" && method !== "HEAD") return plain(405, "this site is read-only");
     if (this.isLocal && !isLocalName(headers.host ?? ""))
       return plain(403, "this address is for this machine alone: open it as localhost");
+    if (!URL.canParse(`http://here${url}`)) return plain(400, "this is not a path");
     const { pathname: path, searchParams: query } = new URL(`http://here${url}`);
     return this.answer({ path, query, accept: headers.accept ?? "", isKnown: isKnown(request.socket) });
   }
@@ -120,12 +137,12 @@ function isKnown(socket: Duplex): boolean {
 }
 
 /** Clients without a certificate may connect too, since liveness probes rarely have one. */
-function secureServer(certificates: CertificateFolder): SecureServer {
+function secureServer(certificates: CertificateFolder, report: Report): SecureServer {
   let { version } = certificates;
   const asking = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: REQUEST_TIMEOUT_MS };
   const server = createSecureServer({ ...TIMEOUTS, ...asking, ...contextOf(certificates) });
   // Runs before Node's own listener, so that replaced files already serve this connection.
-  server.prependListener("connection", () => {
+  server.prependListener("connection", (socket: Socket) => {
     const found = certificates.version;
     if (found === version) return;
     try {
@@ -133,7 +150,7 @@ function secureServer(certificates: CertificateFolder): SecureServer {
       version = found;
     } catch (error) {
       // The files may be only partly replaced so far. The KV server reports such problems itself.
-      if (!(error instanceof CertificateError)) throw error;
+      if (!(error instanceof CertificateError)) report(error, socket);
     }
   });
   return server;

@@ -1,10 +1,8 @@
-import type { HostPort } from "../../oncrpc/address.ts";
-import type { CertificateFolder } from "../certs/folder.ts";
 import type { Clock } from "../ports.ts";
 import { assetAt } from "./assets.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
 import { expose } from "./exposition.ts";
-import { type HttpAnswer, type HttpRequest, HttpServer, plain } from "./http.ts";
+import { type HttpAnswer, type HttpOptions, type HttpRequest, HttpServer, plain } from "./http.ts";
 import type { Monitor } from "./monitor.ts";
 import { pageData } from "./page-data.ts";
 
@@ -26,9 +24,9 @@ export class Site {
    * succeed meanwhile.
    * @throws KvServerError `CANNOT_LISTEN` (the promise)
    */
-  static async open(address: HostPort, clock: Clock, certificates?: CertificateFolder): Promise<Site> {
+  static async open(options: HttpOptions, clock: Clock): Promise<Site> {
     const site = new Site(clock);
-    site.http = await HttpServer.listen(address, (request) => site.answer(request), certificates);
+    site.http = await HttpServer.listen(options, (request) => site.answer(request));
     // The first call loads the formatter, so make it before a request has to wait for that.
     expose([], false).catch(() => {});
     return site;

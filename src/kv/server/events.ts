@@ -109,5 +109,7 @@ export type ServerEvent =
       readonly peer: string;
       readonly error: unknown;
     }
+  /** A fault in the program has ended one connection, handshake or HTTP request; the server goes on. */
+  | { readonly kind: "connectionFailed"; readonly peer: string; readonly error: unknown }
   /** The server cannot go on; the process must end. Nothing that was acknowledged is lost by that. */
   | { readonly kind: "failed"; readonly error: unknown };

@@ -1,4 +1,6 @@
+import { errnoOf } from "../../base/system-error.ts";
 import { type HostPort, parseAddress } from "../../oncrpc/address.ts";
+import { RpcError } from "../../oncrpc/errors.ts";
 import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { isForHost } from "../../oncrpc/tls/certificate-host.ts";
 import type { TlsServerOptions } from "../../oncrpc/tls/tls-offer.ts";
@@ -126,6 +128,9 @@ export class ServerCertificates {
           const reason = error instanceof CertificateError ? error : error.cause;
           if (reason instanceof CertificateError)
             this.tell({ kind: "peerNotTrusted", address: transport.target, message: reason.message });
+          // What the network or the other server do shows as its absence; the rest is a fault here.
+          else if (!(error instanceof RpcError || errnoOf(error) !== undefined || signal.aborted))
+            this.onEvent({ kind: "connectionFailed", peer: transport.target, error });
           throw error;
         }),
     };

@@ -17,6 +17,7 @@ import { forServers } from "../service/peer-guard.ts";
 import { unformedKvHandlers, unformedRaftHandlers } from "../service/unformed.ts";
 import { freeBytesAt } from "../store/lmdb-record-store.ts";
 import { forClients, listenAt, type PortOptions, watchersWithin } from "./client-port.ts";
+import { connectionErrorsTo } from "./connection-errors.ts";
 import {
   closeDataDirectory,
   type DataDirectory,
@@ -136,6 +137,7 @@ export class KvServer {
       ],
       limits: this.connections,
       ...(certificates !== undefined && { tls: certificates.serving }),
+      onConnectionError: connectionErrorsTo(options.onEvent),
       onHandlerError: (error, { procedure, peer }) => {
         // What is damaged stays so, and the other servers have it whole.
         const isDamage = toServerError(error, options.dataDir).code === "DAMAGED";
@@ -146,7 +148,7 @@ export class KvServer {
     });
     const reach = (server: HostPort): ClientTransport =>
       certificates?.transport(server) ?? tcpTransport(server);
-    this.network = meters.network(tcpNetwork(options.requestTimeoutMs, reach, certificates !== undefined));
+    this.network = meters.network(tcpNetwork(options, reach, certificates !== undefined));
     this.news = new LeaderNews(realClock, options.onEvent);
   }
 

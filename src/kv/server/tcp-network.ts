@@ -1,5 +1,7 @@
 import { type ClientTransport, type HostPort, parseAddress, RpcClient } from "../../oncrpc/index.ts";
 import type { Network } from "../ports.ts";
+import type { PortOptions } from "./client-port.ts";
+import { connectionErrorsTo } from "./connection-errors.ts";
 
 /**
  * Making a connection on a local network takes far less; over the longest distances TCP takes about a quarter
@@ -12,11 +14,10 @@ const ANSWER_SLACK_MS = 1_000;
 
 /**
  * The other servers, over TCP.
- * @param requestTimeoutMs  how long a server may take to answer a call that a client waits for
  * @param isSecure  a connection takes several more turns
  */
 export function tcpNetwork(
-  requestTimeoutMs: number,
+  { requestTimeoutMs, onEvent }: Pick<PortOptions, "requestTimeoutMs" | "onEvent">,
   transport: (server: HostPort) => ClientTransport,
   isSecure: boolean,
 ): Network {
@@ -31,6 +32,7 @@ export function tcpNetwork(
         backoff: { minMs: 20, maxMs: 200 },
         onConnect: () => events.onConnect(),
         onDisconnect: () => events.onDisconnect(),
+        onConnectionError: connectionErrorsTo(onEvent),
       });
     },
   };

@@ -1,6 +1,7 @@
 import { RpcProtocolError } from "../errors.ts";
 import { RecordReader, type RecordReaderOptions } from "../message/record-reader.ts";
 import type { ByteStream, ByteStreamReceiver } from "../stream/byte-stream.ts";
+import { ContainedStream } from "../stream/contained-stream.ts";
 import { CorkedOutput } from "../stream/corked-output.ts";
 import type { TlsSession } from "../tls-session.ts";
 
@@ -10,6 +11,8 @@ export interface ClientConnectionOwner {
   onRecord(record: Uint8Array): void;
   /** The connection has ended. Called once, but not if this side closed it. */
   onLost(cause: Error): void;
+  /** Something was thrown that nothing was prepared for. Never throws. */
+  onError(error: unknown): void;
 }
 
 /** One connection to a server, from when it is made to when it ends: records in, records out. */
@@ -21,12 +24,18 @@ export class ClientConnection implements ByteStreamReceiver {
   private isOpen = true;
   private heardMs: number = performance.now();
 
+  /** Ends the connection for an error that nothing was prepared for. */
+  readonly fail = (error: unknown): void => {
+    this.owner.onError(error);
+    this.abandon(new Error("an internal error", { cause: error }));
+  };
+
   constructor(stream: ByteStream, options: RecordReaderOptions, owner: ClientConnectionOwner) {
-    this.stream = stream;
-    this.output = new CorkedOutput(stream);
+    this.stream = new ContainedStream(stream, this.fail);
+    this.output = new CorkedOutput(this.stream);
     this.reader = new RecordReader(options);
     this.owner = owner;
-    stream.start(this);
+    this.stream.start(this);
   }
 
   get tls(): TlsSession | undefined {

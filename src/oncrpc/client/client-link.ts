@@ -1,6 +1,7 @@
 import { logFor } from "../../base/debug-log.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import { timerDelay } from "../../base/timer-delay.ts";
+import { contain } from "../contain.ts";
 import { RpcTransportError } from "../errors.ts";
 import type { RecordReaderOptions } from "../message/record-reader.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
@@ -21,6 +22,8 @@ export interface ClientLinkOwner {
   onRecord(record: Uint8Array): void;
   /** There is no connection any more (`wasUp`), or none could be made. */
   onLinkDown(error: RpcTransportError, wasUp: boolean): void;
+  /** Something was thrown that nothing was prepared for. Never throws. */
+  onError(error: unknown): void;
 }
 
 /** See the table at {@link ClientLink}. */
@@ -67,9 +70,9 @@ export class ClientLink {
     const delayMs = Math.ceil(this.notBeforeMs - performance.now());
     if (delayMs > 0) {
       this.current = "waiting";
-      this.timer = setTimeout(() => this.connect(), delayMs);
+      this.timer = setTimeout(() => void this.connect(), delayMs);
     } else {
-      this.connect();
+      void this.connect();
     }
   }
 
@@ -82,7 +85,7 @@ export class ClientLink {
     this.connection = undefined;
   }
 
-  private connect(): void {
+  private async connect(): Promise<void> {
     this.current = "connecting";
     const attempt = new AbortController();
     this.attempt = attempt;
@@ -93,10 +96,11 @@ export class ClientLink {
       this.connectFailed(attempt, new RpcTransportError("CONNECT_TIMEOUT", message, false));
     }, timerDelay(connectTimeoutMs));
     log("connecting to %s", this.transport.target);
-    this.transport.connect(attempt.signal, connectTimeoutMs).then(
-      (stream) => this.connected(attempt, stream),
-      (error: unknown) => this.connectFailed(attempt, error),
-    );
+    try {
+      this.connected(attempt, await this.transport.connect(attempt.signal, connectTimeoutMs));
+    } catch (error) {
+      this.connectFailed(attempt, error);
+    }
   }
 
   private connected(attempt: AbortController, stream: ByteStream): void {
@@ -106,16 +110,18 @@ export class ClientLink {
       return;
     }
     log("connected to %s", this.transport.target);
-    this.endAttempt();
-    this.current = "connected";
-    this.connection = new ClientConnection(stream, this.options, {
+    const connection = new ClientConnection(stream, this.options, {
       onRecord: (record) => {
         this.failures = 0;
         this.owner.onRecord(record);
       },
       onLost: (cause) => this.lost(cause),
+      onError: (error) => this.owner.onError(error),
     });
-    this.owner.onLinkUp(this.connection);
+    this.endAttempt();
+    this.current = "connected";
+    this.connection = connection;
+    contain(() => this.owner.onLinkUp(connection), connection.fail);
   }
 
   private connectFailed(attempt: AbortController, error: unknown): void {

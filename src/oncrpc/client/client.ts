@@ -1,5 +1,6 @@
 import { type XdrReaderOptions, XdrWriter } from "../../xdr/index.ts";
 import type { CallCredential } from "../call-credential.ts";
+import { contain, type OnConnectionError, reporter } from "../contain.ts";
 import { RpcCancelledError, RpcTransportError } from "../errors.ts";
 import { DEFAULT_RECORD_LIMIT_BYTES, type RecordReaderOptions } from "../message/record-reader.ts";
 import type { CallOptions, Credential, Procedure, RpcCaller, RpcSender, SendOptions } from "../procedure.ts";
@@ -37,6 +38,11 @@ export interface RpcClientOptions extends RecordReaderOptions {
   readonly onConnect?: () => void;
   /** Called each time a connection ended, unless by {@link RpcClient.close}. */
   readonly onDisconnect?: (error: RpcTransportError) => void;
+  /**
+   * Told of what `onConnect`, `onDisconnect`, a stream or the runtime itself has thrown. That ends the connection, and
+   * nothing else. Default: a warning of the process.
+   */
+  readonly onConnectionError?: OnConnectionError;
 }
 
 const DEFAULT_TIMEOUT_MS = 30_000;
@@ -90,6 +96,8 @@ export class RpcClient implements RpcCaller, RpcSender {
   private unsentBytes = 0;
   private waiters: Waiter[] = [];
   private busySinceMs = 0;
+  private readonly report = (error: unknown): void =>
+    reporter(this.options.onConnectionError)(error, this.target);
 
   constructor(transport: ClientTransport, options: RpcClientOptions = {}) {
     this.target = transport.target;
@@ -121,6 +129,7 @@ export class RpcClient implements RpcCaller, RpcSender {
         onLinkUp: (connection) => this.linkUp(connection),
         onRecord: (record) => this.calls.receive(record),
         onLinkDown: (error, wasUp) => this.linkDown(error, wasUp),
+        onError: this.report,
       },
     );
   }
@@ -241,7 +250,7 @@ export class RpcClient implements RpcCaller, RpcSender {
     const { waiters } = this;
     this.waiters = [];
     for (const waiter of waiters) waiter.resolve();
-    this.options.onConnect?.();
+    contain(() => this.options.onConnect?.(), connection.fail);
   }
 
   private linkDown(error: RpcTransportError, wasUp: boolean): void {
@@ -250,7 +259,7 @@ export class RpcClient implements RpcCaller, RpcSender {
       (name) => new RpcTransportError(error.code, `${name}: ${error.message}`, wasUp, error.cause),
       error,
     );
-    if (wasUp) this.options.onDisconnect?.(error);
+    if (wasUp) contain(() => this.options.onDisconnect?.(error), this.report);
   }
 
   /** Ends a connection that is silent for too long. Returns when to look again. */

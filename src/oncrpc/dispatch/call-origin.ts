@@ -45,6 +45,11 @@ export interface CallOrigin {
   /** The reply to such a call was written, unless `isOpen` is false. */
   callEnded(): void;
   /**
+   * Reports an error that nothing was prepared for, and ends the connection, or the call of a datagram. A reply that
+   * was begun is not sent.
+   */
+  fail(error: unknown): void;
+  /**
    * Calls `listener` when the caller has hung up, or ended its side. Returns a function that removes the
    * listener.
    */
@@ -69,7 +74,11 @@ export function callBegan({ origin, secured }: CallPlace): void {
 }
 
 export function callEnded({ origin, secured }: CallPlace): void {
-  secured?.release();
+  try {
+    secured?.release();
+  } catch (error) {
+    origin.fail(error);
+  }
   origin.callEnded();
 }
 

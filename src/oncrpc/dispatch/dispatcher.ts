@@ -1,5 +1,6 @@
 import { logFor } from "../../base/debug-log.ts";
 import { XdrError, XdrReader, type XdrReaderOptions } from "../../xdr/index.ts";
+import { contain, type OnConnectionError } from "../contain.ts";
 import { RpcProtocolError } from "../errors.ts";
 import {
   type AcceptedReplyData,
@@ -51,6 +52,8 @@ export interface DispatcherOptions {
   readonly gss?: GssServerOptions;
   /** True: in plaintext only the TLS probe is answered. */
   readonly requireTls?: boolean;
+  /** Told of what `onHandlerError` throws. */
+  readonly onError: OnConnectionError;
 }
 
 /** The procedure that a {@link CallHeader} names. */
@@ -86,7 +89,7 @@ export class Dispatcher {
   private readonly reader: XdrReader;
   private readonly gss: GssGate | undefined;
 
-  constructor(table: DispatchTable, options: DispatcherOptions = {}) {
+  constructor(table: DispatchTable, options: DispatcherOptions) {
     this.table = table;
     this.options = options;
     this.reader = new XdrReader(new Uint8Array(0), options.xdr);
@@ -184,13 +187,14 @@ export class Dispatcher {
 
   private async decideLater(judged: JudgedCall, promise: Promise<AuthStat | AuthAcceptance>): Promise<void> {
     const { origin } = judged;
+    const failed = (error: unknown): void => origin.fail(error);
     callBegan(judged);
     try {
       const decision = await promise;
       if (!origin.hasRoom) await origin.room();
-      if (origin.isOpen) this.decide(judged, decision);
+      if (origin.isOpen) contain(() => this.decide(judged, decision), failed);
     } catch (error) {
-      if (origin.isOpen) this.judgingFailed(judged, error);
+      if (origin.isOpen) contain(() => this.judgingFailed(judged, error), failed);
     }
     callEnded(judged);
   }
@@ -217,13 +221,10 @@ export class Dispatcher {
 
   /** Calls the program's hook. An error in the hook does not reach the code that writes the reply. */
   private report(error: unknown, call: FailedCall): void {
-    try {
-      this.options.onHandlerError?.(error, call);
-    } catch (fault) {
-      process.nextTick(() => {
-        throw fault;
-      });
-    }
+    contain(
+      () => this.options.onHandlerError?.(error, call),
+      (fault) => this.options.onError(fault, call.peer),
+    );
   }
 
   /** Finds the procedure that is called, and has it carried out. */
@@ -272,28 +273,36 @@ export class Dispatcher {
   }
 
   private replyWhenTold(procedure: AnyProcedure, call: ServedCall, pending: PendingResult<unknown>): void {
-    callBegan(call);
     pending.listen((result) => {
-      if (call.origin.hasRoom) {
-        if (call.origin.isOpen) this.reply(procedure, call, result);
-        call.ended(Unanswered.GONE);
-      } else void this.replyLater(procedure, call, result);
+      try {
+        if (call.origin.hasRoom) {
+          if (call.origin.isOpen) this.reply(procedure, call, result);
+          call.ended(Unanswered.GONE);
+        } else void this.replyLater(procedure, call, result);
+      } catch (error) {
+        call.origin.fail(error);
+      }
       callEnded(call);
     });
+    callBegan(call);
   }
 
   private async replyLater(procedure: AnyProcedure, call: ServedCall, returned: unknown): Promise<void> {
     const { origin } = call;
     callBegan(call);
     try {
-      const result = await returned;
-      // Many calls may become ready in the same moment; replies are made as the caller takes them.
-      if (!origin.hasRoom) await origin.room();
-      if (origin.isOpen) this.reply(procedure, call, result);
+      try {
+        const result = await returned;
+        // Many calls may become ready in the same moment; replies are made as the caller takes them.
+        if (!origin.hasRoom) await origin.room();
+        if (origin.isOpen) this.reply(procedure, call, result);
+      } catch (error) {
+        if (origin.isOpen) this.handlerFailed(procedure, call, error);
+      }
+      call.ended(Unanswered.GONE);
     } catch (error) {
-      if (origin.isOpen) this.handlerFailed(procedure, call, error);
+      origin.fail(error);
     }
-    call.ended(Unanswered.GONE);
     callEnded(call);
   }
 
@@ -328,8 +337,8 @@ export class Dispatcher {
   }
 
   private handlerFailed(procedure: AnyProcedure, call: ServedCall, error: unknown): void {
-    call.ended(error instanceof CallRefusal ? Unanswered.REFUSED : Unanswered.FAILED);
     if (error instanceof CallRefusal) {
+      call.ended(Unanswered.REFUSED);
       log("%s from %s refused: %s", procedure.name, call.peer, error.message);
       if (!call.isOneWay) refuse(call, error.refusedWith);
       return;
@@ -337,6 +346,8 @@ export class Dispatcher {
     log("%s from %s failed: %O", procedure.name, call.peer, error);
     if (!call.isOneWay) fail(call, SYSTEM_ERR);
     this.report(error, { procedure: procedure.name, peer: call.peer, xid: call.xid });
+    // Last, so that an observer that throws does not keep the error from the program.
+    call.ended(Unanswered.FAILED);
   }
 
   private versionFailure(prog: number): AcceptedReplyData {

@@ -1,6 +1,14 @@
+import { contain } from "../contain.ts";
+
 /** Functions to call when a caller has gone. */
 export class GoneListeners {
   private listeners: Set<() => void> | undefined;
+  private readonly origin: { fail(error: unknown): void };
+
+  /** @param origin  gets what a listener throws; the other listeners are told all the same */
+  constructor(origin: GoneListeners["origin"]) {
+    this.origin = origin;
+  }
 
   /**
    * Calls `listener` at the next {@link tell}; in a moment, when the caller has gone already.
@@ -18,6 +26,6 @@ export class GoneListeners {
   tell(): void {
     const { listeners } = this;
     this.listeners = undefined;
-    for (const listener of listeners ?? []) listener();
+    for (const listener of listeners ?? []) contain(listener, (error) => this.origin.fail(error));
   }
 }

@@ -80,7 +80,12 @@ export class GssGate {
     if (isFirst || call.gssProc === RpcGssProc.RPCSEC_GSS_CONTINUE_INIT) {
       const served = proc === 0 ? this.unfinished(isFirst, call.handle, origin) : undefined;
       if (served === undefined) denyAuth(xid, AuthStat.RPCSEC_GSS_CREDPROBLEM, origin);
-      else void this.establish(served, called, message, origin);
+      else {
+        origin.callBegan();
+        this.establish(served, called, message, origin)
+          .catch((error: unknown) => origin.fail(error))
+          .finally(() => origin.callEnded());
+      }
     } else {
       this.check(call, called, message, origin);
     }
@@ -106,7 +111,6 @@ export class GssGate {
     const { context, handle, window } = served;
     let answer: RpcGssInitRes;
     let verifier = AUTH_NONE;
-    origin.callBegan();
     try {
       const { gssToken } = decodeXdr(rpcGssInitArgCodec, message.subarray(called.argsStart));
       const { token, isEstablished } = await context.step(gssToken);
@@ -131,7 +135,6 @@ export class GssGate {
     }
     if (!origin.hasRoom) await origin.room();
     if (origin.isOpen) reply(called.xid, verifier, encodeXdr(rpcGssInitResCodec, answer), origin);
-    origin.callEnded();
   }
 
   /** Judges a call in an established context, in the order of RFC 2203 §5.3.3.3. */

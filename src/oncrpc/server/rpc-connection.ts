@@ -1,4 +1,5 @@
 import type { XdrReaderOptions } from "../../xdr/index.ts";
+import type { OnConnectionError } from "../contain.ts";
 import type { Dispatcher } from "../dispatch/dispatcher.ts";
 import type { Credential, RpcCaller, RpcSender, TransportKind } from "../procedure.ts";
 import type { TlsOffer } from "../tls/tls-offer.ts";
@@ -45,6 +46,8 @@ export interface ServerConnectionOwner<Connection extends RpcConnection> {
   readonly xdr: XdrReaderOptions | undefined;
   /** Who this side claims to be when it calls back; undefined: nobody. */
   readonly credential: Credential | undefined;
+  /** Never throws. */
+  readonly onError: OnConnectionError;
   /** Called once for each connection, when it is closed for whatever reason. */
   onClosed(connection: Connection): void;
 }

@@ -9,10 +9,11 @@ import { RecordQueue } from "../message/record-queue.ts";
 import { beginRecord, endRecord } from "../message/record-writer.ts";
 import type { TransportKind } from "../procedure.ts";
 import type { ByteStream, ByteStreamReceiver } from "../stream/byte-stream.ts";
-import { isTlsProbe } from "../tls/tls-probe.ts";
+import { ContainedStream } from "../stream/contained-stream.ts";
 import type { TlsSession } from "../tls-session.ts";
 import { CallInput } from "./call-input.ts";
 import { ConnectionCaller } from "./connection-caller.ts";
+import { ConnectionTls } from "./connection-tls.ts";
 import { ReplyOutput } from "./reply-output.ts";
 import type { RpcConnection, ServerConnectionOwner } from "./rpc-connection.ts";
 import { isOverdue, type ServerLimits } from "./server-limits.ts";
@@ -32,7 +33,7 @@ const CALL_BYTES = 1024;
  *
  * | state | what happens | is left by |
  * |---|---|---|
- * | open | calls are read and answered | the peer ending its side, or `finish` → finishing; `close` → closed; a probe for TLS, answered when all calls before it are, or a handshake without one → securing |
+ * | open | calls are read and answered | the peer ending its side, or `finish` → finishing; `close` or `fail` → closed; a probe for TLS, answered when all calls before it are, or a handshake without one → securing |
  * | securing | nothing is read but the TLS handshake, nothing is sent | its success → open; its failure, or taking too long → closed |
  * | finishing | nothing is read; calls in flight are answered | the last reply sent → ending |
  * | ending | this side has ended; the peer is given a moment to do so too | its doing so, or the moment's end → closed |
@@ -54,6 +55,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private readonly limits: ServerLimits;
   private readonly reader: CallInput;
   private readonly output: ReplyOutput;
+  /** undefined: TLS is not offered, or the stream came with it. */
+  private readonly securing: ConnectionTls | undefined;
   /** See `CallOrigin`. */
   readonly startTls: (() => void) | undefined;
   private state: "open" | "securing" | "finishing" | "ending" | "closed" = "open";
@@ -64,7 +67,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   hasPeerEnded = false;
   isKept = false;
   private isTurnScheduled = false;
-  private readonly goneListeners = new GoneListeners();
+  private readonly goneListeners = new GoneListeners(this);
   private reverse: ConnectionCaller | undefined;
   /** Calls that could be replied to if there were room for the reply, oldest first. */
   private roomWaiters: (() => void)[] = [];
@@ -72,33 +75,43 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   /** Moments on the clock of `performance.now()`; undefined: not in that state. */
   private activeMs: number = performance.now();
   private endingSinceMs: number | undefined;
-  private securingSinceMs: number | undefined;
-  private isPlaintextKnown = false;
+
+  /** Ends the connection for an error that nothing was prepared for. */
+  readonly fail = (error: unknown): void => {
+    this.owner.onError(error, this.peer);
+    this.close("an internal error");
+  };
 
   private readonly turn: () => void = () => {
     this.isTurnScheduled = false;
     this.activeMs = performance.now();
-    this.serveHeld();
-    this.settle();
+    try {
+      this.serveHeld();
+      this.settle();
+    } catch (error) {
+      this.fail(error);
+    }
   };
 
   constructor(stream: ByteStream, owner: ServerConnectionOwner<ServerConnection>) {
     this.kind = stream.kind;
     this.peer = stream.peer;
-    this.stream = stream;
+    this.stream = new ContainedStream(stream, this.fail);
     this.owner = owner;
     this.limits = owner.limits;
     this.reader = new CallInput(owner.limits, owner.unfinished, () =>
       this.close("there are too many unfinished records, and this one has taken most memory for longest"),
     );
-    this.output = new ReplyOutput(stream, owner.unread, () =>
+    this.output = new ReplyOutput(this.stream, owner.unread, () =>
       this.close("clients have left too much unread, and this one most of it for longest"),
     );
-    if (owner.tls !== undefined && stream.tls === undefined && stream.acceptTls !== undefined)
+    if (owner.tls !== undefined && stream.tls === undefined && stream.acceptTls !== undefined) {
+      this.securing = new ConnectionTls(owner.tls, this.stream, this.fail);
       this.startTls = () => {
-        this.state = "securing";
+        if (this.isOpen) this.state = "securing";
       };
-    stream.start(this);
+    }
+    this.stream.start(this);
   }
 
   /** Since when the connection is idle; undefined while it has calls, parts of records, or replies. */
@@ -115,7 +128,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       this.close("a record was not finished in time");
     else if (isOverdue(this.output.heldSinceMs, writeTimeoutMs, nowMs))
       this.close("replies were not read in time");
-    else if (isOverdue(this.securingSinceMs, handshakeTimeoutMs, nowMs))
+    else if (isOverdue(this.securing?.sinceMs, handshakeTimeoutMs, nowMs))
       this.close("the TLS handshake was not finished in time");
     else if (isOverdue(this.endingSinceMs, LINGER_MS, nowMs)) this.close("the peer did not end its side");
   }
@@ -139,14 +152,14 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   close(reason: string): void {
     if (this.state === "closed") return;
     log("%s: closing: %s", this.peer, reason);
-    this.stream.destroy();
     this.gone(reason);
+    this.stream.destroy();
   }
 
   onData(chunk: Uint8Array): void {
     if (this.state !== "open" && !(this.state === "finishing" && this.awaitsReplies)) return;
     this.activeMs = performance.now();
-    if (this.isUntouched && this.owner.tls?.isBegunBy(chunk) === true) {
+    if (this.securing?.isBegunBy(chunk) === true && !this.reader.isInsideRecord) {
       this.secure(chunk);
       return;
     }
@@ -169,9 +182,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   onSecure(): void {
     this.state = "open";
-    this.securingSinceMs = undefined;
     this.activeMs = performance.now();
-    if (this.tls !== undefined) this.owner.tls?.succeeded(this.peer, this.tls);
+    this.securing?.succeeded();
     this.settle();
   }
 
@@ -261,6 +273,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   private serve(record: Uint8Array): void {
+    if (!this.isOpen) return;
     // In flight until its handler has returned: one that closes the server still gets its answer out.
     this.callsInFlight += 1;
     const isDone = this.owner.dispatcher.dispatch(record, this);
@@ -274,7 +287,10 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       this.output.flush();
       if (this.isFull()) return false;
     }
-    return this.startTls === undefined || !this.mustWaitForQuiet(record);
+    if (this.securing?.isAskedForBy(record) !== true) return true;
+    // A probe waits until nothing is under way in plaintext.
+    this.output.flush();
+    return this.callsInFlight === 0 && this.output.unsentBytes === 0;
   }
 
   private takeReply(record: Uint8Array): void {
@@ -304,41 +320,23 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     return this.callsInFlight >= this.limits.callsInFlightLimit || !this.hasRoom;
   }
 
-  /** Whether a record asks for TLS, and something is still under way in plaintext. */
-  private mustWaitForQuiet(record: Uint8Array): boolean {
-    if (this.tls !== undefined) return false;
-    if (!isTlsProbe(record)) {
-      if (!this.isPlaintextKnown) this.owner.tls?.wentWithout(this.peer);
-      this.isPlaintextKnown = true;
-      return false;
-    }
-    this.output.flush();
-    return this.callsInFlight > 0 || this.output.unsentBytes > 0;
-  }
-
-  private get isUntouched(): boolean {
-    const mayBeSecured = this.startTls !== undefined && this.tls === undefined;
-    return mayBeSecured && !this.isPlaintextKnown && !this.reader.isInsideRecord;
-  }
-
   /** Lets the reply to the probe go, as the last thing in plaintext, and waits for the handshake. */
   private secure(begun?: Uint8Array): void {
     this.state = "securing";
     if (this.held.length > 0 || this.reader.isInsideRecord || this.reader.failure !== undefined) {
       // RFC 9289 §5.1.1: discard it. An answer inside TLS would let anybody on the way make calls.
       this.close("received plaintext after the AUTH_TLS probe");
-    } else if (this.hasPeerEnded || this.owner.tls === undefined) {
+    } else if (this.hasPeerEnded) {
       this.close("the peer asked for TLS, and ended its side");
     } else {
-      this.securingSinceMs = performance.now();
       this.output.flush();
-      this.stream.acceptTls?.(this.owner.tls.upgrade, begun);
+      if (this.isOpen) this.securing?.begin(begun);
     }
   }
 
   /** Sends the replies of this turn, and sees whether to read on, to pause, or to end. */
   private settle(): void {
-    if (this.state === "securing" && this.securingSinceMs === undefined) this.secure();
+    if (this.state === "securing" && this.securing?.sinceMs === undefined) this.secure();
     this.output.behindBytes = this.held.bytes + this.callsInFlight * CALL_BYTES;
     this.output.flush();
     // One at a time: the remaining room is known only after each reply is written.
@@ -386,8 +384,9 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   private gone(reason: string, error?: Error): void {
-    if (this.state === "securing") this.owner.tls?.failed(this.peer, reason, error);
+    const wasSecuring = this.state === "securing";
     this.state = "closed";
+    if (wasSecuring) this.securing?.failed(reason, error);
     this.held.clear();
     this.output.close();
     this.reader.close();

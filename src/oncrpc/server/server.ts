@@ -2,6 +2,7 @@ import { logFor } from "../../base/debug-log.ts";
 import { timerDelay } from "../../base/timer-delay.ts";
 import type { XdrReaderOptions } from "../../xdr/index.ts";
 import type { HostPort } from "../address.ts";
+import { contain, type OnConnectionError, reporter } from "../contain.ts";
 import type { Authenticate } from "../dispatch/authenticate.ts";
 import { DispatchTable } from "../dispatch/dispatch-table.ts";
 import { Dispatcher, type FailedCall } from "../dispatch/dispatcher.ts";
@@ -43,6 +44,12 @@ export interface RpcServerOptions {
    * caller only sees SYSTEM_ERR.
    */
   readonly onHandlerError?: (error: unknown, call: FailedCall) => void;
+  /**
+   * Told of what was thrown outside of a handler: by a hook, a listener, a stream or the runtime itself. That ends
+   * the connection or the datagram's call, and nothing else; after `onHandlerError` and `tls.renewal` the connection
+   * goes on. Default: a warning of the process.
+   */
+  readonly onConnectionError?: OnConnectionError;
   /**
    * Judges the credential of each call: lets it in, says who the caller is, or denies it. Default: AUTH_NONE
    * and AUTH_SYS are let in, any other flavor is denied with AUTH_REJECTEDCRED. RPCSEC_GSS calls reach the
@@ -120,12 +127,14 @@ export class RpcServer {
   constructor(options: RpcServerOptions) {
     const { tls, credential } = options;
     if (credential !== undefined) encodeCredential(credential);
-    this.tls = tls === undefined ? undefined : new TlsOffer(tls);
+    const onError = reporter(options.onConnectionError);
+    this.tls = tls === undefined ? undefined : new TlsOffer(tls, onError);
     this.limits = { ...DEFAULT_SERVER_LIMITS, ...options.limits };
     this.connections = new ConnectionPlaces(this.limits);
     const dispatcher = new Dispatcher(new DispatchTable(options.services), {
       ...options,
       requireTls: tls?.require === true,
+      onError,
     });
     this.owner = {
       dispatcher,
@@ -135,11 +144,13 @@ export class RpcServer {
       tls: this.tls,
       xdr: options.xdr,
       credential,
+      onError,
       onClosed: (connection) => this.forget(connection),
     };
     this.udpOwner = {
       dispatcher,
       stats: noUdpStats(),
+      onError,
       onClosed: (listener) => this.forgetUdp(listener),
     };
     this.sweeper = setInterval(() => this.sweep(), sweepIntervalMs(this.limits));
@@ -186,7 +197,7 @@ export class RpcServer {
   async listen(address: Partial<ListenAddress> = {}): Promise<HostPort> {
     const place = { host: "127.0.0.1", port: 0, ...address };
     checkListenPort(place);
-    const bound = await this.keep(() => listenTcp(place, (stream) => this.serve(stream)));
+    const bound = await this.keep(() => listenTcp(place, (stream) => this.serve(stream), this.owner.onError));
     this.tcpAddress ??= bound;
     return bound;
   }
@@ -218,7 +229,7 @@ export class RpcServer {
    * @throws RpcTransportError `LISTEN_FAILED`, also when the server is closed, or meanwhile was
    */
   async listenUnix(path: string): Promise<void> {
-    await this.keep(() => listenUnix(path, (stream) => this.serve(stream)));
+    await this.keep(() => listenUnix(path, (stream) => this.serve(stream), this.owner.onError));
   }
 
   /**
@@ -305,7 +316,7 @@ export class RpcServer {
 
   private sweep(): void {
     const nowMs = performance.now();
-    for (const connection of this.connections) connection.sweep(nowMs);
+    for (const connection of this.connections) contain(() => connection.sweep(nowMs), connection.fail);
     this.connections.sweep(nowMs);
     for (const listener of this.udpListeners) listener.sweep(nowMs);
   }

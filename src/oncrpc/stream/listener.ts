@@ -1,6 +1,7 @@
 import { createServer, type ListenOptions, type Server, type Socket } from "node:net";
 import { describeSystemError } from "../../base/system-error.ts";
 import { formatAddress, type HostPort, PORT_MAX } from "../address.ts";
+import { type OnConnectionError, warn } from "../contain.ts";
 import { RpcTransportError } from "../errors.ts";
 
 /** Where to listen. */
@@ -21,17 +22,26 @@ export interface Listener<Address> {
  * Listens, and hands each connection to `accept`.
  *
  * @param name  of the address, for the error
+ * @param onError  told of what `accept` throws, which ends that connection
  * @throws RpcTransportError `LISTEN_FAILED`
  */
 export function listenSocket(
   on: ListenOptions,
   name: string,
   accept: (socket: Socket) => void,
+  onError: OnConnectionError = warn,
 ): Promise<Server> {
   return new Promise((resolve, reject) => {
     // Half-open, since a client may shut down its side right after its last call and still wait for the
     // reply.
-    const server = createServer({ allowHalfOpen: true }, accept);
+    const server = createServer({ allowHalfOpen: true }, (socket) => {
+      try {
+        accept(socket);
+      } catch (error) {
+        onError(error, `a client of ${name}`);
+        socket.destroy();
+      }
+    });
     server.on("error", (error) => reject(listenFailed(name, error)));
     try {
       server.listen(on, () => resolve(server));

@@ -1,5 +1,6 @@
 import type { AddressInfo } from "node:net";
 import { formatAddress, type HostPort } from "../address.ts";
+import type { OnConnectionError } from "../contain.ts";
 import type { ByteStream } from "./byte-stream.ts";
 import { type ListenAddress, type Listener, listenSocket } from "./listener.ts";
 import { tcpStream } from "./tcp-stream.ts";
@@ -16,11 +17,13 @@ const BACKLOG = 4_096;
 export async function listenTcp(
   { host, port, ipv6Only = false }: ListenAddress,
   accept: (stream: ByteStream) => void,
+  onError?: OnConnectionError,
 ): Promise<Listener<HostPort>> {
   const server = await listenSocket(
     { host, port, ipv6Only, backlog: BACKLOG },
     formatAddress(host, port),
     (socket) => accept(tcpStream(socket)),
+    onError,
   );
   const { address, port: realPort } = server.address() as AddressInfo;
   return { address: { host: address, port: realPort }, close: () => server.close() };

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import { statSync } from "node:fs";
 import type { Socket } from "node:net";
 import { dirname } from "node:path";
+import type { OnConnectionError } from "../contain.ts";
 import type { ByteStream } from "./byte-stream.ts";
 import { type Listener, listenFailed, listenProblem, listenSocket } from "./listener.ts";
 import { showPath, UNIX_PATH_BYTES_MAX, unixPathProblem } from "./unix-path.ts";
@@ -21,6 +22,7 @@ import { unixStream } from "./unix-stream.ts";
 export async function listenUnix(
   path: string,
   accept: (stream: ByteStream, socket: Socket) => void,
+  onError?: OnConnectionError,
 ): Promise<Listener<string>> {
   const problem = unixPathProblem(path);
   if (problem !== undefined) throw listenProblem(showPath(path), problem);
@@ -31,8 +33,11 @@ export async function listenUnix(
   const spareBytes = UNIX_PATH_BYTES_MAX - Buffer.byteLength(made);
   if (spareBytes < 0)
     throw listenProblem(path, `the path of its directory is too long, by ${-spareBytes} bytes`);
-  const server = await listenSocket({ path: made }, path, (socket) =>
-    accept(unixStream(socket, path), socket),
+  const server = await listenSocket(
+    { path: made },
+    path,
+    (socket) => accept(unixStream(socket, path), socket),
+    onError,
   );
   try {
     const file = await UnixSocketFile.place(made, path);

@@ -3,6 +3,7 @@ import { EventEmitter } from "node:events";
 import type { Duplex } from "node:stream";
 import { createServer, type Server, TLSSocket } from "node:tls";
 import { errnoOf } from "../../base/system-error.ts";
+import { contain } from "../contain.ts";
 import { RpcTlsOptionsError } from "../errors.ts";
 import {
   ALPN_SUNRPC,
@@ -77,8 +78,11 @@ export class TlsAcceptor {
     }
   }
 
-  /** Accepts a handshake on `plain`; any other first bytes are refused. See `TlsUpgrade`. */
-  accept(plain: Duplex, events: TlsUpgradeEvents): void {
+  /**
+   * Accepts a handshake on `plain`; any other first bytes are refused. See `TlsUpgrade`.
+   * @param fail  gets what is thrown on the way, and ends the connection
+   */
+  accept(plain: Duplex, events: TlsUpgradeEvents, fail: (error: unknown) => void): void {
     let stopWaiting = (): void => {};
     const unlisten = (): void => {
       plain.off("close", closed);
@@ -102,7 +106,7 @@ export class TlsAcceptor {
       plain.unshift(first);
       stopWaiting = this.turns.take(() => {
         unlisten();
-        this.shakeHands(plain, events);
+        this.shakeHands(plain, events, fail);
       });
     };
     plain.on("close", closed);
@@ -111,7 +115,7 @@ export class TlsAcceptor {
     plain.resume();
   }
 
-  private shakeHands(plain: Duplex, events: TlsUpgradeEvents): void {
+  private shakeHands(plain: Duplex, events: TlsUpgradeEvents, fail: (error: unknown) => void): void {
     const isHalfOpen = plain.allowHalfOpen;
     // A client that ends its side in the middle of a handshake will not complete it.
     plain.allowHalfOpen = false;
@@ -133,6 +137,7 @@ export class TlsAcceptor {
     let isSettled = false;
     let hasTurn = true;
     const endTurn = (): void => {
+      clearTimeout(timer);
       if (hasTurn) this.turns.give();
       hasTurn = false;
     };
@@ -144,12 +149,16 @@ export class TlsAcceptor {
       // One failure may be reported several times.
       if (isSettled || !(isSecured || isFailed)) return;
       isSettled = true;
-      if (isSecured) succeeded(first);
-      else if (isFailed) failed(first, second);
-      clearTimeout(timer);
+      if (isSecured) contain(() => succeeded(first), fail);
+      else if (isFailed) contain(() => failed(first, second), fail);
       endTurn();
     });
-    EventEmitter.prototype.emit.call(guise, "connection", plain);
+    try {
+      EventEmitter.prototype.emit.call(guise, "connection", plain);
+    } catch (error) {
+      fail(error);
+      endTurn();
+    }
   }
 
   /** Why a client is turned away although the handshake is done. */

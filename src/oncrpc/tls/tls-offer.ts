@@ -1,10 +1,10 @@
 import { logFor } from "../../base/debug-log.ts";
 import { errnoOf } from "../../base/system-error.ts";
+import type { OnConnectionError } from "../contain.ts";
 import { RpcTlsOptionsError } from "../errors.ts";
 import { TLS_HANDSHAKE_BYTE, type TlsOutcome, type TlsSession, type TlsUpgrade } from "../tls-session.ts";
 import { nameOf } from "./certificate-host.ts";
 import { TlsAcceptor, type TlsAcceptorOptions } from "./tls-acceptor.ts";
-import { describeTlsError } from "./tls-failure.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
 import { Turns } from "./turns.ts";
 
@@ -45,19 +45,18 @@ const STARTS_PER_PASS = 4;
 /** What a server offers to clients that ask for TLS, and what became of it. */
 export class TlsOffer {
   private readonly options: TlsServerOptions;
+  private readonly onError: OnConnectionError;
   private acceptor: TlsAcceptor;
   private readonly turns: Turns;
   private handshakesDone = 0;
   private handshakesFailed = 0;
 
-  /** Takes a connection through the handshake, with the current certificate. */
-  readonly upgrade: TlsUpgrade = (plain, events) => {
-    this.renewIfChanged();
-    this.acceptor.accept(plain, events);
-  };
-
-  /** @throws RpcTlsOptionsError */
-  constructor(options: TlsServerOptions) {
+  /**
+   * @param onError  told of what `renewal` throws
+   * @throws RpcTlsOptionsError
+   */
+  constructor(options: TlsServerOptions, onError: OnConnectionError) {
+    this.onError = onError;
     this.options = options;
     const { handshakesLimit = DEFAULT_HANDSHAKES_LIMIT } = options;
     if (!Number.isSafeInteger(handshakesLimit) || handshakesLimit < 1)
@@ -70,6 +69,17 @@ export class TlsOffer {
 
   get stats(): { readonly done: number; readonly failed: number; readonly waiting: number } {
     return { done: this.handshakesDone, failed: this.handshakesFailed, waiting: this.turns.waiters };
+  }
+
+  /**
+   * What takes a connection through the handshake, with the certificate that is current by then.
+   * @param fail  ends that connection for an error that nothing was prepared for
+   */
+  upgrade(peer: string, fail: (error: unknown) => void): TlsUpgrade {
+    return (plain, events) => {
+      this.renewIfChanged(peer);
+      this.acceptor.accept(plain, events, fail);
+    };
   }
 
   /**
@@ -89,35 +99,38 @@ export class TlsOffer {
     return chunk[0] === TLS_HANDSHAKE_BYTE && this.options.probe === "optional";
   }
 
-  succeeded(peer: string, session: TlsSession): void {
+  /** This and the next two return what `onOutcome` does: a promise, if it is async. */
+  succeeded(peer: string, session: TlsSession): unknown {
     this.handshakesDone += 1;
     const { cipher, peerCertificate: shown } = session;
     const client = shown === undefined ? "a client without a certificate" : nameOf(shown);
     log("%s: TLS: %s with %s", peer, cipher, client);
-    this.options.onOutcome?.({ outcome: "secured", peer, session });
+    return this.options.onOutcome?.({ outcome: "secured", peer, session });
   }
 
-  failed(peer: string, reason: string, error?: Error): void {
+  failed(peer: string, reason: string, error?: Error): unknown {
     const code = errnoOf(error);
     this.handshakesFailed += 1;
     log("%s: TLS handshake failed: %s", peer, reason);
-    this.options.onOutcome?.({ outcome: "failed", peer, reason, ...(code !== undefined && { code }) });
+    return this.options.onOutcome?.({ outcome: "failed", peer, reason, ...(code !== undefined && { code }) });
   }
 
   /** A client has called in plaintext. */
-  wentWithout(peer: string): void {
+  wentWithout(peer: string): unknown {
     const fate = this.options.require === true ? ", and is denied" : "";
     const reason = `the client calls without having asked for TLS${fate}`;
     log("%s: no TLS: %s", peer, reason);
-    this.options.onOutcome?.({ outcome: "plaintext", peer, reason });
+    return this.options.onOutcome?.({ outcome: "plaintext", peer, reason });
   }
 
-  private renewIfChanged(): void {
+  private renewIfChanged(peer: string): void {
     try {
       const identity = this.options.renewal?.();
       if (identity !== undefined) this.renew(identity);
     } catch (error) {
-      log("the renewed TLS identity was rejected: %s", describeTlsError(error));
+      if (error instanceof RpcTlsOptionsError)
+        log("the renewed TLS identity was rejected: %s", error.message);
+      else this.onError(error, peer);
     }
   }
 }

@@ -4,7 +4,9 @@ import { connect, type PeerCertificate, type SecureContext, type TLSSocket } fro
 import { logFor } from "../../base/debug-log.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import { formatAddress, type HostPort } from "../address.ts";
+import { warn } from "../contain.ts";
 import { RpcTransportError, type RpcTransportErrorCode } from "../errors.ts";
+import { isPromise } from "../late-result.ts";
 import { DEFAULT_RECORD_LIMIT_BYTES } from "../message/record-reader.ts";
 import { RecordSearch } from "../message/record-search.ts";
 import { isReply, replyXid } from "../message/reply.ts";
@@ -171,6 +173,7 @@ class TlsAttempt {
   private async shakeHands(): Promise<TLSSocket> {
     const { expected } = this;
     if (this.socket.destroyed) throw this.failure("TLS_FAILED", "the server ended the connection");
+    let thrown: unknown;
     const secured = connect({
       socket: this.socket,
       secureContext: this.context,
@@ -180,12 +183,20 @@ class TlsAttempt {
       host: expected,
       // An IP address is not sent (RFC 6066 §3).
       ...(isIP(expected) === 0 ? { servername: expected } : {}),
-      checkServerIdentity: checkName,
+      // Node calls this from the event loop, where nobody would catch.
+      checkServerIdentity: (host, shown) => {
+        try {
+          return checkName(host, shown);
+        } catch (error) {
+          thrown = error;
+          return error as Error;
+        }
+      },
     });
     try {
       await handshakeOf(secured);
     } catch (error) {
-      throw this.failure("TLS_FAILED", this.explain(error as Error), error);
+      throw thrown ?? this.failure("TLS_FAILED", this.explain(error as Error), error);
     }
     // RFC 9289 §5: without it the session must not be used.
     if (secured.alpnProtocol !== ALPN_SUNRPC && this.options.alpn !== "optional") {
@@ -224,7 +235,9 @@ class TlsAttempt {
   private told(outcome: TlsOutcome): void {
     const details = outcome.outcome === "secured" ? outcome.session.cipher : outcome.reason;
     log("%s: TLS: %s: %s", outcome.peer, outcome.outcome, details);
-    this.options.onOutcome?.(outcome);
+    const returned: unknown = this.options.onOutcome?.(outcome);
+    // A throw fails the attempt; a rejection comes too late for that.
+    if (isPromise(returned)) returned.then(undefined, (error) => warn(error, this.target));
   }
 }
 

@@ -18,6 +18,8 @@ export interface UdpCallOwner {
   wentOn(call: UdpCall): void;
   /** An asynchronous call has finished. */
   ended(call: UdpCall): void;
+  /** Something was thrown that nothing was prepared for. */
+  failed(call: UdpCall, error: unknown): void;
 }
 
 /** One datagram that may be a call, as the place that the call came from and its reply goes to. */
@@ -32,7 +34,7 @@ export class UdpCall implements CallOrigin, CallKey {
   private readonly owner: UdpCallOwner;
   /** How many things its answer waits for: the handler, and the judging of its credential. */
   private awaited = 0;
-  private readonly goneListeners = new GoneListeners();
+  private readonly goneListeners = new GoneListeners(this);
 
   constructor(owner: UdpCallOwner, message: Uint8Array, address: string, port: number) {
     this.owner = owner;
@@ -99,6 +101,10 @@ export class UdpCall implements CallOrigin, CallKey {
   callEnded(): void {
     this.awaited -= 1;
     if (this.awaited === 0) this.owner.ended(this);
+  }
+
+  fail(error: unknown): void {
+    this.owner.failed(this, error);
   }
 
   onGone(listener: () => void): () => void {

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { logFor } from "../../base/debug-log.ts";
 import { XdrWriter } from "../../xdr/index.ts";
 import { formatAddress, type HostPort, PORT_MAX } from "../address.ts";
+import type { OnConnectionError } from "../contain.ts";
 import type { Dispatcher } from "../dispatch/dispatcher.ts";
 import { CredentialReader } from "../message/credential.ts";
 import { type ListenAddress, type Listener, listenFailed } from "../stream/listener.ts";
@@ -53,6 +54,8 @@ export function noUdpStats(): UdpServerStats {
 export interface UdpListenerOwner {
   readonly dispatcher: Dispatcher;
   readonly stats: UdpServerStats;
+  /** Never throws. */
+  readonly onError: OnConnectionError;
   /** Called once for each, when it is closed for whatever reason. */
   onClosed(listener: UdpListener): void;
 }
@@ -124,7 +127,7 @@ export class UdpListener implements Listener<HostPort>, UdpCallOwner {
     this.duplicates =
       duplicateCache === undefined ? undefined : new DuplicateCache(duplicateCache, performance.now());
     socket.on("message", (message: Uint8Array, from: RemoteInfo) =>
-      this.receive(message, from.address, from.port),
+      this.receive(new UdpCall(this, message, from.address, from.port)),
     );
     socket.on("error", (error) => log("%s: %s", formatAddress(address, port), error.message));
   }
@@ -176,33 +179,45 @@ export class UdpListener implements Listener<HostPort>, UdpCallOwner {
     this.endIfDone();
   }
 
-  private receive(message: Uint8Array, address: string, port: number): void {
+  failed(call: UdpCall, error: unknown): void {
+    this.writer.truncate(0);
+    this.owner.onError(error, call.peer);
+  }
+
+  private receive(call: UdpCall): void {
     if (this.state !== "open") return;
+    this.isServing = true;
+    try {
+      this.serve(call);
+    } catch (error) {
+      this.failed(call, error);
+    }
+    this.isServing = false;
+    if (!call.isGoingOn) this.settle(call, NO_BYTES);
+    this.endIfDone();
+  }
+
+  private serve(call: UdpCall): void {
+    const { message, port } = call;
     const { stats, dispatcher } = this.owner;
     // No reply can be sent to port 0.
     if (message.length > this.settings.callLimitBytes || port === 0) {
       stats.datagramsIgnored += 1;
       return;
     }
-    const call = new UdpCall(this, message, address, port);
-    if (this.duplicates !== undefined && mayBeRemembered(message)) {
-      const earlier = this.duplicates.find(call, performance.now());
-      if (earlier !== undefined) {
-        this.answerAgain(call, earlier);
-        return;
-      }
-      call.isToRemember = true;
+    const duplicates = mayBeRemembered(message) ? this.duplicates : undefined;
+    const earlier = duplicates?.find(call, performance.now());
+    if (earlier !== undefined) {
+      this.answerAgain(call, earlier);
+      return;
     }
     if (this.inFlight.size >= this.settings.callsInFlightLimit) {
       stats.callsDropped += 1;
       return;
     }
-    this.isServing = true;
+    call.isToRemember = duplicates !== undefined;
     if (dispatcher.dispatch(message, call)) stats.calls += 1;
     else stats.datagramsIgnored += 1;
-    this.isServing = false;
-    if (!call.isGoingOn) this.settle(call, NO_BYTES);
-    this.endIfDone();
   }
 
   private endIfDone(): void {

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import type { IncomingMessage } from "node:http";
+import { get as getPlain, type IncomingMessage } from "node:http";
 import { Agent, type AgentOptions, get } from "node:https";
 import { connect } from "node:net";
 import type { TLSSocket } from "node:tls";
@@ -15,18 +15,58 @@ import {
 } from "../../support/certificates.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
+import { PLANTED, plantOnce, throwing } from "../../support/planted-error.ts";
 
-test("connections that say nothing do not keep a probe out", async () => {
+/** @param use  gets the port, and the errors that were reported */
+async function serve(
+  answer: Answerer,
+  certificates: CertificateFolder | undefined,
+  use: (port: number, errors: unknown[]) => Promise<void>,
+): Promise<void> {
   const address = { host: "127.0.0.1", port: (await freePorts(1))[0]! };
-  const server = await HttpServer.listen(address, async () => plain(200, "ok"));
-  const silent = Array.from({ length: 100 }, () => connect(address).on("error", () => {}));
+  const errors: unknown[] = [];
+  const server = await HttpServer.listen(
+    { address, certificates, onError: (error) => errors.push(error) },
+    answer,
+  );
   try {
-    await Promise.all(silent.map((socket) => once(socket, "connect")));
-    assert.is(await (await fetch(`http://127.0.0.1:${address.port}/livez`)).text(), "ok\n");
+    await use(address.port, errors);
   } finally {
-    for (const socket of silent) socket.destroy();
     await server.close();
   }
+}
+
+const ok: Answerer = async () => plain(200, "ok");
+
+test("connections that say nothing do not keep a probe out", () =>
+  serve(ok, undefined, async (port) => {
+    const silent = Array.from({ length: 100 }, () => connect(port, "127.0.0.1").on("error", () => {}));
+    try {
+      await Promise.all(silent.map((socket) => once(socket, "connect")));
+      assert.is(await (await fetch(`http://127.0.0.1:${port}/livez`)).text(), "ok\n");
+    } finally {
+      for (const socket of silent) socket.destroy();
+    }
+  }));
+
+test("an error in making an answer, or in sending it, fails that request and is reported; a bad path is not", () => {
+  const answer: Answerer = async ({ path }) =>
+    path === "/throw" ? throwing() : plain(Number(path.slice(1)), "");
+  return serve(answer, undefined, async (port, errors) => {
+    const statusOf = (path: string): Promise<unknown> =>
+      once(getPlain({ host: "127.0.0.1", port, path, agent: false }), "response").then(
+        ([response]) => response.resume().statusCode,
+        ({ code }) => code,
+      );
+    assert.is(await statusOf("/throw"), 500);
+    assert.is(await statusOf("/1000"), "ECONNRESET");
+    assert.is(await statusOf("*["), 400);
+    assert.is(await statusOf("/200"), 200);
+    assert.equal(errors.map(String), [
+      "Error: planted",
+      "RangeError [ERR_HTTP_INVALID_STATUS_CODE]: Invalid status code: 1000",
+    ]);
+  });
 });
 
 const LACK = lackOf(CERTIFICATE_TOOLS_MISSING);
@@ -48,24 +88,30 @@ testThatNeeds(LACK, "only a certificate makes a client known, and no session is 
   const ca = authority.cert;
   const { cert, key } = authority.issue({ commonName: "", altNames: "critical,DNS:web.example" });
   const path = certificateFolder("server", authority.issue(SERVER), ca);
-  const port = (await freePorts(1))[0]!;
   const answer: Answerer = async ({ isKnown }) => plain(200, isKnown ? "known" : "unknown");
-  const server = await HttpServer.listen(
-    { host: "127.0.0.1", port },
-    answer,
-    new CertificateFolder(path, "server"),
-  );
-  const isAlwaysChecked = async (): Promise<void> => {
-    assert.equal(await askTwice(port, { ca }), ["new unknown", "new unknown"]);
-    assert.equal(await askTwice(port, { ca, cert, key }), ["new known", "new known"]);
-  };
-  try {
-    await isAlwaysChecked();
-    certificateFolder("server", authority.issue(SERVER), ca, path);
-    await isAlwaysChecked();
-  } finally {
-    await server.close();
-  }
+  await serve(answer, new CertificateFolder(path, "server"), async (port) => {
+    for (const _ of ["at first", "after a renewal"]) {
+      assert.equal(await askTwice(port, { ca }), ["new unknown", "new unknown"]);
+      assert.equal(await askTwice(port, { ca, cert, key }), ["new known", "new known"]);
+      certificateFolder("server", authority.issue(SERVER), ca, path);
+    }
+  });
 });
+
+testThatNeeds(
+  LACK,
+  "an error while new certificates are taken up is reported, and the connection served",
+  () => {
+    const authority = new Authority();
+    const ca = authority.cert;
+    const folder = new CertificateFolder(certificateFolder("server", authority.issue(SERVER), ca), "server");
+    return serve(ok, folder, async (port, errors) => {
+      certificateFolder("server", authority.issue(SERVER), ca, folder.path);
+      plantOnce(folder, "read");
+      assert.equal(await askTwice(port, { ca }), ["new ok", "new ok"]);
+      assert.equal(errors, [PLANTED]);
+    });
+  },
+);
 
 test.run();

@@ -10,12 +10,14 @@ import * as assert from "uvu/assert";
 import { CertificateFolder } from "../../../src/kv/certs/folder.ts";
 import { KvServerError } from "../../../src/kv/errors.ts";
 import { type KvSeat, KvStanding } from "../../../src/kv/gen/kv.ts";
+import type { HttpOptions } from "../../../src/kv/monitor/http.ts";
 import type { Monitor } from "../../../src/kv/monitor/monitor.ts";
 import type { PageData } from "../../../src/kv/monitor/page-data.ts";
 import { Site } from "../../../src/kv/monitor/site.ts";
 import { realClock } from "../../../src/kv/server/real-ports.ts";
 import { NO_REPORTS } from "../../../src/kv/service/reports.ts";
 import { unformedKvHandlers } from "../../../src/kv/service/unformed.ts";
+import { warn } from "../../../src/oncrpc/contain.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { Authority, CERTIFICATE_TOOLS_MISSING, type Certified } from "../../support/certificates.ts";
 import { freePorts } from "../../support/free-ports.ts";
@@ -43,9 +45,11 @@ function ask(port: number, path: string, options: { method?: string; host?: stri
   });
 }
 
+const at = (port: number): HttpOptions => ({ address: { host: "127.0.0.1", port }, onError: warn });
+
 async function withSite(body: (site: Site, port: number) => Promise<void>): Promise<void> {
   const [port] = await freePorts(1);
-  const site = await Site.open({ host: "127.0.0.1", port: port! }, realClock);
+  const site = await Site.open(at(port!), realClock);
   try {
     await body(site, port!);
   } finally {
@@ -140,8 +144,10 @@ testThatNeeds(
       authority.issue({ commonName: "first", altNames: "DNS:localhost", keyUsages: "serverAuth,clientAuth" }),
     );
     const [port] = await freePorts(1);
-    const at = { host: "127.0.0.1", port: port! };
-    const site = await Site.open(at, realClock, new CertificateFolder(directory, "server"));
+    const site = await Site.open(
+      { ...at(port!), certificates: new CertificateFolder(directory, "server") },
+      realClock,
+    );
     site.show(reading(async () => undefined));
     const { cert, key } = authority.issue({ commonName: "alice" });
     const askWith = (path: string, shown: SecureContextOptions): Promise<readonly [unknown, string]> =>
@@ -186,7 +192,7 @@ test("connections that cannot be accepted, as with too many open files, do not e
 
 test("a port that is taken is told as such", () =>
   withSite(async (_site, port) => {
-    const error = await Site.open({ host: "127.0.0.1", port }, realClock).catch((reason: unknown) => reason);
+    const error = await Site.open(at(port), realClock).catch((reason: unknown) => reason);
     assert.instance(error, KvServerError);
     assert.is((error as KvServerError).code, "CANNOT_LISTEN");
     assert.match((error as KvServerError).message, "--http: address already in use");

@@ -1,0 +1,42 @@
+import { isPromise } from "./late-result.ts";
+
+/*
+ * An error in a connection ends that connection, never the process. What is thrown where the event loop calls in (an
+ * event of a socket, a timer, a settled promise) or by a hook of the program goes to the connection's `fail`, which
+ * reports it and closes.
+ */
+
+/**
+ * Told of an error that nothing was prepared for: a fault of the program, never what the network or the other side
+ * may do.
+ * @param peer  the other side of the connection, handshake or datagram
+ */
+export type OnConnectionError = (error: unknown, peer: string) => void;
+
+/** Runs `work`. What it throws, or what a promise that it returns is rejected with, goes to `onError`. */
+export function contain(work: () => unknown, onError: (error: unknown) => void): void {
+  try {
+    const returned = work();
+    if (isPromise(returned)) returned.then(undefined, onError);
+  } catch (error) {
+    onError(error);
+  }
+}
+
+/** Where errors go that the program does not ask for. */
+export const warn: OnConnectionError = (error, peer) => {
+  const detail = error instanceof Error ? error.stack : error;
+  process.emitWarning(`internal error in the connection with ${peer}`, { detail: detail as string });
+};
+
+/** The hook of a program, made so that it never throws. */
+export function reporter(hook: OnConnectionError = warn): OnConnectionError {
+  return (error, peer) =>
+    contain(
+      () => hook(error, peer),
+      (fault) => {
+        warn(error, peer);
+        warn(fault, peer);
+      },
+    );
+}

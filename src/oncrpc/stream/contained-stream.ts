@@ -1,0 +1,74 @@
+import { contain } from "../contain.ts";
+import type { TransportKind } from "../procedure.ts";
+import type { TlsSession, TlsUpgrade } from "../tls-session.ts";
+import type { ByteStream, ByteStreamReceiver } from "./byte-stream.ts";
+
+/**
+ * Stands between a stream and its receiver. Once it is started, nothing that one of them throws reaches the other:
+ * neither the event loop, nor another connection that flushes or evicts this one.
+ */
+export class ContainedStream implements ByteStream {
+  readonly kind: TransportKind;
+  readonly peer: string;
+  private readonly stream: ByteStream;
+  private readonly fail: (error: unknown) => void;
+
+  /** @param fail  gets what is thrown, and ends the connection */
+  constructor(stream: ByteStream, fail: (error: unknown) => void) {
+    this.kind = stream.kind;
+    this.peer = stream.peer;
+    this.stream = stream;
+    this.fail = fail;
+  }
+
+  get tls(): TlsSession | undefined {
+    return this.stream.tls;
+  }
+
+  start(receiver: ByteStreamReceiver): void {
+    const { fail } = this;
+    this.stream.start({
+      // Here and in `write` a closure for `contain` would be made for each call.
+      onData(chunk) {
+        try {
+          receiver.onData(chunk);
+        } catch (error) {
+          fail(error);
+        }
+      },
+      onDrain: () => contain(() => receiver.onDrain(), fail),
+      onSecure: () => contain(() => receiver.onSecure?.(), fail),
+      onEnd: () => contain(() => receiver.onEnd(), fail),
+      onClose: (error) => contain(() => receiver.onClose(error), fail),
+    });
+  }
+
+  write(bytes: Uint8Array): boolean {
+    try {
+      return this.stream.write(bytes);
+    } catch (error) {
+      this.fail(error);
+      return true;
+    }
+  }
+
+  pause(): void {
+    contain(() => this.stream.pause(), this.fail);
+  }
+
+  resume(): void {
+    contain(() => this.stream.resume(), this.fail);
+  }
+
+  end(): void {
+    contain(() => this.stream.end(), this.fail);
+  }
+
+  destroy(): void {
+    contain(() => this.stream.destroy(), this.fail);
+  }
+
+  acceptTls(upgrade: TlsUpgrade, begun?: Uint8Array): void {
+    contain(() => this.stream.acceptTls?.(upgrade, begun), this.fail);
+  }
+}
