@@ -1,4 +1,5 @@
-const LESS_INLINING = "--max-inlined-bytecode-size=150 --max-inlined-bytecode-size-cumulative=300";
+/** Not the limit for one function: V8 aborts if that is lowered while it compiles in the background. */
+const LESS_INLINING = "--max-inlined-bytecode-size-cumulative=300";
 /** Later versions of Node lack this flag, and would say so on standard error. */
 const LATER_COMPILING = process.versions.node.startsWith("20.") ? " --interrupt-budget=500000" : "";
 
@@ -20,6 +21,7 @@ export const BUNDLE_PROLOGUE: string = [
 export const BUNDLE_FLAGS: readonly string[] = [
   "--single-threaded",
   "--no-flush-bytecode",
+  "--max-inlined-bytecode-size=150",
   "--min-semi-space-size=16",
   "--initial-old-space-size=512",
 ];
