@@ -4,8 +4,10 @@ import { EventEmitter, once } from "node:events";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { warn } from "../../src/oncrpc/contain.ts";
+import { CallRefusal } from "../../src/oncrpc/dispatch/call-refusal.ts";
 import { DispatchTable } from "../../src/oncrpc/dispatch/dispatch-table.ts";
 import { Dispatcher } from "../../src/oncrpc/dispatch/dispatcher.ts";
+import type { AuthStat } from "../../src/oncrpc/gen/rpc.ts";
 import {
   type CallContext,
   type HostPort,
@@ -301,6 +303,19 @@ test("a result far too large leaves no memory behind", () => {
   socket.emit("message", echoCall(1, A), { address: "127.0.0.1", port: 9 });
   assert.is(hex(socket.sent[0]!), `00000001 ${SYSTEM_ERR}`);
   assert.ok(listener.writer.capacityBytes < 1 << 20);
+  listener.close();
+});
+
+test("nor does a reply that throws when it is half written", () => {
+  const socket = new FakeSocket(false);
+  const refusing = echoService(() => {
+    throw new CallRefusal("no", { authStat: 999 as AuthStat });
+  });
+  const dispatcher = new Dispatcher(new DispatchTable([refusing]), { onError: warn });
+  const owner = { dispatcher, stats: noUdpStats(), onError: () => {}, onClosed: () => {} };
+  const listener = new UdpListener(socket as unknown as Socket, udpSettings({}), owner);
+  socket.emit("message", echoCall(1, A), { address: "127.0.0.1", port: 9 });
+  assert.equal([socket.sent, listener.writer.position], [[], 0]);
   listener.close();
 });
 
