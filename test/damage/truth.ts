@@ -1,5 +1,5 @@
 import { openStateMachine } from "../../src/kv/state/open-state-machine.ts";
-import { sessionCodec } from "../../src/kv/state/session-codec.ts";
+import { itemCodec } from "../../src/kv/state/section.ts";
 import type { StateMachine } from "../../src/kv/state/state-machine.ts";
 import { fromLatin1, toLatin1 } from "../../src/kv/store/latin1.ts";
 import type { Pair } from "../../src/kv/store/pairs.ts";
@@ -60,8 +60,8 @@ export class Truth {
 
   private sessionsOf({ sessions }: StateMachine): string {
     const states = [...this.sessionIds].map((id) => {
-      const session = sessions.get(id);
-      return session === undefined ? "none" : Buffer.from(encodeXdr(sessionCodec, session)).toString("hex");
+      const session = sessions.save(id);
+      return session === undefined ? "none" : Buffer.from(encodeXdr(itemCodec, session)).toString("hex");
     });
     return [sessions.size, ...states].join();
   }

@@ -49,7 +49,7 @@ export class LogOfWrites {
     const { machine } = this;
     const { appliedIndex, appliedTerm, logTimeMs } = machine;
     const position = { logId: 1, appliedIndex, appliedTerm, logTimeMs };
-    await machine.store.checkpoint(position, machine.takeChanges());
+    await machine.store.checkpoint(position, machine.sections.takeChanges());
     this.machine = openStateMachine(this.records);
   }
 }

@@ -1,8 +1,7 @@
 import { crc32 } from "node:zlib";
 import { type Command, CommandDecoder } from "../../src/kv/state/command.ts";
+import { type Item, itemCodec } from "../../src/kv/state/section.ts";
 import type { ArchivedWrite } from "../../src/kv/state/session-archive.ts";
-import { sessionCodec } from "../../src/kv/state/session-codec.ts";
-import type { Session } from "../../src/kv/state/sessions.ts";
 import type { StateMachine } from "../../src/kv/state/state-machine.ts";
 import type { WriteResult } from "../../src/kv/state/writes.ts";
 import { type Entry, EntryKind } from "../../src/raft/index.ts";
@@ -45,9 +44,9 @@ export class SimulatedWitness {
     const restore = machine.restore.bind(machine);
     const decoder = new CommandDecoder();
     if (machine.appliedIndex > 0) this.compareWhole(server, machine);
-    machine.restore = (position, sessions) => {
+    machine.restore = (position, sections) => {
       const { appliedIndex } = machine;
-      restore(position, sessions);
+      restore(position, sections);
       if (machine.appliedIndex <= appliedIndex)
         this.violations.push(`server ${server} went back from entry ${appliedIndex} to a snapshot`);
       this.snapshots += 1;
@@ -85,7 +84,7 @@ export class SimulatedWitness {
     const id = session === null ? "" : Buffer.from(session).toString("latin1");
     const after = stateOf(machine);
     const result = outcome === null ? "no write" : JSON.stringify(outcome);
-    const sessionAfter = sessionText(machine.sessions.get(id));
+    const sessionAfter = sessionText(machine.sessions.save(id));
     const state = `term ${entry.term}, kind ${entry.kind}, data ${crc32(entry.data)}: ${result}; ${after}; ${sessionAfter}`;
     const known = this.outcomes.get(entry.index);
     if (known === undefined) {
@@ -112,7 +111,7 @@ export class SimulatedWitness {
     if (found !== expected)
       this.violations.push(`server ${server} at checkpoint ${appliedIndex}: ${found}, elsewhere ${expected}`);
     for (const [id, uses] of this.sessions) {
-      const session = machine.sessions.get(id);
+      const session = machine.sessions.save(id);
       const last = uses.findLast(({ index }) => index <= appliedIndex)?.session;
       const archived = machine.sessions["archive"].find(id);
       const isRight =
@@ -164,11 +163,11 @@ function stateOf({ store, revision, logTimeMs, sessions, level, upkeep }: StateM
 
 /** The archive does not keep when each session was used. */
 function isTextOf({ sequence, last }: ArchivedWrite, text: string | undefined): boolean {
-  const session = { sequence, lastUsedMs: 0, lastUsedIndex: 0, last };
+  const session = { number: sequence, lastUsedMs: 0, lastUsedIndex: 0, content: last };
   return text?.replace(/(?<=^session .{16}).{32}/, "0".repeat(32)) === sessionText(session);
 }
 
-function sessionText(session: Session | undefined): string {
+function sessionText(session: Item | undefined): string {
   if (session === undefined) return "no session";
-  return `session ${Buffer.from(encodeXdr(sessionCodec, session)).toString("hex")}`;
+  return `session ${Buffer.from(encodeXdr(itemCodec, session)).toString("hex")}`;
 }

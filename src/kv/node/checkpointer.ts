@@ -303,7 +303,7 @@ export class Checkpointer {
     });
     try {
       const position = { logId: log.id, appliedIndex, appliedTerm, logTimeMs, logged };
-      await machine.store.checkpoint(position, machine.takeChanges());
+      await machine.store.checkpoint(position, machine.sections.takeChanges());
       debug("checkpoint at entry %d", appliedIndex);
       onDone?.(clock.nowMs() - beganMs);
       this.checkpointIndex = appliedIndex;

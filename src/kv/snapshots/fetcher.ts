@@ -3,8 +3,7 @@ import type { Raft, ServerId } from "../../raft/index.ts";
 import { decodeXdr, XdrError } from "../../xdr/index.ts";
 import type { RaftSnapshotOpenOk, RaftSnapshotReadOk } from "../gen/raft.ts";
 import type { Clock } from "../ports.ts";
-import { sessionCodec } from "../state/session-codec.ts";
-import type { Session } from "../state/sessions.ts";
+import { type Item, itemCodec } from "../state/section.ts";
 import { CheckpointError, SnapshotError } from "../store/errors.ts";
 import type { IncomingSnapshot } from "../store/incoming-snapshot.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
@@ -45,8 +44,8 @@ export interface FetchedSnapshot {
   readonly from: ServerId;
   readonly offer: RaftSnapshotOpenOk;
   readonly incoming: IncomingSnapshot;
-  /** The sessions as they came, piece by piece, each ordered by their last use. */
-  readonly sessions: readonly (readonly (readonly [id: string, session: Session])[])[];
+  /** The items of all sections as they came, piece by piece, each ordered by their last use. */
+  readonly sessions: readonly (readonly (readonly [id: string, item: Item])[])[];
 }
 
 export interface SnapshotFetcherParts {
@@ -226,7 +225,7 @@ export class SnapshotFetcher {
     offer: RaftSnapshotOpenOk,
     incoming: IncomingSnapshot,
   ): Promise<FetchedSnapshot["sessions"] | null> {
-    const pieces: [string, Session][][] = [];
+    const pieces: [string, Item][][] = [];
     incoming.dropSessions();
     while (incoming.sessionCount < offer.sessions) {
       const piece = await this.unlessAbandoned(
@@ -236,7 +235,7 @@ export class SnapshotFetcher {
       if (piece.sessions.length === 0) throw new SnapshotError("it ends before its last session");
       const sessions = incoming
         .addSessions(piece.sessions)
-        .map(([id, state]): [string, Session] => [id, decodeSession(state)]);
+        .map(([id, state]): [string, Item] => [id, decodeItem(state)]);
       pieces.push(sessions.sort(([, a], [, b]) => a.lastUsedIndex - b.lastUsedIndex));
     }
     return pieces;
@@ -285,9 +284,9 @@ function askRecords(
   return asking;
 }
 
-function decodeSession(state: Uint8Array): Session {
+function decodeItem(state: Uint8Array): Item {
   try {
-    return decodeXdr(sessionCodec, state);
+    return decodeXdr(itemCodec, state);
   } catch (error) {
     if (error instanceof XdrError) throw new SnapshotError(`a session makes no sense: ${error.message}`);
     throw error;

@@ -5,9 +5,9 @@ import type { Membership } from "../members/membership.ts";
 import type { Checkpointer } from "../node/checkpointer.ts";
 import type { Node } from "../node/node.ts";
 import type { Clock } from "../ports.ts";
-import type { Session, SessionTable } from "../state/sessions.ts";
+import type { Item } from "../state/section.ts";
+import type { Sections } from "../state/sections.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { rememberedBytes } from "../state/writes.ts";
 import { CheckpointError } from "../store/errors.ts";
 import type { FetchedSnapshot } from "./fetcher.ts";
 
@@ -98,27 +98,27 @@ export class SnapshotInstaller {
     raft.restore({ index: appliedIndex, term: appliedTerm }, configuration, term);
     node.wake();
     while (machine.store.catchUp(pieceBytes)) await this.pause();
-    machine.restore(position, await this.tableOf(sessions));
+    machine.restore(position, await this.sectionsOf(sessions));
     checkpointer.restored(appliedIndex);
     return true;
   }
 
-  /** A table must be filled in the order of last use; each piece is in that order already. */
-  private async tableOf(pieces: FetchedSnapshot["sessions"]): Promise<SessionTable> {
-    const table = this.parts.machine.sessions.successor();
-    let slice: (readonly [string, Session])[] = [];
+  /** They must be filled in the order of last use; each piece is in that order already. */
+  private async sectionsOf(pieces: FetchedSnapshot["sessions"]): Promise<Sections> {
+    const sections = this.parts.machine.sections.successor();
+    let slice: (readonly [string, Item])[] = [];
     let bytes = 0;
-    for (const session of mergeOrdered(pieces, ([, { lastUsedIndex }]) => lastUsedIndex)) {
-      slice.push(session);
-      bytes += SESSION_BYTES + rememberedBytes(session[1].last).length;
+    for (const named of mergeOrdered(pieces, ([, { lastUsedIndex }]) => lastUsedIndex)) {
+      slice.push(named);
+      bytes += SESSION_BYTES + named[1].content.length;
       if (bytes < SLICE_BYTES) continue;
-      table.restore(slice);
+      sections.restore(slice);
       slice = [];
       bytes = 0;
       await this.pause();
     }
-    table.restore(slice);
-    return table;
+    sections.restore(slice);
+    return sections;
   }
 
   private pause(): Promise<void> {
@@ -130,10 +130,10 @@ export class SnapshotInstaller {
  * The items of all pieces in the order of their ranks, one by one as they are asked for. Each piece is in
  * that order already. For a few hundred pieces at most: all are looked at for each item.
  */
-export function* mergeOrdered<Item>(
-  pieces: readonly (readonly Item[])[],
-  rankOf: (item: Item) => number,
-): Generator<Item> {
+export function* mergeOrdered<T>(
+  pieces: readonly (readonly T[])[],
+  rankOf: (item: T) => number,
+): Generator<T> {
   const places = pieces.map(() => 0);
   for (;;) {
     let lowest = -1;

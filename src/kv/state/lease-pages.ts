@@ -2,9 +2,6 @@ import { encodeXdr } from "../../xdr/index.ts";
 import { storeLeasesCodec } from "../gen/store.ts";
 import type { Lease, LeasePage } from "./lease.ts";
 
-/** Checkpoints store a page among the sessions, under this prefix and the page's number. */
-export const LEASES_ID = "leases, page ";
-
 /** The capacity of a checkpoint item, see `Write.remembered`. */
 const PAGE_BYTES = 50_000;
 const LEASE_BYTES = 28;

@@ -4,6 +4,10 @@ import { toLatin1 } from "../store/latin1.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Lease } from "./lease.ts";
 import { LeasePages } from "./lease-pages.ts";
+import { type Item, lastingItem, type Section } from "./section.ts";
+
+/** The item of a page has this id, followed by its number. */
+export const LEASES_ID = "leases, page ";
 
 const NO_RECORD = 0;
 const { STORE_LEASE, STORE_PLACE } = StoreLeaseKind;
@@ -22,12 +26,12 @@ export interface LeasedState {
 }
 
 /**
- * All leases and the keys bound to them. Like sessions, this is replicated state.
+ * All leases and the keys bound to them.
  *
  * A key is identified by the record of its last change. Any later change supersedes that record, and so
  * unbinds the key.
  */
-export class LeaseTable {
+export class LeaseTable implements Section {
   private readonly leases = new Map<string, Lease>();
   /** Places in the queues of locks. Their ids are guessable, so they are kept out of reach of lease calls. */
   private readonly places = new Map<string, Lease>();
@@ -115,19 +119,22 @@ export class LeaseTable {
     else if (lease.kind !== STORE_LEASE && lease.keys.length === 0) this.end(lease);
   }
 
-  /** The pages that a checkpoint has to write, or to remove. */
-  takeChanged(): number[] {
-    return this.pages.takeChanged();
+  owns(id: string): boolean {
+    return id.startsWith(LEASES_ID);
   }
 
-  /** Encodes a page for a checkpoint; undefined: there is no such page. */
-  save(page: number): Uint8Array | undefined {
-    return this.pages.save(page);
+  takeChanged(): string[] {
+    return this.pages.takeChanged().map((number) => LEASES_ID + number);
   }
 
-  /** Loads a page from a checkpoint. */
-  restore(number: number, saved: Uint8Array): void {
-    for (const { id, keys, ...rest } of decodeXdr(storeLeasesCodec, saved).leases) {
+  save(id: string): Item | undefined {
+    const number = Number(id.slice(LEASES_ID.length));
+    const content = this.pages.save(number);
+    return content && lastingItem(number, content);
+  }
+
+  restore(_id: string, { number, content }: Item): void {
+    for (const { id, keys, ...rest } of decodeXdr(storeLeasesCodec, content).leases) {
       const lease: Lease = { ...rest, id: toLatin1(id), keys: [...keys], page: undefined };
       this.thoseLike(lease).set(lease.id, lease);
       for (const record of keys) this.owners.set(record, lease);

@@ -1,10 +1,12 @@
 import { decodeXdr } from "../../xdr/index.ts";
 import type { HashKey } from "../store/key-hash.ts";
 import type { KeyImage } from "../store/key-image.ts";
+import { toLatin1 } from "../store/latin1.ts";
 import { MvccStore } from "../store/mvcc-store.ts";
 import type { RecordStore } from "../store/record-store.ts";
-import { sessionCodec } from "./session-codec.ts";
-import { type SessionLimits, SessionTable } from "./sessions.ts";
+import { itemCodec } from "./section.ts";
+import { Sections } from "./sections.ts";
+import type { SessionLimits } from "./sessions.ts";
 import { StateMachine } from "./state-machine.ts";
 
 export interface StateLimits {
@@ -30,12 +32,9 @@ export function openStateMachine(
   image?: KeyImage,
 ): StateMachine {
   const store = MvccStore.open(records, { indexLimitBytes, hashKey, purgedMin, image });
-  const sessions = new SessionTable(limits.sessions);
-  sessions.restore(
-    store.recoveredSessions.map(({ id, state }) => [
-      Buffer.from(id).toString("latin1"),
-      decodeXdr(sessionCodec, state),
-    ]),
+  const sections = new Sections(limits.sessions);
+  sections.restore(
+    store.recoveredSessions.map(({ id, state }) => [toLatin1(id), decodeXdr(itemCodec, state)]),
   );
-  return new StateMachine(store, sessions, store.recovered);
+  return new StateMachine(store, sections, store.recovered);
 }

@@ -1,4 +1,5 @@
 import { PLACE_MIN, type PlacedIds, PlaceTable } from "../store/place-table.ts";
+import type { Item } from "./section.ts";
 import { pack, packedBytesMax, packedEnd, unpack } from "./zero-packing.ts";
 
 /** What is remembered of the last write of a session: its sequence, and the bytes of its result. */
@@ -13,15 +14,7 @@ export interface LastUse {
   readonly lastUsedIndex: number;
 }
 
-/**
- * Some sessions, in the order of their last use: an item of a checkpoint. Its times are those of the last
- * one.
- */
-export interface ArchivePage extends LastUse {
-  readonly number: number;
-  readonly content: Uint8Array;
-}
-
+/** Some sessions, in the order of their last use. Its times are those of the last one. */
 interface Page extends LastUse {
   readonly number: number;
   readonly bytes: Uint8Array;
@@ -141,7 +134,7 @@ export class SessionArchive implements PlacedIds<string> {
     return taken;
   }
 
-  page(number: number): ArchivePage | undefined {
+  page(number: number): Item | undefined {
     const page = this.pages[number - (this.pages[0]?.number ?? 0)];
     if (page === undefined) return undefined;
     const { bytes, usedBytes, lastUsedMs, lastUsedIndex } = page;
@@ -150,7 +143,7 @@ export class SessionArchive implements PlacedIds<string> {
   }
 
   /** Loads a page from a checkpoint, the one after those that are here. */
-  restore({ number, content, lastUsedMs, lastUsedIndex }: ArchivePage): void {
+  restore({ number, content, lastUsedMs, lastUsedIndex }: Item): void {
     const bytes = new Uint8Array(Math.max(this.limits.pageBytes, content.length));
     bytes.set(content);
     const page: Page = { number, bytes, usedBytes: usedBytesOf(content), lastUsedMs, lastUsedIndex };

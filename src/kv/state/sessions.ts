@@ -1,11 +1,9 @@
-import { KV_SESSION_MIN_MS, KvStatus } from "../gen/kv.ts";
+import { KV_SESSION_MIN_MS, KV_SESSION_SIZE, KvStatus } from "../gen/kv.ts";
 import { ARCHIVE_LEVEL } from "../level.ts";
 import { toLatin1 } from "../store/latin1.ts";
-import { Access } from "./access.ts";
-import { LEASES_ID } from "./lease-pages.ts";
-import { LeaseTable } from "./leases.ts";
+import type { ClusterLevel } from "./cluster-level.ts";
+import type { Item, Section } from "./section.ts";
 import { type ArchiveLimits, SessionArchive } from "./session-archive.ts";
-import { Upkeep } from "./upkeep.ts";
 import { type DoneWrite, rememberedBytes } from "./writes.ts";
 
 /**
@@ -71,20 +69,7 @@ export type SessionRefusal =
 
 export const APPLY = "apply";
 
-/**
- * In checkpoints and snapshots the level of the cluster (`level.ts`) lies among the sessions, under a name
- * that none can have, and without what a session of level 1 must have: a server that does not know levels
- * refuses it.
- */
-const LEVEL_ID = "level";
-/** From `COMPACTION_LEVEL` on, what `Upkeep` holds does too. */
-const UPKEEP_ID = "upkeep";
-/** From `ACCESS_LEVEL` on, rights do too, once there are some. */
-const ACCESS_ID = "access";
-/**
- * Pages of the archive lie there too, with their numbers as sequences. A session's id has eight bytes, and
- * these have more.
- */
+/** The item of a page of the archive has this id, followed by its number. */
 const PAGE_ID = "archive ";
 
 /**
@@ -140,11 +125,7 @@ const NOBODY: Session = {
  *
  * Ids are the eight bytes of the wire as a latin1 string.
  */
-export class SessionTable {
-  /** Not of any session, but it goes with them wherever they go. */
-  readonly upkeep: Upkeep = new Upkeep();
-  readonly access: Access = new Access();
-  readonly leases: LeaseTable = new LeaseTable();
+export class SessionTable implements Section {
   private readonly sessions = new Map<string, Place>();
   /** Some of them, by bits of their ids. */
   private readonly recent = new Array<Place | undefined>(RECENT_PLACES).fill(undefined);
@@ -159,11 +140,12 @@ export class SessionTable {
   /** Of the session that was asked for last: the one that `record` is most likely called for. */
   private latest: Place | undefined;
   private readonly limits: SessionLimits;
-  private reached = 1;
+  private readonly level: Pick<ClusterLevel, "value">;
   /** Nothing expires before; it may be later, since sessions are used again. */
   private quietUntilMs = 0;
 
-  constructor(limits: SessionLimits = LIMITS) {
+  constructor(level: Pick<ClusterLevel, "value">, limits: SessionLimits = LIMITS) {
+    this.level = level;
     this.limits = limits;
     this.archive = new SessionArchive(limits.archive);
   }
@@ -172,24 +154,9 @@ export class SessionTable {
     return this.sessions.size + this.archive.size;
   }
 
-  /** What the log may hold, see `level.ts`. */
-  get level(): number {
-    return this.reached;
-  }
-
-  set level(level: number) {
-    this.reached = level;
-    this.changed.push(LEVEL_ID);
-  }
-
   /** True: there are so many sessions that the archive will be needed soon. */
   get needsArchive(): boolean {
     return !this.hasArchive && this.sessions.size >= this.limits.many;
-  }
-
-  /** An empty table, to be filled with what another server has. */
-  successor(): SessionTable {
-    return new SessionTable(this.limits);
   }
 
   /** Whether new sessions are turned away at log time `nowMs`. */
@@ -200,21 +167,6 @@ export class SessionTable {
       ? sessions.size < limits.active || !archive.isFull
       : sessions.size < limits.sessions;
     return !hasRoom && nowMs - oldestMs < KV_SESSION_MIN_MS;
-  }
-
-  /** Takes in a session from a checkpoint; to be called in any order before the first write. */
-  restore(restored: readonly (readonly [string, Session])[]): void {
-    const oldestFirst = [...restored].sort(([, a], [, b]) => a.lastUsedIndex - b.lastUsedIndex);
-    for (const [id, session] of oldestFirst) {
-      const { sequence, last, ...lastUse } = session;
-      if (id === LEVEL_ID) this.reached = sequence;
-      else if (id === UPKEEP_ID) this.upkeep.restore(rememberedBytes(last));
-      else if (id.startsWith(LEASES_ID)) this.leases.restore(sequence, rememberedBytes(last));
-      else if (id === ACCESS_ID) this.access.restore(rememberedBytes(last));
-      else if (id.startsWith(PAGE_ID))
-        this.archive.restore({ number: sequence, content: rememberedBytes(last), ...lastUse });
-      else this.add(id, session).wasSaved = true;
-    }
   }
 
   /** Whether this was the last write of its session, so that sending it again changes nothing. */
@@ -270,47 +222,47 @@ export class SessionTable {
     this.changed.push(id);
   }
 
-  /** What a checkpoint has under this id. */
+  /** A session that is not in the archive. */
   get(id: string): Session | undefined {
-    if (id === LEVEL_ID) return { ...NOBODY, sequence: this.reached, lastUsedMs: 0 };
-    if (id === UPKEEP_ID) return { ...NOBODY, lastUsedMs: 0, last: this.upkeep.save() };
-    if (id.startsWith(LEASES_ID)) return this.leasePage(Number(id.slice(LEASES_ID.length)));
-    if (id === ACCESS_ID) return { ...NOBODY, lastUsedMs: 0, last: this.access.save() };
-    if (!id.startsWith(PAGE_ID)) return this.sessions.get(id)?.session;
-    const page = this.archive.page(Number(id.slice(PAGE_ID.length)));
-    if (page === undefined) return undefined;
-    const { number: sequence, content: last, lastUsedMs, lastUsedIndex } = page;
-    return { sequence, lastUsedMs, lastUsedIndex, last };
+    return this.sessions.get(id)?.session;
   }
 
-  /**
-   * The ids of all that changed for checkpoints since the last call; one that `get` does not find any more is
-   * gone.
-   */
+  /** Clients choose the ids of sessions, so no other item has an id of their length. */
+  owns(id: string): boolean {
+    return id.length === KV_SESSION_SIZE || id.startsWith(PAGE_ID);
+  }
+
   takeChanged(): Set<string> {
     const taken = new Set(this.removed);
     for (const id of this.changed) {
       const place = this.sessions.get(id);
-      if (place !== undefined) place.wasSaved = true;
-      if (place !== undefined || id === LEVEL_ID) taken.add(id);
+      if (place === undefined) continue;
+      place.wasSaved = true;
+      taken.add(id);
     }
     for (const number of this.archive.takeChanged()) taken.add(PAGE_ID + number);
-    for (const number of this.leases.takeChanged()) taken.add(LEASES_ID + number);
-    if (this.upkeep.takeChanged()) taken.add(UPKEEP_ID);
-    if (this.access.takeChanged()) taken.add(ACCESS_ID);
     this.changed = [];
     this.removed = [];
     this.nextCheckpoint += 1;
     return taken;
   }
 
-  private leasePage(sequence: number): Session | undefined {
-    const last = this.leases.save(sequence);
-    return last && { ...NOBODY, sequence, lastUsedMs: 0, last };
+  save(id: string): Item | undefined {
+    if (id.length > KV_SESSION_SIZE) return this.archive.page(Number(id.slice(PAGE_ID.length)));
+    const session = this.get(id);
+    if (session === undefined) return undefined;
+    const { sequence, lastUsedMs, lastUsedIndex, last } = session;
+    return { number: sequence, lastUsedMs, lastUsedIndex, content: rememberedBytes(last) };
+  }
+
+  restore(id: string, item: Item): void {
+    const { number: sequence, lastUsedMs, lastUsedIndex, content: last } = item;
+    if (id.length > KV_SESSION_SIZE) this.archive.restore(item);
+    else this.add(id, { sequence, lastUsedMs, lastUsedIndex, last }).wasSaved = true;
   }
 
   private get hasArchive(): boolean {
-    return this.reached >= ARCHIVE_LEVEL;
+    return this.level.value >= ARCHIVE_LEVEL;
   }
 
   private add(id: string, session: Session): Place {

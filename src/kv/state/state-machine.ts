@@ -1,5 +1,5 @@
 import { EntryKind, type EntryRun, type LogIndex, type Term } from "../../raft/index.ts";
-import { decodeXdr, encodeXdr, uint32Codec } from "../../xdr/index.ts";
+import { decodeXdr, uint32Codec } from "../../xdr/index.ts";
 import { KvStatus } from "../gen/kv.ts";
 import { COMPACTION_LEVEL } from "../level.ts";
 import { refusal } from "../refusal.ts";
@@ -7,12 +7,12 @@ import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Access } from "./access.ts";
 import { type Command, CommandDecoder, commandArgs, hasSession } from "./command.ts";
 import type { LeaseTable } from "./leases.ts";
-import { sessionCodec } from "./session-codec.ts";
+import type { Sections } from "./sections.ts";
 import { APPLY, type SessionTable } from "./sessions.ts";
 import type { Upkeep } from "./upkeep.ts";
 import { rememberedBytes, resultAgain, type WriteResult, writeOf } from "./writes.ts";
 
-/** Where a state machine stands: what a checkpoint remembers of it besides records and sessions. */
+/** Where a state machine stands: what a checkpoint remembers of it besides records and sections. */
 export interface AppliedPosition {
   readonly appliedIndex: LogIndex;
   readonly appliedTerm: Term;
@@ -26,15 +26,15 @@ export interface AppliedPosition {
  */
 export class StateMachine {
   readonly store: MvccStore;
-  private table: SessionTable;
+  private parts: Sections;
   private index: LogIndex;
   private term: Term;
   private timeMs: number;
   private readonly decoder = new CommandDecoder();
 
-  constructor(store: MvccStore, sessions: SessionTable, position: AppliedPosition) {
+  constructor(store: MvccStore, sections: Sections, position: AppliedPosition) {
     this.store = store;
-    this.table = sessions;
+    this.parts = sections;
     this.index = position.appliedIndex;
     this.term = position.appliedTerm;
     this.timeMs = position.logTimeMs;
@@ -42,8 +42,12 @@ export class StateMachine {
   }
 
   /** As of the last entry that was applied. */
+  get sections(): Sections {
+    return this.parts;
+  }
+
   get sessions(): SessionTable {
-    return this.table;
+    return this.parts.sessions;
   }
 
   get appliedIndex(): LogIndex {
@@ -64,20 +68,20 @@ export class StateMachine {
   }
 
   get upkeep(): Upkeep {
-    return this.table.upkeep;
+    return this.parts.upkeep;
   }
 
   get leases(): LeaseTable {
-    return this.table.leases;
+    return this.parts.leases;
   }
 
   get access(): Access {
-    return this.table.access;
+    return this.parts.access;
   }
 
   /** What the log may hold, see `level.ts`. */
   get level(): number {
-    return this.table.level;
+    return this.parts.level.value;
   }
 
   get revision(): number {
@@ -85,26 +89,14 @@ export class StateMachine {
   }
 
   /**
-   * Goes on from a snapshot: the store has all of it by now, and these are its sessions. Linearizable reads
+   * Goes on from a snapshot: the store has all of it by now, and this is the rest. Linearizable reads
    * wait for the position, so none of them has seen the store on its way there.
    */
-  restore(position: AppliedPosition, sessions: SessionTable): void {
-    this.table = sessions;
+  restore(position: AppliedPosition, sections: Sections): void {
+    this.parts = sections;
     this.index = position.appliedIndex;
     this.term = position.appliedTerm;
     this.timeMs = position.logTimeMs;
-  }
-
-  /**
-   * What the next checkpoint has to write besides records: sessions that changed, and null for those that are
-   * gone.
-   */
-  takeChanges(): { id: Uint8Array; state: Uint8Array | null }[] {
-    return [...this.table.takeChanged()].map((key) => {
-      const session = this.table.get(key);
-      const state = session === undefined ? null : encodeXdr(sessionCodec, session);
-      return { id: Buffer.from(key, "latin1"), state };
-    });
   }
 
   /**
@@ -116,8 +108,7 @@ export class StateMachine {
     const command = kind === EntryKind.COMMAND ? this.decoder.decode(entries, index) : null;
     this.index = index;
     this.term = entries.termAt(index);
-    if (kind === EntryKind.LEVEL)
-      this.sessions.level = Math.max(this.sessions.level, decodeXdr(uint32Codec, entries.dataAt(index)));
+    if (kind === EntryKind.LEVEL) this.parts.level.raise(decodeXdr(uint32Codec, entries.dataAt(index)));
     if (command === null) return null;
     // Each leader continues the time of the one before it, but may have heard less of it.
     const timeMs = Math.max(this.timeMs, command.logTimeMs);

@@ -134,7 +134,7 @@ test("a new cluster has a budget of 1 GiB; data that release 0.1.0 began are kep
 
   const old = new LeaderBench();
   const { machine } = old;
-  machine.restore({ appliedIndex: 5, appliedTerm: 1, logTimeMs: 77_000 }, machine.sessions);
+  machine.restore({ appliedIndex: 5, appliedTerm: 1, logTimeMs: 77_000 }, machine.sections);
   old.elect();
   Object.defineProperty(machine.store, "historyBytes", { value: 2 ** 40 });
   for (let change = 0; change < 10; change++) old.put("key");

@@ -141,7 +141,7 @@ test("the level survives a checkpoint, and an older one behind it in the log cha
   const records = new MemoryRecordStore();
   const bench = openStateMachine(records);
   applyEntry(bench, { index: 1, term: 1, kind: EntryKind.LEVEL, data: Uint8Array.of(0, 0, 0, 2) });
-  const changes = bench.takeChanges();
+  const changes = bench.sections.takeChanges();
   assert.is(changes.length, 1);
   await bench.store.checkpoint({ logId: 3, appliedIndex: 1, appliedTerm: 1, logTimeMs: 0 }, changes);
   const reopened = openStateMachine(records);

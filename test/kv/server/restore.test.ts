@@ -52,7 +52,7 @@ async function makeFile(): Promise<SnapshotParts> {
   const machine = openStateMachine(new MemoryRecordStore());
   for (let session = 1; session <= LAST_INDEX; session++) put(machine, session);
   const { appliedIndex, appliedTerm, logTimeMs, store } = machine;
-  const changes = machine.takeChanges();
+  const changes = machine.sections.takeChanges();
   await store.checkpoint({ logId: 5, appliedIndex, appliedTerm, logTimeMs }, changes);
   return snapshotOf(store);
 }

@@ -8,8 +8,8 @@ import {
   SnapshotFetcher,
   type SnapshotPeer,
 } from "../../../src/kv/snapshots/fetcher.ts";
-import { sessionCodec } from "../../../src/kv/state/session-codec.ts";
-import type { Session } from "../../../src/kv/state/sessions.ts";
+import { type Item, itemCodec } from "../../../src/kv/state/section.ts";
+import { rememberedBytes } from "../../../src/kv/state/writes.ts";
 import { CheckpointError } from "../../../src/kv/store/errors.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import type { OutgoingSnapshot } from "../../../src/kv/store/outgoing-snapshot.ts";
@@ -25,9 +25,9 @@ const PIECE_RECORDS = 10;
 const REVISIONS = 95;
 const CLUSTER = foundingCluster(5, [{ server: 1, incarnation: 11, address: "a:1" }]);
 
-function session(lastUsedIndex: number): Session {
+function session(lastUsedIndex: number): Item {
   const last = { name: "put" as const, result: putDone(1, 0, 1) };
-  return { sequence: 1, lastUsedMs: 5, lastUsedIndex, last };
+  return { number: 1, lastUsedMs: 5, lastUsedIndex, content: rememberedBytes(last) };
 }
 
 /** A server with a checkpoint, that answers when, and what, the test wants. */
@@ -48,7 +48,7 @@ class Giver implements SnapshotPeer {
     for (let at = 0; at < REVISIONS; at++) store.put(Buffer.from(`key ${at % 9}`), Buffer.from(`${at}`));
     const sessions = [30, 10, 20].map((index) => ({
       id: Buffer.from(`s${index}`),
-      state: encodeXdr(sessionCodec, session(index)),
+      state: encodeXdr(itemCodec, session(index)),
     }));
     await store.checkpoint({ logId: 1, appliedIndex: 100, appliedTerm: 3, logTimeMs: 7 }, sessions);
     const giver = new Giver();

@@ -5,8 +5,8 @@ import { encodeConfiguration, foundingCluster } from "../../../src/kv/members/cl
 import type { FetchedSnapshot } from "../../../src/kv/snapshots/fetcher.ts";
 import { mergeOrdered, SnapshotInstaller } from "../../../src/kv/snapshots/installer.ts";
 import { openStateMachine } from "../../../src/kv/state/open-state-machine.ts";
-import { sessionCodec } from "../../../src/kv/state/session-codec.ts";
-import type { Session } from "../../../src/kv/state/sessions.ts";
+import { type Item, itemCodec } from "../../../src/kv/state/section.ts";
+import { rememberedBytes } from "../../../src/kv/state/writes.ts";
 import { CheckpointError, StoreDamagedError } from "../../../src/kv/store/errors.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
@@ -18,9 +18,9 @@ import { open, transfer } from "../store/snapshot-transfer.ts";
 
 const CLUSTER = foundingCluster(5, [{ server: 1, incarnation: 11, address: "a:1" }]);
 
-function session(lastUsedIndex: number): Session {
+function session(lastUsedIndex: number): Item {
   const last = { name: "put" as const, result: putDone(lastUsedIndex, 0, 1) };
-  return { sequence: 1, lastUsedMs: 5, lastUsedIndex, last };
+  return { number: 1, lastUsedMs: 5, lastUsedIndex, content: rememberedBytes(last) };
 }
 
 /** A server with nothing, and all that happens to it, in order. */
@@ -96,15 +96,15 @@ class Bench {
     for (let at = 0; at < 30; at++) store.put(Buffer.from(`key ${at % 4}`), Buffer.alloc(50));
     const indexes = [40, 7, 22];
     const changes = indexes.map((index) => ({
-      id: Buffer.from(`s${index}`),
-      state: encodeXdr(sessionCodec, session(index)),
+      id: Buffer.from(`s${index}`.padEnd(8)),
+      state: encodeXdr(itemCodec, session(index)),
     }));
     await store.checkpoint({ logId: 1, appliedIndex: 50, appliedTerm: 3, logTimeMs: 77 }, changes);
     const outgoing = await open(store);
     const incoming = this.machine.store.receiveSnapshot();
     await transfer(outgoing, incoming);
     const sessions = [[40], [7, 22]].map((piece) =>
-      piece.map((index): [string, Session] => [`s${index}`, session(index)]),
+      piece.map((index): [string, Item] => [`s${index}`.padEnd(8), session(index)]),
     );
     return { from: 2, offer: { id: 1, term: 6, cluster: CLUSTER, ...outgoing.position }, incoming, sessions };
   }
@@ -131,7 +131,7 @@ test("the disk first, then the consensus core, then memory, a piece a turn, and 
   for (const slice of slices) assert.match(slice, /^memory at 0, revision /, "the position comes last");
   const { machine } = bench;
   assert.equal([machine.appliedIndex, machine.appliedTerm, machine.logTimeMs], [50, 3, 77]);
-  assert.equal(machine.sessions.get("s22"), session(22));
+  assert.equal(machine.sessions.save("s22".padEnd(8)), session(22));
   assert.equal([machine.sessions.size, machine.sessions.takeChanged().size], [3, 0]);
 });
 

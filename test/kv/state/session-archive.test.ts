@@ -4,8 +4,9 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_SESSION_MIN_MS, KvStatus } from "../../../src/kv/gen/kv.ts";
 import { ARCHIVE_LEVEL } from "../../../src/kv/level.ts";
-import { sessionCodec } from "../../../src/kv/state/session-codec.ts";
-import { APPLY, type SessionLimits, SessionTable } from "../../../src/kv/state/sessions.ts";
+import { itemCodec } from "../../../src/kv/state/section.ts";
+import { Sections } from "../../../src/kv/state/sections.ts";
+import { APPLY, type SessionLimits, type SessionTable } from "../../../src/kv/state/sessions.ts";
 import { resultAgain, type WriteResult } from "../../../src/kv/state/writes.ts";
 import { pack, packedBytesMax, packedEnd, unpack } from "../../../src/kv/state/zero-packing.ts";
 import { decodeXdr, encodeXdr } from "../../../src/xdr/index.ts";
@@ -17,14 +18,18 @@ const IDLE_LIMIT_MS = 2 * KV_SESSION_MIN_MS;
 
 /** A table with the writes that go with it, and a disk that gets what changed. */
 class Bench {
-  table: SessionTable;
+  private sections: Sections;
   readonly disk = new Map<string, Uint8Array>();
   private index = 0;
   revision = 0;
 
   constructor(limits?: SessionLimits) {
-    this.table = new SessionTable(limits);
-    this.table.level = ARCHIVE_LEVEL;
+    this.sections = new Sections(limits);
+    this.sections.level.raise(ARCHIVE_LEVEL);
+  }
+
+  get table(): SessionTable {
+    return this.sections.sessions;
   }
 
   write(id: string, sequence: number, nowMs: number): WriteResult {
@@ -40,18 +45,19 @@ class Bench {
 
   checkpoint(): void {
     for (const id of this.table.takeChanged()) {
-      const session = this.table.get(id);
+      const session = this.table.save(id);
       if (session === undefined) this.disk.delete(id);
-      else this.disk.set(id, encodeXdr(sessionCodec, session));
+      else this.disk.set(id, encodeXdr(itemCodec, session));
     }
   }
 
   /** Goes on with what the disk holds. */
   restart(): void {
     this.checkpoint();
-    const items = [...this.disk].map(([id, state]) => [id, decodeXdr(sessionCodec, state)] as const);
-    this.table = this.table.successor();
-    this.table.restore(items.reverse());
+    const items = [...this.disk].map(([id, state]) => [id, decodeXdr(itemCodec, state)] as const);
+    this.sections = this.sections.successor();
+    this.sections.level.raise(ARCHIVE_LEVEL);
+    this.sections.restore(items.reverse());
   }
 }
 
@@ -141,7 +147,7 @@ test("an archive that is full turns new sessions away, and makes room as soon as
 });
 
 test("a table of level 1 that is half full needs the archive, and fills it step by step when it comes", () => {
-  const table = new SessionTable(SMALL);
+  const { sessions: table, level } = new Sections(SMALL);
   const last = { name: "put", result: putDone(1, 0, 1) } as const;
   const use = (id: string, index: number): void => {
     assert.is(table.admit(id, 1, 0), APPLY);
@@ -153,7 +159,7 @@ test("a table of level 1 that is half full needs the archive, and fills it step 
   for (let at = 3; at <= 5; at++) use(`session${at}`, at);
   assert.is(table.needsArchive, true);
   assert.is(table.admit("session6", 1, 0), KvStatus.KV_BUSY);
-  table.level = ARCHIVE_LEVEL;
+  level.raise(ARCHIVE_LEVEL);
   assert.is(table.needsArchive, false);
   use("session6", 6);
   assert.is(table.size, 6);

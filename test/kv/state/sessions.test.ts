@@ -3,7 +3,8 @@ import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_SESSION_MIN_MS, KvStatus } from "../../../src/kv/gen/kv.ts";
-import { sessionCodec } from "../../../src/kv/state/session-codec.ts";
+import { type Item, itemCodec } from "../../../src/kv/state/section.ts";
+import { Sections } from "../../../src/kv/state/sections.ts";
 import { APPLY, type Session, SessionTable } from "../../../src/kv/state/sessions.ts";
 import { resultAgain, type WriteResult } from "../../../src/kv/state/writes.ts";
 import { decodeXdr, encodeXdr } from "../../../src/xdr/index.ts";
@@ -18,12 +19,15 @@ class Bench {
   revision = 0;
 
   constructor(sessions: number = 100) {
-    this.table = new SessionTable({
-      sessions,
-      many: sessions,
-      active: 1,
-      archive: { pages: 1, pageBytes: 100 },
-    });
+    this.table = new SessionTable(
+      { value: 1 },
+      {
+        sessions,
+        many: sessions,
+        active: 1,
+        archive: { pages: 1, pageBytes: 100 },
+      },
+    );
   }
 
   write(id: string, sequence: number, nowMs: number): WriteResult {
@@ -37,10 +41,11 @@ class Bench {
     return last.result;
   }
 
-  /** As another server has it that begins with what a checkpoint holds, in whatever order that is read. */
+  /** As another server has it that begins with what a checkpoint holds. */
   restored(limit?: number): Bench {
     const copy = new Bench(limit);
-    copy.table.restore(contentOf(this.table).reverse());
+    const items = contentOf(this.table).sort(([, a], [, b]) => a.lastUsedIndex - b.lastUsedIndex);
+    for (const [id, item] of items) copy.table.restore(id, item);
     copy.index = this.index;
     copy.revision = this.revision;
     return copy;
@@ -50,10 +55,10 @@ class Bench {
 /** All sessions that the tests use. */
 const IDS = ["a", "b", "c", "d", "e"];
 
-function contentOf(table: SessionTable): [string, Session][] {
-  return IDS.flatMap((id): [string, Session][] => {
-    const session = table.get(id);
-    return session === undefined ? [] : [[id, decodeXdr(sessionCodec, encodeXdr(sessionCodec, session))]];
+function contentOf(table: SessionTable): [string, Item][] {
+  return IDS.flatMap((id): [string, Item][] => {
+    const session = table.save(id);
+    return session === undefined ? [] : [[id, decodeXdr(itemCodec, encodeXdr(itemCodec, session))]];
   });
 }
 
@@ -212,12 +217,31 @@ test("a session survives its codec, whatever its last write came to", () => {
   );
   const property = fc.property(put, fc.tuple(...numbers), (result, [sequence, lastUsedMs, lastUsedIndex]) => {
     const session: Session = { sequence, lastUsedMs, lastUsedIndex, last: { name: "put", result } };
-    const copy = decodeXdr(sessionCodec, encodeXdr(sessionCodec, session));
+    const table = new SessionTable({ value: 1 });
+    table.restore("a", decodeXdr(itemCodec, saved(session)));
+    const copy = table.get("a")!;
     assert.equal({ ...copy, last: session.last }, session);
     assert.equal(resultAgain("put", copy.last), result);
-    assert.equal(encodeXdr(sessionCodec, copy), encodeXdr(sessionCodec, session));
+    assert.equal(saved(copy), saved(session));
   });
   fc.assert(property);
+});
+
+function saved(session: Session): Uint8Array {
+  const table = new SessionTable({ value: 1 });
+  table.record("a", session);
+  return encodeXdr(itemCodec, table.save("a")!);
+}
+
+test("a session whose id begins like that of another item is saved and restored as a session", () => {
+  const ids = ["archive ", "level\0\0\0", "upkeep..", "access..", "leases, "];
+  const before = new Sections();
+  const last = { name: "put", result: putDone(1, 0, 1) } as const;
+  for (const [at, id] of ids.entries())
+    before.sessions.record(id, { sequence: 7, lastUsedMs: 0, lastUsedIndex: at, last });
+  const after = new Sections();
+  after.restore(before.takeChanges().map(({ id, state }) => [String(id), decodeXdr(itemCodec, state!)]));
+  for (const id of ids) assert.ok(after.sessions.remembers(id, 7), id);
 });
 
 const REFUSALS = Object.values(KvStatus).filter((status) => status !== KvStatus.KV_OK);
@@ -225,7 +249,7 @@ const REFUSALS = Object.values(KvStatus).filter((status) => status !== KvStatus.
 /** What released servers have on their disks: their successors must read it, and they what their successors send them. */
 test("the state of a session is seven XDR items: sequence, time, index, status, revision, prev_revision, key_version", () => {
   const last = { name: "put", result: putDone(6, 5, 2) } as const;
-  const state = encodeXdr(sessionCodec, { sequence: 1, lastUsedMs: 2, lastUsedIndex: 3, last });
+  const state = saved({ sequence: 1, lastUsedMs: 2, lastUsedIndex: 3, last });
   const hypers = (...values: number[]): string =>
     values.map((one) => one.toString(16).padStart(16, "0")).join("");
   assert.is(Buffer.from(state).toString("hex"), `${hypers(1, 2, 3)}00000000${hypers(6, 5, 2)}`);

@@ -20,7 +20,7 @@ import {
 } from "../../../src/kv/gen/kv.ts";
 import { encodeCommand, stampCommand } from "../../../src/kv/state/command.ts";
 import { openStateMachine } from "../../../src/kv/state/open-state-machine.ts";
-import { sessionCodec } from "../../../src/kv/state/session-codec.ts";
+import { itemCodec } from "../../../src/kv/state/section.ts";
 import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
 import type { WriteResult } from "../../../src/kv/state/writes.ts";
 import { type Entry, EntryKind } from "../../../src/raft/index.ts";
@@ -211,15 +211,15 @@ test("two servers agree, one of them opened from a checkpoint in the middle, wha
 /** As a server has it that was started again after a checkpoint. */
 async function reopened(machine: StateMachine, records: MemoryRecordStore): Promise<StateMachine> {
   const { appliedIndex, appliedTerm, logTimeMs } = machine;
-  const changes = machine.takeChanges();
+  const changes = machine.sections.takeChanges();
   await machine.store.checkpoint({ logId: 3, appliedIndex, appliedTerm, logTimeMs }, changes);
   return openStateMachine(records);
 }
 
 function stateOf({ appliedIndex, logTimeMs, revision, store, sessions }: StateMachine): unknown {
   const known = ["me\0\0\0\0\0\0", "you\0\0\0\0\0"].map((id) => {
-    const session = sessions.get(id);
-    return session === undefined ? null : encodeXdr(sessionCodec, session);
+    const session = sessions.save(id);
+    return session === undefined ? null : encodeXdr(itemCodec, session);
   });
   return { appliedIndex, logTimeMs, revision, hash: store.hash, keys: store.keyCount, known };
 }

@@ -71,7 +71,10 @@ class Bench {
 
   async restart(): Promise<void> {
     const { appliedIndex, appliedTerm, logTimeMs, store } = this.machine;
-    await store.checkpoint({ logId: 1, appliedIndex, appliedTerm, logTimeMs }, this.machine.takeChanges());
+    await store.checkpoint(
+      { logId: 1, appliedIndex, appliedTerm, logTimeMs },
+      this.machine.sections.takeChanges(),
+    );
     this.machine = openStateMachine(this.records);
   }
 }

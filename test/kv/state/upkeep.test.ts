@@ -25,7 +25,7 @@ test("each age from 5 minutes to two months has a mark within a twentieth of it,
 test("before the cluster has come to its level nothing of it is written, and then it survives a restart", async () => {
   const bench = new LeaderBench();
   const { machine } = bench;
-  const ids = (): string[] => machine.takeChanges().map(({ id }) => Buffer.from(id).toString());
+  const ids = (): string[] => machine.sections.takeChanges().map(({ id }) => Buffer.from(id).toString());
   bench.put("a");
   await bench.pass(DAY_MS);
   bench.put("a");
@@ -37,7 +37,7 @@ test("before the cluster has come to its level nothing of it is written, and the
   const other = openStateMachine(records);
   const { appliedIndex, appliedTerm, logTimeMs } = machine;
   const position = { logId: 1, appliedIndex, appliedTerm, logTimeMs };
-  const changes = machine.takeChanges();
+  const changes = machine.sections.takeChanges();
   assert.equal(changes.map(({ id }) => Buffer.from(id).toString()).sort(), ["level", "upkeep"]);
   await other.store.checkpoint(position, changes);
   const { upkeep } = openStateMachine(records);

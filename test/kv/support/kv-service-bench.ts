@@ -72,7 +72,7 @@ export class KvServiceBench {
   constructor() {
     const bench = this;
     const position = { appliedIndex: 0, appliedTerm: 0, logTimeMs: BEGINNING_MS };
-    this.machine.restore(position, this.machine.sessions);
+    this.machine.restore(position, this.machine.sections);
     const limits = { valueBytes: 16, rangeBytes: 40 };
     this.waiters = new ChangeWaiters({
       store: this.machine.store,

@@ -102,7 +102,10 @@ export class LeaderBench {
   async tidyUp(): Promise<void> {
     const { machine } = this;
     const { appliedIndex, appliedTerm, logTimeMs, store } = machine;
-    await store.checkpoint({ logId: 1, appliedIndex, appliedTerm, logTimeMs }, machine.takeChanges());
+    await store.checkpoint(
+      { logId: 1, appliedIndex, appliedTerm, logTimeMs },
+      machine.sections.takeChanges(),
+    );
     while (store.upkeep.isToBeCleaned) await store.upkeep.clean();
   }
 

@@ -34,9 +34,9 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "lock: leases are not in checkpoints",
-    file: "src/kv/state/sessions.ts",
-    find: "for (const number of this.leases.takeChanged()) taken.add(LEASES_ID + number);",
-    replace: "",
+    file: "src/kv/state/leases.ts",
+    find: "return this.pages.takeChanged().map((number) => LEASES_ID + number);",
+    replace: "return [];",
   },
   {
     name: "lock: who asks for his place does not keep it by that",

@@ -5,17 +5,17 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "checklist 5: the applied index follows its data in a transaction of its own",
     file: "src/kv/node/checkpointer.ts",
-    find: "await machine.store.checkpoint(position, machine.takeChanges());",
+    find: "await machine.store.checkpoint(position, machine.sections.takeChanges());",
     replace: `const before = { appliedIndex: this.checkpointIndex, appliedTerm: log.termAt(this.checkpointIndex) };
-      await machine.store.checkpoint({ ...position, ...before }, machine.takeChanges());
+      await machine.store.checkpoint({ ...position, ...before }, machine.sections.takeChanges());
       const { appliedIndex: index, appliedTerm: term, logTimeMs: timeMs } = machine;
       const later = { logId: log.id, appliedIndex: index, appliedTerm: term, logTimeMs: timeMs };
-      await machine.store.checkpoint(later, machine.takeChanges());`,
+      await machine.store.checkpoint(later, machine.sections.takeChanges());`,
   },
   {
     name: "checklist 5: sessions are not in the checkpoint with the writes that they are about",
     file: "src/kv/node/checkpointer.ts",
-    find: "await machine.store.checkpoint(position, machine.takeChanges());",
+    find: "await machine.store.checkpoint(position, machine.sections.takeChanges());",
     replace: "await machine.store.checkpoint(position, []);",
   },
   {
@@ -56,8 +56,8 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "checklist 26: a snapshot has no sessions",
     file: "src/kv/snapshots/installer.ts",
-    find: "machine.restore(position, await this.tableOf(sessions));",
-    replace: "machine.restore(position, machine.sessions.successor());",
+    find: "machine.restore(position, await this.sectionsOf(sessions));",
+    replace: "machine.restore(position, machine.sections.successor());",
   },
   {
     name: "entries are applied while a snapshot is installed",
@@ -205,9 +205,9 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "a server that starts again has forgotten the settings of the cluster",
-    file: "src/kv/state/sessions.ts",
-    find: "else if (id === UPKEEP_ID) this.upkeep.restore(rememberedBytes(last));",
-    replace: "else if (id === UPKEEP_ID) continue;",
+    file: "src/kv/state/sections.ts",
+    find: "restore: (_id, { content }) => state.restore(content),",
+    replace: "restore: () => {},",
   },
   {
     name: "stores are compared at different revisions",

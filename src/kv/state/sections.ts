@@ -1,0 +1,66 @@
+import { encodeXdr } from "../../xdr/index.ts";
+import type { SessionChange } from "../store/checkpoint-writer.ts";
+import { fromLatin1 } from "../store/latin1.ts";
+import { Access } from "./access.ts";
+import { ClusterLevel } from "./cluster-level.ts";
+import { LeaseTable } from "./leases.ts";
+import { type Item, itemCodec, lastingItem, type Section } from "./section.ts";
+import { type SessionLimits, SessionTable } from "./sessions.ts";
+import { Upkeep } from "./upkeep.ts";
+
+/** All replicated state other than keys. */
+export class Sections {
+  readonly level: ClusterLevel = new ClusterLevel();
+  readonly upkeep: Upkeep = new Upkeep();
+  readonly access: Access = new Access();
+  readonly leases: LeaseTable = new LeaseTable();
+  readonly sessions: SessionTable;
+  private readonly all: readonly Section[];
+  private readonly limits: SessionLimits | undefined;
+
+  /** @param limits  Default: those of all servers. */
+  constructor(limits?: SessionLimits) {
+    this.limits = limits;
+    this.sessions = new SessionTable(this.level, limits);
+    this.all = [
+      this.sessions,
+      this.level,
+      inOneItem("upkeep", this.upkeep),
+      inOneItem("access", this.access),
+      this.leases,
+    ];
+  }
+
+  /** Empty ones, to be filled with what another server has. */
+  successor(): Sections {
+    return new Sections(this.limits);
+  }
+
+  /**
+   * Takes in items of a checkpoint, in any order. Those of a later call must have been used later. An item
+   * that no section owns is of a higher level, with which this server does not go on.
+   */
+  restore(items: readonly (readonly [id: string, item: Item])[]): void {
+    const oldestFirst = [...items].sort(([, a], [, b]) => a.lastUsedIndex - b.lastUsedIndex);
+    for (const [id, item] of oldestFirst) this.all.find((section) => section.owns(id))?.restore(id, item);
+  }
+
+  /** What the next checkpoint has to write, or to remove. */
+  takeChanges(): SessionChange[] {
+    return this.all.flatMap((section) =>
+      Array.from(section.takeChanged(), (id) => {
+        const item = section.save(id);
+        return { id: fromLatin1(id), state: item === undefined ? null : encodeXdr(itemCodec, item) };
+      }),
+    );
+  }
+}
+
+function inOneItem(own: string, state: Upkeep | Access): Section {
+  return {
+    owns: (id) => id === own,
+    takeChanged: () => (state.takeChanged() ? [own] : []),
+    save: () => lastingItem(0, state.save()),
+    restore: (_id, { content }) => state.restore(content),
+  };
+}
