@@ -231,6 +231,9 @@ const KV_ALARM_QUOTA_FULL = 32;     /* no writes except deletes: keys and values
 const KV_ALARM_HISTORY_KEPT = 64;   /* all history is kept: release 0.1.0 created the data, and no limit has been set */
 const KV_ALARM_HISTORY_WAITS = 128; /* there is too much history, but it is kept until all servers are upgraded */
 const KV_ALARM_CERTIFICATE = 256;   /* the server's certificate has expired, or will within 30 days: replace it */
+const KV_ALARM_STALLED = 512;       /* work in the background makes no progress: the server's log names it */
+const KV_ALARM_DIFFERS = 1024;      /* another server has other data than this one */
+const KV_ALARM_FAULT = 2048;        /* within the last hour a fault in the server kept it from deciding a write */
 
 struct kv_server_status {
     string software<KV_TEXT_MAX>;   /* name and version */
@@ -800,7 +803,9 @@ struct kv_op_result {
 /*
  * All changes of a call share one revision. The next revision is greater, but not always by 1.
  *
- * A resent call gets the same answer, except that results is empty if history was compacted in the meantime.
+ * A resent call gets the same answer, except that results is empty if history was compacted in the meantime, or if
+ * the spans that it reads have got so many new keys since that the server cannot pass over them in time. The same
+ * holds for the first answer to a call whose ranges have thousands of pairs: they are read after it was carried out.
  */
 struct kv_txn_ok {
     unsigned int branch;            /* index of the branch that was executed; check it if there is an "else" */

@@ -10,6 +10,7 @@ const RAFT_MEMBERS_MAX = 64;
 const RAFT_ADDRESS_MAX = 300;           /* bytes in host:port */
 const RAFT_ENTRIES_MAX = 65536;         /* entries in one RAFT_APPEND */
 const RAFT_ENTRY_MAX = 2097152;         /* bytes in one entry */
+const RAFT_RESULT_MAX = 4194304;        /* bytes in the answer to a forwarded call */
 const RAFT_TEXT_MAX = 1024;
 const RAFT_ITEM_MAX = 2097152;          /* bytes in one item of a snapshot */
 const RAFT_ITEMS_MAX = 65536;           /* items in one RAFT_SNAPSHOT_READ */
@@ -207,7 +208,7 @@ struct raft_forward_checked_args {
 
 struct raft_forward_ok {
     bool leads;                 /* false: the receiver does not lead, and did nothing */
-    opaque result<RAFT_ENTRY_MAX>;
+    opaque result<RAFT_RESULT_MAX>;
 };
 
 union raft_forward_res switch (raft_status status) {
@@ -366,6 +367,41 @@ default:
     raft_refusal refusal;
 };
 
+/*
+ * Equal histories do not prove equal data: a server may have kept, or lost, something of its own accord. So servers
+ * also compare what clients would read. Releases 0.1.0 and 0.2.0 do not have these two procedures.
+ *
+ * RAFT_STATE_HASH returns, as of an entry of the log: the number of keys; a hash of the revisions of their records; one
+ * of the leases; one of rights and settings (src/kv/state/recent-states.ts). Later versions may append more.
+ */
+const RAFT_HASHES_MAX = 16;
+
+struct raft_state_hash_args {
+    raft_header header;
+    unsigned hyper index;               /* 0: the latest that is applied */
+};
+
+/* RAFT_RECORDS_HASH returns one hash of some records as they are on the disk (src/kv/store/record-check.ts). */
+struct raft_records_hash_args {
+    raft_header header;
+    unsigned hyper first;
+    unsigned hyper last;
+    unsigned hyper oldest;              /* up to here only the records count that were current then */
+};
+
+struct raft_hashes_ok {
+    bool known;                         /* false: the receiver has not come so far, or is too far beyond */
+    unsigned hyper at;                  /* the index, or the last record */
+    unsigned hyper hashes<RAFT_HASHES_MAX>;
+};
+
+union raft_hashes_res switch (raft_status status) {
+case RAFT_OK:
+    raft_hashes_ok ok;
+default:
+    raft_refusal refusal;
+};
+
 program RAFT_PROGRAM {
     version RAFT_V1 {
         void RAFT_NULL(void) = 0;
@@ -382,5 +418,7 @@ program RAFT_PROGRAM {
         raft_snapshot_history_res RAFT_SNAPSHOT_HISTORY(raft_snapshot_history_args) = 11;
         raft_store_hash_res RAFT_STORE_HASH(raft_store_hash_args) = 12;
         raft_forward_res RAFT_FORWARD_CHECKED(raft_forward_checked_args) = 13;
+        raft_hashes_res RAFT_STATE_HASH(raft_state_hash_args) = 14;
+        raft_hashes_res RAFT_RECORDS_HASH(raft_records_hash_args) = 15;
     } = 1;
 } = 0x20005246;

@@ -50,6 +50,24 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses writes: {{ $labels.alarm }}"
           action: "kv_client status says what to do."
+      - alert: SundialStoresDiffer
+        expr: sundial_alarm{alarm="store_differs"} == 1
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} has other data than another server"
+          action: 'Its log says how; see "STORE DIFFERS" in docs/operations.md.'
+      - alert: SundialWorkStalled
+        expr: sundial_alarm{alarm="stalled"} == 1
+        labels: { severity: look }
+        annotations:
+          summary: "Background work on {{ $labels.instance }} makes no progress"
+          action: 'Its log says which; see "makes no progress" in docs/operations.md.'
+      - alert: SundialWriteUndecided
+        expr: sundial_alarm{alarm="fault"} == 1
+        labels: { severity: look }
+        annotations:
+          summary: "A fault kept {{ $labels.instance }} from deciding a write"
+          action: "Its log has the fault; report it."
       - alert: SundialQuotaSoonUsed
         expr: sundial_live_bytes / sundial_quota_bytes > 0.8
         for: 10m

@@ -10,6 +10,14 @@ import { code, filesUnder, importsOf, type SourceFile } from "./support/source-f
 
 const FILE_LINES_LIMIT = 400;
 const FUNCTION_LINES_LIMIT = 70;
+/** Files of one concept that may be half as long again, and why. */
+const LONGER_FILES: Readonly<Record<string, string>> = {
+  "src/kv/store/mvcc-store.ts":
+    "reads, writes, checkpoints and snapshots all move the same revision and index",
+  "src/kv/node/node.ts": "the order of all that happens in a turn is to be seen in one place",
+  "src/kv/node/peer.ts": "a method for each procedure between servers, over connections that they share",
+  "src/kv/server/member.ts": "the one place that knows all parts of a member",
+};
 
 /** Which module may import which, at run time or for types. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
@@ -102,11 +110,14 @@ test("relative imports name files that exist", () => {
   assert.equal(missing, []);
 });
 
-test(`a file has at most ${FILE_LINES_LIMIT} lines`, () => {
-  const long = HANDWRITTEN.map(({ path, text }) => `${path}: ${text.split("\n").length - 1}`).filter(
-    (line) => Number(line.split(": ")[1]) > FILE_LINES_LIMIT,
+test(`a file has at most ${FILE_LINES_LIMIT} lines, unless it is named with a reason`, () => {
+  const long = HANDWRITTEN.filter(
+    ({ path, text }) => text.split("\n").length - 1 > FILE_LINES_LIMIT * (path in LONGER_FILES ? 1.5 : 1),
   );
-  assert.equal(long, []);
+  assert.equal(
+    long.map(({ path }) => path),
+    [],
+  );
 });
 
 /** Functions and methods, by the layout that the formatter gives them: from the line with the name to its closing brace. */

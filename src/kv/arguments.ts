@@ -6,6 +6,9 @@ export interface KeySpan {
   readonly end: Uint8Array;
 }
 
+/** The most that the result of a call may take: the limit of a reply, less room for its RPC header. */
+export const RESULT_BYTES_MAX: number = (4 << 20) - 1024;
+
 /** What a server takes, at most what `idl/kv.x` allows. */
 export interface KvLimits {
   readonly valueBytes: number;

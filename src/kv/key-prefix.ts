@@ -7,3 +7,8 @@ export function endOfPrefix(prefix: Uint8Array): Uint8Array {
   if (length > 0) end[length - 1]! += 1;
   return end;
 }
+
+/** The first key after this one. */
+export function keyAfter(key: Uint8Array): Buffer {
+  return Buffer.concat([key], key.length + 1);
+}

@@ -47,6 +47,7 @@ import {
   KvStatus,
   type KvV1Handlers,
 } from "./gen/kv.ts";
+import { keyAfter } from "./key-prefix.ts";
 import { queueOf, unfitGrant, unfitLeases, unfitLock } from "./lease.ts";
 import { ACCESS_LEVEL, COMPACTION_LEVEL, LEASE_LEVEL, TRANSACTION_LEVEL } from "./level.ts";
 import { refusal } from "./refusal.ts";
@@ -151,7 +152,7 @@ export interface WriteProcedure {
 }
 
 const EMPTY = new Uint8Array(0);
-const oneKey = ({ key }: Keyed): KeySpan => ({ start: key, end: Buffer.of(...key, 0) });
+const oneKey = ({ key }: Keyed): KeySpan => ({ start: key, end: keyAfter(key) });
 const nothing = (): Touched => ({ open: true });
 const readsKey = (args: Keyed): Touched => ({ reads: [oneKey(args)] });
 const readsAll = (): Touched => ({ reads: [{ start: EMPTY, end: EMPTY }] });

@@ -1,4 +1,4 @@
-import { KvStatus } from "./gen/kv.ts";
+import { KV_TEXT_MAX, KvStatus } from "./gen/kv.ts";
 
 /** How a server that has never been in a cluster refuses calls. `kv_client` recognizes this text. */
 export const NOT_FORMED = "the cluster is not formed yet: the servers have not all found each other";
@@ -41,12 +41,23 @@ export function statusText(status: KvStatus): string {
   }
 }
 
-/** The result of a call that was refused. */
+/** The result of a call that was refused. A message that is too long for the wire loses its middle. */
 export function refusal<Status extends KvStatus>(
   status: Status,
   message: string = statusText(status),
 ): { readonly status: Status; readonly message: string } {
-  return { status, message };
+  return { status, message: fitting(message) };
+}
+
+const ELLIPSIS = " ... ";
+/** Each half may end in a part of a character, which becomes a replacement character of three bytes. */
+const HALF_BYTES = KV_TEXT_MAX / 2 - 16;
+
+/** The text, or its beginning and its end, in at most KV_TEXT_MAX bytes. */
+export function fitting(text: string): string {
+  if (Buffer.byteLength(text) <= KV_TEXT_MAX) return text;
+  const bytes = Buffer.from(text);
+  return `${bytes.subarray(0, HALF_BYTES)}${ELLIPSIS}${bytes.subarray(-HALF_BYTES)}`;
 }
 
 /** After the kv_header, with which every answer begins. */

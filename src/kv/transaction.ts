@@ -11,6 +11,7 @@ import {
   KvStatus,
   type KvTxnArgs,
 } from "./gen/kv.ts";
+import { keyAfter } from "./key-prefix.ts";
 import { refusal } from "./refusal.ts";
 
 /* Validates the arguments of a transaction without the store, and finds the keys that it touches. */
@@ -21,7 +22,7 @@ type Members = { readonly [M in Exclude<Member, "lease">]: M extends "number" ? 
   readonly lease?: Uint8Array;
 };
 
-const OF_CHECKS: { readonly [F in KvField]: readonly Member[] } = {
+export const OF_CHECKS: { readonly [F in KvField]: readonly Member[] } = {
   [KvField.KV_MOD_REVISION]: ["key", "number"],
   [KvField.KV_CREATE_REVISION]: ["key", "number"],
   [KvField.KV_KEY_VERSION]: ["key", "number"],
@@ -32,7 +33,7 @@ const OF_CHECKS: { readonly [F in KvField]: readonly Member[] } = {
   [KvField.KV_KEY_LEASE]: ["key", "value"],
 };
 
-const OF_OPS: { readonly [K in KvOpKind]: readonly Member[] } = {
+export const OF_OPS: { readonly [K in KvOpKind]: readonly Member[] } = {
   [KvOpKind.KV_OP_NONE]: [],
   [KvOpKind.KV_OP_PUT]: ["key", "value", "lease"],
   [KvOpKind.KV_OP_GET]: ["key"],
@@ -172,7 +173,7 @@ function writtenBy(op: KvOp): KeySpan {
 }
 
 function spanOf({ key, end }: Members, members: readonly Member[]): KeySpan {
-  return { start: key, end: isOfSpan(members) ? end : Buffer.of(...key, 0) };
+  return { start: key, end: isOfSpan(members) ? end : keyAfter(key) };
 }
 
 const ADDING: readonly KvOpKind[] = [KvOpKind.KV_OP_PUT, KvOpKind.KV_OP_ADD, KvOpKind.KV_OP_PUT_NUMBERED];

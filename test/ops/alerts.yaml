@@ -60,3 +60,32 @@ tests:
             exp_annotations:
               summary: No server of s answers Prometheus
               action: "Start the servers; if they run, look at the way from Prometheus to their --http ports."
+  - name: what a server finds in checking itself is told at once, each alarm by its own alert
+    interval: 30s
+    input_series:
+      - { series: 'sundial_alarm{instance="a",alarm="stalled"}', values: "0 1x3" }
+      - { series: 'sundial_alarm{instance="b",alarm="store_differs"}', values: "0 1x3" }
+      - { series: 'sundial_alarm{instance="c",alarm="fault"}', values: "0 1x3" }
+      - { series: 'sundial_alarm{instance="d",alarm="stalled"}', values: "0x4" }
+    alert_rule_test:
+      - alertname: SundialWorkStalled
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: look, instance: a, alarm: stalled }
+            exp_annotations:
+              summary: Background work on a makes no progress
+              action: Its log says which; see "makes no progress" in docs/operations.md.
+      - alertname: SundialStoresDiffer
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: page, instance: b, alarm: store_differs }
+            exp_annotations:
+              summary: b has other data than another server
+              action: Its log says how; see "STORE DIFFERS" in docs/operations.md.
+      - alertname: SundialWriteUndecided
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: look, instance: c, alarm: fault }
+            exp_annotations:
+              summary: A fault kept c from deciding a write
+              action: Its log has the fault; report it.

@@ -27,21 +27,21 @@ const FOR_NODE: BuildOptions = {
  */
 export class Bundles {
   private readonly directory: string = scratchDirectory();
-  private readonly mutation: Mutation | undefined;
+  private readonly mutations: readonly Mutation[];
   /** Programs that are bundled, or about to be. */
   private readonly programs = new Set<string>();
   private readonly sources = new Set<string>();
 
   /**
    * @param files  from the root of the repository
-   * @param mutation  something that is changed in the sources
+   * @param mutations  what is changed in the sources
    * @throws Error (the promise) when the change cannot be made, or none of the programs has what is changed by it
    */
-  static async build(files: readonly string[], mutation?: Mutation): Promise<Bundles> {
-    const bundles = new Bundles(mutation);
+  static async build(files: readonly string[], ...mutations: readonly Mutation[]): Promise<Bundles> {
+    const bundles = new Bundles(mutations);
     await bundles.add(files);
-    if (mutation !== undefined && !bundles.sources.has(mutation.file))
-      throw new Error(`${files.join(", ")} does not run ${mutation.file}`);
+    for (const { file } of mutations)
+      if (!bundles.sources.has(file)) throw new Error(`${files.join(", ")} does not run ${file}`);
     return bundles;
   }
 
@@ -50,11 +50,11 @@ export class Bundles {
    * @param resolveDir  what its imports are relative to
    */
   static ofScript(contents: string, resolveDir: string): Promise<string> {
-    return new Bundles(undefined).addScript("script.ts", contents, resolveDir);
+    return new Bundles([]).addScript("script.ts", contents, resolveDir);
   }
 
-  private constructor(mutation: Mutation | undefined) {
-    this.mutation = mutation;
+  private constructor(mutations: readonly Mutation[]) {
+    this.mutations = mutations;
     symlinkSync(join(ROOT, "node_modules"), join(this.directory, "node_modules"));
   }
 
@@ -106,10 +106,10 @@ export class Bundles {
       name: "urls",
       setup: ({ onLoad }) => {
         onLoad({ filter: /\.ts$/ }, ({ path }) => {
-          const { mutation } = this;
           this.sources.add(relative(ROOT, path));
-          const isChanged = relative(ROOT, path) === mutation?.file;
-          const text = isChanged ? mutated(mutation!) : readFileSync(path, "utf8");
+          const text = this.mutations
+            .filter(({ file }) => file === relative(ROOT, path))
+            .reduce((before, mutation) => mutated(mutation, before), readFileSync(path, "utf8"));
           const contents = text
             .replace(/new URL\("([^"]+\.ts)", import\.meta\.url\)/g, (_, name: string) => {
               const program = relative(ROOT, join(dirname(path), name));

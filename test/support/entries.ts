@@ -1,11 +1,20 @@
 /** The product has entries in runs of bytes; tests mostly speak of single ones. */
+
+import type { KvTxnArgs } from "../../src/kv/gen/kv.ts";
 import { type Command, CommandDecoder } from "../../src/kv/state/command.ts";
+import { Replay } from "../../src/kv/state/replay.ts";
 import type { StateMachine } from "../../src/kv/state/state-machine.ts";
+import type { UnreadResult } from "../../src/kv/state/transactions.ts";
 import type { WriteResult } from "../../src/kv/state/writes.ts";
 import { type Entry, EntryKind, EntryRun } from "../../src/raft/index.ts";
 
+/** Returns what the client gets: for a transaction that is sent again, with the results of its replay. */
 export function applyEntry(machine: StateMachine, entry: Entry): WriteResult | null {
-  return machine.apply(EntryRun.of([entry]), entry.index);
+  const result = machine.apply(EntryRun.of([entry]), entry.index);
+  if (result === null || !("before" in result)) return result;
+  const replay = new Replay(machine.store, commandIn(entry.data).args as KvTxnArgs, result as UnreadResult);
+  while (!replay.isDone) replay.advance(3);
+  return replay.result;
 }
 
 /** The command that is the data of an entry. */

@@ -10,9 +10,9 @@ import {
   type KvV1Handlers,
   KvWhen,
 } from "../../src/kv/gen/kv.ts";
-
+import { carryOut } from "../../src/kv/state/decision.ts";
 import { LeaseTable } from "../../src/kv/state/leases.ts";
-import { carryOutTransaction } from "../../src/kv/state/transactions.ts";
+import { decideTransaction } from "../../src/kv/state/transactions.ts";
 import { MvccStore } from "../../src/kv/store/mvcc-store.ts";
 import { MemoryRecordStore } from "./memory-record-store.ts";
 
@@ -100,7 +100,7 @@ export class FakeKvStore {
         );
       }
       const before = store.revision;
-      const result = carryOutTransaction({ store, leases: new LeaseTable(), logTimeMs: 0 }, args);
+      const result = carryOut(decideTransaction({ store, leases: new LeaseTable(), logTimeMs: 0 }, args));
       store.changes.scan(before + 1, store.revision, (change) => {
         const isPut = change.keyVersion > 0;
         const pair = isPut ? { ...change, modRevision: store.revision } : undefined;

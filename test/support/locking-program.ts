@@ -24,7 +24,15 @@ export class LockWitness {
   private readonly isTimely: boolean;
   private lastTicket = 0;
 
-  constructor(name: string, isTimely: boolean) {
+  private readonly leftMs: (place: Uint8Array) => number | undefined;
+
+  /** @param leftMs  for how long the servers keep a place at least; undefined: that is not known now */
+  constructor(
+    name: string,
+    isTimely: boolean,
+    leftMs: (place: Uint8Array) => number | undefined = () => undefined,
+  ) {
+    this.leftMs = leftMs;
     this.name = name;
     this.isTimely = isTimely;
   }
@@ -47,6 +55,11 @@ export class LockWitness {
   look(): void {
     const sure = [...this.holders].filter(({ isHeld }) => isHeld).map(({ ticket }) => ticket);
     if (sure.length > 1 && this.isTimely) this.problem ??= `${sure.join(" and ")} hold the lock at once`;
+    for (const lock of this.isTimely ? this.holders : []) {
+      const tooLongMs = lock["alive"]["leftMs"] - (this.leftMs(lock.place) ?? Number.POSITIVE_INFINITY);
+      if (lock.isHeld && tooLongMs > 0)
+        this.problem ??= `${lock.ticket} believes in it for ${Math.ceil(tooLongMs)} ms too long`;
+    }
   }
 
   /** What came of locks, for checkers of histories that know nothing of them: writes of which nobody was told. */

@@ -42,6 +42,10 @@ export class MemoryRecordStore implements RecordStore {
     return this.durable.records.get(revision)?.slice();
   }
 
+  view(revision: number): Uint8Array | undefined {
+    return this.durable.records.get(revision);
+  }
+
   scan(
     firstRevision: number,
     lastRevision: number,

@@ -15,8 +15,11 @@ export interface Mutation {
  * What the file would say with the change; the file itself stays as it is.
  * @throws Error when the text that is to be changed does not stand there exactly once
  */
-export function mutated({ file, find, replace }: Mutation): string {
-  const parts = readFileSync(join(ROOT, file), "utf8").split(find);
+export function mutated(
+  { file, find, replace }: Mutation,
+  text: string = readFileSync(join(ROOT, file), "utf8"),
+): string {
+  const parts = text.split(find);
   if (parts.length !== 2) throw new Error(`"${find}" stands ${parts.length - 1} times in ${file}, not once`);
   return parts.join(replace);
 }

@@ -38,9 +38,9 @@ const ADDITIONS: Readonly<Record<string, readonly (readonly [before: string, add
   ],
   "src/kv/state/writes.ts": [
     [
-      "put: {\n    carryOut",
+      "put: {\n    decide",
       `planted: {
-        carryOut: (store, { key }) => WRITES.put.carryOut(store, { key, value: Buffer.from("planted"), condition: { when: 0 } }),
+        decide: (store, { key }) => WRITES.put.decide(store, { key, value: Buffer.from("planted"), condition: { when: 0 } }),
         get remembered() { return WRITES.put.remembered; },
       },\n`,
     ],

@@ -91,9 +91,18 @@ export class SimulatedFile {
   }
 }
 
+/** Zeros follow the contents that lie in these, so a file that grows by sectors is not copied for each. */
+const SPACIOUS = new WeakSet<ArrayBufferLike>();
+
 function withBytes(content: Buffer, position: number, bytes: Uint8Array): Buffer {
-  const target =
-    content.length < position + bytes.length ? resized(content, position + bytes.length) : content;
+  const sizeBytes = Math.max(content.length, position + bytes.length);
+  let target = content;
+  if (sizeBytes > content.length) {
+    const hasRoom = SPACIOUS.has(content.buffer) && content.buffer.byteLength >= sizeBytes;
+    const { buffer } = hasRoom ? content : resized(content, 2 * sizeBytes);
+    SPACIOUS.add(buffer);
+    target = Buffer.from(buffer, 0, sizeBytes);
+  }
   target.set(bytes, position);
   return target;
 }

@@ -103,6 +103,8 @@ export class SimulatedServer {
   readonly roles: Role[] = [];
   readonly refusals: string[] = [];
   readonly snapshotLines: string[] = [];
+  /** Is told what the server finds in checking itself. */
+  onFinding: (message: string) => void = () => {};
   /** Members that it asks at its first start, since it was added to their cluster; none: it is one of the founders. */
   join: readonly string[] = [];
   /** The level of its version (`src/kv/level.ts`), from its next start on. */
@@ -315,6 +317,8 @@ export class SimulatedServer {
       events: {
         onRoleChange: (role) => this.roles.push(role),
         onHandOver: () => {},
+        onFinding: (message) => this.onFinding(message),
+        onFault: (error) => this.onFinding(`a fault in deciding a write: ${error}`),
         onFailure: (error) => this.failed(error),
         onRefused: (_server, message) => this.refusals.push(message),
         onReceiving: (from, percent) => this.snapshotLines.push(`receiving from ${from}: ${percent}`),

@@ -3,7 +3,7 @@ import { type Command, CommandDecoder } from "../../src/kv/state/command.ts";
 import { type Item, itemCodec } from "../../src/kv/state/section.ts";
 import type { ArchivedWrite } from "../../src/kv/state/session-archive.ts";
 import type { StateMachine } from "../../src/kv/state/state-machine.ts";
-import type { WriteResult } from "../../src/kv/state/writes.ts";
+import { type WriteResult, writeOf } from "../../src/kv/state/writes.ts";
 import { type Entry, EntryKind } from "../../src/raft/index.ts";
 import { encodeXdr } from "../../src/xdr/index.ts";
 import { WholeHistory } from "./whole-history.ts";
@@ -59,8 +59,7 @@ export class SimulatedWitness {
       const command = entry.kind === EntryKind.COMMAND ? decoder.decode(run, index) : null;
       if (entry.index !== appliedIndex + 1)
         this.violations.push(`server ${server} applied entry ${entry.index} after ${appliedIndex}`);
-      if (!this.outcomes.has(entry.index) && machine.revision > revision)
-        this.whole.carryOut(command!, machine.store);
+      if (!this.outcomes.has(entry.index) && machine.revision > revision) this.whole.follow(machine.store);
       this.compare(server, machine, entry, outcome, command);
       this.checkRevision(server, entry, revision, machine.revision, outcome);
       return outcome;
@@ -83,7 +82,7 @@ export class SimulatedWitness {
     const session = args !== null && "session" in args ? args.session : null;
     const id = session === null ? "" : Buffer.from(session).toString("latin1");
     const after = stateOf(machine);
-    const result = outcome === null ? "no write" : JSON.stringify(outcome);
+    const result = outcome === null ? "no write" : resultText(command!, outcome);
     const sessionAfter = sessionText(machine.sessions.save(id));
     const state = `term ${entry.term}, kind ${entry.kind}, data ${crc32(entry.data)}: ${result}; ${after}; ${sessionAfter}`;
     const known = this.outcomes.get(entry.index);
@@ -155,10 +154,25 @@ export class SimulatedWitness {
   }
 }
 
+/** Results may have megabytes. */
+function resultText({ name }: Command, result: WriteResult): string {
+  const bytes = encodeXdr(writeOf(name).remembered, result);
+  return `status ${result.status} in ${bytes.length > 64 ? crc32(bytes) : Buffer.from(bytes).toString("hex")}`;
+}
+
 /** All that is replicated, in few words; that of the sessions only how many there are. */
-function stateOf({ store, revision, logTimeMs, sessions, level, upkeep }: StateMachine): string {
+function stateOf({
+  store,
+  revision,
+  logTimeMs,
+  sessions,
+  level,
+  upkeep,
+  states,
+  appliedIndex,
+}: StateMachine): string {
   const { hash, keyCount, oldestRevision } = store;
-  return `revision ${revision} with hash ${hash}, ${keyCount} keys, read from ${oldestRevision} on, ${sessions.size} sessions at ${logTimeMs}, level ${level}, upkeep ${crc32(upkeep.save())}`;
+  return `revision ${revision} with hash ${hash}, ${keyCount} keys, read from ${oldestRevision} on, ${sessions.size} sessions at ${logTimeMs}, level ${level}, upkeep ${crc32(upkeep.save())}, hashes ${states.at(appliedIndex)}`;
 }
 
 /** The archive does not keep when each session was used. */

@@ -1,6 +1,3 @@
-import type { Command } from "../../src/kv/state/command.ts";
-import { LeaseTable } from "../../src/kv/state/leases.ts";
-import { carryOutTransaction } from "../../src/kv/state/transactions.ts";
 import { isLast, revisionFor } from "../../src/kv/store/change.ts";
 import { MvccStore } from "../../src/kv/store/mvcc-store.ts";
 import type { KeyChange, Pair, RangeQuery } from "../../src/kv/store/pairs.ts";
@@ -16,21 +13,8 @@ export interface ReadStore extends FinalStore {
 export class WholeHistory {
   readonly store: MvccStore = MvccStore.open(new MemoryRecordStore());
 
-  /** @param done  the store of a server that has carried it out, which made this its latest revision */
-  carryOut({ args }: Command, done: MvccStore): void {
-    const { revision } = done;
-    if (revision <= this.store.revision) return;
-    if ("branches" in args)
-      carryOutTransaction({ store: this.store, leases: new LeaseTable(), logTimeMs: 0 }, args);
-    // What leases and locks come to depends on more than the store.
-    else if ("leases" in args || "ttlMs" in args) this.follow(done);
-    else if (!("key" in args) || revision !== this.store.revision + 1) return;
-    else if ("value" in args) this.store.put(args.key, args.value as Uint8Array);
-    else this.store.delete(args.key);
-  }
-
-  /** Makes the changes that another store has made since. */
-  private follow(done: MvccStore): void {
+  /** Makes the changes that the store of a server has made since. Whether they are the right ones is known to the model. */
+  follow(done: MvccStore): void {
     const { store } = this;
     let together: KeyChange[] = [];
     done.changes.scan(store.revision + 1, done.revision, (change) => {

@@ -1,8 +1,10 @@
-import { isGateway, isUnformed, type UpReport } from "../../kv/client/cluster-view.ts";
+import { haveOtherData, isGateway, isUnformed, type UpReport } from "../../kv/client/cluster-view.ts";
 import type { KvServerReport } from "../../kv/client/results.ts";
 import {
   KV_ALARM_CERTIFICATE,
+  KV_ALARM_DIFFERS,
   KV_ALARM_DISK_FULL,
+  KV_ALARM_FAULT,
   KV_ALARM_HISTORY_KEPT,
   KV_ALARM_HISTORY_WAITS,
   KV_ALARM_MEMORY_FULL,
@@ -10,6 +12,7 @@ import {
   KV_ALARM_QUOTA_FULL,
   KV_ALARM_SESSIONS_FULL,
   KV_ALARM_SNAPSHOT,
+  KV_ALARM_STALLED,
   type KvMember,
   KvRole,
 } from "../../kv/gen/kv.ts";
@@ -35,11 +38,14 @@ function comparisonsOf(reports: readonly KvServerReport[]): ReadonlyMap<KvServer
 }
 
 const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
+  [KV_ALARM_DIFFERS, "STORE DIFFERS from that of another server: its log says how"],
   [KV_ALARM_DISK_FULL, "disk full: no writes"],
   [KV_ALARM_MEMORY_FULL, "memory full of keys: no writes but deletes"],
   [KV_ALARM_QUOTA_FULL, "quota used up: no writes but deletes"],
   [KV_ALARM_SESSIONS_FULL, "too many new sessions: no more for now"],
   [KV_ALARM_SNAPSHOT, "far behind: gets a snapshot"],
+  [KV_ALARM_STALLED, "background work makes no progress: its log says which"],
+  [KV_ALARM_FAULT, "could not decide a write: its log has the fault"],
   [KV_ALARM_HISTORY_WAITS, "too much history: it stays until all servers are upgraded"],
   [KV_ALARM_CERTIFICATE, "its certificate ends soon: its log says when"],
   [KV_ALARM_HISTORY_KEPT, "keeps all history: kv_client settings history-size=1GiB limits it"],
@@ -104,7 +110,7 @@ function damageNotes(reports: readonly KvServerReport[]): Map<KvServerReport, st
     const { cluster, revision } = report.header;
     const first = firsts.get(`${cluster}/${revision}`);
     if (first === undefined) firsts.set(`${cluster}/${revision}`, report);
-    else if (first.status.storeHash !== report.status.storeHash) {
+    else if (haveOtherData(first, report)) {
       notes.set(report, `STORE DIFFERS from server ${first.header.server}: one of them is damaged`);
     }
   }

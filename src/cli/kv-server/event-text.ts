@@ -13,18 +13,12 @@ export function describeEvent(event: Exclude<ServerEvent, { kind: "failed" | "re
       return `listening on ${[...new Set([event.address, event.advertised])].join(", for others ")}`;
     case "etcdServes":
       return `serving from etcd ${event.version}, with ${event.members} member${event.members === 1 ? "" : "s"}`;
-    case "etcdProblem":
-      return event.message;
     case "unusualDisk":
       return DISK_NOTES[event.fileSystem](event.name);
     case "tornTail":
       return `cut off ${event.bytes} bytes at the end of the log, left by a write that was never finished or acknowledged`;
     case "lostTail":
-      return `the end of the log is lost, which no crash does: check the disk. ${
-        event.isAccepted
-          ? `The server continues without everything after entry ${event.index}, since --accept-loss says so`
-          : `Everything after entry ${event.index} comes back from the other servers, and until then this one does not vote`
-      }`;
+      return describeLostTail(event);
     case "returning":
       return `asking ${event.addresses.join(" and ")} to be readmitted, which takes a majority without this server; where there is none for good, see --accept-loss in docs/operations.md`;
     case "notReadmitted":
@@ -73,6 +67,9 @@ export function describeEvent(event: Exclude<ServerEvent, { kind: "failed" | "re
     case "peerBack":
     case "handingOver":
       return describeOtherServer(event);
+    case "etcdProblem":
+    case "finding":
+      return event.message;
     default:
       return describeCertificateEvent(event);
   }
@@ -89,6 +86,13 @@ function describeConnections(event: ConnectionEvent): string {
     case "connectionFailed":
       return `internal error in the connection with ${event.peer}: ${inspect(event.error)}`;
   }
+}
+
+function describeLostTail({ index, isAccepted }: Extract<ServerEvent, { kind: "lostTail" }>): string {
+  const sequel = isAccepted
+    ? `The server continues without everything after entry ${index}, since --accept-loss says so`
+    : `Everything after entry ${index} comes back from the other servers, and until then this one does not vote`;
+  return `the end of the log is lost, which no crash does: check the disk. ${sequel}`;
 }
 
 type SnapshotEvent = Extract<ServerEvent, { kind: `snapshot${string}` | `${string}Snapshot` }>;
@@ -202,6 +206,7 @@ const SEVERITIES: Partial<Readonly<Record<ServerEvent["kind"], KvSeverity>>> = {
   certificateEnds: KvSeverity.KV_WARNING,
   etcdProblem: KvSeverity.KV_WARNING,
   expectedAt: KvSeverity.KV_WARNING,
+  finding: KvSeverity.KV_WARNING,
   fewerConnections: KvSeverity.KV_WARNING,
   notReadmitted: KvSeverity.KV_WARNING,
   peerLost: KvSeverity.KV_WARNING,

@@ -1,4 +1,4 @@
-import type { KvSeat } from "../gen/kv.ts";
+import { KV_ALARM_SNAPSHOT, type KvSeat } from "../gen/kv.ts";
 import type { KvServerReport } from "./results.ts";
 
 /** A server that answers. */
@@ -50,4 +50,11 @@ export function isUnformed({ header }: UpReport): boolean {
 /** Its server stands in front of etcd; the members that it names are etcd's, and do not speak ONC RPC. */
 export function isGateway({ header }: UpReport): boolean {
   return header.server === 0;
+}
+
+/** Of two servers at the same revision. While a snapshot is taken in, the number of keys says nothing. */
+export function haveOtherData(report: UpReport, { status: other }: UpReport): boolean {
+  const { alarms, storeHash, keys } = report.status;
+  const isCounted = !isGateway(report) && ((alarms | other.alarms) & KV_ALARM_SNAPSHOT) === 0;
+  return storeHash !== other.storeHash || (isCounted && keys !== other.keys);
 }

@@ -1,14 +1,17 @@
 import {
   KV_ALARM_CERTIFICATE,
+  KV_ALARM_DIFFERS,
   KV_ALARM_DISK_FULL,
+  KV_ALARM_FAULT,
   KV_ALARM_HISTORY_WAITS,
   KV_ALARM_MEMORY_FULL,
   KV_ALARM_QUOTA_FULL,
   KV_ALARM_SESSIONS_FULL,
   KV_ALARM_SNAPSHOT,
+  KV_ALARM_STALLED,
   KvStanding,
 } from "../gen/kv.ts";
-import { isGateway, isUnformed, type MemberView, type UpReport } from "./cluster-view.ts";
+import { haveOtherData, isGateway, isUnformed, type MemberView, type UpReport } from "./cluster-view.ts";
 
 /** Something that is not as it should be, and what to do about it. */
 export interface Problem {
@@ -39,6 +42,12 @@ interface Alarm {
 
 const ALARMS: readonly Alarm[] = [
   {
+    alarm: KV_ALARM_DIFFERS,
+    text: "has other data than another server",
+    advice: 'see "STORE DIFFERS" in docs/operations.md',
+    isSerious: true,
+  },
+  {
     alarm: KV_ALARM_DISK_FULL,
     text: "has no room on its disk",
     advice: "make room there",
@@ -67,6 +76,16 @@ const ALARMS: readonly Alarm[] = [
     alarm: KV_ALARM_SNAPSHOT,
     text: "is far behind and gets a snapshot",
     advice: "wait until it has come up with the others, and stop none of them",
+  },
+  {
+    alarm: KV_ALARM_STALLED,
+    text: "has background work that makes no progress",
+    advice: 'its log says which; see "makes no progress" in docs/operations.md',
+  },
+  {
+    alarm: KV_ALARM_FAULT,
+    text: "could not decide a write, since it has a fault",
+    advice: "report what its log says",
   },
   {
     alarm: KV_ALARM_HISTORY_WAITS,
@@ -224,7 +243,7 @@ function differing(members: readonly UpReport[]): Problem[] {
     const { cluster, revision, server } = report.header;
     const first = firsts.get(`${cluster}/${revision}`);
     if (first === undefined) firsts.set(`${cluster}/${revision}`, report);
-    if (first === undefined || first.status.storeHash === report.status.storeHash) return [];
+    if (first === undefined || !haveOtherData(first, report)) return [];
     const text = `servers ${first.header.server} and ${server} have different data: one of them is damaged`;
     return [serious(server, text, 'see "STORE DIFFERS" in docs/operations.md')];
   });

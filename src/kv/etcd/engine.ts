@@ -1,6 +1,6 @@
 import type { CallContext } from "../../oncrpc/procedure.ts";
 import type { KvLimits } from "../arguments.ts";
-import { KV_ALARM_CERTIFICATE, KV_TEXT_MAX, type KvHeader, KvStatus, type KvV1Handlers } from "../gen/kv.ts";
+import { KV_ALARM_CERTIFICATE, type KvHeader, KvStatus, type KvV1Handlers } from "../gen/kv.ts";
 import type { Clock, Random } from "../ports.ts";
 import { type ArgsOf, handlersFrom, PROCEDURES } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
@@ -152,9 +152,5 @@ export class EtcdEngine implements KvEngine {
 /** Every status but KV_UNCERTAIN promises that nothing was changed. */
 function refusalFor({ status, message }: Refused, { mayBeApplied }: Errand): unknown {
   const text = mayBeApplied ? `the write may or may not have been applied: ${message}` : message;
-  // A character that is cut in two comes back with three bytes.
-  return refusal(
-    mayBeApplied ? KvStatus.KV_UNCERTAIN : status,
-    Buffer.from(text).toString("utf8", 0, KV_TEXT_MAX - 3),
-  );
+  return refusal(mayBeApplied ? KvStatus.KV_UNCERTAIN : status, text);
 }

@@ -1,11 +1,12 @@
 import type { KeySpan } from "../arguments.ts";
 import { KV_VALUE_MAX, type KvPair } from "../gen/kv.ts";
+import { keyAfter } from "../key-prefix.ts";
 import type { CheckedStore } from "../state/checks.ts";
 import type { DraftBase, FirstKeys } from "../state/draft.ts";
 import { toLatin1 } from "../store/latin1.ts";
 import type { KeyPlace } from "../store/pairs.ts";
 import { unless } from "./errors.ts";
-import { keyAfter, rangesOf } from "./keys.ts";
+import { rangesOf } from "./keys.ts";
 import { leaseIdOf } from "./leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
 import type { EtcdReader } from "./reader.ts";
@@ -90,7 +91,7 @@ export class FetchedStore implements DraftBase, CheckedStore {
     return { key, place: 0, modRevision: this.head(key)?.modRevision ?? 0 };
   }
 
-  ageOf(key: Uint8Array): Pick<KvPair, "createRevision" | "keyVersion"> {
+  ageOf({ key }: KeyPlace): Pick<KvPair, "createRevision" | "keyVersion"> {
     return this.head(key) ?? { createRevision: 0, keyVersion: 0 };
   }
 
@@ -98,12 +99,19 @@ export class FetchedStore implements DraftBase, CheckedStore {
     return this.head(key)?.lease === (lease.length === 0 ? "0" : leaseIdOf(lease));
   }
 
-  keys(span: KeySpan, limit: number): FirstKeys {
+  keys(span: KeySpan, limit: number, hidden: readonly KeyPlace[]): FirstKeys {
     const known = this.listingOf(span);
-    if (known === undefined || (known.more && known.limit < limit))
-      throw new NotFetched(() => this.fetchKeys(span, limit));
+    const needed = limit + hidden.length;
+    if (known === undefined || (known.more && known.limit < needed))
+      throw new NotFetched(() => this.fetchKeys(span, needed));
     this.latest = known;
-    return { keys: known.keys.slice(0, limit), more: known.more || known.keys.length > limit };
+    let next = 0;
+    const keys = known.keys.slice(0, needed + 1).filter((key) => {
+      const isHidden = next < hidden.length && Buffer.compare(key, hidden[next]!.key) === 0;
+      if (isHidden) next += 1;
+      return !isHidden;
+    });
+    return { keys: keys.slice(0, limit), more: known.more || keys.length > limit };
   }
 
   /** All that `keys` has seen of a span. */

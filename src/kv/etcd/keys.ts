@@ -63,11 +63,6 @@ export function looksLikePlace(key: Uint8Array): boolean {
   return /^\/00[0-9a-f]{14}$/.test(toLatin1(key.subarray(-17)));
 }
 
-/** The first key after this one. */
-export function keyAfter(key: Uint8Array): Buffer {
-  return Buffer.concat([key, ZERO]);
-}
-
 /** For a message. */
 export function shownKey(key: Uint8Array): string {
   return JSON.stringify(Buffer.from(key.subarray(0, 100)).toString());

@@ -1,10 +1,11 @@
 import type { KeySpan } from "../arguments.ts";
 import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import { KvConsistency, KvStatus } from "../gen/kv.ts";
+import { keyAfter } from "../key-prefix.ts";
 import type { EtcdClient } from "./client.ts";
 import type { Errand } from "./errand.ts";
 import { Refused, unless } from "./errors.ts";
-import { ACCESS_KEY, keyAfter, rangesOf } from "./keys.ts";
+import { ACCESS_KEY, rangesOf } from "./keys.ts";
 import { bytesOf, type EtcdPair, pairsIn } from "./pair.ts";
 import { TXN } from "./protocol.ts";
 import type { StoredRights } from "./stored-rights.ts";

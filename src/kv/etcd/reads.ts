@@ -9,13 +9,13 @@ import {
   type KvRangeArgs,
   KvStatus,
 } from "../gen/kv.ts";
-import { endOfPrefix } from "../key-prefix.ts";
+import { endOfPrefix, keyAfter } from "../key-prefix.ts";
 import { refusal } from "../refusal.ts";
 import { keysLeft, levelOf } from "../store/list-search.ts";
 import { type EtcdAnswers, okWith, type ResultOf } from "./answer.ts";
 import type { Errand } from "./errand.ts";
 import { compactedAt, Refused, unless } from "./errors.ts";
-import { isReserved, keyAfter, NO_KEY } from "./keys.ts";
+import { isReserved, NO_KEY } from "./keys.ts";
 import { bytesOf, type EtcdPair, isCarriable, requireCarriable } from "./pair.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 

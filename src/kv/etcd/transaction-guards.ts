@@ -9,12 +9,13 @@ import {
   type KvOpResult,
   KvStatus,
 } from "../gen/kv.ts";
+import { keyAfter } from "../key-prefix.ts";
 import { compares } from "../state/checks.ts";
 import { type Drafted, TransactionRefusal } from "../state/draft.ts";
 import { toLatin1 } from "../store/latin1.ts";
 import type { FetchedStore } from "./fetched-store.ts";
 import { isAt, isPresent, noneCreatedSince, nonePutSince } from "./guards.ts";
-import { keyAfter, looksLikePlace } from "./keys.ts";
+import { looksLikePlace } from "./keys.ts";
 
 /*
  * What must not change between the revision at which a transaction was decided and the one at which etcd
@@ -112,7 +113,7 @@ function ofDeletion(store: FetchedStore, { key, end }: KvOp, isCut: boolean): Co
 }
 
 function stillThere(store: FetchedStore, span: KeySpan, count: number): Compare[] {
-  if (count <= GUARDED_KEYS_MAX) return count === 0 ? [] : store.keys(span, count).keys.map(isPresent);
+  if (count <= GUARDED_KEYS_MAX) return count === 0 ? [] : store.keys(span, count, []).keys.map(isPresent);
   throw new TransactionRefusal(
     KvStatus.KV_TOO_LARGE,
     `on etcd this check of a span takes a check for each of ${count} keys, more than etcd allows (its --max-txn-ops)`,

@@ -11,6 +11,7 @@ import {
   type KvTxnResult,
   kvTxnResultCodec,
 } from "../gen/kv.ts";
+import { keyAfter } from "../key-prefix.ts";
 import { refusal } from "../refusal.ts";
 import { failedChecks } from "../state/checks.ts";
 import { Draft, type Drafted, SAME_LEASE, TransactionRefusal } from "../state/draft.ts";
@@ -21,7 +22,7 @@ import { type EtcdAnswers, okWith } from "./answer.ts";
 import { Counters } from "./counters.ts";
 import { Refused, unless } from "./errors.ts";
 import { FetchedStore } from "./fetched-store.ts";
-import { counterKey, keyAfter, rangesOf, requireOrdinary } from "./keys.ts";
+import { counterKey, rangesOf, requireOrdinary } from "./keys.ts";
 import { leaseIdOf } from "./leases.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { requireCarriable } from "./pair.ts";

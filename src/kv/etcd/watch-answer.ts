@@ -1,6 +1,6 @@
+import { RESULT_BYTES_MAX } from "../arguments.ts";
 import {
   KV_EVENTS_MAX,
-  KV_ITEM_MAX,
   KV_WATCH_NO_DELETES,
   KV_WATCH_NO_PUTS,
   KV_WATCH_NO_VALUES,
@@ -16,6 +16,9 @@ import { Refused } from "./errors.ts";
 import { NO_KEY } from "./keys.ts";
 import { bytesOf, isCarriable, requireCarriable } from "./pair.ts";
 import type { EtcdRevision } from "./revisions.ts";
+
+/** Of the keys and values of a revision that has an answer to itself: each event takes up to 48 bytes more. */
+const ALONE_BYTES_MAX = RESULT_BYTES_MAX - 48 * KV_EVENTS_MAX;
 
 /** Collects the events for one answer to KV_WATCH: whole revisions, as long as there is room. */
 export class WatchAnswer {
@@ -50,7 +53,7 @@ export class WatchAnswer {
       (sum, { previous }) => sum + (previous === null ? 0 : bytesOf(previous)),
       0,
     );
-    const fits = this.events.length === 0 ? bytes <= KV_ITEM_MAX : bytes + previousBytes <= this.room;
+    const fits = this.events.length === 0 ? bytes <= ALONE_BYTES_MAX : bytes + previousBytes <= this.room;
     this.next = revision;
     if (
       !fits ||

@@ -766,6 +766,12 @@ export const KV_ALARM_HISTORY_KEPT = 64;
 export const KV_ALARM_HISTORY_WAITS = 128;
 /** the server's certificate has expired, or will within 30 days: replace it */
 export const KV_ALARM_CERTIFICATE = 256;
+/** work in the background makes no progress: the server's log names it */
+export const KV_ALARM_STALLED = 512;
+/** another server has other data than this one */
+export const KV_ALARM_DIFFERS = 1024;
+/** within the last hour a fault in the server kept it from deciding a write */
+export const KV_ALARM_FAULT = 2048;
 
 /** struct kv_server_status */
 export interface KvServerStatus {
@@ -2598,7 +2604,12 @@ export const kvOpResultCodec: Codec<KvOpResult> = {
 /**
  * All changes of a call share one revision. The next revision is greater, but not always by 1.
  *
- * A resent call gets the same answer, except that results is empty if history was compacted in the meantime.
+ * A resent call gets the same answer, except that results is empty if history was compacted in the meantime,
+ * or if
+ * the spans that it reads have got so many new keys since that the server cannot pass over them in time. The
+ * same
+ * holds for the first answer to a call whose ranges have thousands of pairs: they are read after it was
+ * carried out.
  */
 export interface KvTxnOk {
   /** index of the branch that was executed; check it if there is an "else" */

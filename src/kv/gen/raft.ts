@@ -24,6 +24,8 @@ export const RAFT_ADDRESS_MAX = 300;
 export const RAFT_ENTRIES_MAX = 65536;
 /** bytes in one entry */
 export const RAFT_ENTRY_MAX = 2097152;
+/** bytes in the answer to a forwarded call */
+export const RAFT_RESULT_MAX = 4194304;
 export const RAFT_TEXT_MAX = 1024;
 /** bytes in one item of a snapshot */
 export const RAFT_ITEM_MAX = 2097152;
@@ -703,12 +705,12 @@ export interface RaftForwardOk {
 export const raftForwardOkCodec: Codec<RaftForwardOk> = {
   encode(writer, value) {
     writer.bool(value.leads, "raft_forward_ok.leads");
-    writer.varOpaque(value.result, RAFT_ENTRY_MAX, "raft_forward_ok.result");
+    writer.varOpaque(value.result, RAFT_RESULT_MAX, "raft_forward_ok.result");
   },
   decode(reader) {
     return {
       leads: reader.bool("raft_forward_ok.leads"),
-      result: reader.varOpaque(RAFT_ENTRY_MAX, "raft_forward_ok.result"),
+      result: reader.varOpaque(RAFT_RESULT_MAX, "raft_forward_ok.result"),
     };
   },
 };
@@ -1235,6 +1237,116 @@ export const raftStoreHashResCodec: Codec<RaftStoreHashRes> = {
   },
 };
 
+/**
+ * Equal histories do not prove equal data: a server may have kept, or lost, something of its own accord. So
+ * servers
+ * also compare what clients would read. Releases 0.1.0 and 0.2.0 do not have these two procedures.
+ *
+ * RAFT_STATE_HASH returns, as of an entry of the log: the number of keys; a hash of the revisions of their
+ * records; one
+ * of the leases; one of rights and settings (src/kv/state/recent-states.ts). Later versions may append more.
+ */
+export const RAFT_HASHES_MAX = 16;
+
+/** struct raft_state_hash_args */
+export interface RaftStateHashArgs {
+  readonly header: RaftHeader;
+  /** 0: the latest that is applied */
+  readonly index: number;
+}
+export const raftStateHashArgsCodec: Codec<RaftStateHashArgs> = {
+  encode(writer, value) {
+    raftHeaderCodec.encode(writer, value.header);
+    writer.uhyperNumber(value.index, "raft_state_hash_args.index");
+  },
+  decode(reader) {
+    return {
+      header: raftHeaderCodec.decode(reader),
+      index: reader.uhyperNumber("raft_state_hash_args.index"),
+    };
+  },
+};
+
+/**
+ * RAFT_RECORDS_HASH returns one hash of some records as they are on the disk (src/kv/store/record-check.ts).
+ */
+export interface RaftRecordsHashArgs {
+  readonly header: RaftHeader;
+  readonly first: number;
+  readonly last: number;
+  /** up to here only the records count that were current then */
+  readonly oldest: number;
+}
+export const raftRecordsHashArgsCodec: Codec<RaftRecordsHashArgs> = {
+  encode(writer, value) {
+    raftHeaderCodec.encode(writer, value.header);
+    writer.uhyperNumber(value.first, "raft_records_hash_args.first");
+    writer.uhyperNumber(value.last, "raft_records_hash_args.last");
+    writer.uhyperNumber(value.oldest, "raft_records_hash_args.oldest");
+  },
+  decode(reader) {
+    return {
+      header: raftHeaderCodec.decode(reader),
+      first: reader.uhyperNumber("raft_records_hash_args.first"),
+      last: reader.uhyperNumber("raft_records_hash_args.last"),
+      oldest: reader.uhyperNumber("raft_records_hash_args.oldest"),
+    };
+  },
+};
+
+/** struct raft_hashes_ok */
+export interface RaftHashesOk {
+  /** false: the receiver has not come so far, or is too far beyond */
+  readonly known: boolean;
+  /** the index, or the last record */
+  readonly at: number;
+  readonly hashes: readonly number[];
+}
+export const raftHashesOkCodec: Codec<RaftHashesOk> = {
+  encode(writer, value) {
+    writer.bool(value.known, "raft_hashes_ok.known");
+    writer.uhyperNumber(value.at, "raft_hashes_ok.at");
+    writer.arrayLength(value.hashes, RAFT_HASHES_MAX, "raft_hashes_ok.hashes");
+    writer.uhyperNumberArray(value.hashes, "raft_hashes_ok.hashes");
+  },
+  decode(reader) {
+    return {
+      known: reader.bool("raft_hashes_ok.known"),
+      at: reader.uhyperNumber("raft_hashes_ok.at"),
+      hashes: reader.uhyperNumberArray(
+        reader.arrayLength(RAFT_HASHES_MAX, 8, "raft_hashes_ok.hashes"),
+        "raft_hashes_ok.hashes",
+      ),
+    };
+  },
+};
+
+/** union raft_hashes_res */
+export type RaftHashesRes =
+  | { readonly status: typeof RaftStatus.RAFT_OK; readonly ok: RaftHashesOk }
+  | { readonly status: Exclude<RaftStatus, typeof RaftStatus.RAFT_OK>; readonly refusal: RaftRefusal };
+export const raftHashesResCodec: Codec<RaftHashesRes> = {
+  encode(writer, value) {
+    raftStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case RaftStatus.RAFT_OK:
+        raftHashesOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        raftRefusalCodec.encode(writer, value.refusal);
+    }
+  },
+  decode(reader) {
+    const status = raftStatusCodec.decode(reader);
+    switch (status) {
+      case RaftStatus.RAFT_OK:
+        return { status, ok: raftHashesOkCodec.decode(reader) };
+      default:
+        return { status, refusal: raftRefusalCodec.decode(reader) };
+    }
+  },
+};
+
 export const RAFT_PROGRAM = 0x20005246;
 export const RAFT_V1 = 1;
 
@@ -1364,6 +1476,24 @@ export const RAFT_FORWARD_CHECKED: Procedure<RaftForwardCheckedArgs, RaftForward
   result: raftForwardResCodec,
 };
 
+export const RAFT_STATE_HASH: Procedure<RaftStateHashArgs, RaftHashesRes> = {
+  name: "RAFT_STATE_HASH",
+  prog: RAFT_PROGRAM,
+  vers: RAFT_V1,
+  proc: 14,
+  args: raftStateHashArgsCodec,
+  result: raftHashesResCodec,
+};
+
+export const RAFT_RECORDS_HASH: Procedure<RaftRecordsHashArgs, RaftHashesRes> = {
+  name: "RAFT_RECORDS_HASH",
+  prog: RAFT_PROGRAM,
+  vers: RAFT_V1,
+  proc: 15,
+  args: raftRecordsHashArgsCodec,
+  result: raftHashesResCodec,
+};
+
 /** Calls version RAFT_V1 of RAFT_PROGRAM. */
 export class RaftV1Client {
   readonly #caller: RpcCaller;
@@ -1427,6 +1557,14 @@ export class RaftV1Client {
   forwardChecked(args: RaftForwardCheckedArgs, options?: CallOptions): Promise<RaftForwardRes> {
     return this.#caller.call(RAFT_FORWARD_CHECKED, args, options);
   }
+
+  stateHash(args: RaftStateHashArgs, options?: CallOptions): Promise<RaftHashesRes> {
+    return this.#caller.call(RAFT_STATE_HASH, args, options);
+  }
+
+  recordsHash(args: RaftRecordsHashArgs, options?: CallOptions): Promise<RaftHashesRes> {
+    return this.#caller.call(RAFT_RECORDS_HASH, args, options);
+  }
 }
 
 /** What a server of version RAFT_V1 of RAFT_PROGRAM answers. */
@@ -1457,6 +1595,8 @@ export interface RaftV1Handlers {
     args: RaftForwardCheckedArgs,
     context: CallContext,
   ): RaftForwardRes | Promise<RaftForwardRes>;
+  stateHash(args: RaftStateHashArgs, context: CallContext): RaftHashesRes | Promise<RaftHashesRes>;
+  recordsHash(args: RaftRecordsHashArgs, context: CallContext): RaftHashesRes | Promise<RaftHashesRes>;
 }
 
 /**
@@ -1488,6 +1628,8 @@ export function raftV1Service(handlers: Partial<RaftV1Handlers>): RpcService {
       dispatch(RAFT_FORWARD_CHECKED, "forwardChecked", (args, context) =>
         handlers.forwardChecked!(args, context),
       ),
+      dispatch(RAFT_STATE_HASH, "stateHash", (args, context) => handlers.stateHash!(args, context)),
+      dispatch(RAFT_RECORDS_HASH, "recordsHash", (args, context) => handlers.recordsHash!(args, context)),
     ]),
   };
 }

@@ -1,6 +1,8 @@
 import {
   KV_ALARM_CERTIFICATE,
+  KV_ALARM_DIFFERS,
   KV_ALARM_DISK_FULL,
+  KV_ALARM_FAULT,
   KV_ALARM_HISTORY_KEPT,
   KV_ALARM_HISTORY_WAITS,
   KV_ALARM_MEMORY_FULL,
@@ -8,6 +10,7 @@ import {
   KV_ALARM_QUOTA_FULL,
   KV_ALARM_SESSIONS_FULL,
   KV_ALARM_SNAPSHOT,
+  KV_ALARM_STALLED,
   KV_HISTORY_BYTES,
   KV_QUOTA_BYTES,
   KvRole,
@@ -62,6 +65,9 @@ const ALARMS: readonly (readonly [alarm: number, name: string])[] = [
   [KV_ALARM_HISTORY_KEPT, "history_kept"],
   [KV_ALARM_HISTORY_WAITS, "history_waits"],
   [KV_ALARM_CERTIFICATE, "certificate_ends"],
+  [KV_ALARM_STALLED, "stalled"],
+  [KV_ALARM_DIFFERS, "store_differs"],
+  [KV_ALARM_FAULT, "fault"],
 ];
 
 /** A write that came to this was wanted, and the cluster could not do it. */

@@ -1,5 +1,6 @@
-import { KV_LINES_MAX, KV_TEXT_MAX, type KvLine, KvSeverity } from "../gen/kv.ts";
+import { KV_LINES_MAX, type KvLine, KvSeverity } from "../gen/kv.ts";
 import type { Clock } from "../ports.ts";
+import { fitting } from "../refusal.ts";
 
 /** A server's most recent log lines, for readers without access to its log. */
 export class Journal {
@@ -16,17 +17,7 @@ export class Journal {
   }
 
   add(text: string, severity: KvSeverity = KvSeverity.KV_INFO): void {
-    const line = { timeMs: this.clock.timeOfDayMs(), severity, text: shortened(text) };
+    const line = { timeMs: this.clock.timeOfDayMs(), severity, text: fitting(text) };
     this.kept = [...this.kept, line].slice(-KV_LINES_MAX);
   }
-}
-
-/** Truncates to `KV_TEXT_MAX` bytes. */
-function shortened(text: string): string {
-  if (Buffer.byteLength(text) <= KV_TEXT_MAX) return text;
-  const whole = Buffer.from(text)
-    .subarray(0, KV_TEXT_MAX - 6)
-    .toString()
-    .replace(/\ufffd+$/, "");
-  return `${whole}…`;
 }

@@ -114,6 +114,11 @@ export class Checkpointer {
     this.lastMs = parts.clock.nowMs();
   }
 
+  /** The last entry that is in a durable checkpoint. */
+  get savedIndex(): LogIndex {
+    return this.checkpointIndex;
+  }
+
   get isDiskFull(): boolean {
     return this.outOfSpace;
   }
@@ -216,7 +221,7 @@ export class Checkpointer {
   }
 
   /** Something lies on the disk that nobody can see any more. */
-  private get hasUpkeep(): boolean {
+  get hasUpkeep(): boolean {
     const { upkeep } = this.parts.machine.store;
     return upkeep.isToBeCleaned || (upkeep.hasDeleted && upkeep.isToBePurged(this.knownRevision));
   }

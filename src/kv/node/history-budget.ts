@@ -1,6 +1,7 @@
 import { KV_HISTORY_BYTES, KV_HISTORY_CHANGES, KV_HISTORY_MS, KV_SESSION_MIN_MS } from "../gen/kv.ts";
 import { limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import { revisionFor } from "../store/change.ts";
 
 /** When a budget of bytes was exceeded, history is compacted until this share of it is used. */
 const KEPT_SHARE = 3 / 4;
@@ -13,29 +14,26 @@ const SURPLUS_SHARE = 1 / 16;
 const MEMORY_STEP_SHARE = 3 / 4;
 const MEMORY_STEP_MIN = 1024;
 
-/** The store at some time. */
-interface Moment {
-  readonly revision: number;
-  readonly historyBytesEver: number;
-}
-
 /**
  * Decides how far the leader should compact history.
  *
  * The space that a compaction frees is known only afterwards, so a byte budget is approached in steps, each
  * advancing by the fraction of history that is over budget. Deleted keys leave records that remain until
- * every member knows of them. Their size is measured, since otherwise all history would be discarded in a
- * futile attempt to make up for them.
+ * every member knows of them. They count apart, since otherwise all history would be discarded in a futile
+ * attempt to make up for them.
  */
 export class HistoryBudget {
   private readonly machine: StateMachine;
-  /** Once history is compacted to this point, anything left besides newer history belongs to deleted keys. */
-  private awaited: Moment;
-  private deletedBytes = 0;
 
   constructor(machine: StateMachine) {
     this.machine = machine;
-    this.awaited = momentOf(machine);
+  }
+
+  /** History takes more bytes than it may, and compaction can free some. */
+  get isExceeded(): boolean {
+    const { historyBytes, deletedBytes, revision } = this.machine.store;
+    const limit = limitOf(this.machine, KV_HISTORY_BYTES);
+    return revision > this.floor && historyBytes > Math.max(limit, deletedBytes + SPARED_SHARE * limit);
   }
 
   /**
@@ -46,7 +44,12 @@ export class HistoryBudget {
   goal(nowMs: number, isMemoryFull: boolean): number {
     const forMemory = isMemoryFull ? this.goalByMemory() : 0;
     const goal = Math.max(forMemory, this.goalByBytes(), this.goalByAge(nowMs), this.goalByChanges(nowMs));
-    return goal > this.machine.store.oldestRevision ? goal : 0;
+    return goal > this.floor ? goal : 0;
+  }
+
+  /** A compaction up to here changes nothing. */
+  get floor(): number {
+    return Math.max(1, this.machine.store.oldestRevision);
   }
 
   /** History gives way to new keys, except in a cluster that keeps it whatever its size. */
@@ -58,25 +61,13 @@ export class HistoryBudget {
   }
 
   private goalByBytes(): number {
-    const { oldestRevision, revision, historyBytes, isClean } = this.machine.store;
-    if (!isClean) return 0;
-    if (oldestRevision >= this.awaited.revision) this.measureDeleted();
-    // Deleted keys may have been purged in the meantime.
-    this.deletedBytes = Math.min(this.deletedBytes, historyBytes);
+    const { revision, historyBytes, deletedBytes, isClean, changes } = this.machine.store;
+    if (!isClean || !this.isExceeded) return 0;
     const limit = limitOf(this.machine, KV_HISTORY_BYTES);
-    const { deletedBytes } = this;
-    if (historyBytes <= Math.max(limit, deletedBytes + SPARED_SHARE * limit)) return 0;
     const keptBytes = Math.max(KEPT_SHARE * limit, deletedBytes + (SPARED_SHARE / 2) * limit);
     const share = (historyBytes - keptBytes) / (historyBytes - deletedBytes);
-    const goal = oldestRevision + Math.ceil((revision - oldestRevision) * share);
-    return oldestRevision < this.awaited.revision ? Math.min(goal, this.awaited.revision) : goal;
-  }
-
-  private measureDeleted(): void {
-    const now = momentOf(this.machine);
-    const since = now.historyBytesEver - this.awaited.historyBytesEver;
-    this.deletedBytes = Math.max(0, this.machine.store.historyBytes - since);
-    this.awaited = now;
+    // To the end of a transaction: from its middle, compaction would go back to where it was.
+    return revisionFor(changes.glance(this.floor + Math.ceil((revision - this.floor) * share)));
   }
 
   private goalByAge(nowMs: number): number {
@@ -85,13 +76,12 @@ export class HistoryBudget {
   }
 
   private goalByChanges(nowMs: number): number {
-    const { revision, oldestRevision } = this.machine.store;
+    const { revision, oldestRevision, changes } = this.machine.store;
     const limit = limitOf(this.machine, KV_HISTORY_CHANGES);
     if (revision - oldestRevision <= limit * (1 + SURPLUS_SHARE)) return 0;
-    return Math.min(revision - limit, this.machine.upkeep.revisionAt(nowMs - KV_SESSION_MIN_MS));
+    return Math.min(
+      changes.lastUpTo(revision - limit),
+      this.machine.upkeep.revisionAt(nowMs - KV_SESSION_MIN_MS),
+    );
   }
-}
-
-function momentOf({ store: { revision, historyBytesEver } }: StateMachine): Moment {
-  return { revision, historyBytesEver };
 }

@@ -41,13 +41,13 @@ export interface HousekeeperParts {
 export class Housekeeper {
   private readonly parts: HousekeeperParts;
   private nextLookMs = 0;
-  /** Created when this server becomes leader; null while it is not. */
-  private budget: HistoryBudget | null = null;
+  private readonly budget: HistoryBudget;
   private isWriting = false;
   private readonly leases: LeaseKeeper;
 
   constructor(parts: HousekeeperParts) {
     this.parts = parts;
+    this.budget = new HistoryBudget(parts.machine);
     this.leases = new LeaseKeeper(parts);
   }
 
@@ -60,13 +60,19 @@ export class Housekeeper {
     );
   }
 
+  /** This server leads, history is beyond a limit, and no compaction is still being cleaned up. */
+  get hasToCompact(): boolean {
+    const { raft, machine, logTime, memory } = this.parts;
+    const nowMs = logTime.nowMs();
+    if (raft.role !== "leader" || nowMs === undefined || !machine.store.isClean || this.isHeldUp)
+      return false;
+    return this.budget.isExceeded || this.budget.goal(nowMs, memory.isFull) > 0;
+  }
+
   /** To be called from time to time. */
   look(): void {
     const { raft, machine, levels, clock } = this.parts;
-    if (raft.role !== "leader") {
-      this.budget = null;
-      return;
-    }
+    if (raft.role !== "leader") return;
     this.leases.look();
     if (machine.sessions.needsArchive) void levels.reach(ARCHIVE_LEVEL);
     if (this.isWriting || clock.nowMs() < this.nextLookMs) return;
@@ -78,7 +84,6 @@ export class Housekeeper {
     const { machine, logTime, memory } = this.parts;
     const nowMs = logTime.nowMs();
     if (nowMs === undefined) return;
-    this.budget ??= new HistoryBudget(machine);
     const revision = this.budget.goal(nowMs, memory.isFull);
     if (revision > 0) void this.write(KV_COMPACT, encodeXdr(kvCompactArgsCodec, { revision }));
     else if (nowMs - machine.logTimeMs >= this.timeStepMs)
@@ -94,8 +99,7 @@ export class Housekeeper {
   /** Some history will exceed the age limit even without further writes. */
   private get isAging(): boolean {
     const { machine } = this.parts;
-    const { revision, oldestRevision } = machine.store;
-    return revision > oldestRevision && limitOf(machine, KV_HISTORY_MS) < Number.POSITIVE_INFINITY;
+    return machine.revision > this.budget.floor && limitOf(machine, KV_HISTORY_MS) < Number.POSITIVE_INFINITY;
   }
 
   /** The result is ignored: the next check sees the effect. */

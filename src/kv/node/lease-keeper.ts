@@ -1,7 +1,7 @@
 import type { Raft } from "../../raft/index.ts";
 import { encodeXdr } from "../../xdr/index.ts";
-import { KV_LEASE_REVOKE, KV_OPS_MAX, kvLeaseRevokeArgsCodec } from "../gen/kv.ts";
-import { LEASE_LEVEL } from "../level.ts";
+import { KV_LEASE_REVOKE, KV_OPS_MAX, KvStatus, kvLeaseRevokeArgsCodec } from "../gen/kv.ts";
+import { LATE_TWINS_LEVEL, LEASE_LEVEL } from "../level.ts";
 import type { Lease } from "../state/lease.ts";
 import { LEASE_KEYS_MAX } from "../state/leases.ts";
 import type { StateMachine } from "../state/state-machine.ts";
@@ -13,6 +13,12 @@ export interface LeaseKeeperParts {
   readonly machine: Pick<StateMachine, "leases" | "access">;
   readonly writes: Pick<WriteQueue, "submit">;
   readonly logTime: Pick<LogTime, "nowMs">;
+}
+
+/** What one log entry ends. */
+interface Batch {
+  readonly ids: Set<string>;
+  keys: number;
 }
 
 /** Each pass checks this many leases … */
@@ -27,6 +33,8 @@ const LOOK_PART = 1 / 8;
 export class LeaseKeeper {
   private readonly parts: LeaseKeeperParts;
   private left: Iterator<Lease> | undefined;
+  /** It was found overdue when the batch before was full. */
+  private carried: Lease | undefined;
   private isWriting = false;
 
   constructor(parts: LeaseKeeperParts) {
@@ -38,41 +46,51 @@ export class LeaseKeeper {
     const { raft, machine, logTime } = this.parts;
     const nowMs = logTime.nowMs();
     if (machine.leases.size === 0 || raft.role !== "leader" || nowMs === undefined || this.isWriting) return;
-    const late = this.findLate(nowMs);
-    if (late.length > 0) void this.end(late);
+    const batch = this.findLate(nowMs);
+    if (batch.ids.size > 0) void this.end(batch);
   }
 
-  private findLate(nowMs: number): Uint8Array[] {
+  private findLate(nowMs: number): Batch {
     const { leases } = this.parts.machine;
-    const late: Uint8Array[] = [];
-    let keys = 0;
+    const batch: Batch = { ids: new Set(), keys: 0 };
     for (let looks = Math.max(LOOK_MIN, leases.size * LOOK_PART); looks > 0; looks--) {
-      this.left ??= leases.all();
-      const { done, value: lease } = this.left.next();
-      if (done === true) {
-        this.left = undefined;
+      const lease = this.next();
+      if (lease === undefined) break;
+      if (nowMs < lease.deadlineMs || batch.ids.has(lease.id)) continue;
+      const keys = leases.late(lease.id, nowMs).reduce((sum, late) => sum + late.keys.length, 0);
+      if (batch.ids.size === KV_OPS_MAX || (batch.ids.size > 0 && batch.keys + keys > LEASE_KEYS_MAX)) {
+        this.carried = lease;
         break;
       }
-      if (nowMs < lease.deadlineMs) continue;
-      keys += lease.keys.length;
-      // One log entry revokes at most this many leases. The rest follow shortly.
-      if (late.length === KV_OPS_MAX || (late.length > 0 && keys > LEASE_KEYS_MAX)) break;
-      late.push(Buffer.from(lease.id, "latin1"));
+      batch.ids.add(lease.id);
+      batch.keys += keys;
     }
-    return late;
+    return batch;
   }
 
-  private async end(leases: readonly Uint8Array[]): Promise<void> {
+  /** undefined: a pass over all leases has ended. */
+  private next(): Lease | undefined {
+    const { carried } = this;
+    this.carried = undefined;
+    if (carried !== undefined) return carried;
+    this.left ??= this.parts.machine.leases.all();
+    const { done, value } = this.left.next();
+    if (done === true) this.left = undefined;
+    return value;
+  }
+
+  private async end({ ids, keys }: Batch): Promise<void> {
+    const { writes, machine } = this.parts;
     this.isWriting = true;
-    const args = encodeXdr(kvLeaseRevokeArgsCodec, { leases, onlyLate: true });
-    await this.parts.writes.submit(
-      { proc: KV_LEASE_REVOKE.proc, since: LEASE_LEVEL },
-      args,
+    const leases = [...ids].map((id) => Buffer.from(id, "latin1"));
+    const answer = await writes.submit(
+      { proc: KV_LEASE_REVOKE.proc, since: keys > LEASE_KEYS_MAX ? LATE_TWINS_LEVEL : LEASE_LEVEL },
+      encodeXdr(kvLeaseRevokeArgsCodec, { leases, onlyLate: true }),
       true,
-      this.parts.machine.access.version,
+      machine.access.version,
     );
     this.isWriting = false;
-    // Many leases may expire at once, for example after a network outage.
-    if (leases.length === KV_OPS_MAX) this.look();
+    // Many leases may expire at once, for example after a network outage. Whichever limit cut the batch, there is more.
+    if (this.carried !== undefined && "status" in answer && answer.status === KvStatus.KV_OK) this.look();
   }
 }

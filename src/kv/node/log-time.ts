@@ -55,12 +55,22 @@ export class LogTime {
 
   /** undefined: as long as it is not known whether time has begun. */
   nowMs(): number | undefined {
-    if (this.baseMs === undefined) return undefined;
-    return this.baseMs + Math.floor(Math.min(this.clock.nowMs() - this.since, this.pauseMs));
+    return this.baseMs === undefined
+      ? undefined
+      : this.baseMs + Math.floor(this.passedMs(this.clock.nowMs()));
   }
 
   /** To be called many times a second: for longer than `pauseMs` time does not go on without it. */
   beat(): void {
-    if (this.baseMs !== undefined) this.continueFrom(this.nowMs());
+    if (this.baseMs === undefined) return;
+    const nowMs = this.clock.nowMs();
+    const passedMs = this.passedMs(nowMs);
+    this.baseMs += Math.floor(passedMs);
+    // The part of a millisecond counts with the next beat.
+    this.since = nowMs - (passedMs % 1);
+  }
+
+  private passedMs(nowMs: number): number {
+    return Math.min(nowMs - this.since, this.pauseMs);
   }
 }

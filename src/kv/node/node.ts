@@ -26,6 +26,8 @@ const SWEEP_TICKS = 10;
  * milliseconds.
  */
 const APPLY_SLICE_BYTES = 1 << 19;
+/** An entry of a few bytes can take a thousand times as long as a put, so a slice also ends after this time. */
+const APPLY_SLICE_MS = 20;
 
 export type ResponseMessage = VoteResponse | AppendResponse;
 
@@ -266,12 +268,15 @@ export class Node {
 
   private applyEntries(runs: readonly EntryRun[]): void {
     if (this.isStopped) return;
-    const { raft, machine, writes, levels } = this.parts;
+    const { raft, machine, writes, levels, clock } = this.parts;
+    const endMs = clock.nowMs() + APPLY_SLICE_MS;
+    let hasTime = true;
     for (const run of runs) {
-      for (let index = run.firstIndex; index <= run.lastIndex; index++) {
+      for (let index = run.firstIndex; index <= run.lastIndex && hasTime; index++) {
         const outcome = machine.apply(run, index);
         if (run.kindAt(index) === EntryKind.LEVEL) levels.requireKnown();
         writes.applied(index, machine.appliedTerm, outcome);
+        hasTime = clock.nowMs() < endMs;
       }
     }
     this.noticeApplied();

@@ -6,6 +6,9 @@ import type { AppendRequest, Message, VoteRequest } from "../../raft/index.ts";
 import {
   type RaftAppendRes,
   type RaftForwardRes,
+  type RaftHashesOk,
+  type RaftHashesRes,
+  type RaftHeader,
   type RaftHelloRes,
   type RaftMember,
   type RaftRefusal,
@@ -20,6 +23,7 @@ import {
 import type { Membership } from "../members/membership.ts";
 import type { Link, Network } from "../ports.ts";
 import { NOTHING_MISSING } from "../store/record-chain.ts";
+import type { RecordSpan } from "../store/record-check.ts";
 import { APPEND } from "./append-call.ts";
 import { fromAppendOk, fromVoteOk, toAppendArgs } from "./raft-wire.ts";
 
@@ -251,6 +255,27 @@ export class Peer {
       return res.status === RaftStatus.RAFT_OK ? res.ok : null;
     } catch {
       return null;
+    }
+  }
+
+  /** The hashes of its state after the entry `index`, or now where that is 0; null when it does not answer. */
+  stateHash(index: number): Promise<RaftHashesOk | null> {
+    return this.hashes((header) => this.client.stateHash({ header, index }, { timeoutMs: WHO_TIMEOUT_MS }));
+  }
+
+  /** The hash of these records on its disk; null when it does not answer. */
+  recordsHash({ first, last, oldest }: RecordSpan): Promise<RaftHashesOk | null> {
+    return this.hashes((header) =>
+      this.client.recordsHash({ header, first, last, oldest }, { timeoutMs: WHO_TIMEOUT_MS }),
+    );
+  }
+
+  private async hashes(call: (header: RaftHeader) => Promise<RaftHashesRes>): Promise<RaftHashesOk | null> {
+    try {
+      const res = await this.whenMet(() => call(this.membership.headerFor(this.member.server)));
+      return res.status === RaftStatus.RAFT_OK ? res.ok : null;
+    } catch (error) {
+      return isWithoutProcedure(error) ? { known: true, at: 0, hashes: [] } : null;
     }
   }
 

@@ -1,30 +1,49 @@
 import { majorityOf } from "../../raft/quorum.ts";
 import { KvServerError } from "../errors.ts";
-import type { RaftStoreHashOk } from "../gen/raft.ts";
+import type { RaftHashesOk } from "../gen/raft.ts";
 import { votersOf } from "../members/cluster.ts";
 import type { Membership } from "../members/membership.ts";
 import type { Clock } from "../ports.ts";
-import type { RecentHashes } from "../store/recent-hashes.ts";
+import { differenceOf } from "../state/recent-states.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+import type { HashedSpan } from "../store/record-check.ts";
 import type { Peer } from "./peer.ts";
 
 /** A damaged server may be restarted at once, and must not serve for long. */
 const FIRST_MS = 100;
 const LONGEST_MS = 10_000;
 
+type AskedPeer = Pick<Peer, "storeHash" | "stateHash" | "recordsHash" | "reachable">;
+
 export interface SecondOpinionParts {
-  readonly hashes: RecentHashes;
+  readonly machine: Pick<StateMachine, "store" | "states">;
   readonly membership: Pick<Membership, "members" | "peers" | "self">;
-  readonly peers: ReadonlyMap<number, Pick<Peer, "storeHash" | "reachable">>;
+  readonly peers: ReadonlyMap<number, AskedPeer>;
   readonly clock: Clock;
+  /** For the operator: stores differ, and this one is not known to be wrong. */
+  readonly tell: (message: string) => void;
   /** The store of this server is not what it should be. */
   readonly onFailure: (error: KvServerError) => void;
 }
 
+/** Something of which all servers have the same hashes at the same position. */
+interface Subject {
+  /** The voters that had other hashes when they last answered. */
+  readonly differing: Set<number>;
+  /** null: it does not answer. */
+  ask(peer: AskedPeer, at: number, server: number): Promise<RaftHashesOk | null>;
+  /** For people. */
+  difference(at: number, own: readonly number[], theirs: readonly number[]): string;
+}
+
+/** What the servers say that know, by their ids. */
+type Answers = ReadonlyMap<number, RaftHashesOk>;
+
 /**
- * Compares this server's store with those of the others, soon after the start and then now and then. Equal
- * revisions have equal hashes (`idl/store.x`). Where more than half of all voters agree on another hash, this
- * server is the one that is damaged, and ends. Where there is no such majority nobody can say who is right,
- * and all go on.
+ * Compares this server with the others (ADR 18): the history of its store and the state that clients would read,
+ * soon after the start and then now and then; and the records on its disk, as the `Scrubber` reads them. Where more
+ * than half of all voters agree on other hashes, this server is the one that is damaged, and exits. Where there is
+ * no such majority nobody can say who is right, and all continue.
  */
 export class SecondOpinion {
   private readonly parts: SecondOpinionParts;
@@ -33,17 +52,37 @@ export class SecondOpinion {
   private isStopped = false;
   /** The revision of each other server's last checkpoint. */
   private readonly saved = new Map<number, number>();
+  /** Records that some server has otherwise. They are compared again, until none has. */
+  private doubted: HashedSpan | undefined;
+  private readonly doubters = new Set<number>();
+
+  private readonly history: Subject = {
+    differing: new Set(),
+    ask: async (peer, at, server) => {
+      const ok = await peer.storeHash(at);
+      if (ok !== null) this.saved.set(server, ok.saved);
+      return ok && { known: ok.known, at: ok.revision, hashes: [ok.hash] };
+    },
+    difference: (at, own, theirs) => `at revision ${at} its hash is ${own}, and theirs ${theirs}`,
+  };
+
+  private readonly state: Subject = {
+    differing: new Set(),
+    ask: (peer, at) => peer.stateHash(at),
+    difference: (at, own, theirs) => `at entry ${at} ${differenceOf(own, theirs)}`,
+  };
 
   constructor(parts: SecondOpinionParts) {
     this.parts = parts;
   }
 
-  start(): void {
-    this.cancel = this.parts.clock.after(this.pauseMs, () => {
-      this.pauseMs = Math.min(2 * this.pauseMs, LONGEST_MS);
-      void this.confirm().then(() => {
-        if (!this.isStopped) this.start();
-      });
+  /** Compares soon, and then less and less often. */
+  start(pauseMs: number = FIRST_MS): void {
+    this.cancel();
+    if (this.isStopped) return;
+    this.pauseMs = pauseMs;
+    this.cancel = this.parts.clock.after(pauseMs, () => {
+      void this.confirm().then(() => this.start(Math.min(2 * this.pauseMs, LONGEST_MS)));
     });
   }
 
@@ -52,25 +91,45 @@ export class SecondOpinion {
     this.cancel();
   }
 
+  /** Some voter has other data than this server. */
+  get isInDoubt(): boolean {
+    const all = [this.history.differing, this.state.differing, this.doubters];
+    return this.others().some((server) => all.some((differing) => differing.has(server)));
+  }
+
   /**
    * Looks at the others' hashes now.
    * @returns false when a server that answers has another store, and no majority says that this one is right
    */
   async confirm(): Promise<boolean> {
-    const { hashes, membership } = this.parts;
-    const voters = votersOf(membership);
-    const needed = majorityOf(voters.length);
-    const others = voters.map(({ server }) => server).filter((server) => server !== membership.self.server);
-    const latest = await this.ask(others, 0);
-    void this.ask(this.learners(), 0);
-    const revisions = [...latest.values()].map(({ revision }) => revision).sort((a, b) => b - a);
-    // The revision that enough servers, including this one, have reached.
-    const reached = revisions[Math.min(needed, revisions.length) - 1];
-    const own = hashes.latest;
-    if (reached === undefined || own === undefined) return true;
-    const revision = Math.min(reached, own);
-    const isThere = revisions.every((other) => other === revision);
-    return this.judge(revision, isThere ? latest : await this.ask(others, revision), needed);
+    const { store, states } = this.parts.machine;
+    const { hashes } = store;
+    const historyAt = (revision: number): number[] | undefined => {
+      const hash = hashes.at(revision);
+      return hash === undefined ? undefined : [hash];
+    };
+    void this.ask(this.history, 0, this.learners());
+    return (
+      (await this.compareLatest(this.history, () => hashes.latest, historyAt)) &&
+      (await this.compareLatest(
+        this.state,
+        () => states.latest,
+        (index) => states.at(index),
+      )) &&
+      (this.doubted === undefined || (await this.judgeRecords(this.doubted, this.doubters)).isRight)
+    );
+  }
+
+  /** Resolves with false when too few servers can say anything of these records now. */
+  async compareRecords(span: HashedSpan): Promise<boolean> {
+    // A copy: that a server agrees on these records does not clear it.
+    const differing = new Set(this.doubters);
+    const { answered } = await this.judgeRecords(span, differing);
+    for (const server of answered.filter((one) => differing.has(one))) {
+      this.doubted = span;
+      this.doubters.add(server);
+    }
+    return answered.length + 1 >= this.majority;
   }
 
   /** Every other member has said that all changes up to here are in a checkpoint of its own. */
@@ -79,49 +138,108 @@ export class SecondOpinion {
     return Math.min(...this.parts.membership.peers.map(({ server }) => this.saved.get(server) ?? 0));
   }
 
-  private learners(): number[] {
+  private get majority(): number {
+    return majorityOf(votersOf(this.parts.membership).length);
+  }
+
+  /** The voters but for this server. */
+  private others(): number[] {
     const { membership } = this.parts;
-    const voters = votersOf(membership);
-    return membership.peers.filter((member) => !voters.includes(member)).map(({ server }) => server);
+    return votersOf(membership)
+      .map(({ server }) => server)
+      .filter((server) => server !== membership.self.server);
+  }
+
+  private learners(): number[] {
+    const voters = this.others();
+    return this.parts.membership.peers
+      .map(({ server }) => server)
+      .filter((server) => !voters.includes(server));
+  }
+
+  /** At the latest position that enough servers, including this one, have reached. */
+  private async compareLatest(
+    subject: Subject,
+    ownLatest: () => number | undefined,
+    ownAt: (at: number) => readonly number[] | undefined,
+  ): Promise<boolean> {
+    const latest = await this.ask(subject, 0);
+    const positions = [...latest.values()]
+      .filter(hasHashes)
+      .map(({ at }) => at)
+      .sort((a, b) => b - a);
+    const reached = positions[Math.min(this.majority, positions.length) - 1];
+    const own = ownLatest();
+    if (reached === undefined || own === undefined) return true;
+    const at = Math.min(reached, own);
+    const answers = positions.every((other) => other === at) ? latest : await this.ask(subject, at);
+    return this.judge(subject, at, ownAt(at), answers);
+  }
+
+  private async judgeRecords(
+    span: HashedSpan,
+    differing: Set<number>,
+  ): Promise<{ isRight: boolean; answered: number[] }> {
+    const subject: Subject = {
+      differing,
+      ask: (peer) => peer.recordsHash(span),
+      difference: () => `on its disk the revisions ${span.first} to ${span.last} have other keys or values`,
+    };
+    const answers = await this.ask(subject, span.last);
+    return { isRight: this.judge(subject, span.last, [span.hash], answers), answered: [...answers.keys()] };
   }
 
   private async ask(
-    servers: readonly number[],
-    revision: number,
-  ): Promise<ReadonlyMap<number, RaftStoreHashOk>> {
-    const answers = new Map<number, RaftStoreHashOk>();
+    subject: Subject,
+    at: number,
+    servers: readonly number[] = this.others(),
+  ): Promise<Answers> {
+    const answers = new Map<number, RaftHashesOk>();
     const askOne = async (server: number): Promise<void> => {
       const peer = this.parts.peers.get(server);
-      const answer = peer?.reachable === true ? await peer.storeHash(revision) : null;
-      if (answer !== null) this.saved.set(server, answer.saved);
+      const answer = peer?.reachable === true ? await subject.ask(peer, at, server) : null;
       if (answer?.known) answers.set(server, answer);
     };
     await Promise.all(servers.map(askOne));
     return answers;
   }
 
-  private judge(revision: number, answers: ReadonlyMap<number, RaftStoreHashOk>, needed: number): boolean {
-    const own = this.parts.hashes.at(revision);
+  private judge(subject: Subject, at: number, own: readonly number[] | undefined, answers: Answers): boolean {
     if (this.isStopped || own === undefined) return true;
-    const byHash = new Map<number, number[]>();
-    for (const [server, answer] of answers) {
-      if (answer.revision === revision) byHash.set(answer.hash, [...(byHash.get(answer.hash) ?? []), server]);
+    const said = [...answers].filter(([, answer]) => answer.at === at && hasHashes(answer));
+    const saying = (hashes: readonly number[]): number[] =>
+      said
+        .filter(([, answer]) => own.every((_, part) => answer.hashes[part] === hashes[part]))
+        .map(([server]) => server);
+    const agreeing = saying(own);
+    for (const server of agreeing) subject.differing.delete(server);
+    for (const [server, { hashes }] of said) {
+      if (agreeing.includes(server)) continue;
+      const servers = saying(hashes);
+      const problem = `the store of this server differs from that of ${named(servers)}: ${subject.difference(at, own, hashes)}`;
+      if (servers.length >= this.majority) return this.fail(problem);
+      if (!subject.differing.has(server))
+        this.parts.tell(`${problem}; see "STORE DIFFERS" in docs/operations.md`);
+      subject.differing.add(server);
     }
-    const agreeing = byHash.get(own) ?? [];
-    byHash.delete(own);
-    const majority = [...byHash].find(([, servers]) => servers.length >= needed);
-    if (majority === undefined) return byHash.size === 0 || agreeing.length + 1 >= needed;
-    this.stop();
-    this.parts.onFailure(this.damaged(revision, own, ...majority));
-    return false;
+    return agreeing.length === said.length || agreeing.length + 1 >= this.majority;
   }
 
-  private damaged(revision: number, own: number, hash: number, servers: readonly number[]): KvServerError {
+  private fail(problem: string): false {
     const { server } = this.parts.membership.self;
-    const names = [...servers].sort((a, b) => a - b).join(", ");
-    const others = `${servers.length === 1 ? "server" : "servers"} ${names.replace(/, (?=\d+$)/, " and ")}`;
-    const problem = `the store of this server differs from that of ${others}: at revision ${revision} its hash is ${own}, and theirs ${hash}`;
-    const advice = `start it again, and if it says the same then, replace it (kv_client member remove ${server}, then member add), but keep its data if the others were put back to older copies: then the others have lost writes that were acknowledged; see "differs from that of" in docs/operations.md`;
-    return new KvServerError("DAMAGED", `${problem}; ${advice}`);
+    const advice = `start it again, and if it says the same then, replace it (kv_client member remove ${server}, then member add), but keep its data: the others may be the ones that are wrong, if they were upgraded from 0.2.0 or put back to older copies; see "differs from that of" in docs/operations.md`;
+    this.stop();
+    this.parts.onFailure(new KvServerError("DAMAGED", `${problem}; ${advice}`));
+    return false;
   }
+}
+
+/** A server of an earlier release has none to give. */
+function hasHashes({ hashes }: RaftHashesOk): boolean {
+  return hashes.length > 0;
+}
+
+function named(servers: readonly number[]): string {
+  const ids = servers.toSorted((a, b) => a - b).join(", ");
+  return `${servers.length === 1 ? "server" : "servers"} ${ids.replace(/, (?=\d+$)/, " and ")}`;
 }

@@ -6,6 +6,7 @@ import type { Clock } from "../ports.ts";
 import type { KvCall } from "../procedures.ts";
 import { refusal, statusOfReply } from "../refusal.ts";
 import { commandArgs, encodeCommand, stampCommand } from "../state/command.ts";
+import type { UnreadResult } from "../state/transactions.ts";
 import type { WriteResult } from "../state/writes.ts";
 import { IndexQueue } from "./index-queue.ts";
 import type { LeaderLine } from "./leader-line.ts";
@@ -45,6 +46,8 @@ export interface WriteQueueOptions {
   readonly levels: Pick<Levels, "reached" | "reach" | "obstacleTo">;
   /** To stamp commands with; as long as it is not known they wait. */
   readonly logTime: Pick<LogTime, "nowMs">;
+  /** Finds the results that a transaction lacks. It never rejects. */
+  readonly replay: (argBytes: Uint8Array, unread: UnreadResult) => Promise<WriteResult>;
   /** False: entries of this total size do not fit on the disk. */
   readonly hasRoomFor: (bytes: number, entries: number) => boolean;
   /** A client gets an answer within this time, whatever happens. */
@@ -230,8 +233,13 @@ export class WriteQueue {
   private decide(write: PendingWrite, term: Term, result: WriteResult | null): void {
     // Another leader's entry stands in its place: it was not applied, and can be tried again.
     if (write.term !== term || result === null) this.tryAgain(write);
+    else if ("before" in result) void this.answerAfterReplay(write, result as UnreadResult);
     else if (isTrueOf(write, result.status)) answer(write, result);
     else giveUp(write);
+  }
+
+  private async answerAfterReplay(write: PendingWrite, unread: UnreadResult): Promise<void> {
+    answer(write, await this.options.replay(commandArgs(write.command), unread));
   }
 
   private decideEarlier(index: LogIndex, term: Term, result: WriteResult | null): void {

@@ -101,6 +101,8 @@ export type ServerEvent =
       readonly address: string;
       readonly awayMs: number;
     }
+  /** What the server has noticed in checking itself; it continues. */
+  | { readonly kind: "finding"; readonly message: string }
   | { readonly kind: "handingOver"; readonly to: ServerId }
   /** A fault in the program: the caller was answered SYSTEM_ERR, the server goes on. */
   | {

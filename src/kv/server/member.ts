@@ -22,14 +22,15 @@ import { Peers } from "../node/peers.ts";
 import { Quota } from "../node/quota.ts";
 import { ReadBarriers } from "../node/read-barriers.ts";
 import { ReplicaCounter } from "../node/replica-counter.ts";
-import { SecondOpinion } from "../node/second-opinion.ts";
+import { type CheckEvents, SelfChecks } from "../node/self-checks.ts";
 import { startRaft } from "../node/start-raft.ts";
-import { WriteQueue } from "../node/write-queue.ts";
+import { WriteQueue, type WriteQueueOptions } from "../node/write-queue.ts";
 import type { Clock, Network, Random } from "../ports.ts";
 import type { KvLimits } from "../procedures.ts";
 import { answerHeader } from "../service/answer-header.ts";
 import { kvHandlers } from "../service/kv-service.ts";
 import { raftHandlers } from "../service/raft-service.ts";
+import { answerByReplay } from "../service/replays.ts";
 import type { Reports } from "../service/reports.ts";
 import { Searches, type SearchPace } from "../service/searches.ts";
 import { type FetchedSnapshot, type SnapshotEvents, SnapshotFetcher } from "../snapshots/fetcher.ts";
@@ -38,6 +39,7 @@ import { SnapshotInstaller } from "../snapshots/installer.ts";
 import { SnapshotSource } from "../snapshots/source.ts";
 import type { Access } from "../state/access.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import { StoreDamagedError } from "../store/errors.ts";
 import type { KvEngine } from "./client-port.ts";
 
 export interface MemberNodeOptions {
@@ -72,7 +74,8 @@ export interface MemberNodeOptions {
   /** What this server understands. Default: `LEVEL`. */
   readonly level?: number;
   readonly events: NodeEvents &
-    SnapshotEvents & {
+    SnapshotEvents &
+    CheckEvents & {
       /** A server refuses to be in one cluster with this one. */
       onRefused(server: ServerId, message: string): void;
       /** Another server needs entries that the log no longer has, and gets the store up to this revision. */
@@ -108,7 +111,8 @@ export class MemberNode implements KvEngine {
   private readonly fetcher: SnapshotFetcher;
   private readonly node: Node;
   private readonly installer: SnapshotInstaller;
-  private readonly opinion: SecondOpinion;
+  private readonly checks: SelfChecks;
+  private readonly searches: Searches;
   /** Members that had no room for entries when they were last sent some. */
   private readonly fullMembers = new Set<ServerId>();
   /** Which configuration `events` was told of. */
@@ -132,6 +136,7 @@ export class MemberNode implements KvEngine {
     this.logTime = new LogTime(clock);
     const { level = LEVEL } = options;
     this.levels = new Levels({ raft, machine, membership, peers, clock, wake, level });
+    this.searches = new Searches(clock, requestTimeoutMs, options.searchPace);
     this.writes = this.makeWriteQueue();
     const { writes, levels, logTime, memory } = this;
     this.housekeeper = new Housekeeper({ raft, machine, writes, levels, logTime, memory, clock });
@@ -148,12 +153,15 @@ export class MemberNode implements KvEngine {
     this.snapshots = new ClientSnapshots({
       ...{ machine, checkpointer, clock, random, pieceBytes, requestTimeoutMs },
     });
-    const install = (snapshot: FetchedSnapshot): Promise<boolean> => this.installer.install(snapshot);
+    const install = async (snapshot: FetchedSnapshot): Promise<boolean> => {
+      const isInstalled = await this.installer.install(snapshot);
+      if (isInstalled) this.checks.scrubber.start();
+      return isInstalled;
+    };
     this.fetcher = new SnapshotFetcher({ raft, store, peers, clock, install, events, onFailure });
     this.node = this.makeNode();
     this.installer = this.makeInstaller();
-    const { hashes } = store;
-    this.opinion = new SecondOpinion({ hashes, membership, peers: peers.byServer, clock, onFailure });
+    this.checks = this.makeChecks();
     this.kv = this.makeKvService();
     this.raft = this.makeRaftService();
     this.toldIndex = membership.cluster.index;
@@ -193,7 +201,7 @@ export class MemberNode implements KvEngine {
   start(): void {
     this.node.start();
     this.peers.keepConnected(() => this.status.leader === 0);
-    this.opinion.start();
+    this.checks.start();
   }
 
   /** Hands leadership over, if this server has it: it cannot take writes for now. */
@@ -209,7 +217,7 @@ export class MemberNode implements KvEngine {
 
   /** Ends all activity, with a last checkpoint so that the next start is quick. */
   async stop(): Promise<void> {
-    this.opinion.stop();
+    this.checks.stop();
     this.node.stop();
     this.peers.close();
     await this.fetcher.stop();
@@ -251,6 +259,9 @@ export class MemberNode implements KvEngine {
     return voters.filter(({ server }) => this.fullMembers.has(server)).length * 2 < voters.length;
   }
 
+  private readonly isDiskFull = (): boolean =>
+    this.options.log.full || this.checkpointer.isDiskFull || this.fetcher.isDiskFull;
+
   private readonly wake = (): void => this.node.wake();
 
   private readonly failed = (error: unknown): void => {
@@ -264,17 +275,39 @@ export class MemberNode implements KvEngine {
 
   private makeWriteQueue(): WriteQueue {
     const { core: raft, line, wake, logTime, levels } = this;
-    const { clock, requestTimeoutMs } = this.options;
+    const { clock, requestTimeoutMs, machine } = this.options;
     const hasRoomFor = (bytes: number, entries: number): boolean =>
       this.hasMajorityRoom() && this.hasRoomFor(bytes, entries);
-    return new WriteQueue({ raft, line, clock, wake, logTime, levels, hasRoomFor, requestTimeoutMs });
+    const replay: WriteQueueOptions["replay"] = (argBytes, repeated) =>
+      answerByReplay(machine.store, this.searches, argBytes, repeated).catch((error: unknown) => {
+        if (error instanceof StoreDamagedError) this.failed(error);
+        else machine.onFault(error, "txn");
+        return { status: repeated.status, ok: repeated.ok };
+      });
+    return new WriteQueue({ raft, line, clock, wake, logTime, levels, hasRoomFor, replay, requestTimeoutMs });
+  }
+
+  private makeChecks(): SelfChecks {
+    const { core: raft, checkpointer, housekeeper, logTime, failed: onFailure } = this;
+    const isExcused = (): boolean => this.isDiskFull() || this.fetcher.isRunning;
+    const peers = this.peers.byServer;
+    return new SelfChecks({
+      ...this.options,
+      raft,
+      peers,
+      checkpointer,
+      housekeeper,
+      logTime,
+      isExcused,
+      onFailure,
+    });
   }
 
   private makeCheckpointer(): Checkpointer {
     const { core: raft, source, images, failed: onFailure } = this;
     const { log, machine, clock, membership, logRetainBytes } = this.options;
     const isBeingRead = (): boolean => this.snapshots.areOpen || !source.makeWay();
-    const savedElsewhere = (): number => this.opinion.savedRevision;
+    const savedElsewhere = (): number => this.checks.opinion.savedRevision;
     const { onCheckpoint: onDone } = this.options;
     const lacksRoom = (): boolean => this.memory.isFull || log.full || this.checkpointer.isDiskFull;
     const keeping = { lacksRoom, onDone, logRetainBytes, source, images, savedElsewhere, isBeingRead };
@@ -310,8 +343,7 @@ export class MemberNode implements KvEngine {
   }
 
   private makeKvService(): KvV1Handlers {
-    const { log, machine, membership, clock, limits, requestTimeoutMs } = this.options;
-    const { checkpointer, fetcher } = this;
+    const { machine, membership, clock, limits, requestTimeoutMs } = this.options;
     return kvHandlers({
       raft: this.core,
       machine,
@@ -330,10 +362,11 @@ export class MemberNode implements KvEngine {
       quota: this.quota,
       housekeeper: this.housekeeper,
       reports: this.options.reports,
-      searches: new Searches(clock, requestTimeoutMs, this.options.searchPace),
+      searches: this.searches,
+      checks: this.checks,
       snapshots: this.snapshots,
-      isDiskFull: () => log.full || checkpointer.isDiskFull || fetcher.isDiskFull,
-      isFetchingSnapshot: () => fetcher.isRunning,
+      isDiskFull: this.isDiskFull,
+      isFetchingSnapshot: () => this.fetcher.isRunning,
       certificatesEndSoon: this.options.certificatesEndSoon,
       clock,
       limits,
@@ -350,8 +383,8 @@ export class MemberNode implements KvEngine {
       kv: kvV1Service(this.kv),
       hasRoomFor: (bytes, entries) => this.hasRoomFor(bytes, entries),
       snapshots: this.source,
-      store: this.options.machine.store,
-      opinion: this.opinion,
+      machine: this.options.machine,
+      opinion: this.checks.opinion,
       changes: this.changes,
       level: this.options.level ?? LEVEL,
     });

@@ -292,6 +292,9 @@ export class KvServer {
         },
         onHandOver: (to) => onEvent({ kind: "handingOver", to }),
         onFailure: (error) => onEvent({ kind: "failed", error }),
+        onFinding: (message) => onEvent({ kind: "finding", message }),
+        onFault: (error, procedure, index) =>
+          onEvent({ kind: "callFailed", procedure, peer: `entry ${index} of the log`, error }),
         onRefused: (by, message) => onEvent({ kind: "refused", by, message }),
         onReceiving: (from, percent) => onEvent({ kind: "receivingSnapshot", from, percent }),
         onReceived: (from, revision) => onEvent({ kind: "receivedSnapshot", from, revision }),

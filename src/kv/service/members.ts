@@ -15,6 +15,7 @@ import type { MemberChanges } from "../members/changes.ts";
 import type { Membership } from "../members/membership.ts";
 import type { Peers } from "../node/peers.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
+import { refusal } from "../refusal.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 import { askLeader, type LeaderQuestionParts } from "./ask-leader.ts";
 import { seats } from "./server-status.ts";
@@ -47,7 +48,8 @@ export function memberAnswers(
         const outcome = await changes.change(args.change, deadlineMs);
         if (outcome === null) return null;
         const header = answerHeader(parts);
-        if (outcome.status !== KvStatus.KV_OK) return { header, result: outcome };
+        if (outcome.status !== KvStatus.KV_OK)
+          return { header, result: refusal(outcome.status, outcome.message) };
         return {
           header,
           result: { status: KvStatus.KV_OK, ok: { server: outcome.server, now: known(parts) } },
@@ -60,7 +62,8 @@ export function memberAnswers(
         const outcome = await changes.moveLeader(args.server, deadlineMs);
         if (outcome === null) return null;
         const { status } = outcome;
-        const result = status === KvStatus.KV_OK ? { status, leader: outcome.server } : outcome;
+        const result =
+          status === KvStatus.KV_OK ? { status, leader: outcome.server } : refusal(status, outcome.message);
         return { header: answerHeader(parts), result };
       };
       return askLeader(parts, KV_MOVE_LEADER, args, answer, KvStatus.KV_UNCERTAIN);

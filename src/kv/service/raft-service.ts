@@ -5,7 +5,13 @@ import { madeOf } from "../../oncrpc/pending-result.ts";
 import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
 import type { Raft, VoteResponse } from "../../raft/index.ts";
 import { decodeXdr } from "../../xdr/index.ts";
-import { type RaftForwardRes, type RaftHeader, type RaftRefusal, RaftStatus } from "../gen/raft.ts";
+import {
+  type RaftForwardRes,
+  type RaftHashesRes,
+  type RaftHeader,
+  type RaftRefusal,
+  RaftStatus,
+} from "../gen/raft.ts";
 import type { MemberChanges } from "../members/changes.ts";
 import { memberOf } from "../members/cluster.ts";
 import type { Membership } from "../members/membership.ts";
@@ -15,8 +21,9 @@ import { fromAppendArgs, fromVoteArgs } from "../node/raft-wire.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { SecondOpinion } from "../node/second-opinion.ts";
 import { isForwarded } from "../procedures.ts";
+import { fitting } from "../refusal.ts";
 import type { SnapshotSource } from "../snapshots/source.ts";
-import type { MvccStore } from "../store/mvcc-store.ts";
+import type { StateMachine } from "../state/state-machine.ts";
 import { forwardedContext } from "./routes.ts";
 
 export interface RaftServiceParts {
@@ -29,7 +36,7 @@ export interface RaftServiceParts {
   /** False: entries of this size would not fit on the disk. */
   readonly hasRoomFor: (bytes: number, entries: number) => boolean;
   readonly snapshots: Pick<SnapshotSource, "openFor" | "read" | "history">;
-  readonly store: Pick<MvccStore, "hashes" | "savedRevision">;
+  readonly machine: Pick<StateMachine, "store" | "states">;
   readonly opinion: Pick<SecondOpinion, "confirm">;
   readonly changes: Pick<MemberChanges, "readmit">;
   /** What this server understands, see `level.ts`. */
@@ -48,7 +55,7 @@ function refused<Status extends Exclude<RaftStatus, typeof RAFT_OK>>(
   status: Status,
   message: string,
 ): Refused<Status> {
-  return { status, refusal: { message } };
+  return { status, refusal: { message: fitting(message) } };
 }
 
 /** The Raft program, version 1: what members of the cluster ask of this server. */
@@ -148,7 +155,8 @@ function consensusHandlers(
 function helpingHandlers(
   parts: RaftServiceParts,
 ): Omit<RaftHandlers, "null" | "hello" | "readmit" | keyof ReturnType<typeof consensusHandlers>> {
-  const { snapshots, store, opinion } = parts;
+  const { snapshots, opinion } = parts;
+  const { store, states } = parts.machine;
   return {
     forward: forMembers(parts, ({ proc, args }, context) => answerForwarded(parts, proc, args, 0, context)),
 
@@ -179,7 +187,23 @@ function helpingHandlers(
       const hash = hashes.at(revision);
       return { status: RAFT_OK, ok: { known: hash !== undefined, revision, hash: hash ?? 0, saved } };
     }),
+
+    stateHash: forMembers(parts, ({ index }) => {
+      const at = index || (states.latest ?? 0);
+      return hashesAt(at, states.at(at));
+    }),
+
+    recordsHash: forMembers(parts, ({ first, last, oldest }) => {
+      const isReached = last <= Math.min(store.savedRevision, store.revision) && oldest <= store.revision;
+      const isReadable = isReached && oldest >= store.oldestRevision && !store.isBetweenHistories;
+      const hash = isReadable ? store.upkeep.check.hashOf({ first, last, oldest }) : undefined;
+      return hashesAt(last, hash === undefined ? undefined : [hash]);
+    }),
   };
+}
+
+function hashesAt(at: number, hashes: readonly number[] | undefined): RaftHashesRes {
+  return { status: RAFT_OK, ok: { known: hashes !== undefined, at, hashes: hashes ?? [] } };
 }
 
 /** @param rightsVersion  as of which the caller was found to have the rights to it, at the server that was called */

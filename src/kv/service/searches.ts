@@ -25,6 +25,7 @@ interface Waiting {
   readonly search: Search;
   readonly deadlineMs: number;
   readonly settle: (isDone: boolean) => void;
+  readonly fail: (error: unknown) => void;
 }
 
 /**
@@ -50,10 +51,10 @@ export class Searches {
     this.keysLeft = pace.keysPerTurn;
   }
 
-  /** Resolves with true when the search is done, with false when it takes too long. */
+  /** Resolves with true when the search is done, with false when it takes too long; rejects if it throws. */
   complete(search: Search): Promise<boolean> {
-    return new Promise((settle) => {
-      this.waiting.push({ search, settle, deadlineMs: this.clock.nowMs() + this.timeoutMs });
+    return new Promise((settle, fail) => {
+      this.waiting.push({ search, settle, fail, deadlineMs: this.clock.nowMs() + this.timeoutMs });
       this.work();
     });
   }
@@ -64,9 +65,13 @@ export class Searches {
     const isFresh = this.keysLeft === keysPerTurn;
     while (this.keysLeft > 0 && this.waiting.length > 0) {
       const first = this.waiting.shift()!;
-      this.keysLeft -= BEGINNING_SHARE * sliceKeys + first.search.advance(sliceKeys);
-      if (first.search.isDone) first.settle(true);
-      else this.waiting.push(first);
+      try {
+        this.keysLeft -= BEGINNING_SHARE * sliceKeys + first.search.advance(sliceKeys);
+        if (first.search.isDone) first.settle(true);
+        else this.waiting.push(first);
+      } catch (error) {
+        first.fail(error);
+      }
     }
     if (isFresh && this.keysLeft < keysPerTurn) nextTurn(() => this.goOn());
   }

@@ -20,6 +20,7 @@ import type { KeyMemory } from "../node/key-memory.ts";
 import type { Levels } from "../node/levels.ts";
 import type { Peers } from "../node/peers.ts";
 import type { Quota } from "../node/quota.ts";
+import type { SelfChecks } from "../node/self-checks.ts";
 import { keepsAllUnasked } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
@@ -32,6 +33,7 @@ export interface ServerStatusParts {
   readonly memory: Pick<KeyMemory, "isFull">;
   readonly quota: Pick<Quota, "isFull">;
   readonly housekeeper: Pick<Housekeeper, "isHeldUp">;
+  readonly checks: Pick<SelfChecks, "alarms">;
   readonly isDiskFull: () => boolean;
   readonly isFetchingSnapshot: () => boolean;
   /** Default: there are no certificates. */
@@ -67,6 +69,7 @@ export function serverStatus(parts: ServerStatusParts): KvServerStatus {
 function alarms(parts: ServerStatusParts): number {
   const { machine, levels, memory, quota, housekeeper, isDiskFull, isFetchingSnapshot } = parts;
   return (
+    parts.checks.alarms |
     (parts.certificatesEndSoon?.() === true ? KV_ALARM_CERTIFICATE : 0) |
     (isDiskFull() ? KV_ALARM_DISK_FULL : 0) |
     (isFetchingSnapshot() ? KV_ALARM_SNAPSHOT : 0) |

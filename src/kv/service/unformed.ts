@@ -64,6 +64,8 @@ export function unformedRaftHandlers(hello: (args: RaftHelloArgs) => RaftHelloRe
     snapshotRead: refused,
     snapshotHistory: refused,
     storeHash: refused,
+    stateHash: refused,
+    recordsHash: refused,
     readmit: refused,
     version: refused,
   };

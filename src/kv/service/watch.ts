@@ -2,13 +2,8 @@ import { asEncoded, whenWritten } from "../../oncrpc/late-result.ts";
 import type { CallContext } from "../../oncrpc/procedure.ts";
 import { encodeXdr } from "../../xdr/index.ts";
 import {
-  KV_EVENTS_MAX,
   KV_WATCH_NO_DELETES,
   KV_WATCH_NO_PUTS,
-  KV_WATCH_NO_VALUES,
-  KV_WATCH_PREVIOUS,
-  type KvEvent,
-  KvEventKind,
   KvStatus,
   type KvV1Handlers,
   type KvWatchArgs,
@@ -24,15 +19,15 @@ import type { Clock, Random } from "../ports.ts";
 import { type KvLimits, PROCEDURES } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { type Change, revisionFor } from "../store/change.ts";
+import type { Change } from "../store/change.ts";
 import { ChangeSearch } from "../store/change-search.ts";
 import { toLatin1 } from "../store/latin1.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import type { Pair } from "../store/pairs.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 import { TAKING_IN } from "./pairs.ts";
 import { type RouteParts, whyBehind } from "./routes.ts";
 import type { Searches } from "./searches.ts";
+import { compacted, watchResult } from "./watch-events.ts";
 import { WatchPace } from "./watch-pace.ts";
 import { WatcherPlaces } from "./watcher-places.ts";
 
@@ -60,7 +55,6 @@ const GLANCE = 200;
  */
 const EARLIER = 1 / 16;
 const RANDOM_RANGE = 2 ** 53;
-const NO_VALUE = new Uint8Array(0);
 
 const TOO_MANY = "too many clients are watching at this server; ask another one";
 const STOPPING = "this server is stopping; ask another one";
@@ -188,81 +182,14 @@ function obstacleTo({ oldestRevision, isBetweenHistories }: MvccStore, from: num
   return oldestRevision > 0 && from <= oldestRevision ? compacted(oldestRevision) : undefined;
 }
 
-function compacted(oldest: number): Refusal {
-  const message = `history was compacted: the oldest revision that can be read is ${oldest}; read the state, and watch from the revision after it`;
-  return refusal(KvStatus.KV_COMPACTED, message);
-}
-
 /** An answer that many watchers share is encoded only once. */
 const encoded = new WeakMap<Found, Uint8Array>();
 
 function encodedOnce(parts: WatchAnswerParts, flags: number, found: Found): Uint8Array {
   const known = encoded.get(found);
   if (known !== undefined) return known;
-  const result = resultWith(parts, flags, found);
+  const result = watchResult(parts.machine.store, parts.limits.rangeBytes, flags, found);
   const bytes = encodeXdr(kvWatchResCodec, { header: answerHeader(parts), result });
   encoded.set(found, bytes);
   return bytes;
-}
-
-function resultWith(
-  { machine: { store }, limits }: WatchAnswerParts,
-  flags: number,
-  { revisions, next }: Found,
-): KvWatchRes["result"] {
-  const events: KvEvent[] = [];
-  let bytes = 0;
-  /** How many of the changes belong to revisions that are complete in the answer. */
-  let whole = 0;
-  let latest = 0;
-  for (const number of revisions) {
-    const event = eventAt(store, number, flags, limits.rangeBytes - bytes);
-    const { modRevision: revision = latest } = event?.pair ?? {};
-    if (revision !== latest) whole = events.length;
-    // If the caller was slow to read, the change may have been compacted since it was found.
-    if (event === undefined && whole === 0) return compacted(store.oldestRevision);
-    bytes += event === undefined ? 0 : sizeOf(event.pair) + sizeOf(event.previous);
-    const isFull = bytes > limits.rangeBytes || events.length === KV_EVENTS_MAX;
-    if (event === undefined || (whole > 0 && isFull))
-      return { status: KvStatus.KV_OK, ok: { events: events.slice(0, whole), next: revisions[whole]! } };
-    events.push(event);
-    latest = revision;
-    if (revision === number) whole = events.length;
-  }
-  return { status: KvStatus.KV_OK, ok: { events, next } };
-}
-
-function sizeOf(pair: KvEvent["previous"]): number {
-  return pair === null ? 0 : pair.key.length + pair.value.length;
-}
-
-/**
- * @param room  bytes available for the previous pair, which is omitted if too large, unless this is the
- *   only change
- */
-function eventAt(store: MvccStore, number: number, flags: number, room: number): KvEvent | undefined {
-  const change = store.changes.at(number);
-  if (change === undefined) return undefined;
-  const { key, createRevision, keyVersion, together } = change;
-  const withValue = (value: Uint8Array): Uint8Array => (flags & KV_WATCH_NO_VALUES ? NO_VALUE : value);
-  const previous = flags & KV_WATCH_PREVIOUS ? pairBefore(store, key, number) : undefined;
-  const isTooLarge = together !== undefined && sizeOf(previous ?? null) > room;
-  return {
-    kind: change.kind === StoreRecordKind.STORE_PUT ? KvEventKind.KV_EVENT_PUT : KvEventKind.KV_EVENT_DELETE,
-    pair: {
-      key,
-      value: withValue(change.value),
-      createRevision,
-      modRevision: revisionFor(change),
-      keyVersion,
-    },
-    previous: previous === undefined || isTooLarge ? null : { ...previous, value: withValue(previous.value) },
-  };
-}
-
-/** What the key was before the change; undefined: there was none, or it is not known any more. */
-function pairBefore(store: MvccStore, key: Uint8Array, number: number): Pair | undefined {
-  const before = number - 1;
-  if (before === 0 || before < store.oldestRevision || store.isBetweenHistories) return undefined;
-  return store.get(key, before);
 }

@@ -1,8 +1,8 @@
+import { crc32 } from "node:zlib";
 import { decodeXdr, encodeXdr } from "../../xdr/index.ts";
 import type { KeySpan } from "../arguments.ts";
 import {
   KV_MAY_ADMINISTER,
-  KV_MAY_WRITE,
   KV_RIGHTS_MAX,
   type KvChangeAccessArgs,
   type KvChangeAccessResult,
@@ -11,6 +11,8 @@ import {
   kvAccessOkCodec,
 } from "../gen/kv.ts";
 import { refusal } from "../refusal.ts";
+import { Allowance } from "./allowance.ts";
+import { carryOut, type Decision, Effect } from "./decision.ts";
 
 /** A caller's identity, as `user:NAME` and `group:NAME`. */
 export type Names = ReadonlySet<string>;
@@ -26,6 +28,9 @@ export class Access {
   private rights: readonly KvRight[];
   private changes = 0;
   private isChanged = false;
+  private checksum = 0;
+  /** One call may name thousands of spans, and a caller may have a thousand rights. */
+  private allowances = new WeakMap<Names, Allowance>();
 
   constructor(rights: readonly KvRight[] = []) {
     this.rights = rights;
@@ -34,6 +39,11 @@ export class Access {
   /** Greater with each change; 0: there never was a right. */
   get version(): number {
     return this.changes;
+  }
+
+  /** Of all rights. */
+  get hash(): number {
+    return this.checksum;
   }
 
   get all(): readonly KvRight[] {
@@ -45,7 +55,11 @@ export class Access {
     return this.rights.length === 0;
   }
 
-  change({ granted, revoked }: KvChangeAccessArgs): KvChangeAccessResult {
+  change(args: KvChangeAccessArgs): KvChangeAccessResult {
+    return carryOut(this.decide(args));
+  }
+
+  decide({ granted, revoked }: KvChangeAccessArgs): Decision<KvChangeAccessResult> {
     const rights = new Map(this.rights.map((right) => [nameOf(right), right]));
     for (const right of revoked) {
       const name = nameOf(right);
@@ -66,12 +80,11 @@ export class Access {
         KvStatus.KV_TOO_LARGE,
         "there are too many rights: give them to groups, and to longer spans",
       );
-    if (!next.some((right) => isOfAdministrator(right, next)))
-      return refusal(KvStatus.KV_INVALID, NOBODY_LEFT);
-    this.rights = next;
-    this.changes += 1;
-    this.isChanged = true;
-    return { status: KvStatus.KV_OK, rightsVersion: this.changes };
+    if (!hasAdministrator(next)) return refusal(KvStatus.KV_INVALID, NOBODY_LEFT);
+    return new Effect({ status: KvStatus.KV_OK, rightsVersion: this.changes + 1 }, () => {
+      this.set(this.changes + 1, next);
+      this.isChanged = true;
+    });
   }
 
   /**
@@ -80,27 +93,16 @@ export class Access {
    * @returns the first part that is not allowed; undefined if all of it is
    */
   gapIn(span: KeySpan, needed: number, names: Names): KeySpan | undefined {
-    const own = this.rights.filter(({ who }) => names.has(who));
-    const denial = own.find((right) => right.denied && (right.may & needed) !== 0 && overlaps(right, span));
-    if (denial !== undefined) return denial;
-    const sufficient = this.mayAdminister(names) ? needed | KV_MAY_ADMINISTER : needed;
-    const grants = own.filter(({ denied, may }) => !denied && (may & sufficient) !== 0);
-    return uncovered(span, grants.sort(byStart));
+    return this.allowanceOf(names).gapIn(span, needed);
   }
 
   /** Whether the caller's denials leave at least one key of the caller's grants writable. */
   mayWriteSomeKey(names: Names): boolean {
-    const own = this.rights.filter(({ who }) => names.has(who));
-    const sufficient = this.mayAdminister(names) ? KV_MAY_WRITE | KV_MAY_ADMINISTER : KV_MAY_WRITE;
-    const denials = own.filter(({ denied, may }) => denied && (may & KV_MAY_WRITE) !== 0).sort(byStart);
-    return own.some(
-      (right) => !right.denied && (right.may & sufficient) !== 0 && uncovered(right, denials) !== undefined,
-    );
+    return this.allowanceOf(names).mayWriteSomeKey;
   }
 
   mayAdminister(names: Names): boolean {
-    const own = this.rights.filter(({ who, may }) => names.has(who) && (may & KV_MAY_ADMINISTER) !== 0);
-    return own.length > 0 && own.every(({ denied }) => !denied);
+    return this.allowanceOf(names).mayAdminister;
   }
 
   /** Whether a checkpoint has to write it again. */
@@ -116,8 +118,21 @@ export class Access {
 
   restore(saved: Uint8Array): void {
     const { rightsVersion, rights } = decodeXdr(kvAccessOkCodec, saved);
-    this.changes = rightsVersion;
-    this.rights = rights.map(owned);
+    this.set(rightsVersion, rights.map(owned));
+  }
+
+  private set(version: number, rights: readonly KvRight[]): void {
+    this.changes = version;
+    this.rights = rights;
+    this.checksum = crc32(this.save());
+    this.allowances = new WeakMap();
+  }
+
+  private allowanceOf(names: Names): Allowance {
+    const allowance =
+      this.allowances.get(names) ?? new Allowance(this.rights.filter(({ who }) => names.has(who)));
+    this.allowances.set(names, allowance);
+    return allowance;
   }
 }
 
@@ -130,33 +145,9 @@ function owned(right: KvRight): KvRight {
   return { ...right, start: Uint8Array.from(right.start), end: Uint8Array.from(right.end) };
 }
 
-/** It lets somebody administer, and no other right takes that back. */
-function isOfAdministrator({ who, denied, may }: KvRight, all: readonly KvRight[]): boolean {
-  const isDenied = all.some(
-    (right) => right.who === who && right.denied && (right.may & KV_MAY_ADMINISTER) !== 0,
-  );
-  return !denied && (may & KV_MAY_ADMINISTER) !== 0 && !isDenied;
-}
-
-function byStart(a: KeySpan, b: KeySpan): number {
-  return Buffer.compare(a.start, b.start);
-}
-
-/** The rest of `span` from its first key that is in none of `sorted`; undefined if they cover all of it. */
-function uncovered(span: KeySpan, sorted: readonly KeySpan[]): KeySpan | undefined {
-  // All keys before this one are covered.
-  let { start } = span;
-  for (const cover of sorted) {
-    if (Buffer.compare(cover.start, start) > 0) break;
-    if (cover.end.length === 0) return undefined;
-    if (Buffer.compare(cover.end, start) > 0) start = cover.end;
-  }
-  const isCovered = span.end.length > 0 && Buffer.compare(start, span.end) >= 0;
-  return isCovered ? undefined : { start, end: span.end };
-}
-
-function overlaps(a: KeySpan, b: KeySpan): boolean {
-  const beginsBefore = (one: KeySpan, { end }: KeySpan): boolean =>
-    end.length === 0 || Buffer.compare(one.start, end) < 0;
-  return beginsBefore(a, b) && beginsBefore(b, a);
+/** Some right lets somebody administer, and no other one takes that back. */
+function hasAdministrator(rights: readonly KvRight[]): boolean {
+  const ofAdministering = rights.filter(({ may }) => (may & KV_MAY_ADMINISTER) !== 0);
+  const excluded = new Set(ofAdministering.filter(({ denied }) => denied).map(({ who }) => who));
+  return ofAdministering.some(({ who }) => !excluded.has(who));
 }

@@ -6,9 +6,7 @@ import { decimalOf } from "./decimal.ts";
 import { type DraftBase, TransactionRefusal } from "./draft.ts";
 
 /** A store, as far as the checks of a transaction read it. */
-export interface CheckedStore extends Pick<DraftBase, "get" | "locate"> {
-  /** Zeros for a key that does not exist. */
-  ageOf(key: Uint8Array): Pick<Pair, "createRevision" | "keyVersion">;
+export interface CheckedStore extends Pick<DraftBase, "get" | "locate" | "ageOf"> {
   count(span: KeySpan): number;
   /** Whether the key exists and is bound to this lease; an empty `lease` asks for a key without one. */
   hasLease(key: Uint8Array, lease: Uint8Array): boolean;
@@ -58,9 +56,9 @@ function holds(store: CheckedStore, check: KvCheck, budget: CheckBudget): boolea
     case KvField.KV_MOD_REVISION:
       return holdsOfRevision(store.locate(key).modRevision, check);
     case KvField.KV_CREATE_REVISION:
-      return holdsOfRevision(store.ageOf(key).createRevision, check);
+      return holdsOfRevision(store.ageOf(store.locate(key)).createRevision, check);
     case KvField.KV_KEY_VERSION:
-      return compares(store.ageOf(key).keyVersion - number, relation);
+      return compares(store.ageOf(store.locate(key)).keyVersion - number, relation);
     case KvField.KV_SPAN_COUNT:
       return compares(store.count({ start: key, end }) - number, relation);
     case KvField.KV_SPAN_CHANGE:

@@ -45,8 +45,13 @@ export interface DraftBase {
   readonly lastNumber: number;
   get(key: Uint8Array): Pair | undefined;
   locate(key: Uint8Array): KeyPlace;
-  /** The keys may be views that are valid until the store changes. */
-  keys(span: KeySpan, limit: number): FirstKeys;
+  /** Zeros for a key that does not exist. */
+  ageOf(at: KeyPlace): Pick<Pair, "createRevision" | "keyVersion">;
+  /**
+   * The keys may be views that are valid until the store changes.
+   * @param hidden  keys of the span that exist and are left out, in order
+   */
+  keys(span: KeySpan, limit: number, hidden: readonly KeyPlace[]): FirstKeys;
 }
 
 /** The store as of some revision, with changes on top that nobody else sees. */
@@ -67,9 +72,10 @@ export class Draft {
   get(key: Uint8Array): Pair | undefined {
     const drafted = this.drafted.get(toLatin1(key));
     if (drafted === undefined) return this.base.get(key);
-    const { value } = drafted;
+    const { at, value } = drafted;
     if (value === null) return undefined;
-    const { createRevision = THIS_REVISION, keyVersion = 0 } = this.base.get(key) ?? {};
+    // For a new key that is 0, and so `THIS_REVISION`.
+    const { createRevision, keyVersion } = this.base.ageOf(at);
     return { key, value, createRevision, modRevision: THIS_REVISION, keyVersion: keyVersion + 1 };
   }
 
@@ -82,7 +88,7 @@ export class Draft {
     const number = this.base.lastNumber + ++this.numbered;
     const numbered = numberedKey(key, number);
     // It came from another store, or somebody chose it. It must not get lost.
-    if (this.get(numbered) !== undefined)
+    if (this.has(numbered))
       throw new TransactionRefusal(
         KvStatus.KV_INVALID,
         `there is a key already that ends with the number ${number}: take another beginning`,
@@ -93,34 +99,30 @@ export class Draft {
 
   /** Returns whether there was such a key. */
   delete(key: Uint8Array): boolean {
-    const drafted = this.drafted.get(toLatin1(key));
-    const exists = drafted === undefined ? this.base.locate(key).modRevision !== 0 : drafted.value !== null;
+    const exists = this.has(key);
     if (exists) this.set(key, null);
     return exists;
   }
 
   /** The keys of a span in their order, `limit` at most. They do not change when the store does. */
   keys({ start, end }: KeySpan, limit: number): FirstKeys {
-    const drafted = this.ordered.slice(this.rankOf(start), end.length === 0 ? undefined : this.rankOf(end));
-    // Each deletion may hide one of the stored keys.
-    const deletions = drafted.filter(({ value }) => value === null).length;
-    const stored = this.base.keys({ start, end }, limit + deletions);
+    const hidden: KeyPlace[] = [];
+    const added: Uint8Array[] = [];
+    const last = end.length === 0 ? this.ordered.length : this.rankOf(end);
+    for (let rank = this.rankOf(start); rank < last; rank++) {
+      const { at, value } = this.ordered[rank]!;
+      if (value === null && at.modRevision !== 0) hidden.push(at);
+      else if (value !== null && at.modRevision === 0) added.push(at.key);
+    }
+    const stored = this.base.keys({ start, end }, limit, hidden);
     const keys: Uint8Array[] = [];
     let next = 0;
-    const takeDrafted = (): void => {
-      const { at, value } = drafted[next++]!;
-      if (value !== null) keys.push(at.key);
-    };
     for (const found of stored.keys) {
-      let order = -1;
-      while (next < drafted.length && order < 0) {
-        order = Buffer.compare(drafted[next]!.at.key, found);
-        if (order <= 0) takeDrafted();
-      }
-      if (order !== 0) keys.push(Uint8Array.from(found));
-      if (keys.length > limit) break;
+      while (keys.length <= limit && next < added.length && Buffer.compare(added[next]!, found) < 0)
+        keys.push(added[next++]!);
+      keys.push(copyOf(found));
     }
-    while (next < drafted.length && keys.length <= limit) takeDrafted();
+    while (keys.length <= limit && next < added.length) keys.push(added[next++]!);
     return { keys: keys.slice(0, limit), more: stored.more || keys.length > limit };
   }
 
@@ -144,6 +146,11 @@ export class Draft {
       KvStatus.KV_TOO_LARGE,
       `the keys and values that it changes have ${bytes} bytes; there may be ${KV_ITEM_MAX}`,
     );
+  }
+
+  private has(key: Uint8Array): boolean {
+    const drafted = this.drafted.get(toLatin1(key));
+    return drafted === undefined ? this.base.locate(key).modRevision !== 0 : drafted.value !== null;
   }
 
   private set(key: Uint8Array, value: Uint8Array | null, lease?: Drafted["lease"]): void {
@@ -175,4 +182,11 @@ export class Draft {
     }
     return low;
   }
+}
+
+/** `slice` of a Buffer would be a view. */
+function copyOf(key: Uint8Array): Uint8Array {
+  const copy = Buffer.allocUnsafe(key.length);
+  copy.set(key);
+  return copy;
 }

@@ -9,8 +9,11 @@ import {
   KvStatus,
 } from "../gen/kv.ts";
 import { StoreLeaseKind } from "../gen/store.ts";
+import { LATE_TWINS_LEVEL } from "../level.ts";
 import { refusal } from "../refusal.ts";
 import { toLatin1 } from "../store/latin1.ts";
+import type { KeyChange } from "../store/pairs.ts";
+import { type Decision, Effect } from "./decision.ts";
 import type { Lease } from "./lease.ts";
 import { LEASES_LIMIT, type LeasedState } from "./leases.ts";
 
@@ -21,63 +24,58 @@ export const TOO_MANY_LEASES: string = `there are ${LEASES_LIMIT} leases already
 export function grantLease(
   { leases, logTimeMs }: LeasedState,
   { lease, ttlMs, endsWithKeys }: KvLeaseGrantArgs,
-): KvLeaseGrantRes["result"] {
+): Decision<KvLeaseGrantRes["result"]> {
   const id = toLatin1(lease);
   const known = leases.get(id);
-  if (known !== undefined) leases.renew(known, logTimeMs, ttlMs);
-  else if (leases.size >= LEASES_LIMIT) return refusal(KvStatus.KV_BUSY, TOO_MANY_LEASES);
-  else leases.begin(id, endsWithKeys ? STORE_LEASE_OF_KEYS : STORE_LEASE, ttlMs, logTimeMs);
-  return { status: KvStatus.KV_OK };
+  if (known === undefined && leases.size >= LEASES_LIMIT) return refusal(KvStatus.KV_BUSY, TOO_MANY_LEASES);
+  return new Effect({ status: KvStatus.KV_OK }, () => {
+    if (known !== undefined) leases.renew(known, logTimeMs, ttlMs);
+    else leases.begin(id, endsWithKeys ? STORE_LEASE_OF_KEYS : STORE_LEASE, ttlMs, logTimeMs);
+  });
 }
 
 export function renewLeases(
   { leases, logTimeMs }: LeasedState,
   args: KvLeaseRenewArgs,
-): KvLeaseRenewRes["result"] {
-  const ttlMs = args.leases.map((id) => {
-    const lease = leases.get(toLatin1(id));
-    if (lease === undefined) return 0;
-    leases.renew(lease, logTimeMs);
-    return lease.ttlMs;
+): Decision<KvLeaseRenewRes["result"]> {
+  const found = args.leases.map((id) => leases.get(toLatin1(id)));
+  const ttlMs = found.map((lease) => lease?.ttlMs ?? 0);
+  return new Effect({ status: KvStatus.KV_OK, ok: { ttlMs } }, () => {
+    for (const lease of found) if (lease !== undefined) leases.renew(lease, logTimeMs);
   });
-  return { status: KvStatus.KV_OK, ok: { ttlMs } };
 }
 
 /** Each lease ends in a revision of its own. */
 export function revokeLeases(
-  state: LeasedState,
+  { store, leases, logTimeMs, level }: LeasedState & { readonly level: number },
   { leases: ids, onlyLate }: KvLeaseRevokeArgs,
-): KvLeaseRevokeRes["result"] {
+): Decision<KvLeaseRevokeRes["result"]> {
   const ending = new Set<Lease>();
   let keys = 0;
   for (const id of ids) {
-    const lease = state.leases.get(toLatin1(id));
+    const lease = leases.get(toLatin1(id));
     // The lease may have been renewed since it was found to be overdue.
-    if (onlyLate) for (const late of state.leases.late(toLatin1(id), state.logTimeMs)) ending.add(late);
+    if (onlyLate) for (const late of leases.late(toLatin1(id), logTimeMs)) ending.add(late);
     else if (lease !== undefined) ending.add(lease);
   }
   for (const lease of ending) keys += lease.keys.length;
-  if (keys > KV_OPS_MAX && ending.size > 1)
+  // A lease and the place of a lock can have the same id, and then no call names fewer.
+  const areFewest = ending.size === 1 || (ids.length === 1 && level >= LATE_TWINS_LEVEL);
+  if (keys > KV_OPS_MAX && !areFewest)
     return refusal(
       KvStatus.KV_TOO_LARGE,
       `${keys} keys would be deleted with these leases, and ${KV_OPS_MAX} can be at a time: revoke fewer`,
     );
-  let deleted = 0;
-  for (const lease of ending) deleted += endLease(state, lease);
-  return { status: KvStatus.KV_OK, ok: { ended: ending.size, deleted } };
+  const deletions = [...ending].map((lease) => [lease, deletionsOf(store, lease)] as const);
+  return new Effect({ status: KvStatus.KV_OK, ok: { ended: ending.size, deleted: keys } }, () => {
+    for (const [lease, changes] of deletions) {
+      leases.end(lease);
+      store.changeTogether(changes);
+    }
+  });
 }
 
-/** Returns how many keys are gone. */
-function endLease({ store, leases }: LeasedState, lease: Lease): number {
-  // Sorted, so that the order is the same on all servers, whenever they loaded their leases from a
-  // checkpoint.
-  const records = [...lease.keys].sort((a, b) => a - b);
-  leases.end(lease);
-  const changes = records.map((record) => {
-    // This is still the key's latest record, which compaction never removes.
-    const { key } = store.changes.at(record)!;
-    return { at: store.locate(Uint8Array.from(key)), value: null };
-  });
-  if (changes.length > 0) store.changeTogether(changes);
-  return changes.length;
+/** Sorted, so that the order is the same on all servers, whenever they loaded their leases from a checkpoint. */
+function deletionsOf(store: LeasedState["store"], { keys }: Lease): KeyChange[] {
+  return keys.toSorted((a, b) => a - b).map((record) => ({ at: store.locateByRecord(record), value: null }));
 }

@@ -2,6 +2,7 @@ import { decodeXdr } from "../../xdr/index.ts";
 import { StoreLeaseKind, storeLeasesCodec } from "../gen/store.ts";
 import { toLatin1 } from "../store/latin1.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
+import { mixed } from "../store/store-hash.ts";
 import type { Lease } from "./lease.ts";
 import { LeasePages } from "./lease-pages.ts";
 import { type Item, lastingItem, type Section } from "./section.ts";
@@ -9,7 +10,6 @@ import { type Item, lastingItem, type Section } from "./section.ts";
 /** The item of a page has this id, followed by its number. */
 export const LEASES_ID = "leases, page ";
 
-const NO_RECORD = 0;
 const { STORE_LEASE, STORE_PLACE } = StoreLeaseKind;
 
 /** The maximum number of leases, which take about 200 MB. */
@@ -37,6 +37,14 @@ export class LeaseTable implements Section {
   private readonly places = new Map<string, Lease>();
   private readonly owners = new Map<number, Lease>();
   private readonly pages = new LeasePages();
+  /** They are about to get keys, and so survive the loss of their last one. */
+  private kept: ReadonlySet<Lease> | undefined;
+  private sum = 0;
+
+  /** Of all leases with their times and keys, in whatever order they came. */
+  get hash(): number {
+    return this.sum >>> 0;
+  }
 
   /** Includes the places of locks. */
   get size(): number {
@@ -73,20 +81,23 @@ export class LeaseTable implements Section {
   /** Creates a lease, which must not exist yet. */
   begin(id: string, kind: StoreLeaseKind, ttlMs: number, nowMs: number): Lease {
     const lease: Lease = { id, kind, ttlMs, deadlineMs: nowMs + ttlMs, keys: [], page: undefined };
-    this.thoseLike(lease).set(id, lease);
+    this.enter(lease);
     this.pages.add(lease);
     return lease;
   }
 
   renew(lease: Lease, nowMs: number, ttlMs: number = lease.ttlMs): void {
+    this.count(-hashOfTimes(lease));
     lease.ttlMs = ttlMs;
     lease.deadlineMs = nowMs + ttlMs;
+    this.count(hashOfTimes(lease));
     this.pages.changed(lease);
   }
 
   /** Forgets the lease. Its keys are the caller's business. */
   end(lease: Lease): void {
-    for (const record of lease.keys) this.owners.delete(record);
+    for (const record of lease.keys) this.disown(lease, record);
+    this.count(-hashOfTimes(lease));
     this.thoseLike(lease).delete(lease.id);
     this.pages.remove(lease);
   }
@@ -94,17 +105,15 @@ export class LeaseTable implements Section {
   /** Binds the key that `record` changed to the lease. */
   bind(lease: Lease, record: number): void {
     lease.keys.push(record);
-    this.owners.set(record, lease);
+    this.own(lease, record);
     this.pages.changed(lease, 1);
   }
 
-  /** Until let go, the lease survives the loss of its last key, because it is about to get new keys. */
-  hold(lease: Lease): void {
-    lease.keys.push(NO_RECORD);
-  }
-
-  letGo(lease: Lease): void {
-    lease.keys.splice(lease.keys.indexOf(NO_RECORD), 1);
+  /** While `change` runs, these leases survive the loss of their last key. */
+  keeping(leases: ReadonlySet<Lease>, change: () => void): void {
+    this.kept = leases;
+    change();
+    this.kept = undefined;
   }
 
   /** A key's last change, `record`, was superseded by `next`; 0: the key was deleted. */
@@ -112,11 +121,11 @@ export class LeaseTable implements Section {
     if (this.owners.size === 0) return;
     const lease = this.owners.get(record);
     if (lease === undefined) return;
-    this.owners.delete(record);
+    this.disown(lease, record);
     lease.keys.splice(lease.keys.indexOf(record), 1);
     this.pages.changed(lease, -1);
     if (lease.kind === STORE_PLACE && next !== 0) this.bind(lease, next);
-    else if (lease.kind !== STORE_LEASE && lease.keys.length === 0) this.end(lease);
+    else if (lease.kind !== STORE_LEASE && lease.keys.length === 0 && !this.kept?.has(lease)) this.end(lease);
   }
 
   owns(id: string): boolean {
@@ -136,13 +145,43 @@ export class LeaseTable implements Section {
   restore(_id: string, { number, content }: Item): void {
     for (const { id, keys, ...rest } of decodeXdr(storeLeasesCodec, content).leases) {
       const lease: Lease = { ...rest, id: toLatin1(id), keys: [...keys], page: undefined };
-      this.thoseLike(lease).set(lease.id, lease);
-      for (const record of keys) this.owners.set(record, lease);
+      this.enter(lease);
       this.pages.restore(number, lease);
     }
+  }
+
+  private enter(lease: Lease): void {
+    this.thoseLike(lease).set(lease.id, lease);
+    this.count(hashOfTimes(lease));
+    for (const record of lease.keys) this.own(lease, record);
+  }
+
+  private own(lease: Lease, record: number): void {
+    this.owners.set(record, lease);
+    this.count(mixed(hashOfId(lease), record));
+  }
+
+  private disown(lease: Lease, record: number): void {
+    this.owners.delete(record);
+    this.count(-mixed(hashOfId(lease), record));
+  }
+
+  private count(hash: number): void {
+    this.sum = (this.sum + hash) | 0;
   }
 
   private thoseLike({ kind }: Lease): Map<string, Lease> {
     return kind === STORE_PLACE ? this.places : this.leases;
   }
+}
+
+function hashOfId({ id, kind }: Lease): number {
+  let hash: number = kind;
+  for (let at = 0; at < id.length; at += 2)
+    hash = mixed(hash, (id.charCodeAt(at) << 8) | id.charCodeAt(at + 1));
+  return hash;
+}
+
+function hashOfTimes(lease: Lease): number {
+  return mixed(mixed(hashOfId(lease), lease.ttlMs), lease.deadlineMs);
 }

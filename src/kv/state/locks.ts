@@ -1,22 +1,24 @@
-import { crc32 } from "node:zlib";
 import { decodeXdr, encodeXdr } from "../../xdr/index.ts";
 import { type KvLockArgs, type KvLockOk, type KvLockRes, type KvLockWaitArgs, KvStatus } from "../gen/kv.ts";
 import { StoreLeaseKind, storeTxnCodec } from "../gen/store.ts";
 import { lockOf, placeOf, queueOf } from "../lease.ts";
 import { refusal } from "../refusal.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
+import { type Decision, Effect } from "./decision.ts";
 import type { Lease } from "./lease.ts";
 import { TOO_MANY_LEASES } from "./lease-writes.ts";
 import { LEASES_LIMIT, type LeasedState } from "./leases.ts";
-import { isOfTransaction, OTHER_CALL } from "./transactions.ts";
+import { checksumOf, isSameCall, OTHER_CALL } from "./transactions.ts";
 
 export const PLACE_LOST =
   "the place in the queue is lost: it was not renewed in time, or its key was deleted";
 
+type Result = KvLockRes["result"];
+
 const FIRST = new Uint8Array(0);
 
 /** Adds a place at the end of the queue. If the queue was empty, that place holds the lock. */
-export function takePlace(state: LeasedState, args: KvLockArgs): KvLockRes["result"] {
+export function takePlace(state: LeasedState, args: KvLockArgs): Decision<Result> {
   const { store, leases, logTimeMs } = state;
   const { start: queue, end } = queueOf(args.name);
   const first = nearest(store, queue, end, false);
@@ -27,10 +29,11 @@ export function takePlace(state: LeasedState, args: KvLockArgs): KvLockRes["resu
   if (leases.size >= LEASES_LIMIT) return refusal(KvStatus.KV_BUSY, TOO_MANY_LEASES);
   const ticket = store.revision + 1;
   const place = placeOf(args.name, ticket);
-  store.put(place, args.value);
-  const lease = leases.begin(idOfPlace(ticket), StoreLeaseKind.STORE_PLACE, args.ttlMs, logTimeMs);
-  leases.bind(lease, ticket);
-  return { status: KvStatus.KV_OK, ok: standing(state, place, lease) };
+  const ok = { ...standing(store, place), ticket, validMs: args.ttlMs, revision: ticket };
+  return new Effect({ status: KvStatus.KV_OK, ok }, () => {
+    store.put(place, args.value);
+    leases.bind(leases.begin(idOfPlace(ticket), StoreLeaseKind.STORE_PLACE, args.ttlMs, logTimeMs), ticket);
+  });
 }
 
 /**
@@ -42,22 +45,20 @@ export function isFirst(state: Pick<LeasedState, "store" | "leases">, place: Uin
 }
 
 /** Renews the caller's place, and reports whether it holds the lock. */
-export function keepPlace(state: LeasedState, { place }: KvLockWaitArgs): KvLockRes["result"] {
+export function keepPlace(state: LeasedState, { place }: KvLockWaitArgs): Decision<Result> {
   const lease = placeAt(state, place);
   if (lease === undefined) return refusal(KvStatus.KV_GONE, PLACE_LOST);
-  state.leases.renew(lease, state.logTimeMs);
-  return { status: KvStatus.KV_OK, ok: standing(state, Uint8Array.from(place), lease) };
+  const { store, leases, logTimeMs } = state;
+  const times = { ticket: ticketOf(lease), validMs: lease.ttlMs, revision: store.revision };
+  const ok = { ...standing(store, Uint8Array.from(place)), ...times };
+  return new Effect({ status: KvStatus.KV_OK, ok }, () => leases.renew(lease, logTimeMs));
 }
 
 /** A session remembers only the ticket from `takePlace`, since a resent call should get the current state. */
-export function rememberedPlace(
-  argBytes: Uint8Array,
-  before: number,
-  result: KvLockRes["result"],
-): Uint8Array {
+export function rememberedPlace(argBytes: Uint8Array, before: number, result: Result): Uint8Array {
   return encodeXdr(storeTxnCodec, {
     ...{ status: result.status, revision: "ok" in result ? result.ok.ticket : 0, before, branch: 0 },
-    ...{ checksum: crc32(argBytes), failed: [], message: "message" in result ? result.message : "" },
+    ...{ checksum: checksumOf(argBytes), failed: [], message: "message" in result ? result.message : "" },
   });
 }
 
@@ -67,10 +68,9 @@ export function placeAgain(
   { name }: KvLockArgs,
   argBytes: Uint8Array,
   remembered: Uint8Array,
-): KvLockRes["result"] {
-  if (!isOfTransaction(remembered)) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
-  const { revision: ticket, message, checksum, ...done } = decodeXdr(storeTxnCodec, remembered);
-  if (checksum !== crc32(argBytes)) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
+): Decision<Result> {
+  if (!isSameCall(argBytes, remembered)) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
+  const { revision: ticket, message, ...done } = decodeXdr(storeTxnCodec, remembered);
   const status = done.status as KvStatus;
   if (status !== KvStatus.KV_OK) return refusal(status, message);
   return keepPlace(state, { place: placeOf(name, ticket), waitMs: 0 });
@@ -84,20 +84,13 @@ function placeAt(
   { store, leases }: Pick<LeasedState, "store" | "leases">,
   key: Uint8Array,
 ): Lease | undefined {
-  const lease = leases.ownerOf(store.bindings.recordOf(key));
+  const lease = leases.ownerOf(store.recordAt(store.locate(key)));
   return lease?.kind === StoreLeaseKind.STORE_PLACE ? lease : undefined;
 }
 
-function standing({ store }: LeasedState, place: Uint8Array, lease: Lease): KvLockOk {
+function standing(store: MvccStore, place: Uint8Array): Pick<KvLockOk, "place" | "held" | "behind"> {
   const behind = placeBefore(store, place);
-  return {
-    place,
-    ticket: ticketOf(lease),
-    held: behind === undefined,
-    validMs: lease.ttlMs,
-    behind: behind ?? FIRST,
-    revision: store.revision,
-  };
+  return { place, held: behind === undefined, behind: behind ?? FIRST };
 }
 
 function placeBefore(store: MvccStore, place: Uint8Array): Uint8Array | undefined {

@@ -1,6 +1,7 @@
 import { KvStatus } from "../gen/kv.ts";
 import { toLatin1 } from "../store/latin1.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
+import type { KeyPlace } from "../store/pairs.ts";
 import { type Drafted, SAME_LEASE, TransactionRefusal } from "./draft.ts";
 import type { Lease } from "./lease.ts";
 import { LEASE_KEYS_MAX, type LeaseTable } from "./leases.ts";
@@ -11,7 +12,7 @@ export class NewBindings {
   private readonly leases: LeaseTable;
   /** The lease for each change; undefined: the change does not bind its key. */
   private readonly owners: readonly (Lease | undefined)[];
-  private readonly held: ReadonlySet<Lease>;
+  private readonly bound: ReadonlySet<Lease>;
 
   /**
    * Makes sure that all can be bound, before anything is changed.
@@ -21,28 +22,26 @@ export class NewBindings {
     this.store = store;
     this.leases = leases;
     this.owners = changes.map(({ at, lease }) => {
-      if (lease === SAME_LEASE) return this.ownerOf(at.key);
+      if (lease === SAME_LEASE) return this.ownerOf(at);
       return lease === undefined ? undefined : this.find(lease);
     });
-    const bound = new Set(this.owners.filter((lease) => lease !== undefined));
-    if (bound.size > 0) this.requireRoom(changes);
-    for (const lease of bound) leases.hold(lease);
-    this.held = bound;
+    this.bound = new Set(this.owners.filter((lease) => lease !== undefined));
+    if (this.bound.size > 0) this.requireRoom(changes);
   }
 
-  /** Call right after the changes, while their records are the last in the store. */
-  make(): void {
-    const first = this.store.revision - this.owners.length + 1;
+  /** @param change  makes the changes in the store */
+  make(change: () => void): void {
+    const first = this.store.revision + 1;
+    this.leases.keeping(this.bound, change);
     this.owners.forEach((lease, at) => {
       // The key of a place in a lock's queue remains bound to that place.
       if (lease !== undefined && this.leases.ownerOf(first + at) === undefined)
         this.leases.bind(lease, first + at);
     });
-    for (const lease of this.held) this.leases.letGo(lease);
   }
 
-  private ownerOf(key: Uint8Array): Lease | undefined {
-    return this.leases.ownerOf(this.store.bindings.recordOf(key));
+  private ownerOf(at: KeyPlace): Lease | undefined {
+    return this.leases.ownerOf(this.store.recordAt(at));
   }
 
   private find(id: Uint8Array): Lease {
@@ -57,7 +56,7 @@ export class NewBindings {
     const count = (lease: Lease | undefined, more: number): void => {
       if (lease !== undefined) keys.set(lease, (keys.get(lease) ?? lease.keys.length) + more);
     };
-    for (const { at } of changes) count(this.ownerOf(at.key), -1);
+    for (const { at } of changes) count(this.ownerOf(at), -1);
     for (const owner of this.owners) count(owner, 1);
     if ([...keys.values()].every((sum) => sum <= LEASE_KEYS_MAX)) return;
     throw new TransactionRefusal(

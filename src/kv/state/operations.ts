@@ -37,13 +37,28 @@ class Room {
   }
 }
 
-/**
- * Carries out the operations of a branch on a draft, in order.
- * @throws TransactionRefusal
- */
+/** Carries out the operations of one branch on a draft. */
+export class Operations {
+  private readonly draft: Draft;
+  private readonly rooms = { get: new Room(), range: new Room() };
+
+  constructor(draft: Draft) {
+    this.draft = draft;
+  }
+
+  /**
+   * The next one. It lists keys before it changes any, so it can run again if the listing is interrupted.
+   * @throws TransactionRefusal
+   */
+  run(op: KvOp): KvOpResult {
+    return runOne(this.draft, op, this.rooms);
+  }
+}
+
+/** @throws TransactionRefusal */
 export function runOperations(draft: Draft, ops: readonly KvOp[]): KvOpResult[] {
-  const rooms = { get: new Room(), range: new Room() };
-  return ops.map((op) => runOne(draft, op, rooms));
+  const operations = new Operations(draft);
+  return ops.map((op) => operations.run(op));
 }
 
 const NOTHING: KvOpResult = { pairs: [], more: false, number: 0 };

@@ -2,11 +2,15 @@ import { EntryKind, type EntryRun, type LogIndex, type Term } from "../../raft/i
 import { decodeXdr, uint32Codec } from "../../xdr/index.ts";
 import { KvStatus } from "../gen/kv.ts";
 import { COMPACTION_LEVEL } from "../level.ts";
+import type { WriteName } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
+import { StoreDamagedError } from "../store/errors.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Access } from "./access.ts";
 import { type Command, CommandDecoder, commandArgs, hasSession } from "./command.ts";
+import { carryOut, type Decision, Effect, resultOf } from "./decision.ts";
 import type { LeaseTable } from "./leases.ts";
+import { RecentStates } from "./recent-states.ts";
 import type { Sections } from "./sections.ts";
 import { APPLY, type SessionTable } from "./sessions.ts";
 import type { Upkeep } from "./upkeep.ts";
@@ -26,6 +30,10 @@ export interface AppliedPosition {
  */
 export class StateMachine {
   readonly store: MvccStore;
+  /** Called when a write cannot be decided because the program is wrong. The write has changed nothing. */
+  onFault: (error: unknown, name: WriteName) => void = () => {};
+  /** What clients would read after each of the latest entries. */
+  readonly states: RecentStates = new RecentStates();
   private parts: Sections;
   private index: LogIndex;
   private term: Term;
@@ -38,7 +46,8 @@ export class StateMachine {
     this.index = position.appliedIndex;
     this.term = position.appliedTerm;
     this.timeMs = position.logTimeMs;
-    store.bindings.follow((record, next) => this.leases.replaced(record, next));
+    store.follow((record, next) => this.leases.replaced(record, next));
+    this.states.note(this);
   }
 
   /** As of the last entry that was applied. */
@@ -97,11 +106,14 @@ export class StateMachine {
     this.index = position.appliedIndex;
     this.term = position.appliedTerm;
     this.timeMs = position.logTimeMs;
+    this.states.forget();
+    this.states.note(this);
   }
 
   /**
    * Applies the entry that follows the last one. Returns the result of its write; null for an entry without a
    * write.
+   * @throws only when the disk or the memory fails; the server cannot continue then
    */
   apply(entries: EntryRun, index: LogIndex): WriteResult | null {
     const kind = entries.kindAt(index);
@@ -109,25 +121,42 @@ export class StateMachine {
     this.index = index;
     this.term = entries.termAt(index);
     if (kind === EntryKind.LEVEL) this.parts.level.raise(decodeXdr(uint32Codec, entries.dataAt(index)));
-    if (command === null) return null;
+    const result = command === null ? null : this.execute(command, entries);
+    this.states.note(this);
+    return result;
+  }
+
+  private execute(command: Command, entries: EntryRun): WriteResult {
     // Each leader continues the time of the one before it, but may have heard less of it.
     const timeMs = Math.max(this.timeMs, command.logTimeMs);
     if (this.level >= COMPACTION_LEVEL) this.upkeep.mark(this.timeMs, this.revision, timeMs);
     this.timeMs = timeMs;
-    return this.execute(command, entries);
+    return carryOut(this.decideOrRefuse(command, entries));
   }
 
-  /** Carries a write out, unless its session shows that it was carried out before. */
-  private execute({ name, args, rightsVersion }: Command, entries: EntryRun): WriteResult {
+  /** Deciding changes nothing, so a mistake in it costs this write alone (ADR 28). */
+  private decideOrRefuse(command: Command, entries: EntryRun): Decision<WriteResult> {
+    try {
+      return this.decide(command, entries);
+    } catch (error) {
+      if (isOfTheMachine(error)) throw error;
+      this.onFault(error, command.name);
+      return refusal(KvStatus.KV_UNCERTAIN, FAULT);
+    }
+  }
+
+  /** A write is carried out unless its session shows that it was before. */
+  private decide({ name, args, rightsVersion }: Command, entries: EntryRun): Decision<WriteResult> {
     // Its caller may not have them any more. The server that was called looks again when the call comes
     // again.
     if (rightsVersion < this.access.version) return refusal(KvStatus.KV_UNAVAILABLE, RIGHTS_CHANGED);
     const write = writeOf(name);
     // Doing it twice comes to the same.
-    if (!("session" in args) || !hasSession(args)) return write.carryOut(this, args);
-    const id = this.sessions.idOf(args.session);
+    if (!("session" in args) || !hasSession(args)) return write.decide(this, args);
+    const { sessions, logTimeMs: lastUsedMs, appliedIndex: lastUsedIndex } = this;
+    const id = sessions.idOf(args.session);
     const { sequence } = args;
-    const admission = this.sessions.admit(id, sequence, this.logTimeMs);
+    const admission = sessions.admit(id, sequence, lastUsedMs);
     if (admission === KvStatus.KV_BUSY) return refusal(admission, TOO_MANY_SESSIONS);
     if (typeof admission === "number") return refusal(admission);
     const { again } = write;
@@ -135,15 +164,13 @@ export class StateMachine {
       return again === undefined
         ? resultAgain(name, admission)
         : again.answer(this, args, this.argBytesIn(entries), rememberedBytes(admission));
-    const before = this.revision;
-    const result = write.carryOut(this, args);
-    this.sessions.record(id, {
-      sequence,
-      lastUsedMs: this.logTimeMs,
-      lastUsedIndex: this.appliedIndex,
-      last: again === undefined ? { name, result } : again.remember(this.argBytesIn(entries), before, result),
+    const decision = write.decide(this, args);
+    const result = resultOf(decision);
+    const last = again?.remember(this.argBytesIn(entries), this.revision, result) ?? { name, result };
+    return new Effect(result, () => {
+      carryOut(decision);
+      sessions.record(id, { sequence, lastUsedMs, lastUsedIndex, last });
     });
-    return result;
   }
 
   /** Of the command that is being applied. */
@@ -151,6 +178,17 @@ export class StateMachine {
     return commandArgs(entries.dataAt(this.index));
   }
 }
+
+/** Other servers do not have these errors, and carry the write out. */
+function isOfTheMachine(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  // LMDB passes on the errors of the system with their numbers.
+  const isOfTheDisk =
+    error instanceof StoreDamagedError || ("code" in error && typeof error.code === "number");
+  return isOfTheDisk || /allocation failed|failed to allocate/i.test(error.message);
+}
+
+const FAULT = "the server has a fault, and could not decide this write; its log says more";
 
 export const RIGHTS_CHANGED = "rights were changed while the call was under way; make it again";
 

@@ -1,5 +1,6 @@
 import type { KeySpan } from "../arguments.ts";
 import { toLatin1 } from "../store/latin1.ts";
+import type { ListSearch } from "../store/list-search.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { KeyPlace, Pair } from "../store/pairs.ts";
 import type { Looks } from "../store/span-changes.ts";
@@ -9,10 +10,25 @@ import type { LeasedState } from "./leases.ts";
 
 const FIRST = new Uint8Array(0);
 
+/** Reading a record takes this many steps, and one more for each of these many bytes. */
+const RECORD_STEPS = 4;
+const STEP_BYTES = 1024;
+
+/** What `StoreAsOf.keys` throws when it is to be called again, with the same arguments and more steps. */
+export const OUT_OF_STEPS: unique symbol = Symbol("out of steps");
+
+type Age = Pick<Pair, "createRevision" | "keyVersion">;
+
 /** The store as the operations of a transaction see it. */
 export class StoreAsOf implements DraftBase {
+  /** How many it has taken. Looking at a key is one. */
+  steps = 0;
+  /** A listing of keys is interrupted when there are this many. */
+  stepsMax: number = Number.POSITIVE_INFINITY;
   protected readonly store: MvccStore;
   private readonly revision: number;
+  /** That of an interrupted call of `keys`. */
+  private search: ListSearch | undefined;
 
   /** @param revision  the current one, or an earlier one that can still be read */
   constructor(store: MvccStore, revision: number) {
@@ -25,26 +41,35 @@ export class StoreAsOf implements DraftBase {
   }
 
   get(key: Uint8Array): Pair | undefined {
-    return this.store.get(key, this.revision);
+    const pair = this.store.get(key, this.revision);
+    if (pair !== undefined) this.steps += RECORD_STEPS + pair.value.length / STEP_BYTES;
+    return pair;
   }
 
+  /** Its `modRevision` is that of the record, and only says whether the key existed. */
   locate(key: Uint8Array): KeyPlace {
-    if (this.revision === this.store.revision) return this.store.locate(key);
-    return { key, place: 0, modRevision: this.get(key)?.modRevision ?? 0 };
+    const at = this.store.locate(key);
+    return { ...at, modRevision: this.store.recordAt(at, this.revision) };
   }
 
-  keys({ start, end }: KeySpan, limit: number): FirstKeys {
+  ageOf({ key }: KeyPlace): Age {
+    return this.get(key) ?? { createRevision: 0, keyVersion: 0 };
+  }
+
+  /** @throws OUT_OF_STEPS */
+  keys({ start, end }: KeySpan, limit: number, hidden: readonly KeyPlace[]): FirstKeys {
     const { lists } = this.store;
-    const search = lists.search({
-      ...{ start, end, from: FIRST, isBackwards: false, separator: undefined, isCount: false },
-      ...{ limit, revision: this.revision },
-    });
-    search.advance(Number.POSITIVE_INFINITY);
+    const { revision } = this;
+    const forwards = { from: FIRST, isBackwards: false, separator: undefined, isCount: false };
+    const search = this.search ?? lists.search({ ...forwards, start, end, limit, revision, hidden });
+    this.steps += search.advance(Math.max(1, this.stepsMax - this.steps));
+    this.search = search.isDone ? undefined : search;
+    if (!search.isDone) throw OUT_OF_STEPS;
     return { keys: lists.keysOf(search, Number.POSITIVE_INFINITY).items, more: search.next !== undefined };
   }
 }
 
-/** The store as the checks of a transaction see it. */
+/** The store as a transaction sees it when it is applied. Only values are read from the disk. */
 export class StoreNow extends StoreAsOf implements CheckedStore {
   private readonly leases: LeasedState["leases"];
 
@@ -53,8 +78,12 @@ export class StoreNow extends StoreAsOf implements CheckedStore {
     this.leases = leases;
   }
 
-  ageOf(key: Uint8Array): Pick<Pair, "createRevision" | "keyVersion"> {
-    return this.store.lists.ageOf(key);
+  override locate(key: Uint8Array): KeyPlace {
+    return this.store.locate(key);
+  }
+
+  override ageOf(at: KeyPlace): Age {
+    return this.store.ageAt(at);
   }
 
   count({ start, end }: KeySpan): number {
@@ -62,8 +91,9 @@ export class StoreNow extends StoreAsOf implements CheckedStore {
   }
 
   hasLease(key: Uint8Array, lease: Uint8Array): boolean {
-    if (this.locate(key).modRevision === 0) return false;
-    return (this.leases.ownerOf(this.store.bindings.recordOf(key))?.id ?? "") === toLatin1(lease);
+    const at = this.locate(key);
+    if (at.modRevision === 0) return false;
+    return (this.leases.ownerOf(this.store.recordAt(at))?.id ?? "") === toLatin1(lease);
   }
 
   changedSince(span: KeySpan, revision: number, looks: Looks): boolean | "gone" | "tooMany" {

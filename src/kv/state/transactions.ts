@@ -2,47 +2,68 @@ import { crc32 } from "node:zlib";
 import { decodeXdr, encodeXdr } from "../../xdr/index.ts";
 import {
   type KvChangeSettingsResult,
-  type KvOp,
+  KvOpKind,
+  type KvOpResult,
   KvStatus,
   type KvTxnArgs,
-  type KvTxnOk,
   type KvTxnRes,
 } from "../gen/kv.ts";
 import { storeTxnCodec } from "../gen/store.ts";
 import { refusal } from "../refusal.ts";
-import type { MvccStore } from "../store/mvcc-store.ts";
 import { failedChecks } from "./checks.ts";
+import { type Decision, Effect } from "./decision.ts";
 import { Draft, TransactionRefusal } from "./draft.ts";
 import type { LeasedState } from "./leases.ts";
 import { NewBindings } from "./new-bindings.ts";
-import { runOperations, withRevision } from "./operations.ts";
-import { StoreAsOf, StoreNow } from "./store-views.ts";
+import { Operations, withRevision } from "./operations.ts";
+import { StoreNow } from "./store-views.ts";
 
 type Result = KvTxnRes["result"];
 
-/** Carries out the first branch whose checks all hold, as a whole or not at all. */
-export function carryOutTransaction(state: LeasedState, { branches }: KvTxnArgs): Result {
+/**
+ * Once the operations of a transaction have taken this many steps (`StoreAsOf`), some 2,500 small pairs, further
+ * ranges are not read while it is applied. They change nothing, and only the server that answers needs them.
+ */
+const RANGE_STEPS = 12_000;
+
+/** The result of a transaction without what its operations came to: it was sent again, or reads much. */
+export interface UnreadResult extends Extract<Result, { readonly ok: unknown }> {
+  /** The revision on which they ran, see `Replay`. */
+  readonly before: number;
+}
+
+/** The first branch whose checks all hold is carried out, as a whole or not at all. */
+export function decideTransaction(state: LeasedState, { branches }: KvTxnArgs): Decision<Result> {
+  const { store, leases } = state;
   try {
-    const failed = failedChecks(new StoreNow(state), branches);
+    const now = new StoreNow(state);
+    const failed = failedChecks(now, branches);
     const branch = failed.length;
     if (branch === branches.length) return { status: KvStatus.KV_CONFLICT, failed };
-    return { status: KvStatus.KV_OK, ok: { branch, ...change(state, branches[branch]!.ops) } };
+    const draft = new Draft(now);
+    const { ops } = branches[branch]!;
+    const operations = new Operations(draft);
+    const drafted: KvOpResult[] = [];
+    const firstSteps = now.steps;
+    for (const op of ops)
+      if (op.kind !== KvOpKind.KV_OP_RANGE || now.steps - firstSteps < RANGE_STEPS)
+        drafted.push(operations.run(op));
+    const changes = draft.changes();
+    const bindings = new NewBindings(store, leases, changes);
+    const { revision: before } = store;
+    const revision = before + changes.length;
+    const isWhole = drafted.length === ops.length;
+    const ok = {
+      branch,
+      revision,
+      results: isWhole ? drafted.map((one) => withRevision(one, revision)) : [],
+    };
+    const result = isWhole ? { status: KvStatus.KV_OK, ok } : { status: KvStatus.KV_OK, ok, before };
+    return new Effect(result, () => bindings.make(() => store.changeTogether(changes)));
   } catch (error) {
     if (error instanceof TransactionRefusal) return refusal(error.status, error.message);
     throw error;
   }
-}
-
-/** Nothing is changed before all is known. */
-function change({ store, leases }: LeasedState, ops: readonly KvOp[]): Omit<KvTxnOk, "branch"> {
-  const draft = new Draft(new StoreAsOf(store, store.revision));
-  const results = runOperations(draft, ops);
-  const changes = draft.changes();
-  const bindings = new NewBindings(store, leases, changes);
-  store.changeTogether(changes);
-  bindings.make();
-  const { revision } = store;
-  return { revision, results: results.map((result) => withRevision(result, revision)) };
 }
 
 /**
@@ -56,7 +77,7 @@ export function rememberedOf(
 ): Uint8Array {
   const { revision = 0, branch = 0 } = "ok" in result ? result.ok : {};
   return encodeXdr(storeTxnCodec, {
-    ...{ status: result.status, revision, before, branch, checksum: crc32(argBytes) },
+    ...{ status: result.status, revision, before, branch, checksum: checksumOf(argBytes) },
     failed: "failed" in result ? result.failed : [],
     message: "message" in result ? result.message : "",
   });
@@ -65,30 +86,26 @@ export function rememberedOf(
 export const OTHER_CALL =
   "the session has used this sequence for another call: each new call needs the next sequence";
 
-/** What a client gets that sends a transaction again: the results are read again, as of then. */
-export function transactionAgain(
-  store: MvccStore,
-  { branches }: KvTxnArgs,
-  argBytes: Uint8Array,
-  remembered: Uint8Array,
-): Result {
-  if (!isOfTransaction(remembered)) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
+/** What a client gets that sends a transaction again, as far as its session remembers it. */
+export function transactionAgain(argBytes: Uint8Array, remembered: Uint8Array): Result | UnreadResult {
+  if (!isSameCall(argBytes, remembered)) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
   const { revision, before, branch, failed, message, ...done } = decodeXdr(storeTxnCodec, remembered);
   const status = done.status as KvStatus;
-  if (done.checksum !== crc32(argBytes)) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
   if (status === KvStatus.KV_CONFLICT) return { status, failed };
   if (status !== KvStatus.KV_OK) return refusal(status, message);
-  if (before < store.oldestRevision) return { status, ok: { branch, revision, results: [] } };
-  const results = runOperations(new Draft(new StoreAsOf(store, before)), branches[branch]!.ops);
-  return {
-    status,
-    ok: { branch, revision, results: results.map((result) => withRevision(result, revision)) },
-  };
+  return { status, ok: { branch, revision, results: [] }, before };
+}
+
+/** By which a session tells calls apart. Two can have the same, by chance or on purpose. */
+export function checksumOf(argBytes: Uint8Array): number {
+  return crc32(argBytes);
 }
 
 /** Whether `rememberedOf` made these bytes of a call with the same arguments. */
 export function isSameCall(argBytes: Uint8Array, remembered: Uint8Array): boolean {
-  return isOfTransaction(remembered) && decodeXdr(storeTxnCodec, remembered).checksum === crc32(argBytes);
+  return (
+    isOfTransaction(remembered) && decodeXdr(storeTxnCodec, remembered).checksum === checksumOf(argBytes)
+  );
 }
 
 /** Puts and deletes are remembered by 28 bytes. */

@@ -1,6 +1,7 @@
 import { decodeXdr, encodeXdr } from "../../xdr/index.ts";
 import type { KvSetting } from "../gen/kv.ts";
 import { type StoreMark, storeUpkeepCodec } from "../gen/store.ts";
+import { mixed } from "../store/store-hash.ts";
 
 /** Two marks are at least this far apart … */
 const SPACING_MS = 15_000;
@@ -18,6 +19,12 @@ export class Upkeep {
   /** The oldest first. */
   private marks: StoreMark[] = [];
   private isChanged = false;
+  private sum = 0;
+
+  /** Of the limits that were set. */
+  get hash(): number {
+    return this.sum;
+  }
 
   /** The value of a setting, see `idl/kv.x`. 0: no limit; undefined: never set. */
   limitOf(name: number): number | undefined {
@@ -25,7 +32,7 @@ export class Upkeep {
   }
 
   change(changes: readonly KvSetting[]): void {
-    for (const { name, limit } of changes) this.limits.set(name, limit);
+    this.set(changes);
     this.isChanged ||= changes.length > 0;
   }
 
@@ -72,8 +79,13 @@ export class Upkeep {
 
   restore(saved: Uint8Array): void {
     const { limits, marks } = decodeXdr(storeUpkeepCodec, saved);
-    for (const { name, limit } of limits) this.limits.set(name, limit);
+    this.set(limits);
     this.marks = [...marks];
+  }
+
+  private set(settings: readonly KvSetting[]): void {
+    for (const { name, limit } of settings) this.limits.set(name, limit);
+    this.sum = [...this.limits].reduce((sum, [name, limit]) => (sum + mixed(mixed(0, name), limit)) | 0, 0);
   }
 
   /** Drops a mark when its neighbours are close enough together for their age. */

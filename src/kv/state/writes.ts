@@ -19,11 +19,12 @@ import {
 import type { ArgsOf, ResOf, WriteName } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 import type { Access } from "./access.ts";
+import { type Decision, Effect } from "./decision.ts";
 import { grantLease, renewLeases, revokeLeases } from "./lease-writes.ts";
 import type { LeasedState } from "./leases.ts";
 import { keepPlace, placeAgain, rememberedPlace, takePlace } from "./locks.ts";
 import {
-  carryOutTransaction,
+  decideTransaction,
   isOfTransaction,
   isSameCall,
   OTHER_CALL,
@@ -47,11 +48,12 @@ export interface DoneWrite {
 export interface WrittenState extends LeasedState {
   readonly upkeep: Upkeep;
   readonly access: Access;
+  readonly level: number;
 }
 
 export interface Write<N extends WriteName = WriteName> {
-  /** Changes the state, or does not. Nothing but the state and the arguments may decide what comes of it. */
-  readonly carryOut: (state: WrittenState, args: ArgsOf<N>) => WriteResult<N>;
+  /** Changes nothing by itself. Nothing but the state and the arguments may decide what comes of it. */
+  readonly decide: (state: WrittenState, args: ArgsOf<N>) => Decision<WriteResult<N>>;
   /**
    * How a session remembers the result, for a client that asks again. The first item is its kv_status.
    * Checkpoints and snapshots hold these bytes, so they never change. There are 50,000 at most: a page of the
@@ -74,7 +76,7 @@ export interface AgainAnswer<N extends WriteName = WriteName> {
     args: ArgsOf<N>,
     argBytes: Uint8Array,
     remembered: Uint8Array,
-  ) => WriteResult<N>;
+  ) => Decision<WriteResult<N>>;
 }
 
 /**
@@ -101,56 +103,55 @@ const changeOfPair: Codec<KvPutResult> & Pick<Codec<KvPutResult | KvDeleteResult
 
 const WRITES: { readonly [N in WriteName]: Write<N> } = {
   put: {
-    carryOut: ({ store }, { key, value, condition }) => {
+    decide: ({ store }, { key, value, condition }) => {
       const place = store.locate(key);
       const prevRevision = place.modRevision;
       if (!holds(condition, prevRevision)) return conflict(prevRevision);
-      const { revision, keyVersion } = store.putAt(place, value);
-      return done(revision, prevRevision, keyVersion);
+      const result = done(store.revision + 1, prevRevision, store.ageAt(place).keyVersion + 1);
+      return new Effect(result, () => store.putAt(place, value));
     },
     remembered: changeOfPair,
   },
   delete: {
-    carryOut: ({ store }, { key, condition }) => {
+    decide: ({ store }, { key, condition }) => {
       const place = store.locate(key);
       const prevRevision = place.modRevision;
       if (!holds(condition, prevRevision)) return conflict(prevRevision);
       if (prevRevision === 0) return refusal(KvStatus.KV_NOT_FOUND);
-      return done(store.deleteAt(place), prevRevision, 0);
+      return new Effect(done(store.revision + 1, prevRevision, 0), () => store.deleteAt(place));
     },
     remembered: changeOfPair,
   },
   txn: {
-    carryOut: carryOutTransaction,
+    decide: decideTransaction,
     remembered: kvTxnResultCodec,
     again: {
       remember: rememberedOf,
-      answer: ({ store }, args, argBytes, remembered) => transactionAgain(store, args, argBytes, remembered),
+      answer: (_state, _args, argBytes, remembered) => transactionAgain(argBytes, remembered),
     },
   },
-  leaseGrant: { carryOut: grantLease, remembered: kvLeaseGrantResultCodec },
-  leaseRenew: { carryOut: renewLeases, remembered: kvLeaseRenewResultCodec },
-  leaseRevoke: { carryOut: revokeLeases, remembered: kvLeaseRevokeResultCodec },
+  leaseGrant: { decide: grantLease, remembered: kvLeaseGrantResultCodec },
+  leaseRenew: { decide: renewLeases, remembered: kvLeaseRenewResultCodec },
+  leaseRevoke: { decide: revokeLeases, remembered: kvLeaseRevokeResultCodec },
   lock: {
-    carryOut: takePlace,
+    decide: takePlace,
     remembered: kvLockResultCodec,
     again: { remember: rememberedPlace, answer: placeAgain },
   },
-  lockWait: { carryOut: keepPlace, remembered: kvLockResultCodec },
+  lockWait: { decide: keepPlace, remembered: kvLockResultCodec },
   compact: {
-    carryOut: ({ store, upkeep }, { revision }) => {
+    decide: ({ store, upkeep }, { revision }) => {
       if (revision > store.revision) return refusal(KvStatus.KV_FUTURE_REVISION);
-      store.compact(revision);
-      upkeep.forgetBefore(store.oldestRevision);
-      return { status: KvStatus.KV_OK, ok: { oldest: Math.max(1, store.oldestRevision) } };
+      const oldest = store.oldestAfter(revision);
+      return new Effect({ status: KvStatus.KV_OK, ok: { oldest } }, () => {
+        store.compact(oldest);
+        upkeep.forgetBefore(store.oldestRevision);
+      });
     },
     remembered: kvCompactResultCodec,
   },
   changeSettings: {
-    carryOut: ({ upkeep }, { changes }) => {
-      upkeep.change(changes);
-      return { status: KvStatus.KV_OK };
-    },
+    decide: ({ upkeep }, { changes }) => new Effect({ status: KvStatus.KV_OK }, () => upkeep.change(changes)),
     remembered: kvChangeSettingsResultCodec,
     again: {
       remember: rememberedOf,
@@ -161,7 +162,7 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
     },
   },
   changeAccess: {
-    carryOut: ({ access }, args) => access.change(args),
+    decide: ({ access }, args) => access.decide(args),
     remembered: kvChangeAccessResultCodec,
   },
 };

@@ -1,6 +1,8 @@
-import type { Change } from "./change.ts";
+import { XdrError } from "../../xdr/index.ts";
+import { type Change, changeCodec, lastRevisionUpTo } from "./change.ts";
 import { StoreDamagedError } from "./errors.ts";
 import type { RecentRecords } from "./recent-records.ts";
+import { CHECKSUM_BYTES, decodeBody } from "./record-codec.ts";
 import type { RecordStore } from "./record-store.ts";
 import { recordOrDamaged } from "./recover-store.ts";
 
@@ -34,13 +36,30 @@ export class ChangeReader {
   }
 
   /**
+   * A record that must be there, without a look at its checksum: so its value costs nothing. Nothing of it may
+   * be served. It is valid until the next read.
+   * @throws StoreDamagedError
+   */
+  glance(revision: number): Change {
+    const recent = this.recent();
+    const item = revision < recent.firstRevision ? this.records.view(revision) : recent.sealedAt(revision);
+    if (item === undefined) throw new StoreDamagedError(this.path, revision, "the record is missing");
+    try {
+      return decodeBody(changeCodec, item.subarray(CHECKSUM_BYTES));
+    } catch (error) {
+      if (!(error instanceof XdrError)) throw error;
+      throw new StoreDamagedError(this.path, revision, `the record is damaged: ${error.message}`);
+    }
+  }
+
+  /**
    * The latest client-visible revision up to `revision`, which must have been reached. Revisions in the
    * middle of a transaction are not visible.
    * @throws StoreDamagedError
    */
   lastUpTo(revision: number): number {
-    const { behind = 0, before = 0 } = (revision === 0 ? undefined : this.at(revision))?.together ?? {};
-    return behind === 0 ? revision : revision - before - 1;
+    const change = revision === 0 ? undefined : this.at(revision);
+    return change === undefined ? revision : lastRevisionUpTo(change);
   }
 
   /**

@@ -31,6 +31,11 @@ export function isLast({ together }: Change): boolean {
   return together === undefined || together.behind === 0;
 }
 
+/** The latest revision that clients see and that does not come after the change's own. */
+export function lastRevisionUpTo(change: Change): number {
+  return isLast(change) ? change.revision : change.revision - change.together!.before - 1;
+}
+
 /** What the index knows of a key after the change, whose record takes `recordBytes`. */
 export function stateAfter(
   { revision: modRevision, createRevision, keyVersion, together }: Change,

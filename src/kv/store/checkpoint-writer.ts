@@ -1,9 +1,10 @@
 import { type StoreHistory, type StoreOrigin, storeSessionCodec } from "../gen/store.ts";
+import { StoreDamagedError } from "./errors.ts";
 import { fromLatin1, toLatin1 } from "./latin1.ts";
 import { type MetaItem, metaItemCodec } from "./meta-item.ts";
 import type { RecentRecords } from "./recent-records.ts";
 import type { Gaps } from "./record-chain.ts";
-import { revisionOf, seal } from "./record-codec.ts";
+import { checksumOf, revisionOf, seal } from "./record-codec.ts";
 import type { CheckpointContent, CheckpointWrites, RecordStore } from "./record-store.ts";
 import type { RecoveredStore } from "./recover-store.ts";
 import type { SealedSessions, SessionSum } from "./session-sum.ts";
@@ -47,14 +48,8 @@ export interface StorePoint extends HashedRevision {
   readonly recentXor: number;
 }
 
-/** Records that are to go, and how far history is clean then. */
-export interface Cleaning extends Gaps {
-  readonly cleaned: number;
-  readonly purgedUntil?: number;
-  readonly removed: readonly number[];
-  readonly removedXor: number;
-  readonly removedBytes: number;
-}
+/** How far history is clean when some records have gone. */
+export type Cleaning = Partial<Gaps & Pick<StoreHistory, "cleaned" | "purgedUntil">>;
 
 /** Sessions that are looked at between two turns of the event loop. */
 const SLICE_SESSIONS = 4096;
@@ -160,14 +155,27 @@ export class CheckpointWriter {
   }
 
   /**
-   * Removes records that later ones have replaced. It is durable when this resolves, as a whole or not at
-   * all.
-   * @throws CheckpointError (the promise)
+   * Removes records that nobody can read. It is durable when this resolves, as a whole or not at all.
+   * @param missingUntil  up to here some of them may be gone already
+   * @returns their size
+   * @throws StoreDamagedError, CheckpointError (the promise)
    */
-  clean({ removed, removedXor, removedBytes, ...progress }: Cleaning): Promise<void> {
+  clean(revisions: Iterable<number>, missingUntil: number, progress: Cleaning): Promise<number> {
     this.others += 1;
     return this.exclusively(async () => {
-      const { history } = this;
+      const { history, records } = this;
+      const removed: number[] = [];
+      let removedXor = 0;
+      let removedBytes = 0;
+      for (const revision of revisions) {
+        const item = records.view(revision);
+        if (item === undefined && revision > missingUntil)
+          throw new StoreDamagedError(records.path, revision, "the record is missing");
+        if (item === undefined) continue;
+        removed.push(revision);
+        removedXor ^= checksumOf(item);
+        removedBytes += item.length;
+      }
       const count = this.counted(-removed.length, removedXor);
       const recordBytes = history.recordBytes - removedBytes;
       const meta = { ...this.savedMeta, history: { ...history, ...progress, recordBytes, ...count } };
@@ -177,6 +185,7 @@ export class CheckpointWriter {
       };
       await this.records.commit({ ...writes, removed, meta: seal(metaItemCodec, meta) });
       this.savedMeta = meta;
+      return removedBytes;
     });
   }
 

@@ -1,8 +1,5 @@
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
-import { StoreDamagedError } from "./errors.ts";
 import type { KeyIndex } from "./key-index.ts";
-import { checksumOf } from "./record-codec.ts";
-import type { RecordStore } from "./record-store.ts";
 
 /** Keys removed in one transaction, which takes a few milliseconds. */
 const SLICE_KEYS = 1000;
@@ -15,7 +12,6 @@ const FIRST_KEY = new Uint8Array(0);
  * the deletion from a snapshot. The record can go once every member has it in a checkpoint.
  */
 export class DeletionPurger {
-  private readonly records: RecordStore;
   private readonly checkpoints: CheckpointWriter;
   private readonly index: KeyIndex;
   private readonly keysMin: number;
@@ -25,13 +21,7 @@ export class DeletionPurger {
   private end = 0;
 
   /** @param keysMin  fewer deleted keys are not looked at */
-  constructor(
-    records: RecordStore,
-    checkpoints: CheckpointWriter,
-    index: KeyIndex,
-    keysMin: number = KEYS_MIN,
-  ) {
-    this.records = records;
+  constructor(checkpoints: CheckpointWriter, index: KeyIndex, keysMin: number = KEYS_MIN) {
     this.checkpoints = checkpoints;
     this.index = index;
     this.keysMin = keysMin;
@@ -66,12 +56,8 @@ export class DeletionPurger {
       this.next = FIRST_KEY;
     }
     const { deletions, next } = this.nextSlice(this.next);
-    const { removed, removedXor, removedBytes } = this.recordsOf(deletions.values());
-    const { cleaned, gapsUntil, hashLow, hashHigh } = checkpoints.history;
-    await checkpoints.clean({
-      ...{ cleaned, gapsUntil, hashLow, hashHigh, purgedUntil: this.end },
-      ...{ removed, removedXor, removedBytes },
-    });
+    const { purgedUntil } = checkpoints.history;
+    const removedBytes = await checkpoints.clean(deletions.values(), purgedUntil, { purgedUntil: this.end });
     for (const [place, revision] of deletions) index.remove(place, revision);
     this.next = next;
     return removedBytes;
@@ -103,26 +89,5 @@ export class DeletionPurger {
       return true;
     });
     return { deletions, next };
-  }
-
-  private recordsOf(revisions: Iterable<number>): {
-    readonly removed: number[];
-    readonly removedXor: number;
-    readonly removedBytes: number;
-  } {
-    const removed: number[] = [];
-    let removedXor = 0;
-    let removedBytes = 0;
-    for (const revision of revisions) {
-      const item = this.records.record(revision);
-      // A snapshot may have lacked a deletion that this server had applied.
-      if (item === undefined && revision > this.checkpoints.history.purgedUntil)
-        throw new StoreDamagedError(this.records.path, revision, "the record is missing");
-      if (item === undefined) continue;
-      removed.push(revision);
-      removedXor ^= checksumOf(item);
-      removedBytes += item.length;
-    }
-    return { removed, removedXor, removedBytes };
   }
 }

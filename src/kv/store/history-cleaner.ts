@@ -1,4 +1,4 @@
-import type { CheckpointWriter, Cleaning } from "./checkpoint-writer.ts";
+import type { CheckpointWriter } from "./checkpoint-writer.ts";
 import { StoreDamagedError } from "./errors.ts";
 import type { KeyIndex } from "./key-index.ts";
 import { RecordChain } from "./record-chain.ts";
@@ -18,8 +18,6 @@ interface Slice {
   readonly cleaned: number;
   readonly chain: RecordChain;
 }
-
-type Replaced = Pick<Cleaning, "removed" | "removedXor" | "removedBytes">;
 
 /**
  * Removes the records that compaction has made unreadable: those superseded by a later record of the same
@@ -51,10 +49,13 @@ export class HistoryCleaner {
   async step(records: number = SLICE_RECORDS): Promise<number> {
     const { successors, cleaned, chain } = this.nextSlice(Math.min(records, SLICE_RECORDS));
     const gaps = { gapsUntil: chain.revision, ...chain.hash.state };
-    const replaced = this.replacedBy(successors);
-    await this.checkpoints.clean({ cleaned, ...gaps, ...replaced });
+    const { history } = this.checkpoints;
+    const replaced = [...successors].flatMap(([place, revision]) =>
+      this.index.replacedIn(place, history.cleaned, revision),
+    );
+    const removedBytes = await this.checkpoints.clean(replaced, history.gapsUntil, { cleaned, ...gaps });
     for (const [place, revision] of successors) this.index.forgetBefore(place, revision);
-    return replaced.removedBytes;
+    return removedBytes;
   }
 
   private get end(): number {
@@ -83,29 +84,5 @@ export class HistoryCleaner {
       return !isFull;
     });
     return { successors, cleaned: isFull ? cleaned : end, chain };
-  }
-
-  private replacedBy(successors: ReadonlyMap<number, number>): Replaced {
-    const { cleaned, gapsUntil } = this.checkpoints.history;
-    const earlier = new Set<number>();
-    for (const [place, revision] of successors)
-      for (const change of this.index.replacedIn(place, cleaned, revision)) earlier.add(change);
-    const removed: number[] = [];
-    let removedXor = 0;
-    let removedBytes = 0;
-    for (const change of earlier) {
-      const item = this.records.record(change);
-      if (item !== undefined) {
-        removed.push(change);
-        removedXor ^= checksumOf(item);
-        removedBytes += item.length;
-      }
-      const mayBeMissing = change <= gapsUntil;
-      // This server may have applied it, and then got a snapshot in which it was missing, before a checkpoint
-      // had it.
-      if (item === undefined && !mayBeMissing)
-        throw new StoreDamagedError(this.records.path, change, "the record is missing");
-    }
-    return { removed, removedXor, removedBytes };
   }
 }

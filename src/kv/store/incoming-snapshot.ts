@@ -4,6 +4,7 @@ import type { CheckpointPosition, CheckpointWriter } from "./checkpoint-writer.t
 import { SnapshotError } from "./errors.ts";
 import { toLatin1 } from "./latin1.ts";
 import type { SnapshotPosition } from "./outgoing-snapshot.ts";
+import type { RecentRecords } from "./recent-records.ts";
 import { knowsDeletions, type MissingHistory, NOTHING_MISSING, RecordChain } from "./record-chain.ts";
 import { checksumOf, revisionOf, SealError, unseal } from "./record-codec.ts";
 import type { RecordStore } from "./record-store.ts";
@@ -164,6 +165,18 @@ export class IncomingSnapshot {
   verifySessions({ sessions, sessionsSum }: SnapshotPosition): void {
     if (this.sessions.size !== sessions || this.sessionsSum !== sessionsSum)
       throw new SnapshotError("its sessions are not those of its checkpoint");
+  }
+
+  /**
+   * Keeps records that this server has made and no checkpoint has, as far as the snapshot may lack them. The key
+   * index knows them, and cleaning finds a replaced record only by the one that replaced it.
+   * @throws CheckpointError (the promise)
+   */
+  async keepOwn(recent: RecentRecords, lastRevision: number): Promise<void> {
+    const { firstRevision } = recent;
+    const length = Math.min(lastRevision, this.missing.gapsUntil) - firstRevision + 1;
+    if (length > 0)
+      await this.checkpoints.stage(Array.from({ length }, (_, at) => recent.sealedAt(firstRevision + at)));
   }
 
   /**

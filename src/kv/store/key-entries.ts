@@ -18,6 +18,9 @@ const TWO_32 = 0x1_0000_0000;
 const HIGH_BITS = 21;
 const HIGH_MASK = (1 << HIGH_BITS) - 1;
 
+/** Beyond this many equal bytes, going out of JavaScript to compare the rest is quicker. */
+const LOOPED_BYTES = 96;
+
 /** What is known of the latest change of a key. */
 export interface KeyState {
   /** Of the record, see `Change`. */
@@ -128,8 +131,7 @@ export class KeyEntries {
     if ((this.lengths(place) & KEY_LENGTH_MASK) !== length) return false;
     const bytes = this.arena.bytes[chunkOf(place)]!;
     const start = (unitOf(place) + FIXED_UNITS) * UNIT_BYTES;
-    for (let at = 0; at < length; at++) if (bytes[start + at] !== key[at]) return false;
-    return true;
+    return compareBytes(bytes, start, key, length) === 0;
   }
 
   /**
@@ -140,12 +142,7 @@ export class KeyEntries {
     const length = this.lengths(place) & KEY_LENGTH_MASK;
     const bytes = this.arena.bytes[chunkOf(place)]!;
     const start = (unitOf(place) + FIXED_UNITS) * UNIT_BYTES;
-    const common = Math.min(length, key.length);
-    for (let at = 0; at < common; at++) {
-      const difference = bytes[start + at]! - key[at]!;
-      if (difference !== 0) return difference;
-    }
-    return length - key.length;
+    return compareBytes(bytes, start, key, Math.min(length, key.length)) || length - key.length;
   }
 
   /** Of the key, in bytes. */
@@ -163,12 +160,7 @@ export class KeyEntries {
   compareFirst(place: number, key: Uint8Array, count: number): number {
     const bytes = this.arena.bytes[chunkOf(place)]!;
     const start = (unitOf(place) + FIXED_UNITS) * UNIT_BYTES;
-    for (let at = 0; at < count; at++) {
-      if (at === key.length) return 1;
-      const difference = bytes[start + at]! - key[at]!;
-      if (difference !== 0) return difference;
-    }
-    return 0;
+    return compareBytes(bytes, start, key, Math.min(count, key.length)) || Number(key.length < count);
   }
 
   /** The length of the common prefix of two keys. */
@@ -178,7 +170,10 @@ export class KeyEntries {
     const start = (unitOf(place) + FIXED_UNITS) * UNIT_BYTES;
     const otherStart = (unitOf(other) + FIXED_UNITS) * UNIT_BYTES;
     const length = Math.min(this.length(place), this.length(other));
+    const words = this.arena.words[chunkOf(place)]!;
+    const otherWords = this.arena.words[chunkOf(other)]!;
     let at = 0;
+    while (at + 4 <= length && words[(start + at) >>> 2] === otherWords[(otherStart + at) >>> 2]) at += 4;
     while (at < length && bytes[start + at] === others[otherStart + at]) at++;
     return at;
   }
@@ -190,4 +185,16 @@ export class KeyEntries {
   private lengths(place: number): number {
     return this.arena.words[chunkOf(place)]![unitOf(place) * 2 + LENGTHS_WORD]!;
   }
+}
+
+/** Compares `count` bytes from `start` on with the first ones of `key`. */
+function compareBytes(bytes: Uint8Array, start: number, key: Uint8Array, count: number): number {
+  const looped = Math.min(count, LOOPED_BYTES);
+  for (let at = 0; at < looped; at++) {
+    const difference = bytes[start + at]! - key[at]!;
+    if (difference !== 0) return difference;
+  }
+  return count === looped
+    ? 0
+    : Buffer.prototype.compare.call(bytes, key, looped, count, start + looped, start + count);
 }

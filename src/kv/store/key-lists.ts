@@ -24,7 +24,7 @@ export class KeyLists {
   search(query: ListQuery): ListSearch {
     const { start, end, from } = query;
     // Copied, since the search may take many turns. `slice` of a Buffer would be a view.
-    const copies = { start: Uint8Array.from(start), end: Uint8Array.from(end), from: Uint8Array.from(from) };
+    const copies = { start: new Uint8Array(start), end: new Uint8Array(end), from: new Uint8Array(from) };
     return new ListSearch(this.index, { ...query, ...copies });
   }
 
@@ -32,14 +32,6 @@ export class KeyLists {
   countNow(query: Pick<ListQuery, "start" | "end" | "from" | "isBackwards">): number {
     const { start, end } = keysLeft(query);
     return this.index.countLiving(start, end);
-  }
-
-  /** The key's create revision and version; zeros: there is no such key. */
-  ageOf(key: Uint8Array): Pick<Pair, "createRevision" | "keyVersion"> {
-    const { entries } = this.index;
-    const place = this.index.find(key);
-    if (!this.index.exists(place)) return { createRevision: 0, keyVersion: 0 };
-    return { createRevision: entries.createRevision(place), keyVersion: entries.keyVersion(place) };
   }
 
   /**

@@ -1,5 +1,6 @@
 import { endOfPrefix } from "../key-prefix.ts";
 import type { KeyIndex } from "./key-index.ts";
+import type { KeyPlace } from "./pairs.ts";
 
 /** Which keys are to be found: those with start <= key < end, as of some revision. */
 export interface ListQuery {
@@ -19,6 +20,8 @@ export interface ListQuery {
   /** Only count the keys. */
   readonly isCount: boolean;
   readonly revision: number;
+  /** Keys of the range that exist and are left out, in the order of the search. Default: none. */
+  readonly hidden?: readonly KeyPlace[];
 }
 
 /** A range of keys; an undefined `end` means no upper bound. */
@@ -46,6 +49,7 @@ export class ListSearch {
   private left: KeysLeft;
   private looked = 0;
   private found = 0;
+  private passed = 0;
   private done = false;
   private nextKey: Uint8Array | undefined;
 
@@ -94,6 +98,7 @@ export class ListSearch {
   /** Goes on until this many keys were looked at in all, or to the end of a level. */
   private walk(lookedMax: number): void {
     const { index, query, left } = this;
+    const { hidden = [] } = query;
     this.done = true;
     this.nextKey = undefined;
     const visit = (place: number): boolean => {
@@ -102,6 +107,10 @@ export class ListSearch {
         return this.stopAt(place);
       }
       this.looked += 1;
+      if (this.passed < hidden.length && place === hidden[this.passed]!.place) {
+        this.passed += 1;
+        return true;
+      }
       if (index.valueAt(place, query.revision) === 0) return true;
       if (this.found === query.limit) return this.stopAt(place);
       this.found += 1;

@@ -101,6 +101,12 @@ export class LmdbRecordStore implements RecordStore {
     return orDamaged(this.path, revision, () => this.file.records.getBinary(revision));
   }
 
+  view(revision: number): Uint8Array | undefined {
+    const bytes = orDamaged(this.path, revision, () => this.file.records.getBinaryFast(revision));
+    // The library's own buffer only claims to have that length.
+    return bytes && new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+  }
+
   scan(
     firstRevision: number,
     lastRevision: number,

@@ -17,7 +17,6 @@ import {
 } from "./checkpoint-writer.ts";
 import { DeletionsLostError, StoreDamagedError } from "./errors.ts";
 import { IncomingSnapshot } from "./incoming-snapshot.ts";
-import { KeyBindings } from "./key-bindings.ts";
 import { writeKeyImage } from "./key-image.ts";
 import type { KeyIndex } from "./key-index.ts";
 import { KeyLists } from "./key-lists.ts";
@@ -54,7 +53,6 @@ export class MvccStore {
   readonly hashes: RecentHashes = new RecentHashes();
   readonly changes: ChangeReader;
   readonly spans: SpanChanges;
-  readonly bindings: KeyBindings;
   private readonly records: RecordStore;
   private readonly index: KeyIndex;
   private readonly checkpoints: CheckpointWriter;
@@ -97,7 +95,6 @@ export class MvccStore {
     this.changes = new ChangeReader(records, () => this.recent);
     this.pairs = new PairReader(this.changes);
     this.lists = new KeyLists(this.index, this.pairs);
-    this.bindings = new KeyBindings(this.index);
     this.spans = new SpanChanges({ index: this.index, changes: this.changes, now: () => this });
     this.checkpoints = new CheckpointWriter(records, recovered);
     const onRemoved = (bytes: number): void => {
@@ -127,6 +124,16 @@ export class MvccStore {
   /** Keys that exist now. */
   get keyCount(): number {
     return this.index.liveCount;
+  }
+
+  /** Of the keys that exist now, whatever history led to them. */
+  get liveHash(): number {
+    return this.index.liveHash;
+  }
+
+  /** The disk size of deletions that are not purged yet: history that compaction alone does not free. */
+  get deletedBytes(): number {
+    return this.index.deletedBytes;
   }
 
   /** All keys in the index, including deleted ones that are not purged yet. */
@@ -164,6 +171,33 @@ export class MvccStore {
     const { index } = this;
     const place = index.find(key);
     return { key, place, modRevision: index.exists(place) ? index.entries.shownRevision(place) : 0 };
+  }
+
+  /**
+   * The key whose last change is this record. Its value is not read.
+   * @throws StoreDamagedError
+   */
+  locateByRecord(record: number): KeyPlace {
+    const at = this.locate(Uint8Array.from(this.changes.glance(record).key));
+    if (this.recordAt(at) === record) return at;
+    throw new StoreDamagedError(this.records.path, record, "the record is not the last one of its key");
+  }
+
+  /** The record that gave a key the value which it had at `revision`; 0: there was no such key. */
+  recordAt({ place }: KeyPlace, revision: number = this.currentRevision): number {
+    return this.index.valueAt(place, revision);
+  }
+
+  /** Of a key that was just located; zeros: there is no such key. */
+  ageAt({ place, modRevision }: KeyPlace): Pick<Pair, "createRevision" | "keyVersion"> {
+    const { entries } = this.index;
+    if (modRevision === 0) return { createRevision: 0, keyVersion: 0 };
+    return { createRevision: entries.createRevision(place), keyVersion: entries.keyVersion(place) };
+  }
+
+  /** From now on each change of an existing key is told, with its last record and the new one; 0: it was deleted. */
+  follow(replaced: (record: number, next: number) => void): void {
+    this.index.onReplaced = replaced;
   }
 
   /** Sets the value of a key. Key and value are copied. */
@@ -251,9 +285,17 @@ export class MvccStore {
     return this.following !== null && (this.following.isInGaps || this.currentRevision < this.compacted);
   }
 
-  /** Makes revisions before this one unreadable. The store must have reached it. */
+  /**
+   * The oldest revision that can be read after a compaction up to this one, which the store must have reached.
+   * @throws StoreDamagedError
+   */
+  oldestAfter(revision: number): number {
+    return revision > this.compacted ? Math.max(1, this.changes.lastUpTo(revision)) : this.compacted;
+  }
+
+  /** Makes revisions before this one unreadable. */
   compact(revision: number): void {
-    if (revision > this.compacted) this.compacted = Math.max(1, this.changes.lastUpTo(revision));
+    this.compacted = this.oldestAfter(revision);
   }
 
   /** All compacted history has been removed from disk. */
@@ -329,13 +371,13 @@ export class MvccStore {
     origin: StoreOrigin,
     pause: () => Promise<void>,
   ): Promise<void> {
+    await snapshot.keepOwn(this.recent, this.currentRevision);
     await snapshot.switchTo(position, origin, pause);
     this.hashes.forget();
     const { saved, history } = this.checkpoints;
     this.recent = new RecentRecords(saved.revision + 1);
     this.following = new RecordChain(history, this.currentRevision, this.rollingHash);
     this.compacted = history.compacted;
-    // The snapshot may lack some records that were only in memory.
     this.recordsBytes = history.recordBytes;
     this.nextCounted = this.ownRevision + 1;
   }
@@ -383,6 +425,7 @@ export class MvccStore {
     this.rollingHash = following.hash;
     this.index.change(change.key, this.index.find(change.key), stateAfter(change, item.length));
     this.recordsBytes += item.length;
+    this.nextCounted = revision + 1;
     this.currentRevision = revision;
     return change;
   }

@@ -51,6 +51,8 @@ export interface RecordStore {
   meta(): Uint8Array | undefined;
   /** Bytes of the caller's own; undefined when there is no such record. */
   record(revision: number): Uint8Array | undefined;
+  /** The same without a copy, so that a large record costs no more than a small one. Valid until the next call. */
+  view(revision: number): Uint8Array | undefined;
   /**
    * Calls `visit` for the records from `firstRevision` to `lastRevision` in order, those there are, until it
    * returns false; the bytes are valid during the call.

@@ -9,13 +9,17 @@ import { headOf } from "./key-head.ts";
  */
 export class SortedPlaces {
   count = 0;
+  /** The latest revision in which clients see a change of these keys; 0 unless it is dated. */
+  newest = 0;
+  private readonly isDated: boolean;
   private readonly entries: KeyEntries;
   private places: Uint32Array;
   private heads: Uint32Array;
   /** All keys share at least this many leading bytes. */
   private shared = 0;
 
-  constructor(entries: KeyEntries, capacity: number) {
+  constructor(entries: KeyEntries, capacity: number, isDated: boolean = false) {
+    this.isDated = isDated;
     this.entries = entries;
     this.places = new Uint32Array(capacity);
     this.heads = new Uint32Array(capacity);
@@ -55,15 +59,36 @@ export class SortedPlaces {
     heads.copyWithin(index + 1, index, count);
     places[index] = place;
     this.count = count + 1;
+    if (this.isDated) this.newest = Math.max(this.newest, entries.shownRevision(place));
     const shared = count === 0 ? entries.length(place) : entries.common(place, places[index === 0 ? 1 : 0]!);
     if (count === 0 || shared < this.shared) this.share(shared);
     else heads[index] = entries.head(place, this.shared);
   }
 
+  /** The first index from `index` on whose key has changed after `revision`; `count`: there is none. */
+  firstNewer(index: number, revision: number): number {
+    const { entries, places, count } = this;
+    let at = index;
+    while (at < count && entries.shownRevision(places[at]!) <= revision) at++;
+    return at;
+  }
+
+  /** Finds `newest` again, which is known to be `most` at most. */
+  redate(most: number = Number.POSITIVE_INFINITY): void {
+    if (!this.isDated) return;
+    const { entries, places, count } = this;
+    let newest = 0;
+    for (let at = 0; at < count && newest < most; at++)
+      newest = Math.max(newest, entries.shownRevision(places[at]!));
+    this.newest = newest;
+  }
+
   remove(index: number): void {
+    const wasNewest = this.isDated && this.entries.shownRevision(this.at(index)) === this.newest;
     this.places.copyWithin(index, index + 1, this.count);
     this.heads.copyWithin(index, index + 1, this.count);
     this.count -= 1;
+    if (wasNewest) this.redate(this.newest);
   }
 
   /** Puts another key in the place of one, between the same neighbours. */
@@ -74,12 +99,12 @@ export class SortedPlaces {
 
   /** Moves the places from `index` on into a new block of the same capacity. */
   split(index: number): SortedPlaces {
-    const upper = new SortedPlaces(this.entries, this.places.length);
+    const upper = new SortedPlaces(this.entries, this.places.length, this.isDated);
     upper.places.set(this.places.subarray(index, this.count));
     upper.count = this.count - index;
     this.count = index;
-    this.shareAll();
-    upper.shareAll();
+    this.review();
+    upper.review();
     return upper;
   }
 
@@ -92,10 +117,12 @@ export class SortedPlaces {
   append(places: ArrayLike<number>): void {
     this.places.set(places, this.count);
     this.count += places.length;
-    this.shareAll();
+    this.review();
   }
 
-  private shareAll(): void {
+  /** The keys are others now. */
+  private review(): void {
+    this.redate();
     if (this.count > 0) this.share(this.entries.common(this.places[0]!, this.places[this.count - 1]!));
   }
 

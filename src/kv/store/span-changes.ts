@@ -1,4 +1,5 @@
 import type { KeySpan } from "../procedures.ts";
+import { lastRevisionUpTo } from "./change.ts";
 import type { ChangeReader } from "./change-reader.ts";
 import type { KeyIndex } from "./key-index.ts";
 
@@ -10,12 +11,6 @@ export interface SpanChangesParts {
   readonly now: () => { readonly revision: number; readonly oldestRevision: number };
 }
 
-/**
- * This many keys can be checked in the time that one change takes: keys are in memory, and a change is read
- * from the disk with its value.
- */
-const KEYS_PER_CHANGE = 16;
-
 /** The remaining budget of keys or changes to examine. */
 export interface Looks {
   left: number;
@@ -23,7 +18,8 @@ export interface Looks {
 
 /**
  * Whether keys of a span were changed, deletions included. Servers agree on it, however much of the past each
- * has forgotten.
+ * has forgotten. It costs the existing keys of the span or the changes since, whichever are fewer: deleted keys
+ * are not visited, and no value is read.
  */
 export class SpanChanges {
   private readonly parts: SpanChangesParts;
@@ -39,38 +35,31 @@ export class SpanChanges {
    * @throws StoreDamagedError
    */
   since(span: KeySpan, asked: number, looks: Looks): boolean | "gone" | "tooMany" {
-    const { index, changes, now } = this.parts;
+    const { index, now } = this.parts;
     const { revision: latest, oldestRevision } = now();
     if (asked >= latest) return false;
     const end = span.end.length === 0 ? undefined : span.end;
     const isPastKnown = asked >= oldestRevision;
-    const revision = isPastKnown ? changes.lastUpTo(asked) : asked;
-    const count = latest - revision;
     const living = index.countLiving(span.start, end);
-    const looked = isPastKnown ? Math.min(living, count) : living;
+    const looked = isPastKnown && living > latest - asked ? Math.min(living, this.countSince(asked)) : living;
     if (looked > looks.left) return isPastKnown ? "tooMany" : "gone";
     looks.left -= looked;
-    if (isPastKnown && count * KEYS_PER_CHANGE <= index.countEver(span.start, end))
-      return this.isAmong(span, revision, latest);
-    // Servers differ in which deletions before the oldest revision they have purged.
-    const known = Math.max(revision, oldestRevision);
+    if (looked < living) return index.hasLatelyChanged(span.start, end, latest - looked);
     let isChanged = false;
-    index.walk(span.start, end, 0, (place) => {
-      const change = index.entries.shownRevision(place);
-      isChanged = change > (index.exists(place) ? revision : known);
+    index.walk(span.start, end, latest, (place) => {
+      isChanged = index.entries.shownRevision(place) > asked;
       return !isChanged;
     });
+    // Servers differ in which deletions before the oldest revision they have purged.
+    isChanged ||= index.hasDeleted(span.start, end, Math.max(asked, oldestRevision));
     return isChanged || (isPastKnown ? false : "gone");
   }
 
-  private isAmong({ start, end }: KeySpan, revision: number, latest: number): boolean {
-    let isChanged = false;
-    this.parts.changes.scan(revision + 1, latest, (change) => {
-      const { key } = change;
-      const isBefore = end.length === 0 || Buffer.compare(key, end) < 0;
-      isChanged = isBefore && Buffer.compare(key, start) >= 0;
-      return !isChanged;
-    });
-    return isChanged;
+  /** The changes after a revision, with all of a transaction that it is in the middle of. */
+  private countSince(asked: number): number {
+    const { changes, now } = this.parts;
+    const { revision, oldestRevision } = now();
+    // The oldest revision is the end of a transaction, and its record may be gone.
+    return revision - (asked === oldestRevision ? asked : lastRevisionUpTo(changes.glance(asked)));
   }
 }

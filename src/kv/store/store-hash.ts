@@ -49,3 +49,13 @@ export class StoreHash {
     return (this.high >>> 11) * 0x1_0000_0000 + (this.low >>> 0);
   }
 }
+
+/**
+ * A hash of 32 bits, continued with a number of up to 53. A sum of such hashes stands for a set, whatever its
+ * order. Servers of different versions compare these sums, so this never changes.
+ */
+export function mixed(hash: number, number: number): number {
+  const low = Math.imul(hash ^ number, 0x9e37_79b1);
+  const high = Math.imul(low ^ (low >>> 15) ^ (number / 0x1_0000_0000), 0x85eb_ca6b);
+  return high ^ (high >>> 13);
+}

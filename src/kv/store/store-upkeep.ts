@@ -3,6 +3,7 @@ import { DeletionPurger } from "./deletion-purger.ts";
 import { FileShrinker } from "./file-shrinker.ts";
 import { HistoryCleaner } from "./history-cleaner.ts";
 import type { KeyIndex } from "./key-index.ts";
+import { RecordCheck } from "./record-check.ts";
 import type { RecordStore } from "./record-store.ts";
 
 /**
@@ -11,6 +12,10 @@ import type { RecordStore } from "./record-store.ts";
  * open.
  */
 export class StoreUpkeep {
+  readonly check: RecordCheck;
+  /** How many strays were removed since the store was opened. */
+  straysRemoved = 0;
+  private readonly checkpoints: CheckpointWriter;
   private readonly cleaner: HistoryCleaner;
   private readonly purger: DeletionPurger;
   private readonly shrinker: FileShrinker;
@@ -27,15 +32,22 @@ export class StoreUpkeep {
     onRemoved: (bytes: number) => void,
     purgedMin?: number,
   ) {
+    this.check = new RecordCheck(records, checkpoints, index);
+    this.checkpoints = checkpoints;
     this.cleaner = new HistoryCleaner(records, checkpoints, index);
-    this.purger = new DeletionPurger(records, checkpoints, index, purgedMin);
+    this.purger = new DeletionPurger(checkpoints, index, purgedMin);
     this.shrinker = new FileShrinker(records, checkpoints);
     this.onRemoved = onRemoved;
   }
 
+  /** Grows with each step. */
+  get steps(): number {
+    return this.checkpoints.otherWrites;
+  }
+
   /** Compacted history is still on disk, and a checkpoint has recorded that it is not needed. */
   get isToBeCleaned(): boolean {
-    return this.cleaner.isDue;
+    return this.cleaner.isDue || (this.check.strays.size > 0 && !this.checkpoints.isForeign);
   }
 
   /**
@@ -43,7 +55,11 @@ export class StoreUpkeep {
    * @throws StoreDamagedError, CheckpointError (the promise)
    */
   async clean(records?: number): Promise<void> {
-    this.onRemoved(await this.cleaner.step(records));
+    const strays = [...this.check.strays];
+    if (strays.length === 0) return this.onRemoved(await this.cleaner.step(records));
+    this.onRemoved(await this.checkpoints.clean(strays, Number.POSITIVE_INFINITY, {}));
+    for (const stray of strays) this.check.strays.delete(stray);
+    this.straysRemoved += strays.length;
   }
 
   /** Enough keys were deleted to make a pass worthwhile. */

@@ -2,8 +2,13 @@
 /** A server whose store differs from those of the others finds out, and ends; they go on. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { KV_ALARM_DIFFERS, KV_HISTORY_MS, KV_MAY_ADMINISTER } from "../../../src/kv/gen/kv.ts";
 import { type RaftSnapshotOpenRes, RaftStatus } from "../../../src/kv/gen/raft.ts";
+import { LEVEL } from "../../../src/kv/level.ts";
 import { toServerError } from "../../../src/kv/server/to-server-error.ts";
+import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
+import { changeCodec } from "../../../src/kv/store/change.ts";
+import { seal, unseal } from "../../../src/kv/store/record-codec.ts";
 import { callContext } from "../../support/call-context.ts";
 import { SimulatedCluster } from "../../support/simulated-cluster.ts";
 import type { SimulatedServer } from "../../support/simulated-server.ts";
@@ -30,15 +35,19 @@ async function write(cluster: SimulatedCluster, at: SimulatedServer, count = 10)
   }
 }
 
-function requireDamaged(server: SimulatedServer): void {
+async function alarmsOf(cluster: SimulatedCluster, { id }: SimulatedServer): Promise<number> {
+  return (await cluster.complete(cluster.client().status(id), "status")).status.alarms;
+}
+
+function requireDamaged(
+  server: SimulatedServer,
+  difference = "at revision \\d+ its hash is \\d+, and",
+): void {
   assert.not(server.isUp);
   const { code, message } = toServerError(server.failure, "data");
   assert.is(code, "DAMAGED");
   const others = [1, 2, 3].filter((id) => id !== server.id).join(" and ");
-  assert.match(
-    message,
-    new RegExp(`differs from that of servers ${others}: at revision \\d+ its hash is \\d+, and`),
-  );
+  assert.match(message, new RegExp(`differs from that of servers ${others}: ${difference}`));
 }
 
 for (const role of ["leader", "follower"])
@@ -78,10 +87,60 @@ test("where no majority agrees on another store nobody ends", async () => {
   await write(cluster, damaged);
   await cluster.advance(LOOKED_MS);
   assert.is(cluster.running.length, 2);
+  for (const server of cluster.running) assert.is(await alarmsOf(cluster, server), KV_ALARM_DIFFERS);
   await cluster.startServer(away);
   await cluster.until(() => !damaged.isUp, "there is a majority again", LOOKED_MS);
   requireDamaged(damaged);
 });
+
+const ADMIN = {
+  who: "user:eve",
+  denied: false,
+  may: KV_MAY_ADMINISTER,
+  start: Buffer.of(),
+  end: Buffer.of(),
+};
+const MISTAKES: Readonly<Record<string, (machine: StateMachine) => void>> = {
+  leases: ({ leases }) => leases.begin("12345678", 0, 60_000, 1e14),
+  rights: ({ access }) => access.change({ granted: [ADMIN], revoked: [] }),
+  settings: ({ upkeep }) => upkeep.change([{ name: KV_HISTORY_MS, limit: 1e9 }]),
+};
+
+for (const [what, mistake] of Object.entries(MISTAKES))
+  test(`a server with the same history as the others exits when it has other ${what}`, async () => {
+    const cluster = await SimulatedCluster.start();
+    await cluster.converge();
+    const damaged = cluster.followers()[0]!;
+    await write(cluster, damaged);
+    await cluster.converge();
+    mistake(damaged.machine);
+    await cluster.complete(cluster.client().delete("none"), "an entry that changes nothing");
+    await cluster.until(() => !damaged.isUp, "the damaged server exits", LOOKED_MS);
+    requireDamaged(damaged, `at entry \\d+ it has other .*${what}`);
+    assert.is(cluster.running.length, 2);
+  });
+
+const ON_DISK: Readonly<Record<string, (item: Uint8Array) => Uint8Array | undefined>> = {
+  "has another value, with a checksum to match": (item) =>
+    seal(changeCodec, { ...unseal(changeCodec, item), value: Buffer.from("other") }),
+  "is gone": () => undefined,
+};
+
+for (const [what, change] of Object.entries(ON_DISK))
+  test(`a record of compacted history that ${what} is found on the disk, though nobody reads it`, async () => {
+    const cluster = await SimulatedCluster.start({ level: LEVEL });
+    await cluster.converge();
+    const damaged = cluster.followers()[0]!;
+    await write(cluster, damaged);
+    await cluster.complete(cluster.client().compact(damaged.id, 8), "compaction");
+    await cluster.advance(LOOKED_MS);
+    damaged.records.overwriteRecord(3, change(damaged.records.record(3)!));
+    // As it does once a day.
+    damaged.node["checks"].scrubber.start();
+    await cluster.until(() => !damaged.isUp, "the damaged server exits", LOOKED_MS);
+    requireDamaged(damaged, "on its disk the revisions 1 to 10 have other keys or values");
+    assert.is(cluster.running.length, 2);
+  });
 
 test("a store that another server contradicts is not given to a third one", async () => {
   const cluster = await SimulatedCluster.start({ servers: 2 });

@@ -3,8 +3,9 @@
 /** Locks and leases of a cluster whose servers crash and are cut off, as KvClient has them. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { KvV1Client } from "../../../src/kv/gen/kv.ts";
 import type { KvClient, KvLock } from "../../../src/kv/index.ts";
-import { LEVEL } from "../../../src/kv/level.ts";
+import { LATE_TWINS_LEVEL, LEVEL } from "../../../src/kv/level.ts";
 import { SimulatedCluster } from "../../support/simulated-cluster.ts";
 
 async function start(seed = 1): Promise<SimulatedCluster> {
@@ -216,6 +217,44 @@ test("an election tells who leads, and then each who follows", async () => {
   await cluster.complete(observed, "all is told");
   assert.equal(seen, [undefined, "one", "two", undefined]);
   for (const kv of [one, two, three]) kv.close();
+});
+
+/** Puts so many keys with the lease. */
+function bind(cluster: SimulatedCluster, kv: KvClient, lease: string, keys: number): Promise<unknown> {
+  const txn = kv.txn();
+  for (let at = 0; at < keys; at++) txn.put(`${lease}/${at}`, "", { lease });
+  return cluster.complete(txn.commit(), "keys are bound");
+}
+
+async function startWithRoom(): Promise<SimulatedCluster> {
+  const cluster = await SimulatedCluster.start({ servers: 1, level: LEVEL, log: { segmentBytes: 1 << 18 } });
+  await cluster.converge();
+  return cluster;
+}
+
+test("leases whose keys take many entries to delete all end within a second of their time", async () => {
+  const cluster = await startWithRoom();
+  const kv = clientOf(cluster);
+  for (let count = 0; count < 25; count++) {
+    const { id } = await cluster.complete(kv.leases.grant(2_000, { keepAlive: false }), "a lease");
+    await bind(cluster, kv, id, 501);
+  }
+  await cluster.until(() => cluster.leader!.machine.store.keyCount === 0, "all have ended", 3_000);
+  kv.close();
+});
+
+test("a lease of 1,000 keys ends though the place of a lock has the same id, and is overdue too", async () => {
+  const cluster = await startWithRoom();
+  const kv = clientOf(cluster);
+  const stub = new KvV1Client(cluster.network.host("stub").link(cluster.leader!.address));
+  const lease = Buffer.from("0000000000000001", "hex");
+  const place = { session: Buffer.alloc(8), sequence: 0, name: Buffer.from("jobs"), value: Buffer.of() };
+  await cluster.complete(stub.lock({ ...place, ttlMs: 2_000, onlyIfFree: false }), "the ticket 1");
+  await cluster.complete(stub.leaseGrant({ lease, ttlMs: 2_000, endsWithKeys: false }), "the lease 1");
+  await bind(cluster, kv, lease.toString("hex"), 1_000);
+  await cluster.until(() => cluster.leader!.machine.store.keyCount === 0, "both have ended", 3_000);
+  assert.is(cluster.leader!.machine.level, LATE_TWINS_LEVEL);
+  kv.close();
 });
 
 test.run();

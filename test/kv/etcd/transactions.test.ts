@@ -9,8 +9,9 @@ import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
 import type { TxnRequest } from "../../../src/kv/gen/etcd.ts";
 import { KvRelation, type KvTxnResult } from "../../../src/kv/gen/kv.ts";
 import { realClock, realRandom } from "../../../src/kv/server/real-ports.ts";
+import { carryOut } from "../../../src/kv/state/decision.ts";
 import { LeaseTable } from "../../../src/kv/state/leases.ts";
-import { carryOutTransaction } from "../../../src/kv/state/transactions.ts";
+import { decideTransaction } from "../../../src/kv/state/transactions.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { B, firstTurn, T } from "../../behaviour/caller.ts";
@@ -98,7 +99,7 @@ testWithEtcd(
       const result = await txn(args, etcd.errand(), { argBytes: B("") } as unknown as CallContext);
       assert.equal(
         shown(result),
-        shown(carryOutTransaction(model, modelArgs)),
+        shown(carryOut(decideTransaction(model, modelArgs))),
         `seed ${seed}: ${JSON.stringify(branches)}`,
       );
     };

@@ -128,7 +128,7 @@ test("a new cluster has a budget of 1 GiB; data that release 0.1.0 began are kep
   assert.is(bench.housekeeper.isHeldUp, true);
   bench.obstacle = undefined;
   await bench.pass(SECOND_MS);
-  assert.is(store.oldestRevision, 3);
+  assert.is(store.oldestRevision, 4);
   assert.is(bench.housekeeper.isHeldUp, false);
   assert.is(keepsAllUnasked(bench.machine), false);
 

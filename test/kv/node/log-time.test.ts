@@ -108,4 +108,12 @@ test("times are whole milliseconds, as the log holds them", () => {
   }
 });
 
+test("parts of a millisecond are not lost from beat to beat: a day is a day", () => {
+  const clock = clockAt(0.3);
+  const time = new LogTime(clock);
+  time.lead(at(0));
+  for (; clock.ms < 86_400_000; time.beat()) clock.ms += 100.46;
+  assert.ok(Math.abs(time.nowMs()! - clock.ms) < 2, `${time.nowMs()} after ${clock.ms}`);
+});
+
 test.run();

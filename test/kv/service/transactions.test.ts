@@ -10,7 +10,8 @@ import {
   type KvPair,
   KvStatus,
 } from "../../../src/kv/gen/kv.ts";
-import { carryOutTransaction } from "../../../src/kv/state/transactions.ts";
+import { carryOut } from "../../../src/kv/state/decision.ts";
+import { decideTransaction } from "../../../src/kv/state/transactions.ts";
 import { type BranchText, okOf, txnArgs } from "../../support/transactions.ts";
 import { KvServiceBench } from "../support/kv-service-bench.ts";
 
@@ -21,7 +22,7 @@ class Bench extends KvServiceBench {
   /** Puts keys at once. Returns the revision that it makes. */
   together(keys: readonly string[], value: string): number {
     const ops = keys.map((key) => ({ kind: "KV_OP_PUT", key, value }) as const);
-    const { revision } = okOf(carryOutTransaction(this.machine, txnArgs([{ ops }])));
+    const { revision } = okOf(carryOut(decideTransaction(this.machine, txnArgs([{ ops }]))));
     this.waiters.applied();
     return revision;
   }

@@ -116,12 +116,12 @@ test("what a transaction costs does not grow with keys times leases: all servers
   const bench = new Bench();
   const names = Array.from({ length: 100 }, (_, at) => `${at}`);
   for (const name of names) bench.grant(name);
-  const { bindings } = bench.machine.store;
-  const recordOf = bindings.recordOf.bind(bindings);
+  const { store } = bench.machine;
+  const recordAt = store.recordAt.bind(store);
   let looks = 0;
-  bindings.recordOf = (key) => {
+  store.recordAt = (at) => {
     looks += 1;
-    return recordOf(key);
+    return recordAt(at);
   };
   assert.is(bench.put(...names.map((name) => `${name}@${name}`)).status, KvStatus.KV_OK);
   assert.is(looks, names.length);

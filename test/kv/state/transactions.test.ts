@@ -413,7 +413,7 @@ test("whatever changes, KV_SPAN_CHANGE is what a list of all changes says", () =
   );
 });
 
-test("changes elsewhere are read only where the span has very many keys", () => {
+test("a span with more keys than there were changes is checked without reading them", () => {
   const bench = new Bench();
   const ops = Array.from(
     { length: 112 },
@@ -432,11 +432,10 @@ test("changes elsewhere are read only where the span has very many keys", () => 
     bench.put("other", `${at}`);
     assert.ok(bench.holds(check));
   }
-  assert.is(scans, 7);
   bench.run([{ kind: "KV_OP_DELETE", key: "k/7" }]);
   assert.not(bench.holds(check));
   assert.not(bench.holds({ ...check, number: number + 10 }));
-  assert.is(scans, 8);
+  assert.is(scans, 0);
   assert.ok(bench.holds({ ...check, number: number + 11 }));
 });
 

@@ -42,6 +42,10 @@ export class KilledStore implements RecordStore {
     return this.inner.record(revision);
   }
 
+  view(revision: number): Uint8Array | undefined {
+    return this.inner.view(revision);
+  }
+
   scan(first: number, last: number, visit: (revision: number, bytes: Uint8Array) => boolean): void {
     this.inner.scan(first, last, visit);
   }

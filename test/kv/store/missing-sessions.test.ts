@@ -33,6 +33,7 @@ function butWith(
     path: records.path,
     meta: () => records.meta(),
     record: (revision) => records.record(revision),
+    view: (revision) => records.view(revision),
     scan: (first, last, visit) => records.scan(first, last, visit),
     sessions: () => records.sessions(),
     checkpoint: () => records.checkpoint(),

@@ -122,6 +122,7 @@ export class KvServiceBench {
       levels: { isWaiting: false },
       memory: new KeyMemory({ store: this.machine.store, limitBytes: () => this.keyMemoryBytes }),
       quota: new Quota(this.machine),
+      checks: { alarms: 0 },
       housekeeper: { isHeldUp: false },
       searches: new Searches(new ProcessClock(this.clock, 0), 100),
       requestTimeoutMs: 100,

@@ -62,6 +62,7 @@ export class WriteQueueBench {
       },
       levels: this.levels,
       logTime: { nowMs: () => this.logTimeMs },
+      replay: async (_argBytes, repeated) => repeated,
       hasRoomFor: () => this.hasRoom,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       waitingBytesLimit: WAITING_BYTES_LIMIT,

@@ -1,5 +1,5 @@
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../../kv/gen/kv.ts";
-import { endOfPrefix } from "../../../kv/key-prefix.ts";
+import { endOfPrefix, keyAfter } from "../../../kv/key-prefix.ts";
 import { isOfCluster, namesOfRights, RIGHTS, rightText } from "../../../kv/right-text.ts";
 import { spanText } from "../../../kv/span-text.ts";
 import { Access } from "../../../kv/state/access.ts";
@@ -90,7 +90,7 @@ export async function accessTest(
   const access = new Access(rights);
   const names = new Set([who, ...groups.map((group) => `group:${group}`)]);
   const start = key === undefined ? NO_KEY : parseData(key, context.options.hex);
-  const span = { start, end: key === undefined ? NO_KEY : Buffer.of(...start, 0) };
+  const span = { start, end: key === undefined ? NO_KEY : keyAfter(start) };
   const isAllowed =
     access.isOpen ||
     [KV_MAY_READ, KV_MAY_WRITE, KV_MAY_ADMINISTER]

@@ -1,0 +1,103 @@
+import { RESULT_BYTES_MAX } from "../arguments.ts";
+import {
+  KV_EVENTS_MAX,
+  KV_WATCH_NO_VALUES,
+  KV_WATCH_PREVIOUS,
+  type KvEvent,
+  KvEventKind,
+  KvStatus,
+  type KvWatchRes,
+} from "../gen/kv.ts";
+import { StoreRecordKind } from "../gen/store.ts";
+import type { Found } from "../node/change-waiters.ts";
+import { refusal } from "../refusal.ts";
+import { type Change, revisionFor } from "../store/change.ts";
+import type { MvccStore } from "../store/mvcc-store.ts";
+import type { Pair } from "../store/pairs.ts";
+
+type Result = KvWatchRes["result"];
+
+const NO_VALUE = new Uint8Array(0);
+/** What a pair takes in an answer besides its key and value, at most, with its share of the event. */
+const PAIR_BYTES = 48;
+/** Of earlier values for one answer. They are read also where the watcher wants no values. */
+const READ_BYTES_MAX = 16 << 20;
+
+export function compacted(oldest: number): Extract<Result, { readonly message: string }> {
+  const message = `history was compacted: the oldest revision that can be read is ${oldest}; read the state, and watch from the revision after it`;
+  return refusal(KvStatus.KV_COMPACTED, message);
+}
+
+/**
+ * The events of the changes that were found: whole revisions, as many as fit into `limitBytes`, and at least one.
+ * @throws StoreDamagedError
+ */
+export function watchResult(
+  store: MvccStore,
+  limitBytes: number,
+  flags: number,
+  { revisions, next }: Found,
+): Result {
+  const events: KvEvent[] = [];
+  let bytes = 0;
+  let readBytes = 0;
+  /** How many of the changes belong to revisions that are complete in the answer. */
+  let whole = 0;
+  let latest = 0;
+  const upToWhole = (): Result => answer(events.slice(0, whole), revisions[whole]!);
+  for (const number of revisions) {
+    const change = store.changes.at(number);
+    // If the caller was slow to read, the change may have been compacted since it was found.
+    if (change === undefined) return whole === 0 ? compacted(store.oldestRevision) : upToWhole();
+    const revision = revisionFor(change);
+    if (revision !== latest) whole = events.length;
+    const room = Math.min(limitBytes - bytes, READ_BYTES_MAX - readBytes);
+    const previous = flags & KV_WATCH_PREVIOUS ? pairBefore(store, change, room) : null;
+    const event = eventOf(change, previous, flags);
+    bytes += sizeOf(event.pair) + sizeOf(event.previous);
+    readBytes += sizeOf(previous);
+    const isFull = bytes > limitBytes || readBytes > READ_BYTES_MAX / 2 || events.length === KV_EVENTS_MAX;
+    if (whole > 0 && isFull) return upToWhole();
+    events.push(event);
+    latest = revision;
+    if (revision === number) whole = events.length;
+  }
+  return answer(events, next);
+}
+
+/** The changes of a revision always fit into a reply; the end of a lease may leave no room for earlier pairs. */
+function answer(all: readonly KvEvent[], next: number): Result {
+  let room = all.reduce((left, { pair }) => left - PAIR_BYTES - sizeOf(pair), RESULT_BYTES_MAX);
+  const events = all.map((event) => {
+    if (event.previous === null) return event;
+    room -= PAIR_BYTES + sizeOf(event.previous);
+    return room >= 0 ? event : { ...event, previous: null };
+  });
+  return { status: KvStatus.KV_OK, ok: { events, next } };
+}
+
+function sizeOf(pair: Pick<Pair, "key" | "value"> | null): number {
+  return pair === null ? 0 : pair.key.length + pair.value.length;
+}
+
+function eventOf(change: Change, previous: Pair | null, flags: number): KvEvent {
+  const { key, value, createRevision, keyVersion } = change;
+  const shown = (pair: Pair): Pair => (flags & KV_WATCH_NO_VALUES ? { ...pair, value: NO_VALUE } : pair);
+  return {
+    kind: change.kind === StoreRecordKind.STORE_PUT ? KvEventKind.KV_EVENT_PUT : KvEventKind.KV_EVENT_DELETE,
+    pair: shown({ key, value, createRevision, modRevision: revisionFor(change), keyVersion }),
+    previous: previous && shown(previous),
+  };
+}
+
+/**
+ * What the key was before the change; null: there was none, or it is not known any more.
+ * @param room  a larger pair is left out, unless the change is the only one of its revision
+ */
+function pairBefore(store: MvccStore, { key, revision, together }: Change, room: number): Pair | null {
+  const before = revision - 1;
+  if (before === 0 || before < store.oldestRevision || store.isBetweenHistories) return null;
+  const record = store.recordAt(store.locate(key), before);
+  if (record === 0 || (together !== undefined && sizeOf(store.changes.glance(record)) > room)) return null;
+  return store.get(key, before)!;
+}

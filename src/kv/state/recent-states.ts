@@ -1,0 +1,55 @@
+import type { MvccStore } from "../store/mvcc-store.ts";
+import { RecentHashes } from "../store/recent-hashes.ts";
+import { mixed } from "../store/store-hash.ts";
+
+interface Hashed {
+  readonly hash: number;
+}
+
+interface State {
+  readonly appliedIndex: number;
+  readonly store: Pick<MvccStore, "keyCount" | "liveHash" | "oldestRevision">;
+  readonly leases: Hashed;
+  readonly access: Hashed;
+  readonly upkeep: Hashed;
+}
+
+/**
+ * Hashes of what clients would read, after each of the latest entries (RAFT_STATE_HASH). A start computes them
+ * from what is on the disk, so they do not depend on the history that led there.
+ */
+export class RecentStates {
+  private readonly keys = new RecentHashes();
+  private readonly pairs = new RecentHashes();
+  private readonly leases = new RecentHashes();
+  private readonly rules = new RecentHashes();
+  private readonly all = [this.keys, this.pairs, this.leases, this.rules];
+
+  /** The index of the latest entry. */
+  get latest(): number | undefined {
+    return this.keys.latest;
+  }
+
+  note({ appliedIndex: index, store, leases, access, upkeep }: State): void {
+    this.keys.note(index, store.keyCount);
+    this.pairs.note(index, store.liveHash);
+    this.leases.note(index, leases.hash);
+    this.rules.note(index, mixed(mixed(access.hash, upkeep.hash), store.oldestRevision) >>> 0);
+  }
+
+  forget(): void {
+    for (const hashes of this.all) hashes.forget();
+  }
+
+  /** undefined: that is not known, or not any more. */
+  at(index: number): number[] | undefined {
+    return this.keys.at(index) === undefined ? undefined : this.all.map((hashes) => hashes.at(index)!);
+  }
+}
+
+/** In which way a state differs from another one, for people. */
+export function differenceOf(own: readonly number[], other: readonly number[]): string {
+  if (own[0] !== other[0]) return `it has ${own[0]} keys, and they have ${other[0]}`;
+  if (own[1] !== other[1]) return "it has other keys or values";
+  return own[2] !== other[2] ? "it has other leases" : "it has other rights or settings";
+}
