@@ -12,6 +12,7 @@ export const USAGE = `npm run simulate -- [options]
   --shrink               look for a smaller run that fails, too
   --check-determinism P  run so many percent of the seeds twice (1)
   --trace                say everything that happens
+  --extreme              extreme clients in each seed
   --faults A,B           no others than these; "none"
   --strikes N            so many faults at most
   --clients N            so many clients
@@ -38,7 +39,7 @@ const NUMBERS = [
   "operations",
   "check-determinism",
 ] as const;
-const SWITCHES = ["first", "shrink", "trace"] as const;
+const SWITCHES = ["first", "shrink", "trace", "extreme"] as const;
 
 /** @throws Error that says what is wrong */
 export function parseCommandLine(args: readonly string[]): CommandLine {
@@ -68,6 +69,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     traces: values["trace"] === true,
     twiceEvery: percent === 0 ? 0 : Math.max(1, Math.round(100 / percent)),
     limits: {
+      isExtreme: values["extreme"] === true || undefined,
       clients: given("clients"),
       operations: given("operations"),
       strikes: given("strikes"),
@@ -77,7 +79,10 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
 }
 
 /** The command that does the same run again. */
-export function replayCommand(seed: number, { clients, operations, strikes, faults }: Limits): string {
+export function replayCommand(
+  seed: number,
+  { isExtreme, clients, operations, strikes, faults }: Limits,
+): string {
   const flags = [
     `--seed ${seed}`,
     clients === undefined ? "" : `--clients ${clients}`,
@@ -85,7 +90,7 @@ export function replayCommand(seed: number, { clients, operations, strikes, faul
     strikes === undefined || strikes === Number.POSITIVE_INFINITY ? "" : `--strikes ${strikes}`,
     faults === undefined ? "" : `--faults ${faults.join(",") || "none"}`,
   ];
-  return `npm run simulate -- ${flags.filter((flag) => flag !== "").join(" ")}`;
+  return `npm run ${isExtreme ? "extremes" : "simulate"} -- ${flags.filter((flag) => flag !== "").join(" ")}`;
 }
 
 function faultsOf(text: string): FaultName[] {

@@ -42,7 +42,7 @@ function tolerated(error: unknown): void {
  */
 export async function compactNowAndThen(
   cluster: SimulatedCluster,
-  { seed, operations }: Scenario,
+  { seed, operations, isExtreme }: Scenario,
   isOver: () => boolean,
 ): Promise<void> {
   const dice = new Dice(seed, "compaction");
@@ -55,7 +55,8 @@ export async function compactNowAndThen(
     const at = dice.pick(cluster.servers.filter(({ isRemoved }) => !isRemoved)).id;
     const compact = async (): Promise<void> => {
       const { header } = await client.status(at);
-      if (header.revision > 0) await client.compact(at, dice.between(1, header.revision));
+      const { revision } = header;
+      if (revision > 0) await client.compact(at, isExtreme ? revision : dice.between(1, revision));
     };
     await compact().catch(tolerated);
   }

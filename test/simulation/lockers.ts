@@ -12,7 +12,8 @@ export function beginLocking(
   isOver: () => boolean,
 ): { readonly witness: LockWitness; readonly ended: Promise<void>[] } {
   const dice = new Dice(seed, "lockers");
-  const witness = new LockWitness("turn", new Set(clockSpeeds).size <= 1);
+  const isTimely = clockSpeeds.every((speed) => speed === 1);
+  const witness = new LockWitness("turn", isTimely, (place) => leftMs(cluster, place));
   const count = dice.oneIn(3) ? dice.between(2, PROGRAMS_MAX) : 0;
   const pause = (ms: number): Promise<void> =>
     new Promise((resolve) => {
@@ -24,4 +25,12 @@ export function beginLocking(
   };
   const parts = { connect, witness, random: dice.random, pause };
   return { witness, ended: Array.from({ length: count }, () => workUnderLock(parts, isOver)) };
+}
+
+/** By a leader that has applied all there is. */
+function leftMs({ leader, witness }: SimulatedCluster, place: Uint8Array): number | undefined {
+  const nowMs = leader?.node["logTime"].nowMs();
+  if (nowMs === undefined || leader!.machine.appliedIndex < witness.appliedIndex) return undefined;
+  const { leases, store } = leader!.machine;
+  return (leases.ownerOf(store.recordAt(store.locate(place)))?.deadlineMs ?? nowMs) - nowMs;
 }

@@ -1,3 +1,4 @@
+import { LOG_ENTRY_MAX } from "../../src/kv/gen/log.ts";
 import { LEVEL } from "../../src/kv/level.ts";
 import type { SimulatedClusterOptions } from "../support/simulated-cluster.ts";
 import { Dice } from "./dice.ts";
@@ -8,6 +9,8 @@ import type { ProgramMix } from "./program.ts";
 export interface Scenario {
   readonly seed: number;
   readonly cluster: SimulatedClusterOptions & { readonly servers: number };
+  /** The clients make extreme calls of all procedures (`extremes/`), in place of those whose histories are checked. */
+  readonly isExtreme: boolean;
   readonly clients: number;
   /** Of each client, at most. */
   readonly operations: number;
@@ -45,13 +48,17 @@ export interface OperationMix {
 
 /** What of a scenario can be made smaller, to see whether it still fails. */
 export interface Limits {
+  /** Default: one seed in sixteen is. */
+  readonly isExtreme?: true | undefined;
   readonly clients?: number | undefined;
   readonly operations?: number | undefined;
   readonly strikes?: number | undefined;
   readonly faults?: readonly FaultName[] | undefined;
 }
 
-const DISTURBANCES = FAULT_NAMES.filter((name) => !MEMBER_FAULTS.some((other) => other === name));
+const DISTURBANCES = FAULT_NAMES.filter(
+  (name) => name !== "longAbsence" && !MEMBER_FAULTS.some((other) => other === name),
+);
 
 /** Every seed has a weather of its own: what is rare in one run is common in the next, and most of it is absent in some. */
 export function drawScenario(seed: number, limits: Limits = {}): Scenario {
@@ -59,6 +66,7 @@ export function drawScenario(seed: number, limits: Limits = {}): Scenario {
   const servers = dice.pick([1, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5]);
   const scenario = {
     seed,
+    isExtreme: false,
     cluster: { seed, servers, ...drawCluster(dice, servers), ...drawSessions(new Dice(seed, "sessions")) },
     clients: dice.between(1, 6),
     operations: dice.pick([20, 100, 200]),
@@ -76,7 +84,47 @@ export function drawScenario(seed: number, limits: Limits = {}): Scenario {
     checkpointMs: dice.pick([0.1, 5, 100]),
   };
   const given = Object.fromEntries(Object.entries(limits).filter(([, limit]) => limit !== undefined));
-  return { ...scenario, ...given };
+  const isExtreme = limits.isExtreme ?? new Dice(seed, "extreme").oneIn(16);
+  return { ...(isExtreme ? withExtremeClients(scenario) : scenario), ...given };
+}
+
+/** Megabytes must get through, and times are measured by one clock. What they need most is servers that come back. */
+function withExtremeClients(scenario: Scenario): Scenario {
+  const { seed, cluster, faults } = scenario;
+  const dice = new Dice(seed, "extremes");
+  const { sessionLimits: sessions } = cluster;
+  // A segment has room for the largest call. With small ones the log is soon cut, and snapshots are needed.
+  const segmentBytes = dice.pick([1 << 14, 1 << 16, 1 << 16, LOG_ENTRY_MAX + (1 << 12)]);
+  return {
+    ...scenario,
+    isExtreme: true,
+    cluster: {
+      ...cluster,
+      servers: Math.min(3, cluster.servers),
+      level: LEVEL,
+      clockSpeeds: [],
+      log: { segmentBytes, tailLimitBytes: segmentBytes },
+      logRetainBytes: segmentBytes,
+      limits: { rangeBytes: dice.pick([100, 1 << 20, 1 << 20]) },
+      snapshotPieceBytes: 1 << dice.between(16, 20),
+      searchedKeys: dice.pick([500, 5_000]),
+      ...(sessions && { sessionLimits: { ...sessions, archive: { pages: 1_000, pageBytes: 1_500 } } }),
+    },
+    clients: dice.between(1, 3),
+    operations: dice.pick([10, 40, 150]),
+    stormMs: dice.between(8_000, 25_000),
+    betweenMs: dice.between(2_000, 8_000),
+    checkpointMs: dice.pick([0.1, 5, 100, 300]),
+    // Some mistakes take a leader that stays.
+    faults: dice.oneIn(4)
+      ? []
+      : [
+          ...new Set([
+            ...faults.filter(() => dice.oneIn(4)),
+            ...(["kill", "leftBehind", "longAbsence", "stop"] as const).filter(() => !dice.oneIn(3)),
+          ]),
+        ],
+  };
 }
 
 /** Every other cluster keeps its members, and in some a chain of events is left alone. */

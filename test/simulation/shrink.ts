@@ -3,7 +3,7 @@ import { drawScenario, type Limits } from "./scenario.ts";
 
 /** A run that fails, and what it was cut down to. */
 export interface SmallCase {
-  readonly limits: Required<Limits>;
+  readonly limits: Limits;
   readonly report: SeedReport;
 }
 
@@ -14,13 +14,14 @@ export interface SmallCase {
 export async function shrink(seed: number, limits: Limits): Promise<SmallCase | undefined> {
   const { clients, operations, strikes, faults } = drawScenario(seed, limits);
   let smallest: SmallCase | undefined;
-  const stillFails = async (smaller: Required<Limits>): Promise<boolean> => {
+  const stillFails = async (smaller: Limits): Promise<boolean> => {
     const report = await runSeed(seed, smaller);
     if (report.violation === undefined) return false;
     smallest = { limits: smaller, report };
     return true;
   };
-  if (!(await stillFails({ clients, operations, strikes, faults }))) return undefined;
+  if (!(await stillFails({ isExtreme: limits.isExtreme, clients, operations, strikes, faults })))
+    return undefined;
   for (const fault of faults) {
     const { limits: before } = smallest!;
     await stillFails({ ...before, faults: before.faults!.filter((other) => other !== fault) });

@@ -7,12 +7,15 @@ import { checkLinearizability } from "../support/histories/check-linearizability
 import { checkRevisions } from "../support/histories/check-revisions.ts";
 import { LeadershipWatch } from "../support/leadership-watch.ts";
 import { SimulatedCluster, TIMES } from "../support/simulated-cluster.ts";
+import { SimulatedHistory } from "../support/simulated-history.ts";
 import { CALM } from "../support/simulated-network.ts";
 import type { SimulatedServer } from "../support/simulated-server.ts";
 import { halfSeen, inNumbers } from "../support/transaction-history.ts";
 import { ConsensusWitness } from "./consensus-witness.ts";
 import { Dice } from "./dice.ts";
 import type { DiskPace } from "./disk-pace.ts";
+import { ExtremeWorkload } from "./extremes/extreme-workload.ts";
+import { ModelWitness } from "./extremes/model-witness.ts";
 import { Operator } from "./operator.ts";
 import { RareWatch } from "./rare-watch.ts";
 import { RuleWitness } from "./rule-witness.ts";
@@ -51,7 +54,9 @@ export class Simulation {
   private readonly turnover: Turnover;
   private readonly pace: DiskPace;
   private readonly leadership: LeadershipWatch;
-  private workload: Workload | undefined;
+  private readonly model = new ModelWitness(this.violations);
+  private readonly history = new SimulatedHistory(() => this.cluster.clock.nowMs);
+  private workload: Workload | ExtremeWorkload | undefined;
 
   constructor(scenario: Scenario, trace: Trace) {
     const { seed, diskMs, checkpointMs } = scenario;
@@ -91,22 +96,29 @@ export class Simulation {
     operator.isHasty = true;
     await cluster.until(() => cluster.running.length === cluster.servers.length, "all have started");
     operator.isHasty = false;
-    this.workload = new Workload(cluster, scenario, sightings);
-    const { history } = this.workload;
+    const { history, model, violations } = this;
+    const workload = scenario.isExtreme
+      ? new ExtremeWorkload(cluster, scenario, model, violations)
+      : new Workload(cluster, scenario, sightings, history);
+    this.workload = workload;
     const scene = { cluster, operator, turnover, consensus, sightings, history, pace };
     const storm = new Storm(scene, scenario, trace);
     await cluster.advance(scenario.stormMs);
     storm.end();
-    await this.recover(this.workload);
-    this.judge(this.workload);
+    await this.recover(workload);
+    violations.requireNone();
+    cluster.witness.requireHarmony();
+    if (workload instanceof Workload) this.judgeHistories(workload);
+    this.judgeServers();
   }
 
   figures(): Pick<SeedReport, "steps" | "operations" | "answered" | "rare"> {
-    const history = this.workload?.history;
+    const { workload, history } = this;
     return {
       steps: this.cluster.clock.steps,
-      operations: history?.size ?? 0,
-      answered: history?.answered ?? 0,
+      ...(workload instanceof ExtremeWorkload
+        ? workload.figures
+        : { operations: history.size, answered: history.answered }),
       rare: this.sightings.all,
     };
   }
@@ -124,6 +136,10 @@ export class Simulation {
     new RareWatch(server, node, state, this.sightings);
     const { machine } = state;
     this.watchCheckpoints(server, machine);
+    this.model.watch(server.id, machine, () => this.operator.isWhole(server));
+    server.onFinding = (message) => {
+      if (this.operator.isUndamaged) this.violations.add(`server ${server.id} finds: ${message}`);
+    };
     const apply = machine.apply.bind(machine);
     machine.apply = (run, index) => {
       const outcome = apply(run, index);
@@ -147,7 +163,7 @@ export class Simulation {
     };
   }
 
-  private async recover(workload: Workload): Promise<void> {
+  private async recover(workload: Workload | ExtremeWorkload): Promise<void> {
     const { cluster, operator, pace } = this;
     cluster.network.heal();
     cluster.network.weather = CALM;
@@ -160,15 +176,17 @@ export class Simulation {
     }
     operator.isHasty = true;
     operator.removeReplaced();
-    const hasLife = await this.findLife(workload);
+    const hasLife = await this.findLife();
     await cluster.complete(workload.stop(), "all clients have their last answer", LAST_ANSWERS_MS);
-    if (!hasLife || !(await this.converge())) await this.requireRefusal();
-    else if (await finishUpgrade(cluster, operator, this.sightings)) await this.converge();
+    if (!hasLife || !(await this.converge())) return this.requireRefusal();
+    if (await finishUpgrade(cluster, operator, this.sightings)) await this.converge();
+    const whole = (): SimulatedServer[] => operator.inService.filter((server) => operator.isWhole(server));
+    if (workload instanceof ExtremeWorkload) await workload.settle(whole, () => !operator.hasMajority);
   }
 
   /** Returns false when too many servers are lost for good. */
-  private async findLife({ history }: Workload): Promise<boolean> {
-    const { cluster, operator } = this;
+  private async findLife(): Promise<boolean> {
+    const { cluster, operator, history } = this;
     const client = cluster.client();
     client.history = history;
     let isWritten = false;
@@ -193,7 +211,7 @@ export class Simulation {
     await until(() => turnover.isOver, "all changes of the members are made");
     await until(() => operator.joining.length === 0, "who was added votes");
     const areLocksFree = (): boolean => cluster.leader !== undefined && isFree(cluster.leader.machine);
-    await until(areLocksFree, "all locks have ended");
+    if (!this.scenario.isExtreme) await until(areLocksFree, "all locks have ended");
     await until(isSame, "all have applied all");
     await until(() => operator.unaware.length === 0, "who was removed has ended");
     return operator.hasMajority;
@@ -214,10 +232,16 @@ export class Simulation {
     sightings.saw("a majority is lost for good, and the rest refuses to serve");
   }
 
-  private judge({ history, watchers, locks }: Workload): void {
-    const { cluster, operator, violations, sightings } = this;
-    violations.requireNone();
-    cluster.witness.requireHarmony();
+  /** Those whose stores can be judged. */
+  private get stores(): SimulatedServer[] {
+    const { operator } = this;
+    return operator.hasMajority
+      ? operator.inService.filter((server) => server.isUp && operator.isWhole(server))
+      : [];
+  }
+
+  private judgeHistories({ watchers, locks }: Workload): void {
+    const { cluster, history, sightings, stores } = this;
     const { whole } = cluster.witness;
     const seen = [...history.events(), ...history.transactions.events(whole.read)];
     for (const problem of halfSeen(seen, whole)) throw new Violation(problem);
@@ -225,9 +249,7 @@ export class Simulation {
     for (const { sentence } of checkRevisions(events)) throw new Violation(sentence);
     const verdict = checkLinearizability(events);
     if (verdict.kind === "broken") throw new Violation(verdict.violations[0]!.sentence);
-    const stores = operator.inService.filter((server) => server.isUp && operator.isWhole(server));
-    if (!operator.hasMajority || stores.length === 0) return;
-    const { store } = stores[0]!.machine;
+    if (stores.length === 0) return;
     for (const problem of history.problems(whole.read)) throw new Violation(problem);
     const wrong = locks.problemIn(whole.store);
     if (wrong !== undefined) throw new Violation(`of a lock, ${wrong}`);
@@ -237,7 +259,6 @@ export class Simulation {
       if (problem !== undefined) throw new Violation(problem);
     }
     for (const { id, machine } of stores) {
-      if (machine.store.hash !== store.hash) throw new Violation(`server ${id} has another store in the end`);
       const { oldestRevision } = machine.store;
       if (whole.read.lastUpTo(oldestRevision) !== oldestRevision)
         throw new Violation(`server ${id} has compacted history up to ${oldestRevision}, in a transaction`);
@@ -247,6 +268,16 @@ export class Simulation {
           `server ${id} shows something else in the end than there was at revision ${revision}`,
         );
     }
+  }
+
+  private judgeServers(): void {
+    const { cluster, operator, stores, model, violations } = this;
+    for (const { id, machine } of stores) {
+      if (machine.store.hash !== stores[0]!.machine.store.hash)
+        throw new Violation(`server ${id} has another store in the end`);
+      model.compare(`server ${id} ends`, machine);
+    }
+    violations.requireNone();
     const errors = cluster.network.handlerErrors.map(String).filter((error) => !/stopping/.test(error));
     if (errors.length > 0 && operator.isUndamaged) throw new Violation(`a call fails: ${errors[0]}`);
   }

@@ -1,7 +1,7 @@
 import type { LockWitness } from "../support/locking-program.ts";
 import type { SimulatedClient } from "../support/simulated-client.ts";
 import type { SimulatedCluster } from "../support/simulated-cluster.ts";
-import { SimulatedHistory } from "../support/simulated-history.ts";
+import type { SimulatedHistory } from "../support/simulated-history.ts";
 import type { WatchingProgram } from "../support/watching-program.ts";
 import { compactNowAndThen, limitHistory } from "./compactions.ts";
 import { Dice } from "./dice.ts";
@@ -33,7 +33,7 @@ interface Asker {
  * `KvClient`; the others do what it never would.
  */
 export class Workload {
-  readonly history: SimulatedHistory;
+  private readonly history: SimulatedHistory;
   readonly watchers: readonly WatchingProgram[];
   readonly locks: LockWitness;
   private readonly cluster: SimulatedCluster;
@@ -44,11 +44,16 @@ export class Workload {
   private values = 0;
   private programs = 0;
 
-  constructor(cluster: SimulatedCluster, scenario: Scenario, sightings: Sightings) {
+  constructor(
+    cluster: SimulatedCluster,
+    scenario: Scenario,
+    sightings: Sightings,
+    history: SimulatedHistory,
+  ) {
     this.sightings = sightings;
     this.cluster = cluster;
     this.scenario = scenario;
-    this.history = new SimulatedHistory(() => cluster.clock.nowMs);
+    this.history = history;
     this.clients = Array.from({ length: scenario.clients }, (_, at) =>
       this.run(new Dice(scenario.seed, `client ${at}`)),
     );

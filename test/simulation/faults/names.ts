@@ -25,6 +25,7 @@ export const PROCESS_FAULTS = [
   "crashInWrite",
   "crashInSnapshot",
   "crashAfterSnapshot",
+  "longAbsence",
 ] as const;
 export type ProcessFault = (typeof PROCESS_FAULTS)[number];
 

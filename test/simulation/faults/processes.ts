@@ -2,6 +2,8 @@ import { lurk } from "./lurk.ts";
 import type { ProcessFault } from "./names.ts";
 import type { Strike } from "./strike.ts";
 
+const ABSENCE_MS = 10_000;
+
 export const PROCESS_STRIKES: Readonly<Record<ProcessFault, Strike>> = {
   kill(victim, { operator }) {
     operator.crash(victim, "process");
@@ -44,6 +46,27 @@ export const PROCESS_STRIKES: Readonly<Record<ProcessFault, Strike>> = {
       giveUp();
       putBack();
     };
+  },
+  /** Until the others have removed, from their logs and their disks, history that it has not seen. */
+  longAbsence(victim, { cluster, operator }) {
+    if (cluster.running.length < Math.max(3, cluster.servers.length)) return undefined;
+    const { lastIndex } = victim.log;
+    const { revision } = victim.machine;
+    const latestMs = cluster.clock.nowMs + ABSENCE_MS;
+    operator.crash(victim, "process");
+    const putBack = operator.keepOff(victim);
+    lurk(cluster, () => {
+      const { leader } = cluster;
+      const isBehind =
+        leader !== undefined &&
+        leader.log.firstIndex > lastIndex + 1 &&
+        leader.machine.store.oldestRevision > revision &&
+        leader.machine.store.isClean;
+      if (!isBehind && cluster.clock.nowMs < latestMs) return false;
+      putBack();
+      return true;
+    });
+    return undefined;
   },
   crashInStart(victim, { operator, pace }) {
     operator.crash(victim, "power");

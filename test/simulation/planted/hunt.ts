@@ -1,6 +1,8 @@
 import { Bundles } from "../../support/bundle.ts";
 import { run } from "../../support/child-programs.ts";
 import { BUNDLE_FLAGS } from "../../support/loader-flags.ts";
+import type { Mutation } from "../../support/mutation.ts";
+import { SCALED_DOWN } from "../extremes/scaled-down.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 
 const SIMULATOR = "test/simulation/main.ts";
@@ -27,45 +29,45 @@ interface Failure {
  * @throws Error when the bug cannot be planted, the simulator ends without a result, or the seed fails without the bug, too
  */
 export async function hunt(bug: PlantedBug, seeds: number, faults?: string): Promise<Find> {
-  const failure = await firstFailure(bug, 1, seeds, faults);
+  const options = [
+    ...(faults === undefined ? [] : ["--faults", faults]),
+    ...(bug.isExtreme ? ["--extreme"] : []),
+  ];
+  const scaled = bug.isExtreme ? SCALED_DOWN : [];
+  const failure = await firstFailure([...scaled, bug], 1, seeds, options);
   if (failure === undefined) return { bug, seed: undefined, violation: "" };
   if (/\bis not defined\b/.test(failure.violation))
     throw new Error(`the planted text names what the source does not have: ${failure.violation}`);
   // A seed that always fails finds every bug, and so none.
-  const otherwise = await firstFailure(null, failure.seed, 1, faults);
+  const otherwise = await firstFailure(scaled, failure.seed, 1, options);
   if (otherwise === undefined) return { bug, ...failure };
   throw new Error(`seed ${failure.seed} fails without any bug planted: ${otherwise.violation}`);
 }
 
-/** Built once, for all that is looked for. */
-let unchanged: Promise<Bundles> | undefined;
-
 async function firstFailure(
-  bug: PlantedBug | null,
+  mutations: readonly Mutation[],
   from: number,
   seeds: number,
-  faults: string | undefined,
+  options: readonly string[],
 ): Promise<Failure | undefined> {
-  if (bug === null) {
-    unchanged ??= Bundles.build([SIMULATOR]);
-    return play(await unchanged, from, seeds, faults);
-  }
-  const bundles = await Bundles.build([SIMULATOR], bug);
+  const bundles = await Bundles.build([SIMULATOR], ...mutations);
   try {
-    return await play(bundles, from, seeds, faults);
+    return await play(bundles, [
+      "--seeds",
+      String(seeds),
+      "--from",
+      String(from),
+      "--jobs",
+      "1",
+      "--first",
+      ...options,
+    ]);
   } finally {
     bundles.remove();
   }
 }
 
-async function play(
-  bundles: Bundles,
-  from: number,
-  seeds: number,
-  faults: string | undefined,
-): Promise<Failure | undefined> {
-  const options = ["--seeds", String(seeds), "--from", String(from), "--jobs", "1", "--first"];
-  if (faults !== undefined) options.push("--faults", faults);
+async function play(bundles: Bundles, options: readonly string[]): Promise<Failure | undefined> {
   const { code, stdout, stderr } = await run([
     process.execPath,
     ...BUNDLE_FLAGS,

@@ -9,6 +9,12 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     replace: "held: true,",
   },
   {
+    name: "lock: a waiter counts its time from the answer",
+    file: "src/kv/client/locks.ts",
+    find: "if (ok.held) return { since, validMs",
+    replace: "if (ok.held) return { since: now(world), validMs",
+  },
+  {
     name: "lock: a ticket is used again",
     file: "src/kv/state/locks.ts",
     find: "const ticket = store.revision + 1;",
@@ -17,14 +23,14 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   {
     name: "lock: a lease that is too old is found once, and later ones never",
     file: "src/kv/node/lease-keeper.ts",
-    find: "      if (done === true) {\n        this.left = undefined;\n",
-    replace: "      if (done === true) {\n",
+    find: "    if (done === true) this.left = undefined;\n",
+    replace: "",
   },
   {
     name: "lock: the key stays when its lease has ended",
     file: "src/kv/state/lease-writes.ts",
-    find: "if (changes.length > 0) store.changeTogether(changes);",
-    replace: "if (changes.length > 1) store.changeTogether(changes);",
+    find: "      store.changeTogether(changes);",
+    replace: "      if (changes.length > 1) store.changeTogether(changes);",
   },
   {
     name: "lock: a new leader lets time go on as if nothing had been heard for long",
@@ -41,7 +47,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   {
     name: "lock: who asks for his place does not keep it by that",
     file: "src/kv/state/locks.ts",
-    find: "  state.leases.renew(lease, state.logTimeMs);\n",
-    replace: "",
+    find: "() => leases.renew(lease, logTimeMs)",
+    replace: "() => {}",
   },
 ];

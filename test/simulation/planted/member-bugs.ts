@@ -88,8 +88,8 @@ export const MEMBER_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "a restart forgets what the cluster uses",
-    file: "src/kv/state/sessions.ts",
-    find: "    this.changed.push(LEVEL_ID);\n",
+    file: "src/kv/state/cluster-level.ts",
+    find: "    this.isChanged = true;\n",
     replace: "",
   },
 ];

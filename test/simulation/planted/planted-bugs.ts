@@ -1,5 +1,6 @@
 import { CLIENT_BUGS } from "./client-bugs.ts";
 import { CORE_BUGS } from "./core-bugs.ts";
+import { EXTREME_BUGS } from "./extreme-bugs.ts";
 import { LOCK_BUGS } from "./lock-bugs.ts";
 import { LOG_BUGS } from "./log-bugs.ts";
 import { MEMBER_BUGS } from "./member-bugs.ts";
@@ -18,4 +19,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...WATCH_BUGS,
   ...TRANSACTION_BUGS,
   ...LOCK_BUGS,
+  ...EXTREME_BUGS,
 ];

@@ -110,14 +110,14 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "a range of the past lacks what was deleted since",
     file: "src/kv/store/key-index.ts",
-    find: "const deleted = revision < this.latest ? this.deleted.from(start) : undefined;",
-    replace: "const deleted = undefined;",
+    find: "revision < this.latest ? this.deleted.between(start, end, revision) : undefined;",
+    replace: "undefined;",
   },
   {
     name: "a range of now shows keys that were deleted and came back as they were before",
     file: "src/kv/store/key-index.ts",
-    find: "if (revision >= latest) return this.exists(place) ? latest : 0;",
-    replace: "if (revision > latest) return this.exists(place) ? latest : 0;",
+    find: "if (revision >= latest) return this.exists(place)",
+    replace: "if (revision > latest) return this.exists(place)",
   },
   {
     name: "a write for which memory has no room is carried out, and told to be refused",
@@ -131,8 +131,8 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "compaction removes the last change of a key at the revision that can still be read",
     file: "src/kv/store/history-cleaner.ts",
-    find: "this.index.replacedIn(place, cleaned, revision)",
-    replace: "this.index.replacedIn(place, cleaned, revision + 1)",
+    find: "replacedIn(place, history.cleaned, revision)",
+    replace: "replacedIn(place, history.cleaned, revision + 1)",
   },
   {
     name: "compaction does not stop at the compacted revision",
@@ -212,7 +212,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "stores are compared at different revisions",
     file: "src/kv/node/second-opinion.ts",
-    find: "if (answer.revision === revision) byHash",
-    replace: "byHash",
+    find: "answer.at === at && hasHashes(answer)",
+    replace: "hasHashes(answer)",
   },
 ];

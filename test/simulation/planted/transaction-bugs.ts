@@ -12,12 +12,12 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
     name: "transactions: one that comes again is carried out again",
     file: "src/kv/state/state-machine.ts",
     find: ": again.answer(this, args, this.argBytesIn(entries), rememberedBytes(admission));",
-    replace: ": write.carryOut(this, args);",
+    replace: ": write.decide(this, args);",
   },
   {
     name: "transactions: what one that comes again has read is as of now",
-    file: "src/kv/state/transactions.ts",
-    find: "new StoreAsOf(store, before)",
+    file: "src/kv/state/replay.ts",
+    find: "new StoreAsOf(store, unread.before)",
     replace: "new StoreAsOf(store, store.revision)",
   },
   {
@@ -46,9 +46,9 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "transactions: an answer to a watcher that has no room for all of one has some of it",
-    file: "src/kv/service/watch.ts",
-    find: "ok: { events: events.slice(0, whole), next: revisions[whole]! } };",
-    replace: "ok: { events, next: events.at(-1)!.pair.modRevision + 1 } };",
+    file: "src/kv/service/watch-events.ts",
+    find: "answer(events.slice(0, whole), revisions[whole]!)",
+    replace: "answer(events, events.at(-1)!.pair.modRevision + 1)",
   },
   {
     name: "transactions: the search for what has changed ends in the middle of one",

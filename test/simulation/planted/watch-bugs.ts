@@ -4,9 +4,9 @@ import type { PlantedBug } from "./planted-bug.ts";
 export const WATCH_BUGS: readonly PlantedBug[] = [
   {
     name: "watch: progress overtakes the changes that an answer had no room for",
-    file: "src/kv/service/watch.ts",
-    find: "next: revisions[whole]! } };",
-    replace: "next } };",
+    file: "src/kv/service/watch-events.ts",
+    find: "answer(events.slice(0, whole), revisions[whole]!)",
+    replace: "answer(events.slice(0, whole), next)",
   },
   {
     name: "watch: a server that is behind tells of what it comes to, and not of what was asked for",

@@ -1,0 +1,102 @@
+import type { PlantedBug } from "./planted-bug.ts";
+
+/** What only shows with calls that are legal but extreme, or with much data. Most of these were in release 0.2.0. */
+const BUGS: readonly PlantedBug[] = [
+  {
+    name: "a snapshot takes away a record that only the key index knows, and what it replaced stays",
+    file: "src/kv/store/mvcc-store.ts",
+    find: "    await snapshot.keepOwn(this.recent, this.currentRevision);\n",
+    replace: "",
+  },
+  {
+    name: "the records of a snapshot are counted twice",
+    file: "src/kv/store/mvcc-store.ts",
+    find: "    this.nextCounted = revision + 1;\n    this.currentRevision",
+    replace: "    this.currentRevision",
+  },
+  {
+    name: "a message is longer than the wire and a session allow",
+    file: "src/kv/refusal.ts",
+    find: "  if (Buffer.byteLength(text) <= KV_TEXT_MAX) return text;",
+    replace: '  if (!text.startsWith("address") || Buffer.byteLength(text) <= KV_TEXT_MAX) return text;',
+  },
+  {
+    name: "a lease that is about to get keys has one that its page does not count",
+    file: "src/kv/state/new-bindings.ts",
+    find: "    this.leases.keeping(this.bound, change);\n",
+    replace: `for (const { keys } of this.bound) keys.push(0);
+      change();
+      using _ = { [Symbol.dispose]: () => this.bound.forEach(({ keys }) => keys.splice(keys.indexOf(0), 1)) };`,
+  },
+  {
+    name: "a call with the sequence and the checksum of the one before is taken for that",
+    file: "src/kv/state/replay.ts",
+    find: "if (error instanceof TransactionRefusal) this.end",
+    replace: "if (false) this.end",
+  },
+  {
+    name: "a check of a span visits all of its deleted keys",
+    file: "src/kv/store/span-changes.ts",
+    find: "index.walk(span.start, end, latest, (place) => {\n      isChanged = ",
+    replace: "index.walk(span.start, end, 0, (place) => {\n      isChanged = index.exists(place) && ",
+  },
+  {
+    name: "a transaction that is sent again is read again while it is applied",
+    file: "src/kv/state/writes.ts",
+    find: "export function writeOf(",
+    replace: `import { Replay } from "./replay.ts";
+      WRITES.txn.again.answer = ({ store }, args, argBytes, remembered) => {
+        const result = transactionAgain(argBytes, remembered);
+        if (!("before" in result)) return result;
+        const replay = new Replay(store, args, result);
+        while (!replay.isDone) replay.advance(Infinity);
+        return result;
+      };
+      export function writeOf(`,
+  },
+  {
+    name: "the end of a lease, with the pairs before it, is more than a reply may be",
+    file: "src/kv/service/watch-events.ts",
+    find: "return room >= 0 ? event : { ...event, previous: null };",
+    replace: "return event;",
+  },
+  {
+    name: "compaction waits to reach the revision that the leader saw first, which may be 1",
+    file: "src/kv/node/history-budget.ts",
+    find: "    if (!isClean || !this.isExceeded) return 0;\n",
+    replace: `const { oldestRevision } = this.machine.store;
+      if (isClean && oldestRevision >= (this.awaited ?? 0)) this.awaited = revision;
+      if (!isClean || !this.isExceeded) return 0;
+      if (this.awaited === 1) return 1;`,
+  },
+  {
+    name: "compaction aims at the middle of a transaction, and stays where it was",
+    file: "src/kv/node/history-budget.ts",
+    find: "return revisionFor(changes.glance(this.floor + Math.ceil((revision - this.floor) * share)));",
+    replace: "return this.floor + Math.ceil((revision - this.floor) * share);",
+  },
+  {
+    name: "a put with a lease, and then an add of that key, drops the lease",
+    file: "src/kv/state/draft.ts",
+    find: "if (lease !== SAME_LEASE) drafted.lease = lease;",
+    replace: "drafted.lease = lease;",
+  },
+  {
+    name: "the purge forgets a key that was put and deleted again while it waited for the disk",
+    file: "src/kv/store/key-index.ts",
+    find: "if (this.exists(place) || entries.modRevision(place) !== revision) return;",
+    replace: "if (this.exists(place)) return;",
+  },
+  {
+    name: "a session whose id begins like that of a page of the archive is taken for one",
+    file: "src/kv/state/sessions.ts",
+    find: "if (id.length > KV_SESSION_SIZE) return this.archive.page(",
+    replace: "if (id.startsWith(PAGE_ID)) return this.archive.page(",
+  },
+];
+
+export const EXTREME_BUGS: readonly PlantedBug[] = BUGS.map((bug) => ({
+  ...bug,
+  name: `extremes: ${bug.name}`,
+  isExtreme: true,
+}));
