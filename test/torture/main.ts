@@ -100,6 +100,7 @@ async function main(flags: Flags, isInNamespaces: boolean): Promise<void> {
     size,
     isInNamespaces,
     goesOn: () => performance.now() < endMs,
+    hasPrograms: (clusters) => (clusters + seed) % 2 === 1,
     onProgress: (text) => console.log(text),
     onReport: (begun) => {
       process.once("exit", (code) => {

@@ -26,7 +26,11 @@ export function reportText(kinds: readonly FaultKind[], report: TortureReport): 
     `acknowledged; servers equal at most ${seconds(longestHealingMs)} after they were healed`;
   const peace = rounds === 0 ? "nothing was tried" : "no promise was broken";
   const end = failure === undefined ? peace : `FAILED: ${failure}`;
-  return [line(HEADINGS), ...rows.map(line), "", sum, end].join("\n");
+  const programs =
+    report.steps === 0
+      ? []
+      : [`${report.steps} steps of programs with transactions, watches, leases, locks and compaction`];
+  return [line(HEADINGS), ...rows.map(line), "", sum, ...programs, end].join("\n");
 }
 
 function seconds(ms: number): string {

@@ -80,6 +80,7 @@ test("the report never says of a fault that the machine cannot do that it passed
     rounds: 2,
     operations: 30,
     acknowledged: 20,
+    steps: 0,
     longestHealingMs: 700,
     failure: undefined,
   };

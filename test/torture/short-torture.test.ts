@@ -24,11 +24,13 @@ testThatNeeds(
       size: 3,
       isInNamespaces: true,
       goesOn: (rounds) => rounds < ROUNDS,
+      hasPrograms: () => true,
       onProgress: console.log,
     });
     const text = reportText(FAULT_KINDS, report);
     assert.is(report.failure, undefined, text);
     assert.is(report.rounds, ROUNDS);
+    assert.ok(report.steps > 0);
     assert.equal([...report.skipped.values()], []);
   },
 );

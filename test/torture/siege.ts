@@ -7,6 +7,7 @@ import { seededRandom } from "../support/seeded-random.ts";
 import type { FaultKind } from "./faults/fault.ts";
 import type { Equipment } from "./machine/equipment.ts";
 import { calm, measure, type Vitals } from "./machine/vitals.ts";
+import { Programs } from "./programs.ts";
 import type { Span } from "./silence.ts";
 import { findBrokenPromises } from "./verdict.ts";
 import { type ServerChoice, Victims } from "./victims.ts";
@@ -56,13 +57,19 @@ export class Siege {
   readonly victims: Victims;
   private readonly random: () => number;
   private readonly load: Workload;
+  readonly programs: Programs | undefined;
   private readonly held = new Set<RealServer>();
   /** The most that any server held at first. One that was added later has no right to more. */
   private baseline: Vitals = { liveBytes: 0, descriptors: 0 };
 
   /** Starts a cluster, and takes the measure of its servers after a moment of work. */
-  static async begin(equipment: Equipment, servers: ServerChoice, random: () => number): Promise<Siege> {
-    const siege = new Siege(await Victims.start(equipment, servers), random);
+  static async begin(
+    equipment: Equipment,
+    servers: ServerChoice,
+    random: () => number,
+    hasPrograms: boolean,
+  ): Promise<Siege> {
+    const siege = new Siege(await Victims.start(equipment, servers), random, hasPrograms);
     try {
       await siege.progress();
       await siege.rest();
@@ -75,10 +82,11 @@ export class Siege {
     }
   }
 
-  private constructor(victims: Victims, random: () => number) {
+  private constructor(victims: Victims, random: () => number, hasPrograms: boolean) {
     this.victims = victims;
     this.random = random;
     this.load = new Workload(this.clientsOf(victims.cluster.addresses), PACE);
+    this.programs = hasPrograms ? new Programs(victims.cluster.client()) : undefined;
   }
 
   /** What the clients were told so far. */
@@ -93,6 +101,7 @@ export class Siege {
   async round(kinds: readonly FaultKind[]): Promise<PastRound> {
     const { cluster } = this.victims;
     this.load.goOn();
+    this.programs?.goOn();
     const faults = await this.sufferAll(kinds);
     await this.allUp();
     const healedMs = performance.now();
@@ -105,7 +114,11 @@ export class Siege {
       revision: header.revision,
       storeHash: status.storeHash,
     }));
-    const broken = findBrokenPromises(events, servers);
+    const { programs } = this;
+    const broken = [
+      ...findBrokenPromises(events, servers, undefined, programs === undefined),
+      ...(programs?.broken ?? []),
+    ];
     if (healingMs > HEALING_LIMIT_MS)
       broken.push(`the servers were equal only ${Math.round(healingMs)} ms after they were healed`);
     if (broken.length > 0) throw new BrokenPromiseError(broken.slice(0, BROKEN_SHOWN).join("\n"));
@@ -118,6 +131,7 @@ export class Siege {
 
   async end(): Promise<void> {
     this.load.giveUp();
+    this.programs?.giveUp();
     await this.victims.stop();
   }
 
@@ -133,6 +147,7 @@ export class Siege {
 
   /** Stops the load. @returns all that the clients were told so far, and what is in the store then */
   private async rest(): Promise<HistoryEvent[]> {
+    await this.programs?.stop();
     const reader = this.victims.cluster.client();
     return await this.load.stop(reader).finally(() => reader.close());
   }
@@ -157,7 +172,10 @@ export class Siege {
     const victim = this.chooseVictim(kind, random);
     if (delayMs > 0) await sleep(delayMs);
     const fromMs = performance.now();
-    const tellClients = (addresses: readonly string[]): void => load.goOnWith(this.clientsOf(addresses));
+    const tellClients = (addresses: readonly string[]): void => {
+      load.goOnWith(this.clientsOf(addresses));
+      this.programs?.goOnWith(victims.cluster.client({ servers: addresses }));
+    };
     const relieve = await kind.strike({ victims, victim, load, tellClients, random });
     await sleep(holdMs);
     const hasStruck = await relieve();

@@ -23,6 +23,8 @@ export interface TortureOptions {
   readonly isInNamespaces: boolean;
   /** Whether another round is to begin, after so many. */
   readonly goesOn: (rounds: number) => boolean;
+  /** Whether `Programs` run in the cluster that comes after so many. Default: in none. */
+  readonly hasPrograms?: (clusters: number) => boolean;
   readonly onProgress: (text: string) => void;
   /** Told at once of the report, which is brought up to date after each round. */
   readonly onReport?: (report: TortureReport) => void;
@@ -36,6 +38,8 @@ export interface TortureReport {
   /** Operations of clients that both checkers accepted. */
   operations: number;
   acknowledged: number;
+  /** Of the `Programs`. */
+  steps: number;
   /** From healed servers to equal ones; the longest. */
   longestHealingMs: number;
   /** What went wrong, and where it is kept. */
@@ -52,12 +56,20 @@ export async function torture(options: TortureOptions): Promise<TortureReport> {
     if (lack !== undefined) skipped.set(kind, lack);
   }
   const possible = kinds.filter((kind) => !skipped.has(kind));
-  const none = { rounds: 0, operations: 0, acknowledged: 0, longestHealingMs: 0, failure: undefined };
+  const none = {
+    rounds: 0,
+    operations: 0,
+    acknowledged: 0,
+    steps: 0,
+    longestHealingMs: 0,
+    failure: undefined,
+  };
   const report: TortureReport = { tally: new Tally(kinds), skipped, ...none };
   options.onReport?.(report);
   const random = seededRandom(seed);
   while (possible.length > 0 && report.failure === undefined && options.goesOn(report.rounds)) {
-    const siege = await Siege.begin(equipment, options, random);
+    const hasPrograms = options.hasPrograms?.(report.rounds / ROUNDS_A_CLUSTER) ?? false;
+    const siege = await Siege.begin(equipment, options, random, hasPrograms);
     try {
       await besiege(siege, possible, random, options, report);
     } catch (error) {
@@ -65,6 +77,7 @@ export async function torture(options: TortureOptions): Promise<TortureReport> {
       const story = `seed ${seed}, round ${report.rounds + 1}: ${message}`;
       report.failure = `${story}\nkept in ${await keepEvidence(siege.victims.cluster, siege.events, story)}`;
     } finally {
+      report.steps += siege.programs?.steps ?? 0;
       await siege.end();
     }
   }

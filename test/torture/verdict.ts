@@ -16,20 +16,26 @@ export interface FinalServer {
  * Holds what the clients were told against itself, and the servers against each other.
  *
  * @param statesLimit  see `checkLinearizability`
+ * @param isWhole  false: others have written, too, so the revisions cannot be followed
  * @returns each promise that was broken, with the operations that show it; none: all were kept
  */
 export function findBrokenPromises(
   events: readonly HistoryEvent[],
   servers: readonly FinalServer[],
   statesLimit?: number,
+  isWhole = true,
 ): string[] {
-  return [...brokenInHistory(events, statesLimit), ...differences(servers)];
+  return [...brokenInHistory(events, statesLimit, isWhole), ...differences(servers)];
 }
 
 /** The same for a history alone. */
-export function brokenInHistory(events: readonly HistoryEvent[], statesLimit?: number): string[] {
+export function brokenInHistory(
+  events: readonly HistoryEvent[],
+  statesLimit?: number,
+  isWhole = true,
+): string[] {
   requireWellFormed(events);
-  const byRevision = checkRevisions(events);
+  const byRevision = isWhole ? checkRevisions(events) : [];
   const verdict = checkLinearizability(events, statesLimit);
   const byOrder = verdict.kind === "broken" ? verdict.violations : [];
   const found = [...byRevision, ...byOrder].map((violation) => violationText(events, violation));

@@ -2,6 +2,7 @@ import type { KvClient } from "../../src/kv/index.ts";
 import type { HistoryEvent, WriteOutcome } from "../support/histories/event.ts";
 import { HistoryRecorder } from "../support/histories/recorder.ts";
 import { RecordedClient } from "../support/recorded-client.ts";
+import { PROGRAMS_PREFIX } from "./programs.ts";
 
 const COUNTERS = 16;
 const LARGE_BYTES = 64 << 10;
@@ -160,11 +161,11 @@ export class Workload {
   }
 }
 
-/** Reads the whole store as it is, page by page. */
+/** Reads all that the workers have written as it is, page by page. */
 async function readAll(client: RecordedClient): Promise<void> {
-  let page = await client.range("", "");
+  let page = await client.range("", PROGRAMS_PREFIX);
   while (page.kind === "ok" && page.more) {
-    page = await client.range(`${page.pairs.at(-1)!.key}\0`, "", { revision: page.revision });
+    page = await client.range(`${page.pairs.at(-1)!.key}\0`, PROGRAMS_PREFIX, { revision: page.revision });
   }
   if (page.kind !== "ok") throw new Error(`the store cannot be read in the end: ${page.kind}`);
 }
