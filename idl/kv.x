@@ -804,8 +804,7 @@ struct kv_op_result {
  * All changes of a call share one revision. The next revision is greater, but not always by 1.
  *
  * A resent call gets the same answer, except that results is empty if history was compacted in the meantime, or if
- * the spans that it reads have got so many new keys since that the server cannot pass over them in time. The same
- * holds for the first answer to a call whose ranges have thousands of pairs: they are read after it was carried out.
+ * the spans that it reads have got so many new keys since that the server cannot pass over them in time.
  */
 struct kv_txn_ok {
     unsigned int branch;            /* index of the branch that was executed; check it if there is an "else" */
@@ -832,7 +831,8 @@ struct kv_txn_res {
  * a lease, a put in KV_TXN binds a key to it, and KV_LEASE_RENEW restarts its timer. The lease ends when it is not
  * renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
  *
- * A lease never expires early. It may expire up to a second late, plus any time during which there was no leader. Renew
+ * A lease never expires early. It may expire up to a second late, plus any time during which there was no leader, or
+ * that it takes to end tens of thousands of others that are due before it. Renew
  * it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a change of
  * leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
  */

@@ -246,7 +246,7 @@ async function carryOut(send: SendTransaction, branches: readonly KvBranch[]): P
   // A put has no result.
   if (ok.results.length === ops.length || ops.every(({ kind }) => kind === KvOpKind.KV_OP_PUT)) return ok;
   throw new KvUncertainError(
-    `the transaction was carried out at revision ${ok.revision}; what it read is not known any more, since history was compacted or has grown much before the answer was made`,
+    `the transaction was carried out at revision ${ok.revision}; what it read is not known any more, since its first answer was lost, and history was compacted or has grown much since`,
     [],
   );
 }

@@ -2606,10 +2606,7 @@ export const kvOpResultCodec: Codec<KvOpResult> = {
  *
  * A resent call gets the same answer, except that results is empty if history was compacted in the meantime,
  * or if
- * the spans that it reads have got so many new keys since that the server cannot pass over them in time. The
- * same
- * holds for the first answer to a call whose ranges have thousands of pairs: they are read after it was
- * carried out.
+ * the spans that it reads have got so many new keys since that the server cannot pass over them in time.
  */
 export interface KvTxnOk {
   /** index of the branch that was executed; check it if there is an "else" */
@@ -2705,7 +2702,8 @@ export const kvTxnResCodec: Codec<KvTxnRes> = {
  * renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
  *
  * A lease never expires early. It may expire up to a second late, plus any time during which there was no
- * leader. Renew
+ * leader, or
+ * that it takes to end tens of thousands of others that are due before it. Renew
  * it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a
  * change of
  * leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.

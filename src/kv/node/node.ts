@@ -246,8 +246,9 @@ export class Node {
 
   /** Applies what is committed, a slice now and the rest in later turns. */
   private apply(): void {
-    const { raft, log, machine } = this.parts;
-    if (this.isHeld || this.reading !== null || machine.appliedIndex >= raft.commitIndex) return;
+    const { raft, log, machine, writes } = this.parts;
+    if (this.isHeld || this.reading !== null || writes.isReading || machine.appliedIndex >= raft.commitIndex)
+      return;
     const entries = log.entriesFrom(machine.appliedIndex + 1, raft.commitIndex, APPLY_SLICE_BYTES);
     if (entries instanceof Promise) void this.applyWhenRead(entries);
     else this.applyEntries(entries);
@@ -276,7 +277,7 @@ export class Node {
         const outcome = machine.apply(run, index);
         if (run.kindAt(index) === EntryKind.LEVEL) levels.requireKnown();
         writes.applied(index, machine.appliedTerm, outcome);
-        hasTime = clock.nowMs() < endMs;
+        hasTime = clock.nowMs() < endMs && !writes.isReading;
       }
     }
     this.noticeApplied();

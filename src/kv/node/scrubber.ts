@@ -9,8 +9,12 @@ const BUSY_PAUSE_MS = 1_000;
 const BUSY_CHANGES = 1;
 /** After a slice of which too few servers could say anything. */
 const RETRY_MS = 1_000;
+const NARROWING = 4;
+const WIDENING = 1.25;
 /** From the end of one pass to the next. */
 const REST_MS = 86_400_000;
+/** The same while some server is not upgraded yet. */
+const SHORT_REST_MS = 600_000;
 
 export interface ScrubberParts {
   readonly store: Pick<
@@ -30,6 +34,9 @@ export class Scrubber {
   private readonly parts: ScrubberParts;
   private first = 1;
   private last = 0;
+  /** How many revisions a slice may cover: where this server has removed many records, others may have too many. */
+  private width = Number.POSITIVE_INFINITY;
+  private restMs = REST_MS;
   private revision = 0;
   private slicedMs = 0;
   /** Grows with each pass, which ends the one before. */
@@ -52,6 +59,7 @@ export class Scrubber {
     this.pass += 1;
     this.cancel();
     this.first = 1;
+    this.restMs = REST_MS;
     // While a snapshot is taken in, the disk is ahead of the key index.
     this.last = Math.min(this.parts.store.savedRevision, this.parts.store.revision);
     this.continueAfter(IDLE_PAUSE_MS);
@@ -67,21 +75,28 @@ export class Scrubber {
     const { clock, onFailure } = this.parts;
     this.cancel =
       this.position === undefined
-        ? clock.after(REST_MS, () => this.start())
+        ? clock.after(this.restMs, () => this.start())
         : clock.after(pauseMs, () => void this.slice().catch(onFailure));
   }
 
   private async slice(): Promise<void> {
     const { store, opinion, clock } = this.parts;
-    const { first, last, pass } = this;
+    const { first, pass } = this;
+    const last = Math.min(this.last, first + this.width - 1);
     if (store.isBetweenHistories) return this.continueAfter(RETRY_MS);
     const span = store.upkeep.check.beginningOf({ first, last, oldest: store.oldestRevision });
     const isBusy = store.revision - this.revision > BUSY_CHANGES * (clock.nowMs() - this.slicedMs);
     this.revision = store.revision;
     this.slicedMs = clock.nowMs();
-    const isCompared = await opinion.compareRecords(span);
+    const comparison = await opinion.compareRecords(span);
     if (pass !== this.pass) return;
-    if (isCompared) this.first = span.last + 1;
-    this.continueAfter(isCompared ? (isBusy ? BUSY_PAUSE_MS : IDLE_PAUSE_MS) : RETRY_MS);
+    if (comparison === "unanswered") {
+      this.width = Math.ceil((span.last - first + 1) / NARROWING);
+      return this.continueAfter(RETRY_MS);
+    }
+    if (comparison === "partly") this.restMs = Math.min(REST_MS, SHORT_REST_MS);
+    this.width = Math.ceil(this.width * WIDENING);
+    this.first = span.last + 1;
+    this.continueAfter(isBusy ? BUSY_PAUSE_MS : IDLE_PAUSE_MS);
   }
 }

@@ -6,7 +6,7 @@ import type { Membership } from "../members/membership.ts";
 import type { Clock } from "../ports.ts";
 import { differenceOf } from "../state/recent-states.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import type { HashedSpan } from "../store/record-check.ts";
+import type { HashedSpan, RecordSpan } from "../store/record-check.ts";
 import type { Peer } from "./peer.ts";
 
 /** A damaged server may be restarted at once, and must not serve for long. */
@@ -26,15 +26,20 @@ export interface SecondOpinionParts {
   readonly onFailure: (error: KvServerError) => void;
 }
 
+/** The voters that had other hashes when they last answered, and whether a majority had those of this server. */
+type Differing = Map<number, boolean>;
+
 /** Something of which all servers have the same hashes at the same position. */
 interface Subject {
-  /** The voters that had other hashes when they last answered. */
-  readonly differing: Set<number>;
+  readonly differing: Differing;
   /** null: it does not answer. */
   ask(peer: AskedPeer, at: number, server: number): Promise<RaftHashesOk | null>;
   /** For people. */
   difference(at: number, own: readonly number[], theirs: readonly number[]): string;
 }
+
+/** `partly`: servers of an earlier release have nothing to compare. `unanswered`: too few can say anything now. */
+export type Comparison = "compared" | "partly" | "unanswered";
 
 /** What the servers say that know, by their ids. */
 type Answers = ReadonlyMap<number, RaftHashesOk>;
@@ -53,11 +58,11 @@ export class SecondOpinion {
   /** The revision of each other server's last checkpoint. */
   private readonly saved = new Map<number, number>();
   /** Records that some server has otherwise. They are compared again, until none has. */
-  private doubted: HashedSpan | undefined;
-  private readonly doubters = new Set<number>();
+  private doubted: RecordSpan | undefined;
+  private readonly doubters: Differing = new Map();
 
   private readonly history: Subject = {
-    differing: new Set(),
+    differing: new Map(),
     ask: async (peer, at, server) => {
       const ok = await peer.storeHash(at);
       if (ok !== null) this.saved.set(server, ok.saved);
@@ -67,7 +72,7 @@ export class SecondOpinion {
   };
 
   private readonly state: Subject = {
-    differing: new Set(),
+    differing: new Map(),
     ask: (peer, at) => peer.stateHash(at),
     difference: (at, own, theirs) => `at entry ${at} ${differenceOf(own, theirs)}`,
   };
@@ -91,10 +96,12 @@ export class SecondOpinion {
     this.cancel();
   }
 
-  /** Some voter has other data than this server. */
+  /** Some voter has other data than this server, and either runs or may be the one that is right. */
   get isInDoubt(): boolean {
     const all = [this.history.differing, this.state.differing, this.doubters];
-    return this.others().some((server) => all.some((differing) => differing.has(server)));
+    return this.others().some((server) =>
+      all.some((differing) => differing.has(server) && (!differing.get(server) || this.isReachable(server))),
+    );
   }
 
   /**
@@ -116,20 +123,21 @@ export class SecondOpinion {
         () => states.latest,
         (index) => states.at(index),
       )) &&
-      (this.doubted === undefined || (await this.judgeRecords(this.doubted, this.doubters)).isRight)
+      (await this.compareDoubted())
     );
   }
 
-  /** Resolves with false when too few servers can say anything of these records now. */
-  async compareRecords(span: HashedSpan): Promise<boolean> {
+  async compareRecords(span: HashedSpan): Promise<Comparison> {
     // A copy: that a server agrees on these records does not clear it.
-    const differing = new Set(this.doubters);
-    const { answered } = await this.judgeRecords(span, differing);
-    for (const server of answered.filter((one) => differing.has(one))) {
+    const differing = new Map(this.doubters);
+    const answers = await this.judgeRecords(span, differing);
+    for (const [server, isOutvoted] of differing) {
+      if (!answers.has(server)) continue;
       this.doubted = span;
-      this.doubters.add(server);
+      this.doubters.set(server, isOutvoted);
     }
-    return answered.length + 1 >= this.majority;
+    if (answers.size + 1 < this.majority) return "unanswered";
+    return [...answers.values()].every(hasHashes) ? "compared" : "partly";
   }
 
   /** Every other member has said that all changes up to here are in a checkpoint of its own. */
@@ -140,6 +148,24 @@ export class SecondOpinion {
 
   private get majority(): number {
     return majorityOf(votersOf(this.parts.membership).length);
+  }
+
+  private isReachable(server: number): boolean {
+    return this.parts.peers.get(server)?.reachable === true;
+  }
+
+  /** A server that cannot say anything of the records this time is no reason to trust them. */
+  private async compareDoubted(): Promise<boolean> {
+    const { store } = this.parts.machine;
+    const { doubted, doubters } = this;
+    if (doubted === undefined || doubters.size === 0) return true;
+    if (!store.isBetweenHistories) {
+      const span = store.upkeep.check.beginningOf({ ...doubted, oldest: store.oldestRevision });
+      await this.judgeRecords(span, doubters);
+    }
+    return (
+      !this.isStopped && !this.others().some((one) => doubters.get(one) === false && this.isReachable(one))
+    );
   }
 
   /** The voters but for this server. */
@@ -176,17 +202,15 @@ export class SecondOpinion {
     return this.judge(subject, at, ownAt(at), answers);
   }
 
-  private async judgeRecords(
-    span: HashedSpan,
-    differing: Set<number>,
-  ): Promise<{ isRight: boolean; answered: number[] }> {
+  private async judgeRecords(span: HashedSpan, differing: Differing): Promise<Answers> {
     const subject: Subject = {
       differing,
       ask: (peer) => peer.recordsHash(span),
       difference: () => `on its disk the revisions ${span.first} to ${span.last} have other keys or values`,
     };
     const answers = await this.ask(subject, span.last);
-    return { isRight: this.judge(subject, span.last, [span.hash], answers), answered: [...answers.keys()] };
+    this.judge(subject, span.last, [span.hash], answers);
+    return answers;
   }
 
   private async ask(
@@ -220,7 +244,7 @@ export class SecondOpinion {
       if (servers.length >= this.majority) return this.fail(problem);
       if (!subject.differing.has(server))
         this.parts.tell(`${problem}; see "STORE DIFFERS" in docs/operations.md`);
-      subject.differing.add(server);
+      subject.differing.set(server, agreeing.length + 1 >= this.majority);
     }
     return agreeing.length === said.length || agreeing.length + 1 >= this.majority;
   }

@@ -72,6 +72,7 @@ export class WriteQueue {
   private readonly options: WriteQueueOptions;
   private waiting: PendingWrite[] = [];
   private waitingBytes = 0;
+  private reading = 0;
   /** Proposed in this term of office, by the index of their entries. */
   private readonly proposed = new IndexQueue<PendingWrite>();
   /** Proposed in earlier ones, without a session: what becomes of their entries must be awaited. */
@@ -230,6 +231,11 @@ export class WriteQueue {
     wake();
   }
 
+  /** The ranges of the last entry are being read. The next one has to wait: it may compact them away. */
+  get isReading(): boolean {
+    return this.reading > 0;
+  }
+
   private decide(write: PendingWrite, term: Term, result: WriteResult | null): void {
     // Another leader's entry stands in its place: it was not applied, and can be tried again.
     if (write.term !== term || result === null) this.tryAgain(write);
@@ -239,7 +245,11 @@ export class WriteQueue {
   }
 
   private async answerAfterReplay(write: PendingWrite, unread: UnreadResult): Promise<void> {
-    answer(write, await this.options.replay(commandArgs(write.command), unread));
+    const { replay, wake } = this.options;
+    this.reading += Number(unread.isFirst);
+    answer(write, await replay(commandArgs(write.command), unread));
+    this.reading -= Number(unread.isFirst);
+    wake();
   }
 
   private decideEarlier(index: LogIndex, term: Term, result: WriteResult | null): void {

@@ -278,12 +278,16 @@ export class MemberNode implements KvEngine {
     const { clock, requestTimeoutMs, machine } = this.options;
     const hasRoomFor = (bytes: number, entries: number): boolean =>
       this.hasMajorityRoom() && this.hasRoomFor(bytes, entries);
+    // These are bounded, and come one at a time.
+    const firsts = new Searches(clock, Number.POSITIVE_INFINITY, this.options.searchPace);
     const replay: WriteQueueOptions["replay"] = (argBytes, repeated) =>
-      answerByReplay(machine.store, this.searches, argBytes, repeated).catch((error: unknown) => {
-        if (error instanceof StoreDamagedError) this.failed(error);
-        else machine.onFault(error, "txn");
-        return { status: repeated.status, ok: repeated.ok };
-      });
+      answerByReplay(machine.store, repeated.isFirst ? firsts : this.searches, argBytes, repeated).catch(
+        (error: unknown) => {
+          if (error instanceof StoreDamagedError) this.failed(error);
+          else machine.onFault(error, "txn");
+          return { status: repeated.status, ok: repeated.ok };
+        },
+      );
     return new WriteQueue({ raft, line, clock, wake, logTime, levels, hasRoomFor, replay, requestTimeoutMs });
   }
 

@@ -20,8 +20,6 @@ type Result = KvWatchRes["result"];
 const NO_VALUE = new Uint8Array(0);
 /** What a pair takes in an answer besides its key and value, at most, with its share of the event. */
 const PAIR_BYTES = 48;
-/** Of earlier values for one answer. They are read also where the watcher wants no values. */
-const READ_BYTES_MAX = 16 << 20;
 
 export function compacted(oldest: number): Extract<Result, { readonly message: string }> {
   const message = `history was compacted: the oldest revision that can be read is ${oldest}; read the state, and watch from the revision after it`;
@@ -40,7 +38,6 @@ export function watchResult(
 ): Result {
   const events: KvEvent[] = [];
   let bytes = 0;
-  let readBytes = 0;
   /** How many of the changes belong to revisions that are complete in the answer. */
   let whole = 0;
   let latest = 0;
@@ -51,12 +48,10 @@ export function watchResult(
     if (change === undefined) return whole === 0 ? compacted(store.oldestRevision) : upToWhole();
     const revision = revisionFor(change);
     if (revision !== latest) whole = events.length;
-    const room = Math.min(limitBytes - bytes, READ_BYTES_MAX - readBytes);
-    const previous = flags & KV_WATCH_PREVIOUS ? pairBefore(store, change, room) : null;
+    const previous = flags & KV_WATCH_PREVIOUS ? pairBefore(store, change, flags, limitBytes - bytes) : null;
     const event = eventOf(change, previous, flags);
     bytes += sizeOf(event.pair) + sizeOf(event.previous);
-    readBytes += sizeOf(previous);
-    const isFull = bytes > limitBytes || readBytes > READ_BYTES_MAX / 2 || events.length === KV_EVENTS_MAX;
+    const isFull = bytes > limitBytes || events.length === KV_EVENTS_MAX;
     if (whole > 0 && isFull) return upToWhole();
     events.push(event);
     latest = revision;
@@ -81,12 +76,10 @@ function sizeOf(pair: Pick<Pair, "key" | "value"> | null): number {
 }
 
 function eventOf(change: Change, previous: Pair | null, flags: number): KvEvent {
-  const { key, value, createRevision, keyVersion } = change;
-  const shown = (pair: Pair): Pair => (flags & KV_WATCH_NO_VALUES ? { ...pair, value: NO_VALUE } : pair);
   return {
     kind: change.kind === StoreRecordKind.STORE_PUT ? KvEventKind.KV_EVENT_PUT : KvEventKind.KV_EVENT_DELETE,
-    pair: shown({ key, value, createRevision, modRevision: revisionFor(change), keyVersion }),
-    previous: previous && shown(previous),
+    pair: pairOf(change, flags),
+    previous,
   };
 }
 
@@ -94,10 +87,23 @@ function eventOf(change: Change, previous: Pair | null, flags: number): KvEvent 
  * What the key was before the change; null: there was none, or it is not known any more.
  * @param room  a larger pair is left out, unless the change is the only one of its revision
  */
-function pairBefore(store: MvccStore, { key, revision, together }: Change, room: number): Pair | null {
+function pairBefore(
+  store: MvccStore,
+  { key, revision, together }: Change,
+  flags: number,
+  room: number,
+): Pair | null {
   const before = revision - 1;
   if (before === 0 || before < store.oldestRevision || store.isBetweenHistories) return null;
   const record = store.recordAt(store.locate(key), before);
-  if (record === 0 || (together !== undefined && sizeOf(store.changes.glance(record)) > room)) return null;
-  return store.get(key, before)!;
+  if (record === 0) return null;
+  const pair = pairOf(store.changes.glance(record), flags);
+  if (together !== undefined && sizeOf(pair) > room) return null;
+  return flags & KV_WATCH_NO_VALUES ? { ...pair, key } : store.get(key, before)!;
+}
+
+function pairOf(change: Change, flags: number): Pair {
+  const { key, createRevision, keyVersion } = change;
+  const value = flags & KV_WATCH_NO_VALUES ? NO_VALUE : change.value;
+  return { key, value, createRevision, modRevision: revisionFor(change), keyVersion };
 }

@@ -14,6 +14,9 @@ const FIRST = new Uint8Array(0);
 const RECORD_STEPS = 4;
 const STEP_BYTES = 1024;
 
+/** Fewer hidden keys are quicker to visit. */
+const COUNTED_MIN = 100;
+
 /** What `StoreAsOf.keys` throws when it is to be called again, with the same arguments and more steps. */
 export const OUT_OF_STEPS: unique symbol = Symbol("out of steps");
 
@@ -84,6 +87,25 @@ export class StoreNow extends StoreAsOf implements CheckedStore {
 
   override ageOf(at: KeyPlace): Age {
     return this.store.ageAt(at);
+  }
+
+  /** Passes over hidden keys by counting: each of a thousand deletions of a span would visit a thousand. */
+  override keys(span: KeySpan, limit: number, hidden: readonly KeyPlace[]): FirstKeys {
+    if (hidden.length < COUNTED_MIN) return super.keys(span, limit, hidden);
+    if (this.count(span) === hidden.length) return { keys: [], more: false };
+    // So many of the hidden keys come before the first one that is not.
+    let [low, high] = [0, hidden.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.count({ start: span.start, end: hidden[middle]!.key }) === middle) low = middle + 1;
+      else high = middle;
+    }
+    const first = Math.max(0, low - 1);
+    return super.keys(
+      { ...span, start: low === 0 ? span.start : hidden[first]!.key },
+      limit,
+      hidden.slice(first),
+    );
   }
 
   count({ start, end }: KeySpan): number {

@@ -30,6 +30,8 @@ const RANGE_STEPS = 12_000;
 export interface UnreadResult extends Extract<Result, { readonly ok: unknown }> {
   /** The revision on which they ran, see `Replay`. */
   readonly before: number;
+  /** It was carried out just now. */
+  readonly isFirst: boolean;
 }
 
 /** The first branch whose checks all hold is carried out, as a whole or not at all. */
@@ -58,7 +60,9 @@ export function decideTransaction(state: LeasedState, { branches }: KvTxnArgs): 
       revision,
       results: isWhole ? drafted.map((one) => withRevision(one, revision)) : [],
     };
-    const result = isWhole ? { status: KvStatus.KV_OK, ok } : { status: KvStatus.KV_OK, ok, before };
+    const result = isWhole
+      ? { status: KvStatus.KV_OK, ok }
+      : { status: KvStatus.KV_OK, ok, before, isFirst: true };
     return new Effect(result, () => bindings.make(() => store.changeTogether(changes)));
   } catch (error) {
     if (error instanceof TransactionRefusal) return refusal(error.status, error.message);
@@ -93,7 +97,7 @@ export function transactionAgain(argBytes: Uint8Array, remembered: Uint8Array): 
   const status = done.status as KvStatus;
   if (status === KvStatus.KV_CONFLICT) return { status, failed };
   if (status !== KvStatus.KV_OK) return refusal(status, message);
-  return { status, ok: { branch, revision, results: [] }, before };
+  return { status, ok: { branch, revision, results: [] }, before, isFirst: false };
 }
 
 /** By which a session tells calls apart. Two can have the same, by chance or on purpose. */

@@ -39,6 +39,18 @@ async function alarmsOf(cluster: SimulatedCluster, { id }: SimulatedServer): Pro
   return (await cluster.complete(cluster.client().status(id), "status")).status.alarms;
 }
 
+function openSnapshot(
+  cluster: SimulatedCluster,
+  at: SimulatedServer,
+  by: SimulatedServer,
+): Promise<RaftSnapshotOpenRes> {
+  const header = by.membership.headerFor(at.id);
+  return cluster.complete(
+    Promise.resolve(at.node.raft.snapshotOpen({ header }, callContext())),
+    "it is answered",
+  );
+}
+
 function requireDamaged(
   server: SimulatedServer,
   difference = "at revision \\d+ its hash is \\d+, and",
@@ -62,6 +74,7 @@ for (const role of ["leader", "follower"])
     await write(cluster, await cluster.elect());
     await cluster.advance(LOOKED_MS);
     assert.is(cluster.running.length, 2);
+    for (const server of cluster.running) assert.is(await alarmsOf(cluster, server), 0);
   });
 
 test("a damaged store is found again right after a restart", async () => {
@@ -147,13 +160,7 @@ test("a store that another server contradicts is not given to a third one", asyn
   await cluster.converge();
   const leader = cluster.leader!;
   const [other] = cluster.followers() as [SimulatedServer];
-  const open = (): Promise<RaftSnapshotOpenRes> => {
-    const header = other.membership.headerFor(leader.id);
-    return cluster.complete(
-      Promise.resolve(leader.node.raft.snapshotOpen({ header }, callContext())),
-      "it is answered",
-    );
-  };
+  const open = (): Promise<RaftSnapshotOpenRes> => openSnapshot(cluster, leader, other);
   await write(cluster, leader);
   await cluster.advance(LOOKED_MS);
   assert.is((await open()).status, RaftStatus.RAFT_OK);
@@ -161,6 +168,25 @@ test("a store that another server contradicts is not given to a third one", asyn
   await write(cluster, leader);
   assert.is((await open()).status, RaftStatus.RAFT_NO_SNAPSHOT);
   assert.is(cluster.running.length, 2);
+});
+
+test("a doubt about records on the disk outlasts a compaction, and ends when they are right again", async () => {
+  const cluster = await SimulatedCluster.start({ servers: 2, level: LEVEL });
+  await cluster.converge();
+  const [leader, other] = [cluster.leader!, cluster.followers()[0]!];
+  await write(cluster, leader);
+  await cluster.advance(LOOKED_MS);
+  const right = leader.records.record(3)!;
+  leader.records.overwriteRecord(3, Object.values(ON_DISK)[0]!(right));
+  leader.node["checks"].scrubber.start();
+  await cluster.advance(LOOKED_MS);
+  await cluster.complete(cluster.client().compact(leader.id, 8), "compaction");
+  await cluster.advance(LOOKED_MS);
+  assert.is((await openSnapshot(cluster, leader, other)).status, RaftStatus.RAFT_NO_SNAPSHOT);
+  assert.is(await alarmsOf(cluster, leader), KV_ALARM_DIFFERS);
+  leader.records.overwriteRecord(3, right);
+  await cluster.advance(LOOKED_MS);
+  assert.is(await alarmsOf(cluster, leader), 0);
 });
 
 test.run();

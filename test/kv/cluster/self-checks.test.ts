@@ -2,12 +2,21 @@
 /** What a server does when its own code is wrong, or its work in the background stands still. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KV_ALARM_FAULT, KV_ALARM_STALLED, KV_HISTORY_BYTES, KvStatus } from "../../../src/kv/gen/kv.ts";
+import type { KvClient } from "../../../src/kv/client/kv-client.ts";
+import {
+  KV_ALARM_FAULT,
+  KV_ALARM_STALLED,
+  KV_COMPACT,
+  KV_HISTORY_BYTES,
+  KV_TXN,
+  KvStatus,
+} from "../../../src/kv/gen/kv.ts";
 import { LEVEL } from "../../../src/kv/level.ts";
 import { toServerError } from "../../../src/kv/server/to-server-error.ts";
 import { StoreDamagedError } from "../../../src/kv/store/errors.ts";
 import { SimulatedCluster } from "../../support/simulated-cluster.ts";
 import type { SimulatedServer } from "../../support/simulated-server.ts";
+import { txnArgs } from "../../support/transactions.ts";
 
 const MINUTE_MS = 60_000;
 
@@ -145,5 +154,42 @@ for (const [name, stall] of Object.entries(STALLS))
     await cluster.advance(MINUTE_MS);
     assert.equal([findings.slice(1), await bench.alarms()], [[`${name} continues`], 0]);
   });
+
+async function putAll(cluster: SimulatedCluster, kv: KvClient, prefix: string): Promise<number> {
+  let txn = kv.txn();
+  for (let at = 0; at < 1000; at++) txn = txn.put(prefix + at, "");
+  return (await cluster.complete(txn.commit(), "many puts")).revision;
+}
+
+test("a compaction that follows a transaction at once does not take away the results of its ranges", async () => {
+  const { cluster } = await Bench.start(1);
+  const kv = cluster.kvClient(cluster.random, { servers: [cluster.leader!.address] });
+  const revision = await putAll(cluster, kv, "k");
+  const ranges = Array.from({ length: 10 }, () => ({ kind: "KV_OP_RANGE", key: "k", end: "l" }) as const);
+  const link = cluster.network.host("reader").link(cluster.leader!.address);
+  const args = txnArgs([{ ops: [...ranges, { kind: "KV_OP_PUT", key: "other" }] }]);
+  const calls = Promise.all([link.call(KV_TXN, args), link.call(KV_COMPACT, { revision: revision + 1 })]);
+  const [{ result }] = await cluster.complete(calls, "both calls");
+  assert.is(cluster.leader!.machine.store.oldestRevision, revision + 1);
+  assert.equal("ok" in result && result.ok.results.map(({ pairs }) => pairs.length), [
+    ...Array(10).fill(1000),
+    0,
+  ]);
+});
+
+test("a server that has purged thousands of deleted keys gets through its disk, though the others have not", async () => {
+  const { cluster, findings } = await Bench.start(3);
+  const [tidy, ...others] = cluster.servers;
+  for (const { machine } of others) disable(machine.store.upkeep, "isToBePurged", false);
+  const kv = cluster.kvClient(cluster.random, { servers: [cluster.leader!.address] });
+  for (const prefix of "abc") await putAll(cluster, kv, prefix);
+  await cluster.complete(kv.deleteRange({ start: "a" }), "they are deleted");
+  await cluster.complete(kv.compact(await putAll(cluster, kv, "z")), "compaction");
+  await cluster.until(() => tidy!.machine.store.keysEver === 1000, "they are purged", MINUTE_MS);
+  const { scrubber } = tidy!.node["checks"];
+  scrubber.start();
+  await cluster.until(() => scrubber.position === undefined, "the pass has ended", MINUTE_MS);
+  assert.equal(findings, []);
+});
 
 test.run();
