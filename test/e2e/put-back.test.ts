@@ -58,7 +58,8 @@ async function putBack(servers: readonly RealServer[]): Promise<void> {
 async function requireApart(cluster: RealCluster, last: RealServer): Promise<void> {
   const { code, stderr } = await last.ended();
   assert.is(code, 6, stderr);
-  assert.match(stderr, /the others have lost writes that were acknowledged/i);
+  // It hears of it from the leader's log or from the others' hashes, whichever comes first.
+  assert.match(stderr, /the others have lost writes that were acknowledged|keep its data: .* older copies/i);
   const kv = cluster.client({ servers: cluster.others(last).map(({ address }) => address) });
   await kv.put("afterwards", "1");
   const pair = await kv.get("key 0");
