@@ -75,6 +75,8 @@ export class StoreAsOf implements DraftBase {
 /** The store as a transaction sees it when it is applied. Only values are read from the disk. */
 export class StoreNow extends StoreAsOf implements CheckedStore {
   private readonly leases: LeasedState["leases"];
+  /** How many keys come before each hidden one. */
+  private readonly ranks = new Map<KeyPlace, number>();
 
   constructor({ store, leases }: LeasedState) {
     super(store, store.revision);
@@ -95,9 +97,10 @@ export class StoreNow extends StoreAsOf implements CheckedStore {
     if (this.count(span) === hidden.length) return { keys: [], more: false };
     // So many of the hidden keys come before the first one that is not.
     let [low, high] = [0, hidden.length];
+    const before = span.start.length === 0 ? 0 : this.count({ start: FIRST, end: span.start });
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.count({ start: span.start, end: hidden[middle]!.key }) === middle) low = middle + 1;
+      if (this.rankOf(hidden[middle]!) - before === middle) low = middle + 1;
       else high = middle;
     }
     const first = Math.max(0, low - 1);
@@ -120,5 +123,11 @@ export class StoreNow extends StoreAsOf implements CheckedStore {
 
   changedSince(span: KeySpan, revision: number, looks: Looks): boolean | "gone" | "tooMany" {
     return this.store.spans.since(span, revision, looks);
+  }
+
+  private rankOf(at: KeyPlace): number {
+    const rank = this.ranks.get(at) ?? this.count({ start: FIRST, end: at.key });
+    this.ranks.set(at, rank);
+    return rank;
   }
 }
