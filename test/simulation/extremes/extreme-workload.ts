@@ -100,14 +100,9 @@ export class ExtremeWorkload {
     await cluster.complete(this.watchFrom(revision + 1, isLost), "the ends of leases are watched", TIDY_MS);
     const isKept = (): boolean => cluster.leader !== undefined && keepsLimits(cluster.leader.machine);
     await until(isKept, "history keeps its limits", TIDY_MS);
-    const changes = [{ name: KV_HISTORY_BYTES, limit: LAST_BUDGET_BYTES }];
     // The level that it needs waits for every member.
     if (servers().length === cluster.servers.length)
-      await cluster.complete(
-        this.insist("changeSettings", { ...NO_SESSION, changes }, isLost),
-        "a limit is set",
-        TIDY_MS,
-      );
+      await cluster.complete(this.exceedSmallBudget(isLost), "a limit is set and exceeded", TIDY_MS);
     await until(isKept, "history keeps a small limit", TIDY_MS);
     await until(
       () => servers().every((server) => server.isUp && isTidy(server)),
@@ -115,6 +110,18 @@ export class ExtremeWorkload {
       TIDY_MS,
     );
     if (!isLost()) for (const server of servers()) this.recount(server);
+  }
+
+  /** However little the clients have written. */
+  private async exceedSmallBudget(isLost: () => boolean): Promise<void> {
+    const changes = [{ name: KV_HISTORY_BYTES, limit: LAST_BUDGET_BYTES }];
+    await this.insist("changeSettings", { ...NO_SESSION, changes }, isLost);
+    const write = {
+      key: bytes("last"),
+      value: Buffer.alloc(LAST_BUDGET_BYTES),
+      condition: { when: 0 },
+    } as const;
+    for (let turn = 0; turn < 3; turn++) await this.clients[0]!.call("put", { ...NO_SESSION, ...write });
   }
 
   /** Keys come and go all the time, and their names are used again after a while. */
