@@ -41,6 +41,7 @@ export {
 export type { KvSnapshot } from "./client/kv-snapshot.ts";
 export type { KvLease, KvLeaseOptions, KvLeaseState, KvLeases } from "./client/leases.ts";
 export type { KvLock, KvLockOptions } from "./client/locks.ts";
+export type { OnOutage } from "./client/outages.ts";
 export type { KvKeyEntry, KvKeyList, KvPair, KvRange, KvServerReport } from "./client/results.ts";
 export type { KvLimit, KvSettingChanges, KvSettings } from "./client/settings.ts";
 export type {
@@ -49,7 +50,7 @@ export type {
   KvTransactionOutcome,
   KvTransactionRange,
 } from "./client/transaction.ts";
-export type { KvChange, KvWatchOptions } from "./client/watch.ts";
+export type { KvBatch, KvChange, KvWatchOptions } from "./client/watch.ts";
 export {
   KV_KEY_MAX,
   KV_MAY_ADMINISTER,

@@ -7,7 +7,9 @@ import {
   type KvLeaseRenewArgs,
   type KvLeaseRevokeArgs,
   type KvLockArgs,
+  KvOpKind,
   KvStatus,
+  type KvTxnArgs,
 } from "./gen/kv.ts";
 import { endOfPrefix } from "./key-prefix.ts";
 import { refusal } from "./refusal.ts";
@@ -22,6 +24,7 @@ const LOCK_NAME_MAX = KV_KEY_MAX - 1 - TICKET_DIGITS;
  * apart.
  */
 const FIRST_DIGITS = "00";
+const SLASH = 0x2f;
 
 export function unfitGrant({ lease, ttlMs }: KvLeaseGrantArgs): Problem | undefined {
   return unfitId(lease) ?? unfitTtl(ttlMs);
@@ -72,4 +75,26 @@ function unfitId(lease: Uint8Array): Problem | undefined {
 function unfitTtl(ttlMs: number): Problem | undefined {
   if (ttlMs >= KV_LEASE_MIN_MS && ttlMs <= KV_LEASE_MAX_MS) return undefined;
   return refusal(KvStatus.KV_INVALID, "the time of a lease or a lock is 2 seconds to 30 days");
+}
+
+export function strangerIn(queue: Uint8Array, key: Uint8Array): string {
+  const shown = (bytes: Uint8Array): string => JSON.stringify(Buffer.from(bytes.subarray(0, 100)).toString());
+  return `${shown(key)} is not a place in a queue: a lock needs all keys that begin with ${shown(queue)}, so take another name for it`;
+}
+
+/** The queues of the locks among whose places the numbered keys of a transaction would be. */
+export function queuesMetBy({ branches }: Pick<KvTxnArgs, "branches">): KeySpan[] {
+  const prefixes = branches
+    .flatMap(({ ops }) => ops)
+    .filter(({ kind, key }) => kind === KvOpKind.KV_OP_PUT_NUMBERED && key.at(-1) === SLASH)
+    .map(({ key }) => Buffer.from(key).toString("latin1"));
+  return [...new Set(prefixes)].map((prefix) => queueOf(Buffer.from(prefix.slice(0, -1), "latin1")));
+}
+
+export function amongPlaces(place: Uint8Array): Problem {
+  const name = JSON.stringify(Buffer.from(lockOf(place).subarray(0, 100)).toString());
+  return refusal(
+    KvStatus.KV_INVALID,
+    `the lock ${name} keeps its places where the numbered keys would be: give the queue or the lock another name`,
+  );
 }

@@ -15,6 +15,10 @@ export class SimulatedClientWorld extends SimulatedProcess implements ClientWorl
     this.sleepsSoundly = random() < 0.5;
   }
 
+  bootMs(): number {
+    return this.timeOfDayMs();
+  }
+
   every(periodMs: number, look: () => void): () => void {
     let isOver = false;
     const next = (): void => {

@@ -1,3 +1,4 @@
+import { createRequire } from "node:module";
 import type { HostPort } from "../../oncrpc/address.ts";
 import { RpcClient } from "../../oncrpc/client/client.ts";
 import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
@@ -12,6 +13,8 @@ const CONNECT_TIMEOUT_MS = 2_000;
 /** Between rounds over all servers a call waits by itself, so connections need not be held back for long. */
 const RECONNECT_BACKOFF = { minMs: 10, maxMs: 100 };
 
+const JUMP_MS = 50;
+
 /** The way to one server, and what goes over it. */
 export interface ServerLink extends Link {
   /** How many calls wait for their reply. */
@@ -25,6 +28,8 @@ export interface ClientWorld extends Pick<Clock, "nowMs" | "timeOfDayMs" | "afte
    * ends it.
    */
   every(periodMs: number, look: () => void): () => void;
+  /** As `nowMs`, but it also runs while the machine sleeps. Nobody can set it. */
+  bootMs(): number;
   /** Calls go in plain text, so nobody knows who makes them. Default: false. */
   readonly isPlain?: boolean;
   /** From 0 to 1. */
@@ -43,6 +48,7 @@ export function realWorld(transport: TransportFactory): ClientWorld {
     isPlain: transport === tcpTransport,
     nowMs: () => performance.now(),
     timeOfDayMs: () => Date.now(),
+    bootMs: bootClock(),
     after(delayMs, callback) {
       const timer = setTimeout(callback, delayMs);
       return () => clearTimeout(timer);
@@ -59,5 +65,26 @@ export function realWorld(transport: TransportFactory): ClientWorld {
         backoff: RECONNECT_BACKOFF,
         onConnect,
       }),
+  };
+}
+
+/** The system's uptime is coarse and slow to read, so it is asked only when the time of day has jumped, as after a sleep. */
+function bootClock(): () => number {
+  const lead = (): number => {
+    // Only what holds a lease needs it.
+    const { uptime }: typeof import("node:os") = createRequire(import.meta.url)("node:os");
+    return uptime() * 1_000 - performance.now();
+  };
+  let first: number | undefined;
+  let dayLeadMs = 0;
+  let sleptMs = 0;
+  return () => {
+    const nowMs = performance.now();
+    if (Math.abs(Date.now() - nowMs - dayLeadMs) > JUMP_MS) {
+      dayLeadMs = Date.now() - nowMs;
+      first ??= lead();
+      sleptMs = Math.max(sleptMs, lead() - first);
+    }
+    return nowMs + sleptMs;
   };
 }

@@ -13,7 +13,14 @@ import {
 } from "./errors.ts";
 import { missingRight } from "./missing-right.ts";
 import type { ServerList } from "./server-list.ts";
-import { failureOfError, isDenial, OtherClusterError, type TryFailure } from "./try-failure.ts";
+import {
+  failureOfError,
+  HOPELESS,
+  isDenial,
+  OTHER_CLUSTER,
+  OtherClusterError,
+  type TryFailure,
+} from "./try-failure.ts";
 
 /** The part that the results of all refusable procedures have in common. */
 export interface StatusResult {
@@ -33,6 +40,8 @@ export interface DeliveryLimits {
   readonly waitMs?: number;
   /** How much of that time does not count, in all tries together. Default: all of it. */
   readonly waitedLimitMs?: number;
+  /** Only the first try waits: a server that takes its time to refuse looks like one that waits. */
+  readonly waitsOnce?: boolean;
   readonly signal: AbortSignal | undefined;
   /** The call is a write: a try without an answer may have changed the store. */
   readonly isWrite: boolean;
@@ -48,6 +57,8 @@ export interface Recipient<Res, Outcome> {
   /** The call has ended, in whichever way. */
   end(): void;
 }
+
+const COMPACTED = "history was compacted";
 
 const AS_IT_IS: Recipient<unknown, unknown> = { take: (res) => res, end: () => {} };
 
@@ -92,6 +103,11 @@ export class Delivery {
 
   /** A server has denied the call, for want of this right. */
   private missing: string | undefined;
+
+  /** How long the server is to wait in the next try. */
+  get waitMs(): number {
+    return this.limits.waitsOnce === true && this.tries > 0 ? 0 : (this.limits.waitMs ?? 0);
+  }
 
   /** The write was sent at least once, and its outcome is not known. */
   get mayBeApplied(): boolean {
@@ -190,11 +206,13 @@ export class Delivery {
   /** The error for an answer that is neither success nor any use in asking again. */
   refusal({ status, message = "" }: { status: KvStatus; message?: string }): KvRefusedError {
     if (status === KvStatus.KV_OK) throw new TypeError("KV_OK is not a refusal");
-    return new KvRefusedError(this.endpoint.address, status, message);
+    // KV_GET and KV_RANGE are older than the status.
+    const isCompacted = status === KvStatus.KV_INVALID && message.startsWith(COMPACTED);
+    return new KvRefusedError(this.endpoint.address, isCompacted ? KvStatus.KV_COMPACTED : status, message);
   }
 
   /** The error for a call without an answer, at this moment. */
-  noAnswer(): KvUnavailableError | KvUncertainError | KvDeniedError {
+  noAnswer(): KvUnavailableError | KvUncertainError | KvDeniedError | KvRefusedError {
     const failures: ServerFailure[] = [];
     for (const [{ address }, { reason }] of this.failures ?? []) failures.push({ server: address, reason });
     const all = [...(this.failures?.values() ?? [])];
@@ -204,13 +222,18 @@ export class Delivery {
     const cause = (withError.find((failure) => failure.isLasting) ?? withError[0])?.error;
     if (this.missing !== undefined && !this.mayBeApplied && isDenial(cause))
       return new KvDeniedError(this.missing, cause);
+    const stranger = failures.find(({ reason }) => reason === OTHER_CLUSTER);
+    if (stranger !== undefined && status === undefined && !this.mayBeApplied)
+      return new KvRefusedError(stranger.server, KvStatus.KV_OTHER_CLUSTER, OTHER_CLUSTER);
     const elapsedMs = Math.round(this.servers.world.nowMs() - this.startedMs);
     const why = `no answer within ${elapsedMs} ms (${failuresText(failures)})`;
     if (this.mayBeApplied) {
       const message = `the write may or may not have been applied: ${why}`;
       return new KvUncertainError(message, failures, status, cause);
     }
-    return new KvUnavailableError(why, failures, status, cause);
+    const error = new KvUnavailableError(why, failures, status, cause);
+    if (this.isHopeless()) HOPELESS.add(error);
+    return error;
   }
 
   private isFinal(status: KvStatus): boolean {
@@ -229,7 +252,8 @@ export class Delivery {
   }
 
   private callOptions(): CallOptions {
-    const { timeoutMs, tryTimeoutMs, waitMs = 0, signal } = this.limits;
+    const { timeoutMs, tryTimeoutMs, signal } = this.limits;
+    const { waitMs } = this;
     const count = this.servers.endpoints.length;
     if (this.tries === 0) {
       const mostMs = count === 1 ? timeoutMs : timeoutMs * FIRST_TRY_SHARE;
@@ -247,8 +271,8 @@ export class Delivery {
   private failed(failure: TryFailure): void {
     this.failures ??= new Map();
     if (!failure.isPremature || !this.failures.has(this.endpoint)) this.failures.set(this.endpoint, failure);
+    this.waitedMs += Math.min(this.waitMs, this.servers.world.nowMs() - this.tryBeganMs);
     this.tries += 1;
-    this.waitedMs += Math.min(this.limits.waitMs ?? 0, this.servers.world.nowMs() - this.tryBeganMs);
     if (failure.status === KvStatus.KV_UNAVAILABLE) {
       this.noMajorityMs = Math.max(this.noMajorityMs, this.servers.world.nowMs() - this.tryBeganMs);
     }

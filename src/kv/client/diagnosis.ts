@@ -191,15 +191,21 @@ function withoutLeader(views: readonly MemberView[], members: readonly UpReport[
     return [serious(0, text, "look again in some seconds; if it stays so, they do not reach each other")];
   }
   const text = `no server leads, since ${present} of ${voters.length} answer and ${needed} are needed`;
-  return [serious(0, text, "start those that are down")];
+  const [longest] = members.toSorted((a, b) => b.status.lastIndex - a.status.lastIndex);
+  const recover = `if they are gone for good, begin a new cluster from the data directory of server ${longest!.header.server} (kv_server --restore=DIRECTORY)`;
+  return [serious(0, text, `start those that are down; ${recover}`)];
 }
 
 function missing(views: readonly MemberView[]): Problem[] {
+  const voters = votersOf(views);
+  const hasMajority = 2 * voters.filter(({ report }) => report.up).length > voters.length;
   return views.flatMap(({ seat, report }) => {
     if (report.up) return [];
     const server = seat?.server ?? 0;
     const name = seat === undefined ? report.address : `server ${server} (${report.address})`;
-    const advice = "start it again, or replace it if it is gone for good (kv_client member remove)";
+    const advice = hasMajority
+      ? "start it again, or replace it if it is gone for good (kv_client member remove)"
+      : "start it again";
     return [minor(server, `${name} does not answer: ${report.reason}`, advice)];
   });
 }

@@ -9,6 +9,8 @@ import { kindOf } from "./key-value-bytes.ts";
 const SILENCE_MS = 500;
 /** A server that does not answer even KV_NULL within this time hangs. */
 const PROBE_TIMEOUT_MS = 1_000;
+/** Calls that wait are silent anyway, so KV_NULL goes beside them. It may be late behind a large answer. */
+const PING_TIMEOUT_MS = 250;
 
 /** One server of the cluster, and the connection to it. */
 export class Endpoint {
@@ -49,7 +51,7 @@ export class Endpoint {
    */
   get rpc(): ServerLink {
     this.client ??= this.newLink();
-    if (!this.isPatient) this.endWatch ??= this.startWatch();
+    this.endWatch ??= this.startWatch();
     return this.client;
   }
 
@@ -115,10 +117,20 @@ export class Endpoint {
     if (client === undefined || client.callsInFlight === 0) {
       this.endWatch?.();
       this.endWatch = undefined;
-    } else if (this.answers === this.answersWhenWatched) {
-      if (client.connected && this.probe === undefined) void this.probeServer(client);
+    } else if (this.isPatient || this.answers === this.answersWhenWatched) {
+      if (client.connected && this.probe === undefined)
+        void (this.isPatient ? this.ping(client) : this.probeServer(client));
     } else {
       this.answersWhenWatched = this.answers;
+    }
+  }
+
+  private async ping(client: ServerLink): Promise<void> {
+    try {
+      await client.call(KV_NULL, undefined, { timeoutMs: PING_TIMEOUT_MS });
+    } catch (error) {
+      if (error instanceof RpcTimeoutError && this.client === client && this.probe === undefined)
+        await this.probeServer(client);
     }
   }
 

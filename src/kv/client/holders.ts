@@ -1,8 +1,12 @@
-import { queueOf } from "../lease.ts";
-import type { KvCallOptions, KvRangeOptions } from "./call-options.ts";
+import { type KvBranch, KvField, KvRelation, KvStatus, type KvTxnOk } from "../gen/kv.ts";
+import { queueOf, strangerIn } from "../lease.ts";
+import type { KvCallOptions } from "./call-options.ts";
+import { KvRefusedError } from "./errors.ts";
 import { type KvBytes, keyBytes } from "./key-value-bytes.ts";
-import type { KvRange } from "./results.ts";
-import type { KvWatchOptions } from "./watch.ts";
+import { leavable } from "./leavable.ts";
+import { limitsOf } from "./read-arguments.ts";
+import type { KvPair } from "./results.ts";
+import { type WatchParts, watchChanges } from "./watch.ts";
 
 /** The holder of a lock; in an election, the leader. */
 export interface KvHolder {
@@ -11,31 +15,74 @@ export interface KvHolder {
   readonly value: Buffer;
 }
 
-/** The client's methods for reading and watching. */
-interface Reader {
-  range(options: KvRangeOptions): Promise<KvRange>;
-  watch(options: KvWatchOptions): AsyncIterable<unknown>;
+export interface HolderParts extends WatchParts {
+  readonly transact: (branches: readonly KvBranch[], options: KvCallOptions) => Promise<KvTxnOk>;
 }
 
 /** Yields the current holder of the lock, then each successor; undefined: the lock is free. */
-export async function* holdersOf(
-  kv: Reader,
+export function holdersOf(
+  parts: HolderParts,
   name: KvBytes,
   options: KvCallOptions,
 ): AsyncGenerator<KvHolder | undefined, void> {
-  const { start, end } = queueOf(keyBytes(name));
-  const span = { ...options, start, end };
+  return leavable(options, (signal) => holders(parts, name, { ...limitsOf(options), signal }));
+}
+
+async function* holders(
+  parts: HolderParts,
+  name: KvBytes,
+  limits: KvCallOptions,
+): AsyncGenerator<KvHolder | undefined, void> {
+  const { outages, range } = parts;
+  const span = { ...limits, ...queueOf(keyBytes(name)) };
   let last: KvHolder | undefined | null = null;
   for (;;) {
-    const { pairs, revision } = await kv.range({ ...span, limit: 1 });
+    const { pairs, revision } = await outages.outlast(limits, () => range({ ...span, limit: 1 }));
     const first = pairs[0];
+    // No other key gets in behind a place.
+    if (
+      first !== undefined &&
+      !last &&
+      (await outages.outlast(limits, () => isPermanent(parts, first, limits)))
+    )
+      throw new KvRefusedError("the client", KvStatus.KV_INVALID, strangerIn(span.start, first.key));
     const holder = first && { ticket: first.createRevision, value: first.value };
     if (last === null || !isSame(last, holder)) yield holder;
     last = holder;
     // Only the first place matters: the end of any other one changes nothing.
-    const watched = first === undefined ? span : { ...options, key: first.key };
-    for await (const _ of kv.watch({ ...watched, from: revision + 1 })) break;
+    const watched = first === undefined ? span : { ...limits, key: first.key };
+    try {
+      for await (const _ of watchChanges(parts, { ...watched, from: revision + 1 })) break;
+    } catch (error) {
+      // It needs no history: the next read says who holds the lock.
+      if (!(error instanceof KvRefusedError && error.code === "COMPACTED")) throw error;
+    }
   }
+}
+
+/** A place has a lease. A numbered key, such as a job in a queue, looks the same otherwise. */
+async function isPermanent(
+  { transact }: HolderParts,
+  { key }: KvPair,
+  limits: KvCallOptions,
+): Promise<boolean> {
+  const none = new Uint8Array(0);
+  const check = {
+    field: KvField.KV_KEY_LEASE,
+    relation: KvRelation.KV_EQUAL,
+    key,
+    end: none,
+    number: 0,
+    value: none,
+  };
+  const { branch } = await transact(
+    [
+      { checks: [check], ops: [] },
+      { checks: [], ops: [] },
+    ],
+    limits,
+  );
+  return branch === 0;
 }
 
 function isSame(a: KvHolder | undefined, b: KvHolder | undefined): boolean {

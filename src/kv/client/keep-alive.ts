@@ -9,6 +9,8 @@ const MARGIN_PART = 1 / 20;
 const WARNING_PART = 1 / 5;
 /** Check often, because the clock for time-outs stops while the machine sleeps. */
 const LOOK_MAX_MS = 500;
+/** For one renewal; the next is tried at once. */
+const RENEWAL_MAX_MS = 10_000;
 
 /**
  * Asks the servers for a renewal. Resolves with the time to live, counted from before the call; undefined:
@@ -28,9 +30,17 @@ export interface Held {
   readonly validMs: number;
 }
 
+/** What a client renews. */
+export interface Keeping {
+  readonly world: ClientWorld;
+  /** Those that have not ended. */
+  readonly kept: Set<KeepAlive>;
+}
+
 /** Keeps renewing a lease or lock, and signals when it can no longer be relied on. */
 export class KeepAlive {
   private readonly world: ClientWorld;
+  private readonly kept: Set<KeepAlive>;
   private readonly what: string;
   private readonly renew: Renew;
   private readonly lost = new AbortController();
@@ -44,8 +54,9 @@ export class KeepAlive {
   /**
    * @param what  for people: "the lock jobs"
    */
-  constructor(world: ClientWorld, what: string, { since, validMs }: Held, renew: Renew) {
+  constructor({ world, kept }: Keeping, what: string, { since, validMs }: Held, renew: Renew) {
     this.world = world;
+    this.kept = kept.add(this);
     this.what = what;
     this.renew = renew;
     this.since = since;
@@ -71,11 +82,13 @@ export class KeepAlive {
   /** Stops renewing. No signal is aborted after this. */
   end(): void {
     this.ended.abort();
+    this.kept.delete(this);
     this.cancelLook();
   }
 
-  private get leftMs(): number {
-    return this.validMs * (1 - MARGIN_PART) - passedSince(this.world, this.since);
+  /** For how long nobody else can have it, unless it has ended. */
+  get leftMs(): number {
+    return this.validMs * (1 - MARGIN_PART) - (this.world.bootMs() - this.since.ms);
   }
 
   private look(): void {
@@ -87,7 +100,7 @@ export class KeepAlive {
     }
     if (leftMs <= this.validMs * WARNING_PART) this.warned.abort();
     const toRenewalMs = this.validMs * RENEW_PART - passedSince(this.world, this.since);
-    if (toRenewalMs <= 0 && !this.isRenewing) void this.ask(leftMs);
+    if (toRenewalMs <= 0 && !this.isRenewing) void this.ask(Math.min(leftMs, RENEWAL_MAX_MS));
     const nextMs = this.isRenewing ? leftMs : Math.min(leftMs, toRenewalMs);
     this.cancelLook = this.world.after(Math.min(nextMs, LOOK_MAX_MS), () => this.look());
   }
@@ -111,7 +124,7 @@ export class KeepAlive {
     }
   }
 
-  private lose(why: string): void {
+  lose(why: string): void {
     this.end();
     this.warned.abort();
     this.lost.abort(new KvLostError(`${this.what} is lost: ${why}`));
@@ -119,9 +132,10 @@ export class KeepAlive {
 }
 
 export function now(world: ClientWorld): Moment {
-  return { ms: world.nowMs(), timeOfDayMs: world.timeOfDayMs() };
+  return { ms: world.bootMs(), timeOfDayMs: world.timeOfDayMs() };
 }
 
+/** A step of the time of day loses nothing, but is a reason to ask: a virtual machine that was paused has no other sign of it. */
 function passedSince(world: ClientWorld, { ms, timeOfDayMs }: Moment): number {
-  return Math.max(world.nowMs() - ms, world.timeOfDayMs() - timeOfDayMs);
+  return Math.max(world.bootMs() - ms, world.timeOfDayMs() - timeOfDayMs);
 }

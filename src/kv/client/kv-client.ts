@@ -25,6 +25,7 @@ import { type KvCall, nameOf, PROCEDURES } from "../procedures.ts";
 import type {
   KvCallOptions,
   KvCountOptions,
+  KvLeaseId,
   KvListOptions,
   KvPutOptions,
   KvRangeOptions,
@@ -35,16 +36,30 @@ import type {
 import { type ClientWorld, realWorld, type TransportFactory } from "./client-world.ts";
 import { Delivery, type StatusResult } from "./delivery.ts";
 import { endpointsOf } from "./endpoint.ts";
-import { holdersOf, type KvHolder } from "./holders.ts";
+import { type HolderParts, holdersOf, type KvHolder } from "./holders.ts";
+import type { KeepAlive } from "./keep-alive.ts";
 import { type KvBytes, keyBytes, valueBytes } from "./key-value-bytes.ts";
+import {
+  OF_CALL,
+  OF_CLIENT,
+  OF_DELETE,
+  OF_GET,
+  OF_LOCK,
+  OF_PUT,
+  OF_RANGE,
+  OF_REPLICAS,
+  OF_TRANSACTION,
+  OF_WATCH,
+} from "./known-options.ts";
 import { KvAccess } from "./kv-access.ts";
 import { KvCluster } from "./kv-cluster.ts";
 import type { KvSnapshot } from "./kv-snapshot.ts";
-import { leasedPut } from "./leased-put.ts";
+import { expiringPut, leasedPut } from "./leased-put.ts";
 import { KvLeases } from "./leases.ts";
 import { countKeys, listKeys, pagesBackwards, pagesForwards } from "./lists.ts";
 import { type KvLock, type KvLockOptions, type LockParts, lockOutcome, takeLock } from "./locks.ts";
-import { boundsOf, checkedInteger, consistencyOf, limitOf, revisionOf } from "./read-arguments.ts";
+import { type OnOutage, Outages } from "./outages.ts";
+import { boundsOf, checkedInteger, consistencyOf, limitOf, limitsOf, revisionOf } from "./read-arguments.ts";
 import { type KvKeyList, type KvPair, type KvRange, type KvServerReport, ownPair } from "./results.ts";
 import { ServerList } from "./server-list.ts";
 import { reportOf } from "./server-report.ts";
@@ -62,7 +77,7 @@ import {
 } from "./session-writes.ts";
 import { type KvSettingChanges, type KvSettings, readSettings, settingsArgs } from "./settings.ts";
 import { deleteKeys, type KvKeysDeleted, type KvSpanOptions, KvTransaction } from "./transaction.ts";
-import { type KvChange, type KvWatchOptions, watchChanges } from "./watch.ts";
+import { type KvBatch, type KvChange, type KvWatchOptions, watchBatches, watchChanges } from "./watch.ts";
 import { WatchLines } from "./watch-lines.ts";
 
 export interface KvClientOptions {
@@ -79,6 +94,11 @@ export interface KvClientOptions {
   readonly tryTimeoutMs?: number;
   /** How servers are reached. Default: over TCP. */
   readonly transport?: TransportFactory;
+  /**
+   * Watches, `holders` and waiters for locks outlast times in which no server answers. This is called with the reason
+   * when such a time begins, and with undefined when it is over.
+   */
+  readonly onOutage?: OnOutage;
   /** @internal Default: the real one. */
   readonly world?: ClientWorld;
 }
@@ -107,7 +127,8 @@ const NO_OPTIONS = {};
  *
  * Calls fail with a {@link KvError}: `KvLimitError` before anything is sent; `KvConflictError`, `KvRefusedError`;
  * `KvUnavailableError` when no server could do it in time, `KvUncertainError` when a write may have happened
- * nevertheless; `KvCancelledError`. Options that make no sense are a `RangeError`.
+ * nevertheless; `KvCancelledError`. Options that make no sense are a `RangeError`, and misspelled ones a
+ * `TypeError`.
  */
 export class KvClient {
   /** The members of the cluster. */
@@ -120,8 +141,8 @@ export class KvClient {
   private readonly timeoutMs: number;
   private readonly tryTimeoutMs: number;
   private readonly sessions: SessionPool;
-  private readonly watchLines: WatchLines;
-  private readonly locks: LockParts;
+  /** For all that lasts: watches, locks and leases. */
+  private readonly parts: LockParts & HolderParts;
 
   /**
    * Connections are made with the first call.
@@ -132,15 +153,24 @@ export class KvClient {
   constructor(options: KvClientOptions) {
     if (typeof options !== "object" || options === null || Array.isArray(options))
       throw new TypeError('options: expected an object, such as { servers: ["localhost:9001"] }');
+    OF_CLIENT.check(options);
     const { servers, transport = tcpTransport, world = realWorld(transport) } = options;
     this.timeoutMs = checkedTimeout(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
     this.tryTimeoutMs = checkedTimeout(options.tryTimeoutMs ?? DEFAULT_TRY_TIMEOUT_MS);
     this.servers = new ServerList(endpointsOf(servers, world), world);
     this.sessions = new SessionPool(world);
-    this.watchLines = new WatchLines(this.servers);
-    this.leases = new KvLeases({ world, deliver: (call, rest) => this.delivery(call, rest) });
-    this.locks = {
-      ...{ world, lines: this.watchLines, timeoutMs: this.timeoutMs },
+    const keeping = {
+      world,
+      kept: new Set<KeepAlive>(),
+      outages: new Outages(this.servers, options.onOutage),
+    };
+    this.leases = new KvLeases({ ...keeping, deliver: (call, rest) => this.delivery(call, rest) });
+    this.parts = {
+      ...keeping,
+      lines: new WatchLines(this.servers),
+      timeoutMs: this.timeoutMs,
+      range: (rest) => this.range(rest),
+      transact: (branches, rest) => this.transact(branches, rest),
       take: (args, rest) =>
         this.write(rest, KV_LOCK, lockOutcome, () => ({ session: NO_SESSION, sequence: 0, ...args })),
       leave: (place, timeoutMs) => this.delete(place, { timeoutMs }),
@@ -149,8 +179,7 @@ export class KvClient {
 
   /** Sets `key` to `value`. Resolves when a majority of the servers has it on disk. */
   put(key: KvBytes, value: KvBytes, options: KvPutOptions = NO_OPTIONS): Promise<KvPutOk> {
-    const { lease, ifRevision } = options;
-    if (lease !== undefined) return leasedPut(this.txn(options), key, value, lease, ifRevision);
+    if (options !== NO_OPTIONS && !isPlain(options)) return this.putWith(key, value, options);
     return this.write(options, KV_PUT, putOutcome, () => ({
       session: NO_SESSION,
       sequence: 0,
@@ -160,13 +189,26 @@ export class KvClient {
     }));
   }
 
+  private async putWith(key: KvBytes, value: KvBytes, options: KvPutOptions): Promise<KvPutOk> {
+    const { lease, ttlMs, ifAbsent, ifRevision = ifAbsent ? 0 : undefined } = OF_PUT.check(options);
+    if (ifAbsent && ifRevision !== 0) throw new RangeError("ifAbsent: not together with ifRevision");
+    if (lease !== undefined && ttlMs !== undefined) throw new RangeError("ttlMs: not together with lease");
+    const limits = limitsOf(options);
+    const put = (own: KvLeaseId): Promise<KvPutOk> =>
+      leasedPut(this.txn(limits), key, value, own, ifRevision);
+    if (ttlMs !== undefined) return expiringPut(this.leases, ttlMs, limits, put);
+    return lease === undefined
+      ? this.put(key, value, { ...limits, ...(ifRevision !== undefined && { ifRevision }) })
+      : put(lease);
+  }
+
   /** Removes `key`. Undefined: there was no such key, and nothing was changed. */
   delete(key: KvBytes, options: KvWriteOptions = NO_OPTIONS): Promise<KvDeleteOk | undefined> {
     return this.write(options, KV_DELETE, deleteOutcome, () => ({
       session: NO_SESSION,
       sequence: 0,
       key: keyBytes(key),
-      condition: conditionOf(options),
+      condition: conditionOf(OF_DELETE.check(options)),
     }));
   }
 
@@ -191,16 +233,19 @@ export class KvClient {
 
   /** @internal Like `deleteRange`, but yields after each thousand keys. */
   deletions(range: KvSpanOptions, options: KvCallOptions = NO_OPTIONS): AsyncGenerator<KvKeysDeleted, void> {
+    OF_TRANSACTION.check(options);
     return deleteKeys((branches) => this.transact(branches, options), range);
   }
 
   /** Changes several keys together or not at all, perhaps under conditions: see {@link KvTransaction}. */
   txn(options: KvCallOptions = NO_OPTIONS): KvTransaction {
+    OF_TRANSACTION.check(options);
     return new KvTransaction((branches) => this.transact(branches, options));
   }
 
   /** Reads `key`. Undefined: there is no such key. */
   async get(key: KvBytes, options: KvReadOptions = NO_OPTIONS): Promise<KvPair | undefined> {
+    OF_GET.check(options);
     const args = { key: keyBytes(key), revision: revisionOf(options), consistency: consistencyOf(options) };
     const delivery = this.delivery(KV_GET, options);
     const { result } = await delivery.carryOut(KV_GET, args);
@@ -211,7 +256,7 @@ export class KvClient {
 
   /** Reads pairs, as many as one answer holds; see {@link pages} and {@link scan} for all. */
   async range(options: KvRangeOptions = NO_OPTIONS): Promise<KvRange> {
-    if (options.reverse === true) return (await this.pages(options).next()).value!;
+    if (OF_RANGE.check(options).reverse === true) return (await this.pages(options).next()).value!;
     const { start, end } = boundsOf(options);
     const args = {
       start,
@@ -229,7 +274,7 @@ export class KvClient {
 
   /** Reads pairs in answers of bounded size, all at the revision of the first. */
   async *pages(options: KvRangeOptions = NO_OPTIONS): AsyncGenerator<KvRange, void> {
-    if (options.reverse === true)
+    if (OF_RANGE.check(options).reverse === true)
       return yield* pagesBackwards(() => this.delivery(KV_LIST, options), options);
     yield* pagesForwards((rest) => this.range(rest), options);
   }
@@ -258,7 +303,7 @@ export class KvClient {
 
   /**
    * Yields each change once and in order, until the caller leaves the loop. If a server fails, the watch
-   * continues on another. Throws a `KvUnavailableError` when no server has answered for `timeoutMs`, and a
+   * continues on another; while none answers it waits, unless it was given a `timeoutMs` of its own. Throws a
    * `KvRefusedError` `COMPACTED` when changes were compacted before they could be delivered.
    *
    * ```ts
@@ -266,8 +311,18 @@ export class KvClient {
    * ```
    */
   watch(options: KvWatchOptions = NO_OPTIONS): AsyncGenerator<KvChange, void> {
-    const timeoutMs = options.timeoutMs === undefined ? this.timeoutMs : checkedTimeout(options.timeoutMs);
-    return watchChanges((range) => this.pages(range), this.watchLines, { ...options, timeoutMs });
+    return watchChanges(this.parts, checkedWatch(options));
+  }
+
+  /**
+   * The same changes a revision at a time. It also says when the watch stands, and gives positions to resume from.
+   *
+   * ```ts
+   * for await (const { changes, position } of kv.watchBatches({ prefix: "user/", withState: true, after: stored })) …
+   * ```
+   */
+  watchBatches(options: KvWatchOptions = NO_OPTIONS): AsyncGenerator<KvBatch, void> {
+    return watchBatches(this.parts, checkedWatch(options));
   }
 
   /**
@@ -279,7 +334,7 @@ export class KvClient {
    * ```
    */
   async lock(name: KvBytes, options: KvLockOptions = NO_OPTIONS): Promise<KvLock> {
-    return takeLock(this.locks, name, options);
+    return takeLock(this.parts, name, OF_LOCK.check(options));
   }
 
   /** Runs `work` while holding the lock. `lock.signal` tells `work` that it has to stop. */
@@ -298,12 +353,12 @@ export class KvClient {
 
   /** Yields the holder of the lock `name`, then each successor. An election is a lock with a value. */
   holders(name: KvBytes, options: KvCallOptions = NO_OPTIONS): AsyncGenerator<KvHolder | undefined, void> {
-    return holdersOf(this, name, options);
+    return holdersOf(this.parts, name, OF_CALL.check(options));
   }
 
   /** On how many disks is `revision`? A write that was acknowledged is on a majority of them. */
   async replicas(revision: number, options: KvReplicasOptions = NO_OPTIONS): Promise<KvReplicasOk> {
-    const waitMs = checkedInteger("waitMs", options.waitMs ?? 0);
+    const waitMs = checkedInteger("waitMs", OF_REPLICAS.check(options).waitMs ?? 0);
     if (waitMs > KV_WAIT_MAX_MS) throw new RangeError(`waitMs: ${waitMs} is more than ${KV_WAIT_MAX_MS}`);
     const delivery = this.delivery(KV_REPLICAS, options, waitMs);
     const args = { revision: checkedInteger("revision", revision), waitMs };
@@ -318,7 +373,7 @@ export class KvClient {
    * @returns the oldest revision that can be read: more may have been compacted before
    */
   async compact(revision: number, options: KvCallOptions = NO_OPTIONS): Promise<number> {
-    const delivery = this.delivery(KV_COMPACT, options);
+    const delivery = this.delivery(KV_COMPACT, OF_CALL.check(options));
     const { result } = await delivery.carryOut(KV_COMPACT, {
       revision: checkedInteger("revision", revision),
     });
@@ -355,9 +410,13 @@ export class KvClient {
     return Promise.all(servers.endpoints.map((endpoint) => reportOf(servers, endpoint, limitMs, signal)));
   }
 
-  /** Ends all connections. Calls under way, and later ones, fail with `KvCancelledError` `CLOSED`. */
+  /**
+   * Ends all that the client has begun. Calls under way, and later ones, fail with `KvCancelledError` `CLOSED`. Locks and
+   * leases are not renewed any more: their signals are aborted, and they end with their time.
+   */
   close(): void {
-    this.watchLines.close();
+    for (const alive of this.parts.kept) alive.lose("the client is closed");
+    this.parts.lines.close();
     this.servers.close();
   }
 
@@ -392,6 +451,19 @@ export class KvClient {
       return Promise.reject(error);
     }
   }
+}
+
+/** It has nothing but what KV_PUT takes as it is. */
+function isPlain(options: KvPutOptions): boolean {
+  for (const name in options)
+    if (name !== "ifRevision" && name !== "timeoutMs" && name !== "signal") return false;
+  return typeof options === "object" && options !== null && !("then" in options);
+}
+
+function checkedWatch(options: KvWatchOptions): KvWatchOptions {
+  const { timeoutMs } = OF_WATCH.check(options);
+  if (timeoutMs !== undefined) checkedTimeout(timeoutMs);
+  return options;
 }
 
 function checkedTimeout(timeoutMs: number): number {

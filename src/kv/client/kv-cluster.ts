@@ -12,6 +12,7 @@ import {
 import type { KvCall } from "../procedures.ts";
 import type { KvCallOptions } from "./call-options.ts";
 import type { Delivery } from "./delivery.ts";
+import { OF_NEW_MEMBER } from "./known-options.ts";
 
 export interface KvMembersOptions extends KvCallOptions {
   /** True: one server says which members it knows of, without a majority. Default: false. */
@@ -50,8 +51,8 @@ export class KvCluster {
    * Adds a server, which is to be started with the id that comes back. It votes as soon as it has caught up.
    * @param address  `host:port` under which the others will reach it
    */
-  addMember(address: string, options: KvAddMemberOptions = {}): Promise<KvChangeMembersOk> {
-    const add = { address, learner: options.learner === true };
+  async addMember(address: string, options: KvAddMemberOptions = {}): Promise<KvChangeMembersOk> {
+    const add = { address, learner: OF_NEW_MEMBER.check(options).learner === true };
     return this.change({ kind: KvChangeKind.KV_ADD_MEMBER, add }, options);
   }
 

@@ -9,9 +9,10 @@ import {
 } from "../gen/kv.ts";
 import type { KvCall } from "../procedures.ts";
 import type { KvCallOptions, KvLeaseId } from "./call-options.ts";
-import type { ClientWorld } from "./client-world.ts";
 import type { Delivery } from "./delivery.ts";
-import { type Held, KeepAlive, now, type Renew } from "./keep-alive.ts";
+import { type Held, KeepAlive, type Keeping, now, type Renew } from "./keep-alive.ts";
+import { OF_LEASE } from "./known-options.ts";
+import type { Outages } from "./outages.ts";
 
 /** A lease as the servers know it. */
 export interface KvLeaseState {
@@ -31,8 +32,8 @@ export interface KvLeaseOptions extends KvCallOptions {
   readonly endsWithKeys?: boolean;
 }
 
-export interface LeaseParts {
-  readonly world: ClientWorld;
+export interface LeaseParts extends Keeping {
+  readonly outages: Outages;
   readonly deliver: (call: KvCall, options: KvCallOptions) => Delivery;
 }
 
@@ -41,6 +42,8 @@ const ID = /^[0-9a-f]{16}$/;
 const NONE = new Uint8Array(ID_BYTES);
 /** Renewals that are due at about the same time are sent together. */
 const GATHER_MS = 10;
+/** Timers stand still while the machine sleeps. */
+const RENEW_EVERY_MAX_MS = 60_000;
 
 /** @throws RangeError for a text that is not a lease id */
 export function leaseBytes(lease: KvLeaseId): Uint8Array {
@@ -70,6 +73,7 @@ export class KvLeases {
   /** Creates a lease, and keeps renewing it until it is ended. `ttlMs` ranges from 2 seconds to 30 days. */
   async grant(ttlMs: number, options: KvLeaseOptions = {}): Promise<KvLease> {
     const { world, deliver } = this.parts;
+    OF_LEASE.check(options);
     const lease = world.bytes(ID_BYTES);
     // A gateway to etcd ignores the first bit, and would list the lease under another name.
     lease[0]! &= 0x7f;
@@ -87,6 +91,23 @@ export class KvLeases {
     const since = now(this.parts.world);
     const ttlMs = await this.renew(id);
     return ttlMs === undefined ? undefined : this.leaseOf(id, ttlMs, since);
+  }
+
+  /**
+   * @internal Renews a lease, whatever outages there are: its time stands still while the cluster has no leader.
+   * @returns when the servers say that it has ended, or `signal` is aborted
+   */
+  async renewUntilGone(id: string, options: KvCallOptions & { readonly signal: AbortSignal }): Promise<void> {
+    const { outages } = this.parts;
+    const { signal } = options;
+    const renew = async (): Promise<number | undefined> =>
+      signal.aborted ? undefined : this.renew(id, options);
+    for (
+      let ttlMs = await outages.outlast(options, renew);
+      ttlMs !== undefined;
+      ttlMs = await outages.outlast(options, renew)
+    )
+      await outages.pause(Math.min(ttlMs / 3, RENEW_EVERY_MAX_MS), signal);
   }
 
   /** Restarts the timer of a lease. Returns its time to live; undefined: the lease has ended. */
@@ -127,7 +148,7 @@ export class KvLeases {
     const alive =
       since === undefined
         ? undefined
-        : new KeepAlive(this.parts.world, `the lease ${id}`, { since, validMs: ttlMs }, renew);
+        : new KeepAlive(this.parts, `the lease ${id}`, { since, validMs: ttlMs }, renew);
     return new KvLease(id, ttlMs, alive, () => this.revoke(id));
   }
 }

@@ -1,11 +1,11 @@
 import { KV_LOCK_WAIT, type KvLockArgs, type KvLockOk, type KvLockRes, KvStatus } from "../gen/kv.ts";
 import { lockOf } from "../lease.ts";
 import type { KvCallOptions } from "./call-options.ts";
-import type { ClientWorld } from "./client-world.ts";
 import { Delivery } from "./delivery.ts";
 import { KvCancelledError, KvTakenError, KvUnavailableError } from "./errors.ts";
-import { type Held, KeepAlive, now } from "./keep-alive.ts";
+import { type Held, KeepAlive, type Keeping, now } from "./keep-alive.ts";
 import { type KvBytes, keyBytes, valueBytes } from "./key-value-bytes.ts";
+import type { Outages } from "./outages.ts";
 import { REFUSED } from "./session-writes.ts";
 import type { WatchLine, WatchLines } from "./watch-lines.ts";
 
@@ -18,16 +18,16 @@ export interface KvLockOptions extends KvCallOptions {
   readonly value?: KvBytes;
 }
 
+/** `taken`: somebody else has the lock, and only a free one was wanted. `lost`: the place ran out before the answer came. */
+type Placing = KvLockOk | "taken" | "lost";
+
 /** What a client does for its locks. */
-export interface LockParts {
-  readonly world: ClientWorld;
+export interface LockParts extends Keeping {
+  readonly outages: Outages;
   readonly lines: WatchLines;
   readonly timeoutMs: number;
-  /** KV_LOCK; undefined: somebody else has the lock, and only a free one was wanted. */
-  readonly take: (
-    args: Omit<KvLockArgs, "session" | "sequence">,
-    options: KvCallOptions,
-  ) => Promise<KvLockOk | undefined>;
+  /** KV_LOCK. */
+  readonly take: (args: Omit<KvLockArgs, "session" | "sequence">, options: KvCallOptions) => Promise<Placing>;
   /** Deletes the key of a place. */
   readonly leave: (place: Uint8Array, timeoutMs: number) => Promise<unknown>;
 }
@@ -71,7 +71,7 @@ export class KvLock {
     this.name = Buffer.from(name);
     this.place = Buffer.from(place);
     this.ticket = ticket;
-    this.alive = new KeepAlive(parts.world, `the lock ${this.name}`, held, async (timeoutMs, signal) => {
+    this.alive = new KeepAlive(parts, `the lock ${this.name}`, held, async (timeoutMs, signal) => {
       const ok = await ask(parts, line, { place, waitMs: 0, ttlMs: held.validMs }, { timeoutMs, signal });
       return ok?.validMs;
     });
@@ -85,6 +85,11 @@ export class KvLock {
   /** @internal Aborted when the lock will be lost soon, if no server answers. */
   get warning(): AbortSignal {
     return this.alive.warning;
+  }
+
+  /** @internal For how many milliseconds that is certain. */
+  get leftMs(): number {
+    return this.alive.leftMs;
   }
 
   /** True while no other client can hold the lock. */
@@ -119,9 +124,13 @@ export async function takeLock(parts: LockParts, name: KvBytes, options: KvLockO
   const line = parts.lines.take();
   try {
     for (;;) {
-      const since = now(parts.world);
-      const place = await placeIn(parts, wanted, options);
-      if (place === undefined) throw taken(wanted.name);
+      let since = now(parts.world);
+      const place = await outlast(parts, { ...options, endMs }, () => {
+        since = now(parts.world);
+        return placeIn(parts, wanted, options);
+      });
+      if (place === "taken") throw taken(wanted.name);
+      if (place === "lost") continue;
       const held = place.held
         ? { since, validMs: place.validMs }
         : await turnOf(parts, line, place, { ...options, endMs, ttlMs });
@@ -134,9 +143,19 @@ export async function takeLock(parts: LockParts, name: KvBytes, options: KvLockO
   }
 }
 
-export function lockOutcome(result: KvLockRes["result"]): KvLockOk | undefined | typeof REFUSED {
+export function lockOutcome(result: KvLockRes["result"]): Placing | typeof REFUSED {
   if (result.status === KvStatus.KV_OK) return result.ok;
-  return result.status === KvStatus.KV_CONFLICT ? undefined : REFUSED;
+  if (result.status === KvStatus.KV_GONE) return "lost";
+  return result.status === KvStatus.KV_CONFLICT ? "taken" : REFUSED;
+}
+
+/** An outage ends the wait only once its time is over. */
+function outlast<Result>(
+  { outages, world }: LockParts,
+  options: Omit<Patience, "ttlMs">,
+  call: () => Promise<Result>,
+): Promise<Result> {
+  return outages.outlast(options, call, () => world.nowMs() >= options.endMs);
 }
 
 function taken(name: Uint8Array): KvTakenError {
@@ -151,18 +170,22 @@ async function placeIn(
   parts: LockParts,
   wanted: Parameters<LockParts["take"]>[0],
   { timeoutMs, signal }: KvCallOptions,
-): Promise<KvLockOk | undefined> {
+): Promise<Placing> {
   const late = new AbortController();
-  const onAbort = (): void => void parts.world.after(LAST_WORD_MS, () => late.abort(signal?.reason));
+  let cancel = (): void => {};
+  const onAbort = (): void => {
+    cancel = parts.world.after(LAST_WORD_MS, () => late.abort(signal?.reason));
+  };
   signal?.addEventListener("abort", onAbort, { once: true });
   try {
-    signal?.throwIfAborted();
+    if (signal?.aborted) throw new KvCancelledError("ABORTED", false, signal.reason);
     const limit = timeoutMs === undefined ? {} : { timeoutMs };
     const place = await parts.take(wanted, { ...limit, signal: late.signal });
-    if (signal?.aborted !== true) return place;
-    if (place !== undefined) await leave(parts, place.place);
+    if (!signal?.aborted) return place;
+    if (typeof place === "object") await leave(parts, place.place);
     throw new KvCancelledError("ABORTED", false, signal.reason);
   } finally {
+    cancel();
     signal?.removeEventListener("abort", onAbort);
   }
 }
@@ -186,21 +209,30 @@ async function turnOf(
   const { world } = parts;
   const { signal, endMs, ttlMs } = options;
   let heardMs = world.nowMs();
+  let since = now(world);
+  const askOnce = async (): Promise<KvLockOk | undefined> => {
+    for (;;) {
+      since = now(world);
+      const waitMs = Math.ceil(Math.max(0, Math.min(WAIT_MS, ttlMs * WAIT_PART, endMs - world.nowMs())));
+      try {
+        return await ask(parts, line, { place, waitMs, ttlMs }, options);
+      } catch (error) {
+        // Whatever its time-out, a waiter tries for as long as the place may still exist.
+        if (!(error instanceof KvUnavailableError) || world.nowMs() - heardMs > ttlMs) throw error;
+        if (world.nowMs() >= endMs) throw taken(lockOf(place));
+        await line.servers.pauses.wait(PAUSE_MS, signal);
+      }
+    }
+  };
   try {
     for (;;) {
-      const since = now(world);
-      const leftMs = Math.min(WAIT_MS, ttlMs * WAIT_PART, endMs - since.ms);
-      if (leftMs <= 0) throw taken(lockOf(place));
-      try {
-        const ok = await ask(parts, line, { place, waitMs: Math.ceil(leftMs), ttlMs }, options);
-        if (ok === undefined) return undefined;
-        if (ok.held) return { since, validMs: ok.validMs };
-        heardMs = since.ms;
-      } catch (error) {
-        // Retrying is worthwhile as long as the place may still exist.
-        if (!(error instanceof KvUnavailableError) || world.nowMs() - heardMs > ttlMs) throw error;
-      }
-      if (world.nowMs() - since.ms < PAUSE_MS) await line.servers.pauses.wait(PAUSE_MS, signal);
+      if (world.nowMs() >= endMs) throw taken(lockOf(place));
+      const ok = await outlast(parts, options, askOnce);
+      if (ok === undefined) return undefined;
+      if (ok.held) return { since, validMs: ok.validMs };
+      const tookMs = world.bootMs() - since.ms;
+      heardMs = world.nowMs() - tookMs;
+      if (tookMs < PAUSE_MS) await line.servers.pauses.wait(PAUSE_MS, signal);
     }
   } catch (error) {
     await leave(parts, place);

@@ -1,8 +1,13 @@
 import { KV_RANGE_MAX, KvConsistency } from "../gen/kv.ts";
-import type { KvRangeOptions, KvReadOptions } from "./call-options.ts";
+import type { KvCallOptions, KvRangeOptions, KvReadOptions } from "./call-options.ts";
 import { boundBytes, endOfPrefix } from "./key-value-bytes.ts";
 
 /* What options of reads are on the wire. Those that make no sense are a `RangeError`. */
+
+/** The time-out and the signal alone. */
+export function limitsOf({ timeoutMs, signal }: KvCallOptions): KvCallOptions {
+  return { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal !== undefined && { signal }) };
+}
 
 export function revisionOf({ revision }: KvReadOptions): number {
   return revision === undefined ? 0 : checkedInteger("revision", revision);

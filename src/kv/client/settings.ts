@@ -9,6 +9,7 @@ import {
   KvStatus,
 } from "../gen/kv.ts";
 import type { Delivery } from "./delivery.ts";
+import { OF_SETTINGS } from "./known-options.ts";
 import { NO_SESSION } from "./session-writes.ts";
 
 /** A setting of the cluster, and what the server that answers knows to be used of it. */
@@ -61,6 +62,7 @@ export async function readSettings(delivery: Delivery, consistency: KvConsistenc
 
 /** @throws RangeError for a limit that is none */
 export function settingsArgs(wanted: KvSettingChanges): KvChangeSettingsArgs {
+  OF_SETTINGS.check(wanted);
   const changes = NAMES.filter((name) => wanted[name] !== undefined).map((name) => {
     const limit = wanted[name]!;
     if (limit !== null && !(Number.isSafeInteger(limit) && limit > 0))

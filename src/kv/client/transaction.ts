@@ -15,6 +15,7 @@ import type { KvPutOptions, KvRangeOptions } from "./call-options.ts";
 import { KvKeyCondition, KvRangeCondition, wholeNumber } from "./conditions.ts";
 import { KvLimitError, KvUncertainError } from "./errors.ts";
 import { type KvBytes, keyBytes, valueBytes } from "./key-value-bytes.ts";
+import { OF_DELETED_SPAN, OF_PUT_IN_TRANSACTION, OF_SPAN } from "./known-options.ts";
 import { leaseBytes } from "./leases.ts";
 import { boundsOf, limitOf } from "./read-arguments.ts";
 import { type KvPair, ownPair } from "./results.ts";
@@ -96,7 +97,7 @@ export class KvTransaction<
     if (steps.length > 0)
       throw new RangeError("if: conditions come before what is to be done; begin another branch with else()");
     const isKey = typeof what === "string" || ArrayBuffer.isView(what);
-    const { start: key, end } = isKey ? { start: keyBytes(what), end: EMPTY } : boundsOf(what);
+    const { start: key, end } = isKey ? { start: keyBytes(what), end: EMPTY } : boundsOf(OF_SPAN.check(what));
     const add = (check: Omit<KvCheck, "key" | "end">): this => {
       checks.push({ ...check, key, end });
       this.isHalfSaid = false;
@@ -126,8 +127,8 @@ export class KvTransaction<
     return this as never;
   }
 
-  put(key: KvBytes, value: KvBytes, { lease }: Pick<KvPutOptions, "lease"> = {}): this {
-    return this.step([putOf(KvOpKind.KV_OP_PUT, key, value, lease)], undefined);
+  put(key: KvBytes, value: KvBytes, options: Pick<KvPutOptions, "lease"> = {}): this {
+    return this.step([putOf(KvOpKind.KV_OP_PUT, key, value, options)], undefined);
   }
 
   /**
@@ -137,9 +138,9 @@ export class KvTransaction<
   putNumbered(
     key: KvBytes,
     value: KvBytes,
-    { lease }: Pick<KvPutOptions, "lease"> = {},
+    options: Pick<KvPutOptions, "lease"> = {},
   ): KvTransaction<Outcome, Earlier, [...Results, Buffer]> {
-    const op = putOf(KvOpKind.KV_OP_PUT_NUMBERED, key, value, lease);
+    const op = putOf(KvOpKind.KV_OP_PUT_NUMBERED, key, value, options);
     return this.step([op], ([result]) => numberedKey(op.key, result!.number));
   }
 
@@ -174,7 +175,7 @@ export class KvTransaction<
   range(
     range: KvSpanOptions & Pick<KvRangeOptions, "limit">,
   ): KvTransaction<Outcome, Earlier, [...Results, KvTransactionRange]> {
-    const { start, end } = boundsOf(range);
+    const { start, end } = boundsOf(OF_SPAN.check(range));
     const op = { ...opOf(KvOpKind.KV_OP_RANGE, start), end, number: limitOf(range) };
     return this.step([op], ([result]) => ({ pairs: result!.pairs.map(ownPair), more: result!.more }));
   }
@@ -260,14 +261,16 @@ function opOf(kind: KvOpKind, key: Uint8Array): KvOp {
   return { kind, key, end: EMPTY, value: EMPTY, number: 0, lease: NO_LEASE };
 }
 
-function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, lease: KvPutOptions["lease"]): KvOp {
+function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, options: Pick<KvPutOptions, "lease">): KvOp {
+  const { lease } = OF_PUT_IN_TRANSACTION.check(options);
   const op = { ...opOf(kind, keyBytes(key)), value: valueBytes(value) };
   return lease === undefined ? op : { ...op, lease: leaseBytes(lease) };
 }
 
 /** On the wire a deletion needs an explicit end, and no key sorts after the greatest possible one. */
 function deletionsOf(range: KvSpanOptions): KvOp[] {
-  const { start, end } = boundsOf(range);
+  // A string is refused as a range without keys.
+  const { start, end } = boundsOf(typeof range === "string" ? {} : OF_DELETED_SPAN.check(range));
   // An unset variable in the caller's program must not empty the store.
   if (start.length === 0 && end.length === 0)
     throw new RangeError(String.raw`deleteRange: name the keys; { start: "\0" } means all keys`);

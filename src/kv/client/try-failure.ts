@@ -19,6 +19,13 @@ export function areTooOld(error: unknown): boolean {
   return error.cause instanceof RpcAcceptedError && error.cause.code === "PROC_UNAVAIL";
 }
 
+/** Errors of calls that each server would fail in the same way again. */
+export const HOPELESS: WeakSet<Error> = new WeakSet();
+
+export function isHopeless(error: Error): boolean {
+  return HOPELESS.has(error);
+}
+
 /** Whether a server denied a call because of the caller's identity. */
 export function isDenial(error: unknown): boolean {
   return error instanceof RpcDeniedError && error.authStat === AuthStat.AUTH_TOOWEAK;
@@ -44,10 +51,13 @@ export interface TryFailure {
   readonly error: RpcError | undefined;
 }
 
+export const OTHER_CLUSTER =
+  "it belongs to another cluster than before, such as one that was restored from a backup; a new client would go there";
+
 /** The server at this address belongs to another cluster than the one that this client has used. */
 export class OtherClusterError extends Error {
   constructor() {
-    super("it belongs to another cluster than before; a new client would go there");
+    super(OTHER_CLUSTER);
   }
 }
 

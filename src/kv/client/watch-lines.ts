@@ -10,8 +10,8 @@ export interface WatchLine {
 }
 
 /**
- * Dedicated connections for watches, whose long waits must neither delay other calls nor make the server look
- * hung. The connections close with the last watch, so servers learn at once that nobody is waiting.
+ * Dedicated connections for watches, whose long waits must not delay other calls.
+ * The connections close with the last watch, so servers learn at once that nobody is waiting.
  */
 export class WatchLines {
   private readonly servers: ServerList;

@@ -1,11 +1,15 @@
-import { KV_WATCH, type KvEvent, KvEventKind, KvStatus } from "../gen/kv.ts";
+import { KV_WATCH, type KvEvent, KvEventKind, KvStatus, type KvWatchOk } from "../gen/kv.ts";
 import type { KeySpan } from "../procedures.ts";
 import type { KvCallOptions, KvRangeOptions } from "./call-options.ts";
 import { Delivery } from "./delivery.ts";
 import { type KvBytes, keyAfter, keyBytes } from "./key-value-bytes.ts";
-import { boundsOf, checkedInteger } from "./read-arguments.ts";
+import { leavable } from "./leavable.ts";
+import { pagesForwards } from "./lists.ts";
+import type { Outages } from "./outages.ts";
+import { boundsOf, checkedInteger, limitsOf } from "./read-arguments.ts";
 import { type KvPair, type KvRange, ownPair } from "./results.ts";
 import type { WatchLine, WatchLines } from "./watch-lines.ts";
+import { parsePosition, positionText, type WatchPosition } from "./watch-position.ts";
 
 /** Which changes to watch. Default: all. */
 export interface KvWatchOptions extends KvCallOptions {
@@ -18,10 +22,12 @@ export interface KvWatchOptions extends KvCallOptions {
   /** The end of the watched range, exclusive. */
   readonly end?: KvBytes;
   /**
-   * The first revision to watch; to resume after a change, its `modRevision` + 1. Default: changes made after
-   * a server receives the first call, which is sent when iteration starts.
+   * The first revision to watch. Default: changes made after a server receives the first call, which is sent when
+   * iteration starts.
    */
   readonly from?: number;
+  /** Continue after this `position` of an earlier watch of the same keys. Another cluster refuses it. */
+  readonly after?: string | undefined;
   /** Start with the current pairs, in key order, then continue with changes. */
   readonly withState?: boolean;
 }
@@ -32,78 +38,178 @@ export interface KvChange extends KvPair {
   readonly kind: "state" | "put" | "delete";
 }
 
+/** Changes that belong together. */
+export interface KvBatch {
+  /**
+   * - `state`: some of the pairs that existed at the start (`withState`).
+   * - `ready`: the state is complete, and the watch stands: no later change is missed. It comes once, without changes.
+   * - `changes`: all that one revision has changed.
+   * - `progress`: nothing that is watched has changed up to this revision.
+   */
+  readonly kind: "state" | "ready" | "changes" | "progress";
+  readonly revision: number;
+  /** Each with the position after it. */
+  readonly changes: readonly (KvChange & { readonly position: string })[];
+  /** Keep it once the batch is dealt with, and give it to the next watch as `after`. */
+  readonly position: string;
+}
+
 /** How long a server is asked to wait for a change. */
 const WAIT_MS = 20_000;
 /** How much longer than that an answer may take before another server is asked. */
 const ANSWER_MS = 5_000;
 
-type WatchPlan = KvWatchOptions & { readonly timeoutMs: number };
-type Pages = (range: KvRangeOptions) => AsyncIterable<KvRange>;
+export interface WatchParts {
+  readonly range: (range: KvRangeOptions) => Promise<KvRange>;
+  readonly lines: WatchLines;
+  readonly outages: Outages;
+  /** Of one call. */
+  readonly timeoutMs: number;
+}
 
 /** @throws RangeError, KvLimitError for options that make no sense */
-export function watchChanges(
-  pages: Pages,
-  lines: WatchLines,
-  plan: WatchPlan,
-): AsyncGenerator<KvChange, void> {
-  const left = new AbortController();
-  const span = spanOf(plan);
-  if (plan.from !== undefined && plan.withState === true)
-    throw new RangeError("from: not together with withState");
-  const from = checkedInteger("from", plan.from ?? 0);
-  const signal = plan.signal === undefined ? left.signal : AbortSignal.any([plan.signal, left.signal]);
-  const changes = tell(pages, lines, { ...plan, from, signal }, span, left.signal);
-  const end = changes.return.bind(changes);
-  // Without this, leaving the loop would wait for the next change.
-  changes.return = (value) => {
-    left.abort();
-    return end(value);
-  };
-  return changes;
+export function watchBatches(parts: WatchParts, options: KvWatchOptions): AsyncGenerator<KvBatch, void> {
+  return leavable(options, (signal) => new Watch(parts, { ...options, signal }).batches());
 }
 
-async function* tell(
-  pages: Pages,
-  lines: WatchLines,
-  plan: WatchPlan & { readonly from: number },
-  span: KeySpan,
-  left: AbortSignal,
-): AsyncGenerator<KvChange, void> {
-  const line = lines.take();
-  let { from } = plan;
-  try {
-    if (plan.withState === true) {
-      const { timeoutMs, signal, key } = plan;
-      const range = key === undefined ? span : { start: span.start, end: keyAfter(span.start) };
-      for await (const { pairs, revision } of pages({ ...range, timeoutMs, signal: signal! })) {
-        for (const pair of pairs) yield { kind: "state", ...pair };
-        from = revision + 1;
-      }
-    }
-    for (;;) {
-      const { events, next } = await ask(line, plan, span, from);
-      for (const event of events) yield changeOf(event);
-      from = next;
-    }
-  } catch (error) {
-    if (!left.aborted) throw error;
-  } finally {
-    lines.giveBack(line);
+/** @throws as `watchBatches` */
+export function watchChanges(parts: WatchParts, options: KvWatchOptions): AsyncGenerator<KvChange, void> {
+  return leavable(options, (signal) => changesOf(new Watch(parts, { ...options, signal }).batches()));
+}
+
+async function* changesOf(batches: AsyncIterable<KvBatch>): AsyncGenerator<KvChange, void> {
+  for await (const { changes } of batches) for (const { position: _, ...change } of changes) yield change;
+}
+
+class Watch {
+  private readonly parts: WatchParts;
+  private readonly limits: KvCallOptions;
+  private readonly span: KeySpan;
+  private readonly after: WatchPosition | undefined;
+  private readonly hasState: boolean;
+  private cluster = 0;
+  /** The next revision; 0: the one after the latest. */
+  private from: number;
+
+  constructor(parts: WatchParts, options: KvWatchOptions) {
+    const { from, after, withState } = options;
+    if (from !== undefined && (withState === true || after !== undefined))
+      throw new RangeError("from: not together with withState or after");
+    this.parts = parts;
+    this.limits = limitsOf(options);
+    this.span = spanOf(options);
+    this.after = after === undefined ? undefined : parsePosition(after);
+    this.hasState = this.after?.isInState ?? withState === true;
+    const isWithin = this.after?.count !== undefined && !this.hasState;
+    this.from = this.after ? this.after.revision + Number(!isWithin) : checkedInteger("from", from ?? 0);
   }
-}
 
-async function ask(
-  { servers }: WatchLine,
-  { timeoutMs, signal }: WatchPlan,
-  span: KeySpan,
-  from: number,
-): Promise<{ readonly events: readonly KvEvent[]; readonly next: number }> {
-  const limits = { timeoutMs, tryTimeoutMs: ANSWER_MS, waitMs: WAIT_MS, signal, isWrite: false };
-  const delivery = new Delivery(servers, limits);
-  const asked = { cluster: servers.cluster, from, spans: [span], flags: 0, waitMs: WAIT_MS, gatherMs: 0 };
-  const { result } = await delivery.carryOut(KV_WATCH, asked);
-  if (result.status === KvStatus.KV_OK) return result.ok;
-  throw delivery.refusal(result);
+  async *batches(): AsyncGenerator<KvBatch, void> {
+    const line = this.parts.lines.take();
+    try {
+      // Without a wait: it says which cluster answers, where "now" is, and whether the position is known.
+      let answer = await this.ask(line, 0);
+      if (this.hasState) {
+        yield* this.state();
+        answer = { events: [], next: this.from };
+      }
+      this.from ||= answer.next;
+      yield this.isWithin(this.from) ? this.readyWithin() : this.batch("ready", this.from - 1);
+      for (;;) {
+        yield* this.revisions(answer.events);
+        if (answer.events.length === 0 && answer.next > this.from)
+          yield this.batch("progress", answer.next - 1);
+        this.from = answer.next;
+        answer = await this.ask(line, WAIT_MS);
+      }
+    } finally {
+      this.parts.lines.giveBack(line);
+    }
+  }
+
+  private async *state(): AsyncGenerator<KvBatch, void> {
+    const { parts, span, after, limits } = this;
+    const end =
+      Buffer.compare(span.start, span.end) === 0 && span.end.length > 0 ? keyAfter(span.start) : span.end;
+    const range = (options: KvRangeOptions): Promise<KvRange> =>
+      parts.outages.outlast(limits, () => parts.range(options));
+    let count = 0;
+    const asOf = after === undefined ? {} : { revision: after.revision };
+    for await (const { pairs, revision } of pagesForwards(range, { ...span, end, ...limits, ...asOf })) {
+      const changes = pairs
+        .map((pair) => ({
+          kind: "state" as const,
+          ...pair,
+          position: this.position(revision, ++count, true),
+        }))
+        .filter((_, at) => count - pairs.length + at >= (after?.count ?? 0));
+      this.from = revision + 1;
+      if (changes.length > 0) yield { kind: "state", revision, changes, position: changes.at(-1)!.position };
+    }
+  }
+
+  /** An answer has whole revisions. */
+  private *revisions(events: readonly KvEvent[]): Generator<KvBatch, void> {
+    for (let first = 0, end = 0; first < events.length; first = end) {
+      const revision = events[first]!.pair.modRevision;
+      while (events[end]?.pair.modRevision === revision) end += 1;
+      const changes = events.slice(first, end).map(({ kind, pair }, at) => ({
+        kind: kind === KvEventKind.KV_EVENT_PUT ? ("put" as const) : ("delete" as const),
+        ...ownPair(pair),
+        position: this.position(revision, first + at + 1 === end ? undefined : at + 1),
+      }));
+      yield {
+        ...this.batch("changes", revision),
+        changes: changes.slice(this.isWithin(revision) ? this.after!.count : 0),
+      };
+    }
+  }
+
+  /** The watch before has had some changes of this revision. */
+  private isWithin(revision: number): boolean {
+    return !this.hasState && this.after?.count !== undefined && this.after.revision === revision;
+  }
+
+  private readyWithin(): KvBatch {
+    return { ...this.batch("ready", this.from - 1), position: positionText(this.after!) };
+  }
+
+  private batch(kind: KvBatch["kind"], revision: number): KvBatch {
+    return { kind, revision, changes: [], position: this.position(revision) };
+  }
+
+  private position(revision: number, count?: number, isInState: boolean = false): string {
+    return positionText({ cluster: this.cluster, revision, isInState, count });
+  }
+
+  private ask({ servers }: WatchLine, waitMs: number): Promise<KvWatchOk> {
+    const { parts, limits, after, span, from } = this;
+    const { timeoutMs = parts.timeoutMs, signal } = limits;
+    return parts.outages.outlast(limits, async () => {
+      const delivery = new Delivery(servers, {
+        timeoutMs,
+        tryTimeoutMs: ANSWER_MS,
+        waitMs,
+        waitsOnce: true,
+        signal,
+        isWrite: false,
+      });
+      const cluster = after?.cluster ?? servers.cluster;
+      const { header, result } = await delivery.carryOut(KV_WATCH, {
+        cluster,
+        from,
+        spans: [span],
+        flags: 0,
+        get waitMs(): number {
+          return delivery.waitMs;
+        },
+        gatherMs: 0,
+      });
+      if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+      this.cluster = header.cluster;
+      return result.ok;
+    });
+  }
 }
 
 function spanOf({ key, ...bounds }: KvWatchOptions): KeySpan {
@@ -118,8 +224,4 @@ function spanOf({ key, ...bounds }: KvWatchOptions): KeySpan {
     throw new RangeError("key: not together with prefix, start or end");
   const start = keyBytes(key);
   return { start, end: start };
-}
-
-function changeOf({ kind, pair }: KvEvent): KvChange {
-  return { kind: kind === KvEventKind.KV_EVENT_PUT ? "put" : "delete", ...ownPair(pair) };
 }

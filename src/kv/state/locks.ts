@@ -1,7 +1,9 @@
 import { decodeXdr, encodeXdr } from "../../xdr/index.ts";
+import type { Problem } from "../arguments.ts";
+import type { KvTxnArgs } from "../gen/kv.ts";
 import { type KvLockArgs, type KvLockOk, type KvLockRes, type KvLockWaitArgs, KvStatus } from "../gen/kv.ts";
 import { StoreLeaseKind, storeTxnCodec } from "../gen/store.ts";
-import { lockOf, placeOf, queueOf } from "../lease.ts";
+import { amongPlaces, lockOf, placeOf, queueOf, queuesMetBy, strangerIn } from "../lease.ts";
 import { refusal } from "../refusal.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { type Decision, Effect } from "./decision.ts";
@@ -80,6 +82,15 @@ function isFor(name: Uint8Array, place: Uint8Array): boolean {
   return Buffer.compare(lockOf(place), name) === 0;
 }
 
+/** Why a transaction must not put its numbered keys, as the store is now. A worker would take a place for a job. */
+export function numberedAmongPlaces(state: LeasedState, args: KvTxnArgs): Problem | undefined {
+  for (const { start, end } of queuesMetBy(args)) {
+    const first = nearest(state.store, start, end, false);
+    if (first !== undefined && placeAt(state, first) !== undefined) return amongPlaces(first);
+  }
+  return undefined;
+}
+
 function placeAt(
   { store, leases }: Pick<LeasedState, "store" | "leases">,
   key: Uint8Array,
@@ -122,9 +133,4 @@ function idOfPlace(ticket: number): string {
 
 function ticketOf({ id }: Lease): number {
   return Number(Buffer.from(id, "latin1").readBigUInt64BE());
-}
-
-export function strangerIn(queue: Uint8Array, key: Uint8Array): string {
-  const shown = (bytes: Uint8Array): string => JSON.stringify(Buffer.from(bytes.subarray(0, 100)).toString());
-  return `${shown(key)} is not a place in a queue: a lock needs all keys that begin with ${shown(queue)}, so take another name for it`;
 }

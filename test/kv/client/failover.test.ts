@@ -227,8 +227,9 @@ test("an address that came to belong to another cluster: nothing is read or writ
   first!.isDown = true;
   first!.hangUp();
   second!.cluster = 43;
-  await failureOfClass(KvUnavailableError, kv.get("k", { timeoutMs: 300 }));
-  const error = await failureOfClass(KvUnavailableError, kv.put("k", "w", { timeoutMs: 300 }));
+  await failureOfClass(KvRefusedError, kv.get("k", { timeoutMs: 300 }));
+  const error = await failureOfClass(KvRefusedError, kv.put("k", "w", { timeoutMs: 300 }));
+  assert.is(error.code, "OTHER_CLUSTER");
   assert.match(error.message, "it belongs to another cluster than before");
   assert.equal(second!.writes, []);
   first!.isDown = false;

@@ -123,4 +123,26 @@ test("leaving the loop, or taking the call back, ends a watch at once", async ()
   assert.is(await cluster.complete(failed, "it has ended", 1), "KvCancelledError");
 });
 
+test("a server that hangs delays watchers and waiters no longer than a get", async () => {
+  const cluster = await SimulatedCluster.start({ level: LEVEL });
+  await cluster.converge();
+  const hung = cluster.followers()[0]!;
+  const servers = [hung.address, ...addressesOf(cluster).filter((address) => address !== hung.address)];
+  const connect = (some = servers) => cluster.kvClient(cluster.random, { servers: some });
+  const [writer, reader] = [connect(servers.slice(1)), connect()];
+  const held = await cluster.complete(writer.lock("turn"), "it holds the lock");
+  await cluster.complete(reader.get("k"), "it is connected");
+  const running = Array.from({ length: 12 }, () => connect().watch({ key: "k" }).next());
+  const waiter = connect().lock("turn");
+  await cluster.advance(1_250);
+  hung.pause();
+  const pausedMs = cluster.clock.nowMs;
+  const tookMs = (wait: Promise<unknown>) => wait.then(() => cluster.clock.nowMs - pausedMs);
+  const beginning = Array.from({ length: 12 }, () => connect().watchBatches({ key: "k" }).next());
+  const waits = [reader.get("k"), waiter, ...running, ...beginning, writer.put("k", "v"), held.release()];
+  const [getMs, ...others] = await cluster.complete(Promise.all(waits.map(tookMs)), "all go on", 60_000);
+  assert.ok(Math.max(...others) > 1_000, "nobody has asked the server that hangs");
+  assert.ok(Math.max(...others) <= getMs! + 500, `${Math.max(...others)} ms, and a get ${getMs}`);
+});
+
 test.run();

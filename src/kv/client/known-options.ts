@@ -1,0 +1,148 @@
+import { kindOf } from "./key-value-bytes.ts";
+
+/*
+ * Programs in JavaScript can give anything as options. Fields of their own are ignored, since an object often serves
+ * several purposes. A field is taken for a mistake where it looks like an option of the method, or is known to ask for
+ * something that the method would not do.
+ */
+
+const OF_CALLS = ["timeoutMs", "signal"];
+const OF_READS = [...OF_CALLS, "revision", "serializable"];
+const OF_SPANS = ["prefix", "start", "end"];
+const FLAGS: ReadonlySet<string> = new Set([
+  "serializable",
+  "reverse",
+  "acrossCompaction",
+  "ifAbsent",
+  "withState",
+  "keepAlive",
+  "endsWithKeys",
+  "learner",
+]);
+
+/** What other stores, or other methods, call an option; in lower case. */
+const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
+  ifRevision: ["ifmatch", "ifversion", "ifmodrevision", "cas", "previndex", "expectedrevision"],
+  ifAbsent: ["nx", "ifnotexists", "ifmissing", "ifnonematch", "createonly"],
+  ttlMs: ["ex", "px", "expiresin", "expireafter", "ttlseconds"],
+  lease: ["leaseid"],
+  prefix: ["startswith", "withprefix", "keyprefix", "match", "pattern"],
+  start: ["gt", "gte", "startkey"],
+  end: ["lt", "lte", "endkey", "rangeend"],
+  revision: ["rev", "atrevision"],
+  from: ["revision", "rev", "since", "fromrevision", "startrevision"],
+  servers: ["server", "endpoints", "hosts"],
+  quotaBytes: ["quota"],
+  historyBytes: ["historysize"],
+  historyMs: ["historyage"],
+};
+
+const CONDITION = "this method takes no condition: use txn().if(…)";
+const NO_CONDITIONS = { ifRevision: CONDITION, ifAbsent: CONDITION };
+const NO_LEASE = { lease: "only a put binds a key to a lease", ttlMs: "only a put lets a key expire" };
+const NO_KEY = { key: "a range is { prefix } or { start, end }" };
+
+/** The options of a method. */
+export class KnownOptions {
+  private readonly names: readonly string[];
+  private readonly refused: Readonly<Record<string, string>>;
+
+  /** @param refused  options of other methods that must not be ignored here, with the reason */
+  constructor(names: readonly string[], refused: Readonly<Record<string, string>> = {}) {
+    this.names = names;
+    this.refused = refused;
+  }
+
+  /** @throws TypeError */
+  check<Options extends object>(options: Options): Options {
+    if (typeof options !== "object" || options === null || Symbol.iterator in options || "then" in options)
+      throw new TypeError(`options: ${kindOf(options)} is not an object such as { ${this.names[0]}: … }`);
+    for (const name in options) {
+      const value = options[name];
+      const problem = value === undefined ? undefined : this.problemOf(name, value, options);
+      if (problem !== undefined) throw new TypeError(`${name}: ${problem}`);
+    }
+    return options;
+  }
+
+  private problemOf(name: string, value: unknown, options: object): string | undefined {
+    if (this.names.includes(name))
+      return FLAGS.has(name) && value && value !== true ? `${kindOf(value)} is not true or false` : undefined;
+    // Beside the real option, a field that looks like it is the caller's own.
+    const meant = this.names.find((known) => !(known in options) && isMeant(known, name));
+    if (meant !== undefined) return `there is no such option; did you mean ${meant}?`;
+    if (name === "key" && OF_SPANS.some((bound) => bound in options)) return undefined;
+    return value === false
+      ? undefined
+      : Object.entries(this.refused).find(([known]) => isMeant(known, name))?.[1];
+  }
+}
+
+function isMeant(known: string, given: string): boolean {
+  const [right, typed] = [known.toLowerCase(), given.toLowerCase().replaceAll(/(?<=.)[_-]/g, "")];
+  if (typed === right || `${typed}ms` === right || OTHER_NAMES[known]?.includes(typed) === true) return true;
+  // Short words, and plurals, are too often words of their own.
+  return right.length > 4 && typed !== `${right}s` && isOneSlipApart(right, typed);
+}
+
+/** A letter is missing, added, wrong, or has changed places with the next. */
+function isOneSlipApart(a: string, b: string): boolean {
+  let at = 0;
+  while (at < a.length && a[at] === b[at]) at += 1;
+  const sameFrom = (inA: number, inB: number): boolean => a.slice(at + inA) === b.slice(at + inB);
+  const isSwapped = a[at] === b[at + 1] && a[at + 1] === b[at] && sameFrom(2, 2);
+  return sameFrom(1, 0) || sameFrom(0, 1) || sameFrom(1, 1) || isSwapped;
+}
+
+export const OF_CLIENT: KnownOptions = new KnownOptions([
+  "servers",
+  "timeoutMs",
+  "tryTimeoutMs",
+  "transport",
+  "onOutage",
+]);
+export const OF_CALL: KnownOptions = new KnownOptions(OF_CALLS);
+export const OF_PUT: KnownOptions = new KnownOptions([
+  "ifRevision",
+  "ifAbsent",
+  "lease",
+  "ttlMs",
+  ...OF_CALLS,
+]);
+export const OF_DELETE: KnownOptions = new KnownOptions(["ifRevision", ...OF_CALLS], {
+  ifAbsent: "only a put can have that condition",
+});
+export const OF_TRANSACTION: KnownOptions = new KnownOptions(OF_CALLS, { ...NO_CONDITIONS, ...NO_LEASE });
+export const OF_PUT_IN_TRANSACTION: KnownOptions = new KnownOptions(["lease"], {
+  ...NO_CONDITIONS,
+  ttlMs: "a put in a transaction takes a lease: see leases.grant",
+});
+export const OF_GET: KnownOptions = new KnownOptions(OF_READS);
+export const OF_RANGE: KnownOptions = new KnownOptions(
+  [...OF_SPANS, "limit", "reverse", "separator", "acrossCompaction", ...OF_READS],
+  NO_KEY,
+);
+export const OF_SPAN: KnownOptions = new KnownOptions([...OF_SPANS, "limit"], NO_KEY);
+export const OF_DELETED_SPAN: KnownOptions = new KnownOptions(OF_SPANS, {
+  ...NO_KEY,
+  ...NO_CONDITIONS,
+  limit: "all keys of the range would be deleted",
+});
+export const OF_WATCH: KnownOptions = new KnownOptions([
+  ...OF_SPANS,
+  "key",
+  "from",
+  "after",
+  "withState",
+  ...OF_CALLS,
+]);
+export const OF_LOCK: KnownOptions = new KnownOptions(["ttlMs", "waitMs", "value", ...OF_CALLS]);
+export const OF_LEASE: KnownOptions = new KnownOptions(["keepAlive", "endsWithKeys", ...OF_CALLS]);
+export const OF_REPLICAS: KnownOptions = new KnownOptions(["waitMs", ...OF_CALLS]);
+export const OF_NEW_MEMBER: KnownOptions = new KnownOptions(["learner", ...OF_CALLS]);
+export const OF_SETTINGS: KnownOptions = new KnownOptions([
+  "quotaBytes",
+  "historyBytes",
+  "historyMs",
+  "historyChanges",
+]);
