@@ -62,7 +62,8 @@ enum kv_status {
     KV_SEQUENCE_OLD = 10,       /* the session has already sent a write with a higher sequence */
     KV_FUTURE_REVISION = 11,    /* the store has not reached the revision asked for */
     KV_UNSAFE = 12,             /* the change could cost the cluster its majority */
-    KV_COMPACTED = 13,          /* the revision has been compacted; the message names the oldest readable one */
+    KV_COMPACTED = 13,          /* the revision has been compacted; the message names the oldest readable one.
+                                   Or a restore has left it out */
     KV_GONE = 14,               /* the lease, or the place in a lock's queue, does not exist or has ended */
     KV_OTHER_CLUSTER = 15       /* the server does not belong to the cluster named in the call */
 };
@@ -762,7 +763,8 @@ enum kv_op_kind {
     KV_OP_DELETE_SPAN = 5,          /* deletes from key to end (end must not be empty); at most `number` keys, 0: all */
     KV_OP_ADD = 6,                  /* adds `number` to the key's decimal value; a missing key counts as 0 */
     KV_OP_PUT_NUMBERED = 7          /* puts a new key: key followed by an ever-increasing number in 16 hex digits. This
-                                       lets many callers append to one queue without conflicts */
+                                       lets many callers append to one queue without conflicts. KV_INVALID where the
+                                       key would be among the places of a lock (KV_LOCK) */
 };
 
 /*

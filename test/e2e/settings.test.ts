@@ -7,6 +7,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvRefusedError } from "../../src/kv/index.ts";
 import { eventually } from "../support/eventually.ts";
+import { failureOfClass } from "../support/failure.ts";
 import { type RealCluster, withCluster } from "../support/real-cluster.ts";
 
 const BUDGET_BYTES = 400_000;
@@ -55,7 +56,7 @@ test("one key is overwritten again and again: history is compacted by itself, an
   });
 });
 
-test("a quota that is used up refuses puts and nothing else; when there is room they work again", async () => {
+test("a quota that is used up refuses what adds to it, but no cleaner; when there is room they work again", async () => {
   await withCluster({}, async (cluster) => {
     const client = cluster.client();
     await client.changeSettings({ quotaBytes: 100_000 });
@@ -73,6 +74,14 @@ test("a quota that is used up refuses puts and nothing else; when there is room 
 
     assert.is((await client.get("key 1"))?.value.length, VALUE.length);
     assert.is(await client.get(`key ${keys - 1}`), undefined);
+    await client.withLock("cleaner", async () => {
+      await failureOfClass(
+        KvRefusedError,
+        client.txn().delete("key 3").put("progress", `${VALUE}${VALUE}`).commit(),
+      );
+      await client.txn().delete("key 3").put("progress", VALUE.slice(20)).commit();
+      await client.put("key 4", VALUE.slice(1));
+    });
     assert.ok((await client.delete("key 1")) !== undefined);
     await client.delete("key 2");
     await client.put("one", "more");

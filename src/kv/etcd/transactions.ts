@@ -12,6 +12,7 @@ import {
   kvTxnResultCodec,
 } from "../gen/kv.ts";
 import { keyAfter } from "../key-prefix.ts";
+import { amongPlaces, queuesMetBy } from "../lease.ts";
 import { refusal } from "../refusal.ts";
 import { failedChecks } from "../state/checks.ts";
 import { Draft, type Drafted, SAME_LEASE, TransactionRefusal } from "../state/draft.ts";
@@ -78,6 +79,10 @@ async function planOf(
   branches: readonly KvBranch[],
 ): Promise<WritePlan<KvTxnResult> | KvTxnResult> {
   const { reader } = store;
+  for (const queue of queuesMetBy({ branches })) {
+    const [first] = (await reader.page(queue, { limit: 1, keysOnly: true })).pairs;
+    if (first !== undefined && isOwnLease(first.lease, "place")) return amongPlaces(first.key);
+  }
   await fetchKeys(store, [...branches.flatMap(({ checks }) => checks), ...branches[0]!.ops]);
   const failed = await store.compute(() => failedChecks(store, branches));
   const branch = failed.length;

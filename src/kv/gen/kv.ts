@@ -157,7 +157,10 @@ export const KvStatus = {
   KV_FUTURE_REVISION: 11,
   /** the change could cost the cluster its majority */
   KV_UNSAFE: 12,
-  /** the revision has been compacted; the message names the oldest readable one */
+  /**
+   * the revision has been compacted; the message names the oldest readable one.
+   * Or a restore has left it out
+   */
   KV_COMPACTED: 13,
   /** the lease, or the place in a lock's queue, does not exist or has ended */
   KV_GONE: 14,
@@ -2452,7 +2455,8 @@ export const KvOpKind = {
   KV_OP_ADD: 6,
   /**
    * puts a new key: key followed by an ever-increasing number in 16 hex digits. This
-   * lets many callers append to one queue without conflicts
+   * lets many callers append to one queue without conflicts. KV_INVALID where the
+   * key would be among the places of a lock (KV_LOCK)
    */
   KV_OP_PUT_NUMBERED: 7,
 } as const;

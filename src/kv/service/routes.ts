@@ -16,6 +16,8 @@ import {
 } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 import { hasSession } from "../state/command.ts";
+import { isWayOut } from "../state/growth.ts";
+import { numberedAmongPlaces } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { toLatin1 } from "../store/latin1.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
@@ -25,7 +27,7 @@ export type KvAnswers = Omit<KvV1Handlers, WriteName>;
 
 export interface RouteParts extends AnswerHeaderParts {
   readonly raft: Pick<Raft, "term" | "role">;
-  readonly machine: Pick<StateMachine, "revision" | "sessions" | "access">;
+  readonly machine: StateMachine;
   readonly writes: Pick<WriteQueue, "submitFor">;
   readonly reads: Pick<ReadBarriers, "pass">;
   readonly limits: KvLimits;
@@ -89,8 +91,8 @@ function wayTo(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler 
     const adds = PROCEDURES[name].adds as ((args: ArgsOf<WriteName>) => boolean) | undefined;
     const written = { proc: call.proc, since };
     return (args, { argBytes, rightsVersion = parts.machine.access.version }: ForwardedContext) => {
-      const obstacle = obstacleTo(args, { adds: adds?.(args) ?? false, frees }, parts);
-      if (obstacle !== undefined) return answered(refusal(KvStatus.KV_NO_SPACE, obstacle));
+      const obstacle = obstacleTo(name, args, { adds: adds?.(args) ?? false, frees }, parts);
+      if (obstacle !== undefined) return answered(obstacle);
       const exactlyOnce = again === "sameEnd" || hasSession(args);
       return writes.submitFor(answered, written, argBytes, exactlyOnce, rightsVersion);
     };
@@ -110,16 +112,20 @@ function wayTo(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler 
 }
 
 /**
- * The leader decides whether there is room for a write. One that was carried out before only wants its
- * result.
+ * The leader decides whether there is room for a write, and whether it would mix a queue with a lock. One that was
+ * carried out before only wants its result.
  */
 function obstacleTo(
+  name: WriteName,
   args: ArgsOf<WriteName>,
   need: RoomNeed,
   { raft, machine, memory, quota }: RouteParts,
-): string | undefined {
+): Extract<WriteAnswer, { message: string }> | undefined {
   if (raft.role !== "leader") return undefined;
-  const obstacle = memory.obstacleTo(need) ?? quota.obstacleTo(need);
+  let lack = memory.obstacleTo(need) ?? quota.obstacleTo(need);
+  if (lack !== undefined && isWayOut(machine, name, args)) lack = memory.obstacleTo({ adds: false });
+  const mixing = "branches" in args ? numberedAmongPlaces(machine, args) : undefined;
+  const obstacle = lack === undefined ? mixing : refusal(KvStatus.KV_NO_SPACE, lack);
   if (obstacle === undefined) return undefined;
   const isDone = "session" in args && machine.sessions.remembers(toLatin1(args.session), args.sequence);
   return isDone ? undefined : obstacle;
