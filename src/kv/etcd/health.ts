@@ -1,10 +1,10 @@
 import { SOFTWARE } from "../../base/version.ts";
 import { KvServerError } from "../errors.ts";
-import { KV_ALARM_QUOTA_FULL, KvConsistency, KvRole, type KvServerStatus, KvStatus } from "../gen/kv.ts";
+import { KV_ALARM_QUOTA_FULL, KvConsistency, KvRole, type KvServerStatus } from "../gen/kv.ts";
 import type { ServerEvent } from "../server/events.ts";
 import { clusterOf } from "./answer.ts";
 import type { ClusterParts } from "./cluster-answers.ts";
-import { ETCD_FULL, EtcdError, Refused } from "./errors.ts";
+import { ETCD_FULL, EtcdError } from "./errors.ts";
 import { NO_KEY } from "./keys.ts";
 import { isFull } from "./members.ts";
 import { EtcdReader } from "./reader.ts";
@@ -58,7 +58,11 @@ export class EtcdHealth {
     this.last = { cluster: clusterOf(etcd.header), revision: reader.revision };
     if (reader.revision < before.revision || (before.cluster !== 0 && before.cluster !== this.last.cluster)) {
       rights.asOf = 0;
-      watchers.end(new Refused(KvStatus.KV_UNAVAILABLE, "etcd was restored or replaced"));
+      watchers.restored(before.revision);
+      this.onEvent({
+        kind: "etcdProblem",
+        message: `etcd was restored or replaced: its revision has gone from ${before.revision} to ${reader.revision}`,
+      });
       return this.read();
     }
     watchers.check(reader.revision);

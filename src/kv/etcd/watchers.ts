@@ -14,6 +14,7 @@ import { WatchAnswer } from "./watch-answer.ts";
 
 /** A feed that nobody has asked for in this time is ended. No call waits that long. */
 const IDLE_MS = 2 * KV_WAIT_MAX_MS;
+const RESTORED = "etcd was restored or replaced, and its revisions have gone back: read the state again";
 const BEHIND = "etcd does not send its changes in time; try again or elsewhere";
 
 /** KV_WATCH: recent and coming changes from a shared feed, older ones from etcd's history. */
@@ -24,6 +25,9 @@ export class EtcdWatchers {
   private readonly limitBytes: number;
   /** By whether they have previous values, for each of which etcd has to read its store. */
   private readonly feeds = new Map<boolean, { readonly feed: ChangeFeed; usedMs: number }>();
+
+  /** The highest revision that etcd has had, until it is there again; -1: it has not gone back. */
+  private lostUntil = -1;
 
   constructor(parts: EtcdParts, waits: Waits, limitBytes: number) {
     this.parts = parts;
@@ -38,6 +42,8 @@ export class EtcdWatchers {
     if (args.cluster !== 0 && args.cluster !== clusterOf(this.parts.etcd.header))
       return refusal(KvStatus.KV_OTHER_CLUSTER);
     if (args.from === 0) return okWith({ events: [], next: (await this.present(errand)) + 1 });
+    if (args.from <= this.lostUntil + 1 && args.from > (await this.present(errand)) + 1)
+      return refusal(KvStatus.KV_OTHER_CLUSTER, RESTORED);
     const { clock } = this.parts.etcd;
     const endMs = clock.nowMs() + PROCEDURES.watch.waitMs!(args);
     const answer = new WatchAnswer(args, this.limitBytes);
@@ -72,12 +78,19 @@ export class EtcdWatchers {
 
   /** Is told etcd's revision every second or so. */
   check(present: number): void {
+    if (present > this.lostUntil) this.lostUntil = -1;
     for (const [withPrevious, { feed, usedMs }] of this.feeds) {
       feed.check(present);
       if (this.parts.etcd.clock.nowMs() - usedMs < IDLE_MS) continue;
       feed.end(new Refused(KvStatus.KV_UNAVAILABLE, BEHIND));
       this.feeds.delete(withPrevious);
     }
+  }
+
+  /** etcd has gone back from this revision. Whoever has watched it until then would miss changes. */
+  restored(revision: number): void {
+    this.lostUntil = Math.max(this.lostUntil, revision);
+    this.end(new Refused(KvStatus.KV_OTHER_CLUSTER, RESTORED));
   }
 
   /** Changes up to `revision` are not to be told any more. */

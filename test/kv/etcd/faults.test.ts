@@ -2,11 +2,15 @@
 // test-budget-s: 30
 // test-limit-ms: 300000
 
+import { cpSync, renameSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvConsistency, type KvPutResult, KvStatus } from "../../../src/kv/gen/kv.ts";
+import { KvRefusedError } from "../../../src/kv/index.ts";
 import { assertStatus, B, Caller, firstTurn, granted } from "../../behaviour/caller.ts";
 import { eventually } from "../../support/eventually.ts";
+import { failureOfClass } from "../../support/failure.ts";
 import { type Gateway, testWithEtcd } from "../../support/real-etcd.ts";
 import { TcpProxy } from "../../support/tcp-proxy.ts";
 
@@ -182,5 +186,29 @@ testWithEtcd(
     granted(await caller.put("k", "3"));
   },
 );
+
+testWithEtcd("etcd is put back under a watcher, which is told so", {}, async (etcd) => {
+  const gateway = await etcd.gateway();
+  const { kv } = gateway;
+  const [data, backup] = [join(etcd["directory"], "m0"), join(etcd["directory"], "backup")];
+  const whileDown = async (change: () => void) => {
+    await etcd.kill(0);
+    change();
+    etcd.startMember(0);
+  };
+  await kv.put("config", "saved");
+  await whileDown(() => cpSync(data, backup, { recursive: true }));
+  for (let i = 0; i < 10; i++) await kv.put("other", "");
+  const changes = kv.watch({ key: "config", withState: true });
+  await changes.next();
+  const ending = failureOfClass(KvRefusedError, changes.next());
+  await whileDown(() => {
+    rmSync(data, { recursive: true });
+    renameSync(backup, data);
+  });
+  assert.is((await ending).code, "OTHER_CLUSTER");
+  await gateway.says(/etcd was restored or replaced/);
+  assert.is((await kv.watch({ key: "config", withState: true }).next()).value?.value.toString(), "saved");
+});
 
 test.run();
