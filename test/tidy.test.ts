@@ -16,6 +16,7 @@ const LONGER_FILES: Readonly<Record<string, string>> = {
     "reads, writes, checkpoints and snapshots all move the same revision and index",
   "src/kv/node/node.ts": "the order of all that happens in a turn is to be seen in one place",
   "src/kv/node/peer.ts": "a method for each procedure between servers, over connections that they share",
+  "src/kv/client/kv-client.ts": "all that programs can call, each method with its description",
   "src/kv/server/member.ts": "the one place that knows all parts of a member",
 };
 
@@ -45,6 +46,8 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
 /** The real implementations of the ports of `src/kv/ports.ts`, and what composes a real server out of them. */
 const MAY_TOUCH_THE_WORLD: readonly string[] = [
   "src/kv/server/real-disk.ts",
+  "src/kv/server/file-on-disk.ts",
+  "src/kv/server/salvage.ts",
   "src/kv/server/real-ports.ts",
   "src/kv/server/directory-lock.ts",
   "src/kv/server/file-system.ts",

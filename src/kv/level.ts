@@ -8,7 +8,8 @@
  *     4   transactions, which change several keys at once (`state/transactions.ts`)
  *     5   leases and locks (`state/leases.ts`, `state/locks.ts`)
  *     6   release 0.2.0: rights, and the version as of which the caller of a write was found to have them (`state/access.ts`)
- *     7   an overdue lease of 1,000 keys ends together with a lock's place of the same id (`state/lease-writes.ts`)
+ *     7   an overdue lease of 1,000 keys ends together with a lock's place of the same id (`state/lease-writes.ts`);
+ *         the revisions of a restored cluster leap (`store/leap.ts`)
  *
  * Whoever adds something raises `LEVEL`, adds a line here, and puts `since` into the declaration of the
  * procedures that need it. The cluster goes to a level when something of it is first asked for, and every
@@ -22,3 +23,4 @@ export const TRANSACTION_LEVEL = 4;
 export const LEASE_LEVEL = 5;
 export const ACCESS_LEVEL = 6;
 export const LATE_TWINS_LEVEL = 7;
+export const LEAP_LEVEL = 7;

@@ -5,7 +5,7 @@
 
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
-import { snapshotFileAt } from "../../src/cli/snapshot-file.ts";
+import { snapshotFileAt } from "../../src/kv/server/file-on-disk.ts";
 import type { OpenState } from "../../src/kv/server/open-state.ts";
 import { toServerError } from "../../src/kv/server/to-server-error.ts";
 import { SnapshotFileError } from "../../src/kv/snapshot-file/errors.ts";

@@ -6,6 +6,8 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus, KvV1Client, KvWhen } from "../../src/kv/gen/kv.ts";
+import { KvRefusedError } from "../../src/kv/index.ts";
+import { failureOfClass } from "../support/failure.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { type RealCluster, withCluster } from "../support/real-cluster.ts";
 import type { RealServer } from "../support/real-server.ts";
@@ -56,19 +58,18 @@ test("save, destroy all, restore, go on: no revision is used again, and a write 
     const file = await backUp(cluster, "backup");
     const before = await cluster.settled();
     const former = cluster.client();
-    await former.put("key 0", "written after the backup, and lost");
+    const { revision: lost } = await former.put("key 0", "written after the backup, and lost");
     await destroy(cluster);
 
     const restored = cluster.servers.map((server) => restoring(cluster, server, file));
     for (const server of restored) server.start();
     await Promise.all(restored.map((server) => server.line(/cluster formed/)));
-    const refused = await former.get("key 0").catch((error: Error) => error.message);
-    assert.match(String(refused), "it belongs to another cluster than before");
+    assert.is((await failureOfClass(KvRefusedError, former.get("key 0"))).code, "OTHER_CLUSTER");
     const kv = cluster.client();
     assert.is((await kv.get("key 0"))?.value.toString(), "backup 0");
     assert.is(await put(restored[1]!), revision);
     const { revision: next } = await kv.put("next", "v");
-    assert.is(next, before[0]!.header.revision + 1);
+    assert.ok(next > lost);
     const { header } = await restored[0]!.status();
     assert.is.not(header.cluster, before[0]!.header.cluster);
 

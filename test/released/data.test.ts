@@ -1,5 +1,5 @@
 // test-limit-ms: 300000
-// test-budget-s: 25
+// test-budget-s: 35
 /**
  * What a release has written opens whole: with all keys as they can be read, sessions, members and hash; and with its
  * leases, locks, rights and settings.
@@ -173,10 +173,20 @@ for (const release of RELEASED) {
       lack,
       `a new cluster begins with a snapshot that ${release.version} saved: ${basename(file)}`,
       () =>
-        withServers({ size: 1, flags: [`--restore=${file}`] }, async (cluster) => {
+        withServers({ size: 1, flags: [`--restore=${file}`, "--keep-revisions"] }, async (cluster) => {
           await startAll(cluster, truth);
           await requireSameStore(cluster, truth);
         }),
+    );
+    testThatNeeds(lack, `and by default it leaps, with all its history: ${basename(file)}`, () =>
+      withServers({ size: 1, flags: [`--restore=${file}`] }, async (cluster) => {
+        await startAll(cluster, truth);
+        const kv = clientOf(cluster);
+        await requireHistory(kv, truth);
+        assert.equal(await pairsOf(kv), pairsAt(truth, truth.revision));
+        assert.ok((await kv.put("new", "value")).revision > 2 ** 40);
+        if (truth.holdings !== undefined) await requireLeases(kv, truth.holdings);
+      }),
     );
   }
 }

@@ -20,7 +20,16 @@ export interface EtcdFlags {
 }
 
 const OF_MEMBERS: readonly string[] = [
-  ...["--id", "--peers", "--join", "--data-dir", "--restore", "--accept-loss", "--accept-network-disk"],
+  ...[
+    "--id",
+    "--peers",
+    "--join",
+    "--data-dir",
+    "--restore",
+    "--keep-revisions",
+    "--accept-loss",
+    "--accept-network-disk",
+  ],
   ...["--heartbeat-ms", "--election-timeout-ms", "--log-retain-mib", "--key-memory-mib"],
 ];
 

@@ -108,8 +108,12 @@ export function buildServerProgram(
       "directory for the data of this server (default: ./kv_data/server-<id>)",
     )
     .option(
-      "--restore <file>",
-      "start a new cluster from a file of kv_client snapshot save; give all its servers the same file",
+      "--restore <path>",
+      "start a new cluster from a file of kv_client snapshot save, or from the data directory of a server that has outlived its cluster; give all its servers the same",
+    )
+    .option(
+      "--keep-revisions",
+      "with --restore: continue where the file ends, and give later revisions and tickets again",
     );
   return addOutlook(addLimits(addEtcdFlags(program)))
     .option(

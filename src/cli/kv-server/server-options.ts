@@ -1,4 +1,4 @@
-import { closeSync, openSync, readFileSync, statSync } from "node:fs";
+import { closeSync, existsSync, openSync, readFileSync, statSync } from "node:fs";
 import { join, normalize } from "node:path";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { describeSystemError } from "../../base/system-error.ts";
@@ -8,12 +8,12 @@ import { RAFT_MEMBERS_MAX } from "../../kv/gen/raft.ts";
 import { memberAddress } from "../../kv/members/address.ts";
 import type { PeerList } from "../../kv/members/cluster-search.ts";
 import type { PortOptions } from "../../kv/server/client-port.ts";
+import { snapshotFileAt } from "../../kv/server/file-on-disk.ts";
 import type { KvServerOptions } from "../../kv/server/server.ts";
 import type { Guard } from "../../kv/service/guard.ts";
 import type { StoredSnapshotFile } from "../../kv/snapshot-file/reader.ts";
 import { formatAddress, parseAddress, RpcAddressError } from "../../oncrpc/index.ts";
 import { sayLine } from "../operator-output.ts";
-import { snapshotFileAt } from "../snapshot-file.ts";
 import { usageText } from "../usage-text.ts";
 import { auditTo } from "./audit.ts";
 import { callLog } from "./call-log.ts";
@@ -45,6 +45,7 @@ export interface ServerFlags extends EtcdFlags {
   readonly audit?: string;
   readonly insecure?: true;
   readonly restore?: string;
+  readonly keepRevisions?: boolean;
   readonly acceptLoss?: true;
   readonly acceptNetworkDisk?: true;
   readonly rpcbind?: true;
@@ -77,6 +78,7 @@ export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEven
     join: membersToJoin(flags, advertise),
     dataDir,
     ...(flags.restore !== undefined && { restore: readable(flags.restore) }),
+    ...(flags.keepRevisions === true && { keepRevisions: true }),
     acceptLoss: flags.acceptLoss === true,
     acceptNetworkDisk: flags.acceptNetworkDisk === true,
     heartbeatMs,
@@ -134,9 +136,11 @@ function required(flag: string, value: number | undefined): number {
   throw usage(usageText({ message: `required option '${flag}' not specified` }, "kv_server"));
 }
 
-function readable(path: string): StoredSnapshotFile {
-  if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true)
+function readable(path: string): StoredSnapshotFile | { readonly directory: string } {
+  if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) {
+    if (existsSync(join(path, "identity.json"))) return { directory: path };
     throw usage(`--restore=${path} is a directory; name the file in it`);
+  }
   try {
     closeSync(openSync(path, "r"));
     return snapshotFileAt(path);

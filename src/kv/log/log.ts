@@ -275,6 +275,17 @@ export class Log {
     for (const segment of this.segments.all()) await closeSegment(segment);
   }
 
+  /**
+   * Writes a commitIndex that would otherwise wait for the next record. A failure is told as that of any write.
+   * @param commitIndex  of an entry that was appended
+   */
+  saveCommitIndex(commitIndex: LogIndex): void {
+    const { hardState } = this.commit;
+    if (this.failure !== null || this.full || this.closing || commitIndex < hardState.commitIndex) return;
+    this.commit.setHardState({ ...hardState, commitIndex });
+    void this.commit.flush(this.lastIndex + 1, this.terms.lastTerm);
+  }
+
   private commitEvents(): GroupCommitEvents {
     return {
       written: (record, offset) => this.recordWritten(record, offset),

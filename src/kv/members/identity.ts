@@ -30,6 +30,8 @@ export interface Identity {
   readonly cluster: RaftCluster | null;
   /** The hash, in hex, of the snapshot file that its store began with; absent: it began with nothing. */
   readonly beganWith?: string;
+  /** The store was restored, and has still to leap over the revisions of the old cluster (ADR 10). */
+  readonly mustLeap?: true;
 }
 
 /**
@@ -127,7 +129,7 @@ export async function saveIdentity(disk: Disk, identity: Identity): Promise<void
   await disk.syncDirectory();
 }
 
-async function readIdentity(disk: Disk): Promise<Identity | undefined> {
+export async function readIdentity(disk: Disk): Promise<Identity | undefined> {
   if (!(await disk.list()).includes(FILE)) return undefined;
   const file = await disk.open(FILE);
   try {

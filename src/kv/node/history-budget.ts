@@ -67,7 +67,8 @@ export class HistoryBudget {
     const keptBytes = Math.max(KEPT_SHARE * limit, deletedBytes + (SPARED_SHARE / 2) * limit);
     const share = (historyBytes - keptBytes) / (historyBytes - deletedBytes);
     // To the end of a transaction: from its middle, compaction would go back to where it was.
-    return revisionFor(changes.glance(this.floor + Math.ceil((revision - this.floor) * share)));
+    const goal = this.floor + Math.ceil((revision - this.floor) * share);
+    return changes.leapOver(goal) ?? revisionFor(changes.glance(goal));
   }
 
   private goalByAge(nowMs: number): number {

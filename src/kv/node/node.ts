@@ -28,6 +28,8 @@ const SWEEP_TICKS = 10;
 const APPLY_SLICE_BYTES = 1 << 19;
 /** An entry of a few bytes can take a thousand times as long as a put, so a slice also ends after this time. */
 const APPLY_SLICE_MS = 20;
+/** Without a commit for this long, no record is about to carry the commit index. */
+const IDLE_MS = 100;
 
 export type ResponseMessage = VoteResponse | AppendResponse;
 
@@ -57,6 +59,8 @@ export class Node {
   private ticks = 0;
   private appliedAtTick = 0;
   private isDeferring = false;
+  private isAwaitingIdle = false;
+  private savedCommitIndex = 0;
   private readonly ticker: Ticker;
   private seenRole: Role = "follower";
   private seenLeader: ServerId = 0;
@@ -207,12 +211,28 @@ export class Node {
     this.isDeferring = this.mayDeferApplying();
     if (!this.isDeferring) this.apply();
     log.release(Math.min(ready.discardIndex, this.parts.machine.appliedIndex));
+    this.saveCommitWhenIdle();
     replicas.check();
     changes.check();
     checkpointer.consider(ready.discardIndex);
     snapshots.need(ready.snapshotFrom);
     this.noticeRole();
     this.ticker.plan();
+  }
+
+  /** Otherwise a server that starts without a majority would not know the last writes to be committed. */
+  private saveCommitWhenIdle(): void {
+    const { raft, log, clock } = this.parts;
+    const { commitIndex } = raft;
+    if (this.isAwaitingIdle || commitIndex === this.savedCommitIndex) return;
+    this.isAwaitingIdle = true;
+    clock.after(IDLE_MS, () => {
+      this.isAwaitingIdle = false;
+      if (this.isStopped) return;
+      if (raft.commitIndex !== commitIndex) return this.saveCommitWhenIdle();
+      this.savedCommitIndex = commitIndex;
+      log.saveCommitIndex(commitIndex);
+    });
   }
 
   private persisted(batchId: number): void {

@@ -14,17 +14,19 @@ import type { RecordStore } from "../store/record-store.ts";
 import { DirectoryLock } from "./directory-lock.ts";
 import type { ServerEvent } from "./events.ts";
 import { type FileSystem, fileSystemAt, keepBlocks, networkRefused } from "./file-system.ts";
+import { proposalOf } from "./leaping.ts";
 import { type OpenState, openState } from "./open-state.ts";
 import { RealDisk, type RequireHeld } from "./real-disk.ts";
 import { KEY_MEMORY_BYTES, realClock, realRandom } from "./real-ports.ts";
-import { restoreIfAsked } from "./restore.ts";
+import { restoreIfAsked, type Survivor } from "./restore.ts";
+import { LOG_DIRECTORY, STORE_FILE, survivorAt } from "./salvage.ts";
 import { toServerError } from "./to-server-error.ts";
 
 /** A segment is filled with zeros before it is used, and a new server waits for that. */
 const FIRST_SEGMENT_BYTES = 1 << 20;
 
-const LOG_DIRECTORY = "log";
-export const STORE_FILE = "store.mdb";
+export { STORE_FILE };
+
 /** LMDB maps it, and makes it again where it is missing. */
 const STORE_LOCK = `${STORE_FILE}-lock`;
 
@@ -33,7 +35,9 @@ export interface DataDirectoryOptions {
   readonly advertise: string;
   readonly dataDir: string;
   /** The store that a new cluster is to begin with. */
-  readonly restore?: StoredSnapshotFile;
+  readonly restore?: StoredSnapshotFile | { readonly directory: string };
+  /** True: its revisions continue where that ends, and are given again. Default: false, they leap. */
+  readonly keepRevisions?: boolean;
   /**
    * True: if the end of the log is lost, the server goes on as if it had never existed. Default: false, see
    * `Identity.former`.
@@ -91,7 +95,10 @@ export async function openDataDirectory(
       });
     const openRecords = (): Promise<RecordStore> =>
       LmdbRecordStore.open(join(dataDir, STORE_FILE), undefined, requireHeld);
-    const restored = await restoreIfAsked(options.restore, {
+    const restored = await restoreIfAsked(originOf(options), {
+      propose: options.keepRevisions
+        ? undefined
+        : (revision) => proposalOf(revision, realClock.timeOfDayMs(), realRandom.identifier()),
       identity: found,
       disk,
       logDisk,
@@ -118,6 +125,10 @@ export async function openDataDirectory(
     for (const close of undo.reverse()) await close();
     throw toServerError(error, options.dataDir);
   }
+}
+
+function originOf({ restore, dataDir }: DataDirectoryOptions): StoredSnapshotFile | Survivor | undefined {
+  return restore !== undefined && "directory" in restore ? survivorAt(restore.directory, dataDir) : restore;
 }
 
 /** Why a data directory cannot be made, if its name is the reason. */

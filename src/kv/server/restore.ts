@@ -10,11 +10,21 @@ import { restoredSession } from "../state/restored-leases.ts";
 import { SnapshotError } from "../store/errors.ts";
 import { MvccStore } from "../store/mvcc-store.ts";
 import type { RecordStore } from "../store/record-store.ts";
+import { leapingHash } from "./leaping.ts";
 
 /** In place of the hash as long as the store is not whole. */
 const UNFINISHED = "unfinished";
 
+/** The data directory of a server that has outlived its cluster. */
+export interface Survivor {
+  readonly path: string;
+  /** Makes a snapshot file of it, for as long as `use` takes. */
+  readonly salvage: <Result>(use: (file: StoredSnapshotFile) => Promise<Result>) => Promise<Result>;
+}
+
 export interface RestoreParts {
+  /** The revision that this server proposes for the leap; undefined: revisions continue where the file ends. */
+  readonly propose?: ((revision: number) => number) | undefined;
   readonly identity: Identity;
   /** The data directory. */
   readonly disk: Disk;
@@ -38,11 +48,15 @@ export interface RestoreParts {
  *   another one: a part of a store must not pass for a new one
  */
 export async function restoreIfAsked(
-  file: StoredSnapshotFile | undefined,
+  file: StoredSnapshotFile | Survivor | undefined,
   parts: RestoreParts,
 ): Promise<Identity> {
-  if (file !== undefined) return restore(file, parts);
   const { identity, disk } = parts;
+  if (file !== undefined && !("salvage" in file)) return restore(file, parts);
+  if (file !== undefined && identity.cluster === null) return file.salvage((made) => restore(made, parts));
+  if (file !== undefined && identity.beganWith === undefined) throw ofAnotherCluster(disk, file);
+  // The directory has no name by which to know it, and may be gone by now.
+  if (file !== undefined) parts.onRestoredBefore(file.path);
   if (identity.beganWith !== UNFINISHED) return identity;
   throw new KvServerError(
     "USAGE",
@@ -65,22 +79,25 @@ export async function restoreIfAsked(
  */
 async function restore(file: StoredSnapshotFile, parts: RestoreParts): Promise<Identity> {
   const { disk } = parts;
-  const { beganWith, ...identity } = parts.identity;
-  if (identity.cluster !== null && beganWith === (await hashAtEndOf(file))) {
+  const { beganWith, mustLeap: _, ...identity } = parts.identity;
+  const hash = await hashAtEndOf(file);
+  if (identity.cluster !== null && (beganWith === hash || beganWith === leapingHash(hash))) {
     // The flag may stay in the unit file that starts the server.
     parts.onRestoredBefore(file.path);
     return parts.identity;
   }
-  if (identity.cluster !== null)
-    throw new KvServerError(
-      "USAGE",
-      `${disk.path} belongs to a cluster already, which did not begin with ${file.path}; start the server without --restore to go on with what it has, or give it another --data-dir`,
-    );
+  if (identity.cluster !== null) throw ofAnotherCluster(disk, file);
   if (beganWith === undefined) await requireNoData(parts);
   await saveIdentity(disk, { ...identity, beganWith: UNFINISHED });
   await clear(parts);
   try {
-    const restored = { ...identity, beganWith: await fill(file, parts) };
+    const revision = await fill(file, parts);
+    // Other servers may know its incarnation from an earlier try.
+    const incarnation = beganWith === leapingHash(hash) ? identity.incarnation : parts.propose?.(revision);
+    const restored: Identity =
+      parts.propose === undefined
+        ? { ...identity, beganWith: hash }
+        : { ...identity, incarnation: incarnation!, beganWith: leapingHash(hash), mustLeap: true };
     await saveIdentity(disk, restored);
     return restored;
   } catch (error) {
@@ -94,6 +111,13 @@ async function restore(file: StoredSnapshotFile, parts: RestoreParts): Promise<I
       error,
     );
   }
+}
+
+function ofAnotherCluster(disk: Disk, { path }: { readonly path: string }): KvServerError {
+  return new KvServerError(
+    "USAGE",
+    `${disk.path} belongs to a cluster already, which did not begin with ${path}; start the server without --restore to go on with what it has, or give it another --data-dir`,
+  );
 }
 
 /**
@@ -121,11 +145,11 @@ async function clear({ disk, logDisk, storeFiles }: RestoreParts): Promise<void>
   await disk.syncDirectory();
 }
 
-/** @returns the hash of the file */
+/** @returns the revision of the file */
 async function fill(
   file: StoredSnapshotFile,
   { openLog, openRecords, onBegin }: RestoreParts,
-): Promise<string> {
+): Promise<number> {
   const reader = await SnapshotFileReader.open(file);
   onBegin(file.path, reader.about.revision);
   const log = await openLog();
@@ -145,7 +169,7 @@ async function fill(
     // Nothing else happens in this process yet.
     const pause = (): Promise<void> => Promise.resolve();
     await incoming.switchTo({ logId, appliedIndex, appliedTerm, logTimeMs }, origin, pause);
-    return Buffer.from(reader.hash).toString("hex");
+    return reader.about.revision;
   } finally {
     await records.close();
   }

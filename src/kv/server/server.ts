@@ -25,6 +25,7 @@ import {
   openDataDirectory,
 } from "./data-directory.ts";
 import { LeaderNews } from "./leader-news.ts";
+import { leap } from "./leaping.ts";
 import { MemberNode } from "./member.ts";
 import { monitorOf, newObservation, type Observation } from "./observation.ts";
 import { affordableConnections, type Connections } from "./open-files.ts";
@@ -179,9 +180,11 @@ export class KvServer {
     const { restore, acceptLoss = false, onEvent } = this.options;
     const { log, machine, beganAnew, hasLostEnd } = this.opened;
     const { tornBytes } = log.recovered;
-    if (restore !== undefined && this.identity.cluster === null)
+    const isRestored = restore !== undefined && this.identity.cluster === null;
+    if (isRestored && this.identity.mustLeap === undefined)
       onEvent({ kind: "restored", revision: machine.revision });
-    else if (beganAnew === "snapshot") onEvent({ kind: "snapshotCompleted", index: machine.appliedIndex });
+    if (!isRestored && beganAnew === "snapshot")
+      onEvent({ kind: "snapshotCompleted", index: machine.appliedIndex });
     if (hasLostEnd) onEvent({ kind: "lostTail", index: log.lastIndex, isAccepted: acceptLoss });
     else if (tornBytes > 0) onEvent({ kind: "tornTail", bytes: tornBytes });
   }
@@ -189,8 +192,20 @@ export class KvServer {
   private async come(approach: Approach | null): Promise<void> {
     const { cluster } = this.identity;
     if (approach !== null) return this.enter(approach);
+    this.saving = this.leapIfRestored(cluster!);
+    await this.saving;
+    if (this.stopping !== null) return;
     this.options.onEvent({ kind: "rejoined", cluster: cluster! });
     this.join(cluster!);
+  }
+
+  private async leapIfRestored(cluster: RaftCluster): Promise<void> {
+    const { mustLeap, ...identity } = this.identity;
+    if (mustLeap === undefined) return;
+    await leap(this.opened, cluster);
+    this.identity = identity;
+    await this.save(cluster);
+    this.options.onEvent({ kind: "restored", revision: this.opened.machine.revision });
   }
 
   /** Has the members readmit this server, whose log has lost its end; then it goes on like any other. */
@@ -259,7 +274,7 @@ export class KvServer {
     // The server that answered may know less than this one.
     const cluster = before.cluster !== null && before.cluster.index > found.index ? before.cluster : found;
     this.identity = { ...before, address };
-    this.saving = this.save(cluster);
+    this.saving = this.save(cluster).then(() => this.leapIfRestored(cluster));
     await this.saving;
     if (this.stopping !== null) return;
     onEvent({ kind: isForming ? "formed" : before.cluster === null ? "joined" : "rejoined", cluster });

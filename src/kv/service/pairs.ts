@@ -48,19 +48,24 @@ function readPair({ machine }: PairAnswerParts, { key, revision }: KvGetArgs): K
   return pair === undefined ? refusal(KvStatus.KV_NOT_FOUND) : { status: KvStatus.KV_OK, pair };
 }
 
+export const LEFT_OUT =
+  "history was compacted or lost: the cluster was restored from a backup, and that revision is of the time after the backup";
+
 /**
  * Why the store cannot be read as of `revision`; undefined: it can.
  * @param compacted  the status for a revision that is gone: clients of the first procedures do not know
  *   KV_COMPACTED
  */
 export function unreadable<Compacted extends typeof KvStatus.KV_INVALID | typeof KvStatus.KV_COMPACTED>(
-  { revision: latest, store: { oldestRevision, isBetweenHistories } }: StateMachine,
+  { revision: latest, store: { oldestRevision, isBetweenHistories, changes } }: StateMachine,
   revision: number,
   compacted: Compacted,
 ): { readonly status: UnreadableStatus | Compacted; readonly message: string } | undefined {
   if (isBetweenHistories) return refusal(KvStatus.KV_UNAVAILABLE, TAKING_IN);
   if (revision > latest) return refusal(KvStatus.KV_FUTURE_REVISION);
-  if (revision === 0 || revision >= oldestRevision) return undefined;
+  if (revision === 0) return undefined;
+  if (revision >= oldestRevision)
+    return changes.leapOver(revision) === undefined ? undefined : refusal(compacted, LEFT_OUT);
   const message = `history was compacted: the oldest revision that can be read is ${oldestRevision}`;
   return refusal(compacted, message);
 }

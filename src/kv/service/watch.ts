@@ -22,9 +22,10 @@ import type { StateMachine } from "../state/state-machine.ts";
 import type { Change } from "../store/change.ts";
 import { ChangeSearch } from "../store/change-search.ts";
 import { toLatin1 } from "../store/latin1.ts";
+import { isLeap } from "../store/leap.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
-import { TAKING_IN } from "./pairs.ts";
+import { LEFT_OUT, TAKING_IN } from "./pairs.ts";
 import { type RouteParts, whyBehind } from "./routes.ts";
 import type { Searches } from "./searches.ts";
 import { compacted, watchResult } from "./watch-events.ts";
@@ -125,7 +126,8 @@ async function changesFrom(
   const { store } = machine;
   const interest = interestOf(args);
   const hasKey = spanMatcher(args.spans);
-  const isSought = (change: Change): boolean => interest.wants(change) && hasKey(change.key);
+  const isSought = (change: Change): boolean =>
+    interest.wants(change) && hasKey(change.key) && !isLeap(change);
   const waitMs = PROCEDURES.watch.waitMs!(args) * (1 - (EARLIER * random.identifier()) / RANDOM_RANGE);
   const deadlineMs = clock.nowMs() + waitMs;
   const onGone = (listener: () => void): (() => void) => context.onGone(listener);
@@ -133,7 +135,10 @@ async function changesFrom(
   for (let isTimeUp = false; ; ) {
     if (from <= store.revision) {
       await pace.turn();
-      if (obstacleTo(store, from) === undefined) from = store.changes.firstWith(from);
+      const isKept = obstacleTo(store, from) === undefined;
+      if (isKept && store.changes.leapOver(from - 1) !== undefined)
+        return refusal(KvStatus.KV_COMPACTED, LEFT_OUT);
+      if (isKept) from = store.changes.firstWith(from);
     }
     const known = finds.get(interest, from);
     if (known !== undefined) return known;

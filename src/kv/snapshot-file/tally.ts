@@ -1,6 +1,7 @@
 import type { Codec } from "../../xdr/index.ts";
 import { StoreRecordKind, storeSessionCodec } from "../gen/store.ts";
 import { changeCodec } from "../store/change.ts";
+import { isLeap } from "../store/leap.ts";
 import { RecordChain } from "../store/record-chain.ts";
 import { checksumOf, SealError, unseal } from "../store/record-codec.ts";
 import { SnapshotPartError } from "./errors.ts";
@@ -68,9 +69,14 @@ export class SnapshotTally {
 
   private addRecord(item: Uint8Array): void {
     const expected = this.chain.revision + 1;
-    const { kind, revision, keyVersion } = unsealed(changeCodec, item, `the record of revision ${expected}`);
+    const { kind, revision, keyVersion, key } = unsealed(
+      changeCodec,
+      item,
+      `the record of revision ${expected}`,
+    );
     if (!this.chain.add(revision, checksumOf(item)))
       throw new SnapshotPartError(`the record of revision ${revision} is in the place of ${expected}`);
+    if (isLeap({ key })) return;
     const isPut = kind === StoreRecordKind.STORE_PUT;
     // In the compacted part there is one record for each key. Elsewhere, version 1 creates a key, and only an
     // existing key can be deleted.

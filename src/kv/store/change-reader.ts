@@ -1,6 +1,7 @@
 import { XdrError } from "../../xdr/index.ts";
 import { type Change, changeCodec, lastRevisionUpTo } from "./change.ts";
 import { StoreDamagedError } from "./errors.ts";
+import { LEAP_MIN, mayBeLeap } from "./leap.ts";
 import type { RecentRecords } from "./recent-records.ts";
 import { CHECKSUM_BYTES, decodeBody } from "./record-codec.ts";
 import type { RecordStore } from "./record-store.ts";
@@ -59,7 +60,22 @@ export class ChangeReader {
    */
   lastUpTo(revision: number): number {
     const change = revision === 0 ? undefined : this.at(revision);
-    return change === undefined ? revision : lastRevisionUpTo(change);
+    return change === undefined ? (this.leapOver(revision) ?? revision) : lastRevisionUpTo(change);
+  }
+
+  /**
+   * The leap that has left out a revision; the store is the same there as before it. undefined: it was not left out.
+   * @param revision  not of compacted history
+   */
+  leapOver(revision: number): number | undefined {
+    const last = this.firstInMemory - 1;
+    if (revision === 0 || revision >= last || last < LEAP_MIN) return undefined;
+    let leap: number | undefined;
+    this.records.scan(revision, last, (next) => {
+      if (next !== revision && mayBeLeap(next)) leap = next;
+      return false;
+    });
+    return leap;
   }
 
   /**
@@ -82,8 +98,8 @@ export class ChangeReader {
     const lastOnDisk = Math.min(last, recent.firstRevision - 1);
     if (next <= lastOnDisk)
       this.records.scan(next, lastOnDisk, (revision, item) => {
-        if (revision !== next) return false;
-        next += 1;
+        if (revision !== next && !mayBeLeap(revision)) return false;
+        next = revision + 1;
         goesOn = visit(recordOrDamaged(item, this.path, revision));
         return goesOn;
       });

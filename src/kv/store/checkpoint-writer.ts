@@ -118,7 +118,7 @@ export class CheckpointWriter {
       if (logged !== undefined) await logged;
       await this.exclusively(async () => {
         const { revision: lastRevision, compacted, recordBytes, recentXor } = point;
-        const count = this.counted(lastRevision - this.savedPoint.revision, recentXor);
+        const count = this.counted(lastRevision - firstRevision + 1, recentXor);
         const history = { ...this.history, compacted, recordBytes, ...count };
         const meta = this.metaItem(position, point, history, this.savedSessions.after(sessions), null);
         const writes = { firstRevision, lastRevision, recordBytes: sizeBytes, recordAt, sessions };

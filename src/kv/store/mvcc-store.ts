@@ -20,6 +20,7 @@ import { IncomingSnapshot } from "./incoming-snapshot.ts";
 import { writeKeyImage } from "./key-image.ts";
 import type { KeyIndex } from "./key-index.ts";
 import { KeyLists } from "./key-lists.ts";
+import { leapTo } from "./leap.ts";
 import { OutgoingSnapshot } from "./outgoing-snapshot.ts";
 import { PairReader } from "./pair-reader.ts";
 import type { KeyChange, KeyPlace, Pair, RangeQuery, RangeResult } from "./pairs.ts";
@@ -296,6 +297,14 @@ export class MvccStore {
   /** Makes revisions before this one unreadable. */
   compact(revision: number): void {
     this.compacted = this.oldestAfter(revision);
+  }
+
+  /** Continues at a far higher revision, see `leap.ts`. All changes must be in a checkpoint, and the next one must follow at once. */
+  leap(revision: number): void {
+    const change = leapTo(revision);
+    this.recent = new RecentRecords(revision);
+    this.hashes.forget();
+    this.add(change, this.index.find(change.key));
   }
 
   /** All compacted history has been removed from disk. */

@@ -1,6 +1,7 @@
 import { crc32 } from "node:zlib";
 import type { StoreMeta } from "../gen/store.ts";
 import { StoreDamagedError } from "./errors.ts";
+import { mayBeLeap } from "./leap.ts";
 import { metaItemCodec } from "./meta-item.ts";
 import type { MissingHistory } from "./record-chain.ts";
 import { CHECKSUM_BYTES, checksumOf } from "./record-codec.ts";
@@ -59,7 +60,7 @@ export class OutgoingSnapshot {
     let next = firstRevision;
     this.records.scan(firstRevision, last, (revision, item) => {
       if (items.length === limitRecords) return false;
-      if (revision !== next && revision > this.missing.gapsUntil + 1) return false;
+      if (revision !== next && revision > this.missing.gapsUntil + 1 && !mayBeLeap(revision)) return false;
       next = revision + 1;
       bytes += item.length;
       if (items.length > 0 && bytes > limitBytes) return false;

@@ -1,4 +1,5 @@
 import type { StoreHistory } from "../gen/store.ts";
+import { mayBeLeap } from "./leap.ts";
 import { StoreHash } from "./store-hash.ts";
 
 /**
@@ -76,8 +77,8 @@ export class RecordChain {
       if (revision === this.gaps.gapsUntil) this.rolling = StoreHash.of(this.gaps);
       return true;
     }
-    const isNext = revision === Math.max(this.at, this.gaps.gapsUntil) + 1;
-    if (!isNext) return false;
+    const next = Math.max(this.at, this.gaps.gapsUntil) + 1;
+    if (revision !== next && !(revision > next && mayBeLeap(revision))) return false;
     if (this.isInGaps) this.rolling = StoreHash.of(this.gaps);
     this.rolling.add(checksum);
     this.at = revision;

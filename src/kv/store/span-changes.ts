@@ -40,6 +40,7 @@ export class SpanChanges {
     if (asked >= latest) return false;
     const end = span.end.length === 0 ? undefined : span.end;
     const isPastKnown = asked >= oldestRevision;
+    if (isPastKnown && this.parts.changes.leapOver(asked) !== undefined) return "gone";
     const living = index.countLiving(span.start, end);
     const looked = isPastKnown && living > latest - asked ? Math.min(living, this.countSince(asked)) : living;
     if (looked > looks.left) return isPastKnown ? "tooMany" : "gone";

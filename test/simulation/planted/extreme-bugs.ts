@@ -72,8 +72,8 @@ const BUGS: readonly PlantedBug[] = [
   {
     name: "compaction aims at the middle of a transaction, and stays where it was",
     file: "src/kv/node/history-budget.ts",
-    find: "return revisionFor(changes.glance(this.floor + Math.ceil((revision - this.floor) * share)));",
-    replace: "return this.floor + Math.ceil((revision - this.floor) * share);",
+    find: "revisionFor(changes.glance(goal));",
+    replace: "goal;",
   },
   {
     name: "a put with a lease, and then an add of that key, drops the lease",

@@ -122,11 +122,11 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "a write for which memory has no room is carried out, and told to be refused",
     file: "src/kv/service/routes.ts",
-    find: "if (obstacle !== undefined) return answered(refusal(KvStatus.KV_NO_SPACE, obstacle));",
+    find: "if (obstacle !== undefined) return answered(obstacle);",
     replace:
       "if (obstacle !== undefined) {\n" +
       "        void writes.submitFor(answered, call, argBytes, hasSession(args), rightsVersion);\n" +
-      "        return answered(refusal(KvStatus.KV_NO_SPACE, obstacle));\n      }",
+      "        return answered(obstacle);\n      }",
   },
   {
     name: "compaction removes the last change of a key at the revision that can still be read",
@@ -149,8 +149,8 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "a revision that was compacted is still read",
     file: "src/kv/service/pairs.ts",
-    find: "if (revision === 0 || revision >= oldestRevision) return undefined;",
-    replace: "if (revision >= 0 || oldestRevision === 0) return undefined;",
+    find: "if (revision >= oldestRevision)",
+    replace: "if (revision >= 0)",
   },
   {
     name: "compaction counts as done before the disk has it",

@@ -1,10 +1,11 @@
 import { rm, stat } from "node:fs/promises";
 import { join } from "node:path";
+import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvSnapshot } from "../../../kv/client/kv-snapshot.ts";
+import { snapshotFileAt } from "../../../kv/server/file-on-disk.ts";
 import { withoutHistory } from "../../../kv/snapshot-file/without-history.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { type Fill, replaceFile, type Write } from "../../replace-file.ts";
-import { snapshotFileAt } from "../../snapshot-file.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { Output } from "../command-io.ts";
 import { type SnapshotSummary, summaryText } from "../snapshot-summary.ts";
@@ -20,6 +21,7 @@ const NEEDS_FILE =
 
 /** Time between two progress reports. */
 const PROGRESS_MS = 200;
+const STATUS_MS = 1_000;
 
 export async function snapshotSave(
   context: CommandContext,
@@ -29,7 +31,9 @@ export async function snapshotSave(
   const { io, options: global } = context;
   if (file !== "-") await requireReplaceable(file);
   else if (options.withoutHistory) throw new CommandFailure(ExitCode.USAGE, NEEDS_FILE);
-  const snapshot = await context.connect().snapshot(options);
+  const kv = context.connect();
+  const snapshot = await kv.snapshot(options);
+  if (options.serializable) await noteLeftOut(context, kv);
   const copyTo = (write: Write): Promise<SnapshotSummary> => copy(snapshot, write, io.stderr);
   if (file === "-") {
     io.stdout.requireReader();
@@ -39,6 +43,19 @@ export async function snapshotSave(
   }
   const summary = await (options.withoutHistory ? replaceByLatest(file, copyTo) : replaceFile(file, copyTo));
   await io.stdout.write(await summaryText(global.output, "saved", file, summary));
+}
+
+/** Without a majority, a server cannot know whether the last entries of its log were acknowledged. */
+async function noteLeftOut(context: CommandContext, kv: KvClient): Promise<void> {
+  const up = (await kv.status({ timeoutMs: STATUS_MS })).filter((report) => report.up);
+  if (up.some(({ status }) => status.leader !== 0)) return;
+  for (const { header, status } of up) {
+    const entries = status.lastIndex - status.appliedIndex;
+    if (entries > 0)
+      await context.note(
+        `a snapshot leaves out the last ${entries === 1 ? "entry" : `${entries} entries`} of the log of server ${header.server}, which may have been acknowledged; kv_server --restore with its data directory takes them too`,
+      );
+  }
 }
 
 /**

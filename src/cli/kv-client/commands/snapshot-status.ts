@@ -1,8 +1,8 @@
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
+import { snapshotFileAt } from "../../../kv/server/file-on-disk.ts";
 import { SnapshotFileError } from "../../../kv/snapshot-file/errors.ts";
 import { SnapshotFileReader } from "../../../kv/snapshot-file/reader.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { snapshotFileAt } from "../../snapshot-file.ts";
 import type { CommandContext } from "../command-context.ts";
 import { type SnapshotSummary, summaryText } from "../snapshot-summary.ts";
 

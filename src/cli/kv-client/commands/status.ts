@@ -38,8 +38,10 @@ export async function status(
   const { problems, sentence } = diagnose(look.members);
   const { stdout, stderr } = context.io;
   if (options.check !== true) await stdout.write(await (isNamed ? namedText : wholeText)(context, look));
-  if (isNamed && !look.named.some((report) => report.up && isGateway(report))) requireService(look.named);
-  else
+  if (isNamed && !look.named.some((report) => report.up && isGateway(report))) {
+    if (lacksMajority(look)) await context.note(sentence);
+    requireService(look.named);
+  } else
     requireService(
       look.members.map(({ report }) => report),
       sentence,
@@ -47,6 +49,12 @@ export async function status(
   if (options.check === true && problems.length > 0) throw new CommandFailure(ExitCode.NO, sentence);
   if (context.options.output === "json" && options.check !== true) return;
   await (isNamed && options.check !== true ? stderr : stdout).write(`${sentence}\n`);
+}
+
+/** Then what to do is not obvious. */
+function lacksMajority({ members }: Look): boolean {
+  const up = members.flatMap(({ report }) => (report.up && !isUnformed(report) ? [report] : []));
+  return up.length > 0 && 2 * up.length <= members.length && up.every(({ status }) => status.leader === 0);
 }
 
 async function watch(context: CommandContext, client: KvClient): Promise<void> {

@@ -1,0 +1,135 @@
+import { copyFile, cp, mkdir, open, rm, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { KvServerError } from "../errors.ts";
+import { LEVEL } from "../level.ts";
+import { Log } from "../log/log.ts";
+import { readIdentity } from "../members/identity.ts";
+import { SnapshotFileWriter } from "../snapshot-file/writer.ts";
+import { LmdbRecordStore } from "../store/lmdb-record-store.ts";
+import type { OutgoingSnapshot } from "../store/outgoing-snapshot.ts";
+import { snapshotFileAt } from "./file-on-disk.ts";
+import { type OpenState, openState } from "./open-state.ts";
+import { RealDisk } from "./real-disk.ts";
+import { realRandom } from "./real-ports.ts";
+import type { Survivor } from "./restore.ts";
+
+export const LOG_DIRECTORY = "log";
+export const STORE_FILE = "store.mdb";
+
+const COPY_TRIES = 5;
+const PIECE_ITEMS = 1000;
+const PIECE_BYTES = 1 << 20;
+const CHECKPOINT_BYTES = 16 << 20;
+
+/** @param dataDir  of the new server, where there is room for the copies */
+export function survivorAt(path: string, dataDir: string): Survivor {
+  const file = join(dataDir, "salvaged.tmp");
+  return {
+    path,
+    salvage: (use) =>
+      salvage(path, join(dataDir, "salvaging.tmp"), file)
+        .then(() => use({ ...snapshotFileAt(file), path }))
+        .finally(() => rm(file, { force: true })),
+  };
+}
+
+/**
+ * Makes a snapshot file of the data directory of a server that has outlived its cluster. It has all of the log, also the
+ * entries that the server does not know to be committed: clients may have been told that they are. The directory is only
+ * read, and its server may run.
+ *
+ * @param scratch  a directory for a copy, which is removed again
+ * @throws KvServerError, and as `openState`
+ */
+async function salvage(directory: string, scratch: string, file: string): Promise<void> {
+  const undo: (() => Promise<void>)[] = [() => rm(scratch, { recursive: true, force: true })];
+  try {
+    await copyAtRest(directory, scratch);
+    const [disk, logDisk] = [await RealDisk.open(scratch), await RealDisk.open(join(scratch, LOG_DIRECTORY))];
+    undo.push(
+      () => disk.close(),
+      () => logDisk.close(),
+    );
+    const identity = (await readIdentity(disk))!;
+    const state = await openState({
+      identity,
+      renew: async () => identity,
+      openLog: (how) => Log.open(logDisk, { random: realRandom, ...how }),
+      openRecords: () => LmdbRecordStore.open(join(scratch, STORE_FILE)),
+      dataDir: directory,
+    });
+    undo.push(
+      () => state.log.close(),
+      () => state.records.close(),
+    );
+    const snapshot = await applyAll(state);
+    if (snapshot === null || identity.cluster === null)
+      throw new KvServerError(
+        "USAGE",
+        `${directory} has no data: its server has never been part of a cluster`,
+      );
+    await write(snapshot, identity.cluster.id, file);
+  } finally {
+    for (const step of undo.reverse()) await step();
+  }
+}
+
+/** A server without a majority writes next to nothing. */
+async function copyAtRest(directory: string, scratch: string): Promise<void> {
+  const store = join(directory, STORE_FILE);
+  const changedAt = async (): Promise<bigint> => (await stat(store, { bigint: true })).mtimeNs;
+  for (let tries = 0; tries < COPY_TRIES; tries++) {
+    await rm(scratch, { recursive: true, force: true });
+    await mkdir(scratch, { mode: 0o700 });
+    const before = await changedAt();
+    for (const name of [STORE_FILE, "identity.json"])
+      await copyFile(join(directory, name), join(scratch, name));
+    await cp(join(directory, LOG_DIRECTORY), join(scratch, LOG_DIRECTORY), { recursive: true });
+    if ((await changedAt()) === before) return;
+  }
+  throw new KvServerError(
+    "USAGE",
+    `the server of ${directory} keeps writing: stop it, or take kv_client snapshot save`,
+  );
+}
+
+async function applyAll({ log, machine }: OpenState): Promise<OutgoingSnapshot | null> {
+  const { store } = machine;
+  const checkpoint = (): Promise<void> => {
+    const { appliedIndex, appliedTerm, logTimeMs, sections } = machine;
+    return store.checkpoint({ logId: log.id, appliedIndex, appliedTerm, logTimeMs }, sections.takeChanges());
+  };
+  while (machine.appliedIndex < log.lastIndex) {
+    for (const run of await log.entriesFrom(machine.appliedIndex + 1, log.lastIndex, PIECE_BYTES))
+      for (let index = run.firstIndex; index <= run.lastIndex && machine.level <= LEVEL; index++)
+        machine.apply(run, index);
+    if (machine.level > LEVEL)
+      throw new KvServerError("USAGE", "the directory is of a later version: restore it with that one");
+    if (store.uncheckpointedBytes >= CHECKPOINT_BYTES) await checkpoint();
+  }
+  if (machine.appliedIndex === 0) return null;
+  await checkpoint();
+  // Then copies of one directory come to the same file.
+  while (store.upkeep.isToBeCleaned) await store.upkeep.clean();
+  return store.openSnapshot();
+}
+
+async function write(snapshot: OutgoingSnapshot, cluster: number, path: string): Promise<void> {
+  const { position, missing } = snapshot;
+  const writer = new SnapshotFileWriter({ ...position, cluster, missing });
+  const file = await open(path, "w", 0o600);
+  try {
+    await file.writeFile(writer.header());
+    while (!writer.tally.hasAllSessions)
+      await file.writeFile(
+        writer.items(snapshot.sessionsFrom(writer.tally.sessions, PIECE_ITEMS, PIECE_BYTES)),
+      );
+    while (!writer.tally.isComplete)
+      await file.writeFile(
+        writer.items(snapshot.recordsFrom(writer.tally.revision + 1, PIECE_ITEMS, PIECE_BYTES)),
+      );
+    await file.writeFile(writer.end());
+  } finally {
+    await file.close();
+  }
+}

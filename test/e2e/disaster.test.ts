@@ -1,0 +1,128 @@
+// test-limit-ms: 300000
+// test-budget-s: 30
+/** What is left after a disaster, and what becomes of the numbers that programs have kept. */
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { type KvClient, KvRefusedError } from "../../src/kv/index.ts";
+import { eventually } from "../support/eventually.ts";
+import { failureOfClass } from "../support/failure.ts";
+import { freePorts } from "../support/free-ports.ts";
+import { type RealCluster, withCluster } from "../support/real-cluster.ts";
+
+async function save(cluster: RealCluster, name: string): Promise<string> {
+  const path = join(cluster.directory, name);
+  const { code, stderr } = await cluster.kvClient("snapshot", "save", path);
+  assert.is(code, 0, stderr);
+  return path;
+}
+
+async function restore(cluster: RealCluster, ...flags: string[]): Promise<KvClient> {
+  await Promise.all(cluster.running.map((server) => server.kill("SIGKILL")));
+  for (const server of cluster.servers) {
+    rmSync(server.dataDir, { recursive: true });
+    server.flags = [...server.flags.filter((flag) => !/^--(restore|keep)/.test(flag)), ...flags];
+    server.start();
+  }
+  await cluster.leader();
+  return cluster.client();
+}
+
+/** The numbers that leave the store. */
+async function numbers(kv: KvClient): Promise<number[]> {
+  const { results } = await kv.txn().putNumbered("queue/", "job").commit();
+  const ticket = await kv.withLock("lock", async (lock) => lock.ticket);
+  return [
+    Number.parseInt(results[0].toString().slice("queue/".length), 16),
+    ticket,
+    (await kv.put("key", "new")).revision,
+  ];
+}
+
+async function codeOf(call: Promise<unknown>): Promise<string> {
+  return (await failureOfClass(KvRefusedError, call)).code;
+}
+
+test("revisions, tickets and numbered keys never go back, also when one file is restored twice", () =>
+  withCluster({ size: 1 }, async (cluster) => {
+    let kv = cluster.client();
+    const { revision: saved } = await kv.put("key", "saved");
+    const file = await save(cluster, "backup");
+    let before = await numbers(kv);
+    for (let times = 0; times < 2; times++) {
+      const lost = before[2]!;
+      const { position } = (await kv.watchBatches().next()).value!;
+      kv = await restore(cluster, `--restore=${file}`);
+      const after = await numbers(kv);
+      assert.ok(Math.min(...after) > Math.max(...before), `${after} after ${before}`);
+      assert.is(await codeOf(kv.watch({ after: position }).next()), "OTHER_CLUSTER");
+      assert.is(await codeOf(kv.watch({ from: lost + 1 }).next()), "COMPACTED");
+      assert.is(await codeOf(kv.get("key", { revision: lost })), "COMPACTED");
+      assert.is(await codeOf(kv.txn().if({ prefix: "none" }).isUnchangedSince(lost).commit()), "COMPACTED");
+      assert.is((await kv.get("key", { revision: saved }))?.value.toString(), "saved");
+      const next = await kv.watch({ from: saved + 1 }).next();
+      assert.is(next.value?.modRevision, after[0], "who has missed nothing goes on");
+      before = after;
+    }
+    kv = await restore(cluster, `--restore=${file}`, "--keep-revisions");
+    assert.is((await kv.put("key", "again")).revision, saved + 1);
+  }));
+
+test("a cluster that has leapt takes new members, is compacted, saved and restored like any other", () =>
+  withCluster({}, async (cluster) => {
+    const { revision: saved } = await cluster.client().put("old", "value");
+    let kv = await restore(cluster, `--restore=${await save(cluster, "first")}`);
+    await numbers(kv);
+    const added = await cluster.add();
+    await cluster.voting(...cluster.servers);
+    const there = cluster.client({ servers: [added.address] });
+    assert.is((await there.get("old", { revision: saved }))?.value.toString(), "value");
+    const whole = await save(cluster, "whole");
+    await kv.compact((await kv.put("key", "last")).revision);
+    await Promise.all(cluster.running.map((server) => server.kill("SIGTERM")));
+    for (const server of cluster.servers) server.start();
+    assert.is(new Set((await cluster.settled()).map(({ status }) => status.storeHash)).size, 1);
+    const compacted = await save(cluster, "compacted");
+    await cluster.servers.pop()!.kill("SIGKILL");
+    for (const file of [whole, compacted]) {
+      const { revision } = await kv.put("key", "lost");
+      kv = await restore(cluster, `--restore=${file}`);
+      assert.is((await kv.get("old"))?.modRevision, saved);
+      assert.ok((await numbers(kv)).every((number) => number > revision));
+    }
+  }));
+
+test("a new cluster begins with all that is in the log of a survivor, running or stopped", () =>
+  withCluster({}, async (cluster) => {
+    const [leader, survivor] = [await cluster.leader(), await cluster.follower()];
+    const third = cluster.servers.find((server) => server !== leader && server !== survivor)!;
+    await third.kill("SIGKILL");
+    // The write needs the survivor's disk, and the survivor does not hear that it is committed.
+    await cluster.client({ servers: [leader.address] }).put("last", "acknowledged");
+    survivor.signal("SIGKILL");
+    await Promise.all([leader.kill("SIGKILL"), survivor.ended()]);
+    for (const isRunning of [false, true]) {
+      if (isRunning) {
+        survivor.start();
+        const advice = `from the data directory of server ${survivor.id} (kv_server --restore=DIRECTORY)`;
+        const said = await eventually("status says what to do", async () => {
+          const { stderr } = await cluster.kvClient("status", "--check");
+          return stderr.includes(advice) ? stderr : undefined;
+        });
+        assert.not.match(said, "member remove");
+      }
+      const [port] = (await freePorts(1)) as [number];
+      const flags = [`--restore=${survivor.dataDir}`];
+      const heir = cluster.variant(survivor, { port, dataDir: `${survivor.dataDir}-${isRunning}`, flags });
+      for (const said of [/restored the store/, /nothing to restore/]) {
+        heir.start();
+        await heir.line(said);
+        const pair = await cluster.client({ servers: [heir.address] }).get("last");
+        assert.is(pair?.value.toString(), "acknowledged");
+        await heir.kill("SIGKILL");
+      }
+    }
+  }));
+
+test.run();
