@@ -42,10 +42,7 @@ test("watch --from prints a line a change, and ends well when the user ends it",
 });
 
 test("watch --with-state begins with what there is", async () => {
-  const cluster = await filledCluster();
-  const asked = cluster.servers[0]!.calls;
-  const interrupt = until(() => asked.includes("KV_WATCH"), "it watches");
-  const { stdout } = await runKvClient(cluster, ["watch", "--with-state"], { interrupt });
+  const { stdout } = await watch(await filledCluster(), "--with-state");
   assert.is(stdout, "state\t5\ta\t2\nstate\t3\tb\t\\\\\n");
 });
 

@@ -6,6 +6,7 @@ import {
   type TransportFactory,
 } from "../../kv/client/client-world.ts";
 import { KvClient } from "../../kv/client/kv-client.ts";
+import type { OnOutage } from "../../kv/client/outages.ts";
 import { parseAddress } from "../../oncrpc/address.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
 import type { CommandIo } from "./command-io.ts";
@@ -18,6 +19,8 @@ export interface GlobalOptions {
   /** `host:port` each */
   readonly server: readonly string[];
   readonly timeout: number;
+  /** The time-out where the user has named one: then it also ends what would otherwise outlast an outage. */
+  readonly limit: { readonly timeoutMs?: number };
   readonly output: OutputFormat;
   readonly hex: boolean;
   /** The directory of the certificates; undefined: calls go in plain text. */
@@ -58,6 +61,8 @@ export async function runCommand(
   const silence = new SilenceNote((why) => {
     void note(`${why}; trying for ${durationText(options.timeout)} in all`);
   });
+  const onOutage: OnOutage = (error) =>
+    void note(error === undefined ? "the servers answer again" : `${error.message}; waiting for the servers`);
   const sharedWorld = (): ClientWorld => {
     world ??= silence.in(realWorld(transport ?? tls?.certificates(certs!) ?? tcpTransport));
     return world;
@@ -68,7 +73,7 @@ export async function runCommand(
     return client;
   };
   const connect = (servers: readonly string[] = options.server): KvClient => {
-    const client = new KvClient({ servers, timeoutMs: options.timeout, world: sharedWorld() });
+    const client = new KvClient({ servers, timeoutMs: options.timeout, onOutage, world: sharedWorld() });
     clients.push(client);
     return client;
   };

@@ -2,8 +2,8 @@ import { Argument, type Command, Option } from "commander";
 import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS } from "../../kv/gen/kv.ts";
 import type { Runner } from "./command-context.ts";
 import type { LockCommandOptions } from "./commands/lock.ts";
-import { durationParser } from "./option-values.ts";
-import { atDashes } from "./watch-command.ts";
+import { durationParser, integerParser } from "./option-values.ts";
+import { atDashes, commandAfterDashes } from "./watch-command.ts";
 
 const DEFAULT_TTL_MS = 10_000;
 const WAIT_MAX_MS = KV_LEASE_MAX_MS;
@@ -16,13 +16,18 @@ export function addLock(program: Command, run: Runner): void {
     .usage("[options] <name> -- <command...>")
     .summary("Run a command while a lock is held.")
     .description(
-      "Wait for a lock, run a command, and release the lock. SUNDIAL_TICKET gives the command its ticket, a number that increases with each holder: any resource that the command changes must reject tickets lower than the highest it has seen. Within this store, have transactions check that the key in SUNDIAL_PLACE exists. If the lock is lost, the command is ended.",
+      "Wait for a lock, run a command, and release the lock. SUNDIAL_TICKET gives the command its ticket, a number that increases with each holder: any resource that the command changes must reject tickets lower than the highest it has seen. Within this store, have transactions check that the key in SUNDIAL_PLACE exists. The lock is held until all that the command has started has ended; if it is lost, or kv_client is killed or stopped, they are ended.",
     )
     .addOption(ttlOption("how long the others wait for a holder that has gone silent"))
     .option(
       "--wait <time>",
       "how long to wait for the lock; 0: not at all (default: no time limit)",
       waitParser,
+    )
+    .option(
+      "-E, --conflict-exit-code <code>",
+      "the exit code when the wait is over and somebody else has the lock (default: 1)",
+      integerParser(0, 255),
     )
     .action(async (name: string, words: string[], options: LockCommandOptions, command: Command) => {
       const { lock } = await import("./commands/lock.ts");
@@ -34,16 +39,21 @@ export function addLock(program: Command, run: Runner): void {
 
 export function addElect(program: Command, run: Runner): void {
   program
-    .command("elect <name> <value>")
+    .command("elect <name> <value> [words...]")
+    .usage("[options] <name> <value> [-- <command...>]")
     .summary("Stand for election, and lead.")
     .description(
-      "Stand for election, and lead until the program is stopped. Prints the ticket once elected. The value identifies this candidate to observers.",
+      "Stand for election, and lead until the program is stopped. Prints the ticket once elected. The value identifies this candidate to observers. With a command after --, run that once elected, as lock does, and lead until it ends.",
     )
     .addOption(ttlOption("how long the others wait for a leader that has gone silent"))
-    .action(async (name: string, value: string, options: LockCommandOptions, command: Command) => {
-      const { elect } = await import("./commands/elect.ts");
-      await run(command, (context) => elect(context, name, value, options));
-    });
+    .action(
+      async (name: string, value: string, words: string[], options: LockCommandOptions, command: Command) => {
+        const { elect } = await import("./commands/elect.ts");
+        await run(command, (context) =>
+          elect(context, name, value, commandAfterDashes(program, command, words), options),
+        );
+      },
+    );
   program
     .command("observe <name>")
     .summary("Print who leads, and each change.")

@@ -49,7 +49,14 @@ export interface ClientEnvironment {
 export function buildProgram({ io, transport }: ClientEnvironment): Command {
   const run: Runner = (command, action) => {
     const options = command.optsWithGlobals<Partial<GlobalOptions>>();
-    const complete = { hex: false, ...options, server: options.server ?? DEFAULT_SERVERS } as GlobalOptions;
+    const limit =
+      command.getOptionValueSourceWithGlobals("timeout") === "cli" ? { timeoutMs: options.timeout } : {};
+    const complete = {
+      hex: false,
+      ...options,
+      limit,
+      server: options.server ?? DEFAULT_SERVERS,
+    } as GlobalOptions;
     return runCommand(io, complete, transport, action);
   };
   const program = new Command("kv_client")
@@ -340,7 +347,7 @@ Examples:
   kv_client watch --prefix user/          one line for each change from now on
   kv_client watch mykey -- ./changed.sh   one run of a command for each change
   kv_client lock jobs -- ./work.sh        one at a time, whatever the machine
-  kv_client put web/1 10.0.0.7:80 --ttl 30s
+  kv_client put web/1 10.0.0.7:80 --ttl 30s -- ./serve.sh
   kv_client snapshot save backup.sundial
   kv_client --server=db1:9001,db2:9001 status
   kv_client settings history-age=24h

@@ -4,6 +4,7 @@ import { ifRevisionOption } from "./changing-commands.ts";
 import type { Runner } from "./command-context.ts";
 import type { PutOptions } from "./commands/put.ts";
 import { durationParser, parseLease } from "./option-values.ts";
+import { commandAfterDashes } from "./watch-command.ts";
 
 const DEFAULT_WAIT_MS = 500;
 
@@ -14,6 +15,8 @@ export function addPut(program: Command, run: Runner): void {
     .description("Set a key to a value.")
     .argument("<key>")
     .argument("<value>", "- reads it from standard input")
+    .argument("[command...]", "after --, with --ttl: the key stays for as long as this runs")
+    .usage("[options] <key> <value> [-- <command...>]")
     .addOption(ifRevisionOption().conflicts("ifAbsent"))
     .option("--if-absent", "write only if the key does not exist")
     .addOption(
@@ -35,8 +38,9 @@ export function addPut(program: Command, run: Runner): void {
       "the key goes away after this time",
       durationParser(KV_LEASE_MIN_MS, KV_LEASE_MAX_MS),
     )
-    .action(async (key: string, value: string, options: PutOptions, command: Command) => {
+    .action(async (key: string, value: string, words: string[], options: PutOptions, command: Command) => {
       const { put } = await import("./commands/put.ts");
-      await run(command, (context) => put(context, key, value, options));
+      const toRun = commandAfterDashes(program, command, words);
+      await run(command, (context) => put(context, key, value, toRun, options));
     });
 }

@@ -14,7 +14,8 @@ export function addWatch(program: Command, run: Runner): void {
 With a command after --, run that for each change instead. It gets the value on standard input, and these variables:
   SUNDIAL_KIND, SUNDIAL_REVISION
   SUNDIAL_KEY, SUNDIAL_VALUE                if they are text
-  SUNDIAL_KEY_BASE64, SUNDIAL_VALUE_BASE64  the value up to 64 KiB`,
+  SUNDIAL_KEY_BASE64, SUNDIAL_VALUE_BASE64  the value up to 64 KiB
+  SUNDIAL_POSITION                          for --after, once this run has succeeded`,
     )
     .option("--prefix <prefix>", "only keys that begin with this")
     .option(
@@ -23,6 +24,15 @@ With a command after --, run that for each change instead. It gets the value on 
       integerParser(1),
     )
     .option("--with-state", "begin with the pairs that exist now, in lines that begin with state")
+    .option("--after <position>", "continue after this position of an earlier watch of the same keys")
+    .option(
+      "--marks",
+      "also print a line with a position when the watch stands (ready), and after each revision (end)",
+    )
+    .option(
+      "--batch",
+      "run the command once for the state and once for each revision, with their lines on standard input",
+    )
     .action(async (words: string[], options: WatchOptions, command: Command) => {
       const { watch } = await import("./commands/watch.ts");
       const typed = (program as Command & { readonly rawArgs: readonly string[] }).rawArgs;
@@ -55,4 +65,25 @@ export function atDashes(
   return again === -1
     ? { keys: rest, toRun: [] }
     : { keys: rest.slice(0, again), toRun: rest.slice(again + 1) };
+}
+
+/**
+ * The words that follow a command's own arguments, which must stand after `--`.
+ * @throws UsageError
+ */
+export function commandAfterDashes(
+  program: Command,
+  command: Command,
+  words: readonly string[],
+): readonly string[] {
+  if (words.length === 0) return words;
+  const typed = (program as Command & { readonly rawArgs: readonly string[] }).rawArgs;
+  // An earlier `--` announces an argument that begins with a dash, and then this one is among the words.
+  if (words[0] === "--" && words.length > 1) return words.slice(1);
+  if (typed.at(-words.length - 1) === "--") return words;
+  const own = command.registeredArguments.length - 1;
+  return command.error(
+    `error: too many arguments for '${command.name()}'. Expected ${own} arguments but got ${own + words.length}.`,
+    { code: "commander.excessArguments" },
+  );
 }

@@ -2,24 +2,21 @@ import type { KvHolder } from "../../../kv/client/holders.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
 import { formatData, jsonData, parseData } from "../data-text.ts";
-import type { LockCommandOptions } from "./lock.ts";
+import { type LockCommandOptions, runHeld, take } from "./lock.ts";
 
-/** Leads until the user ends the program. */
+/** Leads until the user ends the program, or for as long as a command runs. */
 export async function elect(
-  { io, options, connect }: CommandContext,
+  context: CommandContext,
   name: string,
   valueText: string,
+  toRun: readonly string[],
   { ttl: ttlMs }: LockCommandOptions,
 ): Promise<void> {
+  const { io, options } = context;
   const value = parseData(valueText, options.hex);
-  const given = new AbortController();
-  const standing = connect().lock(parseData(name, options.hex), { ttlMs, value, signal: given.signal });
-  const office = await io.orInterrupted(standing);
-  if (office === undefined) {
-    given.abort();
-    await standing.then((late) => late.release()).catch(() => {});
-    return;
-  }
+  const office = await take(context, name, { ttlMs, value });
+  if (office === undefined) return;
+  if (toRun.length > 0) return runHeld(context, toRun, office);
   const holder = { ticket: office.ticket, value: Buffer.from(value) };
   await io.stdout.write(options.output === "json" ? lineOf(holder, options) : `${office.ticket}\n`);
   const lost = new Promise<"lost">((resolve) => {
@@ -35,7 +32,7 @@ export async function observe(
   name: string,
   isOnce: boolean,
 ): Promise<void> {
-  const holders = connect().holders(parseData(name, options.hex));
+  const holders = connect().holders(parseData(name, options.hex), options.limit);
   for (;;) {
     const next = await io.orInterrupted(holders.next());
     if (next === undefined || next.done === true) break;

@@ -1,5 +1,5 @@
-import type { KvLostError } from "../../../kv/client/errors.ts";
-import type { KvLease, KvLeaseState } from "../../../kv/client/leases.ts";
+import { KvLostError } from "../../../kv/client/errors.ts";
+import type { KvLeaseState } from "../../../kv/client/leases.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { render } from "../output-format.ts";
@@ -16,22 +16,28 @@ export async function leaseGrant({ io, options, connect }: CommandContext, ttlMs
 
 /** @param keeps  keep renewing until the user ends the program */
 export async function leaseRenew(
-  { io, connect }: CommandContext,
+  { io, options, connect }: CommandContext,
   ids: readonly string[],
   keeps: boolean,
 ): Promise<void> {
   const { leases } = connect();
   const names = ids.map(checkedId);
-  const renewed = await Promise.all(names.map((id) => (keeps ? leases.keep(id) : leases.renew(id))));
+  const renewed = await Promise.all(names.map((id) => leases.renew(id)));
   const gone = names.filter((_id, at) => renewed[at] === undefined);
   if (gone.length > 0)
     throw new CommandFailure(ExitCode.NO, `there is no lease ${gone.join(", ")}, or it has ended`);
   if (!keeps) return;
-  const lost = (renewed as KvLease[]).map(({ signal }) => signal);
-  const first = new Promise<KvLostError>((resolve) => {
-    for (const signal of lost) signal.addEventListener("abort", () => resolve(signal.reason));
+  const ended = new AbortController();
+  const limits = { ...options.limit, signal: ended.signal };
+  const lost = names.map(async (id) => {
+    const why = await leases.renewUntilGone(id, limits).then(
+      () => "the servers do not know it any more",
+      (error: Error) => error.message,
+    );
+    return new KvLostError(`the lease ${id} is lost: ${why}`);
   });
-  const error = await io.orInterrupted(first);
+  const error = await io.orInterrupted(Promise.race(lost));
+  ended.abort();
   if (error !== undefined) throw error;
 }
 

@@ -1,3 +1,4 @@
+import type { KvPutOptions } from "../../../kv/client/call-options.ts";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { KV_VALUE_MAX, type KvPutOk, type KvReplicasOk } from "../../../kv/gen/kv.ts";
@@ -25,23 +26,28 @@ export async function put(
   context: CommandContext,
   keyText: string,
   valueText: string,
+  toRun: readonly string[],
   options: PutOptions,
 ): Promise<void> {
   const { io } = context;
   const { hex, output } = context.options;
+  if (toRun.length > 0 && options.ttl === undefined)
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      "a command needs --ttl: for how long the key outlives a kv_client that is killed",
+    );
   const key = Buffer.from(parseData(keyText, hex));
   const value = valueText === "-" ? await readValue(io.stdin(), hex) : parseData(valueText, hex);
   const ifRevision = options.ifAbsent === true ? 0 : options.ifRevision;
   const kv = context.connect();
-  const lease = options.ttl === undefined ? options.lease : await leaseFor(kv, options.ttl);
-  const bound = lease === undefined ? {} : { lease };
-  const writing = withCondition(key, hex, ifRevision, (condition) =>
-    kv.put(key, value, { ...condition, ...bound }),
-  );
-  const ok = await writing.catch(async (error: unknown) => {
-    if (options.ttl !== undefined) await kv.leases.revoke(lease!).catch(() => {});
-    throw error;
-  });
+  const { lease, ttl: ttlMs } = options;
+  const putWith = (bound: KvPutOptions): Promise<KvPutOk> =>
+    withCondition(key, hex, ifRevision, (condition) => kv.put(key, value, { ...condition, ...bound }));
+  if (toRun.length > 0) {
+    const { runRegistered } = await import("./put-while.ts");
+    return runRegistered(context, kv, ttlMs!, (own) => putWith({ lease: own }), toRun);
+  }
+  const ok = await putWith({ ...(lease !== undefined && { lease }), ...(ttlMs !== undefined && { ttlMs }) });
   const replicas = options.wait === false ? NOT_ASKED : await countReplicas(kv, ok, options.wait);
   if (replicas.problem !== undefined) {
     await context.note(`written, but the nodes that have it were not counted: ${replicas.problem}`);
@@ -64,12 +70,6 @@ export async function put(
     }),
   });
   await io.stdout.write(text);
-}
-
-/** One that nobody renews. */
-async function leaseFor(kv: KvClient, ttlMs: number): Promise<string> {
-  const { id } = await kv.leases.grant(ttlMs, { keepAlive: false, endsWithKeys: true });
-  return id;
 }
 
 /** What is known about the servers that have a write. */

@@ -8,6 +8,7 @@ import { listenUnix } from "../../../oncrpc/stream/unix-listener.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { Relay } from "../relay/relay.ts";
+import { followServing } from "../relay/serving.ts";
 
 const UNIX = "unix:";
 
@@ -19,7 +20,10 @@ export interface RelayOptions {
  * Lets programs without TLS call the servers, with the certificate of this user, until the user stops the
  * command.
  */
-export async function relay({ io, options }: CommandContext, { listen }: RelayOptions): Promise<void> {
+export async function relay(
+  { io, options, connect }: CommandContext,
+  { listen }: RelayOptions,
+): Promise<void> {
   const { certs, server: servers } = options;
   if (certs === undefined)
     throw new CommandFailure(ExitCode.USAGE, "relay needs --certs: a certificate is what it adds to calls");
@@ -34,7 +38,9 @@ export async function relay({ io, options }: CommandContext, { listen }: RelayOp
   const { address } = listener;
   const where = typeof address === "string" ? UNIX + address : formatAddress(address.host, address.port);
   await io.stdout.write(`listening on ${where}\n`);
-  await io.orInterrupted(new Promise<never>(() => {}));
+  const stopped = new AbortController();
+  await io.orInterrupted(followServing(connect(), stopped.signal, relay.avoid));
+  stopped.abort();
   listener.close();
   relay.close();
 }

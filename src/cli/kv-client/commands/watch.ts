@@ -1,14 +1,27 @@
-import type { KvChange, KvWatchOptions } from "../../../kv/client/watch.ts";
+import { KvRefusedError } from "../../../kv/client/errors.ts";
+import type { KvBatch, KvChange, KvWatchOptions } from "../../../kv/client/watch.ts";
+import { parsePosition } from "../../../kv/client/watch-position.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { runForChange } from "../change-command.ts";
+import { variablesOf } from "../change-variables.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
-import { formatData, jsonData, parseData } from "../data-text.ts";
+import { formatData, jsonData, parseData, quoteData } from "../data-text.ts";
+import { type JobOptions, JobRunner } from "../job/job-runner.ts";
 import { pairJson } from "../pair-views.ts";
 
 export interface WatchOptions {
   readonly prefix?: string;
   readonly from?: number;
   readonly withState?: boolean;
+  readonly after?: string;
+  readonly marks?: boolean;
+  readonly batch?: boolean;
+}
+
+/** One run of the command. */
+interface Run extends JobOptions {
+  /** For people. */
+  readonly what: string;
+  readonly position: string;
 }
 
 /**
@@ -19,28 +32,101 @@ export async function watch(
   context: CommandContext,
   keys: readonly string[],
   command: readonly string[],
-  { prefix, from, withState }: WatchOptions,
+  wanted: WatchOptions,
 ): Promise<void> {
   const { io, options } = context;
-  if (from !== undefined && withState === true)
-    throw new CommandFailure(ExitCode.USAGE, "give either --from or --with-state, not both");
-  const begin = { ...(from !== undefined && { from }), ...(withState !== undefined && { withState }) };
-  const changes = context.connect().watch({ ...parseKeys(keys, prefix, options.hex), ...begin });
-  let last: KvChange | undefined;
+  const { prefix, marks, batch: _, ...begin } = checked(wanted, command);
+  const batches = context
+    .connect()
+    .watchBatches({ ...parseKeys(keys, prefix, options.hex), ...begin, ...options.limit });
+  const runner = command.length === 0 ? undefined : new JobRunner(context, command);
+  const runsOf = wanted.batch === true ? runsOfBatches(wanted, options) : runsOfChanges;
+  let position: string | undefined;
   try {
     for (;;) {
-      const next = await io.orInterrupted(changes.next());
-      if (next === undefined || next.done === true) break;
-      last = next.value;
-      if (command.length === 0) await io.stdout.write(lineOf(last, options));
-      else if (!(await runForChange(io, command, last))) break;
+      const { value: batch } = (await io.orInterrupted(batches.next())) ?? {};
+      if (batch === undefined) break;
+      // In one piece, so that a signal does not end the output within a revision.
+      if (runner === undefined)
+        await io.stdout.write(linesOf(batch, options) + (marks ? markOf(batch, options) : ""));
+      for (const run of runner === undefined ? [] : runsOf(batch)) {
+        const { code, how, wasInterrupted } = await runner!.run({
+          ...run,
+          env: { ...run.env, SUNDIAL_POSITION: run.position },
+        });
+        if (wasInterrupted) return;
+        if (code !== 0)
+          throw new CommandFailure(
+            ExitCode.NO,
+            `the command for ${run.what} ended with ${how}`,
+            "COMMAND_FAILED",
+          );
+        position = run.position;
+      }
+      if (batch.kind !== "state" || wanted.batch !== true) position = batch.position;
     }
   } catch (error) {
-    if (last !== undefined && last.kind !== "state" && !(error instanceof CommandFailure))
-      await context.note(`--from ${last.modRevision + 1} resumes where this watch ended`);
+    if (position !== undefined && !(error instanceof KvRefusedError || error instanceof CommandFailure))
+      await context.note(`--after ${position} resumes where this watch ended`);
     throw error;
+  } finally {
+    await batches.return();
   }
-  await changes.return();
+}
+
+function checked(wanted: WatchOptions, command: readonly string[]): WatchOptions {
+  const { from, after, withState, batch, marks } = wanted;
+  const refuse = (problem: string): never => {
+    throw new CommandFailure(ExitCode.USAGE, problem);
+  };
+  if (from !== undefined && withState === true) refuse("give either --from or --with-state, not both");
+  if (from !== undefined && after !== undefined) refuse("give either --from or --after, not both");
+  if (batch === true && command.length === 0) refuse("--batch needs a command after --");
+  if (marks === true && command.length > 0)
+    refuse("--marks is for printed changes; a command has SUNDIAL_POSITION");
+  try {
+    if (after !== undefined) parsePosition(after);
+  } catch (error) {
+    refuse(`--${(error as Error).message}`);
+  }
+  return wanted;
+}
+
+function runsOfChanges({ changes }: KvBatch): Run[] {
+  return changes.map((change) => ({
+    env: variablesOf(change),
+    input: change.value,
+    what: `${quoteData(change.key, false)} at revision ${change.modRevision}`,
+    position: change.position,
+  }));
+}
+
+/** The pieces of the state are kept until it is complete. */
+function runsOfBatches(
+  { withState, after }: WatchOptions,
+  options: GlobalOptions,
+): (batch: KvBatch) => Run[] {
+  const hasState = after === undefined ? withState === true : parsePosition(after).isInState;
+  const state: Buffer[] = [];
+  return (batch) => {
+    const { kind, revision, position } = batch;
+    if (kind === "state") state.push(Buffer.from(linesOf(batch, options)));
+    const isState = kind === "ready" && hasState;
+    if (!isState && kind !== "changes") return [];
+    const env = { SUNDIAL_KIND: isState ? "state" : kind, SUNDIAL_REVISION: String(revision) };
+    const input = isState ? Buffer.concat(state.splice(0)) : linesOf(batch, options);
+    return [{ env, input, what: `revision ${revision}`, position }];
+  };
+}
+
+function linesOf({ changes }: KvBatch, options: GlobalOptions): string {
+  return changes.map((change) => lineOf(change, options)).join("");
+}
+
+function markOf({ kind, revision, position }: KvBatch, { output }: GlobalOptions): string {
+  if (kind === "state") return "";
+  const name = kind === "ready" ? kind : "end";
+  return `${output === "json" ? JSON.stringify({ kind: name, revision, position }) : [name, revision, position].join("\t")}\n`;
 }
 
 function parseKeys(

@@ -10,7 +10,7 @@ export interface RelayEvents {
   onFailed(problem: string): void;
 }
 
-/** Passes connections of programs without TLS on to the first server that can be reached. */
+/** Passes connections of programs without TLS on to the first server that can be reached, and is not to be avoided. */
 export class Relay {
   private readonly transports: readonly ClientTransport[];
   private readonly events: RelayEvents;
@@ -18,6 +18,9 @@ export class Relay {
   private readonly closing = new AbortController();
   /** The server that was reached last. */
   private preferred = 0;
+  private avoided: ReadonlySet<number> = new Set();
+  /** The servers' sides, with the places of their servers. */
+  private readonly servers = new WeakMap<RelayedSide, number>();
 
   constructor(
     servers: readonly string[],
@@ -36,10 +39,17 @@ export class Relay {
         near.close();
         return;
       }
-      const far = this.sideOf(found);
+      const far = this.sideOf(found.stream);
+      this.servers.set(far, found.at);
       near.leadTo(far);
       far.leadTo(near);
     });
+  };
+
+  /** Ends the connections to these servers, so that the programs connect again, and reach another one. */
+  readonly avoid = (avoided: ReadonlySet<number>): void => {
+    this.avoided = avoided;
+    for (const side of this.sides) if (avoided.has(this.servers.get(side) ?? -1)) side.close();
   };
 
   close(): void {
@@ -53,16 +63,17 @@ export class Relay {
     return side;
   }
 
-  private async reach(): Promise<ByteStream | undefined> {
+  private async reach(): Promise<{ stream: ByteStream; at: number } | undefined> {
     const { transports, closing, preferred } = this;
     const problems: string[] = [];
     for (let i = 0; i < transports.length && !closing.signal.aborted; i++) {
       const at = (preferred + i) % transports.length;
+      if (this.avoided.has(at)) continue;
       const signal = AbortSignal.any([closing.signal, AbortSignal.timeout(CONNECT_TIMEOUT_MS)]);
       try {
         const stream = await transports[at]!.connect(signal, CONNECT_TIMEOUT_MS);
         this.preferred = at;
-        return stream;
+        return { stream, at };
       } catch (error) {
         problems.push(`${transports[at]!.target}: ${(error as Error).message}`);
       }
