@@ -1,5 +1,5 @@
 // test-limit-ms: 300000
-// test-budget-s: 30
+// test-budget-s: 40
 /** What is left after a disaster, and what becomes of the numbers that programs have kept. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
@@ -93,6 +93,26 @@ test("a cluster that has leapt takes new members, is compacted, saved and restor
     }
   }));
 
+test("the revision before a leap stays readable when its record, a deletion, is removed from the disk", () =>
+  withCluster({ size: 1 }, async (cluster) => {
+    let kv = cluster.client();
+    await kv.put("kept", "value");
+    const putAll = kv.txn();
+    for (let key = 0; key < 1_000; key++) putAll.put(`gone/${key}`, "");
+    await putAll.commit();
+    await kv.deleteRange({ prefix: "gone/" });
+    const { revision } = (await kv.put("last", "").then(() => kv.delete("last")))!;
+    kv = await restore(cluster, `--restore=${await save(cluster, "backup")}`);
+    await kv.compact(revision);
+    await eventually("the deletions are removed", async () => {
+      await save(cluster, "checkpoint");
+      return (await kv.settings()).historyBytes.used < 1_000 || undefined;
+    });
+    assert.ok(await kv.get("kept", { revision }));
+    await kv.txn().if({ prefix: "kept" }).isUnchangedSince(revision).put("next", "").commit();
+    assert.is((await kv.watch({ from: revision + 1 }).next()).value?.key.toString(), "next");
+  }));
+
 test("a new cluster begins with all that is in the log of a survivor, running or stopped", () =>
   withCluster({}, async (cluster) => {
     const [leader, survivor] = [await cluster.leader(), await cluster.follower()];
@@ -122,6 +142,9 @@ test("a new cluster begins with all that is in the log of a survivor, running or
         assert.is(pair?.value.toString(), "acknowledged");
         await heir.kill("SIGKILL");
       }
+      heir.flags = [`--restore=${heir.dataDir}`];
+      heir.start();
+      assert.match((await heir.ended()).stderr, "belongs to a cluster already, which did not begin with");
     }
   }));
 

@@ -80,6 +80,8 @@ export class HistoryBudget {
     const { revision, oldestRevision, changes } = this.machine.store;
     const limit = limitOf(this.machine, KV_HISTORY_CHANGES);
     if (revision - oldestRevision <= limit * (1 + SURPLUS_SHARE)) return 0;
+    // Revisions that a restore has left out are no changes.
+    if (changes.leapOver(revision - limit) !== undefined) return 0;
     return Math.min(
       changes.lastUpTo(revision - limit),
       this.machine.upkeep.revisionAt(nowMs - KV_SESSION_MIN_MS),

@@ -18,6 +18,7 @@ const UNFINISHED = "unfinished";
 /** The data directory of a server that has outlived its cluster. */
 export interface Survivor {
   readonly path: string;
+  readonly cluster: () => Promise<number | undefined>;
   /** Makes a snapshot file of it, for as long as `use` takes. */
   readonly salvage: <Result>(use: (file: StoredSnapshotFile) => Promise<Result>) => Promise<Result>;
 }
@@ -53,10 +54,7 @@ export async function restoreIfAsked(
 ): Promise<Identity> {
   const { identity, disk } = parts;
   if (file !== undefined && !("salvage" in file)) return restore(file, parts);
-  if (file !== undefined && identity.cluster === null) return file.salvage((made) => restore(made, parts));
-  if (file !== undefined && identity.beganWith === undefined) throw ofAnotherCluster(disk, file);
-  // The directory has no name by which to know it, and may be gone by now.
-  if (file !== undefined) parts.onRestoredBefore(file.path);
+  if (file !== undefined) return inherit(file, parts);
   if (identity.beganWith !== UNFINISHED) return identity;
   throw new KvServerError(
     "USAGE",
@@ -111,6 +109,18 @@ async function restore(file: StoredSnapshotFile, parts: RestoreParts): Promise<I
       error,
     );
   }
+}
+
+async function inherit(survivor: Survivor, parts: RestoreParts): Promise<Identity> {
+  const { identity, disk } = parts;
+  const heirOf = await survivor.cluster();
+  if (identity.cluster === null)
+    return survivor.salvage((file) =>
+      restore(file, { ...parts, identity: { ...identity, heirOf: heirOf! } }),
+    );
+  if (heirOf === undefined || identity.heirOf !== heirOf) throw ofAnotherCluster(disk, survivor);
+  parts.onRestoredBefore(survivor.path);
+  return identity;
 }
 
 function ofAnotherCluster(disk: Disk, { path }: { readonly path: string }): KvServerError {

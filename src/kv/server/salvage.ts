@@ -26,6 +26,10 @@ export function survivorAt(path: string, dataDir: string): Survivor {
   const file = join(dataDir, "salvaged.tmp");
   return {
     path,
+    async cluster(): Promise<number | undefined> {
+      const disk = await RealDisk.open(path);
+      return (await readIdentity(disk).finally(() => disk.close()))?.cluster?.id;
+    },
     salvage: (use) =>
       salvage(path, join(dataDir, "salvaging.tmp"), file)
         .then(() => use({ ...snapshotFileAt(file), path }))

@@ -13,11 +13,13 @@ export class ChangeReader {
   readonly path: string;
   private readonly records: RecordStore;
   private readonly recent: () => RecentRecords;
+  private readonly oldest: () => number;
 
-  constructor(records: RecordStore, recent: () => RecentRecords) {
+  constructor(records: RecordStore, recent: () => RecentRecords, oldest: () => number) {
     this.path = records.path;
     this.records = records;
     this.recent = recent;
+    this.oldest = oldest;
   }
 
   /** From this revision on, all changes are in memory. */
@@ -65,11 +67,11 @@ export class ChangeReader {
 
   /**
    * The leap that has left out a revision; the store is the same there as before it. undefined: it was not left out.
-   * @param revision  not of compacted history
+   * Compacted history has no say: each server removes its records in its own time, even that of the oldest revision.
    */
   leapOver(revision: number): number | undefined {
     const last = this.firstInMemory - 1;
-    if (revision === 0 || revision >= last || last < LEAP_MIN) return undefined;
+    if (revision <= this.oldest() || revision >= last || last < LEAP_MIN) return undefined;
     let leap: number | undefined;
     this.records.scan(revision, last, (next) => {
       if (next !== revision && mayBeLeap(next)) leap = next;

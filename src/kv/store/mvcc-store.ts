@@ -93,7 +93,11 @@ export class MvccStore {
     this.recordsBytes = recovered.meta.history.recordBytes;
     this.ownRevision = recovered.revision;
     this.recent = new RecentRecords(recovered.revision + 1);
-    this.changes = new ChangeReader(records, () => this.recent);
+    this.changes = new ChangeReader(
+      records,
+      () => this.recent,
+      () => this.oldestRevision,
+    );
     this.pairs = new PairReader(this.changes);
     this.lists = new KeyLists(this.index, this.pairs);
     this.spans = new SpanChanges({ index: this.index, changes: this.changes, now: () => this });
