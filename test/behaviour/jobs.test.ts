@@ -5,7 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import type { RunningProgram } from "../support/child-programs.ts";
+import { KV_CLIENT, type RunningProgram } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
 import { onBothEngines, printed } from "./site.ts";
 
@@ -60,6 +60,16 @@ onBothEngines({
     process.kill(pid!);
     assert.is((await holder.ended).code, 7);
     assert.is((await site.command("lock", "left", "--wait=0", "-E", "75", "--", "false").ended).code, 1);
+  },
+
+  async "one Ctrl-C lets a job under two locks clean up"(site) {
+    const script = "trap 'trap : TERM; sleep 1; echo cleaned; exit' TERM; echo pid $PPID; sleep 600 & wait";
+    const inner = [process.execPath, KV_CLIENT, "lock", "inner", "--", "sh", "-c", script];
+    const outer = site.command("lock", "outer", "--", ...inner);
+    const [pid] = await pidsOf(outer, 1);
+    for (const one of [pid!, outer.pid]) process.kill(one, "SIGINT");
+    assert.match((await outer.ended).stdout, "cleaned");
+    assert.is(await site.client().count({ prefix: "inner/" }), 0);
   },
 
   async "elect leads for as long as its command runs"(site) {

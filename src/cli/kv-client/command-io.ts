@@ -37,13 +37,16 @@ export function processIo(): CommandIo {
   };
 }
 
-/** The first of these signals is noted. A second one ends the process, as signals do by default. */
+/** One Ctrl-C comes twice where one `kv_client` runs another: from the terminal, and passed on. */
+const ECHO_MS = 500;
+
+/** The first of these signals is noted. A later one ends the process, as signals do by default; but no hang-up does. */
 function interrupts(): CommandIo["orInterrupted"] {
   let isListening = false;
   let hasCome = false;
   let tell = (): void => {};
   const onInterrupt = (): void => {
-    for (const signal of INTERRUPTS) process.off(signal, onInterrupt);
+    setTimeout(() => process.off("SIGINT", onInterrupt).off("SIGTERM", onInterrupt), ECHO_MS).unref();
     hasCome = true;
     tell();
   };

@@ -24,7 +24,7 @@ export interface KvPutOptions extends KvWriteOptions {
    * with one before. Servers of release 0.1.0 know no leases.
    */
   readonly lease?: KvLeaseId;
-  /** The key goes away after this many milliseconds, from 2 seconds to 30 days; instead of `lease`. */
+  /** The key goes away after this many milliseconds, from 2 seconds to 30 days, unless there is a `lease`. */
   readonly ttlMs?: number;
   /** True: write only if there is no such key; instead of `ifRevision: 0`. */
   readonly ifAbsent?: boolean;

@@ -22,13 +22,23 @@ const FLAGS: ReadonlySet<string> = new Set([
 
 /** What other stores, or other methods, call an option; in lower case. */
 const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
-  ifRevision: ["ifmatch", "ifversion", "ifmodrevision", "cas", "previndex", "expectedrevision"],
+  ifRevision: [
+    "ifmatch",
+    "ifversion",
+    "ifmodrevision",
+    "cas",
+    "previndex",
+    "expectedrevision",
+    "prevrevision",
+    "revision",
+  ],
   ifAbsent: ["nx", "ifnotexists", "ifmissing", "ifnonematch", "createonly"],
   ttlMs: ["ex", "px", "expiresin", "expireafter", "ttlseconds"],
   lease: ["leaseid"],
-  prefix: ["startswith", "withprefix", "keyprefix", "match", "pattern"],
-  start: ["gt", "gte", "startkey"],
-  end: ["lt", "lte", "endkey", "rangeend"],
+  prefix: ["startswith", "withprefix", "keyprefix", "match", "pattern", "prefixes"],
+  key: ["keys"],
+  start: ["gt", "gte", "startkey", "from"],
+  end: ["lt", "lte", "endkey", "rangeend", "to", "stop"],
   revision: ["rev", "atrevision"],
   from: ["revision", "rev", "since", "fromrevision", "startrevision"],
   servers: ["server", "endpoints", "hosts"],
@@ -71,6 +81,7 @@ export class KnownOptions {
     // Beside the real option, a field that looks like it is the caller's own.
     const meant = this.names.find((known) => !(known in options) && isMeant(known, name));
     if (meant !== undefined) return `there is no such option; did you mean ${meant}?`;
+    if (/^if[A-Z_]/.test(name) && this.names.includes("ifRevision")) return "there is no such condition";
     if (name === "key" && OF_SPANS.some((bound) => bound in options)) return undefined;
     return value === false
       ? undefined
@@ -81,17 +92,17 @@ export class KnownOptions {
 function isMeant(known: string, given: string): boolean {
   const [right, typed] = [known.toLowerCase(), given.toLowerCase().replaceAll(/(?<=.)[_-]/g, "")];
   if (typed === right || `${typed}ms` === right || OTHER_NAMES[known]?.includes(typed) === true) return true;
-  // Short words, and plurals, are too often words of their own.
-  return right.length > 4 && typed !== `${right}s` && isOneSlipApart(right, typed);
+  // Plurals, and short words with another letter, are too often words of their own.
+  return typed !== `${right}s` && isOneSlipApart(right, typed, right.length <= 4);
 }
 
 /** A letter is missing, added, wrong, or has changed places with the next. */
-function isOneSlipApart(a: string, b: string): boolean {
+function isOneSlipApart(a: string, b: string, onlySwapped: boolean): boolean {
   let at = 0;
   while (at < a.length && a[at] === b[at]) at += 1;
   const sameFrom = (inA: number, inB: number): boolean => a.slice(at + inA) === b.slice(at + inB);
   const isSwapped = a[at] === b[at + 1] && a[at + 1] === b[at] && sameFrom(2, 2);
-  return sameFrom(1, 0) || sameFrom(0, 1) || sameFrom(1, 1) || isSwapped;
+  return isSwapped || (!onlySwapped && (sameFrom(1, 0) || sameFrom(0, 1) || sameFrom(1, 1)));
 }
 
 export const OF_CLIENT: KnownOptions = new KnownOptions([
@@ -112,7 +123,10 @@ export const OF_PUT: KnownOptions = new KnownOptions([
 export const OF_DELETE: KnownOptions = new KnownOptions(["ifRevision", ...OF_CALLS], {
   ifAbsent: "only a put can have that condition",
 });
-export const OF_TRANSACTION: KnownOptions = new KnownOptions(OF_CALLS, { ...NO_CONDITIONS, ...NO_LEASE });
+export const OF_TRANSACTION: KnownOptions = new KnownOptions(OF_CALLS, NO_CONDITIONS);
+export const OF_ADD: KnownOptions = new KnownOptions(OF_CALLS, { ...NO_CONDITIONS, ...NO_LEASE });
+/** Of what takes none. */
+export const OF_STEP: KnownOptions = new KnownOptions([], NO_CONDITIONS);
 export const OF_PUT_IN_TRANSACTION: KnownOptions = new KnownOptions(["lease"], {
   ...NO_CONDITIONS,
   ttlMs: "a put in a transaction takes a lease: see leases.grant",

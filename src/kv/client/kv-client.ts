@@ -40,6 +40,7 @@ import { type HolderParts, holdersOf, type KvHolder } from "./holders.ts";
 import type { KeepAlive } from "./keep-alive.ts";
 import { type KvBytes, keyBytes, valueBytes } from "./key-value-bytes.ts";
 import {
+  OF_ADD,
   OF_CALL,
   OF_CLIENT,
   OF_DELETE,
@@ -55,7 +56,7 @@ import { KvAccess } from "./kv-access.ts";
 import { KvCluster } from "./kv-cluster.ts";
 import type { KvSnapshot } from "./kv-snapshot.ts";
 import { expiringPut, leasedPut } from "./leased-put.ts";
-import { KvLeases } from "./leases.ts";
+import { KvLease, KvLeases } from "./leases.ts";
 import { countKeys, listKeys, pagesBackwards, pagesForwards } from "./lists.ts";
 import { type KvLock, type KvLockOptions, type LockParts, lockOutcome, takeLock } from "./locks.ts";
 import { type OnOutage, Outages } from "./outages.ts";
@@ -192,11 +193,11 @@ export class KvClient {
   private async putWith(key: KvBytes, value: KvBytes, options: KvPutOptions): Promise<KvPutOk> {
     const { lease, ttlMs, ifAbsent, ifRevision = ifAbsent ? 0 : undefined } = OF_PUT.check(options);
     if (ifAbsent && ifRevision !== 0) throw new RangeError("ifAbsent: not together with ifRevision");
-    if (lease !== undefined && ttlMs !== undefined) throw new RangeError("ttlMs: not together with lease");
+    if (options instanceof KvLease) throw new TypeError("options: a lease is given as { lease }");
     const limits = limitsOf(options);
     const put = (own: KvLeaseId): Promise<KvPutOk> =>
       leasedPut(this.txn(limits), key, value, own, ifRevision);
-    if (ttlMs !== undefined) return expiringPut(this.leases, ttlMs, limits, put);
+    if (ttlMs !== undefined && lease === undefined) return expiringPut(this.leases, ttlMs, limits, put);
     return lease === undefined
       ? this.put(key, value, { ...limits, ...(ifRevision !== undefined && { ifRevision }) })
       : put(lease);
@@ -217,7 +218,7 @@ export class KvClient {
    * @returns the sum
    */
   async add(key: KvBytes, number: number = 1, options: KvCallOptions = NO_OPTIONS): Promise<number> {
-    const { results } = await this.txn(options).add(key, number).commit();
+    const { results } = await this.txn(OF_ADD.check(options)).add(key, number).commit();
     return results[0];
   }
 
@@ -245,7 +246,8 @@ export class KvClient {
 
   /** Reads `key`. Undefined: there is no such key. */
   async get(key: KvBytes, options: KvReadOptions = NO_OPTIONS): Promise<KvPair | undefined> {
-    OF_GET.check(options);
+    // As the callback of `map` it is given an index.
+    if (typeof options !== "number") OF_GET.check(options);
     const args = { key: keyBytes(key), revision: revisionOf(options), consistency: consistencyOf(options) };
     const delivery = this.delivery(KV_GET, options);
     const { result } = await delivery.carryOut(KV_GET, args);
@@ -457,7 +459,9 @@ export class KvClient {
 function isPlain(options: KvPutOptions): boolean {
   for (const name in options)
     if (name !== "ifRevision" && name !== "timeoutMs" && name !== "signal") return false;
-  return typeof options === "object" && options !== null && !("then" in options);
+  return (
+    typeof options === "object" && options !== null && !("then" in options || Symbol.iterator in options)
+  );
 }
 
 function checkedWatch(options: KvWatchOptions): KvWatchOptions {

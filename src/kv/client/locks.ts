@@ -39,6 +39,7 @@ const DEFAULT_TTL_MS = 10_000;
 const WAIT_MS = 20_000;
 const WAIT_PART = 2 / 5;
 /** The answer may take this much longer, but at most the following fraction. */
+const FRESH_PART = 1 / 2;
 const ANSWER_MS = 5_000;
 const ANSWER_PART = 1 / 5;
 /** The time-out for giving up a place that is no longer wanted. */
@@ -131,9 +132,10 @@ export async function takeLock(parts: LockParts, name: KvBytes, options: KvLockO
       });
       if (place === "taken") throw taken(wanted.name);
       if (place === "lost") continue;
-      const held = place.held
-        ? { since, validMs: place.validMs }
-        : await turnOf(parts, line, place, { ...options, endMs, ttlMs });
+      const held =
+        place.held && isFresh(parts, since, place)
+          ? { since, validMs: place.validMs }
+          : await turnOf(parts, line, place, { ...options, endMs, ttlMs });
       // A client that was away long enough to lose its place rejoins at the end of the queue.
       if (held !== undefined) return new KvLock(parts, line, wanted.name, place, held);
     }
@@ -199,16 +201,22 @@ interface Patience extends KvCallOptions {
   readonly ttlMs: number;
 }
 
+/** An answer that took long, as after an outage, would give a lock that is about to be lost. Then it is asked for again. */
+function isFresh({ world }: LockParts, since: Held["since"], { validMs }: KvLockOk): boolean {
+  return world.bootMs() - since.ms < validMs * FRESH_PART;
+}
+
 /** Resolves when the place is first; undefined: it was lost. A caller that gives up leaves the queue. */
 async function turnOf(
   parts: LockParts,
   line: WatchLine,
-  { place }: KvLockOk,
+  { place, held }: KvLockOk,
   options: Patience,
 ): Promise<Held | undefined> {
   const { world } = parts;
   const { signal, endMs, ttlMs } = options;
   let heardMs = world.nowMs();
+  let isFirst = held;
   let since = now(world);
   const askOnce = async (): Promise<KvLockOk | undefined> => {
     for (;;) {
@@ -226,10 +234,11 @@ async function turnOf(
   };
   try {
     for (;;) {
-      if (world.nowMs() >= endMs) throw taken(lockOf(place));
+      if (!isFirst && world.nowMs() >= endMs) throw taken(lockOf(place));
       const ok = await outlast(parts, options, askOnce);
       if (ok === undefined) return undefined;
-      if (ok.held) return { since, validMs: ok.validMs };
+      if (ok.held && isFresh(parts, since, ok)) return { since, validMs: ok.validMs };
+      isFirst = ok.held;
       const tookMs = world.bootMs() - since.ms;
       heardMs = world.nowMs() - tookMs;
       if (tookMs < PAUSE_MS) await line.servers.pauses.wait(PAUSE_MS, signal);

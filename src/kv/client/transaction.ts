@@ -15,7 +15,7 @@ import type { KvPutOptions, KvRangeOptions } from "./call-options.ts";
 import { KvKeyCondition, KvRangeCondition, wholeNumber } from "./conditions.ts";
 import { KvLimitError, KvUncertainError } from "./errors.ts";
 import { type KvBytes, keyBytes, valueBytes } from "./key-value-bytes.ts";
-import { OF_DELETED_SPAN, OF_PUT_IN_TRANSACTION, OF_SPAN } from "./known-options.ts";
+import { OF_DELETED_SPAN, OF_PUT_IN_TRANSACTION, OF_SPAN, OF_STEP } from "./known-options.ts";
 import { leaseBytes } from "./leases.ts";
 import { boundsOf, limitOf } from "./read-arguments.ts";
 import { type KvPair, ownPair } from "./results.ts";
@@ -145,7 +145,8 @@ export class KvTransaction<
   }
 
   /** Its result: whether there was such a key. */
-  delete(key: KvBytes): KvTransaction<Outcome, Earlier, [...Results, boolean]> {
+  delete(key: KvBytes, ...mistaken: never[]): KvTransaction<Outcome, Earlier, [...Results, boolean]> {
+    refuseConditions(mistaken[0]);
     return this.step([opOf(KvOpKind.KV_OP_DELETE, keyBytes(key))], ([result]) => result!.number === 1);
   }
 
@@ -184,7 +185,8 @@ export class KvTransaction<
    * Atomically executes the first branch whose conditions all hold.
    * @throws KvConditionsError (the promise) when there is none; else as `KvClient.put`
    */
-  async commit(): Promise<Outcome | KvTransactionOutcome<Earlier["length"], Results>> {
+  async commit(...mistaken: never[]): Promise<Outcome | KvTransactionOutcome<Earlier["length"], Results>> {
+    refuseConditions(mistaken[0]);
     this.requireWhole();
     const branches = this.branches.map(({ checks, steps }) => ({
       checks,
@@ -255,6 +257,11 @@ async function carryOut(send: SendTransaction, branches: readonly KvBranch[]): P
 /** The total size of the keys and values. */
 function bytesOf(items: readonly (KvCheck | KvOp)[]): number {
   return items.reduce((sum, { key, end, value }) => sum + key.length + end.length + value.length, 0);
+}
+
+/** Where a method takes no options, JavaScript lets a caller give some nevertheless. */
+function refuseConditions(options: object | undefined): void {
+  if (options?.constructor === Object) OF_STEP.check(options);
 }
 
 function opOf(kind: KvOpKind, key: Uint8Array): KvOp {

@@ -19,6 +19,14 @@ const MISTAKES: [call: (kv: Untyped) => unknown, said: RegExp][] = [
   [(kv) => kv["put"]!("k", "v", { ttl: 5 }), /^ttl: .*ttlMs/],
   [(kv) => kv["put"]!("k", "v", { ifAbsent: "false" }), /^ifAbsent: .*not true or false/],
   [(kv) => kv["put"]!("k", "v", 5), /^options: a number/],
+  [(kv) => kv["put"]!("k", "v", { ifNotExist: true }), /^ifNotExist: .*no such condition/],
+  [(kv) => kv["put"]!("k", "v", new Map([["ifRevision", 1]])), /^options: /],
+  [(kv) => kv["delete"]!("k", { revision: 1 }), /^revision: .*ifRevision/],
+  [(kv) => kv["txn"]!()["delete"]!("k", { ifRevision: 1 }), /^ifRevision: .*no condition/],
+  [(kv) => kv["txn"]!()["get"]!("k")["commit"]!({ ifRevision: 1 }), /^ifRevision/],
+  [(kv) => kv["deleteRange"]!({ start: "a", edn: "c" }), /^edn: .*end/],
+  [(kv) => kv["range"]!({ from: "a", to: "c" }), /^from: .*start/],
+  [(kv) => kv["watch"]!({ keys: ["k"] }), /^keys: .*key/],
   [(kv) => kv["delete"]!("k", { ifrevision: 1 }), /^ifrevision/],
   [(kv) => kv["delete"]!("k", { ifAbsent: true }), /^ifAbsent/],
   [(kv) => kv["add"]!("k", 1, { ifRevision: 1 }), /^ifRevision: .*no condition/],
@@ -56,6 +64,7 @@ test("fields of the caller's own are ignored, and one object serves several meth
   await kv.put("k", "v", own);
   assert.is((await kv.get("k", own))?.value.toString(), "v");
   assert.is((await kv.range(own)).pairs.length, 1);
+  assert.is((await Promise.all(["k"].map(kv.get.bind(kv) as never))).length, 1);
   assert.ok(await kv.delete("k", own));
   kv.close();
 });

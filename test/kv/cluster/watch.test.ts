@@ -145,4 +145,22 @@ test("a server that hangs delays watchers and waiters no longer than a get", asy
   assert.ok(Math.max(...others) <= getMs! + 500, `${Math.max(...others)} ms, and a get ${getMs}`);
 });
 
+test("a waiter that has outlasted an outage gets a lock whose time is not about to end", async () => {
+  for (let outageMs = 1_000; outageMs < 30_000; outageMs += 2_300) {
+    const cluster = await SimulatedCluster.start({ level: LEVEL, servers: 1 });
+    await cluster.converge();
+    const kv = cluster.kvClient(cluster.random, { servers: addressesOf(cluster) });
+    const first = await cluster.complete(kv.lock("turn", { ttlMs: 600_000 }), "it holds the lock");
+    const waiting = kv.lock("turn").then(({ leftMs }) => leftMs);
+    await cluster.advance(500);
+    cluster.leader!.pause();
+    void first.release();
+    await cluster.advance(outageMs);
+    cluster.servers[0]!.resume();
+    await cluster.complete(kv.delete(first.place), "the first one has left", 60_000);
+    const leftMs = await cluster.complete(waiting, "it is the waiter's turn", 60_000);
+    assert.ok(leftMs > 4_000, `${leftMs} ms are left after an outage of ${outageMs}`);
+  }
+});
+
 test.run();

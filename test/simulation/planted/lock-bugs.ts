@@ -11,8 +11,8 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   {
     name: "lock: a waiter counts its time from the answer",
     file: "src/kv/client/locks.ts",
-    find: "if (ok.held) return { since, validMs",
-    replace: "if (ok.held) return { since: now(world), validMs",
+    find: "ok)) return { since, validMs",
+    replace: "ok)) return { since: now(world), validMs",
   },
   {
     name: "lock: a ticket is used again",

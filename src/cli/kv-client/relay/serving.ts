@@ -23,6 +23,8 @@ export async function followServing(
     const clusters = reports.map((report) =>
       report.up && canServe(report) ? report.header.cluster : undefined,
     );
+    // All addresses may come to lead to another cluster, as after a restore.
+    if (new Set(clusters).size === 1) cluster = clusters[0] ?? cluster;
     cluster ??= clusters.find((one) => one !== undefined);
     const isGood = clusters.map((one) => one !== undefined && one === cluster);
     badLooks = isGood.map((good, at) => (good ? 0 : (badLooks[at] ?? BAD_LOOKS) + 1));
