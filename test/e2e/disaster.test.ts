@@ -1,5 +1,5 @@
 // test-limit-ms: 300000
-// test-budget-s: 40
+// test-budget-s: 30
 /** What is left after a disaster, and what becomes of the numbers that programs have kept. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
@@ -91,26 +91,6 @@ test("a cluster that has leapt takes new members, is compacted, saved and restor
       assert.is((await kv.get("old"))?.modRevision, saved);
       assert.ok((await numbers(kv)).every((number) => number > revision));
     }
-  }));
-
-test("the revision before a leap stays readable when its record, a deletion, is removed from the disk", () =>
-  withCluster({ size: 1 }, async (cluster) => {
-    let kv = cluster.client();
-    await kv.put("kept", "value");
-    const putAll = kv.txn();
-    for (let key = 0; key < 1_000; key++) putAll.put(`gone/${key}`, "");
-    await putAll.commit();
-    await kv.deleteRange({ prefix: "gone/" });
-    const { revision } = (await kv.put("last", "").then(() => kv.delete("last")))!;
-    kv = await restore(cluster, `--restore=${await save(cluster, "backup")}`);
-    await kv.compact(revision);
-    await eventually("the deletions are removed", async () => {
-      await save(cluster, "checkpoint");
-      return (await kv.settings()).historyBytes.used < 1_000 || undefined;
-    });
-    assert.ok(await kv.get("kept", { revision }));
-    await kv.txn().if({ prefix: "kept" }).isUnchangedSince(revision).put("next", "").commit();
-    assert.is((await kv.watch({ from: revision + 1 }).next()).value?.key.toString(), "next");
   }));
 
 test("a new cluster begins with all that is in the log of a survivor, running or stopped", () =>

@@ -1,14 +1,18 @@
 // test-computes
 /** History that was compacted: what can still be read is what it was, and the rest gives its room back. */
 
+import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { CheckpointError } from "../../../src/kv/store/errors.ts";
 import { readKeyImage } from "../../../src/kv/store/key-image.ts";
+import { LEAP_MIN } from "../../../src/kv/store/leap.ts";
+import { LmdbRecordStore } from "../../../src/kv/store/lmdb-record-store.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { drawn, firstSeedOfTheDay } from "../../support/day.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 import { SimulatedDisk } from "../../support/simulated-disk.ts";
 import { install, ORIGIN, open, transfer } from "./snapshot-transfer.ts";
@@ -331,6 +335,22 @@ test("what an interrupted snapshot of a lost history left on the disk does not c
   await install(receiver, incoming, second);
   assert.is(receiver.hash, sender.hash); // equal
   assert.is(receiver.keyCount, sender.keyCount); // 10, and not 5
+});
+
+test("a deletion that was purged right before a leap is not taken for a revision that was left out", async () => {
+  const records = await LmdbRecordStore.open(join(scratchDirectory(), "store.mdb"));
+  const store = MvccStore.open(records, { purgedMin: 1 });
+  store.put(bytes("key"), bytes("value"));
+  store.delete(bytes("key"));
+  await store.checkpoint(position(1), []);
+  store.leap(LEAP_MIN);
+  store.compact(2);
+  await store.checkpoint(position(2), []);
+  await cleaned(store);
+  while (store.upkeep.isToBePurged(LEAP_MIN)) await store.upkeep.purge(LEAP_MIN);
+  assert.is(store.changes.at(2), undefined);
+  assert.equal([store.changes.leapOver(2), store.changes.leapOver(3)], [undefined, LEAP_MIN]);
+  await records.close();
 });
 
 test.run();
