@@ -122,7 +122,7 @@ test("a new cluster begins with all that is in the log of a survivor, running or
         assert.is(pair?.value.toString(), "acknowledged");
         await heir.kill("SIGKILL");
       }
-      heir.flags = [`--restore=${heir.dataDir}`];
+      heir.flags = [`--restore=${third.dataDir}`];
       heir.start();
       assert.match((await heir.ended()).stderr, "belongs to a cluster already, which did not begin with");
     }

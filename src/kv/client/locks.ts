@@ -38,8 +38,9 @@ const DEFAULT_TTL_MS = 10_000;
  */
 const WAIT_MS = 20_000;
 const WAIT_PART = 2 / 5;
-/** The answer may take this much longer, but at most the following fraction. */
+/** See `isFresh`. More than a wait takes. */
 const FRESH_PART = 1 / 2;
+/** The answer may take this much longer, but at most the following fraction. */
 const ANSWER_MS = 5_000;
 const ANSWER_PART = 1 / 5;
 /** The time-out for giving up a place that is no longer wanted. */

@@ -18,7 +18,8 @@ const UNFINISHED = "unfinished";
 /** The data directory of a server that has outlived its cluster. */
 export interface Survivor {
   readonly path: string;
-  readonly cluster: () => Promise<number | undefined>;
+  /** See `Identity.heirOf`. */
+  readonly name: () => Promise<string>;
   /** Makes a snapshot file of it, for as long as `use` takes. */
   readonly salvage: <Result>(use: (file: StoredSnapshotFile) => Promise<Result>) => Promise<Result>;
 }
@@ -113,12 +114,10 @@ async function restore(file: StoredSnapshotFile, parts: RestoreParts): Promise<I
 
 async function inherit(survivor: Survivor, parts: RestoreParts): Promise<Identity> {
   const { identity, disk } = parts;
-  const heirOf = await survivor.cluster();
+  const heirOf = await survivor.name();
   if (identity.cluster === null)
-    return survivor.salvage((file) =>
-      restore(file, { ...parts, identity: { ...identity, heirOf: heirOf! } }),
-    );
-  if (heirOf === undefined || identity.heirOf !== heirOf) throw ofAnotherCluster(disk, survivor);
+    return survivor.salvage((file) => restore(file, { ...parts, identity: { ...identity, heirOf } }));
+  if (identity.heirOf !== heirOf) throw ofAnotherCluster(disk, survivor);
   parts.onRestoredBefore(survivor.path);
   return identity;
 }

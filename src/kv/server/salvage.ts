@@ -26,9 +26,10 @@ export function survivorAt(path: string, dataDir: string): Survivor {
   const file = join(dataDir, "salvaged.tmp");
   return {
     path,
-    async cluster(): Promise<number | undefined> {
+    async name(): Promise<string> {
       const disk = await RealDisk.open(path);
-      return (await readIdentity(disk).finally(() => disk.close()))?.cluster?.id;
+      const identity = await readIdentity(disk).finally(() => disk.close());
+      return `${identity?.cluster?.id}/${identity?.server}`;
     },
     salvage: (use) =>
       salvage(path, join(dataDir, "salvaging.tmp"), file)
