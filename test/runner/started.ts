@@ -10,6 +10,8 @@ const TOOLKIT = "src/oncrpc/index.ts";
  * `changed.test.ts` finds out who is missing.
  */
 export const STARTED: Readonly<Record<string, readonly string[]>> = {
+  "test/behaviour/jobs.test.ts": [KV_CLIENT],
+  "test/behaviour/site.ts": [KV_CLIENT, "src/kv/index.ts"],
   "test/e2e/certificates.test.ts": [KV_SERVER, KV_CLIENT],
   "test/e2e/each-server.test.ts": [KV_CLIENT],
   "test/e2e/examples.test.ts": [
@@ -24,6 +26,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   ],
   "test/e2e/locks.test.ts": [KV_SERVER, KV_CLIENT],
   "test/e2e/npm-start.test.ts": ["src/cli/npm-start.ts", KV_SERVER, KV_CLIENT],
+  "test/e2e/relay.test.ts": [KV_CLIENT],
   "test/e2e/rpcbind-ts.test.ts": [RPCBIND],
   "test/e2e/server-flags.test.ts": [KV_SERVER],
   "test/e2e/watch.test.ts": [KV_SERVER, KV_CLIENT],
