@@ -44,6 +44,8 @@ export interface JobEnd {
 const TELL_MS = 100;
 const LOOK_MS = 50;
 const NOTE_MS = 1_000;
+/** From then on: each look reads all processes of the machine, and what is left may run for days. */
+const LATER_LOOK_MS = 500;
 
 /** Runs a command, one time after the other, so that none of its processes outlives this one while it works. */
 export class JobRunner {
@@ -135,7 +137,7 @@ export class JobRunner {
         void this.context.note(
           `waiting for what ${this.command[0]} has left running: process ${left.slice(0, 5).join(", ")}`,
         );
-      await sleep(LOOK_MS);
+      await sleep(waitedMs < NOTE_MS ? LOOK_MS : LATER_LOOK_MS);
     }
   }
 }
