@@ -21,3 +21,9 @@ export interface Problem {
   readonly status: typeof KvStatus.KV_INVALID | typeof KvStatus.KV_TOO_LARGE;
   readonly message: string;
 }
+
+/** Eight zero bytes are no session. */
+export function hasSession({ session }: { readonly session: Uint8Array }): boolean {
+  for (let at = 0; at < session.length; at++) if (session[at] !== 0) return true;
+  return false;
+}

@@ -3,6 +3,9 @@ import { KV_TEXT_MAX, KvStatus } from "./gen/kv.ts";
 /** How a server that has never been in a cluster refuses calls. `kv_client` recognizes this text. */
 export const NOT_FORMED = "the cluster is not formed yet: the servers have not all found each other";
 
+export const OTHER_CALL =
+  "the session has used this sequence for another call: each new call needs the next sequence";
+
 /** One line for people: what is wrong, and what to do. */
 export function statusText(status: KvStatus): string {
   switch (status) {
@@ -66,4 +69,10 @@ const STATUS_AT = 28;
 /** The status in a reply that is not decoded. */
 export function statusOfReply(reply: Uint8Array): KvStatus {
   return new DataView(reply.buffer, reply.byteOffset).getUint32(STATUS_AT) as KvStatus;
+}
+
+/** The status of an answer, as it is or in XDR. KV_NULL and KV_STATUS have none to be refused with. */
+export function statusOfAnswer(answer: unknown): KvStatus {
+  if (answer instanceof Uint8Array) return statusOfReply(answer);
+  return (answer as { result?: { status: KvStatus } } | undefined)?.result?.status ?? KvStatus.KV_OK;
 }

@@ -1,13 +1,17 @@
 import { inspect } from "node:util";
+import type { EtcdEvent } from "../../kv/etcd/health.ts";
 import { KvSeverity } from "../../kv/gen/kv.ts";
 import { type RaftSeat, RaftStanding } from "../../kv/gen/raft.ts";
 import type { Shortage } from "../../kv/log/errors.ts";
 import type { Awaited } from "../../kv/members/formation.ts";
-import type { CertificateEvent, ServerEvent } from "../../kv/server/events.ts";
+import type { ServerEvent } from "../../kv/server/events.ts";
 import type { FileSystemKind } from "../../kv/server/file-system.ts";
+import type { CertificateEvent } from "../../kv/server/port-events.ts";
 
 /** One line for the operator. */
-export function describeEvent(event: Exclude<ServerEvent, { kind: "failed" | "removed" }>): string {
+export function describeEvent(
+  event: Exclude<ServerEvent | EtcdEvent, { kind: "failed" | "removed" }>,
+): string {
   switch (event.kind) {
     case "listening":
       return `listening on ${[...new Set([event.address, event.advertised])].join(", for others ")}`;
@@ -195,7 +199,7 @@ const STANDING_NOTES: Readonly<Record<RaftStanding, string>> = {
 };
 
 /** What an operator should look at, or see to at once; anything else is for the record. */
-const SEVERITIES: Partial<Readonly<Record<ServerEvent["kind"], KvSeverity>>> = {
+const SEVERITIES: Partial<Readonly<Record<(ServerEvent | EtcdEvent)["kind"], KvSeverity>>> = {
   callFailed: KvSeverity.KV_ERROR,
   certificatesUnfit: KvSeverity.KV_ERROR,
   connectionFailed: KvSeverity.KV_ERROR,
@@ -217,7 +221,7 @@ const SEVERITIES: Partial<Readonly<Record<ServerEvent["kind"], KvSeverity>>> = {
   unusualDisk: KvSeverity.KV_WARNING,
 };
 
-export function severityOf(event: ServerEvent): KvSeverity {
+export function severityOf(event: ServerEvent | EtcdEvent): KvSeverity {
   if (event.kind === "shortage") return event.of === null ? KvSeverity.KV_INFO : KvSeverity.KV_ERROR;
   return SEVERITIES[event.kind] ?? KvSeverity.KV_INFO;
 }

@@ -3,10 +3,11 @@ import { sendLogTo } from "../../base/debug-log.ts";
 import { SOFTWARE } from "../../base/version.ts";
 import { KvServerError, type KvServerErrorCode } from "../../kv/errors.ts";
 import type { EtcdGateway, EtcdGatewayOptions } from "../../kv/etcd/gateway.ts";
+import type { EtcdEvent } from "../../kv/etcd/health.ts";
 import { KV_VALUE_MAX, KvSeverity } from "../../kv/gen/kv.ts";
 import { removedError } from "../../kv/members/identity.ts";
+import { newObservation } from "../../kv/server/client-port.ts";
 import type { ServerEvent } from "../../kv/server/events.ts";
-import { newObservation } from "../../kv/server/observation.ts";
 import { PeerNews } from "../../kv/server/peer-news.ts";
 import { realClock } from "../../kv/server/real-ports.ts";
 import { KvServer, type KvServerOptions } from "../../kv/server/server.ts";
@@ -274,7 +275,7 @@ async function serve(options: EngineOptions, { rpcbind, http, logFormat }: Serve
     log.say({ text: failure.message, severity: KvSeverity.KV_ERROR, event: "failed" });
     process.exit(SERVER_EXIT_CODES[failure.code]);
   };
-  const onEvent = (event: ServerEvent): void => {
+  const onEvent = (event: ServerEvent | EtcdEvent): void => {
     if (event.kind === "failed") fail(event.error);
     else if (event.kind === "removed") void leave();
     else log.say({ text: describeEvent(event), severity: severityOf(event), event: event.kind });
@@ -308,14 +309,14 @@ async function serve(options: EngineOptions, { rpcbind, http, logFormat }: Serve
   };
   onStop(stop);
   server = await startEngine({ ...options, observation, onEvent }).catch(fail);
-  news = new PeerNews(server.monitor, realClock, onEvent);
-  site?.show(server.monitor);
+  news = new PeerNews(server.port.monitor, realClock, onEvent);
+  site?.show(server.port.monitor);
   tellServiceManager("READY=1");
   void allowHeapGrowth();
   if (http !== undefined) say(`status page and metrics at ${urlOf(http, options.certs?.directory)}`);
   if (!rpcbind || isStopping) return;
   try {
-    await listing.begin(server.address!);
+    await listing.begin(server.port.address!);
   } catch (error) {
     isStopping = true;
     await server.stop().catch(fail);

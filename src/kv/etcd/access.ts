@@ -1,6 +1,5 @@
 import { KvStatus } from "../gen/kv.ts";
-import { Access } from "../state/access.ts";
-import { RIGHTS_CHANGED } from "../state/state-machine.ts";
+import { Access, RIGHTS_CHANGED } from "../state/access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import type { Errand } from "./errand.ts";
 import { Refused } from "./errors.ts";

@@ -4,9 +4,8 @@ import { KV_ALARM_CERTIFICATE, type KvHeader, KvStatus, type KvV1Handlers } from
 import type { Clock, Random } from "../ports.ts";
 import { type ArgsOf, handlersFrom, PROCEDURES } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
-import type { KvEngine } from "../server/client-port.ts";
-import type { ServerEvent } from "../server/events.ts";
 import { type Reports, reportAnswers } from "../service/reports.ts";
+import type { KnownRights } from "../service/rights-guard.ts";
 import type { Access } from "../state/access.ts";
 import { etcdAccessAnswers } from "./access.ts";
 import { type EtcdAnswers, gatewayHeader, type RefusableName } from "./answer.ts";
@@ -14,7 +13,7 @@ import { EtcdClient, type EtcdOptions } from "./client.ts";
 import { type ClusterParts, clusterAnswers, LEFT_TO_ETCD } from "./cluster-answers.ts";
 import type { Errand } from "./errand.ts";
 import { Refused } from "./errors.ts";
-import { EtcdHealth } from "./health.ts";
+import { type EtcdEvent, EtcdHealth } from "./health.ts";
 import { KeyTurns } from "./key-turns.ts";
 import { etcdLeaseAnswers } from "./leases.ts";
 import { lockAnswers } from "./locks.ts";
@@ -37,14 +36,14 @@ export interface EtcdEngineOptions {
   readonly random: Random;
   readonly reports: Reports;
   readonly certificatesEndSoon: () => boolean;
-  readonly onEvent: (event: ServerEvent) => void;
+  readonly onEvent: (event: EtcdEvent) => void;
 }
 
 /** Calls that are at etcd at a time, those that wait for changes aside. More are answered KV_BUSY. */
 const UNDER_WAY = { calls: 2_048, bytes: 64 << 20 };
 
 /** The KV program, served from an etcd cluster. It keeps nothing that another gateway would need. */
-export class EtcdEngine implements KvEngine {
+export class EtcdEngine implements KnownRights {
   readonly kv: KvV1Handlers;
   readonly health: EtcdHealth;
   private readonly parts: ClusterParts & WriterParts;

@@ -1,80 +1,53 @@
-import type { HostPort } from "../../oncrpc/address.ts";
-import { RpcServer } from "../../oncrpc/server/server.ts";
-import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
-import { kvV1Service } from "../gen/kv.ts";
-import { Monitor } from "../monitor/monitor.ts";
-import { forClients, listenAt, type PortOptions, watchersWithin } from "../server/client-port.ts";
-import { newObservation, processHoldings } from "../server/observation.ts";
-import { affordableConnections } from "../server/open-files.ts";
+import { ClientPort, type PortOptions } from "../server/client-port.ts";
+import type { PortEvent } from "../server/port-events.ts";
 import { realClock, realRandom } from "../server/real-ports.ts";
-import { ServerCertificates } from "../server/server-certificates.ts";
-import { tcpNetwork } from "../server/tcp-network.ts";
-import { toServerError } from "../server/to-server-error.ts";
 import type { EtcdOptions } from "./client.ts";
 import { EtcdEngine } from "./engine.ts";
+import type { EtcdEvent } from "./health.ts";
 
 export interface EtcdGatewayOptions extends PortOptions {
   readonly etcd: EtcdOptions;
+  readonly onEvent: (event: PortEvent | EtcdEvent) => void;
 }
 
 /** A `kv_server` in front of etcd: a port, and no data directory. */
 export class EtcdGateway {
-  readonly monitor: Monitor;
+  readonly port: ClientPort;
   private readonly engine: EtcdEngine;
-  private readonly rpc: RpcServer;
-  private readonly certificates: ServerCertificates | undefined;
 
-  /** @throws KvServerError (the promise) */
+  /** @throws KvServerError, CertificateError, RpcTransportError `LISTEN_FAILED` (the promise) */
   static async start(options: EtcdGatewayOptions): Promise<EtcdGateway> {
     const gateway = new EtcdGateway(options);
     try {
       await gateway.engine.health.start();
-      await listenAt(gateway.rpc, options);
-      gateway.certificates?.watch();
+      await gateway.port.listen();
       return gateway;
     } catch (error) {
       await gateway.stop();
-      throw toServerError(error, "kv_server");
+      throw error;
     }
   }
 
   private constructor(options: EtcdGatewayOptions) {
-    const { observation = newObservation(), onEvent, advertise } = options;
-    const certificates = ServerCertificates.of({ ...options, dataDir: "kv_server" }, realClock);
-    const { connectionsLimit } = affordableConnections({ ...options, logRetainBytes: 0 });
-    this.certificates = certificates;
-    this.monitor = new Monitor({
-      ...observation,
-      kv: () => this.engine.kv,
-      holdings: async () => processHoldings(this.rpc.stats, certificates),
-      network: () => tcpNetwork(options, tcpTransport, false),
-      gateway: { address: advertise, read: async () => (await this.engine.health.read())?.message },
-    });
-    this.engine = new EtcdEngine({
+    const port = new ClientPort(options, { dataFiles: 0, forServers: [] });
+    const engine = new EtcdEngine({
       ...options,
-      ...{ clock: realClock, random: realRandom, reports: this.monitor },
-      watchersLimit: watchersWithin(connectionsLimit),
-      certificatesEndSoon: () => certificates?.endSoon === true,
+      clock: realClock,
+      random: realRandom,
+      reports: port.monitor,
+      watchersLimit: port.watchersLimit,
+      certificatesEndSoon: () => port.certificates?.endSoon === true,
     });
-    this.rpc = new RpcServer({
-      services: [forClients(kvV1Service(this.engine.kv), () => this.engine, options, observation)],
-      limits: { connectionsLimit },
-      ...(certificates !== undefined && { tls: certificates.serving }),
-      onConnectionError: (error, peer) => onEvent({ kind: "connectionFailed", peer, error }),
-      onHandlerError: (error, { procedure, peer }) => onEvent({ kind: "callFailed", procedure, peer, error }),
-    });
-  }
-
-  /** Where it listens; undefined when it does not any more. */
-  get address(): HostPort | undefined {
-    return this.rpc.address;
+    const gateway = { address: options.advertise, read: async () => (await engine.health.read())?.message };
+    port.serve({ kv: engine.kv, rights: engine, gateway });
+    this.port = port;
+    this.engine = engine;
   }
 
   /** Answers the calls in flight, and ends. */
   async stop(): Promise<void> {
-    this.certificates?.stop();
     this.engine.leave();
-    await this.rpc.close();
+    await this.port.close();
     this.engine.stop();
   }
 }

@@ -1,13 +1,19 @@
 import { SOFTWARE } from "../../base/version.ts";
 import { KvServerError } from "../errors.ts";
 import { KV_ALARM_QUOTA_FULL, KvConsistency, KvRole, type KvServerStatus } from "../gen/kv.ts";
-import type { ServerEvent } from "../server/events.ts";
 import { clusterOf } from "./answer.ts";
 import type { ClusterParts } from "./cluster-answers.ts";
 import { ETCD_FULL, EtcdError } from "./errors.ts";
 import { NO_KEY } from "./keys.ts";
 import { isFull } from "./members.ts";
 import { EtcdReader } from "./reader.ts";
+
+export type EtcdEvent =
+  /** All is well with etcd, for the first time or again. */
+  | { readonly kind: "etcdServes"; readonly version: string; readonly members: number }
+  | { readonly kind: "etcdProblem"; readonly message: string }
+  /** The gateway cannot go on; the process must end. */
+  | { readonly kind: "failed"; readonly error: unknown };
 
 const LOOK_MS = 1_000;
 /** To count keys etcd walks over all of them. That may take this share of its time. */
@@ -16,14 +22,14 @@ const COUNTING_SHARE = 0.01;
 /** Looks at etcd every second: tells the operator what changes, and keeps rights and feeds from going stale. */
 export class EtcdHealth {
   private readonly parts: ClusterParts;
-  private readonly onEvent: (event: ServerEvent) => void;
+  private readonly onEvent: (event: EtcdEvent) => void;
   private told: string | undefined;
   private last = { cluster: 0, revision: 0 };
   private counted = { keys: 0, againMs: 0 };
   private cancel: () => void = () => {};
   private isStopped = false;
 
-  constructor(parts: ClusterParts, onEvent: (event: ServerEvent) => void) {
+  constructor(parts: ClusterParts, onEvent: (event: EtcdEvent) => void) {
     this.parts = parts;
     this.onEvent = onEvent;
   }

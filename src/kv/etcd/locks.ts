@@ -7,10 +7,9 @@ import {
   KvStatus,
   kvLockResultCodec,
 } from "../gen/kv.ts";
-import { lockOf, placeOf, queueOf, strangerIn } from "../lease.ts";
+import { lockOf, PLACE_LOST, placeOf, queueOf, strangerIn } from "../lease.ts";
 import { PROCEDURES } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
-import { PLACE_LOST } from "../state/locks.ts";
 import { requireRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { Counters } from "./counters.ts";

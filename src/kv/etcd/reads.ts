@@ -11,7 +11,7 @@ import {
 } from "../gen/kv.ts";
 import { endOfPrefix, keyAfter } from "../key-prefix.ts";
 import { refusal } from "../refusal.ts";
-import { keysLeft, levelOf } from "../store/list-search.ts";
+import { keysLeft, levelOf } from "../store/list-query.ts";
 import { type EtcdAnswers, okWith, type ResultOf } from "./answer.ts";
 import type { Errand } from "./errand.ts";
 import { compactedAt, Refused, unless } from "./errors.ts";

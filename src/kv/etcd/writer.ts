@@ -1,13 +1,12 @@
 import { crc32 } from "node:zlib";
 import type { CallContext } from "../../oncrpc/procedure.ts";
 import { type Codec, decodeXdr, encodeXdr, XdrError } from "../../xdr/index.ts";
+import { hasSession } from "../arguments.ts";
 import type { Compare, RequestOp, ResponseOp__Output, TxnResponse__Output } from "../gen/etcd.ts";
 import { type GatewayWrite, gatewayWriteCodec } from "../gen/gateway.ts";
 import { KvStatus } from "../gen/kv.ts";
 import type { Random } from "../ports.ts";
-import { refusal } from "../refusal.ts";
-import { hasSession } from "../state/command.ts";
-import { OTHER_CALL } from "../state/transactions.ts";
+import { OTHER_CALL, refusal } from "../refusal.ts";
 import { requireRights } from "./access.ts";
 import { type Errand, sleep } from "./errand.ts";
 import { hasCode, Refused, unless } from "./errors.ts";

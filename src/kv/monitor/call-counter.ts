@@ -1,7 +1,7 @@
 import { type CallContext, type CallObserver, Unanswered } from "../../oncrpc/procedure.ts";
 import { KvStatus } from "../gen/kv.ts";
 import { type KvName, PROCEDURES } from "../procedures.ts";
-import { statusOfAnswer } from "../service/guard.ts";
+import { statusOfAnswer } from "../refusal.ts";
 import { SIDELINES } from "./figures.ts";
 import { Histogram } from "./histogram.ts";
 import type { TurnClock, TurnEnder } from "./turn-clock.ts";

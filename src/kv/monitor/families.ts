@@ -34,8 +34,8 @@ export interface ProcessHoldings {
   readonly certificateEndMs: number | undefined;
 }
 
-/** The same for a server with a store of its own. */
-export interface Holdings extends ProcessHoldings {
+/** What the data of a server with a store of its own take. */
+export interface DataHoldings {
   /** How much of a snapshot has arrived; undefined: none is being received. */
   readonly snapshotPercent?: number | undefined;
   readonly keyMemoryBytes: number;
@@ -52,7 +52,7 @@ export interface Findings {
   readonly status: KvStatusRes;
   /** Empty as long as it takes part in no cluster. */
   readonly settings: readonly KvSettingInUse[];
-  readonly holdings: Holdings | ProcessHoldings;
+  readonly holdings: ProcessHoldings & (DataHoldings | object);
 }
 
 const ALARMS: readonly (readonly [alarm: number, name: string])[] = [

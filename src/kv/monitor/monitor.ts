@@ -12,20 +12,27 @@ import {
   type KvV1Handlers,
 } from "../gen/kv.ts";
 import type { Network } from "../ports.ts";
-import { familiesOf, type Holdings, type ProcessHoldings } from "./families.ts";
+import { type DataHoldings, familiesOf, type ProcessHoldings } from "./families.ts";
 import type { Journal } from "./journal.ts";
 import type { Meters } from "./meters.ts";
 import type { Labels, MetricFamily } from "./metric-family.ts";
 
+/** An engine, as far as it is looked at. */
+export interface MonitoredEngine {
+  readonly kv: KvV1Handlers;
+  /** Of one with data of its own. */
+  readonly holdings?: () => Promise<DataHoldings>;
+  /** Of a gateway to etcd, which has no members of its own kind and no settings. */
+  readonly gateway?: { readonly address: string; readonly read: Monitor["read"] };
+}
+
 export interface MonitorParts {
   readonly meters: Meters;
   readonly journal: Journal;
-  /** What the server answers to clients now. */
-  readonly kv: () => KvV1Handlers;
-  readonly holdings: () => Promise<Holdings | ProcessHoldings>;
-  readonly network: () => Network;
-  /** Of a gateway to etcd, which has no members of its own kind and no settings. */
-  readonly gateway?: { readonly address: string; readonly read: Monitor["read"] };
+  /** What answers clients now. */
+  readonly engine: () => MonitoredEngine;
+  readonly holdings: () => ProcessHoldings;
+  readonly network: Network;
 }
 
 /** The handlers that are asked here need to know nothing of their caller. */
@@ -41,17 +48,17 @@ export class Monitor {
 
   /** Where the other servers are looked at from. */
   get network(): Network {
-    return this.parts.network();
+    return this.parts.network;
   }
 
   async status(): Promise<KvStatusRes> {
-    return this.parts.kv().status(NOBODY);
+    return this.parts.engine().kv.status(NOBODY);
   }
 
   /** This server, and all members as it knows them; before it has joined its cluster that is itself. */
   async seats(): Promise<{ readonly self: number; readonly seats: readonly KvSeat[] }> {
     const standing = KvStanding.KV_VOTER;
-    const { gateway } = this.parts;
+    const { gateway } = this.parts.engine();
     if (gateway !== undefined)
       return {
         self: 0,
@@ -59,17 +66,18 @@ export class Monitor {
       };
     const { header, status } = await this.status();
     const consistency = KvConsistency.KV_SERIALIZABLE;
-    const { result } = await this.parts.kv().members({ consistency }, NOBODY);
+    const { result } = await this.parts.engine().kv.members({ consistency }, NOBODY);
     const alone = status.members.map((member) => ({ ...member, standing }));
     return { self: header.server, seats: result.status === KvStatus.KV_OK ? result.ok.members : alone };
   }
 
   async families(): Promise<readonly MetricFamily[]> {
-    const { meters, holdings } = this.parts;
+    const { meters, holdings, engine } = this.parts;
     const status = await this.status();
     const { result } = await this.settings(KvConsistency.KV_SERIALIZABLE);
     const settings = result.status === KvStatus.KV_OK ? result.ok.settings : [];
-    return familiesOf({ meters, status, settings, holdings: await holdings() });
+    const ofData = await engine().holdings?.();
+    return familiesOf({ meters, status, settings, holdings: { ...holdings(), ...ofData } });
   }
 
   /**
@@ -77,7 +85,8 @@ export class Monitor {
    * nothing.
    */
   async read(): Promise<string | undefined> {
-    if (this.parts.gateway !== undefined) return this.parts.gateway.read();
+    const { gateway } = this.parts.engine();
+    if (gateway !== undefined) return gateway.read();
     const { result } = await this.settings(KvConsistency.KV_LINEARIZABLE);
     return result.status === KvStatus.KV_OK ? undefined : result.message;
   }
@@ -102,7 +111,7 @@ export class Monitor {
   }
 
   private async settings(consistency: KvConsistency): Promise<KvSettingsRes> {
-    return this.parts.kv().settings({ consistency }, NOBODY);
+    return this.parts.engine().kv.settings({ consistency }, NOBODY);
   }
 }
 

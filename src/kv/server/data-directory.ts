@@ -1,3 +1,4 @@
+import { totalmem } from "node:os";
 import { join } from "node:path";
 import { errnoOf } from "../../base/system-error.ts";
 import { KvServerError } from "../errors.ts";
@@ -10,6 +11,7 @@ import { openingLimitBytes } from "../node/key-memory.ts";
 import type { StoredSnapshotFile } from "../snapshot-file/reader.ts";
 import type { KeyImage } from "../store/key-image.ts";
 import { LmdbRecordStore } from "../store/lmdb-record-store.ts";
+import { ARENA_LIMIT_BYTES } from "../store/place.ts";
 import type { RecordStore } from "../store/record-store.ts";
 import { DirectoryLock } from "./directory-lock.ts";
 import type { ServerEvent } from "./events.ts";
@@ -17,10 +19,15 @@ import { type FileSystem, fileSystemAt, keepBlocks, networkRefused } from "./fil
 import { proposalOf } from "./leaping.ts";
 import { type OpenState, openState } from "./open-state.ts";
 import { RealDisk, type RequireHeld } from "./real-disk.ts";
-import { KEY_MEMORY_BYTES, realClock, realRandom } from "./real-ports.ts";
+import { realClock, realRandom } from "./real-ports.ts";
 import { restoreIfAsked, type Survivor } from "./restore.ts";
 import { LOG_DIRECTORY, STORE_FILE, survivorAt } from "./salvage.ts";
 import { toServerError } from "./to-server-error.ts";
+
+const MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+
+/** For keys, when nobody says otherwise: half of the machine's memory, or of what the container allows. */
+export const KEY_MEMORY_BYTES: number = Math.min(MEMORY_BYTES / 2, ARENA_LIMIT_BYTES);
 
 /** A segment is filled with zeros before it is used, and a new server waits for that. */
 const FIRST_SEGMENT_BYTES = 1 << 20;

@@ -3,29 +3,11 @@ import type { RaftCluster } from "../gen/raft.ts";
 import type { Shortage } from "../log/errors.ts";
 import type { Awaited } from "../members/formation.ts";
 import type { FileSystemKind } from "./file-system.ts";
+import type { PortEvent } from "./port-events.ts";
 
-/** What concerns certificates, see `--certs`. */
-export type CertificateEvent =
-  /** The certificate of this server or of its authority has expired, or will within a few weeks. */
-  | {
-      readonly kind: "certificateEnds";
-      readonly file: string;
-      readonly day: string;
-      readonly daysLeft: number;
-    }
-  /** The certificates were replaced, and serve from now on. */
-  | { readonly kind: "certificatesRenewed"; readonly directory: string; readonly until: string }
-  /** The new certificates are unusable, so the previous ones remain in use. */
-  | { readonly kind: "certificatesUnfit"; readonly message: string }
-  /** Somebody wants to call this server whose certificate is not accepted. */
-  | { readonly kind: "callerNotTrusted"; readonly address: string; readonly message: string }
-  /** Another server cannot be called, since one of the two does not accept the other's certificate. */
-  | { readonly kind: "peerNotTrusted"; readonly address: string; readonly message: string };
-
-/** What happens in the life of a server that its operator should know. */
+/** What happens in the life of a member that its operator should know. */
 export type ServerEvent =
-  /** On its own address, and under which the others reach it. */
-  | { readonly kind: "listening"; readonly address: string; readonly advertised: string }
+  | PortEvent
   /** The data directory lies on a file system that may not keep all promises. */
   | {
       readonly kind: "unusualDisk";
@@ -84,15 +66,6 @@ export type ServerEvent =
   | { readonly kind: "sendingSnapshot"; readonly to: ServerId; readonly revision: number }
   /** Writes are refused because this is used up; null: there is enough again. */
   | { readonly kind: "shortage"; readonly of: Shortage | null }
-  /**
-   * The system lets this process open so few files that clients get fewer connections than
-   * `--max-connections`.
-   */
-  | { readonly kind: "fewerConnections"; readonly connections: number; readonly openFiles: number }
-  | CertificateEvent
-  /** Of a gateway: all is well with etcd, for the first time or again. */
-  | { readonly kind: "etcdServes"; readonly version: string; readonly members: number }
-  | { readonly kind: "etcdProblem"; readonly message: string }
   /** Another server cannot be reached for some seconds now. */
   | { readonly kind: "peerLost"; readonly server: ServerId; readonly address: string }
   | {
@@ -104,14 +77,5 @@ export type ServerEvent =
   /** What the server has noticed in checking itself; it continues. */
   | { readonly kind: "finding"; readonly message: string }
   | { readonly kind: "handingOver"; readonly to: ServerId }
-  /** A fault in the program: the caller was answered SYSTEM_ERR, the server goes on. */
-  | {
-      readonly kind: "callFailed";
-      readonly procedure: string;
-      readonly peer: string;
-      readonly error: unknown;
-    }
-  /** A fault in the program has ended one connection, handshake or HTTP request; the server goes on. */
-  | { readonly kind: "connectionFailed"; readonly peer: string; readonly error: unknown }
   /** The server cannot go on; the process must end. Nothing that was acknowledged is lost by that. */
   | { readonly kind: "failed"; readonly error: unknown };

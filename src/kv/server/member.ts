@@ -32,6 +32,7 @@ import { kvHandlers } from "../service/kv-service.ts";
 import { raftHandlers } from "../service/raft-service.ts";
 import { answerByReplay } from "../service/replays.ts";
 import type { Reports } from "../service/reports.ts";
+import type { KnownRights } from "../service/rights-guard.ts";
 import { Searches, type SearchPace } from "../service/searches.ts";
 import { type FetchedSnapshot, type SnapshotEvents, SnapshotFetcher } from "../snapshots/fetcher.ts";
 import { ClientSnapshots } from "../snapshots/for-clients.ts";
@@ -40,7 +41,6 @@ import { SnapshotSource } from "../snapshots/source.ts";
 import type { Access } from "../state/access.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { StoreDamagedError } from "../store/errors.ts";
-import type { KvEngine } from "./client-port.ts";
 
 export interface MemberNodeOptions {
   readonly membership: Membership;
@@ -87,7 +87,7 @@ export interface MemberNodeOptions {
 const PIECE_BYTES = 1 << 20;
 
 /** A member of a cluster with all its parts, wired up: the one place that knows them all. */
-export class MemberNode implements KvEngine {
+export class MemberNode implements KnownRights {
   readonly kv: KvV1Handlers;
   readonly raft: RaftHandlers;
   readonly levels: Levels;

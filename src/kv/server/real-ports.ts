@@ -1,7 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { totalmem } from "node:os";
 import type { Clock, Random } from "../ports.ts";
-import { ARENA_LIMIT_BYTES } from "../store/place.ts";
 
 const TWO_32 = 0x1_0000_0000;
 
@@ -22,11 +20,6 @@ export const realClock: Clock = {
 export function busyMs(): number {
   return performance.eventLoopUtilization().active;
 }
-
-const MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
-
-/** For keys, when nobody says otherwise: half of the machine's memory, or of what the container allows. */
-export const KEY_MEMORY_BYTES: number = Math.min(MEMORY_BYTES / 2, ARENA_LIMIT_BYTES);
 
 /** The random numbers of the operating system. */
 export const realRandom: Random = {

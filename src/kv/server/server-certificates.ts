@@ -12,8 +12,7 @@ import { adviceOfServer } from "../certs/handshake-advice.ts";
 import { folderTransport } from "../certs/transport.ts";
 import { RAFT_NULL } from "../gen/raft.ts";
 import type { Clock } from "../ports.ts";
-import type { ServerEvent } from "./events.ts";
-import { toServerError } from "./to-server-error.ts";
+import type { PortEvent } from "./port-events.ts";
 
 /** What `--certs` says, and `--insecure` beside it. */
 export interface CertificateOptions {
@@ -22,14 +21,6 @@ export interface CertificateOptions {
    * Also accepts plain-text calls, and calls servers without TLS in plain text, while a cluster changes over.
    */
   readonly takesPlain: boolean;
-}
-
-interface ServerOptions {
-  readonly certs?: CertificateOptions;
-  /** Where others reach the server, `host:port`. */
-  readonly advertise: string;
-  readonly dataDir: string;
-  readonly onEvent: (event: ServerEvent) => void;
 }
 
 type EventClock = Pick<Clock, "after" | "nowMs">;
@@ -45,7 +36,7 @@ const RETRY_MS = 10_000;
 export class ServerCertificates {
   private readonly options: CertificateOptions;
   private readonly clock: EventClock;
-  private readonly onEvent: (event: ServerEvent) => void;
+  private readonly onEvent: (event: PortEvent) => void;
   private readonly folder: CertificateFolder;
   private version: string;
   private identity: Identity;
@@ -56,21 +47,12 @@ export class ServerCertificates {
   private readonly told = new Map<string, number>();
   private cancel: (() => void) | undefined;
 
-  /** @throws KvServerError `USAGE` */
-  static of(options: ServerOptions, clock: EventClock): ServerCertificates | undefined {
-    const { certs, advertise, dataDir, onEvent } = options;
-    try {
-      return certs && new ServerCertificates(certs, advertise, clock, onEvent);
-    } catch (error) {
-      throw toServerError(error, dataDir);
-    }
-  }
-
-  private constructor(
+  /** @throws CertificateError */
+  constructor(
     options: CertificateOptions,
     advertise: string,
     clock: EventClock,
-    onEvent: (event: ServerEvent) => void,
+    onEvent: (event: PortEvent) => void,
   ) {
     this.options = options;
     this.clock = clock;
@@ -188,7 +170,7 @@ export class ServerCertificates {
   }
 
   /** Logs an event unless it is a repeat. Digits are ignored, since messages contain the time. */
-  private tell(event: ServerEvent & { readonly message: string; readonly address?: string }): void {
+  private tell(event: PortEvent & { readonly message: string; readonly address?: string }): void {
     const { told } = this;
     const nowMs = this.clock.nowMs();
     const key = `${event.address} ${event.message.replace(/\d/g, "")}`;

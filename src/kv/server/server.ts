@@ -1,7 +1,7 @@
-import { type ClientTransport, type HostPort, RpcServer, tcpTransport } from "../../oncrpc/index.ts";
+import { RpcServer } from "../../oncrpc/index.ts";
 import type { RpcService } from "../../oncrpc/procedure.ts";
 import { KvServerError } from "../errors.ts";
-import { type KvV1Handlers, kvV1Service } from "../gen/kv.ts";
+import type { KvV1Handlers } from "../gen/kv.ts";
 import { RAFT_MEMBERS_MAX, type RaftCluster, type RaftHelloArgs, type RaftHelloRes } from "../gen/raft.ts";
 import { introduce, introduceAbsentee } from "../members/agreement.ts";
 import { hasLeft, memberOf } from "../members/cluster.ts";
@@ -9,29 +9,26 @@ import { type Approach, ClusterSearch, type PeerList } from "../members/cluster-
 import { type Identity, saveIdentity } from "../members/identity.ts";
 import { Membership } from "../members/membership.ts";
 import { Readmission, settleReadmission } from "../members/readmission.ts";
-import type { Monitor } from "../monitor/monitor.ts";
 import { raftService } from "../node/append-call.ts";
-import type { Network } from "../ports.ts";
 import { following } from "../service/guard.ts";
 import { forServers } from "../service/peer-guard.ts";
 import { unformedKvHandlers, unformedRaftHandlers } from "../service/unformed.ts";
 import { freeBytesAt } from "../store/lmdb-record-store.ts";
-import { forClients, listenAt, type PortOptions, watchersWithin } from "./client-port.ts";
-import { connectionErrorsTo } from "./connection-errors.ts";
+import { ClientPort, type PortOptions } from "./client-port.ts";
+import { endingOnDamage } from "./connection-errors.ts";
 import {
   closeDataDirectory,
   type DataDirectory,
   type DataDirectoryOptions,
+  KEY_MEMORY_BYTES,
   openDataDirectory,
 } from "./data-directory.ts";
+import { dataHoldings } from "./data-holdings.ts";
+import type { ServerEvent } from "./events.ts";
 import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
 import { MemberNode } from "./member.ts";
-import { monitorOf, newObservation, type Observation } from "./observation.ts";
-import { affordableConnections, type Connections } from "./open-files.ts";
-import { KEY_MEMORY_BYTES, realClock, realRandom } from "./real-ports.ts";
-import { ServerCertificates } from "./server-certificates.ts";
-import { tcpNetwork } from "./tcp-network.ts";
+import { realClock, realRandom } from "./real-ports.ts";
 import { toServerError } from "./to-server-error.ts";
 
 export interface KvServerOptions extends DataDirectoryOptions, PortOptions {
@@ -45,39 +42,40 @@ export interface KvServerOptions extends DataDirectoryOptions, PortOptions {
   readonly logRetainBytes: number;
   /** Memory for keys and their history. Default: half of what the machine, or the container, has. */
   readonly keyMemoryBytes?: number;
+  readonly onEvent: (event: ServerEvent) => void;
 }
+
+/** Every segment of the log is open. */
+const SEGMENT_BYTES = 16 << 20;
+/** While a server fetches a snapshot, the log may grow to this many times `logRetainBytes`. */
+const LOG_GROWTH = 4;
 
 /** A server: its data directory, its port, and its part in a cluster once there is one. */
 export class KvServer {
+  readonly port: ClientPort;
   private readonly options: KvServerOptions;
-  private readonly opened: DataDirectory;
-  private readonly rpc: RpcServer;
-  private readonly network: Network;
-  private readonly certificates: ServerCertificates | undefined;
-  private readonly observation: Observation;
-  readonly monitor: Monitor;
   private readonly news: LeaderNews;
-  private readonly connections: Connections;
-  private identity: Identity;
+  private opened!: DataDirectory;
+  private identity!: Identity;
   private search: Pick<ClusterSearch, "stop"> | null = null;
   private member: MemberNode | null = null;
-  /** What it answers: it changes when the server joins its cluster. */
-  private kv: RpcService;
-  private raft: RpcService;
+  /** What it answers to other servers: that changes when it joins its cluster. */
+  private raft: RpcService = raftService(unformedRaftHandlers((args) => this.hello(args)));
+  /** The addresses of other servers that were started with this one's id. */
+  private readonly namesakes = new Set<string>();
   private stopping: Promise<void> | null = null;
   /** Of the cluster that was just formed. */
   private saving: Promise<void> = Promise.resolve();
 
   /**
    * Opens the data directory and listens; what follows is told by `onEvent`.
-   * @throws KvServerError
+   * @throws KvServerError, CertificateError
    */
   static async start(options: KvServerOptions): Promise<KvServer> {
-    const certificates = ServerCertificates.of(options, realClock);
-    const observation = options.observation ?? newObservation();
-    const { onLogSync } = observation.meters;
-    const opened = await openDataDirectory({ ...options, onLogSync }, () => requirePort(options));
-    const server = new KvServer(options, opened, observation, certificates);
+    const server = new KvServer(options);
+    const { onLogSync } = server.port.observation.meters;
+    server.opened = await openDataDirectory({ ...options, onLogSync }, () => requirePort(options));
+    server.identity = server.opened.identity;
     try {
       await server.begin();
     } catch (error) {
@@ -87,75 +85,17 @@ export class KvServer {
     return server;
   }
 
-  private constructor(
-    options: KvServerOptions,
-    opened: DataDirectory,
-    observation: Observation,
-    certificates?: ServerCertificates,
-  ) {
-    this.certificates = certificates;
+  private constructor(options: KvServerOptions) {
     this.options = options;
-    this.opened = opened;
-    this.observation = observation;
-    this.monitor = monitorOf(observation, {
-      opened,
-      kv: () => this.kv.handlers as KvV1Handlers,
-      connections: () => this.rpc.stats,
-      snapshotPercent: () => this.member?.snapshotPercent,
-      network: () => this.network,
-      certificates,
-      keyMemoryBytes: options.keyMemoryBytes,
-    });
-    this.identity = opened.identity;
-    const isReturning = opened.identity.cluster !== null;
-    this.kv = kvV1Service(unformedKvHandlers(options.id, options.advertise, isReturning, this.monitor));
-    const { server, incarnation, address, beganWith } = opened.identity;
-    const introduction = introduce({ server, incarnation, address }, options.peers.addresses, beganWith);
-    const namesakes = new Set<string>();
-    const hello = ({ self }: RaftHelloArgs): RaftHelloRes => {
-      const { cluster } = this.identity;
-      const isNamesake = self.server === server && self.incarnation !== incarnation;
-      if (
-        cluster === null &&
-        isNamesake &&
-        !namesakes.has(self.address) &&
-        namesakes.size < RAFT_MEMBERS_MAX
-      ) {
-        namesakes.add(self.address);
-        options.onEvent({ kind: "sharedId", server, address: self.address });
-      }
-      return cluster === null ? introduction : introduceAbsentee(introduction, cluster, self);
-    };
-    this.raft = raftService(unformedRaftHandlers(hello));
-    const current = following(() => this.kv);
-    const raft = following(() => this.raft);
-    const { meters } = observation;
-    this.connections = affordableConnections(options);
-    this.rpc = new RpcServer({
-      services: [
-        forClients(current, () => this.member, options, observation),
-        forServers(raft, (server) => this.member?.addressOf(server)),
-      ],
-      limits: this.connections,
-      ...(certificates !== undefined && { tls: certificates.serving }),
-      onConnectionError: connectionErrorsTo(options.onEvent),
-      onHandlerError: (error, { procedure, peer }) => {
-        // What is damaged stays so, and the other servers have it whole.
-        const isDamage = toServerError(error, options.dataDir).code === "DAMAGED";
-        options.onEvent(
-          isDamage ? { kind: "failed", error } : { kind: "callFailed", procedure, peer, error },
-        );
-      },
-    });
-    const reach = (server: HostPort): ClientTransport =>
-      certificates?.transport(server) ?? tcpTransport(server);
-    this.network = meters.network(tcpNetwork(options, reach, certificates !== undefined));
     this.news = new LeaderNews(realClock, options.onEvent);
-  }
-
-  /** Where it listens; undefined when it does not any more. */
-  get address(): HostPort | undefined {
-    return this.rpc.address;
+    const raft = following(() => this.raft);
+    this.port = new ClientPort(
+      { ...options, onEvent: endingOnDamage(options.onEvent) },
+      {
+        dataFiles: Math.ceil(options.logRetainBytes / SEGMENT_BYTES) * LOG_GROWTH,
+        forServers: [forServers(raft, (server) => this.member?.addressOf(server))],
+      },
+    );
   }
 
   /** Hands leadership over, answers the calls in flight, brings everything to disk and ends. */
@@ -164,13 +104,37 @@ export class KvServer {
     return this.stopping;
   }
 
+  private get keyMemoryBytes(): number {
+    return this.options.keyMemoryBytes ?? KEY_MEMORY_BYTES;
+  }
+
+  private serve(kv: KvV1Handlers): void {
+    const holdings = dataHoldings(this.opened, this.keyMemoryBytes, () => this.member?.snapshotPercent);
+    this.port.serve({ kv, rights: this.member, holdings });
+  }
+
+  /** Who this server is, as long as it takes part in no cluster. */
+  private hello({ self }: RaftHelloArgs): RaftHelloRes {
+    const { options, namesakes } = this;
+    const { server, incarnation, address, beganWith } = this.opened.identity;
+    const introduction = introduce({ server, incarnation, address }, options.peers.addresses, beganWith);
+    const { cluster } = this.identity;
+    if (cluster !== null) return introduceAbsentee(introduction, cluster, self);
+    const isNamesake = self.server === server && self.incarnation !== incarnation;
+    if (isNamesake && !namesakes.has(self.address) && namesakes.size < RAFT_MEMBERS_MAX) {
+      namesakes.add(self.address);
+      options.onEvent({ kind: "sharedId", server, address: self.address });
+    }
+    return introduction;
+  }
+
   private async begin(): Promise<void> {
-    const { options, identity } = this;
+    const { options, identity, port } = this;
     this.tellWhatWasFound();
     if (identity.cluster !== null) this.requireNotAlone(identity.cluster);
     const approach = this.approach();
-    await listenAt(this.rpc, options);
-    this.certificates?.watch();
+    this.serve(unformedKvHandlers(options.id, options.advertise, identity.cluster !== null, port.monitor));
+    await port.listen();
     if (identity.cluster !== null) this.comparePeers(identity.cluster);
     const coming = identity.former === undefined ? this.come(approach) : this.comeBack();
     coming.catch((error: unknown) => options.onEvent({ kind: "failed", error }));
@@ -210,7 +174,7 @@ export class KvServer {
 
   /** Has the members readmit this server, whose log has lost its end; then it goes on like any other. */
   private async comeBack(): Promise<void> {
-    const { identity, network, options, opened } = this;
+    const { identity, port, options, opened } = this;
     const { cluster, former } = identity;
     const known = cluster!.members.map(({ address }) => address);
     const members = [...new Set([...known, ...(options.join ?? [])])].filter(
@@ -219,7 +183,7 @@ export class KvServer {
     options.onEvent({ kind: "returning", addresses: members });
     const returning = { ...identity, cluster: cluster!, former: former! };
     const onObstacle = (message: string): void => options.onEvent({ kind: "notReadmitted", message });
-    const parts = { identity: returning, members, network, clock: realClock, onObstacle };
+    const parts = { identity: returning, members, network: port.network, clock: realClock, onObstacle };
     const readmission = new Readmission(parts);
     this.search = readmission;
     const found = await readmission.run();
@@ -264,7 +228,7 @@ export class KvServer {
       self: { server, incarnation, address },
       beganWith: before.beganWith,
       approach,
-      network: this.network,
+      network: this.port.network,
       clock: realClock,
       onWaiting: (awaited) => onEvent({ kind: isForming ? "waiting" : "asking", awaited }),
     });
@@ -282,7 +246,7 @@ export class KvServer {
   }
 
   private join(cluster: RaftCluster): void {
-    const { options, opened } = this;
+    const { options, opened, port } = this;
     const { onEvent } = options;
     const { log, machine } = opened;
     const membership = new Membership(this.identity, cluster, (changed) => this.save(changed));
@@ -293,16 +257,16 @@ export class KvServer {
     };
     this.member = new MemberNode({
       ...options,
-      ...{ membership, log, machine, network: this.network, clock: realClock, random: realRandom },
-      keyMemoryBytes: () => options.keyMemoryBytes ?? KEY_MEMORY_BYTES,
+      ...{ membership, log, machine, network: port.network, clock: realClock, random: realRandom },
+      keyMemoryBytes: () => this.keyMemoryBytes,
       images: { disk: opened.disk, freeBytes: () => freeBytesAt(opened.disk.path) },
-      reports: this.monitor,
-      onCheckpoint: this.observation.meters.checkpoints.observe,
-      watchersLimit: watchersWithin(this.connections.connectionsLimit),
-      certificatesEndSoon: () => this.certificates?.endSoon === true,
+      reports: port.monitor,
+      onCheckpoint: port.observation.meters.checkpoints.observe,
+      watchersLimit: port.watchersLimit,
+      certificatesEndSoon: () => port.certificates?.endSoon === true,
       events: {
         onRoleChange: (role, leader, term) => {
-          this.observation.meters.follows(leader);
+          port.observation.meters.follows(leader);
           this.news.changed(role, leader, term);
         },
         onHandOver: (to) => onEvent({ kind: "handingOver", to }),
@@ -318,7 +282,7 @@ export class KvServer {
         onMembersChange: (changed) => this.membersChanged(changed),
       },
     });
-    this.kv = kvV1Service(this.member.kv);
+    this.serve(this.member.kv);
     this.raft = raftService(this.member.raft);
     this.news.changed("follower", 0, 0);
     this.member.start();
@@ -360,14 +324,13 @@ export class KvServer {
 
   private async shutDown(): Promise<void> {
     this.news.stop();
-    this.certificates?.stop();
     this.search?.stop();
     await this.member?.leave();
     await this.close();
   }
 
   private async close(): Promise<void> {
-    await this.rpc.close();
+    await this.port.close();
     await this.member?.stop();
     // A write that is under way when the server stops is finished; `enter` reports its errors.
     await this.saving.catch(() => undefined);

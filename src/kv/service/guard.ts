@@ -1,8 +1,8 @@
 import { seeResult } from "../../oncrpc/late-result.ts";
 import type { CallContext, CallObserver, RpcService, ServiceProcedure } from "../../oncrpc/procedure.ts";
-import { KvStatus } from "../gen/kv.ts";
+import type { KvStatus } from "../gen/kv.ts";
 import { type KvName, nameOf, PROCEDURES, type Touched } from "../procedures.ts";
-import { statusOfReply } from "../refusal.ts";
+import { statusOfAnswer } from "../refusal.ts";
 
 /**
  * Called once with the outcome of a call, whether or not the caller is still waiting.
@@ -45,11 +45,6 @@ export function observed(service: RpcService, observerOf: (name: KvName) => Call
   });
 }
 
-/** The status of a result, as a `CallObserver` receives it. */
-export function statusOfAnswer(result: unknown): KvStatus {
-  return result instanceof Uint8Array ? statusOfReply(result) : statusOf(result);
-}
-
 async function answerSeen(answer: () => unknown, end: CallEnd): Promise<unknown> {
   const failed = (error: unknown): void => end(undefined, error);
   let answered: unknown;
@@ -60,12 +55,6 @@ async function answerSeen(answer: () => unknown, end: CallEnd): Promise<unknown>
     throw error;
   }
   return seeResult(answered, (result) => end(statusOfAnswer(result), result), failed);
-}
-
-/** KV_NULL and KV_STATUS have no status to be refused with. */
-function statusOf(result: unknown): KvStatus {
-  const { status } = (result as { result?: { status: KvStatus } } | undefined)?.result ?? {};
-  return status ?? KvStatus.KV_OK;
 }
 
 /**

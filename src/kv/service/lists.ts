@@ -9,7 +9,8 @@ import {
   type KvV1Handlers,
 } from "../gen/kv.ts";
 import { refusal } from "../refusal.ts";
-import type { ListQuery, ListSearch } from "../store/list-search.ts";
+import type { ListQuery } from "../store/list-query.ts";
+import type { ListSearch } from "../store/list-search.ts";
 import { answerHeader } from "./answer-header.ts";
 import { type PairAnswerParts, revisionFor, unreadable } from "./pairs.ts";
 

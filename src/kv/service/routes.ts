@@ -1,6 +1,7 @@
 import { asEncoded } from "../../oncrpc/late-result.ts";
 import type { CallContext } from "../../oncrpc/procedure.ts";
 import type { Raft } from "../../raft/index.ts";
+import { hasSession } from "../arguments.ts";
 import { KvConsistency, KvStatus, type KvV1Handlers } from "../gen/kv.ts";
 import type { Room, RoomNeed } from "../node/quota.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
@@ -15,7 +16,6 @@ import {
   type WriteName,
 } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
-import { hasSession } from "../state/command.ts";
 import { isWayOut } from "../state/growth.ts";
 import { numberedAmongPlaces } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";

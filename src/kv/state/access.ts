@@ -20,6 +20,8 @@ export type Names = ReadonlySet<string>;
 /** All rights must fit into one checkpoint item (STORE_SESSION_STATE_MAX). */
 const BYTES_MAX = 60_000;
 
+export const RIGHTS_CHANGED = "rights were changed while the call was under way; make it again";
+
 const NOBODY_LEFT =
   "nobody could change rights any more: grant admin to a user or group first, or with the same call";
 

@@ -1,7 +1,6 @@
 import type { KeySpan } from "../arguments.ts";
 import { KV_LOOKS_MAX, type KvBranch, type KvCheck, KvField, KvRelation, KvStatus } from "../gen/kv.ts";
-import type { Pair } from "../store/pairs.ts";
-import type { Looks } from "../store/span-changes.ts";
+import type { Looks, Pair } from "../store/pairs.ts";
 import { decimalOf } from "./decimal.ts";
 import { type DraftBase, TransactionRefusal } from "./draft.ts";
 

@@ -74,9 +74,3 @@ export class CommandDecoder {
     return { logTimeMs, rightsVersion, name: write.name, args };
   }
 }
-
-/** Eight zero bytes are no session. */
-export function hasSession({ session }: { readonly session: Uint8Array }): boolean {
-  for (let at = 0; at < session.length; at++) if (session[at] !== 0) return true;
-  return false;
-}

@@ -3,17 +3,14 @@ import type { Problem } from "../arguments.ts";
 import type { KvTxnArgs } from "../gen/kv.ts";
 import { type KvLockArgs, type KvLockOk, type KvLockRes, type KvLockWaitArgs, KvStatus } from "../gen/kv.ts";
 import { StoreLeaseKind, storeTxnCodec } from "../gen/store.ts";
-import { amongPlaces, lockOf, placeOf, queueOf, queuesMetBy, strangerIn } from "../lease.ts";
-import { refusal } from "../refusal.ts";
+import { amongPlaces, lockOf, PLACE_LOST, placeOf, queueOf, queuesMetBy, strangerIn } from "../lease.ts";
+import { OTHER_CALL, refusal } from "../refusal.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { type Decision, Effect } from "./decision.ts";
 import type { Lease } from "./lease.ts";
 import { TOO_MANY_LEASES } from "./lease-writes.ts";
 import { LEASES_LIMIT, type LeasedState } from "./leases.ts";
-import { checksumOf, isSameCall, OTHER_CALL } from "./transactions.ts";
-
-export const PLACE_LOST =
-  "the place in the queue is lost: it was not renewed in time, or its key was deleted";
+import { checksumOf, isSameCall } from "./transactions.ts";
 
 type Result = KvLockRes["result"];
 

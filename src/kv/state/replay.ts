@@ -1,10 +1,10 @@
 import { type KvOpResult, KvStatus, type KvTxnArgs, type KvTxnResult } from "../gen/kv.ts";
-import { refusal } from "../refusal.ts";
+import { OTHER_CALL, refusal } from "../refusal.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { Draft, TransactionRefusal } from "./draft.ts";
 import { Operations, withRevision } from "./operations.ts";
 import { OUT_OF_STEPS, StoreAsOf } from "./store-views.ts";
-import { OTHER_CALL, type UnreadResult } from "./transactions.ts";
+import type { UnreadResult } from "./transactions.ts";
 
 /**
  * Finds the results of a transaction that was sent again or reads much, by running its operations on the store as it was

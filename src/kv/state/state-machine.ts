@@ -1,13 +1,14 @@
 import { EntryKind, type EntryRun, type LogIndex, type Term } from "../../raft/index.ts";
 import { decodeXdr, uint32Codec } from "../../xdr/index.ts";
+import { hasSession } from "../arguments.ts";
 import { KvStatus } from "../gen/kv.ts";
 import { COMPACTION_LEVEL } from "../level.ts";
 import type { WriteName } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 import { StoreDamagedError } from "../store/errors.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import type { Access } from "./access.ts";
-import { type Command, CommandDecoder, commandArgs, hasSession } from "./command.ts";
+import { type Access, RIGHTS_CHANGED } from "./access.ts";
+import { type Command, CommandDecoder, commandArgs } from "./command.ts";
 import { carryOut, type Decision, Effect, resultOf } from "./decision.ts";
 import type { LeaseTable } from "./leases.ts";
 import { RecentStates } from "./recent-states.ts";
@@ -189,8 +190,6 @@ function isOfTheMachine(error: unknown): boolean {
 }
 
 const FAULT = "the server has a fault, and could not decide this write; its log says more";
-
-export const RIGHTS_CHANGED = "rights were changed while the call was under way; make it again";
 
 const TOO_MANY_SESSIONS =
   "too many new sessions: the servers remember each for 5 minutes after its last write, and have room for no more; use one session for many writes, one after the other, or try again later";

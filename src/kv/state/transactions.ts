@@ -9,7 +9,7 @@ import {
   type KvTxnRes,
 } from "../gen/kv.ts";
 import { storeTxnCodec } from "../gen/store.ts";
-import { refusal } from "../refusal.ts";
+import { OTHER_CALL, refusal } from "../refusal.ts";
 import { failedChecks } from "./checks.ts";
 import { type Decision, Effect } from "./decision.ts";
 import { Draft, TransactionRefusal } from "./draft.ts";
@@ -86,9 +86,6 @@ export function rememberedOf(
     message: "message" in result ? result.message : "",
   });
 }
-
-export const OTHER_CALL =
-  "the session has used this sequence for another call: each new call needs the next sequence";
 
 /** What a client gets that sends a transaction again, as far as its session remembers it. */
 export function transactionAgain(argBytes: Uint8Array, remembered: Uint8Array): Result | UnreadResult {

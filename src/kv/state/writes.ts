@@ -17,7 +17,7 @@ import {
   kvTxnResultCodec,
 } from "../gen/kv.ts";
 import type { ArgsOf, ResOf, WriteName } from "../procedures.ts";
-import { refusal } from "../refusal.ts";
+import { OTHER_CALL, refusal } from "../refusal.ts";
 import type { Access } from "./access.ts";
 import { type Decision, Effect } from "./decision.ts";
 import { grantLease, renewLeases, revokeLeases } from "./lease-writes.ts";
@@ -27,7 +27,6 @@ import {
   decideTransaction,
   isOfTransaction,
   isSameCall,
-  OTHER_CALL,
   rememberedOf,
   transactionAgain,
 } from "./transactions.ts";

@@ -1,5 +1,6 @@
 import type { KeyIndex } from "./key-index.ts";
-import { keysLeft, type ListQuery, ListSearch } from "./list-search.ts";
+import { keysLeft, type ListQuery } from "./list-query.ts";
+import { ListSearch } from "./list-search.ts";
 import type { PairReader } from "./pair-reader.ts";
 import type { Pair } from "./pairs.ts";
 

@@ -1,5 +1,4 @@
-import { StoreRecordKind } from "../gen/store.ts";
-import type { Change } from "./change.ts";
+import { type StoreRecord, StoreRecordKind } from "../gen/store.ts";
 
 /*
  * A restored cluster leaves out the revisions that the old one may have given since its backup (ADR 10). It *leaps* by
@@ -17,11 +16,13 @@ export function mayBeLeap(revision: number): boolean {
   return revision >= LEAP_MIN && revision % LEAP_UNIT === 0;
 }
 
-export function isLeap({ key }: Pick<Change, "key">): boolean {
+export function isLeap({ key }: Pick<StoreRecord, "key">): boolean {
   return key.length === 0;
 }
 
-export function leapTo(revision: number): Change {
+export function leapTo(
+  revision: number,
+): StoreRecord & { readonly kind: typeof StoreRecordKind.STORE_DELETE } {
   return {
     kind: StoreRecordKind.STORE_DELETE,
     revision,
@@ -29,6 +30,5 @@ export function leapTo(revision: number): Change {
     keyVersion: 0,
     key: NONE,
     value: NONE,
-    together: undefined,
   };
 }

@@ -43,3 +43,8 @@ export interface KeyChange {
   /** null: it is to be deleted. */
   readonly value: Uint8Array | null;
 }
+
+/** The remaining budget of keys or changes to examine. */
+export interface Looks {
+  left: number;
+}

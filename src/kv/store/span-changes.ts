@@ -2,6 +2,7 @@ import type { KeySpan } from "../procedures.ts";
 import { lastRevisionUpTo } from "./change.ts";
 import type { ChangeReader } from "./change-reader.ts";
 import type { KeyIndex } from "./key-index.ts";
+import type { Looks } from "./pairs.ts";
 
 /** The store as the checking transaction sees it. */
 export interface SpanChangesParts {
@@ -9,11 +10,6 @@ export interface SpanChangesParts {
   readonly changes: ChangeReader;
   /** The latest revision, and the oldest that can be read. */
   readonly now: () => { readonly revision: number; readonly oldestRevision: number };
-}
-
-/** The remaining budget of keys or changes to examine. */
-export interface Looks {
-  left: number;
 }
 
 /**

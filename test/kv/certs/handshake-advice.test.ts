@@ -64,15 +64,12 @@ interface Served {
 
 async function serve(directory: string, use: (served: Served) => Promise<void>, limits = {}): Promise<void> {
   const lines: string[] = [];
-  const own = ServerCertificates.of(
-    {
-      certs: { directory, takesPlain: false },
-      advertise: "127.0.0.1:1",
-      dataDir: "",
-      onEvent: (event) => event.kind === "callerNotTrusted" && lines.push(event.message),
-    },
+  const own = new ServerCertificates(
+    { directory, takesPlain: false },
+    "127.0.0.1:1",
     { after: realClock.after, nowMs: () => Date.now() },
-  )!;
+    (event) => event.kind === "callerNotTrusted" && lines.push(event.message),
+  );
   const server = new RpcServer({ services: [echoService()], tls: own.serving, limits });
   const address = await server.listen({ host: "127.0.0.1", port: 0 });
   const call: Served["call"] = (transport) => {

@@ -6,7 +6,7 @@ import * as assert from "uvu/assert";
 import * as generated from "../../../src/kv/gen/kv.ts";
 import { KvConsistency, KvStatus, KvV1Client, kvV1Service } from "../../../src/kv/gen/kv.ts";
 import { expose } from "../../../src/kv/monitor/exposition.ts";
-import { familiesOf, type Holdings } from "../../../src/kv/monitor/families.ts";
+import { type DataHoldings, familiesOf, type ProcessHoldings } from "../../../src/kv/monitor/families.ts";
 import { Journal } from "../../../src/kv/monitor/journal.ts";
 import { Meters } from "../../../src/kv/monitor/meters.ts";
 import type { MetricFamily } from "../../../src/kv/monitor/metric-family.ts";
@@ -19,7 +19,7 @@ import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
 import { putDone } from "../../support/write-results.ts";
 import { DELETE_ARGS, KvServiceBench } from "../support/kv-service-bench.ts";
 
-const HOLDINGS: Holdings = {
+const HOLDINGS: ProcessHoldings & DataHoldings = {
   connections: 4,
   keyMemoryBytes: 5_000,
   keyMemoryLimitBytes: 9_000,
@@ -40,11 +40,9 @@ class Bench {
   readonly monitor: Monitor = new Monitor({
     meters: this.meters,
     journal: new Journal(this.clock),
-    kv: () => this.service.service,
-    holdings: async () => HOLDINGS,
-    network: () => {
-      throw new Error("nobody is asked");
-    },
+    engine: () => ({ kv: this.service.service, holdings: async () => HOLDINGS }),
+    holdings: () => HOLDINGS,
+    network: { link: () => assert.unreachable("nobody is asked") as never },
   });
   readonly client: KvV1Client;
   private readonly server = new RpcServer({

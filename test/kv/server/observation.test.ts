@@ -1,7 +1,7 @@
 /** What a server's metrics may wait for. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { recent } from "../../../src/kv/server/observation.ts";
+import { recent } from "../../../src/kv/server/data-holdings.ts";
 
 test("a recent value is returned while the next is measured; an old one is not", async () => {
   let nowMs = 0;

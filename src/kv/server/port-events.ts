@@ -1,0 +1,37 @@
+/** What concerns certificates, see `--certs`. */
+export type CertificateEvent =
+  /** The certificate of this server or of its authority has expired, or will within a few weeks. */
+  | {
+      readonly kind: "certificateEnds";
+      readonly file: string;
+      readonly day: string;
+      readonly daysLeft: number;
+    }
+  /** The certificates were replaced, and serve from now on. */
+  | { readonly kind: "certificatesRenewed"; readonly directory: string; readonly until: string }
+  /** The new certificates are unusable, so the previous ones remain in use. */
+  | { readonly kind: "certificatesUnfit"; readonly message: string }
+  /** Somebody wants to call this server whose certificate is not accepted. */
+  | { readonly kind: "callerNotTrusted"; readonly address: string; readonly message: string }
+  /** Another server cannot be called, since one of the two does not accept the other's certificate. */
+  | { readonly kind: "peerNotTrusted"; readonly address: string; readonly message: string };
+
+/** What happens at the clients' port that the operator should know. */
+export type PortEvent =
+  /** On its own address, and under which the others reach it. */
+  | { readonly kind: "listening"; readonly address: string; readonly advertised: string }
+  /**
+   * The system lets this process open so few files that clients get fewer connections than
+   * `--max-connections`.
+   */
+  | { readonly kind: "fewerConnections"; readonly connections: number; readonly openFiles: number }
+  /** A fault in the program: the caller was answered SYSTEM_ERR, the server goes on. */
+  | {
+      readonly kind: "callFailed";
+      readonly procedure: string;
+      readonly peer: string;
+      readonly error: unknown;
+    }
+  /** A fault in the program has ended one connection, handshake or HTTP request; the server goes on. */
+  | { readonly kind: "connectionFailed"; readonly peer: string; readonly error: unknown }
+  | CertificateEvent;
