@@ -24,7 +24,7 @@ import { type ArgsOf, type KvProcedure, PROCEDURES, type WriteName } from "../sr
 import { encodeCommand } from "../src/kv/state/command.ts";
 import { openStateMachine } from "../src/kv/state/open-state-machine.ts";
 import type { StateMachine } from "../src/kv/state/state-machine.ts";
-import { LmdbRecordStore } from "../src/kv/store/lmdb-record-store.ts";
+import { LmdbRecordStore } from "../src/kv/store/lmdb/lmdb-record-store.ts";
 import { EntryKind, EntryRun } from "../src/raft/index.ts";
 import { decodeXdr, encodeXdr } from "../src/xdr/index.ts";
 import { Workspace } from "./harness/workspace.ts";

@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { Duplex } from "node:stream";
 import { connect as connectTls } from "node:tls";
 import { parseArgs } from "node:util";
-import { CertificateFolder } from "../src/kv/certs/folder.ts";
+import { CertificateFolder } from "../src/kv/certs/directory.ts";
 import { KV_NULL } from "../src/kv/gen/kv.ts";
 import { certificates } from "../src/kv/index.ts";
 import { type ClientTransport, parseAddress, RpcClient, tcpTransport } from "../src/oncrpc/index.ts";

@@ -33,14 +33,37 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   cli: ["base", "xdr", "oncrpc", "rpcgen", "rpcbind", "raft", "kv"],
 };
 
-/** The folders of a module: each imports only what stands before it. An empty name: the files beside them, and generated ones. */
-const ROOMS: Readonly<Record<string, readonly string[]>> = {
-  oncrpc: ["", "message", "stream", "tls", "client", "gss", "dispatch", "udp", "server", "rpcbind"],
-  rpcgen: ["", "syntax", "preprocess", "parse", "resolve", "emit", "project"],
-  kv: [
-    ...["", "certs", "log", "store", "snapshot-file", "client", "state", "members", "node", "snapshots"],
-    ...["service", "monitor", "server", "etcd"],
-  ],
+/** Folders each of which may import those before it. */
+const tower = (...folders: readonly string[]): Record<string, readonly string[]> =>
+  Object.fromEntries(folders.map((folder, at) => [folder, folders.slice(0, at)]));
+
+const STORE = ["store", "store/format", "store/index", "store/lmdb"];
+const MEMBER = ["model", ...STORE, "log", "state", "members", "node", "snapshots"];
+
+/** Which folders of its module a folder may import, besides the files at the top and generated ones. */
+const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
+  oncrpc: tower("message", "stream", "tls", "client", "gss", "dispatch", "udp", "server", "rpcbind"),
+  rpcgen: tower("syntax", "preprocess", "parse", "resolve", "emit", "project"),
+  kv: {
+    model: [],
+    certs: [],
+    log: [],
+    "store/format": [],
+    "store/index": ["store/format"],
+    "store/lmdb": ["store/format", "model"],
+    store: ["model", "store/format", "store/index"],
+    "snapshot-file": ["store", "store/format", "store/index"],
+    client: ["model", "certs", "snapshot-file", "store/format"],
+    monitor: ["certs", "client"],
+    front: ["model", "certs", "monitor"],
+    etcd: ["model", "front"],
+    state: ["model", "store", "store/format", "store/index"],
+    members: ["log", "client"],
+    node: ["model", ...STORE, "log", "state", "members"],
+    snapshots: MEMBER,
+    service: [...MEMBER, "front", "certs"],
+    server: [...MEMBER, "front", "service", "certs", "monitor", "snapshot-file"],
+  },
 };
 
 /** The real implementations of the ports of `src/kv/ports.ts`, and what composes a real server out of them. */
@@ -48,16 +71,16 @@ const MAY_TOUCH_THE_WORLD: readonly string[] = [
   "src/kv/server/real-disk.ts",
   "src/kv/server/file-on-disk.ts",
   "src/kv/server/salvage.ts",
-  "src/kv/server/real-ports.ts",
+  "src/kv/front/real-ports.ts",
   "src/kv/server/directory-lock.ts",
   "src/kv/server/file-system.ts",
-  "src/kv/server/open-files.ts",
+  "src/kv/front/open-files.ts",
   "src/kv/monitor/assets.ts",
-  "src/kv/store/lmdb-file.ts",
-  "src/kv/store/lmdb-record-store.ts",
-  "src/kv/store/make-lmdb-file.ts",
+  "src/kv/store/lmdb/lmdb-file.ts",
+  "src/kv/store/lmdb/lmdb-record-store.ts",
+  "src/kv/store/lmdb/make-lmdb-file.ts",
   "src/kv/client/client-world.ts",
-  "src/kv/certs/folder.ts",
+  "src/kv/certs/directory.ts",
 ];
 
 const SOURCES = filesUnder("src");
@@ -75,20 +98,32 @@ test("arrows between modules point one way: base, xdr ← oncrpc ← kv ← cli,
   assert.equal(wrong, []);
 });
 
-/** Of `src/kv/log/log.ts` it is `log`; of `src/kv/ports.ts` and of generated files nothing. */
-const roomOf = (path: string): string => /^src\/\w+\/(?!gen\/)([\w-]+)\//.exec(path)?.[1] ?? "";
+/** Of `src/kv/store/index/arena.ts` it is `store/index`; of `src/kv/ports.ts` and of generated files nothing. */
+const folderOf = (path: string): string => /^src\/\w+\/(?!gen\/)(.+)\//.exec(path)?.[1] ?? "";
 
-test("a folder of a module imports only what stands to its left", () => {
+test("a folder of a module imports only the folders on its list", () => {
   const wrong = SOURCES.filter(({ path }) => !path.endsWith("/index.ts")).flatMap((file) => {
-    const rooms = ROOMS[moduleOf(file.path)];
-    if (rooms === undefined) return [];
-    assert.ok(rooms.includes(roomOf(file.path)), `${file.path}: ROOMS does not have this folder`);
+    const folders = FOLDERS[moduleOf(file.path)];
+    if (folders === undefined) return [];
+    const own = folderOf(file.path);
+    assert.ok(own === "" || own in folders, `${file.path}: FOLDERS does not have this folder`);
     return importsOf(file)
       .filter((target) => moduleOf(target) === moduleOf(file.path))
-      .filter((target) => rooms.indexOf(roomOf(target)) > rooms.indexOf(roomOf(file.path)))
+      .filter((target) => !["", own, ...(folders[own] ?? [])].includes(folderOf(target)))
       .map((target) => `${file.path} imports ${target}`);
   });
   assert.equal(wrong, []);
+});
+
+test("the gateway to etcd reaches no file of the store, the state, the log or Raft, not even through others", () => {
+  const graph = new Map(SOURCES.map((file) => [file.path, importsOf(file)]));
+  const reached = new Set([...graph.keys()].filter((path) => path.startsWith("src/kv/etcd/")));
+  for (const path of reached) for (const target of graph.get(path) ?? []) reached.add(target);
+  assert.ok(reached.has("src/kv/front/client-port.ts"));
+  assert.equal(
+    [...reached].filter((path) => /^src\/(raft|kv\/(store|state|log))\//.test(path)),
+    [],
+  );
 });
 
 test("no file imports itself through others, not even for types", () => {

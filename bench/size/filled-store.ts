@@ -4,9 +4,9 @@ import { loadKey } from "../../src/cli/kv-client/load.ts";
 import { StoreRecordKind, storeRecordCodec } from "../../src/kv/gen/store.ts";
 import { SnapshotFileWriter } from "../../src/kv/snapshot-file/writer.ts";
 import { BEGINNING_MS } from "../../src/kv/state/limits.ts";
-import { NOTHING_MISSING } from "../../src/kv/store/record-chain.ts";
-import { checksumOf, seal } from "../../src/kv/store/record-codec.ts";
-import { StoreHash } from "../../src/kv/store/store-hash.ts";
+import { NOTHING_MISSING } from "../../src/kv/store/format/record-chain.ts";
+import { checksumOf, seal } from "../../src/kv/store/format/record-codec.ts";
+import { StoreHash } from "../../src/kv/store/format/store-hash.ts";
 
 const PIECE_RECORDS = 5_000;
 

@@ -1,6 +1,7 @@
 import type { CallContext, Procedure } from "../oncrpc/procedure.ts";
 import type { Codec } from "../xdr/index.ts";
 import type { KeySpan, KvLimits, Problem } from "./arguments.ts";
+import { ACCESS_LEVEL, COMPACTION_LEVEL, LEASE_LEVEL, TRANSACTION_LEVEL } from "./feature-level.ts";
 import {
   KV_ACCESS,
   KV_CHANGE_ACCESS,
@@ -49,7 +50,6 @@ import {
 } from "./gen/kv.ts";
 import { keyAfter } from "./key-prefix.ts";
 import { queueOf, unfitGrant, unfitLeases, unfitLock } from "./lease.ts";
-import { ACCESS_LEVEL, COMPACTION_LEVEL, LEASE_LEVEL, TRANSACTION_LEVEL } from "./level.ts";
 import { refusal } from "./refusal.ts";
 import { addsToStore, touchedByTransaction, unfitTransaction } from "./transaction.ts";
 
@@ -130,7 +130,7 @@ export interface KvProcedure<Args, Res, R extends Route = Route> {
   readonly again: Again;
   /** Validates the arguments before the call is routed. Default: anything that decodes is valid. */
   readonly problem?: (args: Args, limits: KvLimits) => Problem | undefined;
-  /** The level that introduced this kind of log entry, see `level.ts`. Default: the first. */
+  /** The level that introduced this kind of log entry, see `feature-level.ts`. Default: the first. */
   readonly since?: number;
   /**
    * What it writes takes room for good, so it is refused when memory is nearly full or the quota is used up.

@@ -1,8 +1,8 @@
+import { fromLatin1, toLatin1 } from "../../src/kv/model/latin1.ts";
+import type { Pair } from "../../src/kv/model/pairs.ts";
 import { openStateMachine } from "../../src/kv/state/open-state-machine.ts";
 import { itemCodec } from "../../src/kv/state/section.ts";
 import type { StateMachine } from "../../src/kv/state/state-machine.ts";
-import { fromLatin1, toLatin1 } from "../../src/kv/store/latin1.ts";
-import type { Pair } from "../../src/kv/store/pairs.ts";
 import { type Entry, EntryKind, type HardState } from "../../src/raft/index.ts";
 import { encodeXdr } from "../../src/xdr/index.ts";
 import { applyEntry, commandIn } from "../support/entries.ts";

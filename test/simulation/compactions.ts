@@ -1,6 +1,6 @@
 import { KV_HISTORY_BYTES } from "../../src/kv/gen/kv.ts";
 import { RpcError } from "../../src/oncrpc/errors.ts";
-import type { SimulatedCluster } from "../support/simulated-cluster.ts";
+import type { SimulatedCluster } from "../support/simulated/cluster.ts";
 import { Dice } from "./dice.ts";
 import type { Scenario } from "./scenario.ts";
 

@@ -10,7 +10,7 @@ import type {
   Term,
 } from "../../src/raft/index.ts";
 import { majorityOf } from "../../src/raft/quorum.ts";
-import type { SimulatedServer } from "../support/simulated-server.ts";
+import type { SimulatedServer } from "../support/simulated/server.ts";
 import { ConfigurationWitness } from "./configuration-witness.ts";
 import { DurableLog } from "./durable-log.ts";
 import { DurableStore } from "./durable-store.ts";

@@ -10,7 +10,7 @@ import {
 } from "../../src/kv/log/format.ts";
 import type { HardState, LogIndex, Term } from "../../src/raft/index.ts";
 import { decodeXdr } from "../../src/xdr/index.ts";
-import type { SimulatedDisk } from "../support/simulated-disk.ts";
+import type { SimulatedDisk } from "../support/simulated/disk.ts";
 
 interface DurableEntry {
   readonly term: Term;

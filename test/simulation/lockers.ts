@@ -1,5 +1,5 @@
 import { LockWitness, workUnderLock } from "../support/locking-program.ts";
-import type { SimulatedCluster } from "../support/simulated-cluster.ts";
+import type { SimulatedCluster } from "../support/simulated/cluster.ts";
 import { Dice } from "./dice.ts";
 import type { Scenario } from "./scenario.ts";
 

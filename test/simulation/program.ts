@@ -3,7 +3,7 @@ import { KvSnapshot } from "../../src/kv/client/kv-snapshot.ts";
 import { KV_SNAPSHOT_OPEN, KvConsistency } from "../../src/kv/gen/kv.ts";
 import type { HistoryRecorder } from "../support/histories/recorder.ts";
 import { RecordedClient } from "../support/recorded-client.ts";
-import type { SimulatedClock } from "../support/simulated-clock.ts";
+import type { SimulatedClock } from "../support/simulated/clock.ts";
 import type { Dice } from "./dice.ts";
 
 /** How often a program does each thing with `KvClient`, compared with the others. */

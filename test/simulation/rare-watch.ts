@@ -3,7 +3,7 @@ import type { MemberNode } from "../../src/kv/server/member.ts";
 import type { OpenState } from "../../src/kv/server/open-state.ts";
 import type { SessionArchive } from "../../src/kv/state/session-archive.ts";
 import type { Message, Raft, Role, VoteRequest } from "../../src/raft/index.ts";
-import type { SimulatedServer } from "../support/simulated-server.ts";
+import type { SimulatedServer } from "../support/simulated/server.ts";
 import type { Sightings } from "./sightings.ts";
 
 /** Watches one process for rare moments. It looks at the parts from outside, and changes nothing of what they do. */

@@ -1,9 +1,9 @@
 import { KvStatus } from "../../src/kv/gen/kv.ts";
 import { RpcError } from "../../src/oncrpc/errors.ts";
 import type { RangeEvent, RangeOutcome, SeenPair } from "../support/histories/event.ts";
-import type { SimulatedClient } from "../support/simulated-client.ts";
-import type { SimulatedClock } from "../support/simulated-clock.ts";
-import type { SimulatedHistory } from "../support/simulated-history.ts";
+import type { SimulatedClient } from "../support/simulated/client.ts";
+import type { SimulatedClock } from "../support/simulated/clock.ts";
+import type { SimulatedHistory } from "../support/simulated/history.ts";
 import type { Dice } from "./dice.ts";
 
 /** Reads all keys, or some of them, as of now, and mostly once more as of some revision before. */

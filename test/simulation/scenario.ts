@@ -1,6 +1,6 @@
+import { LEVEL } from "../../src/kv/feature-level.ts";
 import { LOG_ENTRY_MAX } from "../../src/kv/gen/log.ts";
-import { LEVEL } from "../../src/kv/level.ts";
-import type { SimulatedClusterOptions } from "../support/simulated-cluster.ts";
+import type { SimulatedClusterOptions } from "../support/simulated/cluster.ts";
 import { Dice } from "./dice.ts";
 import { CHAIN_FAULTS, FAULT_NAMES, type FaultName, MEMBER_FAULTS } from "./faults/names.ts";
 import type { ProgramMix } from "./program.ts";

@@ -1,4 +1,4 @@
-import type { SimulatedServer } from "../support/simulated-server.ts";
+import type { SimulatedServer } from "../support/simulated/server.ts";
 import { Dice } from "./dice.ts";
 import { DISK_STRIKES } from "./faults/disks.ts";
 import { LEADER_STRIKES } from "./faults/leaders.ts";

@@ -1,5 +1,5 @@
 import type { KvClient } from "../../src/kv/client/kv-client.ts";
-import type { SimulatedCluster } from "../support/simulated-cluster.ts";
+import type { SimulatedCluster } from "../support/simulated/cluster.ts";
 import {
   type Deal,
   type DealEnd,

@@ -1,9 +1,9 @@
 import { KvRefusedError } from "../../src/kv/client/errors.ts";
 import { type KvChange, KvChangeKind, type KvChangeMembersOk, KvStatus } from "../../src/kv/gen/kv.ts";
 import { RaftStanding } from "../../src/kv/gen/raft.ts";
-import type { SimulatedClient } from "../support/simulated-client.ts";
-import type { SimulatedCluster } from "../support/simulated-cluster.ts";
-import type { SimulatedServer } from "../support/simulated-server.ts";
+import type { SimulatedClient } from "../support/simulated/client.ts";
+import type { SimulatedCluster } from "../support/simulated/cluster.ts";
+import type { SimulatedServer } from "../support/simulated/server.ts";
 import type { ConsensusWitness } from "./consensus-witness.ts";
 import type { DiskPace } from "./disk-pace.ts";
 import type { Sightings } from "./sightings.ts";

@@ -1,4 +1,4 @@
-import type { SimulatedCluster } from "../support/simulated-cluster.ts";
+import type { SimulatedCluster } from "../support/simulated/cluster.ts";
 import { NEW_LEVEL } from "./faults/members.ts";
 import type { Operator } from "./operator.ts";
 import type { Sightings } from "./sightings.ts";

@@ -1,4 +1,4 @@
-import type { SimulatedCluster } from "../support/simulated-cluster.ts";
+import type { SimulatedCluster } from "../support/simulated/cluster.ts";
 import { WatchingProgram } from "../support/watching-program.ts";
 import { Dice } from "./dice.ts";
 import type { Scenario } from "./scenario.ts";

@@ -29,8 +29,8 @@ import {
 import { APPEND, type AppendArgs } from "../../src/kv/node/append-call.ts";
 import type { LogIndex } from "../../src/raft/index.ts";
 import { decodeXdr } from "../../src/xdr/index.ts";
-import type { AnyProcedure, NetworkObserver, SeenCall } from "../support/simulated-network.ts";
-import type { SimulatedServer } from "../support/simulated-server.ts";
+import type { AnyProcedure, NetworkObserver, SeenCall } from "../support/simulated/network.ts";
+import type { SimulatedServer } from "../support/simulated/server.ts";
 import type { ConsensusWitness } from "./consensus-witness.ts";
 import type { Sightings } from "./sightings.ts";
 import type { Trace } from "./trace.ts";

@@ -1,7 +1,7 @@
 import type { LockWitness } from "../support/locking-program.ts";
-import type { SimulatedClient } from "../support/simulated-client.ts";
-import type { SimulatedCluster } from "../support/simulated-cluster.ts";
-import type { SimulatedHistory } from "../support/simulated-history.ts";
+import type { SimulatedClient } from "../support/simulated/client.ts";
+import type { SimulatedCluster } from "../support/simulated/cluster.ts";
+import type { SimulatedHistory } from "../support/simulated/history.ts";
 import type { WatchingProgram } from "../support/watching-program.ts";
 import { compactNowAndThen, limitHistory } from "./compactions.ts";
 import { Dice } from "./dice.ts";

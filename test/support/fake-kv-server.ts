@@ -41,10 +41,10 @@ import {
   type KvWatchRes,
   kvV1Service,
 } from "../../src/kv/gen/kv.ts";
-import { spanMatcher } from "../../src/kv/node/span-index.ts";
+import { Access } from "../../src/kv/model/access.ts";
+import { spanMatcher } from "../../src/kv/model/span-index.ts";
 import { SETTINGS } from "../../src/kv/procedures.ts";
 import { unformedKvHandlers } from "../../src/kv/service/unformed.ts";
-import { Access } from "../../src/kv/state/access.ts";
 import type { ByteStream, ClientTransport, HostPort } from "../../src/oncrpc/index.ts";
 import { AuthStat, CallRefusal, memoryTransport, RpcServer } from "../../src/oncrpc/index.ts";
 import type { CallContext } from "../../src/oncrpc/procedure.ts";

@@ -10,7 +10,7 @@ import {
   type KvV1Handlers,
   KvWhen,
 } from "../../src/kv/gen/kv.ts";
-import { carryOut } from "../../src/kv/state/decision.ts";
+import { carryOut } from "../../src/kv/model/decision.ts";
 import { LeaseTable } from "../../src/kv/state/leases.ts";
 import { decideTransaction } from "../../src/kv/state/transactions.ts";
 import { MvccStore } from "../../src/kv/store/mvcc-store.ts";

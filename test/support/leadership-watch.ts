@@ -1,8 +1,8 @@
 import { RAFT_HELLO } from "../../src/kv/gen/raft.ts";
 import type { MemberNode } from "../../src/kv/server/member.ts";
 import { majorityOf } from "../../src/raft/quorum.ts";
-import type { SimulatedCluster } from "./simulated-cluster.ts";
-import type { SimulatedServer } from "./simulated-server.ts";
+import type { SimulatedCluster } from "./simulated/cluster.ts";
+import type { SimulatedServer } from "./simulated/server.ts";
 
 /** Between two looks. */
 const LOOK_EVERY_MS = 50;

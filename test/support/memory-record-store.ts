@@ -4,7 +4,7 @@ import type {
   RecordCopy,
   RecordStore,
   StagedRecord,
-} from "../../src/kv/store/record-store.ts";
+} from "../../src/kv/store/format/record-store.ts";
 
 interface Durable {
   records: Map<number, Uint8Array>;

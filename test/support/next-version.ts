@@ -2,8 +2,8 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { build } from "esbuild";
 import { VERSION } from "../../src/base/version.ts";
+import { LEVEL } from "../../src/kv/feature-level.ts";
 import { KV_DELETE, KV_PUT, type KvDeleteArgs, type KvPutRes } from "../../src/kv/gen/kv.ts";
-import { LEVEL } from "../../src/kv/level.ts";
 import type { Procedure } from "../../src/oncrpc/procedure.ts";
 import { ROOT } from "./child-programs.ts";
 
@@ -48,12 +48,12 @@ const ADDITIONS: Readonly<Record<string, readonly (readonly [before: string, add
 };
 
 const REPLACEMENTS: Readonly<Record<string, readonly [find: string, replacement: string]>> = {
-  "src/kv/level.ts": [`const LEVEL = ${LEVEL};`, `const LEVEL = ${LEVEL + 1};`],
+  "src/kv/feature-level.ts": [`const LEVEL = ${LEVEL};`, `const LEVEL = ${LEVEL + 1};`],
   "src/base/version.ts": [`VERSION = "${VERSION}"`, `VERSION = "9.9.9"`],
 };
 
 /**
- * Builds the `kv_server` of a version to come, which has one more write, and with it the next level (`src/kv/level.ts`).
+ * Builds the `kv_server` of a version to come, which has one more write, and with it the next level (`src/kv/feature-level.ts`).
  * @returns the program, in `directory`
  */
 export async function nextVersion(directory: string): Promise<string> {

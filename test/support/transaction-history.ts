@@ -2,7 +2,7 @@ import { KvConditionsError, KvUncertainError } from "../../src/kv/client/errors.
 import { type FinalStore, revisionsOfValues } from "./histories/check-store.ts";
 import type { HistoryEvent, SeenPair, WriteEvent } from "./histories/event.ts";
 import { shortValue } from "./histories/recorder.ts";
-import type { Placed } from "./simulated-history.ts";
+import type { Placed } from "./simulated/history.ts";
 import type { WholeHistory } from "./whole-history.ts";
 
 /** What a transaction is to do. All of them also add 1 to `SUM_KEY`, so that this tells how many there were. */

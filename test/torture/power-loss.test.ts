@@ -75,7 +75,7 @@ const MISTAKES = [
   {
     name: "LMDB without its syncs loses the store",
     mutation: {
-      file: "src/kv/store/lmdb-environment.ts",
+      file: "src/kv/store/lmdb/lmdb-environment.ts",
       find: "overlappingSync: false,",
       replace: "overlappingSync: false, noSync: true,",
     },

@@ -1,8 +1,8 @@
 import { holderOf } from "../../kv/certs/certificate.ts";
+import type { Guard } from "../../kv/front/guard.ts";
 import { type KvRight, KvStatus, kvChangeAccessArgsCodec } from "../../kv/gen/kv.ts";
 import { isWrite, PROCEDURES, type Touched } from "../../kv/procedures.ts";
 import { rightText } from "../../kv/right-text.ts";
-import type { Guard } from "../../kv/service/guard.ts";
 import { spanText } from "../../kv/span-text.ts";
 import { CallRefusal } from "../../oncrpc/dispatch/call-refusal.ts";
 import type { CallContext } from "../../oncrpc/procedure.ts";

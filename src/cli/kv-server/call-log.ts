@@ -1,8 +1,8 @@
 import { logFor } from "../../base/debug-log.ts";
+import type { Guard } from "../../kv/front/guard.ts";
 import { KvStatus } from "../../kv/gen/kv.ts";
 import type { SlowCall } from "../../kv/monitor/slow-calls.ts";
 import type { KvName, Touched } from "../../kv/procedures.ts";
-import type { Guard } from "../../kv/service/guard.ts";
 import { spanText } from "../../kv/span-text.ts";
 
 /** Of a call with many keys. */

@@ -1,12 +1,12 @@
 import { inspect } from "node:util";
 import type { EtcdEvent } from "../../kv/etcd/health.ts";
+import type { CertificateEvent } from "../../kv/front/events.ts";
 import { KvSeverity } from "../../kv/gen/kv.ts";
 import { type RaftSeat, RaftStanding } from "../../kv/gen/raft.ts";
 import type { Shortage } from "../../kv/log/errors.ts";
 import type { Awaited } from "../../kv/members/formation.ts";
 import type { ServerEvent } from "../../kv/server/events.ts";
 import type { FileSystemKind } from "../../kv/server/file-system.ts";
-import type { CertificateEvent } from "../../kv/server/port-events.ts";
 
 /** One line for the operator. */
 export function describeEvent(

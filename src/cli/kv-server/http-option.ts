@@ -1,9 +1,9 @@
 import { isLoopbackHost } from "../../base/loopback-host.ts";
-import { CertificateFolder } from "../../kv/certs/folder.ts";
+import { CertificateFolder } from "../../kv/certs/directory.ts";
 import { KvServerError } from "../../kv/errors.ts";
+import { realClock } from "../../kv/front/real-ports.ts";
 import type { Site } from "../../kv/monitor/site.ts";
 import type { ServerEvent } from "../../kv/server/events.ts";
-import { realClock } from "../../kv/server/real-ports.ts";
 import { formatAddress, type HostPort, parseAddress, RpcAddressError } from "../../oncrpc/index.ts";
 
 /**

@@ -13,7 +13,7 @@ import {
   signersOf,
   startMs,
   validityProblem,
-} from "./folder.ts";
+} from "./directory.ts";
 
 /** The codes for a certificate that no trusted authority has signed. */
 const UNTRUSTED: ReadonlySet<string> = new Set([

@@ -3,8 +3,8 @@ import { RpcTransportError } from "../../oncrpc/errors.ts";
 import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { type TlsClientOptions, tlsTransport } from "../../oncrpc/tls/tls-transport.ts";
 import { KV_NULL } from "../gen/kv.ts";
+import { CertificateFolder, type Identity } from "./directory.ts";
 import { CertificateError } from "./errors.ts";
-import { CertificateFolder, type Identity } from "./folder.ts";
 import { adviceOfClient } from "./handshake-advice.ts";
 
 /**

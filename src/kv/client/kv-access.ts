@@ -1,3 +1,4 @@
+import { ACCESS_LEVEL } from "../feature-level.ts";
 import {
   KV_ACCESS,
   KV_CHANGE_ACCESS,
@@ -6,7 +7,6 @@ import {
   type KvRight,
   KvStatus,
 } from "../gen/kv.ts";
-import { ACCESS_LEVEL } from "../level.ts";
 import type { KvCall } from "../procedures.ts";
 import type { KvCallOptions } from "./call-options.ts";
 import type { Delivery } from "./delivery.ts";

@@ -12,8 +12,8 @@ import {
 import { SnapshotPartError } from "../snapshot-file/errors.ts";
 import type { SnapshotTally } from "../snapshot-file/tally.ts";
 import { SnapshotFileWriter } from "../snapshot-file/writer.ts";
-import { knowsDeletions, type MissingHistory, NOTHING_MISSING } from "../store/record-chain.ts";
-import { revisionOf } from "../store/record-codec.ts";
+import { knowsDeletions, type MissingHistory, NOTHING_MISSING } from "../store/format/record-chain.ts";
+import { revisionOf } from "../store/format/record-codec.ts";
 import type { Delivery } from "./delivery.ts";
 import { KvRefusedError, KvSnapshotError, KvUnavailableError } from "./errors.ts";
 

@@ -1,9 +1,9 @@
 import { KvStatus } from "../gen/kv.ts";
-import { Access, RIGHTS_CHANGED } from "../state/access.ts";
+import { Access, RIGHTS_CHANGED } from "../model/access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
-import type { Errand } from "./errand.ts";
+import { isAt } from "./compares.ts";
 import { Refused } from "./errors.ts";
-import { isAt } from "./guards.ts";
+import type { Errand } from "./etcd-call.ts";
 import { ACCESS_KEY } from "./keys.ts";
 import { TXN } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";

@@ -3,7 +3,7 @@ import type { Header__Output } from "../gen/etcd.ts";
 import { type KvHeader, KvStatus } from "../gen/kv.ts";
 import type { ArgsOf, KvName, ResOf } from "../procedures.ts";
 import type { EtcdClient } from "./client.ts";
-import type { Errand } from "./errand.ts";
+import type { Errand } from "./etcd-call.ts";
 
 /** The procedures whose answers have a header and a result with a status. */
 export type RefusableName = Exclude<KvName, "null" | "status" | "metrics" | "journal">;

@@ -1,5 +1,5 @@
 import type { KeySpan } from "../arguments.ts";
-import { SpanIndex } from "../node/span-index.ts";
+import { SpanIndex } from "../model/span-index.ts";
 import { EtcdError } from "./errors.ts";
 import { bytesOf } from "./pair.ts";
 import type { EtcdParts } from "./reader.ts";

@@ -1,8 +1,8 @@
 import type { Done__Output, Header__Output } from "../gen/etcd.ts";
 import type { Clock } from "../ports.ts";
 import { type Envelope, EtcdEndpoint, type EtcdTls } from "./endpoint.ts";
-import { Errand, sleep } from "./errand.ts";
 import { EtcdError, hasCode } from "./errors.ts";
+import { Errand, sleep } from "./etcd-call.ts";
 import { AUTHENTICATE, type Method } from "./protocol.ts";
 
 /** How to reach etcd. */

@@ -1,7 +1,7 @@
 import type { Compare, RequestOp } from "../gen/etcd.ts";
 import type { KvPair } from "../gen/kv.ts";
-import { toLatin1 } from "../store/latin1.ts";
-import { isAt } from "./guards.ts";
+import { toLatin1 } from "../model/latin1.ts";
+import { isAt } from "./compares.ts";
 import { NO_KEY } from "./keys.ts";
 import { pairsIn } from "./pair.ts";
 import type { EtcdReader } from "./reader.ts";

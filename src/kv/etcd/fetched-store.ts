@@ -1,10 +1,10 @@
 import type { KeySpan } from "../arguments.ts";
 import { KV_VALUE_MAX, type KvPair } from "../gen/kv.ts";
 import { keyAfter } from "../key-prefix.ts";
-import type { CheckedStore } from "../state/checks.ts";
-import type { DraftBase, FirstKeys } from "../state/draft.ts";
-import { toLatin1 } from "../store/latin1.ts";
-import type { KeyPlace } from "../store/pairs.ts";
+import type { CheckedStore } from "../model/checks.ts";
+import type { DraftBase, FirstKeys } from "../model/draft.ts";
+import { toLatin1 } from "../model/latin1.ts";
+import type { KeyPlace } from "../model/pairs.ts";
 import { unless } from "./errors.ts";
 import { rangesOf } from "./keys.ts";
 import { leaseIdOf } from "./leases.ts";

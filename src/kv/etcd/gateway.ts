@@ -1,6 +1,6 @@
-import { ClientPort, type PortOptions } from "../server/client-port.ts";
-import type { PortEvent } from "../server/port-events.ts";
-import { realClock, realRandom } from "../server/real-ports.ts";
+import { ClientPort, type PortOptions } from "../front/client-port.ts";
+import type { PortEvent } from "../front/events.ts";
+import { realClock, realRandom } from "../front/real-ports.ts";
 import type { EtcdOptions } from "./client.ts";
 import { EtcdEngine } from "./engine.ts";
 import type { EtcdEvent } from "./health.ts";

@@ -2,7 +2,7 @@ import { crc32 } from "node:zlib";
 import type { KeySpan } from "../arguments.ts";
 import { KvStatus } from "../gen/kv.ts";
 import { endOfPrefix } from "../key-prefix.ts";
-import { toLatin1 } from "../store/latin1.ts";
+import { toLatin1 } from "../model/latin1.ts";
 import { Refused } from "./errors.ts";
 
 /*

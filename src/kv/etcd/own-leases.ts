@@ -1,8 +1,8 @@
 import { KV_SESSION_MIN_MS } from "../gen/kv.ts";
 import type { Random } from "../ports.ts";
 import type { EtcdClient } from "./client.ts";
-import type { Errand } from "./errand.ts";
 import { unless } from "./errors.ts";
+import type { Errand } from "./etcd-call.ts";
 import { LEASE_GRANT, LEASE_REVOKE, LEASE_TIME_TO_LIVE } from "./protocol.ts";
 
 /*

@@ -14,8 +14,8 @@ import {
 } from "../gen/kv.ts";
 import { refusal } from "../refusal.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
+import { isAt, isPresent } from "./compares.ts";
 import { unless } from "./errors.ts";
-import { isAt, isPresent } from "./guards.ts";
 import { looksLikePlace, requireOrdinary } from "./keys.ts";
 import { isOwnLease, type OwnLeases } from "./own-leases.ts";
 import { pairsIn } from "./pair.ts";

@@ -10,11 +10,11 @@ import {
   KvStatus,
 } from "../gen/kv.ts";
 import { endOfPrefix, keyAfter } from "../key-prefix.ts";
+import { keysLeft, levelOf } from "../model/list-query.ts";
 import { refusal } from "../refusal.ts";
-import { keysLeft, levelOf } from "../store/list-query.ts";
 import { type EtcdAnswers, okWith, type ResultOf } from "./answer.ts";
-import type { Errand } from "./errand.ts";
 import { compactedAt, Refused, unless } from "./errors.ts";
+import type { Errand } from "./etcd-call.ts";
 import { isReserved, NO_KEY } from "./keys.ts";
 import { bytesOf, type EtcdPair, isCarriable, requireCarriable } from "./pair.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";

@@ -13,11 +13,11 @@ import {
 } from "../gen/kv.ts";
 import { keyAfter } from "../key-prefix.ts";
 import { amongPlaces, queuesMetBy } from "../lease.ts";
+import { failedChecks } from "../model/checks.ts";
+import { Draft, type Drafted, SAME_LEASE, TransactionRefusal } from "../model/draft.ts";
+import { toLatin1 } from "../model/latin1.ts";
+import { runOperations, withRevision } from "../model/operations.ts";
 import { refusal } from "../refusal.ts";
-import { failedChecks } from "../state/checks.ts";
-import { Draft, type Drafted, SAME_LEASE, TransactionRefusal } from "../state/draft.ts";
-import { runOperations, withRevision } from "../state/operations.ts";
-import { toLatin1 } from "../store/latin1.ts";
 import { numberedKey } from "../transaction.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { Counters } from "./counters.ts";
@@ -28,7 +28,7 @@ import { leaseIdOf } from "./leases.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { requireCarriable } from "./pair.ts";
 import type { EtcdReader } from "./reader.ts";
-import { guardsOf, guardsOfChanges, isBulkDeletion, isOfSpan, readsKey } from "./transaction-guards.ts";
+import { guardsOf, guardsOfChanges, isBulkDeletion, isOfSpan, readsKey } from "./transaction-compares.ts";
 import { type EtcdWrite, type WriteNotes, WriteOnce, type WritePlan, type WriterParts } from "./writer.ts";
 
 /**

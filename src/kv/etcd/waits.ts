@@ -1,6 +1,6 @@
 import type { CallContext } from "../../oncrpc/procedure.ts";
+import { WatcherPlaces } from "../front/watcher-slots.ts";
 import { KvStatus } from "../gen/kv.ts";
-import { WatcherPlaces } from "../service/watcher-places.ts";
 import { Refused } from "./errors.ts";
 
 /** The calls that wait for something to happen. They end early when their caller hangs up or the gateway stops. */

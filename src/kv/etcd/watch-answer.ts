@@ -10,7 +10,7 @@ import {
   KvStatus,
   type KvWatchArgs,
 } from "../gen/kv.ts";
-import { spanMatcher } from "../node/span-index.ts";
+import { spanMatcher } from "../model/span-index.ts";
 import { okWith, type ResultOf } from "./answer.ts";
 import { Refused } from "./errors.ts";
 import { NO_KEY } from "./keys.ts";

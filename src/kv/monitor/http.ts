@@ -8,8 +8,8 @@ import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
 import type { OnConnectionError } from "../../oncrpc/contain.ts";
+import type { CertificateFolder } from "../certs/directory.ts";
 import { CertificateError } from "../certs/errors.ts";
-import type { CertificateFolder } from "../certs/folder.ts";
 import { KvServerError } from "../errors.ts";
 
 export interface HttpRequest {

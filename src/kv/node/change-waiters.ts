@@ -1,10 +1,10 @@
 import type { Raft } from "../../raft/index.ts";
 import { KV_EVENTS_MAX } from "../gen/kv.ts";
+import { SpanIndex } from "../model/span-index.ts";
 import type { Clock } from "../ports.ts";
 import type { KeySpan } from "../procedures.ts";
 import { type Change, isLast } from "../store/change.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import { SpanIndex } from "./span-index.ts";
 
 /** How many watchers are answered in one turn of the event loop, which takes a few milliseconds. */
 const ANSWERS_PER_TURN = 250;

@@ -1,5 +1,6 @@
 import type { Raft } from "../../raft/index.ts";
 import { encodeXdr } from "../../xdr/index.ts";
+import { ARCHIVE_LEVEL, COMPACTION_LEVEL } from "../feature-level.ts";
 import {
   KV_CHANGE_SETTINGS,
   KV_COMPACT,
@@ -9,7 +10,6 @@ import {
   kvChangeSettingsArgsCodec,
   kvCompactArgsCodec,
 } from "../gen/kv.ts";
-import { ARCHIVE_LEVEL, COMPACTION_LEVEL } from "../level.ts";
 import type { Clock } from "../ports.ts";
 import { limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";

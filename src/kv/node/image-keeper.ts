@@ -1,7 +1,7 @@
 import { logFor } from "../../base/debug-log.ts";
 import type { Clock, Disk, DiskFile } from "../ports.ts";
-import type { HashKey } from "../store/key-hash.ts";
-import { type KeyImage, readKeyImage } from "../store/key-image.ts";
+import type { HashKey } from "../store/index/key-hash.ts";
+import { type KeyImage, readKeyImage } from "../store/index/key-image.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { KeyMemory } from "./key-memory.ts";
 

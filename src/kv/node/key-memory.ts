@@ -1,4 +1,4 @@
-import { ARENA_LIMIT_BYTES } from "../store/place.ts";
+import { ARENA_LIMIT_BYTES } from "../store/index/ref.ts";
 import type { Room, RoomNeed } from "./quota.ts";
 
 /** How much more memory deletes may use: a deletion costs memory until history is compacted. */
@@ -24,7 +24,7 @@ export interface KeyMemoryParts {
 }
 
 /**
- * All keys are in memory, with the revisions that changed them (`store/key-index.ts`). If memory ran out, the
+ * All keys are in memory, with the revisions that changed them (`store/index/key-index.ts`). If memory ran out, the
  * system would kill the process, and again at every start; servers with equal memory would all die on the
  * same write. So writes are refused before that point.
  */

@@ -1,7 +1,7 @@
 import type { Raft } from "../../raft/index.ts";
 import { encodeXdr } from "../../xdr/index.ts";
+import { LATE_TWINS_LEVEL, LEASE_LEVEL } from "../feature-level.ts";
 import { KV_LEASE_REVOKE, KV_OPS_MAX, KvStatus, kvLeaseRevokeArgsCodec } from "../gen/kv.ts";
-import { LATE_TWINS_LEVEL, LEASE_LEVEL } from "../level.ts";
 import type { Lease } from "../state/lease.ts";
 import { LEASE_KEYS_MAX } from "../state/leases.ts";
 import type { StateMachine } from "../state/state-machine.ts";

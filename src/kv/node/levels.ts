@@ -23,7 +23,7 @@ export interface LevelsParts {
 const LOOK_MS = 10;
 
 /**
- * Enables new features only when every member supports them, see `level.ts`.
+ * Enables new features only when every member supports them, see `feature-level.ts`.
  *
  * Members exchange their levels on each new connection (RAFT_VERSION). The leader then appends an entry,
  * after which the new level applies on every server. No request before that entry can prevent a downgrade.

@@ -22,7 +22,7 @@ import {
 } from "../gen/raft.ts";
 import type { Membership } from "../members/membership.ts";
 import type { Link, Network } from "../ports.ts";
-import { NOTHING_MISSING } from "../store/record-chain.ts";
+import { NOTHING_MISSING } from "../store/format/record-chain.ts";
 import type { RecordSpan } from "../store/record-check.ts";
 import { APPEND } from "./append-call.ts";
 import { fromAppendOk, fromVoteOk, toAppendArgs } from "./raft-wire.ts";

@@ -1,6 +1,6 @@
 import type { Clock } from "../ports.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import type { SecondOpinion } from "./second-opinion.ts";
+import type { SecondOpinion } from "./hash-check.ts";
 
 /** Between two slices, which take a millisecond or two on each server: while nobody writes, and otherwise. */
 const IDLE_PAUSE_MS = 50;

@@ -3,10 +3,10 @@ import { KV_ALARM_DIFFERS, KV_ALARM_FAULT, KV_ALARM_STALLED } from "../gen/kv.ts
 import type { Lease } from "../state/lease.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { Checkpointer } from "./checkpointer.ts";
+import { SecondOpinion, type SecondOpinionParts } from "./hash-check.ts";
 import type { Housekeeper } from "./housekeeper.ts";
 import type { LogTime } from "./log-time.ts";
 import { Scrubber } from "./scrubber.ts";
-import { SecondOpinion, type SecondOpinionParts } from "./second-opinion.ts";
 import { type Job, StallWatch } from "./stall-watch.ts";
 
 const LOOK_MS = 5_000;

@@ -1,7 +1,7 @@
+import { realClock } from "../front/real-ports.ts";
 import type { DataHoldings } from "../monitor/families.ts";
 import type { Clock } from "../ports.ts";
 import { type DataDirectory, STORE_FILE } from "./data-directory.ts";
-import { realClock } from "./real-ports.ts";
 
 const RECENT_MS = 10_000;
 

@@ -1,9 +1,9 @@
 import type { ServerId } from "../../raft/index.ts";
+import type { PortEvent } from "../front/events.ts";
 import type { RaftCluster } from "../gen/raft.ts";
 import type { Shortage } from "../log/errors.ts";
 import type { Awaited } from "../members/formation.ts";
 import type { FileSystemKind } from "./file-system.ts";
-import type { PortEvent } from "./port-events.ts";
 
 /** What happens in the life of a member that its operator should know. */
 export type ServerEvent =

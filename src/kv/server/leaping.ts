@@ -1,7 +1,7 @@
 import { KvServerError } from "../errors.ts";
+import { LEAP_LEVEL } from "../feature-level.ts";
 import type { RaftCluster } from "../gen/raft.ts";
-import { LEAP_LEVEL } from "../level.ts";
-import { LEAP_MIN, LEAP_UNIT } from "../store/leap.ts";
+import { LEAP_MIN, LEAP_UNIT } from "../store/format/leap.ts";
 import type { OpenState } from "./open-state.ts";
 
 /*

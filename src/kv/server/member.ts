@@ -1,11 +1,14 @@
 import type { Raft, RaftStatus, ServerId } from "../../raft/index.ts";
+import { LEVEL } from "../feature-level.ts";
+import type { Reports } from "../front/reports.ts";
+import type { KnownRights } from "../front/rights-guard.ts";
 import { type KvHeader, type KvV1Handlers, kvV1Service } from "../gen/kv.ts";
 import type { RaftCluster } from "../gen/raft.ts";
-import { LEVEL } from "../level.ts";
 import type { Log } from "../log/log.ts";
 import { MemberChanges } from "../members/changes.ts";
 import { votersOf } from "../members/cluster.ts";
 import type { Membership } from "../members/membership.ts";
+import type { Access } from "../model/access.ts";
 import type { RaftHandlers } from "../node/append-call.ts";
 import { ChangeWaiters } from "../node/change-waiters.ts";
 import { Checkpointer } from "../node/checkpointer.ts";
@@ -31,16 +34,13 @@ import { answerHeader } from "../service/answer-header.ts";
 import { kvHandlers } from "../service/kv-service.ts";
 import { raftHandlers } from "../service/raft-service.ts";
 import { answerByReplay } from "../service/replays.ts";
-import type { Reports } from "../service/reports.ts";
-import type { KnownRights } from "../service/rights-guard.ts";
 import { Searches, type SearchPace } from "../service/searches.ts";
 import { type FetchedSnapshot, type SnapshotEvents, SnapshotFetcher } from "../snapshots/fetcher.ts";
 import { ClientSnapshots } from "../snapshots/for-clients.ts";
 import { SnapshotInstaller } from "../snapshots/installer.ts";
 import { SnapshotSource } from "../snapshots/source.ts";
-import type { Access } from "../state/access.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { StoreDamagedError } from "../store/errors.ts";
+import { StoreDamagedError } from "../store/format/errors.ts";
 
 export interface MemberNodeOptions {
   readonly membership: Membership;

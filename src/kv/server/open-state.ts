@@ -4,8 +4,8 @@ import type { LogOpening } from "../log/log-options.ts";
 import type { Identity } from "../members/identity.ts";
 import { openStateMachine, type StateLimits } from "../state/open-state-machine.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import type { KeyImage } from "../store/key-image.ts";
-import type { RecordStore } from "../store/record-store.ts";
+import type { RecordStore } from "../store/format/record-store.ts";
+import type { KeyImage } from "../store/index/key-image.ts";
 import { isCutShort, logMissing, type NewBeginning, newBeginning, requireConsistent } from "./consistency.ts";
 
 /** What the log and the store of a data directory come to. */

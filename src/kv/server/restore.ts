@@ -7,9 +7,9 @@ import type { Disk } from "../ports.ts";
 import { SnapshotFileError } from "../snapshot-file/errors.ts";
 import { hashAtEndOf, SnapshotFileReader, type StoredSnapshotFile } from "../snapshot-file/reader.ts";
 import { restoredSession } from "../state/restored-leases.ts";
-import { SnapshotError } from "../store/errors.ts";
+import { SnapshotError } from "../store/format/errors.ts";
+import type { RecordStore } from "../store/format/record-store.ts";
 import { MvccStore } from "../store/mvcc-store.ts";
-import type { RecordStore } from "../store/record-store.ts";
 import { leapingHash } from "./leaping.ts";
 
 /** In place of the hash as long as the store is not whole. */

@@ -1,16 +1,16 @@
 import { copyFile, cp, mkdir, open, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { KvServerError } from "../errors.ts";
-import { LEVEL } from "../level.ts";
+import { LEVEL } from "../feature-level.ts";
+import { realRandom } from "../front/real-ports.ts";
 import { Log } from "../log/log.ts";
 import { readIdentity } from "../members/identity.ts";
 import { SnapshotFileWriter } from "../snapshot-file/writer.ts";
-import { LmdbRecordStore } from "../store/lmdb-record-store.ts";
+import { LmdbRecordStore } from "../store/lmdb/lmdb-record-store.ts";
 import type { OutgoingSnapshot } from "../store/outgoing-snapshot.ts";
 import { snapshotFileAt } from "./file-on-disk.ts";
 import { type OpenState, openState } from "./open-state.ts";
 import { RealDisk } from "./real-disk.ts";
-import { realRandom } from "./real-ports.ts";
 import type { Survivor } from "./restore.ts";
 
 export const LOG_DIRECTORY = "log";

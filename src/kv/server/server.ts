@@ -1,6 +1,9 @@
 import { RpcServer } from "../../oncrpc/index.ts";
 import type { RpcService } from "../../oncrpc/procedure.ts";
 import { KvServerError } from "../errors.ts";
+import { ClientPort, type PortOptions } from "../front/client-port.ts";
+import { following } from "../front/guard.ts";
+import { realClock, realRandom } from "../front/real-ports.ts";
 import type { KvV1Handlers } from "../gen/kv.ts";
 import { RAFT_MEMBERS_MAX, type RaftCluster, type RaftHelloArgs, type RaftHelloRes } from "../gen/raft.ts";
 import { introduce, introduceAbsentee } from "../members/agreement.ts";
@@ -10,11 +13,9 @@ import { type Identity, saveIdentity } from "../members/identity.ts";
 import { Membership } from "../members/membership.ts";
 import { Readmission, settleReadmission } from "../members/readmission.ts";
 import { raftService } from "../node/append-call.ts";
-import { following } from "../service/guard.ts";
 import { forServers } from "../service/peer-guard.ts";
 import { unformedKvHandlers, unformedRaftHandlers } from "../service/unformed.ts";
-import { freeBytesAt } from "../store/lmdb-record-store.ts";
-import { ClientPort, type PortOptions } from "./client-port.ts";
+import { freeBytesAt } from "../store/lmdb/lmdb-record-store.ts";
 import { endingOnDamage } from "./connection-errors.ts";
 import {
   closeDataDirectory,
@@ -28,7 +29,6 @@ import type { ServerEvent } from "./events.ts";
 import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
 import { MemberNode } from "./member.ts";
-import { realClock, realRandom } from "./real-ports.ts";
 import { toServerError } from "./to-server-error.ts";
 
 export interface KvServerOptions extends DataDirectoryOptions, PortOptions {

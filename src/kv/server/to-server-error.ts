@@ -4,7 +4,7 @@ import { LostCommitError } from "../../raft/index.ts";
 import { CertificateError } from "../certs/errors.ts";
 import { KvServerError } from "../errors.ts";
 import { LogDamagedError } from "../log/errors.ts";
-import { StoreDamagedError, StoreTooLargeError } from "../store/errors.ts";
+import { StoreDamagedError, StoreTooLargeError } from "../store/format/errors.ts";
 
 const DISK_ADVICE: Readonly<Record<string, string>> = {
   EACCES: "no permission; let the user of this process read and write there",

@@ -1,3 +1,4 @@
+import { NO_REPORTS, type Reports, reportAnswers } from "../front/reports.ts";
 import type { KvV1Handlers } from "../gen/kv.ts";
 import { type AccessAnswerParts, accessAnswers } from "./access.ts";
 import { answerHeader } from "./answer-header.ts";
@@ -7,7 +8,6 @@ import { waitForTurn } from "./lock-turns.ts";
 import { type MemberAnswerParts, memberAnswers } from "./members.ts";
 import { type PairAnswerParts, pairAnswers } from "./pairs.ts";
 import { type ReplicaAnswerParts, replicaAnswers } from "./replicas.ts";
-import { NO_REPORTS, type Reports, reportAnswers } from "./reports.ts";
 import { type RouteParts, routed } from "./routes.ts";
 import { type ServerStatusParts, serverStatus } from "./server-status.ts";
 import { type SettingsAnswerParts, settingsAnswers } from "./settings.ts";

@@ -1,6 +1,6 @@
 import { KV_LEASES_MAX, type KvLeasesOk, KvStatus, type KvV1Handlers } from "../gen/kv.ts";
+import { toLatin1 } from "../model/latin1.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { toLatin1 } from "../store/latin1.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 
 export interface LeaseAnswerParts extends AnswerHeaderParts {

@@ -8,8 +8,8 @@ import {
   KvStatus,
   type KvV1Handlers,
 } from "../gen/kv.ts";
+import type { ListQuery } from "../model/list-query.ts";
 import { refusal } from "../refusal.ts";
-import type { ListQuery } from "../store/list-query.ts";
 import type { ListSearch } from "../store/list-search.ts";
 import { answerHeader } from "./answer-header.ts";
 import { type PairAnswerParts, revisionFor, unreadable } from "./pairs.ts";

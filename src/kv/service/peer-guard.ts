@@ -5,8 +5,8 @@ import { AuthStat } from "../../oncrpc/gen/rpc.ts";
 import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
 import { isForHost } from "../../oncrpc/tls/certificate-host.ts";
 import { isOfServer } from "../certs/certificate.ts";
+import { withHandlers } from "../front/guard.ts";
 import type { RaftHeader, RaftMember } from "../gen/raft.ts";
-import { withHandlers } from "./guard.ts";
 
 /**
  * The server that a call claims to come from. Most calls have a header; a server that is not known yet

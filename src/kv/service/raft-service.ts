@@ -16,10 +16,10 @@ import type { MemberChanges } from "../members/changes.ts";
 import { memberOf } from "../members/cluster.ts";
 import type { Membership } from "../members/membership.ts";
 import type { RaftHandlers } from "../node/append-call.ts";
+import type { SecondOpinion } from "../node/hash-check.ts";
 import type { Node } from "../node/node.ts";
 import { fromAppendArgs, fromVoteArgs } from "../node/raft-wire.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
-import type { SecondOpinion } from "../node/second-opinion.ts";
 import { isForwarded } from "../procedures.ts";
 import { fitting } from "../refusal.ts";
 import type { SnapshotSource } from "../snapshots/source.ts";
@@ -39,7 +39,7 @@ export interface RaftServiceParts {
   readonly machine: Pick<StateMachine, "store" | "states">;
   readonly opinion: Pick<SecondOpinion, "confirm">;
   readonly changes: Pick<MemberChanges, "readmit">;
-  /** What this server understands, see `level.ts`. */
+  /** What this server understands, see `feature-level.ts`. */
   readonly level: number;
 }
 

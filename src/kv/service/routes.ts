@@ -3,6 +3,7 @@ import type { CallContext } from "../../oncrpc/procedure.ts";
 import type { Raft } from "../../raft/index.ts";
 import { hasSession } from "../arguments.ts";
 import { KvConsistency, KvStatus, type KvV1Handlers } from "../gen/kv.ts";
+import { toLatin1 } from "../model/latin1.ts";
 import type { Room, RoomNeed } from "../node/quota.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { WriteAnswer, WriteQueue } from "../node/write-queue.ts";
@@ -19,7 +20,6 @@ import { refusal } from "../refusal.ts";
 import { isWayOut } from "../state/growth.ts";
 import { numberedAmongPlaces } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { toLatin1 } from "../store/latin1.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 
 /** The procedures that servers answer by themselves: all but writes, whose answers follow from the log. */

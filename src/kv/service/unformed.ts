@@ -1,10 +1,10 @@
 import { SOFTWARE } from "../../base/version.ts";
+import { NO_REPORTS, type Reports, reportAnswers } from "../front/reports.ts";
 import { KvRole, KvStatus, type KvStatusRes, type KvV1Handlers } from "../gen/kv.ts";
 import { type RaftHelloArgs, type RaftHelloRes, type RaftRefusal, RaftStatus } from "../gen/raft.ts";
 import type { RaftHandlers } from "../node/append-call.ts";
 import { handlersFrom } from "../procedures.ts";
 import { NOT_FORMED, refusal } from "../refusal.ts";
-import { NO_REPORTS, type Reports, reportAnswers } from "./reports.ts";
 
 /**
  * What a server answers to clients as long as it takes part in no cluster.

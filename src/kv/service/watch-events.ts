@@ -9,11 +9,11 @@ import {
   type KvWatchRes,
 } from "../gen/kv.ts";
 import { StoreRecordKind } from "../gen/store.ts";
+import type { Pair } from "../model/pairs.ts";
 import type { Found } from "../node/change-waiters.ts";
 import { refusal } from "../refusal.ts";
 import { type Change, revisionFor } from "../store/change.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import type { Pair } from "../store/pairs.ts";
 
 type Result = KvWatchRes["result"];
 

@@ -1,6 +1,7 @@
 import { asEncoded, whenWritten } from "../../oncrpc/late-result.ts";
 import type { CallContext } from "../../oncrpc/procedure.ts";
 import { encodeXdr } from "../../xdr/index.ts";
+import { WatcherPlaces } from "../front/watcher-slots.ts";
 import {
   KV_WATCH_NO_DELETES,
   KV_WATCH_NO_PUTS,
@@ -12,17 +13,17 @@ import {
   kvWatchResCodec,
 } from "../gen/kv.ts";
 import { StoreRecordKind } from "../gen/store.ts";
+import { toLatin1 } from "../model/latin1.ts";
+import { spanMatcher } from "../model/span-index.ts";
 import type { ChangeWaiters, Found, Interest, Waited } from "../node/change-waiters.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
-import { spanMatcher } from "../node/span-index.ts";
 import type { Clock, Random } from "../ports.ts";
 import { type KvLimits, PROCEDURES } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { Change } from "../store/change.ts";
 import { ChangeSearch } from "../store/change-search.ts";
-import { toLatin1 } from "../store/latin1.ts";
-import { isLeap } from "../store/leap.ts";
+import { isLeap } from "../store/format/leap.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 import { LEFT_OUT, TAKING_IN } from "./pairs.ts";
@@ -30,7 +31,6 @@ import { type RouteParts, whyBehind } from "./routes.ts";
 import type { Searches } from "./searches.ts";
 import { compacted, watchResult } from "./watch-events.ts";
 import { WatchPace } from "./watch-pace.ts";
-import { WatcherPlaces } from "./watcher-places.ts";
 
 export interface WatchAnswerParts
   extends AnswerHeaderParts,

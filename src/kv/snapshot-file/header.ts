@@ -8,7 +8,7 @@ import {
   snapshotHeaderCodec,
   snapshotHistoryCodec,
 } from "../gen/snapshot.ts";
-import { type MissingHistory, NOTHING_MISSING } from "../store/record-chain.ts";
+import { type MissingHistory, NOTHING_MISSING } from "../store/format/record-chain.ts";
 import { SnapshotPartError } from "./errors.ts";
 
 export const HEADER_BYTES = 76;

@@ -1,9 +1,9 @@
 import type { Codec } from "../../xdr/index.ts";
 import { StoreRecordKind, storeSessionCodec } from "../gen/store.ts";
 import { changeCodec } from "../store/change.ts";
-import { isLeap } from "../store/leap.ts";
-import { RecordChain } from "../store/record-chain.ts";
-import { checksumOf, SealError, unseal } from "../store/record-codec.ts";
+import { isLeap } from "../store/format/leap.ts";
+import { RecordChain } from "../store/format/record-chain.ts";
+import { checksumOf, SealError, unseal } from "../store/format/record-codec.ts";
 import { SnapshotPartError } from "./errors.ts";
 import type { SnapshotAbout } from "./header.ts";
 

@@ -1,7 +1,7 @@
 import { changeCodec, stateAfter } from "../store/change.ts";
-import { KeyIndex } from "../store/key-index.ts";
-import { RecordChain } from "../store/record-chain.ts";
-import { checksumOf, unseal } from "../store/record-codec.ts";
+import { RecordChain } from "../store/format/record-chain.ts";
+import { checksumOf, unseal } from "../store/format/record-codec.ts";
+import { KeyIndex } from "../store/index/key-index.ts";
 import { type SnapshotFile, SnapshotFileReader } from "./reader.ts";
 import { SnapshotFileWriter } from "./writer.ts";
 

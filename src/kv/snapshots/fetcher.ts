@@ -4,11 +4,11 @@ import { decodeXdr, XdrError } from "../../xdr/index.ts";
 import type { RaftSnapshotOpenOk, RaftSnapshotReadOk } from "../gen/raft.ts";
 import type { Clock } from "../ports.ts";
 import { type Item, itemCodec } from "../state/section.ts";
-import { CheckpointError, SnapshotError } from "../store/errors.ts";
+import { CheckpointError, SnapshotError } from "../store/format/errors.ts";
+import type { MissingHistory } from "../store/format/record-chain.ts";
+import { revisionOf } from "../store/format/record-codec.ts";
 import type { IncomingSnapshot } from "../store/incoming-snapshot.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import type { MissingHistory } from "../store/record-chain.ts";
-import { revisionOf } from "../store/record-codec.ts";
 
 const debug = logFor("kv:snapshot-fetcher");
 

@@ -7,8 +7,8 @@ import {
 import type { Checkpointer } from "../node/checkpointer.ts";
 import type { Clock, Random } from "../ports.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import type { MissingHistory } from "../store/record-chain.ts";
-import { revisionOf } from "../store/record-codec.ts";
+import type { MissingHistory } from "../store/format/record-chain.ts";
+import { revisionOf } from "../store/format/record-codec.ts";
 import { OpenSnapshots, PIECE_ITEMS } from "./open-snapshots.ts";
 
 /** Each has its sessions in memory: up to 10 MB, or 24 bytes for each of the millions in the archive. */

@@ -8,7 +8,7 @@ import type { Clock } from "../ports.ts";
 import type { Item } from "../state/section.ts";
 import type { Sections } from "../state/sections.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { CheckpointError } from "../store/errors.ts";
+import { CheckpointError } from "../store/format/errors.ts";
 import type { FetchedSnapshot } from "./fetcher.ts";
 
 /**

@@ -3,8 +3,8 @@ import type { LogIndex, Raft, ServerId } from "../../raft/index.ts";
 import type { RaftSnapshotOpenOk, RaftSnapshotReadOk } from "../gen/raft.ts";
 import type { Membership } from "../members/membership.ts";
 import type { Clock, Random } from "../ports.ts";
+import type { MissingHistory } from "../store/format/record-chain.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import type { MissingHistory } from "../store/record-chain.ts";
 import { OpenSnapshots, PIECE_ITEMS } from "./open-snapshots.ts";
 
 const debug = logFor("kv:snapshot-source");

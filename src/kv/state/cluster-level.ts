@@ -3,7 +3,7 @@ import { type Item, lastingItem, type Section } from "./section.ts";
 const ID = "level";
 
 /**
- * What the log may hold, see `level.ts`. Its item has no content, which a session of level 1 must have: so a
+ * What the log may hold, see `feature-level.ts`. Its item has no content, which a session of level 1 must have: so a
  * server that does not know levels refuses it.
  */
 export class ClusterLevel implements Section {

@@ -1,12 +1,12 @@
 import type { KvLockArgs, KvPutArgs, KvTxnArgs } from "../gen/kv.ts";
 import { KvOpKind } from "../gen/kv.ts";
+import { failedChecks } from "../model/checks.ts";
+import { Draft, TransactionRefusal } from "../model/draft.ts";
+import { runOperations } from "../model/operations.ts";
+import type { KeyChange } from "../model/pairs.ts";
 import type { ArgsOf, WriteName } from "../procedures.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import type { KeyChange } from "../store/pairs.ts";
-import { failedChecks } from "./checks.ts";
-import { Draft, TransactionRefusal } from "./draft.ts";
 import type { LeasedState } from "./leases.ts";
-import { runOperations } from "./operations.ts";
 import { StoreNow } from "./store-views.ts";
 
 /** Of the name and the value of a place that is given in a full store. */

@@ -1,3 +1,4 @@
+import { LATE_TWINS_LEVEL } from "../feature-level.ts";
 import {
   KV_OPS_MAX,
   type KvLeaseGrantArgs,
@@ -9,11 +10,10 @@ import {
   KvStatus,
 } from "../gen/kv.ts";
 import { StoreLeaseKind } from "../gen/store.ts";
-import { LATE_TWINS_LEVEL } from "../level.ts";
+import { type Decision, Effect } from "../model/decision.ts";
+import { toLatin1 } from "../model/latin1.ts";
+import type { KeyChange } from "../model/pairs.ts";
 import { refusal } from "../refusal.ts";
-import { toLatin1 } from "../store/latin1.ts";
-import type { KeyChange } from "../store/pairs.ts";
-import { type Decision, Effect } from "./decision.ts";
 import type { Lease } from "./lease.ts";
 import { LEASES_LIMIT, type LeasedState } from "./leases.ts";
 

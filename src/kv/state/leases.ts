@@ -1,8 +1,8 @@
 import { decodeXdr } from "../../xdr/index.ts";
 import { StoreLeaseKind, storeLeasesCodec } from "../gen/store.ts";
-import { toLatin1 } from "../store/latin1.ts";
+import { toLatin1 } from "../model/latin1.ts";
+import { mixed } from "../store/format/store-hash.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import { mixed } from "../store/store-hash.ts";
 import type { Lease } from "./lease.ts";
 import { LeasePages } from "./lease-pages.ts";
 import { type Item, lastingItem, type Section } from "./section.ts";

@@ -1,8 +1,8 @@
 import { KvStatus } from "../gen/kv.ts";
-import { toLatin1 } from "../store/latin1.ts";
+import { type Drafted, SAME_LEASE, TransactionRefusal } from "../model/draft.ts";
+import { toLatin1 } from "../model/latin1.ts";
+import type { KeyPlace } from "../model/pairs.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import type { KeyPlace } from "../store/pairs.ts";
-import { type Drafted, SAME_LEASE, TransactionRefusal } from "./draft.ts";
 import type { Lease } from "./lease.ts";
 import { LEASE_KEYS_MAX, type LeaseTable } from "./leases.ts";
 

@@ -1,9 +1,9 @@
 import { decodeXdr } from "../../xdr/index.ts";
-import type { HashKey } from "../store/key-hash.ts";
-import type { KeyImage } from "../store/key-image.ts";
-import { toLatin1 } from "../store/latin1.ts";
+import { toLatin1 } from "../model/latin1.ts";
+import type { RecordStore } from "../store/format/record-store.ts";
+import type { HashKey } from "../store/index/key-hash.ts";
+import type { KeyImage } from "../store/index/key-image.ts";
 import { MvccStore } from "../store/mvcc-store.ts";
-import type { RecordStore } from "../store/record-store.ts";
 import { itemCodec } from "./section.ts";
 import { Sections } from "./sections.ts";
 import type { SessionLimits } from "./sessions.ts";

@@ -1,6 +1,6 @@
+import { mixed } from "../store/format/store-hash.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { RecentHashes } from "../store/recent-hashes.ts";
-import { mixed } from "../store/store-hash.ts";
 
 interface Hashed {
   readonly hash: number;

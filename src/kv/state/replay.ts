@@ -1,8 +1,8 @@
 import { type KvOpResult, KvStatus, type KvTxnArgs, type KvTxnResult } from "../gen/kv.ts";
+import { Draft, TransactionRefusal } from "../model/draft.ts";
+import { Operations, withRevision } from "../model/operations.ts";
 import { OTHER_CALL, refusal } from "../refusal.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import { Draft, TransactionRefusal } from "./draft.ts";
-import { Operations, withRevision } from "./operations.ts";
 import { OUT_OF_STEPS, StoreAsOf } from "./store-views.ts";
 import type { UnreadResult } from "./transactions.ts";
 

@@ -1,12 +1,12 @@
 import { encodeXdr } from "../../xdr/index.ts";
+import { Access } from "../model/access.ts";
+import { fromLatin1 } from "../model/latin1.ts";
 import type { SessionChange } from "../store/checkpoint-writer.ts";
-import { fromLatin1 } from "../store/latin1.ts";
-import { Access } from "./access.ts";
 import { ClusterLevel } from "./cluster-level.ts";
+import { Upkeep } from "./cluster-settings.ts";
 import { LeaseTable } from "./leases.ts";
 import { type Item, itemCodec, lastingItem, type Section } from "./section.ts";
 import { type SessionLimits, SessionTable } from "./sessions.ts";
-import { Upkeep } from "./upkeep.ts";
 
 /** All replicated state other than keys. */
 export class Sections {

@@ -1,4 +1,4 @@
-import { PLACE_MIN, type PlacedIds, PlaceTable } from "../store/place-table.ts";
+import { PLACE_MIN, type PlacedIds, PlaceTable } from "../store/index/ref-table.ts";
 import type { Item } from "./section.ts";
 import { pack, packedBytesMax, packedEnd, unpack } from "./zero-packing.ts";
 

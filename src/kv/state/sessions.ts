@@ -1,6 +1,6 @@
+import { ARCHIVE_LEVEL } from "../feature-level.ts";
 import { KV_SESSION_MIN_MS, KV_SESSION_SIZE, KvStatus } from "../gen/kv.ts";
-import { ARCHIVE_LEVEL } from "../level.ts";
-import { toLatin1 } from "../store/latin1.ts";
+import { toLatin1 } from "../model/latin1.ts";
 import type { ClusterLevel } from "./cluster-level.ts";
 import type { Item, Section } from "./section.ts";
 import { type ArchiveLimits, SessionArchive } from "./session-archive.ts";

@@ -1,20 +1,20 @@
 import { EntryKind, type EntryRun, type LogIndex, type Term } from "../../raft/index.ts";
 import { decodeXdr, uint32Codec } from "../../xdr/index.ts";
 import { hasSession } from "../arguments.ts";
+import { COMPACTION_LEVEL } from "../feature-level.ts";
 import { KvStatus } from "../gen/kv.ts";
-import { COMPACTION_LEVEL } from "../level.ts";
+import { type Access, RIGHTS_CHANGED } from "../model/access.ts";
+import { carryOut, type Decision, Effect, resultOf } from "../model/decision.ts";
 import type { WriteName } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
-import { StoreDamagedError } from "../store/errors.ts";
+import { StoreDamagedError } from "../store/format/errors.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import { type Access, RIGHTS_CHANGED } from "./access.ts";
+import type { Upkeep } from "./cluster-settings.ts";
 import { type Command, CommandDecoder, commandArgs } from "./command.ts";
-import { carryOut, type Decision, Effect, resultOf } from "./decision.ts";
 import type { LeaseTable } from "./leases.ts";
 import { RecentStates } from "./recent-states.ts";
 import type { Sections } from "./sections.ts";
 import { APPLY, type SessionTable } from "./sessions.ts";
-import type { Upkeep } from "./upkeep.ts";
 import { rememberedBytes, resultAgain, type WriteResult, writeOf } from "./writes.ts";
 
 /** Where a state machine stands: what a checkpoint remembers of it besides records and sections. */
@@ -89,7 +89,7 @@ export class StateMachine {
     return this.parts.access;
   }
 
-  /** What the log may hold, see `level.ts`. */
+  /** What the log may hold, see `feature-level.ts`. */
   get level(): number {
     return this.parts.level.value;
   }

@@ -1,10 +1,10 @@
 import type { KeySpan } from "../arguments.ts";
-import { toLatin1 } from "../store/latin1.ts";
+import type { CheckedStore } from "../model/checks.ts";
+import type { DraftBase, FirstKeys } from "../model/draft.ts";
+import { toLatin1 } from "../model/latin1.ts";
+import type { KeyPlace, Looks, Pair } from "../model/pairs.ts";
 import type { ListSearch } from "../store/list-search.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import type { KeyPlace, Looks, Pair } from "../store/pairs.ts";
-import type { CheckedStore } from "./checks.ts";
-import type { DraftBase, FirstKeys } from "./draft.ts";
 import type { LeasedState } from "./leases.ts";
 
 const FIRST = new Uint8Array(0);

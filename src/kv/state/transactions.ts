@@ -9,13 +9,13 @@ import {
   type KvTxnRes,
 } from "../gen/kv.ts";
 import { storeTxnCodec } from "../gen/store.ts";
+import { failedChecks } from "../model/checks.ts";
+import { type Decision, Effect } from "../model/decision.ts";
+import { Draft, TransactionRefusal } from "../model/draft.ts";
+import { Operations, withRevision } from "../model/operations.ts";
 import { OTHER_CALL, refusal } from "../refusal.ts";
-import { failedChecks } from "./checks.ts";
-import { type Decision, Effect } from "./decision.ts";
-import { Draft, TransactionRefusal } from "./draft.ts";
 import type { LeasedState } from "./leases.ts";
 import { NewBindings } from "./new-bindings.ts";
-import { Operations, withRevision } from "./operations.ts";
 import { StoreNow } from "./store-views.ts";
 
 type Result = KvTxnRes["result"];

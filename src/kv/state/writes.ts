@@ -16,10 +16,11 @@ import {
   kvStatusCodec,
   kvTxnResultCodec,
 } from "../gen/kv.ts";
+import type { Access } from "../model/access.ts";
+import { type Decision, Effect } from "../model/decision.ts";
 import type { ArgsOf, ResOf, WriteName } from "../procedures.ts";
 import { OTHER_CALL, refusal } from "../refusal.ts";
-import type { Access } from "./access.ts";
-import { type Decision, Effect } from "./decision.ts";
+import type { Upkeep } from "./cluster-settings.ts";
 import { grantLease, renewLeases, revokeLeases } from "./lease-writes.ts";
 import type { LeasedState } from "./leases.ts";
 import { keepPlace, placeAgain, rememberedPlace, takePlace } from "./locks.ts";
@@ -30,7 +31,6 @@ import {
   rememberedOf,
   transactionAgain,
 } from "./transactions.ts";
-import type { Upkeep } from "./upkeep.ts";
 
 /**
  * The result of a write, as every server computes it from the log: what its client gets, without the header.

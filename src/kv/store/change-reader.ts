@@ -1,10 +1,10 @@
 import { XdrError } from "../../xdr/index.ts";
 import { type Change, changeCodec, lastRevisionUpTo } from "./change.ts";
-import { StoreDamagedError } from "./errors.ts";
-import { LEAP_MIN, mayBeLeap } from "./leap.ts";
+import { StoreDamagedError } from "./format/errors.ts";
+import { LEAP_MIN, mayBeLeap } from "./format/leap.ts";
+import { CHECKSUM_BYTES, decodeBody } from "./format/record-codec.ts";
+import type { RecordStore } from "./format/record-store.ts";
 import type { RecentRecords } from "./recent-records.ts";
-import { CHECKSUM_BYTES, decodeBody } from "./record-codec.ts";
-import type { RecordStore } from "./record-store.ts";
 import { recordOrDamaged } from "./recover-store.ts";
 
 /** Finds changes by their revisions: in memory, as long as no checkpoint has them, and then on the disk. */

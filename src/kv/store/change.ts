@@ -6,8 +6,8 @@ import {
   storeRecordCodec,
   storeTogetherCodec,
 } from "../gen/store.ts";
-import type { KeyEntries, KeyState } from "./key-entries.ts";
-import type { KeyPlace } from "./pairs.ts";
+import type { KeyPlace } from "../model/pairs.ts";
+import type { KeyEntries, KeyState } from "./index/key-entries.ts";
 
 /**
  * A change of one key. `revision` is its own: all changes of a transaction show the last one, see

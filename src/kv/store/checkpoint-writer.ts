@@ -1,14 +1,14 @@
 import { type StoreHistory, type StoreOrigin, storeSessionCodec } from "../gen/store.ts";
-import { StoreDamagedError } from "./errors.ts";
-import { fromLatin1, toLatin1 } from "./latin1.ts";
-import { type MetaItem, metaItemCodec } from "./meta-item.ts";
+import { fromLatin1, toLatin1 } from "../model/latin1.ts";
+import { StoreDamagedError } from "./format/errors.ts";
+import { type MetaItem, metaItemCodec } from "./format/meta-item.ts";
+import type { Gaps } from "./format/record-chain.ts";
+import { checksumOf, revisionOf, seal } from "./format/record-codec.ts";
+import type { CheckpointContent, CheckpointWrites, RecordStore } from "./format/record-store.ts";
+import type { SealedSessions, SessionSum } from "./format/session-sum.ts";
+import type { StoreHash } from "./format/store-hash.ts";
 import type { RecentRecords } from "./recent-records.ts";
-import type { Gaps } from "./record-chain.ts";
-import { checksumOf, revisionOf, seal } from "./record-codec.ts";
-import type { CheckpointContent, CheckpointWrites, RecordStore } from "./record-store.ts";
 import type { RecoveredStore } from "./recover-store.ts";
-import type { SealedSessions, SessionSum } from "./session-sum.ts";
-import type { StoreHash } from "./store-hash.ts";
 
 /** How far the replicated log was applied, for the checkpoint to remember. */
 export interface CheckpointPosition {

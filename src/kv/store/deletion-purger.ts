@@ -1,5 +1,5 @@
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
-import type { KeyIndex } from "./key-index.ts";
+import type { KeyIndex } from "./index/key-index.ts";
 
 /** Keys removed in one transaction, which takes a few milliseconds. */
 const SLICE_KEYS = 1000;

@@ -1,5 +1,5 @@
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
-import type { RecordCopy, RecordStore, StagedRecord } from "./record-store.ts";
+import type { RecordCopy, RecordStore, StagedRecord } from "./format/record-store.ts";
 
 /** What is copied in one go. */
 const SLICE_RECORDS = 1000;

@@ -1,11 +1,11 @@
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
-import { StoreDamagedError } from "./errors.ts";
-import type { KeyIndex } from "./key-index.ts";
-import { RecordChain } from "./record-chain.ts";
-import { checksumOf } from "./record-codec.ts";
-import type { RecordStore } from "./record-store.ts";
+import { StoreDamagedError } from "./format/errors.ts";
+import { RecordChain } from "./format/record-chain.ts";
+import { checksumOf } from "./format/record-codec.ts";
+import type { RecordStore } from "./format/record-store.ts";
+import { StoreHash } from "./format/store-hash.ts";
+import type { KeyIndex } from "./index/key-index.ts";
 import { recordOrDamaged } from "./recover-store.ts";
-import { StoreHash } from "./store-hash.ts";
 
 /** Records scanned for one transaction, which takes a few milliseconds. */
 const SLICE_RECORDS = 1000;

@@ -1,13 +1,13 @@
 import { type StoreOrigin, storeSessionCodec } from "../gen/store.ts";
+import { toLatin1 } from "../model/latin1.ts";
 import { changeCodec } from "./change.ts";
 import type { CheckpointPosition, CheckpointWriter } from "./checkpoint-writer.ts";
-import { SnapshotError } from "./errors.ts";
-import { toLatin1 } from "./latin1.ts";
+import { SnapshotError } from "./format/errors.ts";
+import { knowsDeletions, type MissingHistory, NOTHING_MISSING, RecordChain } from "./format/record-chain.ts";
+import { checksumOf, revisionOf, SealError, unseal } from "./format/record-codec.ts";
+import type { RecordStore } from "./format/record-store.ts";
 import type { SnapshotPosition } from "./outgoing-snapshot.ts";
 import type { RecentRecords } from "./recent-records.ts";
-import { knowsDeletions, type MissingHistory, NOTHING_MISSING, RecordChain } from "./record-chain.ts";
-import { checksumOf, revisionOf, SealError, unseal } from "./record-codec.ts";
-import type { RecordStore } from "./record-store.ts";
 
 /** How much of the remains of an earlier try is checked in one turn of the event loop. */
 const SLICE_RECORDS = 1000;

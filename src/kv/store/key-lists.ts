@@ -1,8 +1,8 @@
-import type { KeyIndex } from "./key-index.ts";
-import { keysLeft, type ListQuery } from "./list-query.ts";
+import { keysLeft, type ListQuery } from "../model/list-query.ts";
+import type { Pair } from "../model/pairs.ts";
+import type { KeyIndex } from "./index/key-index.ts";
 import { ListSearch } from "./list-search.ts";
 import type { PairReader } from "./pair-reader.ts";
-import type { Pair } from "./pairs.ts";
 
 /** The part of a search's result that fits into an answer. */
 export interface Fitting<Item> {

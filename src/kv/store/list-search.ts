@@ -1,6 +1,6 @@
 import { endOfPrefix } from "../key-prefix.ts";
-import type { KeyIndex } from "./key-index.ts";
-import { type KeysLeft, keysLeft, type ListQuery, levelOf } from "./list-query.ts";
+import { type KeysLeft, keysLeft, type ListQuery, levelOf } from "../model/list-query.ts";
+import type { KeyIndex } from "./index/key-index.ts";
 
 /**
  * Finding the end of a level takes about as long as looking at this many keys, since the keys on the way are

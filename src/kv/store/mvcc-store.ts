@@ -6,6 +6,7 @@
  * then in the record store.
  */
 import type { StoreOrigin } from "../gen/store.ts";
+import type { KeyChange, KeyPlace, Pair, RangeQuery, RangeResult } from "../model/pairs.ts";
 import type { DiskFile } from "../ports.ts";
 import { type Change, changeTo, isLast, stateAfter } from "./change.ts";
 import { ChangeReader } from "./change-reader.ts";
@@ -15,25 +16,24 @@ import {
   type DuePosition,
   type SessionChange,
 } from "./checkpoint-writer.ts";
-import { DeletionsLostError, StoreDamagedError } from "./errors.ts";
+import { DeletionsLostError, StoreDamagedError } from "./format/errors.ts";
+import { leapTo } from "./format/leap.ts";
+import { type MissingHistory, NOTHING_MISSING, RecordChain } from "./format/record-chain.ts";
+import { checksumOf, recordBytes } from "./format/record-codec.ts";
+import type { RecordStore } from "./format/record-store.ts";
+import type { StoreHash } from "./format/store-hash.ts";
 import { IncomingSnapshot } from "./incoming-snapshot.ts";
-import { writeKeyImage } from "./key-image.ts";
-import type { KeyIndex } from "./key-index.ts";
+import { writeKeyImage } from "./index/key-image.ts";
+import type { KeyIndex } from "./index/key-index.ts";
 import { KeyLists } from "./key-lists.ts";
-import { leapTo } from "./leap.ts";
 import { OutgoingSnapshot } from "./outgoing-snapshot.ts";
 import { PairReader } from "./pair-reader.ts";
-import type { KeyChange, KeyPlace, Pair, RangeQuery, RangeResult } from "./pairs.ts";
 import { RangeSearch } from "./range-search.ts";
 import { RecentHashes } from "./recent-hashes.ts";
 import { RecentRecords } from "./recent-records.ts";
-import { type MissingHistory, NOTHING_MISSING, RecordChain } from "./record-chain.ts";
-import { checksumOf, recordBytes } from "./record-codec.ts";
-import type { RecordStore } from "./record-store.ts";
 import { type RecoveredStore, type RecoveryOptions, recordOrDamaged, recoverStore } from "./recover-store.ts";
+import { StoreUpkeep } from "./space-reclaimer.ts";
 import { SpanChanges } from "./span-changes.ts";
-import type { StoreHash } from "./store-hash.ts";
-import { StoreUpkeep } from "./store-upkeep.ts";
 
 /** The most of a snapshot to load in one step, which takes a few milliseconds. */
 const CATCH_UP_RECORDS = 1000;

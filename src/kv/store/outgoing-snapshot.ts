@@ -1,11 +1,11 @@
 import { crc32 } from "node:zlib";
 import type { StoreMeta } from "../gen/store.ts";
-import { StoreDamagedError } from "./errors.ts";
-import { mayBeLeap } from "./leap.ts";
-import { metaItemCodec } from "./meta-item.ts";
-import type { MissingHistory } from "./record-chain.ts";
-import { CHECKSUM_BYTES, checksumOf } from "./record-codec.ts";
-import type { CheckpointContent, RecordStore } from "./record-store.ts";
+import { StoreDamagedError } from "./format/errors.ts";
+import { mayBeLeap } from "./format/leap.ts";
+import { metaItemCodec } from "./format/meta-item.ts";
+import type { MissingHistory } from "./format/record-chain.ts";
+import { CHECKSUM_BYTES, checksumOf } from "./format/record-codec.ts";
+import type { CheckpointContent, RecordStore } from "./format/record-store.ts";
 import { META_ITEM, unsealOrDamaged } from "./recover-store.ts";
 
 /** The extent of a snapshot, and the values to verify it against. */

@@ -1,7 +1,7 @@
+import type { Pair, RangeResult } from "../model/pairs.ts";
 import { type Change, revisionFor } from "./change.ts";
 import type { ChangeReader } from "./change-reader.ts";
-import { StoreDamagedError } from "./errors.ts";
-import type { Pair, RangeResult } from "./pairs.ts";
+import { StoreDamagedError } from "./format/errors.ts";
 import type { RangeSearch } from "./range-search.ts";
 
 /** Finds the pair that a change has made. */

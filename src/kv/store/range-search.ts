@@ -1,4 +1,4 @@
-import type { KeyIndex } from "./key-index.ts";
+import type { KeyIndex } from "./index/key-index.ts";
 
 /** The keys with start <= key < end, as of some revision. */
 export interface SearchedRange {

@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
 import { XdrWriter } from "../../xdr/index.ts";
 import { type Change, changeCodec } from "./change.ts";
-import { CHECKSUM_BYTES, decodeBody, recordBytes } from "./record-codec.ts";
+import { CHECKSUM_BYTES, decodeBody, recordBytes } from "./format/record-codec.ts";
 
 const CHUNK_BYTES = 1 << 20;
 /** Twice what comes between two checkpoints. */

@@ -1,10 +1,10 @@
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
-import { StoreDamagedError } from "./errors.ts";
-import type { KeyIndex } from "./key-index.ts";
-import { checksumOf } from "./record-codec.ts";
-import type { RecordStore } from "./record-store.ts";
+import { StoreDamagedError } from "./format/errors.ts";
+import { checksumOf } from "./format/record-codec.ts";
+import type { RecordStore } from "./format/record-store.ts";
+import { mixed } from "./format/store-hash.ts";
+import type { KeyIndex } from "./index/key-index.ts";
 import { recordOrDamaged } from "./recover-store.ts";
-import { mixed } from "./store-hash.ts";
 
 /** Read in one go, which takes a millisecond or two. */
 const SLICE_RECORDS = 500;

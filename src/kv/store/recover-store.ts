@@ -1,16 +1,16 @@
 import type { Codec } from "../../xdr/index.ts";
 import { type StoreHistory, type StoreOrigin, storeSessionCodec } from "../gen/store.ts";
 import { type Change, changeCodec, stateAfter } from "./change.ts";
-import { StoreDamagedError, StoreTooLargeError } from "./errors.ts";
-import type { HashKey } from "./key-hash.ts";
-import type { KeyImage } from "./key-image.ts";
-import { KeyIndex } from "./key-index.ts";
-import { type MetaItem, metaItemCodec, StoreFormatError } from "./meta-item.ts";
-import { RecordChain, WHOLE_HISTORY } from "./record-chain.ts";
-import { checksumOf, SealError, unseal } from "./record-codec.ts";
-import type { RecordStore } from "./record-store.ts";
-import { SessionSum } from "./session-sum.ts";
-import { StoreHash } from "./store-hash.ts";
+import { StoreDamagedError, StoreTooLargeError } from "./format/errors.ts";
+import { type MetaItem, metaItemCodec, StoreFormatError } from "./format/meta-item.ts";
+import { RecordChain, WHOLE_HISTORY } from "./format/record-chain.ts";
+import { checksumOf, SealError, unseal } from "./format/record-codec.ts";
+import type { RecordStore } from "./format/record-store.ts";
+import { SessionSum } from "./format/session-sum.ts";
+import { StoreHash } from "./format/store-hash.ts";
+import type { HashKey } from "./index/key-hash.ts";
+import type { KeyImage } from "./index/key-image.ts";
+import { KeyIndex } from "./index/key-index.ts";
 
 /** What the last checkpoint holds. */
 export interface RecoveredStore {

@@ -1,8 +1,8 @@
+import type { Looks } from "../model/pairs.ts";
 import type { KeySpan } from "../procedures.ts";
 import { lastRevisionUpTo } from "./change.ts";
 import type { ChangeReader } from "./change-reader.ts";
-import type { KeyIndex } from "./key-index.ts";
-import type { Looks } from "./pairs.ts";
+import type { KeyIndex } from "./index/key-index.ts";
 
 /** The store as the checking transaction sees it. */
 export interface SpanChangesParts {

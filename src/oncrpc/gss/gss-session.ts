@@ -17,7 +17,7 @@ import {
 import { AuthFlavor, type OpaqueAuth, opaqueAuthCodec } from "../gen/rpc.ts";
 import { type GssContext, GssError, type GssProtection } from "../gss-context.ts";
 import type { CallOptions, Procedure, RpcCaller, RpcSender } from "../procedure.ts";
-import { Turns } from "../tls/turns.ts";
+import { Turns } from "../tls/semaphore.ts";
 import { openBody, SERVICES, sealBody, wordOf } from "./gss-body.ts";
 
 /** The program that a context is for; its procedure 0 is what the context is established by. */

@@ -24,7 +24,7 @@ import {
   type UdpListenerOwner,
   type UdpServerStats,
 } from "../udp/udp-listener.ts";
-import { ConnectionPlaces } from "./connection-places.ts";
+import { ConnectionPlaces } from "./connection-slots.ts";
 import type { RpcConnection, ServeOptions, ServerConnectionOwner } from "./rpc-connection.ts";
 import { ServerConnection } from "./server-connection.ts";
 import { DEFAULT_SERVER_LIMITS, type ServerLimits, sweepIntervalMs } from "./server-limits.ts";

@@ -12,9 +12,9 @@ import {
   type TlsUpgradeEvents,
   tlsSessionOf,
 } from "../tls-session.ts";
+import type { Turns } from "./semaphore.ts";
 import { certificateProblem, describeTlsError } from "./tls-failure.ts";
 import { type TlsIdentity, tlsContextOptions } from "./tls-identity.ts";
-import type { Turns } from "./turns.ts";
 
 export interface TlsAcceptorOptions extends TlsIdentity {
   /**

@@ -4,9 +4,9 @@ import type { OnConnectionError } from "../contain.ts";
 import { RpcTlsOptionsError } from "../errors.ts";
 import { TLS_HANDSHAKE_BYTE, type TlsOutcome, type TlsSession, type TlsUpgrade } from "../tls-session.ts";
 import { nameOf } from "./certificate-host.ts";
+import { Turns } from "./semaphore.ts";
 import { TlsAcceptor, type TlsAcceptorOptions } from "./tls-acceptor.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
-import { Turns } from "./turns.ts";
 
 const log = logFor("oncrpc:server");
 

@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { makeCertificate } from "../../../src/cli/kv-client/certs/make-certificate.ts";
+import { CertificateFolder, type CertificateRole } from "../../../src/kv/certs/directory.ts";
 import { CertificateError } from "../../../src/kv/certs/errors.ts";
-import { CertificateFolder, type CertificateRole } from "../../../src/kv/certs/folder.ts";
 import { certificates } from "../../../src/kv/certs/transport.ts";
-import { realClock } from "../../../src/kv/server/real-ports.ts";
-import { ServerCertificates } from "../../../src/kv/server/server-certificates.ts";
+import { realClock } from "../../../src/kv/front/real-ports.ts";
+import { ServerCertificates } from "../../../src/kv/front/server-certificates.ts";
 import { type ClientTransport, type HostPort, RpcClient, RpcServer } from "../../../src/oncrpc/index.ts";
 import {
   Authority,

@@ -3,7 +3,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { ClientWorld } from "../../../src/kv/client/client-world.ts";
 import { KeepAlive, now } from "../../../src/kv/client/keep-alive.ts";
-import { SimulatedClock } from "../../support/simulated-clock.ts";
+import { SimulatedClock } from "../../support/simulated/clock.ts";
 
 const TTL_MS = 3_000;
 

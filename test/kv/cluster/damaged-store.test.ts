@@ -2,16 +2,16 @@
 /** A server whose store differs from those of the others finds out, and ends; they go on. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { LEVEL } from "../../../src/kv/feature-level.ts";
 import { KV_ALARM_DIFFERS, KV_HISTORY_MS, KV_MAY_ADMINISTER } from "../../../src/kv/gen/kv.ts";
 import { type RaftSnapshotOpenRes, RaftStatus } from "../../../src/kv/gen/raft.ts";
-import { LEVEL } from "../../../src/kv/level.ts";
 import { toServerError } from "../../../src/kv/server/to-server-error.ts";
 import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
 import { changeCodec } from "../../../src/kv/store/change.ts";
-import { seal, unseal } from "../../../src/kv/store/record-codec.ts";
+import { seal, unseal } from "../../../src/kv/store/format/record-codec.ts";
 import { callContext } from "../../support/call-context.ts";
-import { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 
 /** Longer than between two looks at the others' hashes. */
 const LOOKED_MS = 25_000;

@@ -3,13 +3,13 @@
 /** Disks that are slow, full or fail under a server of a cluster, and what is on them afterwards. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { LEVEL } from "../../../src/kv/feature-level.ts";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
-import { LEVEL } from "../../../src/kv/level.ts";
-import { CheckpointError } from "../../../src/kv/store/errors.ts";
-import type { SimulatedClient } from "../../support/simulated-client.ts";
-import { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import { SimulatedHistory } from "../../support/simulated-history.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import { CheckpointError } from "../../../src/kv/store/format/errors.ts";
+import type { SimulatedClient } from "../../support/simulated/client.ts";
+import { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import { SimulatedHistory } from "../../support/simulated/history.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 
 const CHECKPOINT_EVERY_MS = 10_000;
 /** Most entries must be read from disk when they are needed. */

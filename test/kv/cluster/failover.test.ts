@@ -2,12 +2,12 @@
 /** Leaders that crash, stop and come back, with writes in flight (checklist 26, 27). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { LEVEL } from "../../../src/kv/feature-level.ts";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
-import { LEVEL } from "../../../src/kv/level.ts";
 import { BEGINNING_MS } from "../../../src/kv/state/limits.ts";
-import { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import { SimulatedHistory } from "../../support/simulated-history.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import { SimulatedHistory } from "../../support/simulated/history.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 
 /** All servers agree on everything, and the clients' history is explained by it. */
 function requireAgreement(cluster: SimulatedCluster, history?: SimulatedHistory): void {

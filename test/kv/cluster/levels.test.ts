@@ -1,7 +1,7 @@
 /** A cluster goes to a level when all its members understand it, through restarts, snapshots and new members. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { SimulatedCluster } from "../../support/simulated-cluster.ts";
+import { SimulatedCluster } from "../../support/simulated/cluster.ts";
 
 test("a cluster that is upgraded server by server can use what is new behind the last one, and remembers it", async () => {
   const cluster = await SimulatedCluster.start();

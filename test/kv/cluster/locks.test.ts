@@ -3,10 +3,10 @@
 /** Locks and leases of a cluster whose servers crash and are cut off, as KvClient has them. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { LATE_TWINS_LEVEL, LEVEL } from "../../../src/kv/feature-level.ts";
 import { KvV1Client } from "../../../src/kv/gen/kv.ts";
 import type { KvClient, KvLock } from "../../../src/kv/index.ts";
-import { LATE_TWINS_LEVEL, LEVEL } from "../../../src/kv/level.ts";
-import { SimulatedCluster } from "../../support/simulated-cluster.ts";
+import { SimulatedCluster } from "../../support/simulated/cluster.ts";
 
 async function start(seed = 1): Promise<SimulatedCluster> {
   const cluster = await SimulatedCluster.start({ seed, level: LEVEL });

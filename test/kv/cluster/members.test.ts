@@ -3,8 +3,8 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvChangeKind, KvStanding, KvStatus } from "../../../src/kv/gen/kv.ts";
 import { callContext } from "../../support/call-context.ts";
-import { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 
 const CONTEXT = callContext();
 

@@ -2,9 +2,9 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
-import { PATIENCE_MS, SimulatedCluster, TIMES } from "../../support/simulated-cluster.ts";
-import { SimulatedHistory } from "../../support/simulated-history.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import { PATIENCE_MS, SimulatedCluster, TIMES } from "../../support/simulated/cluster.ts";
+import { SimulatedHistory } from "../../support/simulated/history.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 
 interface Stage {
   readonly cluster: SimulatedCluster;

@@ -3,6 +3,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { KvClient } from "../../../src/kv/client/kv-client.ts";
+import { LEVEL } from "../../../src/kv/feature-level.ts";
 import {
   KV_ALARM_FAULT,
   KV_ALARM_STALLED,
@@ -11,11 +12,10 @@ import {
   KV_TXN,
   KvStatus,
 } from "../../../src/kv/gen/kv.ts";
-import { LEVEL } from "../../../src/kv/level.ts";
 import { toServerError } from "../../../src/kv/server/to-server-error.ts";
-import { StoreDamagedError } from "../../../src/kv/store/errors.ts";
-import { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import { StoreDamagedError } from "../../../src/kv/store/format/errors.ts";
+import { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 import { txnArgs } from "../../support/transactions.ts";
 
 const MINUTE_MS = 60_000;

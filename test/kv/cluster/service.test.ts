@@ -2,8 +2,8 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvRole, KvStatus } from "../../../src/kv/gen/kv.ts";
-import { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import { SimulatedHistory } from "../../support/simulated-history.ts";
+import { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import { SimulatedHistory } from "../../support/simulated/history.ts";
 
 test("what is put on any server can be read on any other at once", async () => {
   const cluster = await SimulatedCluster.start();

@@ -4,14 +4,14 @@
 /** Followers that come back when the log they need is gone: snapshots (§7 of the paper; checklist 8, 9, 26). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { LEVEL } from "../../../src/kv/feature-level.ts";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
-import { LEVEL } from "../../../src/kv/level.ts";
 import { openStateMachine } from "../../../src/kv/state/open-state-machine.ts";
 import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
-import { CheckpointError } from "../../../src/kv/store/errors.ts";
-import { SimulatedCluster, type SimulatedClusterOptions } from "../../support/simulated-cluster.ts";
-import { SimulatedHistory } from "../../support/simulated-history.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import { CheckpointError } from "../../../src/kv/store/format/errors.ts";
+import { SimulatedCluster, type SimulatedClusterOptions } from "../../support/simulated/cluster.ts";
+import { SimulatedHistory } from "../../support/simulated/history.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 
 const SEGMENT_BYTES = 1 << 12;
 

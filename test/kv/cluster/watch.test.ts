@@ -4,9 +4,9 @@
 /** Watching a cluster whose servers crash, come back, get snapshots, and are cut off (idl/kv.x, KV_WATCH; checklist 29). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { LEVEL } from "../../../src/kv/feature-level.ts";
 import { KvStatus, KvV1Client, type KvWatchRes } from "../../../src/kv/gen/kv.ts";
-import { LEVEL } from "../../../src/kv/level.ts";
-import { SimulatedCluster, type SimulatedClusterOptions } from "../../support/simulated-cluster.ts";
+import { SimulatedCluster, type SimulatedClusterOptions } from "../../support/simulated/cluster.ts";
 import { WatchingProgram } from "../../support/watching-program.ts";
 
 const SEEDS = [1, 2, 3, 4];

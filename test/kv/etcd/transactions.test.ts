@@ -2,14 +2,14 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { EtcdClient } from "../../../src/kv/etcd/client.ts";
-import type { KeyTurns } from "../../../src/kv/etcd/key-turns.ts";
+import type { KeyTurns } from "../../../src/kv/etcd/keyed-mutex.ts";
 import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
 import { StoredRights } from "../../../src/kv/etcd/stored-rights.ts";
 import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
+import { realClock, realRandom } from "../../../src/kv/front/real-ports.ts";
 import type { TxnRequest } from "../../../src/kv/gen/etcd.ts";
 import { KvRelation, type KvTxnResult } from "../../../src/kv/gen/kv.ts";
-import { realClock, realRandom } from "../../../src/kv/server/real-ports.ts";
-import { carryOut } from "../../../src/kv/state/decision.ts";
+import { carryOut } from "../../../src/kv/model/decision.ts";
 import { LeaseTable } from "../../../src/kv/state/leases.ts";
 import { decideTransaction } from "../../../src/kv/state/transactions.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";

@@ -10,7 +10,7 @@ import { EntryRun } from "../../../src/raft/index.ts";
 import type { Entry, HardState } from "../../../src/raft/types.ts";
 import { firstSeedOfTheDay } from "../../support/day.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
+import { SimulatedDisk } from "../../support/simulated/disk.ts";
 import { contentOf, describe, entries, entry, hardState, openLog } from "./log-harness.ts";
 
 const RUNS = 300;

@@ -2,7 +2,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { entriesIn } from "../../support/entries.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
+import { SimulatedDisk } from "../../support/simulated/disk.ts";
 import { until } from "../../support/until.ts";
 import {
   contentOf,

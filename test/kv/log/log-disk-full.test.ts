@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import type { SimulatedDisk } from "../../support/simulated-disk.ts";
+import type { SimulatedDisk } from "../../support/simulated/disk.ts";
 import { turns } from "../../support/until.ts";
 import {
   contentOf,

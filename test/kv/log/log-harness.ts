@@ -4,7 +4,7 @@ import { EntryRun } from "../../../src/raft/index.ts";
 import type { Entry, EntryKind, HardState, LogPosition } from "../../../src/raft/types.ts";
 import { entriesIn } from "../../support/entries.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
+import { SimulatedDisk } from "../../support/simulated/disk.ts";
 
 /** Small enough for many segments in one test. */
 export const SEGMENT_BYTES = 8192;

@@ -6,7 +6,7 @@ import { SPARE_NAME } from "../../../src/kv/log/spare-segment.ts";
 import { type Entry, EntryKind } from "../../../src/raft/types.ts";
 import { entriesIn } from "../../support/entries.ts";
 import { failureOfClass } from "../../support/failure.ts";
-import type { SimulatedDisk } from "../../support/simulated-disk.ts";
+import type { SimulatedDisk } from "../../support/simulated/disk.ts";
 import {
   contentOf,
   describe,

@@ -5,7 +5,7 @@ import { EntriesGoneError } from "../../../src/kv/log/errors.ts";
 import type { Entry } from "../../../src/raft/types.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
+import { SimulatedDisk } from "../../support/simulated/disk.ts";
 import { until } from "../../support/until.ts";
 import {
   contentOf,

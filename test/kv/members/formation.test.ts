@@ -6,7 +6,7 @@ import type { RaftCluster, RaftHelloRes, RaftMember } from "../../../src/kv/gen/
 import { foundingCluster } from "../../../src/kv/members/cluster.ts";
 import { Formation } from "../../../src/kv/members/formation.ts";
 import { RpcTransportError } from "../../../src/oncrpc/errors.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 
 const RETRY_MS = 100;
 const NOTHING = new Uint8Array(0);

@@ -5,8 +5,8 @@ import { KvServerError } from "../../../src/kv/errors.ts";
 import { foundingCluster, withChangedMember, withoutMember } from "../../../src/kv/members/cluster.ts";
 import { type Identity, loadIdentity, saveIdentity } from "../../../src/kv/members/identity.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
-import { randomPort } from "../../support/simulated-server.ts";
+import { SimulatedDisk } from "../../support/simulated/disk.ts";
+import { randomPort } from "../../support/simulated/server.ts";
 
 const MEMBERS = [
   { server: 1, incarnation: 11, address: "a:1" },

@@ -17,9 +17,9 @@ import {
 import { type Identity, loadIdentity, saveIdentity } from "../../../src/kv/members/identity.ts";
 import { Membership } from "../../../src/kv/members/membership.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
-import { SimulatedClock } from "../../support/simulated-clock.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
-import { randomPort } from "../../support/simulated-server.ts";
+import { SimulatedClock } from "../../support/simulated/clock.ts";
+import { SimulatedDisk } from "../../support/simulated/disk.ts";
+import { randomPort } from "../../support/simulated/server.ts";
 
 const CLUSTER = foundingCluster(555, [
   { server: 1, incarnation: 101, address: "a:9001" },

@@ -4,8 +4,8 @@ import * as assert from "uvu/assert";
 import { KvServerError } from "../../../src/kv/errors.ts";
 import { segmentNumber } from "../../../src/kv/log/format.ts";
 import { failureOfClass } from "../../support/failure.ts";
-import { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 
 /** Three servers with some entries, and one of them that does not lead. */
 async function start(): Promise<{ cluster: SimulatedCluster; victim: SimulatedServer }> {

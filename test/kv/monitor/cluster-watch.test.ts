@@ -15,7 +15,7 @@ import type { Link } from "../../../src/kv/ports.ts";
 import { unformedKvHandlers } from "../../../src/kv/service/unformed.ts";
 import { RpcTransportError } from "../../../src/oncrpc/index.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 
 test("what a server has said last can be read after it has ended", async () => {
   const time = new SimulatedClock();

@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { CertificateFolder } from "../../../src/kv/certs/folder.ts";
+import { CertificateFolder } from "../../../src/kv/certs/directory.ts";
 import { type Answerer, HttpServer, plain } from "../../../src/kv/monitor/http.ts";
 import {
   Authority,

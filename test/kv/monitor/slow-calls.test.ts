@@ -8,7 +8,7 @@ import { type SlowCall, SlowCalls } from "../../../src/kv/monitor/slow-calls.ts"
 import { TimeSpent } from "../../../src/kv/monitor/time-spent.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 
 const PUT = {
   session: new Uint8Array(8),

@@ -5,8 +5,8 @@ import * as assert from "uvu/assert";
 import { ImageKeeper, openImage } from "../../../src/kv/node/image-keeper.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
+import { SimulatedDisk } from "../../support/simulated/disk.ts";
 
 const CHANGES_MIN = 100;
 const RETRY_MS = 600_000;

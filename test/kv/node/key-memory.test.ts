@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KeyMemory } from "../../../src/kv/node/key-memory.ts";
-import { ARENA_LIMIT_BYTES, PLACES_MAX, UNIT_BYTES } from "../../../src/kv/store/place.ts";
+import { ARENA_LIMIT_BYTES, PLACES_MAX, UNIT_BYTES } from "../../../src/kv/store/index/ref.ts";
 
 const NEEDS = { put: { adds: true }, delete: { adds: false }, compact: { adds: false, frees: true } };
 

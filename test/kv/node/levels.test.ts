@@ -10,7 +10,7 @@ import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
 import { EntryKind, type ProposeResult } from "../../../src/raft/index.ts";
 import { applyEntry } from "../../support/entries.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 
 const MEMBERS = [1, 2, 3].map((server) => ({ server, incarnation: server, address: `s${server}:9` }));
 

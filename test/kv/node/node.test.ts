@@ -9,8 +9,8 @@ import type { AppendArgs } from "../../../src/kv/node/append-call.ts";
 import { EntryRun, RaftInvariantError } from "../../../src/raft/index.ts";
 import { XdrError } from "../../../src/xdr/index.ts";
 import { callContext } from "../../support/call-context.ts";
-import { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 
 const CONTEXT = callContext();
 

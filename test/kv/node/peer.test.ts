@@ -22,8 +22,8 @@ import { unformedRaftHandlers } from "../../../src/kv/service/unformed.ts";
 import type { AppendRequest, Message } from "../../../src/raft/index.ts";
 import { EntryRun } from "../../../src/raft/index.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
-import { SimulatedClock } from "../../support/simulated-clock.ts";
-import { type SimulatedHost, SimulatedNetwork } from "../../support/simulated-network.ts";
+import { SimulatedClock } from "../../support/simulated/clock.ts";
+import { type SimulatedHost, SimulatedNetwork } from "../../support/simulated/network.ts";
 
 const MEMBERS = [1, 2].map((server) => ({ server, incarnation: 100 + server, address: `s${server}:9` }));
 const CLUSTER = foundingCluster(5, MEMBERS);

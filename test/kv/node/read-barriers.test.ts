@@ -2,7 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ReadBarriers } from "../../../src/kv/node/read-barriers.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 import { StubLine } from "../support/stub-line.ts";
 import { StubRaft } from "../support/stub-raft.ts";
 

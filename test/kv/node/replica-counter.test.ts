@@ -3,7 +3,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type ReplicaCount, ReplicaCounter } from "../../../src/kv/node/replica-counter.ts";
 import type { RaftStatus } from "../../../src/raft/index.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 
 class Bench {
   readonly clock = new SimulatedClock();

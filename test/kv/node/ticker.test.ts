@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { TICK_MS, Ticker } from "../../../src/kv/node/ticker.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 
 /** Counts ticks, each of which matters that comes when `quiet` is 0. */
 function bench(quiet: number): {

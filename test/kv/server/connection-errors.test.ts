@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { endingOnDamage } from "../../../src/kv/server/connection-errors.ts";
-import { StoreDamagedError } from "../../../src/kv/store/errors.ts";
+import { StoreDamagedError } from "../../../src/kv/store/format/errors.ts";
 
 test("of the errors in a connection only damaged data and a failing disk end the server", () => {
   const kinds: string[] = [];

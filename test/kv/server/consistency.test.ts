@@ -9,8 +9,8 @@ import type { Identity } from "../../../src/kv/members/identity.ts";
 import { newBeginning, requireConsistent } from "../../../src/kv/server/consistency.ts";
 import { EntryRun } from "../../../src/raft/index.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
-import { randomPort } from "../../support/simulated-server.ts";
+import { SimulatedDisk } from "../../support/simulated/disk.ts";
+import { randomPort } from "../../support/simulated/server.ts";
 
 const NEWCOMER: Identity = { server: 1, incarnation: 5, address: "a:1", cluster: null };
 const MEMBER: Identity = {

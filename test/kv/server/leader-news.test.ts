@@ -2,7 +2,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { ServerEvent } from "../../../src/kv/server/events.ts";
 import { LeaderNews } from "../../../src/kv/server/leader-news.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 
 function makeNews(): { clock: SimulatedClock; news: LeaderNews; events: ServerEvent[] } {
   const clock = new SimulatedClock();

@@ -11,8 +11,8 @@ import { applyEntry } from "../../support/entries.ts";
 import { failureOf } from "../../support/failure.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
-import { randomPort } from "../../support/simulated-server.ts";
+import { SimulatedDisk } from "../../support/simulated/disk.ts";
+import { randomPort } from "../../support/simulated/server.ts";
 
 const SEGMENT = "0000000000000001.log";
 const LAST_INDEX = 3;

@@ -25,8 +25,8 @@ import { applyEntry } from "../../support/entries.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
-import { randomPort } from "../../support/simulated-server.ts";
+import { SimulatedDisk } from "../../support/simulated/disk.ts";
+import { randomPort } from "../../support/simulated/server.ts";
 import { fileOf, type SnapshotParts, snapshotOf } from "../../support/snapshot-bytes.ts";
 import { changeOf } from "../../support/write-results.ts";
 

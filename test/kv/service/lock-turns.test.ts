@@ -8,12 +8,12 @@ import {
   type KvV1Handlers,
   type KvWatchRes,
 } from "../../../src/kv/gen/kv.ts";
+import { Access } from "../../../src/kv/model/access.ts";
 import { waitForTurn } from "../../../src/kv/service/lock-turns.ts";
 import type { ForwardedContext } from "../../../src/kv/service/routes.ts";
-import { Access } from "../../../src/kv/state/access.ts";
 import { callContext } from "../../support/call-context.ts";
 import { LogOfWrites } from "../../support/log-of-writes.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 
 test("a place is kept by the rights of before the wait, so that the log refuses it when they were taken back", async () => {
   const access = new Access();

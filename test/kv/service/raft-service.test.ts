@@ -23,8 +23,8 @@ import { foundingCluster } from "../../../src/kv/members/cluster.ts";
 import { EntryRun } from "../../../src/raft/index.ts";
 import { decodeXdr, encodeXdr } from "../../../src/xdr/index.ts";
 import { callContext } from "../../support/call-context.ts";
-import { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 
 const CONTEXT = callContext();
 

@@ -10,7 +10,7 @@ import {
   type KvPair,
   KvStatus,
 } from "../../../src/kv/gen/kv.ts";
-import { carryOut } from "../../../src/kv/state/decision.ts";
+import { carryOut } from "../../../src/kv/model/decision.ts";
 import { decideTransaction } from "../../../src/kv/state/transactions.ts";
 import { type BranchText, okOf, txnArgs } from "../../support/transactions.ts";
 import { KvServiceBench } from "../support/kv-service-bench.ts";

@@ -10,14 +10,14 @@ import {
 } from "../../../src/kv/snapshots/fetcher.ts";
 import { type Item, itemCodec } from "../../../src/kv/state/section.ts";
 import { rememberedBytes } from "../../../src/kv/state/writes.ts";
-import { CheckpointError } from "../../../src/kv/store/errors.ts";
+import { CheckpointError } from "../../../src/kv/store/format/errors.ts";
+import type { MissingHistory } from "../../../src/kv/store/format/record-chain.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import type { OutgoingSnapshot } from "../../../src/kv/store/outgoing-snapshot.ts";
-import type { MissingHistory } from "../../../src/kv/store/record-chain.ts";
 import type { Role } from "../../../src/raft/index.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 import { putDone } from "../../support/write-results.ts";
 import { open } from "../store/snapshot-transfer.ts";
 

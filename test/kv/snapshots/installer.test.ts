@@ -7,12 +7,12 @@ import { mergeOrdered, SnapshotInstaller } from "../../../src/kv/snapshots/insta
 import { openStateMachine } from "../../../src/kv/state/open-state-machine.ts";
 import { type Item, itemCodec } from "../../../src/kv/state/section.ts";
 import { rememberedBytes } from "../../../src/kv/state/writes.ts";
-import { CheckpointError, StoreDamagedError } from "../../../src/kv/store/errors.ts";
+import { CheckpointError, StoreDamagedError } from "../../../src/kv/store/format/errors.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 import { putDone } from "../../support/write-results.ts";
 import { open, transfer } from "../store/snapshot-transfer.ts";
 

@@ -8,8 +8,8 @@ import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import type { RaftStatus } from "../../../src/raft/index.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
-import { randomPort } from "../../support/simulated-server.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
+import { randomPort } from "../../support/simulated/server.ts";
 
 const IDLE_LIMIT_MS = 30_000;
 const CLUSTER = foundingCluster(5, [{ server: 1, incarnation: 11, address: "a:1" }]);

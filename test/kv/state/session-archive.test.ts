@@ -1,9 +1,9 @@
-/** From level 2 on (`src/kv/level.ts`): what is remembered of idle sessions needs little memory, and there can be millions. */
+/** From level 2 on (`src/kv/feature-level.ts`): what is remembered of idle sessions needs little memory, and there can be millions. */
 import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { ARCHIVE_LEVEL } from "../../../src/kv/feature-level.ts";
 import { KV_SESSION_MIN_MS, KvStatus } from "../../../src/kv/gen/kv.ts";
-import { ARCHIVE_LEVEL } from "../../../src/kv/level.ts";
 import { itemCodec } from "../../../src/kv/state/section.ts";
 import { Sections } from "../../../src/kv/state/sections.ts";
 import { APPLY, type SessionLimits, type SessionTable } from "../../../src/kv/state/sessions.ts";

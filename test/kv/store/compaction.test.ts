@@ -4,17 +4,17 @@
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { CheckpointError } from "../../../src/kv/store/errors.ts";
-import { readKeyImage } from "../../../src/kv/store/key-image.ts";
-import { LEAP_MIN } from "../../../src/kv/store/leap.ts";
-import { LmdbRecordStore } from "../../../src/kv/store/lmdb-record-store.ts";
+import { CheckpointError } from "../../../src/kv/store/format/errors.ts";
+import { LEAP_MIN } from "../../../src/kv/store/format/leap.ts";
+import { readKeyImage } from "../../../src/kv/store/index/key-image.ts";
+import { LmdbRecordStore } from "../../../src/kv/store/lmdb/lmdb-record-store.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { drawn, firstSeedOfTheDay } from "../../support/day.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
+import { SimulatedDisk } from "../../support/simulated/disk.ts";
 import { install, ORIGIN, open, transfer } from "./snapshot-transfer.ts";
 import { bytes, type Change, contentOf, StoreModel } from "./store-model.ts";
 

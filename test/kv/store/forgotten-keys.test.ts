@@ -1,10 +1,10 @@
 /** Keys that were deleted and forgotten, and snapshots between servers that have forgotten more or less. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { readKeyImage } from "../../../src/kv/store/key-image.ts";
+import { readKeyImage } from "../../../src/kv/store/index/key-image.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
+import { SimulatedDisk } from "../../support/simulated/disk.ts";
 import { install, open, transfer } from "./snapshot-transfer.ts";
 import { bytes } from "./store-model.ts";
 

@@ -2,7 +2,7 @@
  * A process that receives a snapshot of another store, which it makes itself, and kills itself in the middle of it:
  * `killed-receiver.ts PATH POINT`, where POINT is one of `KilledStore`. Its own store has one checkpoint before.
  */
-import { LmdbRecordStore } from "../../../src/kv/store/lmdb-record-store.ts";
+import { LmdbRecordStore } from "../../../src/kv/store/lmdb/lmdb-record-store.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import type { OutgoingSnapshot } from "../../../src/kv/store/outgoing-snapshot.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";

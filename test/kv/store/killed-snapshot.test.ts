@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { LmdbRecordStore } from "../../../src/kv/store/lmdb-record-store.ts";
+import { LmdbRecordStore } from "../../../src/kv/store/lmdb/lmdb-record-store.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { loaderFlags } from "../../support/loader-flags.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";

@@ -1,11 +1,11 @@
-import type { LmdbRecordStore } from "../../../src/kv/store/lmdb-record-store.ts";
 import type {
   CheckpointContent,
   CheckpointWrites,
   RecordCopy,
   RecordStore,
   StagedRecord,
-} from "../../../src/kv/store/record-store.ts";
+} from "../../../src/kv/store/format/record-store.ts";
+import type { LmdbRecordStore } from "../../../src/kv/store/lmdb/lmdb-record-store.ts";
 
 function die(): void {
   process.kill(process.pid, "SIGKILL");

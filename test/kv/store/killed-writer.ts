@@ -4,7 +4,7 @@
  */
 
 import type { CheckpointPosition, SessionChange } from "../../../src/kv/store/checkpoint-writer.ts";
-import { LmdbRecordStore } from "../../../src/kv/store/lmdb-record-store.ts";
+import { LmdbRecordStore } from "../../../src/kv/store/lmdb/lmdb-record-store.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { KilledStore } from "./killed-store.ts";
 import { bytes } from "./store-model.ts";

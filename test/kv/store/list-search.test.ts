@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvListWhat } from "../../../src/kv/gen/kv.ts";
-import type { ListQuery } from "../../../src/kv/store/list-query.ts";
+import type { ListQuery } from "../../../src/kv/model/list-query.ts";
 import type { ListSearch } from "../../../src/kv/store/list-search.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { DAY } from "../../support/day.ts";

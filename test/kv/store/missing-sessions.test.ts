@@ -5,9 +5,9 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { SessionChange } from "../../../src/kv/store/checkpoint-writer.ts";
-import { StoreDamagedError } from "../../../src/kv/store/errors.ts";
+import { StoreDamagedError } from "../../../src/kv/store/format/errors.ts";
+import type { RecordStore } from "../../../src/kv/store/format/record-store.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
-import type { RecordStore } from "../../../src/kv/store/record-store.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { bytes } from "./store-model.ts";
 

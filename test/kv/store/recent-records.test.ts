@@ -2,8 +2,8 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { StoreRecordKind } from "../../../src/kv/gen/store.ts";
 import { changeCodec } from "../../../src/kv/store/change.ts";
+import { unseal } from "../../../src/kv/store/format/record-codec.ts";
 import { RecentRecords } from "../../../src/kv/store/recent-records.ts";
-import { unseal } from "../../../src/kv/store/record-codec.ts";
 
 const MIB = 1 << 20;
 

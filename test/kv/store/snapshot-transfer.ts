@@ -1,4 +1,4 @@
-import { SnapshotError } from "../../../src/kv/store/errors.ts";
+import { SnapshotError } from "../../../src/kv/store/format/errors.ts";
 import type { IncomingSnapshot } from "../../../src/kv/store/incoming-snapshot.ts";
 import type { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import type { OutgoingSnapshot } from "../../../src/kv/store/outgoing-snapshot.ts";

@@ -1,6 +1,6 @@
+import type { Pair, RangeQuery } from "../../../src/kv/model/pairs.ts";
+import { recordBytes } from "../../../src/kv/store/format/record-codec.ts";
 import type { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
-import type { Pair, RangeQuery } from "../../../src/kv/store/pairs.ts";
-import { recordBytes } from "../../../src/kv/store/record-codec.ts";
 
 /** One change: a value, or null for a removal. */
 export interface Change {

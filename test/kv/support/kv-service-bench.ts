@@ -1,3 +1,4 @@
+import { realRandom } from "../../../src/kv/front/real-ports.ts";
 import {
   type KvConsistency,
   type KvDeleteArgs,
@@ -21,7 +22,6 @@ import type { ReplicaCount } from "../../../src/kv/node/replica-counter.ts";
 import type { WriteAnswer } from "../../../src/kv/node/write-queue.ts";
 import { type ArgsOf, type KvName, PROCEDURES } from "../../../src/kv/procedures.ts";
 import { statusText } from "../../../src/kv/refusal.ts";
-import { realRandom } from "../../../src/kv/server/real-ports.ts";
 import { kvHandlers } from "../../../src/kv/service/kv-service.ts";
 import { Searches } from "../../../src/kv/service/searches.ts";
 import { ClientSnapshots } from "../../../src/kv/snapshots/for-clients.ts";
@@ -34,7 +34,7 @@ import type { RaftStatus } from "../../../src/raft/index.ts";
 import { decodeXdr, encodeXdr } from "../../../src/xdr/index.ts";
 import { callContext } from "../../support/call-context.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 import { refused } from "../../support/write-results.ts";
 import { StubLine } from "./stub-line.ts";
 

@@ -20,7 +20,7 @@ import { EntryKind } from "../../../src/raft/index.ts";
 import { encodeXdr, uint32Codec } from "../../../src/xdr/index.ts";
 import { applyEntry } from "../../support/entries.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 import { refused } from "../../support/write-results.ts";
 
 const NO_SESSION = { session: new Uint8Array(8), sequence: 0, condition: { when: KvWhen.KV_ALWAYS } };

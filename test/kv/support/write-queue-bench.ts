@@ -13,7 +13,7 @@ import type { KvCall } from "../../../src/kv/procedures.ts";
 import type { WriteResult } from "../../../src/kv/state/writes.ts";
 import { RpcTransportError } from "../../../src/oncrpc/errors.ts";
 import { decodeXdr, encodeXdr } from "../../../src/xdr/index.ts";
-import { ProcessClock, SimulatedClock } from "../../support/simulated-clock.ts";
+import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 import { putDone } from "../../support/write-results.ts";
 import { StubLine } from "./stub-line.ts";
 import { StubRaft } from "./stub-raft.ts";

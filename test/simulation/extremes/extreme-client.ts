@@ -4,9 +4,9 @@ import { type ArgsOf, type KvName, PROCEDURES, type ResOf } from "../../../src/k
 import { RpcError } from "../../../src/oncrpc/errors.ts";
 import type { Procedure } from "../../../src/oncrpc/procedure.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
-import type { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import type { SimulatedLink } from "../../support/simulated-link.ts";
-import type { SimulatedHost } from "../../support/simulated-network.ts";
+import type { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import type { SimulatedLink } from "../../support/simulated/link.ts";
+import type { SimulatedHost } from "../../support/simulated/network.ts";
 import type { Dice } from "../dice.ts";
 import type { Violations } from "../violations.ts";
 import { CallDrawer, type Taste } from "./call-drawer.ts";

@@ -1,6 +1,6 @@
 import { HEADER_BYTES } from "../../../src/kv/log/format.ts";
-import { CheckpointError } from "../../../src/kv/store/errors.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import { CheckpointError } from "../../../src/kv/store/format/errors.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 import type { Dice } from "../dice.ts";
 import type { Operator } from "../operator.ts";
 import { lurk } from "./lurk.ts";

@@ -1,6 +1,6 @@
 import { KvV1Client } from "../../../src/kv/gen/kv.ts";
-import type { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import type { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 import { DurableStore } from "../durable-store.ts";
 import { lurk } from "./lurk.ts";
 import { WRITES, writeTo } from "./many-writes.ts";

@@ -1,6 +1,6 @@
 import { majorityOf } from "../../../src/raft/quorum.ts";
-import type { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import type { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 import type { Dice } from "../dice.ts";
 import { changedSource } from "./changed-source.ts";
 import { lateDisk } from "./late-disk.ts";

@@ -1,5 +1,5 @@
-import type { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import type { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 import { lurk } from "./lurk.ts";
 import { writeInVain, writeTo } from "./many-writes.ts";
 import type { Strike } from "./strike.ts";

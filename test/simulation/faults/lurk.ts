@@ -1,4 +1,4 @@
-import type { SimulatedCluster } from "../../support/simulated-cluster.ts";
+import type { SimulatedCluster } from "../../support/simulated/cluster.ts";
 
 const LOOK_EVERY_MS = 3;
 

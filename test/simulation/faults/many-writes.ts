@@ -1,5 +1,5 @@
-import type { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import type { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 import type { Scene } from "./strike.ts";
 
 /** So many to one server make its log long enough to be cut. */

@@ -1,4 +1,4 @@
-import { LEVEL } from "../../../src/kv/level.ts";
+import { LEVEL } from "../../../src/kv/feature-level.ts";
 import { leaveMinority } from "./leaders.ts";
 import { lurk } from "./lurk.ts";
 import { WRITES, writeTo } from "./many-writes.ts";

@@ -5,9 +5,9 @@ import {
   RAFT_TIMEOUT_NOW,
   RAFT_VOTE,
 } from "../../../src/kv/gen/raft.ts";
-import type { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import { CALM, type Weather } from "../../support/simulated-network.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import type { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import { CALM, type Weather } from "../../support/simulated/network.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 import type { NetworkFault } from "./names.ts";
 import type { Scene, Strike } from "./strike.ts";
 

@@ -1,6 +1,6 @@
 import { KvV1Client } from "../../../src/kv/gen/kv.ts";
-import type { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import type { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 import { lurk } from "./lurk.ts";
 import { writeInVain } from "./many-writes.ts";
 import type { Strike } from "./strike.ts";

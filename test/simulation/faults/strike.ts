@@ -1,6 +1,6 @@
-import type { SimulatedCluster } from "../../support/simulated-cluster.ts";
-import type { SimulatedHistory } from "../../support/simulated-history.ts";
-import type { SimulatedServer } from "../../support/simulated-server.ts";
+import type { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import type { SimulatedHistory } from "../../support/simulated/history.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
 import type { ConsensusWitness } from "../consensus-witness.ts";
 import type { Dice } from "../dice.ts";
 import type { DiskPace } from "../disk-pace.ts";

@@ -77,13 +77,13 @@ const BUGS: readonly PlantedBug[] = [
   },
   {
     name: "a put with a lease, and then an add of that key, drops the lease",
-    file: "src/kv/state/draft.ts",
+    file: "src/kv/model/draft.ts",
     find: "if (lease !== SAME_LEASE) drafted.lease = lease;",
     replace: "drafted.lease = lease;",
   },
   {
     name: "the purge forgets a key that was put and deleted again while it waited for the disk",
-    file: "src/kv/store/key-index.ts",
+    file: "src/kv/store/index/key-index.ts",
     find: "if (this.exists(place) || entries.modRevision(place) !== revision) return;",
     replace: "if (this.exists(place)) return;",
   },

@@ -91,7 +91,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "a restored archive holds the first write of a session instead of its last",
-    file: "src/kv/store/place-table.ts",
+    file: "src/kv/store/index/ref-table.ts",
     find: "    else part.slots[known] = place;\n",
     replace: "",
   },
@@ -109,13 +109,13 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "a range of the past lacks what was deleted since",
-    file: "src/kv/store/key-index.ts",
+    file: "src/kv/store/index/key-index.ts",
     find: "revision < this.latest ? this.deleted.between(start, end, revision) : undefined;",
     replace: "undefined;",
   },
   {
     name: "a range of now shows keys that were deleted and came back as they were before",
-    file: "src/kv/store/key-index.ts",
+    file: "src/kv/store/index/key-index.ts",
     find: "if (revision >= latest) return this.exists(place)",
     replace: "if (revision > latest) return this.exists(place)",
   },
@@ -211,7 +211,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "stores are compared at different revisions",
-    file: "src/kv/node/second-opinion.ts",
+    file: "src/kv/node/hash-check.ts",
     find: "answer.at === at && hasHashes(answer)",
     replace: "hasHashes(answer)",
   },

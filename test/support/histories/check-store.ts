@@ -1,4 +1,4 @@
-import type { Pair, RangeQuery } from "../../../src/kv/store/pairs.ts";
+import type { Pair, RangeQuery } from "../../../src/kv/model/pairs.ts";
 import { type HistoryEvent, isWrite, type RangeEvent, type SeenPair, type WriteEvent } from "./event.ts";
 import { shortValue } from "./recorder.ts";
 

@@ -1,8 +1,8 @@
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../../kv/gen/kv.ts";
 import { endOfPrefix, keyAfter } from "../../../kv/key-prefix.ts";
+import { Access } from "../../../kv/model/access.ts";
 import { isOfCluster, namesOfRights, RIGHTS, rightText } from "../../../kv/right-text.ts";
 import { spanText } from "../../../kv/span-text.ts";
-import { Access } from "../../../kv/state/access.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { jsonData, parseData } from "../data-text.ts";

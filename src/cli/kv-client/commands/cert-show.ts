@@ -3,7 +3,6 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { holderOf, hostsOf, isOfServer } from "../../../kv/certs/certificate.ts";
-import { CertificateError } from "../../../kv/certs/errors.ts";
 import {
   AUTHORITY_FILE,
   CertificateFolder,
@@ -12,7 +11,8 @@ import {
   hasExpired,
   lastDay,
   SOON_DAYS,
-} from "../../../kv/certs/folder.ts";
+} from "../../../kv/certs/directory.ts";
+import { CertificateError } from "../../../kv/certs/errors.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { render } from "../output-format.ts";

@@ -13,7 +13,7 @@ import {
   keyFile,
   lastDay,
   privateKeyIn,
-} from "../../../kv/certs/folder.ts";
+} from "../../../kv/certs/directory.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
 import { type MadeCertificate, makeCertificate, NAME_MAX, type Subject } from "../certs/make-certificate.ts";

@@ -1,0 +1,20 @@
+import { toLatin1 } from "../model/latin1.ts";
+
+/**
+ * Lets writes that depend on the same keys go one after the other. Side by side all but one would fail their
+ * guards, again and again.
+ */
+export class KeyTurns {
+  private readonly lasts = new Map<string, Promise<unknown>>();
+
+  async take<T>(keys: readonly Uint8Array[], work: () => Promise<T>): Promise<T> {
+    const names = keys.map(toLatin1);
+    const turn = Promise.allSettled(names.map((name) => this.lasts.get(name))).then(work);
+    for (const name of names) this.lasts.set(name, turn);
+    try {
+      return await turn;
+    } finally {
+      for (const name of names) if (this.lasts.get(name) === turn) this.lasts.delete(name);
+    }
+  }
+}

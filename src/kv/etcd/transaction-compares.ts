@@ -1,0 +1,121 @@
+import type { KeySpan } from "../arguments.ts";
+import type { Compare } from "../gen/etcd.ts";
+import {
+  KV_LOOKS_MAX,
+  type KvCheck,
+  KvField,
+  type KvOp,
+  KvOpKind,
+  type KvOpResult,
+  KvStatus,
+} from "../gen/kv.ts";
+import { keyAfter } from "../key-prefix.ts";
+import { compares } from "../model/checks.ts";
+import { type Drafted, TransactionRefusal } from "../model/draft.ts";
+import { toLatin1 } from "../model/latin1.ts";
+import { isAt, isPresent, noneCreatedSince, nonePutSince } from "./compares.ts";
+import type { FetchedStore } from "./fetched-store.ts";
+import { looksLikePlace } from "./keys.ts";
+
+/*
+ * What must not change between the revision at which a transaction was decided and the one at which etcd
+ * carries it out. etcd cannot check a span for deletions, so where they matter each key is a guard of its own.
+ */
+
+/** More keys than this are not guarded one by one; unless its limit was raised, etcd refuses far fewer. */
+const GUARDED_KEYS_MAX = KV_LOOKS_MAX;
+/** See `isBulkDeletion`. */
+const FEW_KEYS = 64;
+
+export function isOfSpan(item: KvCheck | KvOp): boolean {
+  if ("field" in item) return item.field === KvField.KV_SPAN_COUNT || item.field === KvField.KV_SPAN_CHANGE;
+  return item.kind === KvOpKind.KV_OP_RANGE || item.kind === KvOpKind.KV_OP_DELETE_SPAN;
+}
+
+/** Whether the outcome depends on what its one key is before. */
+export function readsKey(item: KvCheck | KvOp): boolean {
+  const isBlind =
+    "kind" in item && (item.kind === KvOpKind.KV_OP_PUT || item.kind === KvOpKind.KV_OP_PUT_NUMBERED);
+  return !isBlind && !isOfSpan(item);
+}
+
+/**
+ * Whether all that a branch does is to delete up to a large number of keys, as `del --prefix` does. If others
+ * delete some of them first, it deletes fewer, and no other operation can be misled by that.
+ */
+export function isBulkDeletion(ops: readonly KvOp[]): boolean {
+  return ops.length === 1 && ops[0]!.kind === KvOpKind.KV_OP_DELETE_SPAN && ops[0]!.number > FEW_KEYS;
+}
+
+/**
+ * To be called within `FetchedStore.compute`.
+ * @param checks  those that have decided which branch is carried out
+ */
+export function guardsOf(
+  store: FetchedStore,
+  checks: readonly KvCheck[],
+  ops: readonly KvOp[],
+  results: readonly KvOpResult[],
+): Compare[] {
+  const keys = new Map([...checks, ...ops].filter(readsKey).map(({ key }) => [toLatin1(key), key]));
+  return [
+    ...[...keys.values()].map((key) => isAt(key, store.locate(key).modRevision)),
+    ...checks
+      .filter(isOfSpan)
+      .flatMap((check) =>
+        check.field === KvField.KV_SPAN_COUNT ? ofCount(store, check) : ofChange(store, check),
+      ),
+    ...ops.flatMap((op, at) =>
+      op.kind === KvOpKind.KV_OP_DELETE_SPAN
+        ? ofDeletion(store, op, results[at]!.more && !isBulkDeletion(ops))
+        : [],
+    ),
+  ];
+}
+
+export function guardsOfChanges(store: FetchedStore, changes: readonly Drafted[]): Compare[] {
+  const put = changes.filter(({ value }) => value !== null).map(({ at }) => at.key);
+  // If others had deleted all the keys, etcd would change nothing, and answer with their revision.
+  if (put.length === 0) return [isPresent(changes.at(-1)!.at.key)];
+  // A place keeps its lease.
+  return put
+    .filter(looksLikePlace)
+    .filter((key) => store.head(key) !== undefined)
+    .map((key) => isAt(key, store.locate(key).modRevision));
+}
+
+/** The count may move, as long as the check comes to the same. */
+function ofCount(store: FetchedStore, { key, end, relation, number }: KvCheck): Compare[] {
+  const span = { start: key, end };
+  const count = store.count(span);
+  const turning = [number - 1, number, number + 1].filter(
+    (other) => other >= 0 && compares(other - number, relation) !== compares(count - number, relation),
+  );
+  const least = Math.max(-1, ...turning.filter((other) => other < count)) + 1;
+  return [
+    ...(turning.some((other) => other > count) ? noneCreatedSince(span, store.reader.revision) : []),
+    ...stillThere(store, span, least),
+  ];
+}
+
+function ofChange(store: FetchedStore, { key, end, number }: KvCheck): Compare[] {
+  const span = { start: key, end };
+  // No later change can make the last one earlier.
+  if (number < 0 || store.changedSince(span, number) === true) return [];
+  return [...nonePutSince(span, store.reader.revision), ...stillThere(store, span, store.count(span))];
+}
+
+/** @param isCut  its limit has left keys over, which would move up if one before them went */
+function ofDeletion(store: FetchedStore, { key, end }: KvOp, isCut: boolean): Compare[] {
+  const { keys, more } = store.listingOf({ start: key, end })!;
+  const seen = { start: key, end: more ? keyAfter(keys.at(-1)!) : end };
+  return [...noneCreatedSince(seen, store.reader.revision), ...(isCut ? keys.map(isPresent) : [])];
+}
+
+function stillThere(store: FetchedStore, span: KeySpan, count: number): Compare[] {
+  if (count <= GUARDED_KEYS_MAX) return count === 0 ? [] : store.keys(span, count, []).keys.map(isPresent);
+  throw new TransactionRefusal(
+    KvStatus.KV_TOO_LARGE,
+    `on etcd this check of a span takes a check for each of ${count} keys, more than etcd allows (its --max-txn-ops)`,
+  );
+}

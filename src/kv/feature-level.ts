@@ -1,0 +1,26 @@
+/**
+ * What servers of one cluster must agree on is numbered: which commands and entries the log can hold, what
+ * lies in the store, which fields messages between servers have. A level includes all before it.
+ *
+ *     1   release 0.1.0
+ *     2   sessions that were idle for longest are archived, so that there can be many more of them (`state/sessions.ts`)
+ *     3   history is compacted (`store/history-cleaner.ts`)
+ *     4   transactions, which change several keys at once (`state/transactions.ts`)
+ *     5   leases and locks (`state/leases.ts`, `state/locks.ts`)
+ *     6   release 0.2.0: rights, and the version as of which the caller of a write was found to have them (`model/access.ts`)
+ *     7   an overdue lease of 1,000 keys ends together with a lock's place of the same id (`state/lease-writes.ts`);
+ *         the revisions of a restored cluster leap (`store/format/leap.ts`)
+ *
+ * Whoever adds something raises `LEVEL`, adds a line here, and puts `since` into the declaration of the
+ * procedures that need it. The cluster goes to a level when something of it is first asked for, and every
+ * member understands it (`node/levels.ts`).
+ */
+export const LEVEL = 7;
+
+export const ARCHIVE_LEVEL = 2;
+export const COMPACTION_LEVEL = 3;
+export const TRANSACTION_LEVEL = 4;
+export const LEASE_LEVEL = 5;
+export const ACCESS_LEVEL = 6;
+export const LATE_TWINS_LEVEL = 7;
+export const LEAP_LEVEL = 7;

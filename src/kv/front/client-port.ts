@@ -1,0 +1,165 @@
+import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
+import type { RpcService } from "../../oncrpc/procedure.ts";
+import { RpcServer } from "../../oncrpc/server/server.ts";
+import type { ByteStream, ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
+import { memoryTransport } from "../../oncrpc/stream/memory-stream.ts";
+import type { KvLimits } from "../arguments.ts";
+import { kvV1Service } from "../gen/kv.ts";
+import type { ProcessHoldings } from "../monitor/families.ts";
+import { Journal } from "../monitor/journal.ts";
+import { Meters } from "../monitor/meters.ts";
+import { Monitor, type MonitoredEngine } from "../monitor/monitor.ts";
+import { type SlowCall, SlowCalls } from "../monitor/slow-calls.ts";
+import { TimeSpent } from "../monitor/time-spent.ts";
+import type { Network } from "../ports.ts";
+import { handlersFrom } from "../procedures.ts";
+import type { PortEvent } from "./events.ts";
+import { following, type Guard, guarded, observed } from "./guard.ts";
+import { connectionsWithin, openFilesLimit } from "./open-files.ts";
+import { busyMs, realClock } from "./real-ports.ts";
+import { type KnownRights, withRights } from "./rights-guard.ts";
+import { type CertificateOptions, ServerCertificates } from "./server-certificates.ts";
+import { tcpNetwork } from "./tcp-network.ts";
+
+/** Serves the KV program: a member of Sundial's own cluster, or a gateway to etcd. */
+export interface KvEngine extends MonitoredEngine {
+  /** null: it takes part in no cluster yet, and answers nothing that needs a right. */
+  readonly rights: KnownRights | null;
+}
+
+/** What a server observes of itself, from before it has opened its data. */
+export interface Observation {
+  readonly meters: Meters;
+  readonly journal: Journal;
+}
+
+/** @param onSlow  is told of calls that take long. Default: nobody is */
+export function newObservation(onSlow: (call: SlowCall) => void = () => {}): Observation {
+  const timeSpent = new TimeSpent();
+  const slow = new SlowCalls(realClock, timeSpent, onSlow);
+  return { meters: new Meters(realClock, timeSpent, slow.noted), journal: new Journal(realClock) };
+}
+
+export interface PortOptions {
+  /** The address to listen on. */
+  readonly host: string;
+  readonly port: number;
+  /** Where others reach the server, `host:port`. */
+  readonly advertise: string;
+  /** A client gets an answer within this time, whatever happens. */
+  readonly requestTimeoutMs: number;
+  readonly connectionsLimit: number;
+  readonly limits: KvLimits;
+  /** How callers and this server prove who they are. Default: nobody does, and nothing is encrypted. */
+  readonly certs?: CertificateOptions;
+  /** Each looks at all calls of clients. */
+  readonly guards?: readonly Guard[];
+  /** What is counted and told of it. Default: one of its own. */
+  readonly observation?: Observation;
+  readonly onEvent: (event: PortEvent) => void;
+}
+
+/** What an engine needs of the machine and the port. */
+export interface EngineNeeds {
+  /** How many files it may have open for its data. */
+  readonly dataFiles: number;
+  /** The programs by which other servers call it, for which some connections are kept. */
+  readonly forServers: readonly RpcService[];
+}
+
+/** The share of connections that may only wait. They do not make room for others, as idle ones do. */
+const WATCHERS_SHARE = 7 / 8;
+
+/** All that stands between clients and an engine: the socket, certificates, rights, guards and metrics. */
+export class ClientPort {
+  readonly observation: Observation;
+  readonly certificates: ServerCertificates | undefined;
+  /** The way to other servers. */
+  readonly network: Network;
+  readonly monitor: Monitor;
+  /** How many connections may be there for nothing but waiting. */
+  readonly watchersLimit: number;
+  private readonly options: PortOptions;
+  private readonly rpc: RpcServer;
+  private engine: KvEngine = { kv: handlersFrom(() => notServed), rights: null };
+  private service: RpcService = kvV1Service(this.engine.kv);
+
+  /** @throws CertificateError */
+  constructor(options: PortOptions, { dataFiles, forServers }: EngineNeeds) {
+    const { observation = newObservation(), certs, advertise, guards = [], onEvent } = options;
+    const onConnectionError = (error: unknown, peer: string): void =>
+      onEvent({ kind: "connectionFailed", peer, error });
+    this.options = options;
+    this.observation = observation;
+    this.certificates = certs && new ServerCertificates(certs, advertise, realClock, onEvent);
+    const network = tcpNetwork(options.requestTimeoutMs, this.certificates, onConnectionError);
+    this.network = observation.meters.network(network);
+    const looks = { engine: () => this.engine, holdings: () => this.holdings(), network: this.network };
+    this.monitor = new Monitor({ ...observation, ...looks });
+    const openFiles = openFilesLimit();
+    const limits = connectionsWithin(openFiles, options.connectionsLimit, dataFiles);
+    const connections = limits.connectionsLimit;
+    if (connections < options.connectionsLimit) onEvent({ kind: "fewerConnections", connections, openFiles });
+    this.watchersLimit = Math.max(1, Math.floor(connections * WATCHERS_SHARE));
+    const current = following(() => this.service);
+    const checked = withRights(current, () => this.engine.rights);
+    this.rpc = new RpcServer({
+      services: [observed(guards.reduce(guarded, checked), observation.meters.counterOf), ...forServers],
+      limits: forServers.length > 0 ? limits : { connectionsLimit: connections },
+      ...(this.certificates !== undefined && { tls: this.certificates.serving }),
+      onConnectionError,
+      onHandlerError: (error, { procedure, peer }) => onEvent({ kind: "callFailed", procedure, peer, error }),
+    });
+  }
+
+  /** Where it listens; undefined when it does not. */
+  get address(): HostPort | undefined {
+    return this.rpc.address;
+  }
+
+  /** From now on this engine answers, also on the connections that are open. */
+  serve(engine: KvEngine): void {
+    this.engine = engine;
+    this.service = kvV1Service(engine.kv);
+  }
+
+  /** @throws RpcTransportError `LISTEN_FAILED` (the promise) */
+  async listen(): Promise<void> {
+    const { host, port, advertise, onEvent } = this.options;
+    await this.rpc.listen({ host, port });
+    const isLocal = host === "127.0.0.1" && advertise === formatAddress("localhost", port);
+    const address = isLocal ? advertise : formatAddress(host, port);
+    onEvent({ kind: "listening", address, advertised: advertise });
+    this.certificates?.watch();
+  }
+
+  /**
+   * For a front end in this process. Calls that come this way count as those of `caller`: for rights, the audit,
+   * limits and metrics.
+   *
+   * @param caller  the front end's own client: its address, and its TLS session, which the front end has verified
+   */
+  transportFor({ peer, tls }: Pick<ByteStream, "peer" | "tls">): ClientTransport {
+    return memoryTransport((stream) => this.rpc.serve(Object.assign(stream, { tls })), { peer });
+  }
+
+  /** Answers the calls in flight, and takes no others. */
+  close(): Promise<void> {
+    this.certificates?.stop();
+    return this.rpc.close();
+  }
+
+  private holdings(): ProcessHoldings {
+    const { user, system } = process.cpuUsage();
+    return {
+      connections: this.rpc.stats.connections,
+      processorMs: (user + system) / 1_000,
+      busyMs: busyMs(),
+      certificateEndMs: this.certificates?.endMs,
+    };
+  }
+}
+
+function notServed(): never {
+  throw new TypeError("the port has no engine yet");
+}

@@ -1,0 +1,76 @@
+/**
+ * Items as they lie in the record store: a CRC-32, then the XDR form of a type of `idl/store.x`.
+ */
+import { crc32 } from "node:zlib";
+import { type Codec, encodeXdr, XdrError, XdrReader } from "../../../xdr/index.ts";
+
+export const CHECKSUM_BYTES = 4;
+/** Kind, three hypers, and the lengths of key and value. */
+const RECORD_FIXED_BYTES = CHECKSUM_BYTES + 4 + 3 * 8 + 2 * 4;
+
+/** A store_together. */
+const TOGETHER_BYTES = 8;
+
+/**
+ * What the sealed record of such a key and value takes.
+ * @param isTogether  it is of a transaction that changed several keys
+ */
+export function recordBytes(keyBytes: number, valueBytes: number, isTogether: boolean = false): number {
+  const fixedBytes = RECORD_FIXED_BYTES + (isTogether ? TOGETHER_BYTES : 0);
+  return fixedBytes + ((keyBytes + 3) & ~3) + ((valueBytes + 3) & ~3);
+}
+
+/** The item that holds `value`. */
+export function seal<T>(codec: Codec<T>, value: T): Uint8Array {
+  const body = encodeXdr(codec, value);
+  const item = Buffer.allocUnsafeSlow(CHECKSUM_BYTES + body.length);
+  item.writeUInt32BE(crc32(body));
+  item.set(body, CHECKSUM_BYTES);
+  return item;
+}
+
+/** Why bytes are not a sealed item of the type. */
+export class SealError extends Error {
+  override readonly name: string = "SealError";
+}
+
+const reader = new XdrReader(new Uint8Array(0));
+
+/**
+ * Checks an item and takes it apart. Opaque data in the result are views of `item`.
+ * @throws SealError
+ */
+export function unseal<T>(codec: Codec<T>, item: Uint8Array): T {
+  const body = item.subarray(CHECKSUM_BYTES);
+  if (item.length < CHECKSUM_BYTES || crc32(body) !== checksumOf(item)) {
+    throw new SealError("it fails its checksum");
+  }
+  try {
+    return decodeBody(codec, body);
+  } catch (error) {
+    if (error instanceof XdrError) throw new SealError(`it is not what it should be (${error.message})`);
+    throw error;
+  }
+}
+
+/**
+ * Takes apart what follows the checksum of an item.
+ * @throws XdrError
+ */
+export function decodeBody<T>(codec: Codec<T>, body: Uint8Array): T {
+  reader.reset(body);
+  const value = codec.decode(reader);
+  reader.finish();
+  return value;
+}
+
+/** The revision of a sealed record, which must be whole. */
+export function revisionOf(item: Uint8Array): number {
+  const view = new DataView(item.buffer, item.byteOffset + CHECKSUM_BYTES);
+  return view.getUint32(4) * 0x1_0000_0000 + view.getUint32(8);
+}
+
+/** The CRC-32 that an item of at least `CHECKSUM_BYTES` claims. */
+export function checksumOf(item: Uint8Array): number {
+  return ((item[0]! << 24) | (item[1]! << 16) | (item[2]! << 8) | item[3]!) >>> 0;
+}

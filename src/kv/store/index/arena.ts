@@ -1,0 +1,84 @@
+import { Holes } from "./holes.ts";
+import { CHUNK_BYTES, CHUNK_UNITS, chunkOf, PLACES_MAX, UNIT_BYTES, unitOf } from "./ref.ts";
+import { PLACE_MIN } from "./ref-table.ts";
+
+/**
+ * The next items may be too large for small holes. So these count as room in full up to this share of the
+ * arena, and beyond it with this share of their size.
+ */
+const SMALL_HOLES_SHARE = 1 / 8;
+
+/**
+ * Memory outside V8's heap, for millions of small items that the garbage collector would otherwise have to
+ * scan. An item is addressed by its place, a 32-bit number, and never crosses the end of a chunk. Freed space
+ * is reused, but not returned to the system.
+ */
+export class Arena {
+  /** Three views of each chunk. */
+  readonly numbers: Float64Array[] = [];
+  readonly words: Uint32Array[] = [];
+  readonly bytes: Uint8Array[] = [];
+  private readonly holes = new Holes(this.words);
+  private next = 0;
+
+  /** The size in memory, without the freed space that new items can be expected to fill. */
+  get takenBytes(): number {
+    const units = this.numbers.length * CHUNK_UNITS;
+    const { largeUnits, smallUnits } = this.holes;
+    const inFull = Math.min(smallUnits, units * SMALL_HOLES_SHARE);
+    const small = inFull + Math.floor((smallUnits - inFull) * SMALL_HOLES_SHARE);
+    const room = largeUnits + Math.min(small, PLACES_MAX - units);
+    return (units - room) * UNIT_BYTES;
+  }
+
+  /** Reserves a place of `units` units, at most `CHUNK_UNITS`. Its content is undefined. */
+  allocate(units: number): number {
+    const freed = this.holes.take(units);
+    if (freed !== 0) return freed;
+    if (unitOf(this.next) + units > CHUNK_UNITS || unitOf(this.next) === 0) this.addChunk();
+    const place = this.next;
+    this.next += units;
+    return place;
+  }
+
+  /** Frees a place. */
+  release(place: number, units: number): void {
+    this.holes.add(place, units);
+  }
+
+  /** Copies an item to `target`, and returns its place there. */
+  copyTo(target: Arena, place: number, units: number): number {
+    const copy = target.allocate(units);
+    const from = unitOf(place) * UNIT_BYTES;
+    const things = this.bytes[chunkOf(place)]!.subarray(from, from + units * UNIT_BYTES);
+    target.bytes[chunkOf(copy)]!.set(things, unitOf(copy) * UNIT_BYTES);
+    return copy;
+  }
+
+  /** Removes a chunk from the arena, and returns it without its unused tail. */
+  handOver(chunk: number): Uint8Array {
+    const isLast = chunk === chunkOf(this.next);
+    const bytes = this.bytes[chunk]!.subarray(0, isLast ? unitOf(this.next) * UNIT_BYTES : CHUNK_BYTES);
+    this.numbers[chunk] = new Float64Array(0);
+    this.words[chunk] = new Uint32Array(0);
+    this.bytes[chunk] = new Uint8Array(0);
+    return bytes;
+  }
+
+  /** Loads a saved chunk. All of it counts as allocated, and the caller must not use it any more. */
+  restore(chunk: Uint8Array): void {
+    const isWhole = chunk.length === CHUNK_BYTES && chunk.buffer.byteLength === CHUNK_BYTES;
+    this.addChunk(isWhole ? chunk.buffer : undefined);
+    if (!isWhole) this.bytes[this.bytes.length - 1]!.set(chunk);
+    this.next = this.bytes.length * CHUNK_UNITS;
+  }
+
+  private addChunk(buffer: ArrayBufferLike = new ArrayBuffer(CHUNK_BYTES)): void {
+    const chunk = this.numbers.length;
+    if (chunk * CHUNK_UNITS >= PLACES_MAX) throw new RangeError("the arena is full");
+    this.numbers.push(new Float64Array(buffer));
+    this.words.push(new Uint32Array(buffer));
+    this.bytes.push(new Uint8Array(buffer));
+    this.next = chunk * CHUNK_UNITS + (chunk === 0 ? PLACE_MIN : 0);
+  }
+}

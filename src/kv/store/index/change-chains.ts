@@ -1,0 +1,140 @@
+import type { Arena } from "./arena.ts";
+import { chunkOf, unitOf } from "./ref.ts";
+
+/**
+ * Most keys that change do so only once. For a key that keeps changing, blocks double up to this capacity.
+ */
+const CAPACITY_MAX = 1024;
+
+/**
+ * The earlier revisions of keys, in blocks outside V8's heap. A chain is addressed by the place of its newest
+ * block; 0 is the empty chain.
+ *
+ * A block has an eight-byte header: the place of the previous block, a 16-bit capacity and a 16-bit count.
+ * The revisions follow as doubles, oldest first. A negative revision is a deletion.
+ */
+export class ChangeChains {
+  private readonly arena: Arena;
+
+  constructor(arena: Arena) {
+    this.arena = arena;
+  }
+
+  /** Appends a revision, and returns the new chain. */
+  push(chain: number, revision: number): number {
+    const count = chain === 0 ? 0 : this.countOf(chain);
+    const capacity = chain === 0 ? 0 : this.capacityOf(chain);
+    const block = count < capacity ? chain : this.newBlock(chain, Math.min(CAPACITY_MAX, capacity * 2 || 1));
+    const filled = block === chain ? count : 0;
+    this.arena.numbers[chunkOf(block)]![unitOf(block) + 1 + filled] = revision;
+    this.setCount(block, filled + 1);
+    return block;
+  }
+
+  /** The latest revision up to `revision`; 0: there is none. */
+  latestAt(chain: number, revision: number): number {
+    for (let block = chain; block !== 0; block = this.before(block)) {
+      const numbers = this.arena.numbers[chunkOf(block)]!;
+      const first = unitOf(block) + 1;
+      if (Math.abs(numbers[first]!) > revision) continue;
+      let low = first;
+      let high = first + this.countOf(block) - 1;
+      while (low < high) {
+        const middle = (low + high + 1) >>> 1;
+        if (Math.abs(numbers[middle]!) <= revision) low = middle;
+        else high = middle - 1;
+      }
+      return numbers[low]!;
+    }
+    return 0;
+  }
+
+  /** The revisions before `end` that were superseded after `start`, without their signs, latest first. */
+  replacedIn(chain: number, start: number, end: number): number[] {
+    const replaced: number[] = [];
+    for (let block = chain; block !== 0; block = this.before(block)) {
+      const numbers = this.arena.numbers[chunkOf(block)]!;
+      const first = unitOf(block) + 1;
+      if (Math.abs(numbers[first]!) >= end) continue;
+      for (let at = first + this.countOf(block) - 1; at >= first; at--) {
+        const revision = Math.abs(numbers[at]!);
+        if (revision < end) replaced.push(revision);
+        if (revision <= start) return replaced;
+      }
+    }
+    return replaced;
+  }
+
+  /** Frees the blocks that hold only revisions before `revision`, and returns the remaining chain. */
+  forgetBefore(chain: number, revision: number): number {
+    let newer = 0;
+    for (let block = chain; block !== 0; block = this.before(block)) {
+      const last = this.arena.numbers[chunkOf(block)]![unitOf(block) + this.countOf(block)]!;
+      if (Math.abs(last) < revision) {
+        this.releaseFrom(block);
+        if (newer === 0) return 0;
+        this.arena.words[chunkOf(newer)]![unitOf(newer) * 2] = 0;
+        return chain;
+      }
+      newer = block;
+    }
+    return chain;
+  }
+
+  /**
+   * Copies the revisions superseded after `start`, and possibly some older ones, to `target`. Returns the new
+   * chain.
+   */
+  copyTo(target: ChangeChains, chain: number, start: number): number {
+    const blocks: number[] = [];
+    for (let block = chain; block !== 0; block = this.before(block)) {
+      blocks.push(block);
+      if (Math.abs(this.arena.numbers[chunkOf(block)]![unitOf(block) + 1]!) <= start) break;
+    }
+    let copy = 0;
+    for (const block of blocks.reverse()) {
+      const place = this.arena.copyTo(target.arena, block, this.unitsOf(block));
+      target.arena.words[chunkOf(place)]![unitOf(place) * 2] = copy;
+      copy = place;
+    }
+    return copy;
+  }
+
+  private releaseFrom(chain: number): void {
+    for (let block = chain; block !== 0; ) {
+      const before = this.before(block);
+      this.arena.release(block, this.unitsOf(block));
+      block = before;
+    }
+  }
+
+  private newBlock(before: number, capacity: number): number {
+    const block = this.arena.allocate(1 + capacity);
+    const words = this.arena.words[chunkOf(block)]!;
+    words[unitOf(block) * 2] = before;
+    words[unitOf(block) * 2 + 1] = capacity << 16;
+    return block;
+  }
+
+  private before(block: number): number {
+    return this.arena.words[chunkOf(block)]![unitOf(block) * 2]!;
+  }
+
+  private capacityOf(block: number): number {
+    return this.arena.words[chunkOf(block)]![unitOf(block) * 2 + 1]! >>> 16;
+  }
+
+  private unitsOf(block: number): number {
+    return 1 + this.capacityOf(block);
+  }
+
+  private countOf(block: number): number {
+    return this.arena.words[chunkOf(block)]![unitOf(block) * 2 + 1]! & 0xffff;
+  }
+
+  private setCount(block: number, count: number): void {
+    const words = this.arena.words[chunkOf(block)]!;
+    const at = unitOf(block) * 2 + 1;
+    words[at] = (words[at]! & 0xffff_0000) | count;
+  }
+}

@@ -1,0 +1,227 @@
+import type { KeyEntries } from "./key-entries.ts";
+import { SortedPlaces } from "./sorted-refs.ts";
+
+/** Places in a block, at most: adding one moves some kilobytes. */
+const BLOCK_PLACES = 512;
+/** The memory for a block, including its entry in the list of blocks. */
+const BLOCK_BYTES = BLOCK_PLACES * 8 + 300;
+
+/** Where a key is, or would be. */
+interface Position {
+  readonly block: number;
+  readonly at: number;
+}
+
+/** A position in the key order, moving in one direction. Valid until the next change. */
+export class OrderCursor {
+  private readonly blocks: readonly SortedPlaces[];
+  private readonly end: Position;
+  private readonly since: number;
+  private block: number;
+  private at: number;
+
+  /**
+   * @param end  where moving forwards ends
+   * @param since  moving forwards passes over keys that have not changed after this revision
+   */
+  constructor(blocks: readonly SortedPlaces[], { block, at }: Position, end: Position, since: number) {
+    this.blocks = blocks;
+    this.block = block;
+    this.at = at;
+    this.end = end;
+    this.since = since;
+    if (since > 0) this.passOver();
+  }
+
+  /** 0: there are no more. */
+  get place(): number {
+    const { block, at, end } = this;
+    const isInside = block >= 0 && (block < end.block || (block === end.block && at < end.at));
+    return isInside ? this.blocks[block]!.at(at) : 0;
+  }
+
+  next(): void {
+    this.at += 1;
+    if (this.at === this.blocks[this.block]!.count) {
+      this.block += 1;
+      this.at = 0;
+    }
+    if (this.since > 0) this.passOver();
+  }
+
+  /** Moving before the first key ends the cursor, as moving past the last one does. */
+  previous(): void {
+    this.at -= 1;
+    if (this.at >= 0) return;
+    this.block -= 1;
+    this.at = (this.blocks[this.block]?.count ?? 0) - 1;
+  }
+
+  private passOver(): void {
+    const { blocks, since } = this;
+    const last = Math.min(this.end.block, blocks.length - 1);
+    let { block, at } = this;
+    for (; block <= last; block++, at = 0) {
+      if (blocks[block]!.newest <= since) continue;
+      at = blocks[block]!.firstNewer(at, since);
+      if (at < blocks[block]!.count) break;
+    }
+    this.block = block;
+    this.at = at;
+  }
+}
+
+/** A set of keys in byte order, stored in non-empty blocks, with an index of each block's first key. */
+export class KeyOrder {
+  private readonly entries: KeyEntries;
+  private readonly blocks: SortedPlaces[] = [];
+  private readonly firsts: SortedPlaces;
+  private readonly isDated: boolean;
+  private count = 0;
+  /** How many keys come before each block; undefined: not counted since the last change. */
+  private ranks: number[] | undefined;
+
+  /** @param isDated  each block knows its newest change, so a key that changes must be `redate`d */
+  constructor(entries: KeyEntries, { isDated = false }: { readonly isDated?: boolean } = {}) {
+    this.entries = entries;
+    this.isDated = isDated;
+    this.firsts = new SortedPlaces(entries, 16);
+  }
+
+  get size(): number {
+    return this.count;
+  }
+
+  /** The size in memory. */
+  get sizeBytes(): number {
+    return this.blocks.length * BLOCK_BYTES;
+  }
+
+  /** Adds a key that is not there. */
+  add(place: number, key: Uint8Array): void {
+    this.resize(1);
+    const number = this.blockFor(key);
+    const block = this.blocks[number];
+    const at = block?.search(key) ?? 0;
+    const isLast = number >= this.blocks.length - 1 && at === (block?.count ?? 0);
+    // Keys that come in their order fill one block after the other.
+    if (block === undefined || (block.count === BLOCK_PLACES && isLast)) this.addBlock(place);
+    else if (block.count < BLOCK_PLACES) this.insert(number, at, place);
+    else {
+      const half = block.count >>> 1;
+      const upper = block.split(half);
+      this.blocks.splice(number + 1, 0, upper);
+      this.firsts.insert(number + 1, upper.at(0));
+      if (at <= half) this.insert(number, at, place);
+      else this.insert(number + 1, at - half, place);
+    }
+  }
+
+  /** Adds sorted keys that come after all others. */
+  append(places: readonly number[]): void {
+    this.resize(places.length);
+    for (let at = 0; at < places.length; ) {
+      const last = this.blocks[this.blocks.length - 1];
+      if (last === undefined || last.count === BLOCK_PLACES) this.addBlock(places[at++]!);
+      else {
+        const fitting = places.slice(at, at + BLOCK_PLACES - last.count);
+        last.append(fitting);
+        at += fitting.length;
+      }
+    }
+  }
+
+  /** Removes a key that is there. */
+  remove(key: Uint8Array): void {
+    this.resize(-1);
+    const number = this.blockFor(key);
+    const block = this.blocks[number]!;
+    const at = block.search(key);
+    block.remove(at);
+    if (block.count === 0) this.dropBlock(number);
+    else {
+      if (at === 0) this.firsts.replace(number, block.at(0));
+      if (!this.joinNext(number)) this.joinNext(number - 1);
+    }
+  }
+
+  /** A key that is there has changed. */
+  redate(key: Uint8Array): void {
+    this.blocks[this.blockFor(key)]!.redate();
+  }
+
+  /**
+   * A cursor over the keys with `start` <= key < `end`.
+   * @param since  only those that changed after this revision. Whole blocks of others cost one step each.
+   */
+  between(start: Uint8Array, end?: Uint8Array, since: number = 0): OrderCursor {
+    return new OrderCursor(this.blocks, this.positionOf(start), this.positionOf(end), since);
+  }
+
+  /** A backward cursor at the last key before `key`; undefined: at the very last key. */
+  before(key: Uint8Array | undefined): OrderCursor {
+    const behind = this.positionOf(key);
+    const cursor = new OrderCursor(this.blocks, behind, behind, 0);
+    cursor.previous();
+    return cursor;
+  }
+
+  /** How many keys come before `key`. After a change it looks at each block once: a millisecond for millions of keys. */
+  countBefore(key: Uint8Array): number {
+    if (this.ranks === undefined) {
+      this.ranks = [0];
+      for (const { count } of this.blocks) this.ranks.push(this.ranks.at(-1)! + count);
+    }
+    const { block, at } = this.positionOf(key);
+    return this.ranks[block]! + at;
+  }
+
+  /** Of the first key that is >= `key`; undefined stands for one behind all. */
+  private positionOf(key: Uint8Array | undefined): Position {
+    if (key === undefined || this.count === 0) return { block: this.blocks.length, at: 0 };
+    const block = this.blockFor(key);
+    const at = this.blocks[block]!.search(key);
+    return at === this.blocks[block]!.count ? { block: block + 1, at: 0 } : { block, at };
+  }
+
+  private resize(more: number): void {
+    this.count += more;
+    this.ranks = undefined;
+  }
+
+  /** The last block whose first key is <= `key`, or the first block if there is none. */
+  private blockFor(key: Uint8Array): number {
+    const { firsts, entries } = this;
+    const number = firsts.search(key);
+    const isFirstThere = number < firsts.count && entries.hasKey(firsts.at(number), key);
+    return isFirstThere ? number : Math.max(0, number - 1);
+  }
+
+  private insert(number: number, at: number, place: number): void {
+    this.blocks[number]!.insert(at, place);
+    if (at === 0) this.firsts.replace(number, place);
+  }
+
+  private addBlock(place: number): void {
+    const block = new SortedPlaces(this.entries, BLOCK_PLACES, this.isDated);
+    block.insert(0, place);
+    this.firsts.insert(this.blocks.length, place);
+    this.blocks.push(block);
+  }
+
+  /** Merges two blocks if they fit into one. */
+  private joinNext(number: number): boolean {
+    const block = this.blocks[number];
+    const next = this.blocks[number + 1];
+    if (block === undefined || next === undefined) return false;
+    if (block.count + next.count > BLOCK_PLACES / 2) return false;
+    block.join(next);
+    this.dropBlock(number + 1);
+    return true;
+  }
+
+  private dropBlock(number: number): void {
+    this.blocks.splice(number, 1);
+    this.firsts.remove(number);
+  }
+}

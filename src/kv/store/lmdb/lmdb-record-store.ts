@@ -1,0 +1,398 @@
+import { open as openFile, rename, rm, statfs } from "node:fs/promises";
+import { constants } from "node:os";
+import { dirname } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import type { Database } from "lmdb";
+import { KvServerError } from "../../errors.ts";
+import { fromLatin1, toLatin1 } from "../../model/latin1.ts";
+import { CheckpointError } from "../format/errors.ts";
+import type {
+  CheckpointContent,
+  CheckpointWrites,
+  RecordCopy,
+  RecordStore,
+  StagedRecord,
+} from "../format/record-store.ts";
+import { orDamaged } from "./lmdb-damage.ts";
+import { environmentOptions, type LmdbEnvironment, openEnvironment, sizesOf } from "./lmdb-environment.ts";
+import { requireLmdbFile, requireLockFile } from "./lmdb-file.ts";
+import { type LmdbLibrary, loadLmdb } from "./lmdb-library.ts";
+import { makeLmdbFile } from "./make-lmdb-file.ts";
+
+/** How much a transaction holds at most. Handing it over blocks the event loop for 1 to 3 ms. */
+const SLICE_ITEMS = 1000;
+const SLICE_BYTES = 1 << 20;
+/** Records take less time each, and each transaction leaves pages of the file in the process's memory. */
+const SLICE_RECORDS = 4000;
+
+/** What a checkpoint needs besides its data: copied pages, the free list, and some for others on the disk. */
+const SPARE_BYTES = 8 << 20;
+
+/** Smaller files are not worth the work of making them smaller. */
+const LOOSE_MIN_BYTES = 64 << 20;
+/** How much room is left for others on the disk while there are two files. */
+const COPY_SPARE_BYTES = 512 << 20;
+
+/** LMDB passes on the errno of the system: these mean a temporary lack of space or file descriptors. */
+const { ENOSPC, EDQUOT, EMFILE, ENFILE } = constants.errno;
+const PASSING: ReadonlySet<unknown> = new Set([ENOSPC, EDQUOT, EMFILE, ENFILE]);
+
+const META_KEY = Buffer.from([1]);
+/** Present while the staged sessions are part of the checkpoint and not yet among the others. */
+const STAGED_KEY = Buffer.from([2]);
+const REMOVED = Buffer.alloc(0);
+/**
+ * The store on disk: one LMDB environment (`idl/store.x`).
+ *
+ * A checkpoint is handed over in slices, each a durable transaction of its own, so that neither the event
+ * loop nor the disk is held for long. What makes it whole is the last transaction, which writes the meta
+ * item: records after what that says do not count, and the sessions, which have no revision to tell old from
+ * new by, wait in a database of their own until then.
+ */
+export class LmdbRecordStore implements RecordStore {
+  readonly path: string;
+  private readonly lmdb: LmdbLibrary;
+  private file: LmdbEnvironment;
+  private readonly freeBytes: () => Promise<number>;
+  private readonly requireHeld: () => void;
+
+  /**
+   * Opens the file `path`, or makes it. One process at a time; the caller holds the lock of the data
+   * directory.
+   *
+   * @param freeBytes  how much the file system has room for. Default: what it says.
+   * @param requireHeld  throws when that lock is lost; asked before each transaction
+   */
+  static async open(
+    path: string,
+    freeBytes: () => Promise<number> = () => freeBytesAt(path),
+    requireHeld: () => void = () => {},
+  ): Promise<LmdbRecordStore> {
+    const lmdb = await loadLmdb();
+    await removeCopy(path);
+    await requireLmdbFile(path);
+    await requireLockFile(`${path}-lock`);
+    requireHeld();
+    await makeLmdbFile(lmdb, path, environmentOptions(path));
+    const store = orDamaged(path, null, () => new LmdbRecordStore(lmdb, path, freeBytes, requireHeld));
+    await syncDirectoryOf(path);
+    if (store.hasStagedSessions()) await store.applyStagedSessions();
+    return store;
+  }
+
+  private constructor(
+    lmdb: LmdbLibrary,
+    path: string,
+    freeBytes: () => Promise<number>,
+    requireHeld: () => void,
+  ) {
+    this.path = path;
+    this.freeBytes = freeBytes;
+    this.requireHeld = requireHeld;
+    this.lmdb = lmdb;
+    this.file = openEnvironment(lmdb, path);
+  }
+
+  meta(): Uint8Array | undefined {
+    return orDamaged(this.path, null, () => this.file.meta.getBinary(META_KEY));
+  }
+
+  record(revision: number): Uint8Array | undefined {
+    return orDamaged(this.path, revision, () => this.file.records.getBinary(revision));
+  }
+
+  view(revision: number): Uint8Array | undefined {
+    const bytes = orDamaged(this.path, revision, () => this.file.records.getBinaryFast(revision));
+    // The library's own buffer only claims to have that length.
+    return bytes && new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+  }
+
+  scan(
+    firstRevision: number,
+    lastRevision: number,
+    visit: (revision: number, bytes: Uint8Array) => boolean,
+  ): void {
+    orDamaged(this.path, null, () => {
+      for (const { key, value } of this.file.records.getRange({
+        start: firstRevision,
+        end: lastRevision + 1,
+      }))
+        if (!visit(key, value)) return;
+    });
+  }
+
+  sessions(): ReadonlyMap<string, Uint8Array> {
+    return orDamaged(this.path, null, () => {
+      const sessions = new Map<string, Uint8Array>();
+      for (const { key, value } of this.file.sessions.getRange()) sessions.set(toLatin1(key), value);
+      return sessions;
+    });
+  }
+
+  async checkpoint(): Promise<CheckpointContent | undefined> {
+    if (this.hasStagedSessions()) await this.applyStagedSessions();
+    const meta = this.meta();
+    if (meta === undefined) return undefined;
+    const sessions: Uint8Array[] = [];
+    for (let last: Uint8Array | undefined; ; ) {
+      const slice = this.sliceBehind(this.file.sessions, last);
+      if (slice.length === 0) return { meta, sessions };
+      for (const { value } of slice) sessions.push(value);
+      last = slice[slice.length - 1]!.key;
+      await setImmediate();
+    }
+  }
+
+  async stage(records: readonly StagedRecord[]): Promise<void> {
+    const recordBytes = records.reduce((bytes, { item }) => bytes + item.length, 0);
+    await this.requireRoomFor(recordBytes);
+    try {
+      await this.putRecords(
+        records.length,
+        (at) => records[at]!.revision,
+        (at) => records[at]!.item,
+      );
+    } catch (error) {
+      throw await this.explain(error);
+    }
+  }
+
+  async unstage(revision: number): Promise<void> {
+    for (;;) {
+      const staged: number[] = [];
+      this.scan(revision + 1, Number.MAX_SAFE_INTEGER - 1, (one) => staged.push(one) < SLICE_ITEMS);
+      if (staged.length === 0) return;
+      try {
+        await this.transaction(() => {
+          for (const one of staged) this.file.records.remove(one);
+        });
+      } catch (error) {
+        throw await this.explain(error);
+      }
+    }
+  }
+
+  async commit(writes: CheckpointWrites): Promise<void> {
+    let sessionBytes = 0;
+    for (const state of writes.sessions.values()) sessionBytes += state?.length ?? 0;
+    // A commit that only removes records frees more space than it needs.
+    if (writes.removed === undefined) await this.requireRoomFor(writes.recordBytes + 2 * sessionBytes);
+    try {
+      if (this.hasStagedSessions()) await this.applyStagedSessions();
+      const { firstRevision, lastRevision, recordAt } = writes;
+      await this.putRecords(
+        lastRevision - firstRevision + 1,
+        (at) => firstRevision + at,
+        (at) => recordAt(firstRevision + at),
+      );
+      await this.stageSessions(writes.sessions);
+      await this.transaction(() => {
+        for (const revision of writes.removed ?? []) this.file.records.remove(revision);
+        this.file.meta.put(META_KEY, writes.meta);
+        if (writes.sessions.size > 0) this.file.meta.put(STAGED_KEY, REMOVED);
+      });
+    } catch (error) {
+      throw await this.explain(error);
+    }
+    // From here on the checkpoint counts. What is left to do can also be done later.
+    if (writes.sessions.size > 0) await this.applyStagedSessions().catch(() => {});
+  }
+
+  get isLoose(): boolean {
+    const { fileBytes, usedBytes } = sizesOf(this.file);
+    return fileBytes >= LOOSE_MIN_BYTES && usedBytes * 2 < fileBytes;
+  }
+
+  async beginCopy(): Promise<RecordCopy> {
+    const { usedBytes } = sizesOf(this.file);
+    await this.requireRoomFor(usedBytes + COPY_SPARE_BYTES);
+    const path = copyOf(this.path);
+    await removeCopy(this.path);
+    await makeLmdbFile(this.lmdb, path, environmentOptions(path));
+    const copy = new LmdbRecordStore(this.lmdb, path, this.freeBytes, this.requireHeld);
+    return {
+      add: (records) => copy.stage(records),
+      replace: async () => {
+        try {
+          await this.replaceBy(copy);
+        } catch (error) {
+          // After the rename, it is unknown which file a restart would find.
+          const isHalfDone = copy.file === this.file;
+          if (isHalfDone) throw new CheckpointError("EIO", `${this.path}: it could not be replaced`, error);
+          throw await this.explain(error);
+        }
+      },
+      drop: async () => {
+        if (copy.file === this.file) return;
+        await copy.close();
+        await removeCopy(this.path);
+      },
+    };
+  }
+
+  async close(): Promise<void> {
+    await this.file.root.close();
+  }
+
+  /** The file gets the name of this one while it is open, which the system allows. */
+  private async replaceBy(copy: LmdbRecordStore): Promise<void> {
+    if (this.hasStagedSessions()) await this.applyStagedSessions();
+    for (let last: Uint8Array | undefined; ; ) {
+      const slice = this.sliceBehind(this.file.sessions, last);
+      if (slice.length === 0) break;
+      await copy.transaction(() => {
+        for (const { key, value } of slice) copy.file.sessions.put(key, value);
+      });
+      last = slice[slice.length - 1]!.key;
+    }
+    await copy.transaction(() => {
+      copy.file.meta.put(META_KEY, this.meta()!);
+    });
+    this.requireHeld();
+    const before = this.file;
+    // The system frees a large file's space on the last close; keep that off this thread.
+    const last = await openFile(this.path, "r");
+    try {
+      await rename(copy.path, this.path);
+      this.file = copy.file;
+      await syncDirectoryOf(this.path);
+      await before.root.close();
+    } finally {
+      void last.close().catch(() => {});
+    }
+  }
+
+  private async putRecords(
+    count: number,
+    revisionAt: (at: number) => number,
+    itemAt: (at: number) => Uint8Array,
+  ): Promise<void> {
+    for (let at = 0; at < count; ) {
+      await this.transaction(() => {
+        const end = Math.min(count, at + SLICE_RECORDS);
+        for (let bytes = 0; at < end && bytes < SLICE_BYTES; at++) {
+          const item = itemAt(at);
+          this.file.records.put(revisionAt(at), item);
+          bytes += item.length;
+        }
+      });
+    }
+  }
+
+  private async stageSessions(sessions: ReadonlyMap<string, Uint8Array | null>): Promise<void> {
+    if (sessions.size === 0) return;
+    // A checkpoint that failed may have left some.
+    await this.transaction(() => {
+      this.file.staged.clearAsync();
+    });
+    const iterator = sessions[Symbol.iterator]();
+    let next = iterator.next();
+    while (next.done !== true) {
+      await this.transaction(() => {
+        let bytes = 0;
+        for (let items = 0; items < SLICE_ITEMS && bytes < SLICE_BYTES && next.done !== true; items++) {
+          const [id, state] = next.value;
+          this.file.staged.put(fromLatin1(id), state ?? REMOVED);
+          bytes += state?.length ?? 0;
+          next = iterator.next();
+        }
+      });
+    }
+  }
+
+  /** The next sessions in the order of their ids; from the first on when `id` is undefined. */
+  private sliceBehind(
+    sessions: Database<Uint8Array, Uint8Array>,
+    id: Uint8Array | undefined,
+  ): { key: Uint8Array; value: Uint8Array }[] {
+    const from = id === undefined ? {} : { start: id, exclusiveStart: true };
+    return orDamaged(this.path, null, () => {
+      const slice: { key: Uint8Array; value: Uint8Array }[] = [];
+      let bytes = 0;
+      for (const session of sessions.getRange({ ...from, limit: SLICE_ITEMS })) {
+        slice.push(session);
+        bytes += session.value.length;
+        if (bytes >= SLICE_BYTES) break;
+      }
+      return slice;
+    });
+  }
+
+  private hasStagedSessions(): boolean {
+    return orDamaged(this.path, null, () => this.file.meta.doesExist(STAGED_KEY));
+  }
+
+  /** Moves the staged sessions among the others. Doing it twice, or from the start again, does no harm. */
+  private async applyStagedSessions(): Promise<void> {
+    for (let last: Uint8Array | undefined; ; ) {
+      const slice = this.sliceBehind(this.file.staged, last);
+      if (slice.length === 0) break;
+      await this.transaction(() => {
+        for (const { key, value } of slice) {
+          if (value.length === 0) this.file.sessions.remove(key);
+          else this.file.sessions.put(key, value);
+        }
+      });
+      last = slice[slice.length - 1]!.key;
+    }
+    await this.transaction(() => {
+      this.file.meta.remove(STAGED_KEY);
+      this.file.staged.clearAsync();
+    });
+  }
+
+  /** One durable transaction of what `write` puts and removes. */
+  private async transaction(write: () => void): Promise<void> {
+    this.requireHeld();
+    await this.file.root.batch(write);
+    // Reads that follow must not see the state before it.
+    this.file.root.resetReadTxn();
+  }
+
+  private async requireRoomFor(recordBytes: number): Promise<void> {
+    const needed = recordBytes + SPARE_BYTES;
+    const free = await this.freeBytes();
+    if (free >= needed) return;
+    throw new CheckpointError(
+      "ENOSPC",
+      `${this.path}: a checkpoint needs ${needed} bytes, the disk has ${free}`,
+    );
+  }
+
+  /**
+   * LMDB reports a full disk as an I/O error when the system wrote a part; the room that is left tells them
+   * apart.
+   */
+  private async explain(error: unknown): Promise<CheckpointError | KvServerError> {
+    if (error instanceof KvServerError) return error;
+    const cause: unknown = await Promise.resolve((error as { commitError?: unknown }).commitError).then(
+      () => error,
+      (reason: unknown) => reason,
+    );
+    const problem = `${this.path}: the checkpoint could not be written: ${(cause as Error).message}`;
+    const isFull = PASSING.has((cause as { code?: unknown }).code) || (await this.freeBytes()) < SPARE_BYTES;
+    return new CheckpointError(isFull ? "ENOSPC" : "EIO", problem, cause);
+  }
+}
+
+function copyOf(path: string): string {
+  return `${path}.copy`;
+}
+
+/** What was not finished. */
+async function removeCopy(path: string): Promise<void> {
+  const copy = copyOf(path);
+  for (const left of [copy, `${copy}-lock`]) await rm(left, { force: true });
+}
+
+/** LMDB makes its file, but leaves it to others to make the file's name durable. */
+async function syncDirectoryOf(path: string): Promise<void> {
+  const directory = await openFile(dirname(path), "r");
+  await directory.sync().finally(() => directory.close());
+}
+
+/** The free space of the file system that holds a file. */
+export async function freeBytesAt(path: string): Promise<number> {
+  const { bavail, bsize } = await statfs(dirname(path));
+  return bavail * bsize;
+}

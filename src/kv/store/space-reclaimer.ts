@@ -1,0 +1,96 @@
+import type { CheckpointWriter } from "./checkpoint-writer.ts";
+import { DeletionPurger } from "./deletion-purger.ts";
+import { FileShrinker } from "./file-shrinker.ts";
+import type { RecordStore } from "./format/record-store.ts";
+import { HistoryCleaner } from "./history-cleaner.ts";
+import type { KeyIndex } from "./index/key-index.ts";
+import { RecordCheck } from "./record-check.ts";
+
+/**
+ * Frees the space of data that is no longer visible. Each step is atomic, and durable when it resolves. Steps
+ * run one at a time; cleaning and purging do not run while a checkpoint is being written or a snapshot is
+ * open.
+ */
+export class StoreUpkeep {
+  readonly check: RecordCheck;
+  /** How many strays were removed since the store was opened. */
+  straysRemoved = 0;
+  private readonly checkpoints: CheckpointWriter;
+  private readonly cleaner: HistoryCleaner;
+  private readonly purger: DeletionPurger;
+  private readonly shrinker: FileShrinker;
+  private readonly onRemoved: (bytes: number) => void;
+
+  /**
+   * @param onRemoved  called with the size of the removed records
+   * @param purgedMin  fewer deleted keys are not looked for. Default: the fewest that are worth a pass.
+   */
+  constructor(
+    records: RecordStore,
+    checkpoints: CheckpointWriter,
+    index: KeyIndex,
+    onRemoved: (bytes: number) => void,
+    purgedMin?: number,
+  ) {
+    this.check = new RecordCheck(records, checkpoints, index);
+    this.checkpoints = checkpoints;
+    this.cleaner = new HistoryCleaner(records, checkpoints, index);
+    this.purger = new DeletionPurger(checkpoints, index, purgedMin);
+    this.shrinker = new FileShrinker(records, checkpoints);
+    this.onRemoved = onRemoved;
+  }
+
+  /** Grows with each step. */
+  get steps(): number {
+    return this.checkpoints.otherWrites;
+  }
+
+  /** Compacted history is still on disk, and a checkpoint has recorded that it is not needed. */
+  get isToBeCleaned(): boolean {
+    return this.cleaner.isDue || (this.check.strays.size > 0 && !this.checkpoints.isForeign);
+  }
+
+  /**
+   * Removes some of it, looking at `records` records at most.
+   * @throws StoreDamagedError, CheckpointError (the promise)
+   */
+  async clean(records?: number): Promise<void> {
+    const strays = [...this.check.strays];
+    if (strays.length === 0) return this.onRemoved(await this.cleaner.step(records));
+    this.onRemoved(await this.checkpoints.clean(strays, Number.POSITIVE_INFINITY, {}));
+    for (const stray of strays) this.check.strays.delete(stray);
+    this.straysRemoved += strays.length;
+  }
+
+  /** Enough keys were deleted to make a pass worthwhile. */
+  get hasDeleted(): boolean {
+    return this.purger.hasEnough;
+  }
+
+  /**
+   * There are deleted keys that can be forgotten.
+   * @param known  every member has all changes up to here in a checkpoint, and so has the image of the index,
+   *   if there is one
+   */
+  isToBePurged(known: number): boolean {
+    return this.purger.isDue(known);
+  }
+
+  /**
+   * Forgets some of them.
+   * @throws StoreDamagedError, CheckpointError (the promise)
+   */
+  async purge(known: number): Promise<void> {
+    this.onRemoved(await this.purger.step(known));
+  }
+
+  /** The file is much larger than its contents need. */
+  get isLoose(): boolean {
+    return this.shrinker.isDue;
+  }
+
+  /** See `FileShrinker.run`; checkpoints go on meanwhile. */
+  shrink(pause: () => Promise<void>): Promise<boolean> {
+    return this.shrinker.run(pause);
+  }
+}

@@ -1,0 +1,130 @@
+/** `kv_client cert` makes what TLS needs: also other programs than ours take it. */
+import { execFileSync } from "node:child_process";
+import { X509Certificate } from "node:crypto";
+import { chmodSync, copyFileSync, existsSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { holderOf } from "../../../src/kv/certs/certificate.ts";
+import { CertificateFolder } from "../../../src/kv/certs/directory.ts";
+import { CERTIFICATE_TOOLS_MISSING } from "../../support/certificates.ts";
+import { FakeCluster } from "../../support/fake-kv-server.ts";
+import { lackOf, testThatNeeds } from "../../support/needs.ts";
+import { type CommandResult, runKvClient } from "../../support/run-kv-client.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+
+const cluster = new FakeCluster(1);
+
+function cert(directory: string, ...args: readonly string[]): Promise<CommandResult> {
+  return runKvClient(cluster, ["cert", ...args, `--certs=${directory}`]);
+}
+
+async function made(directory: string, ...args: readonly string[]): Promise<string> {
+  const { exitCode, stdout, stderr } = await cert(directory, ...args);
+  assert.is(exitCode, 0, stderr);
+  return stdout;
+}
+
+async function refused(exitCode: number, directory: string, ...args: readonly string[]): Promise<string> {
+  const result = await cert(directory, ...args);
+  assert.is(result.exitCode, exitCode, result.stderr);
+  assert.match(result.stderr, /^kv_client: .*\n$/, "it is not one line");
+  return result.stderr;
+}
+
+const certificateIn = (...path: readonly string[]): X509Certificate =>
+  new X509Certificate(readFileSync(join(...path)));
+
+testThatNeeds(
+  lackOf(CERTIFICATE_TOOLS_MISSING),
+  "OpenSSL takes a server's and a client's certificate, each for what it is",
+  async () => {
+    const home = join(scratchDirectory(), "certs");
+    await made(home, "ca");
+    await made(home, "server", "db1.example.com", "10.0.0.1", "::1");
+    await made(home, "client", "alice", "--group", "ops", "--group=dev");
+    const verify = (file: string, ...flags: readonly string[]): string =>
+      execFileSync("openssl", [
+        ...["verify", "-x509_strict", "-CAfile", join(home, "ca.crt"), ...flags, join(home, file)],
+      ]).toString();
+    const server = "db1.example.com/server.crt";
+    assert.match(verify(server, "-purpose", "sslserver", "-verify_hostname", "db1.example.com"), /OK/);
+    assert.match(verify(server, "-purpose", "sslclient", "-verify_ip", "::1"), /OK/);
+    assert.match(verify("alice/client.crt", "-purpose", "sslclient"), /OK/);
+    assert.throws(() => verify("alice/client.crt", "-purpose", "sslserver"));
+    assert.equal(holderOf(certificateIn(home, "alice", "client.crt")), {
+      user: "alice",
+      groups: ["ops", "dev"],
+    });
+  },
+);
+
+test("each directory has what one machine needs, and keys that only their owner can read", async () => {
+  const home = join(scratchDirectory(), "certs");
+  await made(home, "ca", "--days=100");
+  assert.match(await made(home, "server", "db1", "--days=200"), /copy \S+db1 to db1.*--certs=\S+db1\n$/);
+  await made(home, "client", "alice");
+  for (const [directory, role] of [
+    ["db1", "server"],
+    ["alice", "client"],
+  ] as const) {
+    const path = join(home, directory);
+    const { certificate } = new CertificateFolder(path, role).read();
+    assert.is(certificate.validTo, certificateIn(home, "ca.crt").validTo, "it outlives its authority");
+    assert.is(statSync(join(path, `${role}.key`)).mode & 0o777, 0o600);
+    assert.not(existsSync(join(path, "ca.key")));
+  }
+  assert.is(statSync(join(home, "ca.key")).mode & 0o777, 0o600);
+});
+
+test("a second authority does not replace the first; the same name again renews a certificate", async () => {
+  const home = join(scratchDirectory(), "certs");
+  await made(home, "ca");
+  const before = readFileSync(join(home, "ca.crt"), "utf8");
+  assert.match(await refused(1, home, "ca"), /there is an authority already: \S+ca.key/);
+  assert.is(readFileSync(join(home, "ca.crt"), "utf8"), before);
+  await made(home, "client", "alice");
+  const first = certificateIn(home, "alice", "client.crt");
+  await made(home, "client", "alice", "--group=ops");
+  const second = certificateIn(home, "alice", "client.crt");
+  assert.is.not(second.serialNumber, first.serialNumber);
+  new CertificateFolder(join(home, "alice"), "client").read();
+});
+
+test("what cannot be made is said, with what to do", async () => {
+  const home = join(scratchDirectory(), "certs");
+  assert.match(await refused(2, home, "client", "alice"), /ca.crt cannot be read.*kv_client cert ca makes/);
+  await made(home, "ca");
+  assert.match(await refused(2, home, "server", "db1:9001"), /without its port/);
+  assert.match(await refused(2, home, "server", "*.example.com"), /is not a host/);
+  assert.match(await refused(2, home, "client", "../alice"), /cannot be a name/);
+  assert.match(await refused(2, home, "client", "a/b"), /cannot be a name/);
+});
+
+test("cert show tells until when each is valid, and what is wrong", async () => {
+  const root = scratchDirectory();
+  const [home, other] = [join(root, "certs"), join(root, "other")];
+  assert.match(await refused(2, home, "show"), /cannot be read.*--certs says where/);
+  await made(home, "ca");
+  await made(home, "server", "db1", "10.0.0.1", "--days=10");
+  await made(home, "client", "alice", "--group=ops");
+  await made(home, "client", "bob");
+  await made(other, "ca");
+  copyFileSync(join(other, "ca.crt"), join(home, "alice", "ca.crt"));
+  chmodSync(join(home, "bob", "client.key"), 0o644);
+  const shown = JSON.parse(await made(home, "show", "--output=json")) as {
+    file: string;
+    notes: string[];
+    names: string[];
+    groups: string[];
+  }[];
+  const of = (file: string): (typeof shown)[number] => shown.find((one) => one.file === join(home, file))!;
+  assert.equal(of("db1/server.crt").names, ["db1", "10.0.0.1"]);
+  assert.match(of("db1/server.crt").notes.join(), /^ends in \d+ days$/);
+  assert.equal(of("alice/client.crt").groups, ["ops"]);
+  assert.match(of("alice/client.crt").notes.join(), /is not signed by \S+ca.crt: .*different authorities/);
+  assert.match(of("bob/client.crt").notes.join(), /others can read \S+client.key: chmod 600/);
+  assert.match(await made(home, "show"), /^FILE +KIND +FOR +GROUPS +UNTIL +NOTE\n/);
+});
+
+test.run();

@@ -1,0 +1,152 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { FakeCluster } from "../../support/fake-kv-server.ts";
+import { runKvClient } from "../../support/run-kv-client.ts";
+
+test("status prints a row a server, and one that is down has a row that says so", async () => {
+  const cluster = new FakeCluster();
+  await runKvClient(cluster, ["put", "k", "v"]);
+  cluster.servers[2]!.isDown = true;
+  const { exitCode, stdout } = await runKvClient(cluster, ["status"]);
+  assert.is(exitCode, 0);
+  assert.is(
+    stdout,
+    [
+      "SERVER  ADDRESS  ROLE      TERM  REVISION  LOG  APPLIED  KEYS  SESSIONS   MEMORY  VERSION  NOTE",
+      "1       s1:1     leader       3         1    5        5     1         1  12.3 MB  fake",
+      "2       s2:1     follower     3         1    5        5     1         1  12.3 MB  fake",
+      "-       s3:1     down         -         -    -        -     -         -        -  -        connection refused (ECONNREFUSED)",
+      "",
+    ].join("\n"),
+  );
+});
+
+test("status says of a server that is far behind that it gets a snapshot", async () => {
+  const cluster = new FakeCluster(2);
+  cluster.servers[1]!.alarms = 3;
+  const { stdout } = await runKvClient(cluster, ["status"]);
+  assert.match(stdout.split("\n")[2]!, "disk full: no writes; far behind: gets a snapshot");
+});
+
+test("status names servers of another cluster", async () => {
+  const cluster = new FakeCluster(3);
+  cluster.servers[0]!.cluster = 43;
+  const { stdout } = await runKvClient(cluster, ["status"]);
+  const [, first, ...others] = stdout.trimEnd().split("\n");
+  assert.match(first!, /ANOTHER CLUSTER than that of server 2, 3$/);
+  assert.not.match(others.join("\n"), "CLUSTER");
+});
+
+test("status warns of a full disk and of stores that differ at the same revision", async () => {
+  const cluster = new FakeCluster(2);
+  cluster.servers[0]!.alarms = 1;
+  cluster.servers[1]!.storeHash = 78;
+  const { stdout } = await runKvClient(cluster, ["status"]);
+  const [, first, second] = stdout.split("\n");
+  assert.match(first!, "disk full: no writes");
+  assert.match(second!, "STORE DIFFERS from server 1: one of them is damaged");
+});
+
+test("status exits 3 when no server answers, and when no server knows of a leader", async () => {
+  const cluster = new FakeCluster(2);
+  for (const server of cluster.servers) server.leader = 0;
+  const leaderless = await runKvClient(cluster, ["status"]);
+  assert.is(leaderless.exitCode, 3);
+  assert.match(leaderless.stdout, "knows no leader");
+  assert.is(leaderless.stderr, "kv_client: no server knows of a leader: is a majority of them up?\n");
+  for (const server of cluster.servers) server.isDown = true;
+  const down = await runKvClient(cluster, ["status"]);
+  assert.is(down.exitCode, 3);
+  assert.match(down.stdout, /-\s+s2:1\s+down/);
+  assert.is(down.stderr, "kv_client: none of the servers answers\n");
+});
+
+test("status --output json is an array with all that the servers say", async () => {
+  const cluster = new FakeCluster(2);
+  cluster.servers[1]!.isDown = true;
+  const { stdout } = await runKvClient(cluster, ["status", "--output", "json"]);
+  const [up, down] = JSON.parse(stdout);
+  assert.is(up.address, "s1:1");
+  assert.is(up.up, true);
+  assert.is(up.role, "leader");
+  assert.is(up.server, 1);
+  assert.is(up.cluster, 42);
+  assert.is(up.members.length, 3);
+  assert.equal(down, { address: "s2:1", up: false, reason: "connection refused (ECONNREFUSED)" });
+});
+
+test("status says of servers that have not formed their cluster that this is so", async () => {
+  const cluster = new FakeCluster(2);
+  for (const server of cluster.servers) {
+    server.leader = 0;
+    server.cluster = 0;
+  }
+  const { exitCode, stdout, stderr } = await runKvClient(cluster, ["status"]);
+  assert.is(exitCode, 3);
+  assert.match(stdout, "takes no part in a cluster yet");
+  assert.match(stderr, "the cluster is not formed yet: for that, all servers that --peers names must run");
+});
+
+test("status without --server looks at all members, and ends with what they come to", async () => {
+  const cluster = new FakeCluster(4);
+  cluster.servers[3]!.leader = 1;
+  const healthy = await runKvClient(cluster, ["status"], { isAlone: true });
+  assert.is(healthy.exitCode, 0);
+  assert.is(
+    healthy.stdout,
+    [
+      "SERVER  ADDRESS         ROLE      TERM  REVISION  LOG  APPLIED  KEYS  SESSIONS   MEMORY  VERSION  NOTE",
+      "1       localhost:9001  leader       3         0    4        4     0         0  12.3 MB  fake",
+      "2       localhost:9002  follower     3         0    4        4     0         0  12.3 MB  fake",
+      "3       localhost:9003  follower     3         0    4        4     0         0  12.3 MB  fake",
+      "4       localhost:9004  follower     3         0    4        4     0         0  12.3 MB  fake",
+      "Healthy: server 1 leads, all 4 servers answer, and 1 may fail without harm.",
+      "",
+    ].join("\n"),
+  );
+  cluster.servers[3]!.isDown = true;
+  const { exitCode, stdout } = await runKvClient(cluster, ["status"], { isAlone: true });
+  assert.is(exitCode, 0);
+  assert.match(stdout, /^4\s+localhost:9004\s+down(\s+-){8}\s+connection refused/m);
+  assert.match(
+    stdout,
+    /\nServer 4 \(localhost:9004\) does not answer: connection refused \(ECONNREFUSED\); start it again, or .*\.\n$/,
+  );
+});
+
+test("status --check is one line, and fails when anything is wrong", async () => {
+  const cluster = new FakeCluster(3);
+  const healthy = await runKvClient(cluster, ["status", "--check"], { isAlone: true });
+  assert.equal([healthy.exitCode, healthy.stdout.split("\n").length], [0, 2]);
+  assert.match(healthy.stdout, /^Healthy: /);
+  cluster.servers[1]!.alarms = 1;
+  cluster.servers[2]!.isDown = true;
+  const wrong = await runKvClient(cluster, ["status", "--check"], { isAlone: true });
+  assert.equal([wrong.exitCode, wrong.stdout], [1, ""]);
+  assert.is(
+    wrong.stderr,
+    "kv_client: Server 2 has no room on its disk; make room there (and 1 other problem).\n",
+  );
+  for (const server of cluster.servers) server.leader = 0;
+  const leaderless = await runKvClient(cluster, ["status", "--check"], { isAlone: true });
+  assert.is(leaderless.exitCode, 3);
+  assert.match(leaderless.stderr, "No server leads, though enough of them run");
+});
+
+test("status --watch shows it again until the user has enough, on a terminal in the same place", async () => {
+  const cluster = new FakeCluster(3);
+  let enough = (): void => {};
+  const { exitCode, stdout } = await runKvClient(cluster, ["status", "--watch"], {
+    isAlone: true,
+    isTerminal: true,
+    onOutput: (text) => text.includes("Healthy: ") && enough(),
+    interrupt: new Promise((resolve) => {
+      enough = resolve;
+    }),
+  });
+  assert.is(exitCode, 0);
+  assert.ok(stdout.startsWith("\x1b[H\x1b[JSERVER"));
+  assert.match(stdout, "Healthy: ");
+});
+
+test.run();

@@ -1,0 +1,68 @@
+/** The lines of --audit, also when their file cannot take them. */
+import { execFileSync } from "node:child_process";
+import { closeSync, constants, openSync, readFileSync, readSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { auditTo } from "../../../src/cli/kv-server/audit.ts";
+import { AuditFile } from "../../../src/cli/kv-server/audit-file.ts";
+import { KV_MAY_READ, KV_MAY_WRITE, KvStatus, kvChangeAccessArgsCodec } from "../../../src/kv/gen/kv.ts";
+import { encodeXdr } from "../../../src/xdr/index.ts";
+import { callContext } from "../../support/call-context.ts";
+import { eventually } from "../../support/eventually.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+
+const openReader = (path: string): number => openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+
+test("lines that could not be written are written with the next one, and the problem is told once", async () => {
+  // Nobody reads it for a while: that fails as a full disk does.
+  const path = join(scratchDirectory(), "pipe");
+  execFileSync("mkfifo", [path]);
+  const reader = openReader(path);
+  const problems: string[] = [];
+  const file = new AuditFile(path, (problem) => problems.push(problem));
+  closeSync(reader);
+  file.add("first");
+  await eventually("it fails", () => problems.length > 0 || undefined);
+  file.add("second");
+  const later = openReader(path);
+  const buffer = Buffer.alloc(100);
+  let text = "";
+  await eventually("all lines", () => {
+    file.add("next");
+    try {
+      text += buffer.toString("utf8", 0, readSync(later, buffer));
+    } catch {
+      // There is nothing yet.
+    }
+    return text.startsWith("first\nsecond\nnext\n") || undefined;
+  });
+  closeSync(later);
+  assert.is(problems.length, 1);
+});
+
+test("what waits is written before the process ends", () => {
+  const path = join(scratchDirectory(), "audit.log");
+  const file = new AuditFile(path, (problem) => assert.unreachable(problem));
+  for (const line of ["begun", "waiting", "last"]) file.add(line);
+  file.finish();
+  assert.match(readFileSync(path, "utf8"), /waiting\nlast\n/);
+});
+
+test("a change of rights says who may do what from then on", async () => {
+  const path = join(scratchDirectory(), "audit.log");
+  const guard = auditTo(path, (problem) => assert.unreachable(problem));
+  const [start, end] = [Buffer.from("app/"), Buffer.from("app0")];
+  const granted = [{ who: "user:bob", denied: false, may: KV_MAY_READ | KV_MAY_WRITE, start, end }];
+  const argBytes = encodeXdr(kvChangeAccessArgsCodec, { granted, revoked: [] });
+  const told = guard.begin("changeAccess", { cluster: true }, callContext({ argBytes }));
+  told!(KvStatus.KV_OK, { result: { status: KvStatus.KV_OK } });
+  const line = await eventually("a line", () => readFileSync(path, "utf8") || undefined);
+  const { procedure, granted: given, revoked, outcome } = JSON.parse(line);
+  assert.equal(
+    [procedure, given, revoked, outcome],
+    ["KV_CHANGE_ACCESS", ['user:bob may read,write "app/"...'], [], "OK"],
+  );
+});
+
+test.run();

@@ -1,0 +1,274 @@
+/** Nobody gets past their rights, whatever they call, and however long it takes. */
+import { X509Certificate } from "node:crypto";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { makeCertificate } from "../../../src/cli/kv-client/certs/make-certificate.ts";
+import { missingRight } from "../../../src/kv/client/missing-right.ts";
+import { withRights } from "../../../src/kv/front/rights-guard.ts";
+import {
+  KV_GET,
+  KV_MAY_ADMINISTER,
+  KV_MAY_READ,
+  KV_MAY_WRITE,
+  KvChangeKind,
+  KvConsistency,
+  KvField,
+  type KvGetRes,
+  KvOpKind,
+  type KvRight,
+  KvStatus,
+  KvWhen,
+  kvV1Service,
+} from "../../../src/kv/gen/kv.ts";
+import { Access } from "../../../src/kv/model/access.ts";
+import {
+  type ArgsOf,
+  handlersFrom,
+  type KeySpan,
+  type KvName,
+  PROCEDURES,
+} from "../../../src/kv/procedures.ts";
+import { routed } from "../../../src/kv/service/routes.ts";
+import { AuthStat } from "../../../src/oncrpc/gen/rpc.ts";
+import { type CallContext, CallRefusal } from "../../../src/oncrpc/index.ts";
+import { asEncoded, encodeResult, whenWritten } from "../../../src/oncrpc/late-result.ts";
+import { callContext } from "../../support/call-context.ts";
+
+const NO_KEY = new Uint8Array(0);
+const KEY = Buffer.from("secret/key");
+const EVERYTHING = { start: NO_KEY, end: NO_KEY };
+const SESSION = { session: new Uint8Array(8), sequence: 0 };
+const LEASE = new Uint8Array(8);
+const ALWAYS = { when: KvWhen.KV_ALWAYS } as const;
+const { KV_LINEARIZABLE: consistency } = KvConsistency;
+const op = { kind: KvOpKind.KV_OP_GET, key: KEY, end: NO_KEY, value: NO_KEY, number: 0, lease: LEASE };
+
+/** One call of each procedure. What is called with these shows or changes something that not everybody may know or change. */
+const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
+  null: undefined,
+  put: { ...SESSION, key: KEY, value: NO_KEY, condition: ALWAYS },
+  get: { key: KEY, revision: 0, consistency },
+  delete: { ...SESSION, key: KEY, condition: ALWAYS },
+  range: { ...EVERYTHING, limit: 0, revision: 0, consistency },
+  status: undefined,
+  replicas: { revision: 1, waitMs: 0 },
+  snapshotOpen: { revision: 0, consistency } as ArgsOf<"snapshotOpen">,
+  snapshotRead: { id: 1 } as unknown as ArgsOf<"snapshotRead">,
+  snapshotHistory: { id: 1 } as ArgsOf<"snapshotHistory">,
+  members: { consistency },
+  changeMembers: { change: { kind: KvChangeKind.KV_REMOVE_MEMBER, remove: 1 } },
+  moveLeader: { server: 0 },
+  compact: { revision: 1 },
+  settings: { consistency },
+  changeSettings: { session: new Uint8Array(8), sequence: 0, changes: [] },
+  watch: { cluster: 0, from: 1, spans: [EVERYTHING], flags: 0, waitMs: 0, gatherMs: 0 },
+  list: { span: { start: KEY, end: NO_KEY } } as unknown as ArgsOf<"list">,
+  txn: { ...SESSION, branches: [{ checks: [], ops: [op] }] } as ArgsOf<"txn">,
+  leaseGrant: { lease: LEASE, ttlMs: 2_000, endsWithKeys: false },
+  leaseRenew: { leases: [LEASE] },
+  leaseRevoke: { leases: [LEASE], onlyLate: false },
+  leases: { from: LEASE, consistency },
+  lock: { ...SESSION, name: KEY, value: NO_KEY, ttlMs: 2_000, onlyIfFree: false },
+  lockWait: { place: KEY, waitMs: 0 },
+  access: { consistency },
+  changeAccess: { granted: [], revoked: [] },
+  metrics: undefined,
+  journal: undefined,
+};
+/** These reveal no keys and change nothing. */
+const OPEN: readonly KvName[] = ["null", "status", "replicas", "members", "settings", "metrics", "journal"];
+
+const { certificate } = await makeCertificate({ kind: "client", user: "ann", groups: ["dev"] }, 1);
+const ANN: CallContext = callContext({
+  tls: { protocol: "TLSv1.3", cipher: "", peerCertificate: new X509Certificate(certificate) },
+});
+const NOBODY = callContext();
+
+function granted(who: string, may: number, start = "", end = ""): KvRight {
+  return { who, denied: false, may, start: Buffer.from(start), end: Buffer.from(end) };
+}
+
+const OF_OPS = granted("group:ops", KV_MAY_ADMINISTER);
+
+const HEADER = { cluster: 1, server: 1, term: 1, revision: 1 };
+
+/** What a server answers to everything, when `answer` resolves. */
+class Bench {
+  readonly access: Access;
+  answer: Promise<unknown> = Promise.resolve("answered");
+  /** What the server had not heard of yet. */
+  news: (access: Access) => void = () => {};
+  isCurrent = true;
+  private readonly service: ReturnType<typeof kvV1Service>;
+
+  constructor(...rights: readonly KvRight[]) {
+    this.access = new Access(rights);
+    const catchUp = async (): Promise<boolean> => {
+      this.news(this.access);
+      return this.isCurrent;
+    };
+    const handlers = kvV1Service(handlersFrom(() => (() => this.answer) as never));
+    this.service = withRights(handlers, () => ({ access: this.access, catchUp, header: HEADER }));
+  }
+
+  /** @returns undefined when it is denied */
+  async call<N extends KvName>(
+    name: N,
+    context: CallContext,
+    args: ArgsOf<N> = CALLS[name],
+  ): Promise<unknown> {
+    try {
+      return await this.service.procedures.get(PROCEDURES[name].call.proc)!.handler(args, context);
+    } catch (error) {
+      assert.instance(error, CallRefusal);
+      assert.equal((error as CallRefusal).refusedWith, { authStat: AuthStat.AUTH_TOOWEAK });
+      return undefined;
+    }
+  }
+}
+
+test("every procedure is denied to a caller without rights, except those that reveal nothing", async () => {
+  const bench = new Bench(OF_OPS);
+  for (const name of Object.keys(PROCEDURES) as KvName[])
+    for (const context of [ANN, NOBODY]) {
+      const expected = OPEN.includes(name) ? "answered" : undefined;
+      assert.is(await bench.call(name, context), expected, name);
+    }
+});
+
+test("an administrator may call every procedure, and without any rights everybody may, but not grant without a name", async () => {
+  for (const bench of [new Bench(granted("user:ann", KV_MAY_ADMINISTER)), new Bench()])
+    for (const name of Object.keys(PROCEDURES) as KvName[])
+      assert.is(await bench.call(name, ANN), "answered", name);
+  assert.is(await new Bench().call("put", NOBODY), "answered");
+  assert.is(await new Bench().call("changeAccess", NOBODY), undefined);
+});
+
+test("a right to some keys is one to these alone: in transactions, watches, lists and ranges with open ends too", async () => {
+  const bench = new Bench(OF_OPS, granted("group:dev", KV_MAY_READ | KV_MAY_WRITE, "app/", "app0"));
+  const own = { start: Buffer.from("app/"), end: Buffer.from("app0") };
+  const open = { start: own.start, end: NO_KEY };
+  const key = Buffer.from("app/x");
+  const is = async <N extends KvName>(isAllowed: boolean, name: N, args: ArgsOf<N>): Promise<void> =>
+    assert.is(await bench.call(name, ANN, args), isAllowed ? "answered" : undefined, name);
+  const watch = (...spans: KeySpan[]): ArgsOf<"watch"> => ({ ...CALLS.watch, spans });
+  const txn = (...keys: Uint8Array[]): ArgsOf<"txn"> => ({
+    ...SESSION,
+    branches: keys.map((one) => ({ checks: [], ops: [{ ...op, key: one }] })),
+  });
+  const check = { field: KvField.KV_VALUE, relation: 0, key: KEY, end: NO_KEY, value: NO_KEY, number: 0 };
+  await is(true, "put", { ...CALLS.put, key });
+  await is(true, "range", { ...CALLS.range, ...own });
+  await is(false, "range", { ...CALLS.range, ...open });
+  await is(true, "list", { ...CALLS.list, span: own });
+  await is(false, "list", { ...CALLS.list, span: open });
+  await is(true, "watch", watch(own));
+  await is(false, "watch", watch(open));
+  await is(false, "watch", watch(own, { start: KEY, end: KEY }));
+  await is(true, "txn", txn(key));
+  await is(false, "txn", txn(key, KEY));
+  const numbered = (one: Uint8Array): ArgsOf<"txn"> => ({
+    ...SESSION,
+    branches: [{ checks: [], ops: [{ ...op, kind: KvOpKind.KV_OP_PUT_NUMBERED, key: one }] }],
+  });
+  await is(true, "txn", numbered(own.start));
+  await is(false, "txn", numbered(KEY));
+  await is(false, "txn", numbered(Buffer.from("app")));
+  const guessing = { ...SESSION, branches: [{ checks: [check], ops: [] }] };
+  await is(false, "txn", guessing as unknown as ArgsOf<"txn">);
+});
+
+test("lease calls need the right to write some key, and the client names that right", async () => {
+  const write = granted("group:dev", KV_MAY_WRITE, "b", "e");
+  const denied = (start: string, end: string): KvRight => ({
+    ...granted("user:ann", KV_MAY_WRITE, start, end),
+    denied: true,
+  });
+  for (const [expected, ...rights] of [
+    ["answered", write],
+    ["answered", write, denied("a", "c"), denied("d", "")],
+    [undefined, write, denied("a", "c"), denied("c", "e")],
+    [undefined, granted("user:ann", KV_MAY_READ)],
+    [undefined, granted("user:ann", KV_MAY_WRITE, "b", "b")],
+  ] as const)
+    for (const name of ["leaseGrant", "leaseRenew", "leaseRevoke"] as const)
+      assert.is(await new Bench(OF_OPS, ...rights).call(name, ANN), expected, name);
+  assert.match(
+    missingRight(PROCEDURES.leaseRenew.call, CALLS.leaseRenew),
+    "the right to write at least one key;",
+  );
+});
+
+test("a procedure that declares nothing is denied, even to an administrator", async () => {
+  const { touches } = PROCEDURES.get;
+  Object.assign(PROCEDURES.get, { touches: () => ({}) });
+  const bench = new Bench(granted("user:ann", KV_MAY_ADMINISTER));
+  Object.assign(PROCEDURES.get, { touches });
+  assert.is(await bench.call("get", ANN), undefined);
+});
+
+test("a caller who has waited for an answer does not get it when the right was taken back meanwhile", async () => {
+  const read = granted("user:ann", KV_MAY_READ, "secret/", "secret0");
+  const bench = new Bench(OF_OPS, read);
+  let tell = (_: unknown): void => {};
+  bench.answer = new Promise((resolve) => {
+    tell = resolve;
+  });
+  const args = { ...CALLS.watch, spans: [{ start: KEY, end: KEY }] };
+  const [first, second] = [bench.call("watch", ANN, args), bench.call("get", ANN)];
+  bench.access.change({ granted: [], revoked: [read] });
+  tell("answered");
+  assert.equal([await first, await second], [undefined, undefined]);
+});
+
+test("nor does one whose linearizable read waited on the real way to it, while the server learned of that", async () => {
+  const read = granted("user:ann", KV_MAY_READ, "secret/", "secret0");
+  const access = new Access([OF_OPS, read]);
+  let news = (): void => {};
+  const catchUp = (): Promise<boolean> =>
+    Promise.resolve()
+      .then(news)
+      .then(() => true);
+  const parts = { reads: { pass: catchUp }, limits: { valueBytes: 1 } };
+  const handlers = routed({ get: () => "answered" } as never, parts as never);
+  const service = withRights(kvV1Service(handlers), () => ({ access, catchUp, header: HEADER }));
+  const get = async (): Promise<unknown> => service.procedures.get(KV_GET.proc)!.handler(CALLS.get, ANN);
+  assert.is(await get(), "answered");
+  news = () => void access.change({ granted: [], revoked: [read] });
+  assert.instance(await get().catch((error: unknown) => error), CallRefusal);
+});
+
+test("a caller who takes an answer late does not get it when the right was taken back meanwhile", async () => {
+  const read = granted("user:ann", KV_MAY_READ, "secret/", "secret0");
+  const bench = new Bench(OF_OPS, read);
+  bench.answer = Promise.resolve(asEncoded(Buffer.from("now")));
+  assert.is(await textOf(bench), "now");
+  bench.answer = Promise.resolve(whenWritten(() => asEncoded(Buffer.from("late"))));
+  assert.is(await textOf(bench), "late");
+  const late = await bench.call("get", ANN);
+  bench.access.change({ granted: [], revoked: [read] });
+  assert.throws(
+    () => encodeResult(KV_GET.result, late as KvGetRes),
+    (error: unknown) => error instanceof CallRefusal,
+  );
+});
+
+async function textOf(bench: Bench): Promise<string> {
+  return Buffer.from(encodeResult(KV_GET.result, (await bench.call("get", ANN)) as KvGetRes)).toString();
+}
+
+test("a server that is behind denies nothing that was granted, and lets nobody pass whom others would deny", async () => {
+  const read = granted("user:ann", KV_MAY_READ, "secret/", "secret0");
+  const behind = new Bench(OF_OPS);
+  behind.news = (access) => void access.change({ granted: [read], revoked: [] });
+  assert.is(await behind.call("get", ANN), "answered");
+  const unaware = new Bench();
+  unaware.news = (access) => void access.change({ granted: [OF_OPS], revoked: [] });
+  assert.is(await unaware.call("changeMembers", ANN), undefined);
+  const cutOff = new Bench(OF_OPS);
+  cutOff.isCurrent = false;
+  const { result } = (await cutOff.call("get", ANN)) as KvGetRes;
+  assert.is(result.status, KvStatus.KV_UNAVAILABLE);
+});
+
+test.run();

@@ -1,0 +1,39 @@
+/** The hash table of keys and archived sessions, at sizes where its parts split. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { PLACE_MIN, PlaceTable } from "../../../../src/kv/store/index/ref-table.ts";
+
+const COUNT = 60_000;
+const scattered = (id: number): number => Math.imul(id ^ (id >>> 7), 0x9e37_79b1) >>> 0;
+
+/** Each id is at the place of its own number. A third of them is deleted again while the table grows. */
+function fillAndFind(hashAt: (id: number) => number, reserved: number): void {
+  const table = new PlaceTable<number>({ hashAt, isAt: (place, id) => place === id });
+  if (reserved > 0) table.reserve(reserved);
+  const end = PLACE_MIN + COUNT;
+  const deleted = new Set<number>();
+  for (let id = PLACE_MIN; id < end; id++) {
+    table.add(hashAt(id), id);
+    if (id % 3 !== 0 || id < 10) continue;
+    table.delete(id - 7, hashAt(id - 7));
+    deleted.add(id - 7);
+  }
+  for (let id = PLACE_MIN; id < end + 100; id++)
+    assert.is(table.find(id, hashAt(id)), id >= end || deleted.has(id) ? 0 : id);
+  assert.is(table.size, COUNT - deleted.size);
+  assert.ok(
+    table.sizeBytes >= 4 * table.size && table.sizeBytes < 24 * table.size,
+    `${table.sizeBytes} bytes`,
+  );
+}
+
+test("all ids are found after the parts have split", () => fillAndFind(scattered, 0));
+
+test("so they are in a table that was made for fewer, or for as many", () => {
+  for (const reserved of [1, 10_000, COUNT]) fillAndFind(scattered, reserved);
+});
+
+test("and when all hashes lead to one part, however often it splits", () =>
+  fillAndFind((id) => (scattered(id) | 0x3ff) >>> 0, 0));
+
+test.run();

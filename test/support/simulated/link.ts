@@ -1,0 +1,207 @@
+import type { Link, LinkEvents } from "../../../src/kv/ports.ts";
+import { RpcCancelledError, RpcTimeoutError, RpcTransportError } from "../../../src/oncrpc/errors.ts";
+import type { CallOptions, Procedure } from "../../../src/oncrpc/procedure.ts";
+import { decodeXdr, encodeXdr } from "../../../src/xdr/index.ts";
+import type { AnyProcedure, SeenCall, SimulatedHost, SimulatedNetwork } from "./network.ts";
+
+const CONNECT_TIMEOUT_MS = 1_000;
+const CALL_TIMEOUT_MS = 30_000;
+
+/** A call that waits for its reply. */
+interface WaitingCall extends SeenCall {
+  sent: boolean;
+  /** Takes the time-out back. */
+  forgetTimeout: () => void;
+  readonly resolve: (resultBytes: Uint8Array) => void;
+  readonly reject: (error: Error) => void;
+}
+
+/** One process's way to call another: a connection that is made when it is needed. */
+export class SimulatedLink implements Link {
+  private readonly network: SimulatedNetwork;
+  readonly host: SimulatedHost;
+  readonly to: string;
+  private readonly events: LinkEvents;
+  private readonly waiting = new Set<WaitingCall>();
+  /** The process at the other end of the connection; undefined: there is none. */
+  private target: SimulatedHost | undefined;
+  private connecting = false;
+  private closed = false;
+  /** Calls of this connection that the other end works on, and those that it has not begun to read. */
+  private inFlight = 0;
+  private unread: (() => void)[] = [];
+
+  constructor(network: SimulatedNetwork, host: SimulatedHost, to: string, events: LinkEvents) {
+    this.network = network;
+    this.host = host;
+    this.to = to;
+    this.events = events;
+  }
+
+  get from(): string {
+    return this.host.address;
+  }
+
+  get connected(): boolean {
+    return this.target !== undefined;
+  }
+
+  /** How many calls wait for their reply. */
+  get callsInFlight(): number {
+    return this.waiting.size;
+  }
+
+  /** @internal A call of `procedure` has no answer yet. */
+  awaits(procedure: AnyProcedure): boolean {
+    return [...this.waiting].some((call) => call.procedure === procedure);
+  }
+
+  async call<Args, Result>(
+    procedure: Procedure<Args, Result>,
+    args: Args,
+    options: CallOptions = {},
+  ): Promise<Result> {
+    if (this.closed) throw new RpcCancelledError("CLIENT_CLOSED", `the link to ${this.to} was closed`, false);
+    const { timeoutMs = CALL_TIMEOUT_MS, signal } = options;
+    if (signal?.aborted) throw this.takenBack(signal, false);
+    const argBytes = encodeXdr(procedure.args, args);
+    const resultBytes = await this.carry({ procedure, args, argBytes }, timeoutMs, signal);
+    return decodeXdr(procedure.result, resultBytes);
+  }
+
+  close(): void {
+    this.closed = true;
+    this.target = undefined;
+    this.failAll((call) => new RpcCancelledError("CLIENT_CLOSED", `${this.to}: closed`, call.sent));
+  }
+
+  /** @internal The connection with `target` is no more. */
+  broken(target: SimulatedHost): void {
+    if (this.target !== target) return;
+    this.target = undefined;
+    this.failAll(() => new RpcTransportError("CONNECTION_LOST", `${this.to}: connection lost`, true));
+    this.events.onDisconnect();
+  }
+
+  private carry(seen: SeenCall, timeoutMs: number, signal: AbortSignal | undefined): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      const timeOut = (): void => {
+        if (!this.waiting.has(call)) return;
+        this.fail(call, new RpcTimeoutError(`${this.to}: no reply in ${timeoutMs} ms`, timeoutMs, call.sent));
+      };
+      const forgetTimer = this.network.clock.after(timeoutMs, () => this.host.enter(timeOut));
+      const takeBack = (): void => this.fail(call, this.takenBack(signal!, call.sent));
+      const forgetTimeout = (): void => {
+        forgetTimer();
+        signal?.removeEventListener("abort", takeBack);
+      };
+      // A spread would cost a thirtieth of a simulation.
+      const { procedure, args, argBytes } = seen;
+      const call: WaitingCall = { procedure, args, argBytes, sent: false, forgetTimeout, resolve, reject };
+      this.waiting.add(call);
+      signal?.addEventListener("abort", takeBack);
+      if (this.target !== undefined) this.send(call, this.target);
+      else this.connect();
+    });
+  }
+
+  private takenBack(signal: AbortSignal, sent: boolean): RpcCancelledError {
+    return new RpcCancelledError("CALL_ABORTED", `${this.to}: taken back`, sent, signal.reason);
+  }
+
+  private connect(): void {
+    if (this.connecting) return;
+    this.connecting = true;
+    const { network, from, to } = this;
+    if (network.isCut(from, to) || network.isCut(to, from)) {
+      network.clock.after(CONNECT_TIMEOUT_MS, () =>
+        this.host.enter(() => this.notConnected("CONNECT_TIMEOUT")),
+      );
+      return;
+    }
+    network.clock.after(network.delayMs() + network.delayMs(), () => {
+      const target = network.hostAt(to);
+      this.host.enter(() => {
+        if (target?.isAlive) this.connectedTo(target);
+        else this.notConnected("CONNECT_FAILED");
+      });
+    });
+  }
+
+  private notConnected(code: "CONNECT_FAILED" | "CONNECT_TIMEOUT"): void {
+    this.connecting = false;
+    this.failAll(() => new RpcTransportError(code, `${this.to}: ${code}`, false));
+  }
+
+  private connectedTo(target: SimulatedHost): void {
+    this.connecting = false;
+    if (this.closed) return;
+    this.target = target;
+    this.inFlight = 0;
+    this.unread = [];
+    target.accept(this);
+    this.events.onConnect();
+    for (const call of this.waiting) this.send(call, target);
+  }
+
+  private send(call: WaitingCall, target: SimulatedHost): void {
+    call.sent = true;
+    const { network, from, to } = this;
+    network.observer?.called(from, to, call);
+    network.perhapsReplay(from, to, call);
+    const copies = network.isDuplicated(call.procedure) ? 2 : 1;
+    for (let copy = 0; copy < copies; copy++) {
+      // Each arrival has bytes of its own, as each record of a stream has.
+      network.send(from, to, () => this.arrived(call, target, Uint8Array.from(call.argBytes)));
+    }
+  }
+
+  private arrived(call: WaitingCall, target: SimulatedHost, argBytes: Uint8Array): void {
+    if (!target.isAlive) {
+      target.reset(this);
+      return;
+    }
+    target.enter(() => {
+      if (this.target === target && this.inFlight >= this.network.callsInFlightLimit) {
+        this.unread.push(() => this.serve(call, target, argBytes));
+      } else {
+        this.serve(call, target, argBytes);
+      }
+    });
+  }
+
+  private serve(call: WaitingCall, target: SimulatedHost, argBytes: Uint8Array): void {
+    this.inFlight += 1;
+    target.answer(call, argBytes, this.from).then(
+      (resultBytes) => this.reply(call, target, () => call.resolve(resultBytes)),
+      (error: Error) => this.reply(call, target, () => call.reject(error)),
+    );
+  }
+
+  private reply(call: WaitingCall, target: SimulatedHost, settle: () => void): void {
+    if (!target.isAlive) return;
+    if (this.target === target) {
+      this.inFlight -= 1;
+      this.unread.shift()?.();
+    }
+    this.network.sendBack(this.to, this.from, () => {
+      this.host.enter(() => {
+        if (this.target === target && this.take(call)) settle();
+      });
+    });
+  }
+
+  private fail(call: WaitingCall, error: Error): void {
+    if (this.take(call) && this.host.isAlive) call.reject(error);
+  }
+
+  /** Returns false when it waits no more. */
+  private take(call: WaitingCall): boolean {
+    call.forgetTimeout();
+    return this.waiting.delete(call);
+  }
+
+  private failAll(errorOf: (call: WaitingCall) => Error): void {
+    for (const call of [...this.waiting]) this.fail(call, errorOf(call));
+  }
+}

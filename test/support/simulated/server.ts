@@ -1,0 +1,450 @@
+import { kvV1Service } from "../../../src/kv/gen/kv.ts";
+import type { RaftCluster, RaftMember } from "../../../src/kv/gen/raft.ts";
+import { Log } from "../../../src/kv/log/log.ts";
+import type { LogOptions } from "../../../src/kv/log/log-options.ts";
+import { introduce } from "../../../src/kv/members/agreement.ts";
+import { foundingCluster, hasLeft } from "../../../src/kv/members/cluster.ts";
+import { ClusterSearch } from "../../../src/kv/members/cluster-search.ts";
+import {
+  type Identity,
+  loadIdentity,
+  renewIdentity,
+  saveIdentity,
+} from "../../../src/kv/members/identity.ts";
+import { Membership } from "../../../src/kv/members/membership.ts";
+import { Readmission, settleReadmission } from "../../../src/kv/members/readmission.ts";
+import { raftService } from "../../../src/kv/node/append-call.ts";
+import { openImage } from "../../../src/kv/node/image-keeper.ts";
+import type { Clock, Disk, Random } from "../../../src/kv/ports.ts";
+import type { KvLimits } from "../../../src/kv/procedures.ts";
+import { MemberNode } from "../../../src/kv/server/member.ts";
+import { type OpenState, openState } from "../../../src/kv/server/open-state.ts";
+import { toServerError } from "../../../src/kv/server/to-server-error.ts";
+import type { SearchPace } from "../../../src/kv/service/searches.ts";
+import { unformedRaftHandlers } from "../../../src/kv/service/unformed.ts";
+import type { StateLimits } from "../../../src/kv/state/open-state-machine.ts";
+import type { SessionLimits } from "../../../src/kv/state/sessions.ts";
+import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
+import type { RpcService } from "../../../src/oncrpc/procedure.ts";
+import type { Raft, Role } from "../../../src/raft/index.ts";
+import { MemoryRecordStore } from "../memory-record-store.ts";
+import type { SimulatedClock } from "./clock.ts";
+import { SimulatedDisk } from "./disk.ts";
+import type { SimulatedHost, SimulatedNetwork } from "./network.ts";
+import { SimulatedProcess } from "./process.ts";
+
+export interface ServerTimes {
+  readonly heartbeatMs: number;
+  readonly electionTimeoutMs: number;
+  readonly requestTimeoutMs: number;
+}
+
+export interface SimulatedServerOptions {
+  readonly id: number;
+  readonly clock: SimulatedClock;
+  readonly network: SimulatedNetwork;
+  readonly random: () => number;
+  readonly times: ServerTimes;
+  readonly limits: KvLimits;
+  readonly log: Omit<LogOptions, "random">;
+  readonly logRetainBytes: number;
+  readonly snapshotPieceBytes: number;
+  readonly sessionLimits?: SessionLimits;
+  readonly searchPace?: SearchPace;
+  /** Told of each state that is opened, before anything is applied to it. */
+  readonly onOpen: (server: SimulatedServer, state: OpenState) => void;
+  /** Told of each member before it starts. */
+  readonly onJoin?: (server: SimulatedServer, node: MemberNode, state: OpenState) => void;
+  /** How fast the clocks of this server go; 1 is right. */
+  readonly clockSpeed?: number;
+}
+
+/** So many changes are worth an image of the key index: there are few in a simulation. */
+const IMAGE_CHANGES = 20;
+/** So many deleted keys are looked for. */
+const PURGED_MIN = 1;
+
+/** What a process is made of once it has opened its data directory. */
+interface Running {
+  readonly host: SimulatedHost;
+  readonly log: Log;
+  readonly machine: StateMachine;
+  readonly membership: Membership;
+  readonly node: MemberNode;
+}
+
+/** The id of the cluster that the first servers form. */
+const FIRST_CLUSTER = 1;
+/** What a disk may take for an operation. */
+const QUICK_DISK_MS = 0.1;
+
+export function addressOf(id: number): string {
+  return `s${id}:9000`;
+}
+
+export function randomPort(random: () => number): Random {
+  return {
+    identifier: () => 1 + Math.floor(random() * (Number.MAX_SAFE_INTEGER - 1)),
+    bytes: (count) => Uint8Array.from({ length: count }, () => Math.floor(random() * 256)),
+  };
+}
+
+/**
+ * A server of the simulation: its disks, which outlive its processes, and the process that runs now, if any. All
+ * of it is the real code but for clock, network, disk and chance.
+ */
+export class SimulatedServer {
+  readonly id: number;
+  readonly address: string;
+  /** With the identity file. */
+  directory!: SimulatedDisk;
+  logDisk!: SimulatedDisk;
+  records!: MemoryRecordStore;
+  /** Each operation of the log's disk takes so long; Infinity: the disk hangs. */
+  diskDelayMs: number = QUICK_DISK_MS;
+  /** A checkpoint takes so long. */
+  checkpointDelayMs = 5;
+  /** What the operator was told. */
+  readonly roles: Role[] = [];
+  readonly refusals: string[] = [];
+  readonly snapshotLines: string[] = [];
+  /** Is told what the server finds in checking itself. */
+  onFinding: (message: string) => void = () => {};
+  /** Members that it asks at its first start, since it was added to their cluster; none: it is one of the founders. */
+  join: readonly string[] = [];
+  /** The level of its version (`src/kv/feature-level.ts`), from its next start on. */
+  level = 1;
+  /** What its keys may take is a part of this. */
+  keyMemoryBytes: number = Number.POSITIVE_INFINITY;
+  /** It was told that it is no member any more, and has ended. */
+  isRemoved = false;
+  /** How often it was started. */
+  starts = 0;
+  /** How often it has come back after it had lost the end of its log. */
+  readmissions = 0;
+  failure: unknown;
+  hasNewDisks = false;
+  private readonly options: SimulatedServerOptions;
+  /** From its first moment on; undefined: there is none. */
+  private process: SimulatedProcess | undefined;
+  private parts: Running | undefined;
+  /** How the process is reached, from the moment that it has opened its data. */
+  private host: SimulatedHost | undefined;
+  private hanging: (() => void)[] = [];
+  private stopping: Promise<void> | undefined;
+
+  constructor(options: SimulatedServerOptions) {
+    this.options = options;
+    this.id = options.id;
+    this.address = addressOf(options.id);
+    this.mountDisks();
+  }
+
+  /** It has started, and has not ended. */
+  get isUp(): boolean {
+    return this.parts !== undefined;
+  }
+
+  /** There is a process, which may not have come far. */
+  get hasProcess(): boolean {
+    return this.process !== undefined;
+  }
+
+  get isPaused(): boolean {
+    return this.process?.isPaused === true;
+  }
+
+  get node(): MemberNode {
+    return this.running.node;
+  }
+
+  /** The consensus core itself, for those who watch it. */
+  get raft(): Raft {
+    return this.running.node["node"]["parts"].raft;
+  }
+
+  /** It gets a snapshot of another server, or puts it in place. */
+  get isTakingSnapshot(): boolean {
+    return this.parts?.node["fetcher"].isRunning === true;
+  }
+
+  /** All of a snapshot is there, and is about to be put in place, or being so. */
+  get isInstallingSnapshot(): boolean {
+    return this.parts?.node["node"]["parts"].checkpointer["isSuspended"] === true;
+  }
+
+  get log(): Log {
+    return this.running.log;
+  }
+
+  get machine(): StateMachine {
+    return this.running.machine;
+  }
+
+  get membership(): Membership {
+    return this.running.membership;
+  }
+
+  get isLeader(): boolean {
+    return this.parts !== undefined && this.parts.node.status.role === "leader";
+  }
+
+  /** It was told to stop, and hands leadership over if it has it. */
+  get isLeaving(): boolean {
+    return this.stopping !== undefined;
+  }
+
+  /**
+   * Starts a process on what the disks hold. Resolves when it serves, or has ended before that.
+   * @param peers  the other servers, as `--peers` names them; what the disk says counts if it says something
+   */
+  async start(peers: readonly RaftMember[]): Promise<void> {
+    const { clock, random, clockSpeed } = this.options;
+    const process = new SimulatedProcess(clock, Math.floor(random() * 1e9), clockSpeed);
+    this.process = process;
+    this.stopping = undefined;
+    this.starts += 1;
+    try {
+      await Promise.race([this.boot(process, peers), process.ended]);
+    } catch (error) {
+      this.endProcess(process);
+      throw error;
+    }
+  }
+
+  private async boot(process: SimulatedProcess, peers: readonly RaftMember[]): Promise<void> {
+    const { options, id, address } = this;
+    const { network, random } = options;
+    const directory = this.directory.mount();
+    const chance = randomPort(random);
+    const found = await loadIdentity(directory, chance, id, address);
+    const logOptions = { ...options.log, random: randomPort(random) };
+    const state = await openState({
+      identity: found,
+      renew: () => renewIdentity(directory, chance, found),
+      openLog: (how) => Log.open(this.logDisk.mount(), { ...logOptions, ...how }),
+      openRecords: async () => this.records,
+      openImage: () => openImage(directory),
+      dataDir: this.directory.path,
+      limits: this.stateLimits,
+    });
+    const host = network.host(address, process);
+    this.host = host;
+    const identity = await this.readmitted(directory, state, host, process);
+    const cluster = identity.cluster ?? (await this.findCluster(identity, peers, host, process))!;
+    options.onOpen(this, state);
+    if (identity.cluster === null) await saveIdentity(directory, { ...identity, cluster });
+    const membership = new Membership(identity, cluster, (changed) =>
+      saveIdentity(directory, { ...identity, cluster: changed }),
+    );
+    host.onHandlerError = (error) => {
+      // As `KvServer` does: what is damaged stays so.
+      if (toServerError(error, directory.path).code === "DAMAGED") this.failed(error);
+    };
+    const { log, machine } = state;
+    const node = this.makeNode(process, host, membership, log, machine, directory);
+    this.parts = { host, log, machine, membership, node };
+    options.onJoin?.(this, node, state);
+    host.serve(servicesOf(node));
+    node.start();
+  }
+
+  /** The first servers know each other, but for their data directories; one that was added asks its way in. */
+  private findCluster(
+    { incarnation }: Identity,
+    peers: readonly RaftMember[],
+    network: SimulatedHost,
+    clock: Clock,
+  ): Promise<RaftCluster | null> {
+    const self = { server: this.id, incarnation, address: this.address };
+    if (this.join.length === 0) return Promise.resolve(foundingCluster(FIRST_CLUSTER, [self, ...peers]));
+    const approach = { kind: "join", members: this.join, clusterId: 0 } as const;
+    return new ClusterSearch({ self, approach, network, clock, onWaiting() {} }).run();
+  }
+
+  /** As `KvServer` does: a server that has lost the end of its log is to be readmitted first. */
+  private async readmitted(
+    disk: Disk,
+    { identity, log }: OpenState,
+    host: SimulatedHost,
+    clock: Clock,
+  ): Promise<Identity> {
+    const { cluster, former } = identity;
+    if (cluster === null || former === undefined) return identity;
+    const members = cluster.members.map((member) => member.address).filter((other) => other !== this.address);
+    const returning = { ...identity, cluster, former };
+    const { beganWith: _, ...self } = identity;
+    const introduction = introduce(self, members);
+    host.serve([raftService(unformedRaftHandlers(() => introduction))]);
+    const onObstacle = (): void => {};
+    const found = await new Readmission({
+      identity: returning,
+      members,
+      network: host,
+      clock,
+      onObstacle,
+    }).run();
+    const settled = await settleReadmission({ log, disk }, identity, found!);
+    this.readmissions += 1;
+    return settled;
+  }
+
+  /** With which its data are opened. */
+  get stateLimits(): StateLimits {
+    const { sessionLimits } = this.options;
+    return { purgedMin: PURGED_MIN, ...(sessionLimits === undefined ? {} : { sessions: sessionLimits }) };
+  }
+
+  private makeNode(
+    clock: SimulatedProcess,
+    network: SimulatedHost,
+    membership: Membership,
+    log: Log,
+    machine: StateMachine,
+    directory: Disk,
+  ): MemberNode {
+    const { random, times, limits, logRetainBytes, snapshotPieceBytes, searchPace } = this.options;
+    return new MemberNode({
+      membership,
+      log,
+      machine,
+      network,
+      clock,
+      random: randomPort(random),
+      ...times,
+      limits,
+      logRetainBytes,
+      snapshotPieceBytes,
+      level: this.level,
+      images: { disk: directory, freeBytes: async () => Number.POSITIVE_INFINITY, changesMin: IMAGE_CHANGES },
+      keyMemoryBytes: () => this.keyMemoryBytes,
+      ...(searchPace === undefined ? {} : { searchPace }),
+      events: {
+        onRoleChange: (role) => this.roles.push(role),
+        onHandOver: () => {},
+        onFinding: (message) => this.onFinding(message),
+        onFault: (error) => this.onFinding(`a fault in deciding a write: ${error}`),
+        onFailure: (error) => this.failed(error),
+        onRefused: (_server, message) => this.refusals.push(message),
+        onReceiving: (from, percent) => this.snapshotLines.push(`receiving from ${from}: ${percent}`),
+        onReceived: (from, revision) => this.snapshotLines.push(`received from ${from}: ${revision}`),
+        onSnapshotRefused: (from, problem) => this.snapshotLines.push(`refused from ${from}: ${problem}`),
+        onSending: (to, revision) => this.snapshotLines.push(`sending to ${to}: ${revision}`),
+        onMembersChange: (changed) => {
+          if (hasLeft(changed, this.id)) void this.leave();
+        },
+      },
+    });
+  }
+
+  /** The process is killed, however far it has come. With `power` lost, so is what was not synced. */
+  crash(kind: "power" | "process" = "power"): void {
+    if (this.process === undefined) throw new Error(`server ${this.id} is down`);
+    this.endProcess(this.process, kind);
+  }
+
+  /** The process does nothing until `resume`, as after SIGSTOP. */
+  pause(): void {
+    this.process?.pause();
+  }
+
+  resume(): void {
+    this.process?.resume();
+  }
+
+  /** New disks take the place of the old ones. Others that knew those refuse the server from now on. */
+  loseDisks(): void {
+    this.hasNewDisks = true;
+    this.mountDisks();
+  }
+
+  private mountDisks(): void {
+    const { id, clock, random } = this.options;
+    const enter = (callback: () => void): void => this.process?.enter(callback);
+    this.directory = new SimulatedDisk({ random, path: `/data/${id}`, enter });
+    this.logDisk = new SimulatedDisk({
+      random,
+      path: `/data/${id}/log`,
+      enter,
+      later: (callback) => this.afterDiskDelay(callback),
+    });
+    this.records = new MemoryRecordStore((callback) => clock.after(this.checkpointDelayMs, callback));
+  }
+
+  /** Stops as on SIGTERM. Resolves also when it ends before it has done so. */
+  stop(): Promise<void> {
+    this.stopping ??= this.goDown();
+    return this.stopping;
+  }
+
+  private async goDown(): Promise<void> {
+    const { process, running } = this;
+    await Promise.race([this.shutDown(running), process!.ended]);
+    this.endProcess(process!);
+  }
+
+  private async shutDown({ node, host, log }: Running): Promise<void> {
+    await node.leave();
+    await node.stop();
+    host.end();
+    await log.close();
+  }
+
+  /** Goes on with what hung; from now on the disk is as quick as `delayMs` says. */
+  recoverDisk(delayMs: number = QUICK_DISK_MS): void {
+    this.diskDelayMs = delayMs;
+    for (const callback of this.hanging.splice(0)) this.afterDiskDelay(callback);
+  }
+
+  /** Leaves `bytes` of room on the log's disk. */
+  fillDisk(bytes: number): void {
+    this.logDisk.capacityBytes = this.logDisk.usedBytes + bytes;
+  }
+
+  private get running(): Running {
+    if (this.parts === undefined) throw new Error(`server ${this.id} is down`);
+    return this.parts;
+  }
+
+  /** Does nothing when another one has taken its place. */
+  private endProcess(process: SimulatedProcess, kind: "power" | "process" = "process"): void {
+    if (this.process !== process) return;
+    process.end();
+    this.host?.end();
+    this.host = undefined;
+    this.process = undefined;
+    this.parts = undefined;
+    this.hanging = [];
+    this.records.crash();
+    for (const disk of [this.directory, this.logDisk]) {
+      if (kind === "power") disk.losePower();
+      else disk.endProcess();
+    }
+  }
+
+  private afterDiskDelay(callback: () => void): void {
+    if (this.diskDelayMs === Number.POSITIVE_INFINITY) this.hanging.push(callback);
+    else this.options.clock.after(this.diskDelayMs, callback);
+  }
+
+  /** The process stops by itself, and is not to be started again. */
+  private async leave(): Promise<void> {
+    if (this.isLeaving) return;
+    try {
+      await this.stop();
+    } catch (error) {
+      this.failed(error);
+    }
+    this.isRemoved = true;
+  }
+
+  /** The process ends at once, as the real one does. */
+  private failed(error: unknown): void {
+    this.failure = error;
+    if (this.hasProcess) this.crash("process");
+  }
+}
+
+function servicesOf(node: MemberNode): RpcService[] {
+  return [kvV1Service(node.kv), raftService(node.raft)];
+}
