@@ -1,4 +1,3 @@
-import type { Command } from "commander";
 import {
   type ClientWorld,
   realWorld,
@@ -39,8 +38,14 @@ export interface CommandContext {
   note(text: string): Promise<void>;
 }
 
-/** Runs what a command does, with the options that stand before and after its name. */
-export type Runner = (command: Command, action: (context: CommandContext) => Promise<void>) => Promise<void>;
+/**
+ * Makes the action of a command from a function of its file. That is called with the context, and then with what
+ * commander passes: the arguments, the options and the command.
+ */
+export type Runner = <Name extends string>(
+  code: () => Promise<Record<NoInfer<Name>, (context: CommandContext, ...args: never[]) => Promise<void>>>,
+  name: Name,
+) => (...args: unknown[]) => Promise<void>;
 
 /** Runs a command, and closes its clients however it ends. */
 export async function runCommand(

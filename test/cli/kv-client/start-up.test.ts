@@ -2,7 +2,7 @@
  * Start-up is most of what a one-shot command costs, so what it loads is kept small. Times are not for tests to
  * judge; what is loaded is.
  */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";
@@ -62,10 +62,25 @@ for (const command of ["get", "put"]) {
   });
 
   test(`kv_client ${command} loads none of the other commands`, () => {
-    for (const other of ["range", "status", "bench", "load", "table", "pair-views", "failure-report"]) {
-      assert.not.ok(files.has(`src/cli/kv-client/${other}.ts`), other);
+    const CLI = "src/cli/kv-client";
+    const commands = [...files].filter((file) => file.startsWith(`${CLI}/commands/`));
+    assert.equal(commands, [`${CLI}/commands/${command}.ts`]);
+    for (const other of ["load", "table", "pair-views", "failure-report"]) {
+      assert.ok(existsSync(join(ROOT, CLI, `${other}.ts`)), `${other} has moved`);
+      assert.not.ok(files.has(`${CLI}/${other}.ts`), other);
     }
   });
 }
+
+test("each command is defined in definitions/NAME.ts, and does its work in commands/NAME.ts", () => {
+  const folder = join(ROOT, "src/cli/kv-client/definitions");
+  const program = readFileSync(join(folder, "../program.ts"), "utf8");
+  assert.equal(program.match(/\.command\("\w+"/g), ['.command("version"']);
+  for (const file of readdirSync(folder).filter((name) => name !== "shared-options.ts")) {
+    const loaded = readFileSync(join(folder, file), "utf8").match(/(?<=import\(")[^"]+/g) ?? [];
+    assert.ok(loaded.length > 0, file);
+    for (const path of loaded) assert.ok(path.startsWith(`../commands/${file.slice(0, -3)}`), path);
+  }
+});
 
 test.run();

@@ -1,3 +1,4 @@
+import type { Command } from "commander";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../../kv/gen/kv.ts";
 import { endOfPrefix, keyAfter } from "../../../kv/key-prefix.ts";
 import { Access } from "../../../kv/model/access.ts";
@@ -18,11 +19,13 @@ export interface AccessTestOptions {
 /** Adds a right, or a denial. */
 export async function accessAdd(
   context: CommandContext,
-  denied: boolean,
   who: string,
   rights: string,
   prefix: string | undefined,
+  _options: object,
+  command: Command,
 ): Promise<void> {
+  const denied = command.name() === "deny";
   const granted = rightsOf(context, { who, denied, may: mayOf(rights), prefix });
   await context.connect().access.change({ granted });
   await told(context, `${who} ${denied ? "may not" : "may"} ${granted.map(rightText).join(", ")}`);

@@ -1,6 +1,8 @@
+import type { Command } from "commander";
 import type { KvHolder } from "../../../kv/client/holders.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
+import { commandAfterDashes } from "../dashes.ts";
 import { formatData, jsonData, parseData } from "../data-text.ts";
 import { type LockCommandOptions, runHeld, take } from "./lock.ts";
 
@@ -9,9 +11,11 @@ export async function elect(
   context: CommandContext,
   name: string,
   valueText: string,
-  toRun: readonly string[],
+  words: readonly string[],
   { ttl: ttlMs }: LockCommandOptions,
+  command: Command,
 ): Promise<void> {
+  const toRun = commandAfterDashes(command, words);
   const { io, options } = context;
   const value = parseData(valueText, options.hex);
   const office = await take(context, name, { ttlMs, value });
@@ -26,11 +30,10 @@ export async function elect(
   else throw new CommandFailure(ExitCode.LOCK_LOST, (office.signal.reason as Error).message);
 }
 
-/** @param isOnce  print only the current leader */
 export async function observe(
   { io, options, connect }: CommandContext,
   name: string,
-  isOnce: boolean,
+  { once: isOnce = false }: { readonly once?: boolean },
 ): Promise<void> {
   const holders = connect().holders(parseData(name, options.hex), options.limit);
   for (;;) {

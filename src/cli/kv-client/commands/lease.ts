@@ -14,11 +14,10 @@ export async function leaseGrant({ io, options, connect }: CommandContext, ttlMs
   await io.stdout.write(text);
 }
 
-/** @param keeps  keep renewing until the user ends the program */
 export async function leaseRenew(
   { io, options, connect }: CommandContext,
   ids: readonly string[],
-  keeps: boolean,
+  { keep = false }: { readonly keep?: boolean },
 ): Promise<void> {
   const { leases } = connect();
   const names = ids.map(checkedId);
@@ -26,7 +25,7 @@ export async function leaseRenew(
   const gone = names.filter((_id, at) => renewed[at] === undefined);
   if (gone.length > 0)
     throw new CommandFailure(ExitCode.NO, `there is no lease ${gone.join(", ")}, or it has ended`);
-  if (!keeps) return;
+  if (!keep) return;
   const ended = new AbortController();
   const limits = { ...options.limit, signal: ended.signal };
   const lost = names.map(async (id) => {

@@ -1,8 +1,10 @@
 import { constants } from "node:os";
+import type { Command } from "commander";
 import { KvTakenError } from "../../../kv/client/errors.ts";
 import type { KvLock, KvLockOptions } from "../../../kv/client/locks.ts";
 import { CommandEnd, CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
+import { atDashes, typedWords } from "../dashes.ts";
 import { formatData, parseData } from "../data-text.ts";
 import { JobRunner } from "../job/job-runner.ts";
 
@@ -23,10 +25,12 @@ const INTERRUPTED = 128 + constants.signals.SIGINT;
  */
 export async function lock(
   context: CommandContext,
-  names: readonly string[],
-  toRun: readonly string[],
+  first: string,
+  words: readonly string[],
   { ttl: ttlMs, wait: waitMs, conflictExitCode }: LockCommandOptions,
+  command: Command,
 ): Promise<void> {
+  const { keys: names, toRun } = atDashes([first, ...words], typedWords(command), false);
   const [name, ...more] = names;
   if (name === undefined || more.length > 0 || toRun.length === 0)
     throw new CommandFailure(

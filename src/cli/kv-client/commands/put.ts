@@ -1,9 +1,11 @@
+import type { Command } from "commander";
 import type { KvPutOptions } from "../../../kv/client/call-options.ts";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { KV_VALUE_MAX, type KvPutOk, type KvReplicasOk } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
+import { commandAfterDashes } from "../dashes.ts";
 import { formatData, parseData } from "../data-text.ts";
 import { render } from "../output-format.ts";
 import { withCondition } from "../write-condition.ts";
@@ -26,9 +28,11 @@ export async function put(
   context: CommandContext,
   keyText: string,
   valueText: string,
-  toRun: readonly string[],
+  words: readonly string[],
   options: PutOptions,
+  command: Command,
 ): Promise<void> {
+  const toRun = commandAfterDashes(command, words);
   const { io } = context;
   const { hex, output } = context.options;
   if (toRun.length > 0 && options.ttl === undefined)

@@ -1,3 +1,4 @@
+import type { Command } from "commander";
 import { isGateway, isUnformed, type MemberView, viewOf } from "../../../kv/client/cluster-view.ts";
 import { diagnose } from "../../../kv/client/diagnosis.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
@@ -26,12 +27,13 @@ interface Look {
   readonly members: readonly MemberView[];
 }
 
-/** @param isNamed  the servers were named in the command: then a table is about these alone */
 export async function status(
   context: CommandContext,
   options: StatusOptions,
-  isNamed: boolean,
+  command: Command,
 ): Promise<void> {
+  // Then a table is about the named servers alone.
+  const isNamed = command.getOptionValueSourceWithGlobals("server") === "cli";
   const client = context.connect();
   if (options.watch === true) return watch(context, client);
   const look = await lookAt(context, client);

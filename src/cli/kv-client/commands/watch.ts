@@ -1,9 +1,11 @@
+import type { Command } from "commander";
 import { KvRefusedError } from "../../../kv/client/errors.ts";
 import type { KvBatch, KvChange, KvWatchOptions } from "../../../kv/client/watch.ts";
 import { parsePosition } from "../../../kv/client/watch-position.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { variablesOf } from "../change-variables.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
+import { atDashes, typedWords } from "../dashes.ts";
 import { formatData, jsonData, parseData, quoteData } from "../data-text.ts";
 import { type JobOptions, JobRunner } from "../job/job-runner.ts";
 import { pairJson } from "../pair-views.ts";
@@ -30,10 +32,11 @@ interface Run extends JobOptions {
  */
 export async function watch(
   context: CommandContext,
-  keys: readonly string[],
-  command: readonly string[],
+  words: readonly string[],
   wanted: WatchOptions,
+  typed: Command,
 ): Promise<void> {
+  const { keys, toRun: command } = atDashes(words, typedWords(typed), wanted.prefix !== undefined);
   const { io, options } = context;
   const { prefix, marks, batch: _, ...begin } = checked(wanted, command);
   const batches = context

@@ -1,6 +1,5 @@
 import type { Command } from "commander";
-import type { Runner } from "./command-context.ts";
-import type { RelayOptions } from "./commands/relay.ts";
+import type { Runner } from "../command-context.ts";
 
 export function addRelay(program: Command, run: Runner): void {
   program
@@ -10,8 +9,5 @@ export function addRelay(program: Command, run: Runner): void {
       "Let programs without TLS, such as those with stubs of rpcgen, call the servers by way of this one, with the certificate of --certs. Whoever can open the socket calls as its user.",
     )
     .requiredOption("--listen <place>", "unix:FILE, whose mode says who may use it, or localhost:PORT")
-    .action(async (options: RelayOptions, command: Command) => {
-      const { relay } = await import("./commands/relay.ts");
-      await run(command, (context) => relay(context, options));
-    });
+    .action(run(() => import("../commands/relay.ts"), "relay"));
 }

@@ -1,11 +1,11 @@
 import type { Command } from "commander";
-import type { Runner } from "./command-context.ts";
-import type { CertClientOptions, CertOptions } from "./commands/cert.ts";
-import { gathered, integerParser } from "./option-values.ts";
+import type { Runner } from "../command-context.ts";
+import { gathered, integerParser } from "../option-values.ts";
 
 const AUTHORITY_DAYS = 3_650;
 const DAYS = 365;
 const DAYS_MAX = 36_500;
+const code = () => import("../commands/cert.ts");
 
 export function addCert(program: Command, run: Runner): void {
   const cert = program
@@ -17,35 +17,23 @@ export function addCert(program: Command, run: Runner): void {
   withDays(cert.command("ca"), AUTHORITY_DAYS)
     .summary("Make the authority, which signs all others.")
     .description("Make the authority, which signs all others: ca.crt and ca.key in --certs (default: certs).")
-    .action(async (options: CertOptions, command: Command) => {
-      const { certCa } = await import("./commands/cert.ts");
-      await run(command, (context) => certCa(context, options));
-    });
+    .action(run(code, "certCa"));
   withDays(cert.command("server <host...>"), DAYS)
     .summary("Make a directory of certificates for a server.")
     .description(
       "Make a directory of certificates for a server, with all names and addresses at which it is reached. Run it again to renew them.",
     )
-    .action(async (hosts: string[], options: CertOptions, command: Command) => {
-      const { certServer } = await import("./commands/cert.ts");
-      await run(command, (context) => certServer(context, hosts, options));
-    });
+    .action(run(code, "certServer"));
   withDays(cert.command("client <name>"), DAYS)
     .summary("Make a directory of certificates for a user.")
     .description(
       "Make a directory of certificates for a user, which identify the user to servers. Run it again to renew them.",
     )
     .option("--group <name>", "a group of the user; may be repeated", gathered)
-    .action(async (name: string, options: CertClientOptions, command: Command) => {
-      const { certClient } = await import("./commands/cert.ts");
-      await run(command, (context) => certClient(context, name, options));
-    });
+    .action(run(code, "certClient"));
   cert
     .command("show")
     .summary("Print all certificates, and what is wrong.")
     .description("Print all certificates, with their expiry dates and any problems.")
-    .action(async (_options: object, command: Command) => {
-      const { certShow } = await import("./commands/cert-show.ts");
-      await run(command, certShow);
-    });
+    .action(run(() => import("../commands/cert-show.ts"), "certShow"));
 }

@@ -1,10 +1,8 @@
 import { type Command, Option } from "commander";
-import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS, KV_WAIT_MAX_MS } from "../../kv/gen/kv.ts";
-import { ifRevisionOption } from "./changing-commands.ts";
-import type { Runner } from "./command-context.ts";
-import type { PutOptions } from "./commands/put.ts";
-import { durationParser, parseLease } from "./option-values.ts";
-import { commandAfterDashes } from "./watch-command.ts";
+import { KV_WAIT_MAX_MS } from "../../../kv/gen/kv.ts";
+import type { Runner } from "../command-context.ts";
+import { durationParser, parseLease } from "../option-values.ts";
+import { ifRevisionOption, parseTtl } from "./shared-options.ts";
 
 const DEFAULT_WAIT_MS = 500;
 
@@ -33,14 +31,6 @@ export function addPut(program: Command, run: Runner): void {
         .argParser(parseLease)
         .conflicts("ttl"),
     )
-    .option(
-      "--ttl <time>",
-      "the key goes away after this time",
-      durationParser(KV_LEASE_MIN_MS, KV_LEASE_MAX_MS),
-    )
-    .action(async (key: string, value: string, words: string[], options: PutOptions, command: Command) => {
-      const { put } = await import("./commands/put.ts");
-      const toRun = commandAfterDashes(program, command, words);
-      await run(command, (context) => put(context, key, value, toRun, options));
-    });
+    .option("--ttl <time>", "the key goes away after this time", parseTtl)
+    .action(run(() => import("../commands/put.ts"), "put"));
 }

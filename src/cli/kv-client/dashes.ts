@@ -1,0 +1,48 @@
+import type { Command } from "commander";
+
+/** The whole command line, of a command at the top. */
+export function typedWords({ parent }: Command): readonly string[] {
+  return (parent as Command & { readonly rawArgs: readonly string[] }).rawArgs;
+}
+
+/**
+ * Separates the keys from the command to run. commander forgets where `--` stood. If no key stands before
+ * `--`, it announces a key that begins with a dash, and the command follows after a second `--`.
+ */
+export function atDashes(
+  words: readonly string[],
+  typed: readonly string[],
+  hasPrefix: boolean,
+): { readonly keys: readonly string[]; readonly toRun: readonly string[] } {
+  const keysBefore = (at: number): number => words.length - (typed.length - at - 1);
+  const dashes = typed.findIndex(
+    (word, at) =>
+      word === "--" &&
+      keysBefore(at) >= 0 &&
+      typed.slice(at + 1).every((later, i) => later === words[keysBefore(at) + i]),
+  );
+  if (dashes === -1) return { keys: words, toRun: [] };
+  const keys = words.slice(0, keysBefore(dashes));
+  const rest = words.slice(keys.length);
+  if (keys.length > 0 || hasPrefix) return { keys, toRun: rest };
+  const again = rest.indexOf("--");
+  return again === -1
+    ? { keys: rest, toRun: [] }
+    : { keys: rest.slice(0, again), toRun: rest.slice(again + 1) };
+}
+
+/**
+ * The words that follow a command's own arguments, which must stand after `--`.
+ * @throws UsageError
+ */
+export function commandAfterDashes(command: Command, words: readonly string[]): readonly string[] {
+  if (words.length === 0) return words;
+  // An earlier `--` announces an argument that begins with a dash, and then this one is among the words.
+  if (words[0] === "--" && words.length > 1) return words.slice(1);
+  if (typedWords(command).at(-words.length - 1) === "--") return words;
+  const own = command.registeredArguments.length - 1;
+  return command.error(
+    `error: too many arguments for '${command.name()}'. Expected ${own} arguments but got ${own + words.length}.`,
+    { code: "commander.excessArguments" },
+  );
+}

@@ -1,0 +1,14 @@
+import type { Command } from "commander";
+import type { Runner } from "../command-context.ts";
+import { revisionOption, serializableOption } from "./shared-options.ts";
+
+export function addCount(program: Command, run: Runner): void {
+  program
+    .command("count [start] [end]")
+    .summary("Count keys.")
+    .description("Count the keys from START up to but not including END.")
+    .option("--prefix <prefix>", "all keys that begin with this, instead of START and END")
+    .addOption(revisionOption())
+    .addOption(serializableOption())
+    .action(run(() => import("../commands/count.ts"), "count"));
+}

@@ -1,0 +1,22 @@
+import { type Command, Option } from "commander";
+import type { Runner } from "../command-context.ts";
+import { ifRevisionOption } from "./shared-options.ts";
+
+export function addDel(program: Command, run: Runner): void {
+  program
+    .command("del [keys...]")
+    .aliases(["rm", "delete"])
+    .usage("[options] (<key> | --prefix <prefix> | --range <start> <end>)")
+    .description("Delete a key, or many at once.")
+    .addOption(
+      new Option("--prefix <prefix>", "all keys with this prefix").conflicts(["range", "ifRevision"]),
+    )
+    .addOption(
+      new Option("--range", "all keys from START up to but not including END").conflicts([
+        "prefix",
+        "ifRevision",
+      ]),
+    )
+    .addOption(ifRevisionOption())
+    .action(run(() => import("../commands/del.ts"), "del"));
+}

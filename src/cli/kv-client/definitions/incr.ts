@@ -1,0 +1,13 @@
+import { Argument, type Command } from "commander";
+import type { Runner } from "../command-context.ts";
+import { parseNumber } from "../option-values.ts";
+
+export function addIncr(program: Command, run: Runner): void {
+  program
+    .command("incr <key>")
+    .description("Add to the number in a key, and print the sum.")
+    .addArgument(
+      new Argument("[number]", "the amount to add; may be negative").argParser(parseNumber).default(1),
+    )
+    .action(run(() => import("../commands/incr.ts"), "incr"));
+}

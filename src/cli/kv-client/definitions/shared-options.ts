@@ -1,0 +1,27 @@
+import { Option } from "commander";
+import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS } from "../../../kv/gen/kv.ts";
+import { durationParser, integerParser } from "../option-values.ts";
+
+export function revisionOption(): Option {
+  return new Option("--revision <revision>", "read the store as it was at this revision").argParser(
+    integerParser(1),
+  );
+}
+
+export function serializableOption(): Option {
+  return new Option(
+    "--serializable",
+    "ask one server alone: this is faster and needs no majority, but may miss the latest writes",
+  );
+}
+
+export function ifRevisionOption(): Option {
+  const text = "write only if this revision is the last change of the key; 0: only if the key does not exist";
+  return new Option("--if-revision <revision>", text).argParser(integerParser(0));
+}
+
+export const parseTtl: (text: string) => number = durationParser(KV_LEASE_MIN_MS, KV_LEASE_MAX_MS);
+
+export function ttlOption(text: string): Option {
+  return new Option("--ttl <time>", text).argParser(parseTtl).default(10_000, "10s");
+}
