@@ -286,7 +286,7 @@ export class Simulation {
 /** No lease is left, and no place in the queue of a lock. */
 function isFree({ leases, store }: StateMachine): boolean {
   const start = Buffer.from("turn/");
-  const places = store.lists.countNow({
+  const places = store.count({
     start,
     end: endOfPrefix(start),
     from: Buffer.alloc(0),

@@ -6,6 +6,7 @@ import { EntryKind } from "../../src/raft/index.ts";
 import { encodeXdr } from "../../src/xdr/index.ts";
 import { applyEntry } from "./entries.ts";
 import { MemoryRecordStore } from "./memory-record-store.ts";
+import { rangeOf } from "./store-calls.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: what a write comes to depends on its name, and tests look at what they expect
 export type AnyResult = any;
@@ -38,8 +39,7 @@ export class LogOfWrites {
       limitBytes: 1e9,
       revision: 0,
     };
-    return this.machine.store
-      .range(query)
+    return rangeOf(this.machine.store, query)
       .pairs.map(({ key }) => Buffer.from(key))
       .join(" ");
   }

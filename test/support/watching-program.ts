@@ -4,6 +4,7 @@ import type { KvChange } from "../../src/kv/client/watch.ts";
 import { StoreRecordKind } from "../../src/kv/gen/store.ts";
 import { revisionFor } from "../../src/kv/store/change.ts";
 import type { MvccStore } from "../../src/kv/store/mvcc-store.ts";
+import { rangeOf } from "./store-calls.ts";
 
 /** What was heard without a gap that would be allowed. */
 interface Story {
@@ -113,8 +114,7 @@ export class WatchingProgram {
     if (before === 0) return [];
     const all = { limit: Number.POSITIVE_INFINITY, limitBytes: Number.POSITIVE_INFINITY };
     const none = new Uint8Array(0);
-    return whole
-      .range({ start: none, end: none, ...all, revision: before })
+    return rangeOf(whole, { start: none, end: none, ...all, revision: before })
       .pairs.filter(({ key }) => Buffer.from(key).toString().startsWith(this.prefix))
       .map(({ key, value, modRevision }) =>
         textOf({ kind: "state", modRevision, key: Buffer.from(key), value: Buffer.from(value) }),

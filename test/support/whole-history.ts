@@ -1,8 +1,9 @@
-import type { KeyChange, Pair, RangeQuery } from "../../src/kv/model/pairs.ts";
+import type { KeyChange, Pair } from "../../src/kv/model/pairs.ts";
 import { isLast, revisionFor } from "../../src/kv/store/change.ts";
 import { MvccStore } from "../../src/kv/store/mvcc-store.ts";
 import type { FinalStore } from "./histories/check-store.ts";
 import { MemoryRecordStore } from "./memory-record-store.ts";
+import { rangeOf } from "./store-calls.ts";
 
 /** A store as its clients can read it: never as of the middle of a transaction. */
 export interface ReadStore extends FinalStore {
@@ -34,10 +35,7 @@ export class WholeHistory {
       revision: store.revision,
       lastUpTo,
       get: (key, revision) => store.get(key, lastUpTo(revision)),
-      range: (query: RangeQuery) => {
-        const revision = lastUpTo(query.revision);
-        return revision === 0 ? { pairs: [] } : store.range({ ...query, revision });
-      },
+      search: (query) => store.search({ ...query, revision: lastUpTo(query.revision) }),
     };
   }
 
@@ -71,8 +69,7 @@ function contentOf(store: MvccStore, revision: number): string {
   };
   const textOf = ({ key, modRevision, createRevision, keyVersion }: Pair): string =>
     `${Buffer.from(key).toString("latin1")} ${modRevision} ${createRevision} ${keyVersion}`;
-  return store
-    .range({ ...all, revision })
+  return rangeOf(store, { ...all, revision })
     .pairs.map(textOf)
     .join();
 }

@@ -1,7 +1,7 @@
 import type { KeySpan } from "../arguments.ts";
+import { bytesOf } from "../model/pairs.ts";
 import { SpanIndex } from "../model/span-index.ts";
 import { EtcdError } from "./errors.ts";
-import { bytesOf } from "./pair.ts";
 import type { EtcdParts } from "./reader.ts";
 import { type EtcdRevision, revisionsFrom } from "./revisions.ts";
 

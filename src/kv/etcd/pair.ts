@@ -45,7 +45,3 @@ export function requireCarriable(pair: KvPair): void {
     `${shownKey(key)} was written to etcd in revision ${modRevision} with ${what}; an answer can carry keys of ${KV_KEY_MAX} bytes and values of ${KV_VALUE_MAX}`,
   );
 }
-
-export function bytesOf({ key, value }: KvPair): number {
-  return key.length + value.length;
-}

@@ -2,11 +2,12 @@ import type { KeySpan } from "../arguments.ts";
 import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import { KvConsistency, KvStatus } from "../gen/kv.ts";
 import { keyAfter } from "../key-prefix.ts";
+import { bytesOf } from "../model/pairs.ts";
 import type { EtcdClient } from "./client.ts";
 import { Refused, unless } from "./errors.ts";
 import type { Errand } from "./etcd-call.ts";
 import { ACCESS_KEY, rangesOf } from "./keys.ts";
-import { bytesOf, type EtcdPair, pairsIn } from "./pair.ts";
+import { type EtcdPair, pairsIn } from "./pair.ts";
 import { TXN } from "./protocol.ts";
 import type { StoredRights } from "./stored-rights.ts";
 

@@ -11,12 +11,13 @@ import {
 } from "../gen/kv.ts";
 import { endOfPrefix, keyAfter } from "../key-prefix.ts";
 import { keysLeft, levelOf } from "../model/list-query.ts";
+import { bytesOf } from "../model/pairs.ts";
 import { refusal } from "../refusal.ts";
 import { type EtcdAnswers, okWith, type ResultOf } from "./answer.ts";
 import { compactedAt, Refused, unless } from "./errors.ts";
 import type { Errand } from "./etcd-call.ts";
 import { isReserved, NO_KEY } from "./keys.ts";
-import { bytesOf, type EtcdPair, isCarriable, requireCarriable } from "./pair.ts";
+import { type EtcdPair, isCarriable, requireCarriable } from "./pair.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
 /** Keys that are fetched at a time for a list by level. Those that lie in one level are fetched in vain. */

@@ -10,11 +10,12 @@ import {
   KvStatus,
   type KvWatchArgs,
 } from "../gen/kv.ts";
+import { bytesOf } from "../model/pairs.ts";
 import { spanMatcher } from "../model/span-index.ts";
 import { okWith, type ResultOf } from "./answer.ts";
 import { Refused } from "./errors.ts";
 import { NO_KEY } from "./keys.ts";
-import { bytesOf, isCarriable, requireCarriable } from "./pair.ts";
+import { isCarriable, requireCarriable } from "./pair.ts";
 import type { EtcdRevision } from "./revisions.ts";
 
 /** Of the keys and values of a revision that has an answer to itself: each event takes up to 48 bytes more. */

@@ -5,18 +5,18 @@ export interface ListQuery {
   readonly start: Uint8Array;
   /** Empty: no upper bound. */
   readonly end: Uint8Array;
-  /** The key to begin with, if it is in the range; empty: the first one, or backwards the last one. */
-  readonly from: Uint8Array;
-  readonly isBackwards: boolean;
+  /** The key to begin with, if it is in the range. Empty, or left out: the first one, or backwards the last one. */
+  readonly from?: Uint8Array | undefined;
+  readonly isBackwards?: boolean;
   /**
    * Keys that contain this byte after their common prefix with `start` collapse into one entry, which ends
    * there; undefined: each key is its own entry.
    */
-  readonly separator: number | undefined;
+  readonly separator?: number | undefined;
   /** Entries at most. */
   readonly limit: number;
   /** Only count the keys. */
-  readonly isCount: boolean;
+  readonly isCount?: boolean;
   readonly revision: number;
   /** Keys of the range that exist and are left out, in the order of the search. Default: none. */
   readonly hidden?: readonly KeyPlace[];
@@ -29,14 +29,9 @@ export interface KeysLeft {
 }
 
 /** The part of a range that remains to be searched. */
-export function keysLeft({
-  start,
-  end,
-  from,
-  isBackwards,
-}: Pick<ListQuery, "start" | "end" | "from" | "isBackwards">): KeysLeft {
+export function keysLeft({ start, end, from, isBackwards }: Omit<ListQuery, "limit" | "revision">): KeysLeft {
   const bound = end.length === 0 ? undefined : end;
-  if (from.length === 0) return { start, end: bound };
+  if (from === undefined || from.length === 0) return { start, end: bound };
   if (!isBackwards) return { start: Buffer.compare(from, start) > 0 ? from : start, end: bound };
   // Up to and including `from`.
   const behind = Buffer.concat([from, Buffer.alloc(1)]);

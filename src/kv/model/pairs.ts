@@ -8,24 +8,8 @@ export interface Pair {
   readonly keyVersion: number;
 }
 
-/** Which pairs a range read is to return: those with start <= key < end. */
-export interface RangeQuery {
-  /** Empty: from the first key on. */
-  readonly start: Uint8Array;
-  /** Empty: no upper bound. */
-  readonly end: Uint8Array;
-  /** Pairs at most. */
-  readonly limit: number;
-  /** Bytes of keys and values at most, but for the first pair. */
-  readonly limitBytes: number;
-  /** The revision to read at; 0: the current one. */
-  readonly revision: number;
-}
-
-export interface RangeResult {
-  readonly pairs: Pair[];
-  /** There are further pairs in the range. */
-  readonly more: boolean;
+export function bytesOf({ key, value }: Pick<Pair, "key" | "value">): number {
+  return key.length + value.length;
 }
 
 /** A key and what the index knows of it: one search for a condition and the write that depends on it. */

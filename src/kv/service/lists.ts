@@ -44,9 +44,9 @@ function listNow(parts: PairAnswerParts, args: KvListArgs): Result {
   if (query.isCount) {
     const obstacle = unreadable(parts.machine, 0, KvStatus.KV_COMPACTED);
     if (obstacle !== undefined) return obstacle;
-    return { status: KvStatus.KV_OK, ok: { ...NOTHING, count: store.lists.countNow(query), revision } };
+    return { status: KvStatus.KV_OK, ok: { ...NOTHING, count: store.count(query), revision } };
   }
-  const search = store.lists.search(query);
+  const search = store.search(query);
   search.advance(Number.POSITIVE_INFINITY);
   return readList(parts, args, search);
 }
@@ -59,7 +59,7 @@ async function listInSteps(
   const { machine, searches } = parts;
   const obstacle = unreadable(machine, args.revision, KvStatus.KV_COMPACTED);
   if (obstacle !== undefined) return answer(obstacle);
-  const search = machine.store.lists.search(queryOf(args, revisionFor(machine, args.revision)));
+  const search = machine.store.search(queryOf(args, revisionFor(machine, args.revision)));
   // A search that takes too long is answered with what it has found. The caller goes on from there.
   if (!(await searches.complete(search)) && !search.hasBegun)
     return answer(refusal(KvStatus.KV_BUSY, TOO_LONG));
@@ -71,7 +71,11 @@ function queryOf(args: KvListArgs, revision: number): ListQuery {
   const isCount = what === KvListWhat.KV_LIST_COUNT;
   const most = isCount ? Number.POSITIVE_INFINITY : KV_RANGE_MAX;
   return {
-    ...{ start: span.start, end: span.end, from, isBackwards: backwards, isCount, revision },
+    ...span,
+    from,
+    isBackwards: backwards,
+    isCount,
+    revision,
     separator: what === KvListWhat.KV_LIST_LEVELS ? separator : undefined,
     limit: limit === 0 ? most : Math.min(limit, most),
   };
@@ -82,16 +86,15 @@ function readList({ machine, limits }: PairAnswerParts, { what }: KvListArgs, se
   // History may have been compacted while the keys were looked for.
   const obstacle = unreadable(machine, revision, KvStatus.KV_COMPACTED);
   if (obstacle !== undefined) return obstacle;
-  const { lists } = machine.store;
   const answered = (found: Partial<KvListOk>, next: Uint8Array = NOTHING.next): Result => ({
     status: KvStatus.KV_OK,
     ok: { ...NOTHING, count, revision, ...found, next },
   });
   if (what === KvListWhat.KV_LIST_COUNT) return answered({}, search.next);
   if (what === KvListWhat.KV_LIST_PAIRS) {
-    const { items: pairs, next } = lists.pairsOf(search, limits.rangeBytes);
+    const { items: pairs, next } = search.pairs(limits.rangeBytes);
     return answered({ pairs, count: pairs.length }, next);
   }
-  const { items: keys, next } = lists.keysOf(search, limits.rangeBytes);
+  const { items: keys, next } = search.keys(limits.rangeBytes);
   return answered({ keys, count: keys.length }, next);
 }

@@ -11,7 +11,7 @@ import {
 import type { KvLimits } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import type { RangeSearch } from "../store/range-search.ts";
+import type { ListSearch } from "../store/list-search.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 import type { Searches } from "./searches.ts";
 
@@ -89,16 +89,16 @@ async function rangeOfThePast(parts: PairAnswerParts, args: KvRangeArgs): Promis
 
 const TOO_LONG = "the range could not be read as of that revision in time; try again, or ask for less of it";
 
-function searchFor({ machine }: PairAnswerParts, { start, end, limit, revision }: KvRangeArgs): RangeSearch {
+function searchFor({ machine }: PairAnswerParts, { start, end, limit, revision }: KvRangeArgs): ListSearch {
   const limitPairs = limit === 0 ? KV_RANGE_MAX : Math.min(limit, KV_RANGE_MAX);
   return machine.store.search({ start, end, limit: limitPairs, revision: revisionFor(machine, revision) });
 }
 
-function readRange({ machine, limits }: PairAnswerParts, search: RangeSearch): KvRangeRes["result"] {
+function readRange({ machine, limits }: PairAnswerParts, search: ListSearch): KvRangeRes["result"] {
   // History may have been compacted while it was looked for.
   const obstacle = unreadable(machine, search.revision, KvStatus.KV_INVALID);
   if (obstacle !== undefined) return obstacle;
   if (!search.isDone) search.advance(Number.POSITIVE_INFINITY);
-  const { pairs, more } = machine.store.readFound(search, limits.rangeBytes);
-  return { status: KvStatus.KV_OK, ok: { pairs, more, revision: search.revision } };
+  const { items: pairs, next } = search.pairs(limits.rangeBytes);
+  return { status: KvStatus.KV_OK, ok: { pairs, more: next !== undefined, revision: search.revision } };
 }

@@ -112,12 +112,9 @@ function nearest(
   end: Uint8Array,
   isBackwards: boolean,
 ): Uint8Array | undefined {
-  const { lists, revision } = store;
-  const search = lists.search({
-    ...{ start, end, from: FIRST, isBackwards, separator: undefined, limit: 1, isCount: false, revision },
-  });
+  const search = store.search({ start, end, isBackwards, limit: 1, revision: store.revision });
   search.advance(Number.POSITIVE_INFINITY);
-  const [key] = lists.keysOf(search, Number.POSITIVE_INFINITY).items;
+  const [key] = search.keys().items;
   return key === undefined ? undefined : Uint8Array.from(key);
 }
 

@@ -60,14 +60,12 @@ export class StoreAsOf implements DraftBase {
 
   /** @throws OUT_OF_STEPS */
   keys({ start, end }: KeySpan, limit: number, hidden: readonly KeyPlace[]): FirstKeys {
-    const { lists } = this.store;
-    const { revision } = this;
-    const forwards = { from: FIRST, isBackwards: false, separator: undefined, isCount: false };
-    const search = this.search ?? lists.search({ ...forwards, start, end, limit, revision, hidden });
+    const { store, revision } = this;
+    const search = this.search ?? store.search({ start, end, limit, revision, hidden });
     this.steps += search.advance(Math.max(1, this.stepsMax - this.steps));
     this.search = search.isDone ? undefined : search;
     if (!search.isDone) throw OUT_OF_STEPS;
-    return { keys: lists.keysOf(search, Number.POSITIVE_INFINITY).items, more: search.next !== undefined };
+    return { keys: search.keys().items, more: search.next !== undefined };
   }
 }
 
@@ -111,7 +109,7 @@ export class StoreNow extends StoreAsOf implements CheckedStore {
   }
 
   count({ start, end }: KeySpan): number {
-    return this.store.lists.countNow({ start, end, from: FIRST, isBackwards: false });
+    return this.store.count({ start, end });
   }
 
   hasLease(key: Uint8Array, lease: Uint8Array): boolean {

@@ -1,5 +1,6 @@
 import { XdrError } from "../../xdr/index.ts";
-import { type Change, changeCodec, lastRevisionUpTo } from "./change.ts";
+import type { Pair } from "../model/pairs.ts";
+import { type Change, changeCodec, lastRevisionUpTo, revisionFor } from "./change.ts";
 import { StoreDamagedError } from "./format/errors.ts";
 import { LEAP_MIN, mayBeLeap } from "./format/leap.ts";
 import { CHECKSUM_BYTES, decodeBody } from "./format/record-codec.ts";
@@ -36,6 +37,17 @@ export class ChangeReader {
     if (recent !== undefined) return recent;
     const item = this.records.record(revision);
     return item === undefined ? undefined : recordOrDamaged(item, this.path, revision);
+  }
+
+  /**
+   * The pair that a record has made, which must be there.
+   * @throws StoreDamagedError
+   */
+  pairAt(revision: number): Pair {
+    const change = this.at(revision);
+    if (change === undefined) throw new StoreDamagedError(this.path, revision, "the record is missing");
+    const { key, value, createRevision, keyVersion } = change;
+    return { key, value, createRevision, modRevision: revisionFor(change), keyVersion };
   }
 
   /**

@@ -1,5 +1,7 @@
 import { endOfPrefix } from "../key-prefix.ts";
 import { type KeysLeft, keysLeft, type ListQuery, levelOf } from "../model/list-query.ts";
+import { bytesOf, type Pair } from "../model/pairs.ts";
+import type { ChangeReader } from "./change-reader.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 
 /**
@@ -8,14 +10,25 @@ import type { KeyIndex } from "./index/key-index.ts";
  */
 const LEVEL_KEYS = 20;
 
+/** The part of a search's result that fits into an answer. */
+export interface Fitting<Item> {
+  readonly items: Item[];
+  /** The key to continue with; undefined: there are no more. */
+  readonly next: Uint8Array | undefined;
+}
+
 /**
- * Finds keys without reading any value, in steps, as `RangeSearch` does. A level costs the same however many
- * keys are in it.
+ * Finds keys without reading any value. At the current revision the cost follows the result, and a level costs the
+ * same however many keys are in it. As of an old revision it may have to look at any number of keys that did not
+ * exist then, so it can be done in steps, with other things in between: what existed at a revision never changes.
  */
 export class ListSearch {
   readonly revision: number;
   /** The keys' places in the index. Valid while `revision` is readable, since none is purged before then. */
-  readonly places: number[] = [];
+  private readonly places: number[] = [];
+  /** For each of them, the record that gave it its value. */
+  private readonly records: number[] = [];
+  private readonly changes: ChangeReader;
   private readonly index: KeyIndex;
   private readonly query: ListQuery;
   private left: KeysLeft;
@@ -25,12 +38,19 @@ export class ListSearch {
   private done = false;
   private nextKey: Uint8Array | undefined;
 
-  /** @param query  its bytes must not change */
-  constructor(index: KeyIndex, query: ListQuery) {
+  constructor(index: KeyIndex, changes: ChangeReader, query: ListQuery) {
+    const { start, end, from } = query;
     this.index = index;
-    this.query = query;
+    this.changes = changes;
+    // Copied, since the search may take many turns. `slice` of a Buffer would be a view.
+    this.query = {
+      ...query,
+      start: new Uint8Array(start),
+      end: new Uint8Array(end),
+      from: from && new Uint8Array(from),
+    };
     this.revision = query.revision;
-    this.left = keysLeft(query);
+    this.left = keysLeft(this.query);
   }
 
   get isDone(): boolean {
@@ -52,13 +72,31 @@ export class ListSearch {
     return this.nextKey;
   }
 
-  /** The entry that a key makes: a view that is valid until the next change of the store. */
-  entryAt(place: number): Uint8Array {
-    const key = this.index.entries.key(place);
-    return key.subarray(0, levelOf(key, this.query) || key.length);
+  /**
+   * Views of the entries that were found, valid until the next change of the store.
+   * @param limitBytes  their maximum total size; the first one is always included
+   */
+  keys(limitBytes: number = Number.POSITIVE_INFINITY): Fitting<Uint8Array> {
+    const entryAt = (at: number): Uint8Array => {
+      const key = this.index.entries.key(this.places[at]!);
+      return key.subarray(0, levelOf(key, this.query) || key.length);
+    };
+    return this.fitting(limitBytes, entryAt, ({ length }) => length);
   }
 
-  /** See `RangeSearch.advance`. */
+  /**
+   * The pairs that were found.
+   * @param limitBytes  the maximum size of keys and values; the first pair is always included
+   * @throws StoreDamagedError
+   */
+  pairs(limitBytes: number): Fitting<Pair> {
+    return this.fitting(limitBytes, (at) => this.changes.pairAt(this.records[at]!), bytesOf);
+  }
+
+  /**
+   * Continues, and looks at about this many keys at most.
+   * @returns how many it has looked at
+   */
   advance(keys: number): number {
     const before = this.looked;
     // After a level it is not known yet which key is next.
@@ -83,16 +121,37 @@ export class ListSearch {
         this.passed += 1;
         return true;
       }
-      if (index.valueAt(place, query.revision) === 0) return true;
+      const record = index.valueAt(place, query.revision);
+      if (record === 0) return true;
       if (this.found === query.limit) return this.stopAt(place);
       this.found += 1;
+      if (!query.isCount) {
+        this.places.push(place);
+        this.records.push(record);
+      }
+      if (query.separator === undefined) return true;
       const key = index.entries.key(place);
       const level = levelOf(key, query);
-      if (!query.isCount) this.places.push(place);
       return level === 0 || this.skip(key.slice(0, level));
     };
     if (query.isBackwards) index.walkBack(left.start, left.end, query.revision, visit);
     else index.walk(left.start, left.end, query.revision, visit);
+  }
+
+  private fitting<Item>(
+    limitBytes: number,
+    read: (at: number) => Item,
+    sizeOf: (item: Item) => number,
+  ): Fitting<Item> {
+    const items: Item[] = [];
+    let bytes = 0;
+    for (let at = 0; at < this.places.length; at++) {
+      const item = read(at);
+      bytes += sizeOf(item);
+      if (at > 0 && bytes > limitBytes) return { items, next: this.index.entries.key(this.places[at]!) };
+      items.push(item);
+    }
+    return { items, next: this.nextKey };
   }
 
   private stopAt(place: number): false {

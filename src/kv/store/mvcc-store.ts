@@ -6,7 +6,8 @@
  * then in the record store.
  */
 import type { StoreOrigin } from "../gen/store.ts";
-import type { KeyChange, KeyPlace, Pair, RangeQuery, RangeResult } from "../model/pairs.ts";
+import { keysLeft, type ListQuery } from "../model/list-query.ts";
+import type { KeyChange, KeyPlace, Pair } from "../model/pairs.ts";
 import type { DiskFile } from "../ports.ts";
 import { type Change, changeTo, isLast, stateAfter } from "./change.ts";
 import { ChangeReader } from "./change-reader.ts";
@@ -25,10 +26,8 @@ import type { StoreHash } from "./format/store-hash.ts";
 import { IncomingSnapshot } from "./incoming-snapshot.ts";
 import { writeKeyImage } from "./index/key-image.ts";
 import type { KeyIndex } from "./index/key-index.ts";
-import { KeyLists } from "./key-lists.ts";
+import { ListSearch } from "./list-search.ts";
 import { OutgoingSnapshot } from "./outgoing-snapshot.ts";
-import { PairReader } from "./pair-reader.ts";
-import { RangeSearch } from "./range-search.ts";
 import { RecentHashes } from "./recent-hashes.ts";
 import { RecentRecords } from "./recent-records.ts";
 import { type RecoveredStore, type RecoveryOptions, recordOrDamaged, recoverStore } from "./recover-store.ts";
@@ -49,15 +48,12 @@ export class MvccStore {
   readonly recoveredSessions: RecoveredStore["sessions"];
   /** Reclaims space. */
   readonly upkeep: StoreUpkeep;
-  /** Reads by level, backwards or without values. */
-  readonly lists: KeyLists;
   readonly hashes: RecentHashes = new RecentHashes();
   readonly changes: ChangeReader;
   readonly spans: SpanChanges;
   private readonly records: RecordStore;
   private readonly index: KeyIndex;
   private readonly checkpoints: CheckpointWriter;
-  private readonly pairs: PairReader;
   private rollingHash: StoreHash;
   private compacted: number;
   private recent: RecentRecords;
@@ -98,8 +94,6 @@ export class MvccStore {
       () => this.recent,
       () => this.oldestRevision,
     );
-    this.pairs = new PairReader(this.changes);
-    this.lists = new KeyLists(this.index, this.pairs);
     this.spans = new SpanChanges({ index: this.index, changes: this.changes, now: () => this });
     this.checkpoints = new CheckpointWriter(records, recovered);
     const onRemoved = (bytes: number): void => {
@@ -219,14 +213,9 @@ export class MvccStore {
   }
 
   /**
-   * Removes a key that exists.
+   * Removes a key that was just located.
    * @returns the revision that this made; 0 when there is no such key, and then it made none
    */
-  delete(key: Uint8Array): number {
-    return this.deleteAt(this.locate(key));
-  }
-
-  /** The same for a key that was just located. */
   deleteAt(place: KeyPlace): number {
     if (place.modRevision === 0) return 0;
     this.add(changeTo(place, null, this.index.entries, this.currentRevision + 1), place.place);
@@ -250,36 +239,18 @@ export class MvccStore {
    */
   get(key: Uint8Array, revision: number = this.currentRevision): Pair | undefined {
     const change = this.index.valueAt(this.index.find(key), revision);
-    return change === 0 ? undefined : this.pairs.at(change);
+    return change === 0 ? undefined : this.changes.pairAt(change);
   }
 
-  /**
-   * Reads a range in one go. As of an old revision that can take long: see `search`.
-   * @throws StoreDamagedError
-   */
-  range({ revision, limitBytes, ...query }: RangeQuery): RangeResult {
-    const search = this.search({ ...query, revision: revision || this.currentRevision });
-    search.advance(Number.POSITIVE_INFINITY);
-    return this.readFound(search, limitBytes);
+  /** Begins to look for keys. */
+  search(query: ListQuery): ListSearch {
+    return new ListSearch(this.index, this.changes, query);
   }
 
-  /** Begins to look for the pairs of a range. When the search is done, `readFound` reads them. */
-  search({ start, end, limit, revision }: Omit<RangeQuery, "limitBytes">): RangeSearch {
-    return new RangeSearch(this.index, {
-      // Copies: it may take many turns.
-      start: start.slice(),
-      end: end.length === 0 ? undefined : end.slice(),
-      limit,
-      revision,
-    });
-  }
-
-  /**
-   * @param limitBytes  of keys and values at most, but for the first pair
-   * @throws StoreDamagedError
-   */
-  readFound(search: RangeSearch, limitBytes: number): RangeResult {
-    return this.pairs.found(search, limitBytes);
+  /** How many keys there are now, without visiting them. */
+  count(query: Omit<ListQuery, "limit" | "revision">): number {
+    const { start, end } = keysLeft(query);
+    return this.index.countLiving(start, end);
   }
 
   /**

@@ -7,6 +7,7 @@ import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 import { SimulatedDisk } from "../../support/simulated/disk.ts";
+import { deleteKey } from "../../support/store-calls.ts";
 
 const CHANGES_MIN = 100;
 const RETRY_MS = 600_000;
@@ -150,7 +151,7 @@ test("full memory renews an image that keeps deleted keys, and a restart does no
   };
   for (let round = 0; round < 3; round++) bench.put(20_000);
   await settle();
-  for (let at = 0; at < 2_000; at++) store.delete(Buffer.from(`key ${at}`));
+  for (let at = 0; at < 2_000; at++) deleteKey(store, Buffer.from(`key ${at}`));
   bench.put(1);
   store.compact(store.revision);
   await settle();

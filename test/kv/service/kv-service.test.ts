@@ -17,6 +17,7 @@ import {
 } from "../../../src/kv/gen/kv.ts";
 import { statusText } from "../../../src/kv/refusal.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
+import { deleteKey } from "../../support/store-calls.ts";
 import { deleteDone, putDone, refused } from "../../support/write-results.ts";
 import {
   KvServiceBench as Bench,
@@ -270,8 +271,8 @@ test("when the quota is used up the leader takes no puts, and says how much is t
   await bench.call("compact", { revision: 2 });
   await bench.call("changeSettings", { session: new Uint8Array(8), sequence: 0, changes: [] });
   assert.is(bench.submitted.length, 5, "a retry, and what adds nothing");
-  machine.store.delete(Buffer.from("a"));
-  machine.store.delete(Buffer.from("b"));
+  deleteKey(machine.store, Buffer.from("a"));
+  deleteKey(machine.store, Buffer.from("b"));
   await bench.put({ session, sequence: 8 });
   assert.is(bench.submitted.length, 6, "there is room again");
 });

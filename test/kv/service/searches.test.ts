@@ -2,8 +2,8 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { Clock } from "../../../src/kv/ports.ts";
 import { Searches } from "../../../src/kv/service/searches.ts";
+import type { ListSearch } from "../../../src/kv/store/list-search.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
-import type { RangeSearch } from "../../../src/kv/store/range-search.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { bytes, everything } from "../store/store-model.ts";
 
@@ -47,7 +47,7 @@ function storeOfKeys(): MvccStore {
   return store;
 }
 
-function counted(search: RangeSearch, looked: { keys: number }): RangeSearch {
+function counted(search: ListSearch, looked: { keys: number }): ListSearch {
   const advance = search.advance.bind(search);
   search.advance = (keys) => {
     const count = advance(keys);

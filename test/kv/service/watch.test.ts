@@ -13,6 +13,7 @@ import {
 } from "../../../src/kv/gen/kv.ts";
 import type { KeySpan } from "../../../src/kv/procedures.ts";
 import { callContext } from "../../support/call-context.ts";
+import { deleteKey } from "../../support/store-calls.ts";
 import { KvServiceBench as Bench, EMPTY, failure, type Settled } from "../support/kv-service-bench.ts";
 
 /** As the bench draws it: half of what a wait may be shorter. */
@@ -62,7 +63,7 @@ test("from 0 is refused where nobody can say what was written before", async () 
 test("changes from a revision on come at once, in order: those of the spans, each once", async () => {
   const bench = new Bench();
   bench.fill("a", "b", "aa", "c", "b");
-  bench.machine.store.delete(Buffer.from("a"));
+  deleteKey(bench.machine.store, Buffer.from("a"));
   bench.waiters.applied();
   const ask = async (from: number, ...spans: KeySpan[]): Promise<unknown> =>
     told(await bench.watch({ from, spans }));
@@ -77,7 +78,7 @@ test("changes from a revision on come at once, in order: those of the spans, eac
 test("a put comes with all that a read would tell; of a delete there are the key and its revision", async () => {
   const bench = new Bench();
   bench.fill("a", "a");
-  bench.machine.store.delete(Buffer.from("a"));
+  deleteKey(bench.machine.store, Buffer.from("a"));
   bench.waiters.applied();
   const { result } = await bench.watch({ from: 2, flags: KV_WATCH_PREVIOUS });
   const pair = (modRevision: number, keyVersion: number): unknown => ({
@@ -107,7 +108,7 @@ function withBuffers({ kind, pair, previous }: KvEvent): unknown {
 test("kinds of changes, and values, can be left out", async () => {
   const bench = new Bench();
   bench.fill("a");
-  bench.machine.store.delete(Buffer.from("a"));
+  deleteKey(bench.machine.store, Buffer.from("a"));
   bench.waiters.applied();
   assert.equal(told(await bench.watch({ flags: KV_WATCH_NO_DELETES })), ["put a 1", 3]);
   assert.equal(told(await bench.watch({ flags: KV_WATCH_NO_PUTS })), ["delete a 2", 3]);
@@ -186,8 +187,8 @@ test("a server that has not reached the revision waits for it, and tells of noth
 test("what was compacted is refused, with the oldest revision; from the one behind it nothing is missing", async () => {
   const bench = new Bench();
   bench.fill("a", "b", "c");
-  bench.machine.store.delete(Buffer.from("a"));
-  bench.machine.store.delete(Buffer.from("b"));
+  deleteKey(bench.machine.store, Buffer.from("a"));
+  deleteKey(bench.machine.store, Buffer.from("b"));
   bench.machine.store.compact(4);
   bench.waiters.applied();
   for (const from of [1, 4]) {

@@ -9,6 +9,7 @@ import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { failureOf } from "../../support/failure.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { fileOf, type SnapshotParts, snapshotOf } from "../../support/snapshot-bytes.ts";
+import { deleteKey } from "../../support/store-calls.ts";
 
 const HASH_BYTES = 32;
 const RECORDS = 12;
@@ -17,9 +18,9 @@ const RECORDS = 12;
 function makeFile(): Promise<SnapshotParts> {
   const store = MvccStore.open(new MemoryRecordStore());
   for (let at = 0; at < RECORDS - 3; at++) store.put(Buffer.from(`key ${at % 4}`), Buffer.alloc(at, at));
-  store.delete(Buffer.from("key 1"));
+  deleteKey(store, Buffer.from("key 1"));
   store.put(Buffer.from("key 1"), Buffer.from("again"));
-  store.delete(Buffer.from("key 2"));
+  deleteKey(store, Buffer.from("key 2"));
   const sessions = ["one", "two"].map((id) => ({
     id: Buffer.from(id),
     state: Buffer.from(`state of ${id}`),

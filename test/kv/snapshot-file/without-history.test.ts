@@ -8,6 +8,7 @@ import { firstSeedOfTheDay } from "../../support/day.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 import { fileOf, snapshotOf } from "../../support/snapshot-bytes.ts";
+import { deleteKey } from "../../support/store-calls.ts";
 import { bytes, contentOf } from "../store/store-model.ts";
 
 const POSITION = { logId: 3, appliedIndex: 500, appliedTerm: 2, logTimeMs: 5_000 };
@@ -43,7 +44,7 @@ test("whatever was written, deleted and compacted before: each key is there as i
     const steps = 1 + below(100);
     for (let step = 0; step < steps; step++) {
       const key = bytes(`key ${below(12)}`);
-      if (below(3) > 0 || store.delete(key) === 0) store.put(key, bytes(`value ${step}`));
+      if (below(3) > 0 || deleteKey(store, key) === 0) store.put(key, bytes(`value ${step}`));
       if (below(20) === 0) store.compact(store.revision);
     }
     await store.checkpoint(POSITION, [SESSION]);

@@ -7,6 +7,7 @@ import { seal, unseal } from "../../../src/kv/store/format/record-codec.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
+import { rangeOf } from "../../support/store-calls.ts";
 import { bytes, readable, text } from "./store-model.ts";
 
 function position(appliedIndex: number) {
@@ -166,8 +167,9 @@ test("a flipped bit anywhere in a record is found when it is read, and when the 
     records.overwriteRecord(2, flipped);
     assert.is(damage(() => store.get(bytes("b"))).revision, 2);
     assert.is(
-      damage(() => store.range({ start: bytes("a"), end: bytes(""), limit: 9, limitBytes: 9, revision: 0 }))
-        .revision,
+      damage(() =>
+        rangeOf(store, { start: bytes("a"), end: bytes(""), limit: 9, limitBytes: 9, revision: 0 }),
+      ).revision,
       2,
     );
     assert.is(damage(() => MvccStore.open(records)).revision, 2);

@@ -15,6 +15,7 @@ import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 import { SimulatedDisk } from "../../support/simulated/disk.ts";
+import { deleteKey } from "../../support/store-calls.ts";
 import { install, ORIGIN, open, transfer } from "./snapshot-transfer.ts";
 import { bytes, type Change, contentOf, StoreModel } from "./store-model.ts";
 
@@ -341,7 +342,7 @@ test("a deletion that was purged right before a leap is not taken for a revision
   const records = await LmdbRecordStore.open(join(scratchDirectory(), "store.mdb"));
   const store = MvccStore.open(records, { purgedMin: 1 });
   store.put(bytes("key"), bytes("value"));
-  store.delete(bytes("key"));
+  deleteKey(store, bytes("key"));
   await store.checkpoint(position(1), []);
   store.leap(LEAP_MIN);
   store.compact(2);

@@ -5,6 +5,7 @@ import { readKeyImage } from "../../../src/kv/store/index/key-image.ts";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { SimulatedDisk } from "../../support/simulated/disk.ts";
+import { deleteKey, rangeOf } from "../../support/store-calls.ts";
 import { install, open, transfer } from "./snapshot-transfer.ts";
 import { bytes } from "./store-model.ts";
 
@@ -46,7 +47,7 @@ test("what a server has forgotten stays so when it gets a snapshot of one that h
   fill([quick, slow, old], "key ", 10);
   await old.checkpoint();
   for (const server of [quick, slow]) {
-    server.store.delete(bytes("key 1"));
+    deleteKey(server.store, bytes("key 1"));
     server.store.put(bytes("last"), bytes("value"));
     await server.clean();
   }
@@ -97,7 +98,7 @@ test("a start from an image shows the past as any other: keys too that were dele
   let isChanged = false;
   const change = async (): Promise<void> => {
     if (!isChanged) server.store.put(bytes("key 0"), bytes("another"));
-    if (!isChanged) server.store.delete(bytes("key 4"));
+    if (!isChanged) deleteKey(server.store, bytes("key 4"));
     isChanged = true;
   };
   await server.store.writeImage(await disk.create("image"), change, 1);
@@ -106,13 +107,13 @@ test("a start from an image shows the past as any other: keys too that were dele
   const restarted = MvccStore.open(server.records, { image });
   assert.is(restarted.imageRevision, 5);
   const all = { start: bytes(""), end: bytes(""), limit: 100, limitBytes: 1 << 20, revision: 6 };
-  assert.is(restarted.range(all).pairs.length, 5);
+  assert.is(rangeOf(restarted, all).pairs.length, 5);
 });
 
 test("purging that a restart has cut short is finished without further writes", async () => {
   const server = new Server();
   fill([server], "key ", 1_500);
-  for (let at = 0; at < 1_500; at++) server.store.delete(bytes(`key ${at}`));
+  for (let at = 0; at < 1_500; at++) deleteKey(server.store, bytes(`key ${at}`));
   fill([server], "last", 1);
   await server.clean();
   await server.store.upkeep.purge(server.store.revision);

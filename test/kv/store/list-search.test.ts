@@ -8,6 +8,7 @@ import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { DAY } from "../../support/day.ts";
 import { latin1, listEntries } from "../../support/list-model.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
+import { deleteKey } from "../../support/store-calls.ts";
 import { bytes, StoreModel } from "./store-model.ts";
 
 const SLASH = 0x2f;
@@ -20,8 +21,8 @@ function newStore(): MvccStore {
   return MvccStore.open(new MemoryRecordStore());
 }
 
-function found(store: MvccStore, search: ListSearch): string[] {
-  return store.lists.keysOf(search, Number.POSITIVE_INFINITY).items.map(latin1);
+function found(search: ListSearch): string[] {
+  return search.keys(Number.POSITIVE_INFINITY).items.map(latin1);
 }
 
 test("a level costs the same however many keys are in it, forwards and backwards", () => {
@@ -29,13 +30,13 @@ test("a level costs the same however many keys are in it, forwards and backwards
   for (const level of ["a", "b", "c"])
     for (let key = 0; key < 3_000; key++) store.put(bytes(`${level}/${key}`), bytes("x"));
   for (const isBackwards of [false, true]) {
-    const search = store.lists.search({
+    const search = store.search({
       ...EVERYTHING,
       ...{ separator: SLASH, isBackwards, revision: store.revision },
     });
     const looked = search.advance(Number.POSITIVE_INFINITY);
     assert.ok(looked <= 100, `it looked at ${looked} keys`);
-    assert.equal(found(store, search), isBackwards ? ["c/", "b/", "a/"] : ["a/", "b/", "c/"]);
+    assert.equal(found(search), isBackwards ? ["c/", "b/", "a/"] : ["a/", "b/", "c/"]);
   }
 });
 
@@ -43,9 +44,9 @@ test("backwards, a search looks only at what it finds", () => {
   const store = newStore();
   for (let key = 1_000; key < 4_000; key++) store.put(bytes(`k${key}`), bytes("x"));
   const query = { ...EVERYTHING, isBackwards: true, revision: store.revision, limit: 2 };
-  const search = store.lists.search({ ...query, end: bytes("k3000") });
+  const search = store.search({ ...query, end: bytes("k3000") });
   assert.is(search.advance(Number.POSITIVE_INFINITY), 3);
-  assert.equal(found(store, search), ["k2999", "k2998"]);
+  assert.equal(found(search), ["k2999", "k2998"]);
   assert.is(latin1(search.next!), "k2997");
 });
 
@@ -60,11 +61,11 @@ test("keys are found without their records, pairs with them", async () => {
     reads += 1;
     return record(revision);
   };
-  const search = store.lists.search({ ...EVERYTHING, revision: 1 });
+  const search = store.search({ ...EVERYTHING, revision: 1 });
   search.advance(Number.POSITIVE_INFINITY);
-  assert.equal(found(store, search), ["a"]);
+  assert.equal(found(search), ["a"]);
   assert.is(reads, 0);
-  assert.is(latin1(store.lists.pairsOf(search, 1).items[0]!.value), "1");
+  assert.is(latin1(search.pairs(1).items[0]!.value), "1");
   assert.is(reads, 1);
 });
 
@@ -106,7 +107,7 @@ test("whatever the store went through, lists are as of one revision, page by pag
       const model = new StoreModel();
       const carryOut = ({ key, isPut }: { key: string; isPut: boolean }): void => {
         if (isPut) model.put(key, `${store.put(bytes(key), bytes("x")).revision}`);
-        else assert.is(store.delete(bytes(key)) > 0, model.delete(key));
+        else assert.is(deleteKey(store, bytes(key)) > 0, model.delete(key));
       };
       for (const one of before) carryOut(one);
       const revision = Math.min(at, store.revision) || store.revision;
@@ -123,26 +124,26 @@ test("whatever the store went through, lists are as of one revision, page by pag
               },
             );
       if (revision === store.revision && separator === undefined)
-        assert.is(store.lists.countNow(query), expected.length);
+        assert.is(store.count(query), expected.length);
 
       const pages: string[][] = [];
       const writes = [...later];
       for (let from: Uint8Array | undefined = bytes(""); from !== undefined; ) {
-        const search: ListSearch = store.lists.search({ ...query, limit, from });
+        const search: ListSearch = store.search({ ...query, limit, from });
         while (!search.isDone) {
           search.advance(step);
           const next = writes.shift();
           if (next !== undefined) carryOut(next);
         }
-        pages.push(found(store, search));
+        pages.push(found(search));
         from = search.next;
       }
       const names = expected.map(({ name }) => name);
       assert.equal(pages.flat(), names);
       assert.is(pages.length, Math.max(1, Math.ceil(names.length / limit)));
-      const counting = store.lists.search({ ...query, isCount: true });
+      const counting = store.search({ ...query, isCount: true });
       while (!counting.isDone) counting.advance(step);
-      assert.equal([counting.count, found(store, counting)], [names.length, []]);
+      assert.equal([counting.count, found(counting)], [names.length, []]);
     },
   );
   fc.assert(property, { numRuns: 1_000, seed: DAY });
@@ -155,22 +156,22 @@ test("among thousands of keys, backwards is the reverse of forwards, and counts 
   for (let at = 0; at < 5_000; at++) {
     const key = `k${(at * 1_237) % 5_000}`;
     store.put(bytes(key), bytes("x"));
-    if (at % 3 === 0) store.delete(bytes(key));
+    if (at % 3 === 0) deleteKey(store, bytes(key));
     else alive.add(key);
   }
   const sorted = [...alive].sort();
   const revision = store.revision;
   const namesOf = (isBackwards: boolean): string[] => {
-    const search = store.lists.search({ ...EVERYTHING, isBackwards, revision });
+    const search = store.search({ ...EVERYTHING, isBackwards, revision });
     search.advance(Number.POSITIVE_INFINITY);
-    return found(store, search);
+    return found(search);
   };
   assert.equal(namesOf(false), sorted);
   assert.equal(namesOf(true), sorted.toReversed());
   for (let at = 0; at < 5_000; at += 97) {
     const [start, end] = [`k${at}`, `k${(at * 31) % 5_000}`];
     const expected = sorted.filter((key) => key >= start && key < end).length;
-    assert.is(store.lists.countNow({ ...EVERYTHING, start: bytes(start), end: bytes(end) }), expected);
+    assert.is(store.count({ ...EVERYTHING, start: bytes(start), end: bytes(end) }), expected);
   }
 });
 
@@ -183,12 +184,12 @@ test("a search that is given up says where to go on, also right behind a level",
   ] as const) {
     const names: string[] = [];
     for (let from: Uint8Array | undefined = bytes(""); from !== undefined; ) {
-      const search: ListSearch = store.lists.search({
+      const search: ListSearch = store.search({
         ...EVERYTHING,
         ...{ separator: SLASH, isBackwards, from, revision: 4 },
       });
       search.advance(1);
-      names.push(...found(store, search));
+      names.push(...found(search));
       from = search.next;
     }
     assert.equal(names, expected);

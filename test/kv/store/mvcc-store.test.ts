@@ -3,6 +3,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
+import { deleteKey, rangeOf } from "../../support/store-calls.ts";
 import { bytes, contentOf, type ModelPair, range, readable, StoreModel, text } from "./store-model.ts";
 
 const POSITION = { logId: 3, appliedIndex: 1, appliedTerm: 1, logTimeMs: 1 };
@@ -16,7 +17,7 @@ function put(store: MvccStore, key: string, value: string): number {
 }
 
 function keysIn(store: MvccStore, ...query: Parameters<typeof range>): string[] {
-  return store.range(range(...query)).pairs.map((pair) => text(pair.key));
+  return rangeOf(store, range(...query)).pairs.map((pair) => text(pair.key));
 }
 
 test("each write gives the store the next revision; a pair remembers those that made and last changed it", () => {
@@ -36,7 +37,7 @@ test("a key that was removed is gone, and begins at version 1 when it comes back
   const store = newStore();
   put(store, "a", "1");
   put(store, "a", "2");
-  assert.is(store.delete(bytes("a")), 3);
+  assert.is(deleteKey(store, bytes("a")), 3);
   assert.is(store.get(bytes("a")), undefined);
   assert.is(store.locate(bytes("a")).modRevision, 0);
   assert.is(store.keyCount, 0);
@@ -47,10 +48,10 @@ test("a key that was removed is gone, and begins at version 1 when it comes back
 
 test("removing what is not there makes no revision", () => {
   const store = newStore();
-  assert.is(store.delete(bytes("a")), 0);
+  assert.is(deleteKey(store, bytes("a")), 0);
   put(store, "a", "1");
-  store.delete(bytes("a"));
-  assert.is(store.delete(bytes("a")), 0);
+  deleteKey(store, bytes("a"));
+  assert.is(deleteKey(store, bytes("a")), 0);
   assert.is(store.revision, 2);
 });
 
@@ -58,7 +59,7 @@ test("the store can be read as it was at any revision", () => {
   const store = newStore();
   put(store, "a", "1");
   put(store, "a", "2");
-  store.delete(bytes("a"));
+  deleteKey(store, bytes("a"));
   put(store, "a", "4");
   const values = [1, 2, 3, 4].map((revision) => readable(store.get(bytes("a"), revision))?.value);
   assert.equal(values, ["1", "2", undefined, "4"]);
@@ -82,9 +83,9 @@ test("keys are in the order of their bytes, also beyond 127, and with zeros", ()
 test("an answer stops at the limit of pairs, and says whether there is more", () => {
   const store = newStore();
   for (const key of ["a", "b", "c", "d"]) put(store, key, key);
-  store.delete(bytes("b"));
+  deleteKey(store, bytes("b"));
   const query = (limit: number): [string[], boolean] => {
-    const { pairs, more } = store.range(range("", "", 0, limit));
+    const { pairs, more } = rangeOf(store, range("", "", 0, limit));
     return [pairs.map((pair) => text(pair.key)), more];
   };
   assert.equal(query(2), [["a", "c"], true]);
@@ -96,7 +97,7 @@ test("an answer stops at the limit of bytes, but has at least one pair", () => {
   const store = newStore();
   for (const key of ["a", "b", "c"]) put(store, key, "123456789");
   const query = (limitBytes: number): [number, boolean] => {
-    const { pairs, more } = store.range(range("", "", 0, 100, limitBytes));
+    const { pairs, more } = rangeOf(store, range("", "", 0, 100, limitBytes));
     return [pairs.length, more];
   };
   assert.equal(query(1), [1, true]);
@@ -151,7 +152,7 @@ test("the hash is equal for equal histories and tells others apart, down to a bi
   const hashOf = (...changes: readonly (readonly [string, string | null])[]): number => {
     const store = newStore();
     for (const [key, value] of changes) {
-      if (value === null) store.delete(bytes(key));
+      if (value === null) deleteKey(store, bytes(key));
       else put(store, key, value);
     }
     assert.ok(Number.isSafeInteger(store.hash) && store.hash >= 0);
@@ -204,7 +205,7 @@ test("property: with checkpoints and restarts in between, every read is that of 
             model.put(one.key, one.value);
             assert.is(store.put(bytes(one.key), bytes(one.value)).revision, model.revision);
           } else if (one.what === "delete") {
-            assert.is(store.delete(bytes(one.key)), model.delete(one.key) ? model.revision : 0);
+            assert.is(deleteKey(store, bytes(one.key)), model.delete(one.key) ? model.revision : 0);
           } else if (one.what === "checkpoint") {
             saved = model.revision;
             await store.checkpoint(POSITION, []);
@@ -236,7 +237,7 @@ function compare(
   for (const { start, end, limit, part } of questions) {
     const revision = Math.round(part * model.revision);
     const inRange = model.at(revision).filter((pair) => pair.key >= start && (end === "" || pair.key < end));
-    const { pairs, more } = store.range(range(start, end, revision, limit));
+    const { pairs, more } = rangeOf(store, range(start, end, revision, limit));
     assert.equal(pairs.map(readable) as ModelPair[], inRange.slice(0, limit));
     assert.is(more, inRange.length > limit);
     for (const pair of inRange)

@@ -15,6 +15,7 @@ import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import type { OutgoingSnapshot } from "../../../src/kv/store/outgoing-snapshot.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
+import { deleteKey } from "../../support/store-calls.ts";
 import { install, ORIGIN, open, transfer } from "./snapshot-transfer.ts";
 import { bytes, contentOf, text } from "./store-model.ts";
 
@@ -36,7 +37,7 @@ function sessionsOf(store: MvccStore): string[] {
 function fill(store: MvccStore, count: number): void {
   for (let at = 0; at < count; at++) {
     const next = store.revision + 1;
-    if (next % 7 === 0 && store.delete(bytes(`key ${(next * 5) % 40}`)) !== 0) continue;
+    if (next % 7 === 0 && deleteKey(store, bytes(`key ${(next * 5) % 40}`)) !== 0) continue;
     store.put(bytes(`key ${next % 40}`), bytes(`value ${next} ${"x".repeat(next % 90)}`));
   }
 }

@@ -1,6 +1,7 @@
-import type { Pair, RangeQuery } from "../../../src/kv/model/pairs.ts";
+import type { Pair } from "../../../src/kv/model/pairs.ts";
 import { recordBytes } from "../../../src/kv/store/format/record-codec.ts";
 import type { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
+import { deleteKey, type RangeQuery, rangeOf } from "../../support/store-calls.ts";
 
 /** One change: a value, or null for a removal. */
 export interface Change {
@@ -91,7 +92,7 @@ export class StoreModel {
           value: one.value === null ? null : bytes(one.value),
         })),
       );
-    else if (value === null) store.delete(bytes(key));
+    else if (value === null) deleteKey(store, bytes(key));
     else store.put(bytes(key), bytes(value));
   }
 
@@ -121,7 +122,7 @@ export class StoreModel {
 
 /** Everything that can be read from the store, at all revisions that `revisions` names. */
 export function contentOf(store: MvccStore, revisions: readonly number[] = [0]): (ModelPair | undefined)[][] {
-  return revisions.map((revision) => store.range(everything(revision)).pairs.map(readable));
+  return revisions.map((revision) => rangeOf(store, everything(revision)).pairs.map(readable));
 }
 
 export function everything(revision: number = 0): RangeQuery {

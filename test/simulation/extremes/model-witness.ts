@@ -11,6 +11,7 @@ import type { Change } from "../../../src/kv/store/change.ts";
 import type { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
 import { EntryRun } from "../../../src/raft/index.ts";
 import { type Codec, encodeXdr } from "../../../src/xdr/index.ts";
+import { rangeOf } from "../../support/store-calls.ts";
 import type { Violations } from "../violations.ts";
 import { Model } from "./model.ts";
 import { plain } from "./model-reads.ts";
@@ -81,7 +82,7 @@ export class ModelWitness {
     };
     const pairs = [...state.pairs.values()];
     same("revisions", [store.revision, store.oldestRevision], [state.revision, state.oldest]);
-    same("pairs", store.range(ALL).pairs.map(plain), pairs.map(plain));
+    same("pairs", rangeOf(store, ALL).pairs.map(plain), pairs.map(plain));
     same(
       "bindings",
       pairs.map(({ key }) => nameOf(leases.ownerOf(store.recordAt(store.locate(key))))),

@@ -103,9 +103,9 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "each slice of a range shows its keys as they are by then",
-    file: "src/kv/store/range-search.ts",
-    find: "const change = this.index.valueAt(place, revision);",
-    replace: "const change = this.index.valueAt(place, this.index.revision);",
+    file: "src/kv/store/list-search.ts",
+    find: "const record = index.valueAt(place, query.revision);",
+    replace: "const record = index.valueAt(place, index.revision);",
   },
   {
     name: "a range of the past lacks what was deleted since",

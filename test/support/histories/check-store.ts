@@ -1,4 +1,6 @@
-import type { Pair, RangeQuery } from "../../../src/kv/model/pairs.ts";
+import type { Pair } from "../../../src/kv/model/pairs.ts";
+import type { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
+import { rangeOf } from "../store-calls.ts";
 import { type HistoryEvent, isWrite, type RangeEvent, type SeenPair, type WriteEvent } from "./event.ts";
 import { shortValue } from "./recorder.ts";
 
@@ -6,7 +8,7 @@ import { shortValue } from "./recorder.ts";
 export interface FinalStore {
   readonly revision: number;
   get(key: Uint8Array, revision: number): Pair | undefined;
-  range(query: RangeQuery): { readonly pairs: readonly Pair[] };
+  search: MvccStore["search"];
 }
 
 /**
@@ -75,7 +77,7 @@ function pairsAt(revision: number, { start, end, outcome }: RangeEvent, store: F
   if (outcome.kind !== "ok" || revision === 0) return [];
   const limit = outcome.pairs.length + (outcome.more ? 0 : 1);
   const bounds = { start: Buffer.from(start), end: Buffer.from(end) };
-  return store.range({ ...bounds, limit, limitBytes: Number.POSITIVE_INFINITY, revision }).pairs;
+  return rangeOf(store, { ...bounds, limit, limitBytes: Number.POSITIVE_INFINITY, revision }).pairs;
 }
 
 function isSame(seen: readonly SeenPair[], pairs: readonly Pair[]): boolean {

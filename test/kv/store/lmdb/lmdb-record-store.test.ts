@@ -9,6 +9,7 @@ import { loadLmdb } from "../../../../src/kv/store/lmdb/lmdb-library.ts";
 import { LmdbRecordStore } from "../../../../src/kv/store/lmdb/lmdb-record-store.ts";
 import { MvccStore } from "../../../../src/kv/store/mvcc-store.ts";
 import { failureOf, failureOfClass } from "../../../support/failure.ts";
+import { deleteKey } from "../../../support/store-calls.ts";
 import { bytes, contentOf, readable, text } from "../store-model.ts";
 
 const POSITION = { logId: 3, appliedIndex: 5, appliedTerm: 2, logTimeMs: 77 };
@@ -71,7 +72,7 @@ test("checkpoint after checkpoint, with removals and large values, the store sta
       for (let round = 0; round < 5; round++) {
         store.put(bytes("large"), bytes(large));
         fill(store, 300);
-        store.delete(bytes("key 7"));
+        deleteKey(store, bytes("key 7"));
         await store.checkpoint(POSITION, []);
       }
     });

@@ -1,0 +1,24 @@
+import type { ListQuery } from "../../src/kv/model/list-query.ts";
+import type { Pair } from "../../src/kv/model/pairs.ts";
+import type { MvccStore } from "../../src/kv/store/mvcc-store.ts";
+
+/** Its `revision` may be 0, for the current one. */
+export interface RangeQuery extends ListQuery {
+  readonly limitBytes: number;
+}
+
+/** Reads a range in one go. */
+export function rangeOf(
+  store: Pick<MvccStore, "search" | "revision">,
+  query: RangeQuery,
+): { pairs: Pair[]; more: boolean } {
+  const search = store.search({ ...query, revision: query.revision || store.revision });
+  search.advance(Number.POSITIVE_INFINITY);
+  const { items, next } = search.pairs(query.limitBytes);
+  return { pairs: items, more: next !== undefined };
+}
+
+/** Returns the revision that this made; 0: there was no such key. */
+export function deleteKey(store: MvccStore, key: Uint8Array): number {
+  return store.deleteAt(store.locate(key));
+}
