@@ -26,9 +26,6 @@ const LOCK_NAME_MAX = KV_KEY_MAX - 1 - TICKET_DIGITS;
 const FIRST_DIGITS = "00";
 const SLASH = 0x2f;
 
-export const PLACE_LOST =
-  "the place in the queue is lost: it was not renewed in time, or its key was deleted";
-
 export function unfitGrant({ lease, ttlMs }: KvLeaseGrantArgs): Problem | undefined {
   return unfitId(lease) ?? unfitTtl(ttlMs);
 }

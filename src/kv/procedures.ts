@@ -323,7 +323,7 @@ export const PROCEDURES: {
   journal: { call: KV_JOURNAL, route: "here", touches: nothing, again: "nothing" },
 };
 
-const NAMES = Object.keys(PROCEDURES) as KvName[];
+export const NAMES = Object.keys(PROCEDURES) as KvName[];
 const BY_NUMBER: ReadonlyMap<number, KvName> = new Map(
   NAMES.map((name) => [PROCEDURES[name].call.proc, name]),
 );
@@ -350,9 +350,4 @@ export function isWrite(name: KvName): name is WriteName {
 export function isForwarded(proc: number): boolean {
   const name = nameOf(proc);
   return name !== undefined && (PROCEDURES[name].route === "leader" || isWrite(name));
-}
-
-/** Handlers for all procedures, made one by one from what is declared of them. */
-export function handlersFrom(make: <N extends KvName>(name: N) => KvV1Handlers[N]): KvV1Handlers {
-  return Object.fromEntries(NAMES.map((name) => [name, make(name)])) as unknown as KvV1Handlers;
 }

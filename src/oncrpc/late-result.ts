@@ -1,16 +1,20 @@
-import { type Codec, encodeXdr, type XdrWriter } from "../xdr/index.ts";
+import { type Codec, decodeXdr, encodeXdr, type XdrWriter } from "../xdr/index.ts";
 import type { SecuredCall } from "./gss-context.ts";
 
-/** Stands in for a result until the reply is written. */
-class LateResult {
-  readonly make: () => unknown;
+/**
+ * A result that is made when its reply is written. So a caller that asks for much and does not read costs no
+ * more memory than its questions.
+ */
+export class LateResult<Result> {
+  readonly make: () => Result | EncodedResult;
 
-  constructor(make: () => unknown) {
+  constructor(make: () => Result | EncodedResult) {
     this.make = make;
   }
 }
 
-class EncodedResult {
+/** A result whose XDR form is at hand, from another server for example. */
+export class EncodedResult {
   readonly bytes: Uint8Array;
 
   constructor(bytes: Uint8Array) {
@@ -18,17 +22,13 @@ class EncodedResult {
   }
 }
 
-/**
- * A result that is made when its reply is written. So a caller that asks for much and does not read costs no
- * more memory than its questions. Only for a handler to return; nothing can be read from it.
- */
-export function whenWritten<Result>(make: () => Result): Result {
-  return new LateResult(make) as Result;
-}
+/** What a handler may return in place of its result. */
+export type Reply<Result> = Result | LateResult<Result> | EncodedResult;
 
-/** A result whose XDR form is at hand, from another server for example. Only for a handler to return. */
-export function asEncoded<Result>(bytes: Uint8Array): Result {
-  return new EncodedResult(bytes) as Result;
+/** The result itself, for a caller in the same process. */
+export function openReply<Result>(codec: Codec<Result>, reply: Reply<Result>): Result {
+  const result = made(reply);
+  return result instanceof EncodedResult ? decodeXdr(codec, result.bytes) : result;
 }
 
 /**
@@ -38,17 +38,17 @@ export function asEncoded<Result>(bytes: Uint8Array): Result {
  * @param failed  called instead if computing a late result fails
  */
 export function seeResult<Result>(
-  returned: Result,
+  returned: Reply<Result>,
   see: (result: Result | Uint8Array) => void,
   failed: (error: unknown) => void = () => {},
-): Result {
-  const seen = (result: unknown): Result => {
-    see(result instanceof EncodedResult ? result.bytes : (result as Result));
-    return result as Result;
+): Reply<Result> {
+  const seen = (result: Result | EncodedResult): Result | EncodedResult => {
+    see(result instanceof EncodedResult ? result.bytes : result);
+    return result;
   };
   if (!(returned instanceof LateResult)) return seen(returned);
-  return whenWritten(() => {
-    let result: unknown;
+  return new LateResult(() => {
+    let result: Result | EncodedResult;
     try {
       result = returned.make();
     } catch (error) {
@@ -68,12 +68,12 @@ export function seeResult<Result>(
 export function writeResult<Result>(
   writer: XdrWriter,
   codec: Codec<Result>,
-  returned: Result,
+  returned: Reply<Result>,
   secured?: Pick<SecuredCall, "seal">,
 ): Result | Uint8Array {
   const result = made(returned);
   if (result instanceof EncodedResult || secured !== undefined) {
-    const bytes = encodeResult(codec, result as Result);
+    const bytes = encodeResult(codec, result);
     writer.encoded(secured === undefined ? bytes : secured.seal(bytes));
     return bytes;
   }
@@ -82,7 +82,7 @@ export function writeResult<Result>(
 }
 
 /** The XDR form of what a handler has returned, see `encodeXdr`. */
-export function encodeResult<Result>(codec: Codec<Result>, returned: Result): Uint8Array {
+export function encodeResult<Result>(codec: Codec<Result>, returned: Reply<Result>): Uint8Array {
   const result = made(returned);
   return result instanceof EncodedResult ? result.bytes : encodeXdr(codec, result);
 }
@@ -96,6 +96,6 @@ export function isPromise<T>(returned: T | Promise<T>): returned is Promise<T> {
   );
 }
 
-function made<Result>(returned: Result): Result {
-  return returned instanceof LateResult ? (returned.make() as Result) : returned;
+function made<Result>(returned: Reply<Result>): Result | EncodedResult {
+  return returned instanceof LateResult ? returned.make() : returned;
 }

@@ -1,4 +1,4 @@
-import { isPromise, whenWritten } from "./late-result.ts";
+import { isPromise, LateResult } from "./late-result.ts";
 
 interface Due {
   tell(): void;
@@ -73,8 +73,8 @@ function madeOrFailing<Inner, Result>(make: (inner: Inner) => Result, inner: Inn
   try {
     return make(inner);
   } catch (error) {
-    return whenWritten(() => {
+    return new LateResult(() => {
       throw error;
-    });
+    }) as Result;
   }
 }

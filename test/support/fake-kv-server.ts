@@ -41,6 +41,7 @@ import {
   type KvWatchRes,
   kvV1Service,
 } from "../../src/kv/gen/kv.ts";
+import { callHandler, type KvHandlers } from "../../src/kv/handlers.ts";
 import { Access } from "../../src/kv/model/access.ts";
 import { spanMatcher } from "../../src/kv/model/span-index.ts";
 import { SETTINGS } from "../../src/kv/procedures.ts";
@@ -51,6 +52,8 @@ import type { CallContext } from "../../src/oncrpc/procedure.ts";
 import { FakeKvStore } from "./fake-kv-store.ts";
 import { FakeMembers } from "./fake-members.ts";
 import { listAnswer } from "./list-model.ts";
+
+const UNFORMED = unformedKvHandlers(1, "fake");
 
 type Failure = Exclude<KvStatus, typeof KvStatus.KV_OK | typeof KvStatus.KV_CONFLICT>;
 
@@ -116,17 +119,14 @@ export class FakeKvServer implements KvV1Handlers {
   /** Names of all procedures called, in order, but for KV_STATUS. */
   readonly calls: string[] = [];
   /** Who gives snapshots. Default: nobody. */
-  snapshots: Pick<KvV1Handlers, "snapshotOpen" | "snapshotRead" | "snapshotHistory"> = unformedKvHandlers(
-    1,
-    "fake",
-  );
+  snapshots: Pick<KvHandlers, "snapshotOpen" | "snapshotRead" | "snapshotHistory"> = UNFORMED;
   /** Leases and locks are tried with real servers. */
-  readonly leaseGrant: KvV1Handlers["leaseGrant"] = unformedKvHandlers(1, "fake").leaseGrant;
-  readonly leaseRenew: KvV1Handlers["leaseRenew"] = unformedKvHandlers(1, "fake").leaseRenew;
-  readonly leaseRevoke: KvV1Handlers["leaseRevoke"] = unformedKvHandlers(1, "fake").leaseRevoke;
-  readonly leases: KvV1Handlers["leases"] = unformedKvHandlers(1, "fake").leases;
-  readonly lock: KvV1Handlers["lock"] = unformedKvHandlers(1, "fake").lock;
-  readonly lockWait: KvV1Handlers["lockWait"] = unformedKvHandlers(1, "fake").lockWait;
+  readonly leaseGrant: KvV1Handlers["leaseGrant"] = (args) => callHandler(UNFORMED, "leaseGrant", args);
+  readonly leaseRenew: KvV1Handlers["leaseRenew"] = (args) => callHandler(UNFORMED, "leaseRenew", args);
+  readonly leaseRevoke: KvV1Handlers["leaseRevoke"] = (args) => callHandler(UNFORMED, "leaseRevoke", args);
+  readonly leases: KvV1Handlers["leases"] = (args) => callHandler(UNFORMED, "leases", args);
+  readonly lock: KvV1Handlers["lock"] = (args) => callHandler(UNFORMED, "lock", args);
+  readonly lockWait: KvV1Handlers["lockWait"] = (args) => callHandler(UNFORMED, "lockWait", args);
   connections = 0;
   /** The oldest revision that can be read. */
   oldest = 0;
@@ -335,12 +335,12 @@ export class FakeKvServer implements KvV1Handlers {
 
   async snapshotHistory(args: KvSnapshotHistoryArgs, context: CallContext): Promise<KvSnapshotHistoryRes> {
     this.saw("KV_SNAPSHOT_HISTORY");
-    return this.snapshots.snapshotHistory(args, context);
+    return callHandler(this.snapshots, "snapshotHistory", args, context);
   }
 
   async snapshotOpen(args: KvSnapshotOpenArgs, context: CallContext): Promise<KvSnapshotOpenRes> {
     this.saw("KV_SNAPSHOT_OPEN");
-    const res = await this.snapshots.snapshotOpen(args, context);
+    const res = await callHandler(this.snapshots, "snapshotOpen", args, context);
     return this.carryOut(
       () => res,
       (result) => ({ header: this.header, result }),
@@ -349,7 +349,7 @@ export class FakeKvServer implements KvV1Handlers {
 
   async snapshotRead(args: KvSnapshotReadArgs, context: CallContext): Promise<KvSnapshotReadRes> {
     this.saw("KV_SNAPSHOT_READ");
-    const res = await this.snapshots.snapshotRead(args, context);
+    const res = await callHandler(this.snapshots, "snapshotRead", args, context);
     return this.carryOut(
       () => res,
       (result) => ({ header: this.header, result }),

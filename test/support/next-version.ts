@@ -24,10 +24,6 @@ const ADDITIONS: Readonly<Record<string, readonly (readonly [before: string, add
       "export const KV_DELETE: ",
       `export const KV_PLANTED = { name: "KV_PLANTED", prog: 0x20004b56, vers: 1, proc: 99, args: kvDeleteArgsCodec, result: kvPutResCodec };\n`,
     ],
-    [
-      "dispatch(KV_NULL,",
-      `dispatch(KV_PLANTED, "planted", (args, context) => handlers.planted(args, context)),\n`,
-    ],
   ],
   "src/kv/procedures.ts": [
     ["KV_NULL,\n  KV_PUT", "KV_PLANTED,\n"],

@@ -1,11 +1,11 @@
-import type { CallContext } from "../../oncrpc/procedure.ts";
 import type { KvLimits } from "../arguments.ts";
 import { type Reports, reportAnswers } from "../front/reports.ts";
 import type { KnownRights } from "../front/rights-guard.ts";
-import { KV_ALARM_CERTIFICATE, type KvHeader, KvStatus, type KvV1Handlers } from "../gen/kv.ts";
+import { KV_ALARM_CERTIFICATE, type KvHeader, KvStatus } from "../gen/kv.ts";
+import { handlersFrom, type KvContext, type KvHandlers } from "../handlers.ts";
 import type { Access } from "../model/access.ts";
 import type { Clock, Random } from "../ports.ts";
-import { type ArgsOf, handlersFrom, PROCEDURES } from "../procedures.ts";
+import { type ArgsOf, PROCEDURES } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 import { etcdAccessAnswers } from "./access.ts";
 import { type EtcdAnswers, gatewayHeader, type RefusableName } from "./answer.ts";
@@ -44,7 +44,7 @@ const UNDER_WAY = { calls: 2_048, bytes: 64 << 20 };
 
 /** The KV program, served from an etcd cluster. It keeps nothing that another gateway would need. */
 export class EtcdEngine implements KnownRights {
-  readonly kv: KvV1Handlers;
+  readonly kv: KvHandlers;
   readonly health: EtcdHealth;
   private readonly parts: ClusterParts & WriterParts;
   private readonly limits: KvLimits;
@@ -82,7 +82,7 @@ export class EtcdEngine implements KnownRights {
       watch: (args, errand, context) => watchers.watch(args, errand, context),
     };
     this.kv = {
-      ...handlersFrom((name) => this.handlerOf(name as RefusableName, answers) as never),
+      ...handlersFrom((name) => this.handlerOf(name as RefusableName, answers)),
       ...reportAnswers(() => this.header, options.reports),
       null: () => {},
       status: async () => {
@@ -120,7 +120,7 @@ export class EtcdEngine implements KnownRights {
   private handlerOf<N extends RefusableName>(
     name: N,
     answers: EtcdAnswers<RefusableName>,
-  ): (args: ArgsOf<N>, context: CallContext) => Promise<unknown> {
+  ): (args: ArgsOf<N>, context: KvContext) => Promise<unknown> {
     const { problem, waitMs } = PROCEDURES[name];
     const {
       parts: { etcd },

@@ -7,8 +7,8 @@ import {
   KvStatus,
   kvLockResultCodec,
 } from "../gen/kv.ts";
-import { lockOf, PLACE_LOST, placeOf, queueOf, strangerIn } from "../lease.ts";
-import { PROCEDURES } from "../procedures.ts";
+import { lockOf, placeOf, queueOf } from "../lease.ts";
+import { PLACE_LOST, patienceOf, refusalOfPlace } from "../model/locks.ts";
 import { refusal } from "../refusal.ts";
 import { requireRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
@@ -24,9 +24,6 @@ import { type EtcdParts, EtcdReader } from "./reader.ts";
 import type { Waits } from "./waits.ts";
 import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
 
-/** The part of a place's time that one call may wait, see KV_LOCK_WAIT. */
-const WAIT_PART = 1 / 2;
-
 /** Locks, as in Sundial's own store: a queue of keys, each bound to a lease of its own. */
 export function lockAnswers(parts: WriterParts, waits: Waits): EtcdAnswers<"lock" | "lockWait"> {
   return {
@@ -37,7 +34,7 @@ export function lockAnswers(parts: WriterParts, waits: Waits): EtcdAnswers<"lock
       const before = await keep(parts, errand, args.place, version);
       if (!("ok" in before) || before.ok.held || args.waitMs === 0) return before;
       const { behind, validMs } = before.ok;
-      const waitMs = Math.min(PROCEDURES.lockWait.waitMs!(args), validMs * WAIT_PART);
+      const waitMs = patienceOf(args, validMs);
       const wait = (signal: AbortSignal): Promise<void> => endOf(parts, behind, signal);
       await errand.aside(() => waits.run(context, (gone) => within(parts.etcd.clock, waitMs, wait, gone)));
       const reader = new EtcdReader(parts, errand);
@@ -63,13 +60,9 @@ function placeFor(
     async plan(reader) {
       const counters = await Counters.read(reader, [counter]);
       const [first] = (await reader.page(queue, { limit: 1, keysOnly: true })).pairs;
-      if (
-        first !== undefined &&
-        !(isOwnLease(first.lease, "place") && Buffer.compare(lockOf(first.key), name) === 0)
-      )
-        return refusal(KvStatus.KV_INVALID, strangerIn(queue.start, first.key));
-      if (first !== undefined && onlyIfFree)
-        return refusal(KvStatus.KV_CONFLICT, "somebody else holds the lock");
+      const head = first && { key: first.key, isPlace: isOwnLease(first.lease, "place") };
+      const refused = refusalOfPlace({ name, onlyIfFree }, head);
+      if (refused !== undefined) return refused;
       lease ??= await parts.leases.grant(errand, "place", ttlMs);
       const place = placeOf(name, counters.last + 1);
       return {

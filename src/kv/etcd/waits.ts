@@ -1,6 +1,6 @@
-import type { CallContext } from "../../oncrpc/procedure.ts";
 import { WatcherPlaces } from "../front/watcher-slots.ts";
 import { KvStatus } from "../gen/kv.ts";
+import type { KvContext } from "../handlers.ts";
 import { Refused } from "./errors.ts";
 
 /** The calls that wait for something to happen. They end early when their caller hangs up or the gateway stops. */
@@ -15,7 +15,7 @@ export class Waits {
   }
 
   /** @throws Refused (the promise) */
-  async run<T>(context: CallContext, wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  async run<T>(context: KvContext, wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
     if (this.isStopping)
       throw new Refused(KvStatus.KV_UNAVAILABLE, "this gateway is stopping; ask another one");
     if (!this.places.enter(context.peer))

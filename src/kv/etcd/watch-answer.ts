@@ -1,25 +1,15 @@
 import { RESULT_BYTES_MAX } from "../arguments.ts";
-import {
-  KV_EVENTS_MAX,
-  KV_WATCH_NO_DELETES,
-  KV_WATCH_NO_PUTS,
-  KV_WATCH_NO_VALUES,
-  type KvEvent,
-  KvEventKind,
-  type KvPair,
-  KvStatus,
-  type KvWatchArgs,
-} from "../gen/kv.ts";
+import { KV_EVENTS_MAX, type KvEvent, KvEventKind, KvStatus, type KvWatchArgs } from "../gen/kv.ts";
+import { isWanted, PAIR_BYTES, shownPair } from "../model/events.ts";
 import { bytesOf } from "../model/pairs.ts";
 import { spanMatcher } from "../model/span-index.ts";
 import { okWith, type ResultOf } from "./answer.ts";
 import { Refused } from "./errors.ts";
-import { NO_KEY } from "./keys.ts";
 import { isCarriable, requireCarriable } from "./pair.ts";
 import type { EtcdRevision } from "./revisions.ts";
 
-/** Of the keys and values of a revision that has an answer to itself: each event takes up to 48 bytes more. */
-const ALONE_BYTES_MAX = RESULT_BYTES_MAX - 48 * KV_EVENTS_MAX;
+/** Of the keys and values of a revision that has an answer to itself: each event takes some bytes more. */
+const ALONE_BYTES_MAX = RESULT_BYTES_MAX - PAIR_BYTES * KV_EVENTS_MAX;
 
 /** Collects the events for one answer to KV_WATCH: whole revisions, as long as there is room. */
 export class WatchAnswer {
@@ -50,10 +40,7 @@ export class WatchAnswer {
     if (this.isFull || revision < this.next) return;
     const events = all.filter((event) => this.wants(event)).map((event) => this.shaped(event));
     let bytes = events.reduce((sum, { pair }) => sum + bytesOf(pair), 0);
-    const previousBytes = events.reduce(
-      (sum, { previous }) => sum + (previous === null ? 0 : bytesOf(previous)),
-      0,
-    );
+    const previousBytes = events.reduce((sum, { previous }) => sum + bytesOf(previous), 0);
     const fits = this.events.length === 0 ? bytes <= ALONE_BYTES_MAX : bytes + previousBytes <= this.room;
     this.next = revision;
     if (
@@ -66,7 +53,7 @@ export class WatchAnswer {
       return;
     }
     for (const event of events) {
-      bytes += event.previous === null ? 0 : bytesOf(event.previous);
+      bytes += bytesOf(event.previous);
       this.events.push(events.length > 1 && bytes > this.room ? { ...event, previous: null } : event);
     }
     this.room -= bytes;
@@ -90,17 +77,15 @@ export class WatchAnswer {
   }
 
   private wants({ kind, pair }: KvEvent): boolean {
-    const unwanted = kind === KvEventKind.KV_EVENT_PUT ? KV_WATCH_NO_PUTS : KV_WATCH_NO_DELETES;
-    return (this.flags & unwanted) === 0 && this.hasKey(pair.key);
+    return isWanted(this.flags, kind === KvEventKind.KV_EVENT_PUT) && this.hasKey(pair.key);
   }
 
   private shaped({ kind, pair, previous }: KvEvent): KvEvent {
-    const shown = (one: KvPair): KvPair =>
-      this.flags & KV_WATCH_NO_VALUES ? { ...one, value: NO_KEY } : one;
+    const before = previous && shownPair(this.flags, previous);
     return {
       kind,
-      pair: shown(pair),
-      previous: previous !== null && isCarriable(shown(previous)) ? shown(previous) : null,
+      pair: shownPair(this.flags, pair),
+      previous: before && isCarriable(before) ? before : null,
     };
   }
 }

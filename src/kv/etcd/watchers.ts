@@ -1,5 +1,5 @@
-import type { CallContext } from "../../oncrpc/procedure.ts";
 import { KV_WAIT_MAX_MS, KV_WATCH_PREVIOUS, KvStatus, type KvWatchArgs } from "../gen/kv.ts";
+import type { KvContext } from "../handlers.ts";
 import { PROCEDURES } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 import { clusterOf, okWith, type ResultOf } from "./answer.ts";
@@ -36,7 +36,7 @@ export class EtcdWatchers {
     this.limitBytes = limitBytes;
   }
 
-  async watch(args: KvWatchArgs, errand: Errand, context: CallContext): Promise<ResultOf<"watch">> {
+  async watch(args: KvWatchArgs, errand: Errand, context: KvContext): Promise<ResultOf<"watch">> {
     const withPrevious = (args.flags & KV_WATCH_PREVIOUS) !== 0;
     const feed = await this.feed(errand, withPrevious);
     if (args.cluster !== 0 && args.cluster !== clusterOf(this.parts.etcd.header))

@@ -1,10 +1,10 @@
 import { crc32 } from "node:zlib";
-import type { CallContext } from "../../oncrpc/procedure.ts";
 import { type Codec, decodeXdr, encodeXdr, XdrError } from "../../xdr/index.ts";
 import { hasSession } from "../arguments.ts";
 import type { Compare, RequestOp, ResponseOp__Output, TxnResponse__Output } from "../gen/etcd.ts";
 import { type GatewayWrite, gatewayWriteCodec } from "../gen/gateway.ts";
 import { KvStatus } from "../gen/kv.ts";
+import type { KvContext } from "../handlers.ts";
 import type { Random } from "../ports.ts";
 import { OTHER_CALL, refusal } from "../refusal.ts";
 import { requireRights } from "./access.ts";
@@ -82,7 +82,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     parts: WriterParts,
     args: InSession,
     errand: Errand,
-    { argBytes }: CallContext,
+    { argBytes }: KvContext,
     write: EtcdWrite<Result>,
   ) {
     this.parts = parts;

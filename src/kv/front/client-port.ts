@@ -4,7 +4,7 @@ import { RpcServer } from "../../oncrpc/server/server.ts";
 import type { ByteStream, ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { memoryTransport } from "../../oncrpc/stream/memory-stream.ts";
 import type { KvLimits } from "../arguments.ts";
-import { kvV1Service } from "../gen/kv.ts";
+import { handlersFrom, kvService } from "../handlers.ts";
 import type { ProcessHoldings } from "../monitor/families.ts";
 import { Journal } from "../monitor/journal.ts";
 import { Meters } from "../monitor/meters.ts";
@@ -12,7 +12,6 @@ import { Monitor, type MonitoredEngine } from "../monitor/monitor.ts";
 import { type SlowCall, SlowCalls } from "../monitor/slow-calls.ts";
 import { TimeSpent } from "../monitor/time-spent.ts";
 import type { Network } from "../ports.ts";
-import { handlersFrom } from "../procedures.ts";
 import type { PortEvent } from "./events.ts";
 import { following, type Guard, guarded, observed } from "./guard.ts";
 import { connectionsWithin, openFilesLimit } from "./open-files.ts";
@@ -82,7 +81,7 @@ export class ClientPort {
   private readonly options: PortOptions;
   private readonly rpc: RpcServer;
   private engine: KvEngine = { kv: handlersFrom(() => notServed), rights: null };
-  private service: RpcService = kvV1Service(this.engine.kv);
+  private service: RpcService = kvService(this.engine.kv);
 
   /** @throws CertificateError */
   constructor(options: PortOptions, { dataFiles, forServers }: EngineNeeds) {
@@ -120,7 +119,7 @@ export class ClientPort {
   /** From now on this engine answers, also on the connections that are open. */
   serve(engine: KvEngine): void {
     this.engine = engine;
-    this.service = kvV1Service(engine.kv);
+    this.service = kvService(engine.kv);
   }
 
   /** @throws RpcTransportError `LISTEN_FAILED` (the promise) */

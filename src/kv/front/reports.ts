@@ -1,4 +1,5 @@
-import type { KvHeader, KvLine, KvMetric, KvV1Handlers } from "../gen/kv.ts";
+import type { KvHeader, KvLine, KvMetric } from "../gen/kv.ts";
+import type { KvHandlers } from "../handlers.ts";
 
 /** What a server tells of itself, whether it takes part in a cluster or not. */
 export interface Reports {
@@ -11,7 +12,7 @@ export const NO_REPORTS: Reports = { metrics: async () => [], lines: [] };
 export function reportAnswers(
   header: () => KvHeader,
   reports: Reports,
-): Pick<KvV1Handlers, "metrics" | "journal"> {
+): Pick<KvHandlers, "metrics" | "journal"> {
   return {
     metrics: async () => ({ header: header(), metrics: [...(await reports.metrics())] }),
     journal: () => ({ header: header(), lines: [...reports.lines] }),

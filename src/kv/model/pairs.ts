@@ -8,8 +8,8 @@ export interface Pair {
   readonly keyVersion: number;
 }
 
-export function bytesOf({ key, value }: Pick<Pair, "key" | "value">): number {
-  return key.length + value.length;
+export function bytesOf(pair: Pair | null): number {
+  return pair === null ? 0 : pair.key.length + pair.value.length;
 }
 
 /** A key and what the index knows of it: one search for a condition and the write that depends on it. */

@@ -1,4 +1,3 @@
-import type { CallContext } from "../../oncrpc/procedure.ts";
 import {
   KV_METRICS_MAX,
   KvConsistency,
@@ -9,8 +8,8 @@ import {
   KvStanding,
   KvStatus,
   type KvStatusRes,
-  type KvV1Handlers,
 } from "../gen/kv.ts";
+import { callHandler, type KvHandlers } from "../handlers.ts";
 import type { Network } from "../ports.ts";
 import { type DataHoldings, familiesOf, type ProcessHoldings } from "./families.ts";
 import type { Journal } from "./journal.ts";
@@ -19,7 +18,7 @@ import type { Labels, MetricFamily } from "./metric-family.ts";
 
 /** An engine, as far as it is looked at. */
 export interface MonitoredEngine {
-  readonly kv: KvV1Handlers;
+  readonly kv: KvHandlers;
   /** Of one with data of its own. */
   readonly holdings?: () => Promise<DataHoldings>;
   /** Of a gateway to etcd, which has no members of its own kind and no settings. */
@@ -35,9 +34,6 @@ export interface MonitorParts {
   readonly network: Network;
 }
 
-/** The handlers that are asked here need to know nothing of their caller. */
-const NOBODY = { argBytes: new Uint8Array(0) } as CallContext;
-
 /** Puts together what a server knows of itself. */
 export class Monitor {
   private readonly parts: MonitorParts;
@@ -52,7 +48,7 @@ export class Monitor {
   }
 
   async status(): Promise<KvStatusRes> {
-    return this.parts.engine().kv.status(NOBODY);
+    return callHandler(this.parts.engine().kv, "status", undefined);
   }
 
   /** This server, and all members as it knows them; before it has joined its cluster that is itself. */
@@ -66,7 +62,7 @@ export class Monitor {
       };
     const { header, status } = await this.status();
     const consistency = KvConsistency.KV_SERIALIZABLE;
-    const { result } = await this.parts.engine().kv.members({ consistency }, NOBODY);
+    const { result } = await callHandler(this.parts.engine().kv, "members", { consistency });
     const alone = status.members.map((member) => ({ ...member, standing }));
     return { self: header.server, seats: result.status === KvStatus.KV_OK ? result.ok.members : alone };
   }
@@ -111,7 +107,7 @@ export class Monitor {
   }
 
   private async settings(consistency: KvConsistency): Promise<KvSettingsRes> {
-    return this.parts.engine().kv.settings({ consistency }, NOBODY);
+    return callHandler(this.parts.engine().kv, "settings", { consistency });
   }
 }
 

@@ -2,8 +2,9 @@ import type { Raft, RaftStatus, ServerId } from "../../raft/index.ts";
 import { LEVEL } from "../feature-level.ts";
 import type { Reports } from "../front/reports.ts";
 import type { KnownRights } from "../front/rights-guard.ts";
-import { type KvHeader, type KvV1Handlers, kvV1Service } from "../gen/kv.ts";
+import type { KvHeader } from "../gen/kv.ts";
 import type { RaftCluster } from "../gen/raft.ts";
+import type { KvHandlers } from "../handlers.ts";
 import type { Log } from "../log/log.ts";
 import { MemberChanges } from "../members/changes.ts";
 import { votersOf } from "../members/cluster.ts";
@@ -88,7 +89,7 @@ const PIECE_BYTES = 1 << 20;
 
 /** A member of a cluster with all its parts, wired up: the one place that knows them all. */
 export class MemberNode implements KnownRights {
-  readonly kv: KvV1Handlers;
+  readonly kv: KvHandlers;
   readonly raft: RaftHandlers;
   readonly levels: Levels;
   private readonly options: MemberNodeOptions;
@@ -346,7 +347,7 @@ export class MemberNode implements KnownRights {
     return new SnapshotInstaller({ raft, log, machine, membership, checkpointer, node, clock, pieceBytes });
   }
 
-  private makeKvService(): KvV1Handlers {
+  private makeKvService(): KvHandlers {
     const { machine, membership, clock, limits, requestTimeoutMs } = this.options;
     return kvHandlers({
       raft: this.core,
@@ -384,7 +385,7 @@ export class MemberNode implements KnownRights {
       raft: this.core,
       node: this.node,
       reads: this.reads,
-      kv: kvV1Service(this.kv),
+      kv: this.kv,
       hasRoomFor: (bytes, entries) => this.hasRoomFor(bytes, entries),
       snapshots: this.source,
       machine: this.options.machine,

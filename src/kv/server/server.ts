@@ -4,8 +4,8 @@ import { KvServerError } from "../errors.ts";
 import { ClientPort, type PortOptions } from "../front/client-port.ts";
 import { following } from "../front/guard.ts";
 import { realClock, realRandom } from "../front/real-ports.ts";
-import type { KvV1Handlers } from "../gen/kv.ts";
 import { RAFT_MEMBERS_MAX, type RaftCluster, type RaftHelloArgs, type RaftHelloRes } from "../gen/raft.ts";
+import type { KvHandlers } from "../handlers.ts";
 import { introduce, introduceAbsentee } from "../members/agreement.ts";
 import { hasLeft, memberOf } from "../members/cluster.ts";
 import { type Approach, ClusterSearch, type PeerList } from "../members/cluster-search.ts";
@@ -108,7 +108,7 @@ export class KvServer {
     return this.options.keyMemoryBytes ?? KEY_MEMORY_BYTES;
   }
 
-  private serve(kv: KvV1Handlers): void {
+  private serve(kv: KvHandlers): void {
     const holdings = dataHoldings(this.opened, this.keyMemoryBytes, () => this.member?.snapshotPercent);
     this.port.serve({ kv, rights: this.member, holdings });
   }

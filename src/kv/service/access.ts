@@ -1,4 +1,5 @@
-import { KvStatus, type KvV1Handlers } from "../gen/kv.ts";
+import { KvStatus } from "../gen/kv.ts";
+import type { KvHandlers } from "../handlers.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 
@@ -7,7 +8,7 @@ export interface AccessAnswerParts extends AnswerHeaderParts {
 }
 
 /** Lists the rights, as far as this server has applied the log. */
-export function accessAnswers(parts: AccessAnswerParts): Pick<KvV1Handlers, "access"> {
+export function accessAnswers(parts: AccessAnswerParts): Pick<KvHandlers, "access"> {
   return {
     access: () => {
       const { version: rightsVersion, all: rights } = parts.machine.access;

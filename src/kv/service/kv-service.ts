@@ -1,5 +1,5 @@
 import { NO_REPORTS, type Reports, reportAnswers } from "../front/reports.ts";
-import type { KvV1Handlers } from "../gen/kv.ts";
+import type { KvHandlers } from "../handlers.ts";
 import { type AccessAnswerParts, accessAnswers } from "./access.ts";
 import { answerHeader } from "./answer-header.ts";
 import { type LeaseAnswerParts, leaseAnswers } from "./leases.ts";
@@ -29,7 +29,7 @@ export type KvServiceParts = RouteParts &
   };
 
 /** The KV program, version 1, as a member of a cluster serves it. */
-export function kvHandlers(parts: KvServiceParts): KvV1Handlers {
+export function kvHandlers(parts: KvServiceParts): KvHandlers {
   const handlers = routed(
     {
       null: () => {},

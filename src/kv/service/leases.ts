@@ -1,4 +1,5 @@
-import { KV_LEASES_MAX, type KvLeasesOk, KvStatus, type KvV1Handlers } from "../gen/kv.ts";
+import { KV_LEASES_MAX, type KvLeasesOk, KvStatus } from "../gen/kv.ts";
+import type { KvHandlers } from "../handlers.ts";
 import { toLatin1 } from "../model/latin1.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
@@ -10,7 +11,7 @@ export interface LeaseAnswerParts extends AnswerHeaderParts {
 const NO_LEASE = new Uint8Array(8);
 
 /** All leases, as this server knows them. */
-export function leaseAnswers(parts: LeaseAnswerParts): Pick<KvV1Handlers, "leases"> {
+export function leaseAnswers(parts: LeaseAnswerParts): Pick<KvHandlers, "leases"> {
   return {
     leases: ({ from }) => {
       const ok = leasesFrom(parts.machine, toLatin1(from));

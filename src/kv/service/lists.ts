@@ -1,4 +1,4 @@
-import { whenWritten } from "../../oncrpc/late-result.ts";
+import { LateResult, type Reply } from "../../oncrpc/late-result.ts";
 import {
   KV_RANGE_MAX,
   type KvListArgs,
@@ -6,8 +6,8 @@ import {
   type KvListRes,
   KvListWhat,
   KvStatus,
-  type KvV1Handlers,
 } from "../gen/kv.ts";
+import type { KvHandlers } from "../handlers.ts";
 import type { ListQuery } from "../model/list-query.ts";
 import { refusal } from "../refusal.ts";
 import type { ListSearch } from "../store/list-search.ts";
@@ -20,11 +20,11 @@ const TOO_LONG = "the keys could not be looked at in time; try again a little la
 const NOTHING: Pick<KvListOk, "pairs" | "keys" | "next"> = { pairs: [], keys: [], next: new Uint8Array(0) };
 
 /** Reads by level, backwards, without values, and counts. */
-export function listAnswers(parts: PairAnswerParts): Pick<KvV1Handlers, "list"> {
+export function listAnswers(parts: PairAnswerParts): Pick<KvHandlers, "list"> {
   const answer = (result: Result): KvListRes => ({ header: answerHeader(parts), result });
   return {
     list: (args) => {
-      if (args.revision === 0 && isQuickNow(args)) return whenWritten(() => answer(listNow(parts, args)));
+      if (args.revision === 0 && isQuickNow(args)) return new LateResult(() => answer(listNow(parts, args)));
       return listInSteps(parts, args, answer);
     },
   };
@@ -55,7 +55,7 @@ async function listInSteps(
   parts: PairAnswerParts,
   args: KvListArgs,
   answer: (result: Result) => KvListRes,
-): Promise<KvListRes> {
+): Promise<Reply<KvListRes>> {
   const { machine, searches } = parts;
   const obstacle = unreadable(machine, args.revision, KvStatus.KV_COMPACTED);
   if (obstacle !== undefined) return answer(obstacle);
@@ -63,7 +63,7 @@ async function listInSteps(
   // A search that takes too long is answered with what it has found. The caller goes on from there.
   if (!(await searches.complete(search)) && !search.hasBegun)
     return answer(refusal(KvStatus.KV_BUSY, TOO_LONG));
-  return whenWritten(() => answer(readList(parts, args, search)));
+  return new LateResult(() => answer(readList(parts, args, search)));
 }
 
 function queryOf(args: KvListArgs, revision: number): ListQuery {

@@ -1,23 +1,9 @@
-import { encodeResult } from "../../oncrpc/late-result.ts";
-import { decodeXdr, encodeXdr } from "../../xdr/index.ts";
-import {
-  KV_WATCH_NO_PUTS,
-  KV_WATCH_NO_VALUES,
-  type KvLockOk,
-  type KvLockRes,
-  KvStatus,
-  type KvV1Handlers,
-  kvLockResCodec,
-  kvLockWaitArgsCodec,
-} from "../gen/kv.ts";
+import { KV_WATCH_NO_PUTS, KV_WATCH_NO_VALUES, type KvLockOk, type KvLockRes, KvStatus } from "../gen/kv.ts";
+import { callHandler, type KvContext, type KvHandlers } from "../handlers.ts";
+import { patienceOf } from "../model/locks.ts";
 import type { Clock } from "../ports.ts";
-import { PROCEDURES } from "../procedures.ts";
 import { isFirst } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { forwardedContext } from "./routes.ts";
-
-/** A wait lasts at most this fraction of the place's time to live, so that the caller can renew in time. */
-const WAIT_PART = 1 / 2;
 
 /** A wait may end up to a sixteenth early, see KV_WATCH. */
 const FULL_PART = 15 / 16;
@@ -28,33 +14,31 @@ const FULL_PART = 15 / 16;
  * store then shows whether the caller has the lock; every other case goes through the log again.
  */
 export function waitForTurn(
-  { lockWait, watch }: Pick<KvV1Handlers, "lockWait" | "watch">,
+  handlers: Pick<KvHandlers, "lockWait" | "watch">,
   {
     clock,
     machine,
   }: { readonly clock: Clock; readonly machine: Pick<StateMachine, "access" | "leases" | "store"> },
-): KvV1Handlers["lockWait"] {
+): KvHandlers["lockWait"] {
   return async (args, context) => {
-    const waitMs = PROCEDURES.lockWait.waitMs!(args);
-    if (waitMs === 0) return lockWait(args, context);
+    if (args.waitMs === 0) return handlers.lockWait(args, context);
     const beganMs = clock.nowMs();
     // Copied, because the call's buffer does not outlive the wait.
     const place = Uint8Array.from(args.place);
-    const argBytes = encodeXdr(kvLockWaitArgsCodec, { place, waitMs: 0 });
     // The version of the rights that the caller was checked against before the wait.
     const { version } = machine.access;
-    const again = forwardedContext(context, argBytes, version);
-    const ask = async (): Promise<KvLockRes> => read(await lockWait({ place, waitMs: 0 }, again));
+    const onGone: KvContext["onGone"] = (listener) => context.onGone(listener);
+    const caller = { peer: context.peer, onGone, rightsVersion: version };
+    const ask = (): Promise<KvLockRes> => callHandler(handlers, "lockWait", { place, waitMs: 0 }, caller);
     const before = await ask();
     if (!isWaiting(before)) return before;
     const { behind, validMs, revision } = before.result.ok;
-    const patienceMs = Math.min(waitMs, Math.floor(validMs * WAIT_PART));
-    await watch(
-      {
-        ...{ cluster: 0, from: revision + 1, spans: [{ start: behind, end: behind }], gatherMs: 0 },
-        flags: KV_WATCH_NO_PUTS | KV_WATCH_NO_VALUES,
-        waitMs: patienceMs,
-      },
+    const patienceMs = patienceOf(args, validMs);
+    const spans = [{ start: behind, end: behind }];
+    const flags = KV_WATCH_NO_PUTS | KV_WATCH_NO_VALUES;
+    // Its reply is not opened: whatever it says, the place is looked at next.
+    await handlers.watch(
+      { cluster: 0, from: revision + 1, spans, flags, waitMs: patienceMs, gatherMs: 0 },
       context,
     );
     const waitedMs = Math.floor(clock.nowMs() - beganMs);
@@ -76,9 +60,4 @@ export function waitForTurn(
 
 function isWaiting(res: KvLockRes): res is KvLockRes & { readonly result: { readonly ok: KvLockOk } } {
   return res.result.status === KvStatus.KV_OK && !res.result.ok.held;
-}
-
-/** The answer may have been forwarded from another server, still encoded. */
-function read(returned: KvLockRes): KvLockRes {
-  return decodeXdr(kvLockResCodec, encodeResult(kvLockResCodec, returned));
 }

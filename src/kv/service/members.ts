@@ -9,8 +9,8 @@ import {
   type KvMembersRes,
   type KvMoveLeaderRes,
   KvStatus,
-  type KvV1Handlers,
 } from "../gen/kv.ts";
+import type { KvHandlers } from "../handlers.ts";
 import type { MemberChanges } from "../members/changes.ts";
 import type { Membership } from "../members/membership.ts";
 import type { Peers } from "../node/peers.ts";
@@ -31,7 +31,7 @@ export interface MemberAnswerParts extends AnswerHeaderParts, LeaderQuestionPart
 /** The procedures about the members of the cluster: only the leader can answer them. */
 export function memberAnswers(
   parts: MemberAnswerParts,
-): Pick<KvV1Handlers, "members" | "changeMembers" | "moveLeader"> {
+): Pick<KvHandlers, "members" | "changeMembers" | "moveLeader"> {
   const { reads, changes } = parts;
   const list = (): KvMembersRes => ({
     header: answerHeader(parts),

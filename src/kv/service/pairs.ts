@@ -1,4 +1,4 @@
-import { whenWritten } from "../../oncrpc/late-result.ts";
+import { LateResult, type Reply } from "../../oncrpc/late-result.ts";
 import {
   KV_RANGE_MAX,
   type KvGetArgs,
@@ -6,8 +6,8 @@ import {
   type KvRangeArgs,
   type KvRangeRes,
   KvStatus,
-  type KvV1Handlers,
 } from "../gen/kv.ts";
+import type { KvHandlers } from "../handlers.ts";
 import type { KvLimits } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 import type { StateMachine } from "../state/state-machine.ts";
@@ -26,13 +26,13 @@ export const TAKING_IN = "this server was far behind, and is taking in a snapsho
 type UnreadableStatus = typeof KvStatus.KV_FUTURE_REVISION | typeof KvStatus.KV_UNAVAILABLE;
 
 /** Reads of the store as this server has it. */
-export function pairAnswers(parts: PairAnswerParts): Pick<KvV1Handlers, "get" | "range"> {
+export function pairAnswers(parts: PairAnswerParts): Pick<KvHandlers, "get" | "range"> {
   return {
-    get: (args) => whenWritten(() => ({ header: answerHeader(parts), result: readPair(parts, args) })),
+    get: (args) => new LateResult(() => ({ header: answerHeader(parts), result: readPair(parts, args) })),
     range: (args) => {
       // At the current revision, a range costs what it returns.
       if (args.revision === 0)
-        return whenWritten(() => ({
+        return new LateResult(() => ({
           header: answerHeader(parts),
           result: readRange(parts, searchFor(parts, args)),
         }));
@@ -78,13 +78,13 @@ export function revisionFor({ store }: StateMachine, revision: number): number {
   return revision === 0 ? store.revision : store.changes.lastUpTo(revision);
 }
 
-async function rangeOfThePast(parts: PairAnswerParts, args: KvRangeArgs): Promise<KvRangeRes> {
+async function rangeOfThePast(parts: PairAnswerParts, args: KvRangeArgs): Promise<Reply<KvRangeRes>> {
   const refused = (result: KvRangeRes["result"]): KvRangeRes => ({ header: answerHeader(parts), result });
   const obstacle = unreadable(parts.machine, args.revision, KvStatus.KV_INVALID);
   if (obstacle !== undefined) return refused(obstacle);
   const search = searchFor(parts, args);
   if (!(await parts.searches.complete(search))) return refused(refusal(KvStatus.KV_BUSY, TOO_LONG));
-  return whenWritten(() => ({ header: answerHeader(parts), result: readRange(parts, search) }));
+  return new LateResult(() => ({ header: answerHeader(parts), result: readRange(parts, search) }));
 }
 
 const TOO_LONG = "the range could not be read as of that revision in time; try again, or ask for less of it";

@@ -2,7 +2,7 @@ import { SOFTWARE } from "../../base/version.ts";
 import { AcceptStat, CallRefusal } from "../../oncrpc/index.ts";
 import { encodeResult } from "../../oncrpc/late-result.ts";
 import { madeOf } from "../../oncrpc/pending-result.ts";
-import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
+import type { CallContext, Procedure } from "../../oncrpc/procedure.ts";
 import type { Raft, VoteResponse } from "../../raft/index.ts";
 import { decodeXdr } from "../../xdr/index.ts";
 import {
@@ -12,6 +12,7 @@ import {
   type RaftRefusal,
   RaftStatus,
 } from "../gen/raft.ts";
+import type { AnyHandler, KvContext, KvHandlers } from "../handlers.ts";
 import type { MemberChanges } from "../members/changes.ts";
 import { memberOf } from "../members/cluster.ts";
 import type { Membership } from "../members/membership.ts";
@@ -20,11 +21,10 @@ import type { SecondOpinion } from "../node/hash-check.ts";
 import type { Node } from "../node/node.ts";
 import { fromAppendArgs, fromVoteArgs } from "../node/raft-wire.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
-import { isForwarded } from "../procedures.ts";
+import { isForwarded, nameOf, PROCEDURES } from "../procedures.ts";
 import { fitting } from "../refusal.ts";
 import type { SnapshotSource } from "../snapshots/source.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { forwardedContext } from "./routes.ts";
 
 export interface RaftServiceParts {
   readonly membership: Membership;
@@ -32,7 +32,7 @@ export interface RaftServiceParts {
   readonly node: Node;
   readonly reads: ReadBarriers;
   /** The KV program, for calls that a follower hands over. */
-  readonly kv: RpcService;
+  readonly kv: KvHandlers;
   /** False: entries of this size would not fit on the disk. */
   readonly hasRoomFor: (bytes: number, entries: number) => boolean;
   readonly snapshots: Pick<SnapshotSource, "openFor" | "read" | "history">;
@@ -214,13 +214,16 @@ function answerForwarded(
   rightsVersion: number,
   context: CallContext,
 ): RaftForwardRes | Promise<RaftForwardRes> {
-  const row = kv.procedures.get(proc);
-  if (raft.role !== "leader" || row === undefined || !isForwarded(proc))
+  const name = nameOf(proc);
+  if (raft.role !== "leader" || name === undefined || !isForwarded(proc))
     return { status: RAFT_OK, ok: { leads: false, result: NO_RESULT } };
-  const forwarded = forwardedContext(context, args, rightsVersion);
-  return madeOf(row.handler(decodeXdr(row.procedure.args, args), forwarded), (returned) => ({
+  const call = PROCEDURES[name].call as Procedure<unknown, unknown>;
+  const handler: AnyHandler = kv[name];
+  const onGone: KvContext["onGone"] = (listener) => context.onGone(listener);
+  const forwarded = { peer: context.peer, onGone, argBytes: args, rightsVersion };
+  return madeOf(handler(decodeXdr(call.args, args), forwarded), (returned) => ({
     status: RAFT_OK,
-    ok: { leads: true, result: encodeResult(row.procedure.result, returned) },
+    ok: { leads: true, result: encodeResult(call.result, returned) },
   }));
 }
 

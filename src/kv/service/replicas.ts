@@ -1,11 +1,6 @@
 import type { Raft } from "../../raft/index.ts";
-import {
-  KV_REPLICAS,
-  type KvReplicasArgs,
-  type KvReplicasRes,
-  KvStatus,
-  type KvV1Handlers,
-} from "../gen/kv.ts";
+import { KV_REPLICAS, type KvReplicasArgs, type KvReplicasRes, KvStatus } from "../gen/kv.ts";
+import type { KvHandlers } from "../handlers.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { ReplicaCounter } from "../node/replica-counter.ts";
 import type { Clock } from "../ports.ts";
@@ -32,7 +27,7 @@ const FORWARDED_WAIT_MS = 500;
 const ANSWER_SLACK_MS = 1_000;
 
 /** On how many disks a revision is: the leader counts. */
-export function replicaAnswers(parts: ReplicaAnswerParts): Pick<KvV1Handlers, "replicas"> {
+export function replicaAnswers(parts: ReplicaAnswerParts): Pick<KvHandlers, "replicas"> {
   return {
     replicas: (args, context) => {
       const answer = async (waitMs: number, isGone = (): boolean => false): Promise<KvReplicasRes> => {

@@ -1,15 +1,14 @@
-import { asEncoded } from "../../oncrpc/late-result.ts";
-import type { CallContext } from "../../oncrpc/procedure.ts";
+import { EncodedResult } from "../../oncrpc/late-result.ts";
 import type { Raft } from "../../raft/index.ts";
 import { hasSession } from "../arguments.ts";
-import { KvConsistency, KvStatus, type KvV1Handlers } from "../gen/kv.ts";
+import { KvConsistency, KvStatus } from "../gen/kv.ts";
+import { type AnyHandler, handlersFrom, type KvHandlers } from "../handlers.ts";
 import { toLatin1 } from "../model/latin1.ts";
 import type { Room, RoomNeed } from "../node/quota.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { WriteAnswer, WriteQueue } from "../node/write-queue.ts";
 import {
   type ArgsOf,
-  handlersFrom,
   isWrite,
   type KvLimits,
   type KvName,
@@ -23,7 +22,7 @@ import type { StateMachine } from "../state/state-machine.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 
 /** The procedures that servers answer by themselves: all but writes, whose answers follow from the log. */
-export type KvAnswers = Omit<KvV1Handlers, WriteName>;
+export type KvAnswers = Omit<KvHandlers, WriteName>;
 
 export interface RouteParts extends AnswerHeaderParts {
   readonly raft: Pick<Raft, "term" | "role">;
@@ -37,48 +36,17 @@ export interface RouteParts extends AnswerHeaderParts {
   readonly isFetchingSnapshot: () => boolean;
 }
 
-/** Of a call that another server hands over. */
-export interface ForwardedContext extends CallContext {
-  /** See `Command`. Default: this server was called, and has looked at its own. */
-  readonly rightsVersion?: number;
-}
-
-/** The context of a call that is made on behalf of another one. */
-export function forwardedContext(
-  outer: CallContext,
-  argBytes: Uint8Array,
-  rightsVersion: number,
-): ForwardedContext {
-  const { transport, peer, tls, xid, credential } = outer;
-  return {
-    transport,
-    peer,
-    tls,
-    xid,
-    credential,
-    caller: undefined,
-    argBytes,
-    rightsVersion,
-    onGone: (listener) => outer.onGone(listener),
-    noReply: () => outer.noReply(),
-  };
-}
-
-// biome-ignore lint/suspicious/noExplicitAny: the procedures differ in their types; each is consistent in itself
-type AnyHandler = (args: any, context: CallContext) => unknown;
-
 /** Puts before each answer the way to it that the procedure declares, see `Route`. */
-export function routed(answers: KvAnswers, parts: RouteParts): KvV1Handlers {
+export function routed(answers: KvAnswers, parts: RouteParts): KvHandlers {
   const answer = (result: unknown): unknown => ({ header: answerHeader(parts), result });
   return handlersFrom((name) => {
     const { problem } = PROCEDURES[name];
     const way = wayTo(name, answers, parts);
-    if (problem === undefined) return way as never;
-    const checked: AnyHandler = (args, context) => {
-      const found = problem(args, parts.limits);
+    if (problem === undefined) return way;
+    return (args, context) => {
+      const found = problem(args as never, parts.limits);
       return found === undefined ? way(args, context) : answer(found);
     };
-    return checked as never;
   });
 }
 
@@ -87,10 +55,12 @@ function wayTo(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler 
   const { route, call, since, again, frees } = PROCEDURES[name];
   if (isWrite(name)) {
     const answered = (answer: WriteAnswer): unknown =>
-      answer instanceof Uint8Array ? asEncoded(answer) : { header: answerHeader(parts), result: answer };
+      answer instanceof Uint8Array
+        ? new EncodedResult(answer)
+        : { header: answerHeader(parts), result: answer };
     const adds = PROCEDURES[name].adds as ((args: ArgsOf<WriteName>) => boolean) | undefined;
     const written = { proc: call.proc, since };
-    return (args, { argBytes, rightsVersion = parts.machine.access.version }: ForwardedContext) => {
+    return (args, { argBytes, rightsVersion = parts.machine.access.version }) => {
       const obstacle = obstacleTo(name, args, { adds: adds?.(args) ?? false, frees }, parts);
       if (obstacle !== undefined) return answered(obstacle);
       const exactlyOnce = again === "sameEnd" || hasSession(args);

@@ -1,11 +1,5 @@
-import {
-  KV_HISTORY_BYTES,
-  KV_HISTORY_CHANGES,
-  KV_HISTORY_MS,
-  KV_QUOTA_BYTES,
-  KvStatus,
-  type KvV1Handlers,
-} from "../gen/kv.ts";
+import { KV_HISTORY_BYTES, KV_HISTORY_CHANGES, KV_HISTORY_MS, KV_QUOTA_BYTES, KvStatus } from "../gen/kv.ts";
+import type { KvHandlers } from "../handlers.ts";
 import { SETTINGS } from "../procedures.ts";
 import { BEGINNING_MS, limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
@@ -16,7 +10,7 @@ export interface SettingsAnswerParts extends AnswerHeaderParts {
 }
 
 /** The settings of the cluster, and what this server knows to be used of each. */
-export function settingsAnswers(parts: SettingsAnswerParts): Pick<KvV1Handlers, "settings"> {
+export function settingsAnswers(parts: SettingsAnswerParts): Pick<KvHandlers, "settings"> {
   const { machine } = parts;
   return {
     settings: () => {

@@ -1,4 +1,5 @@
-import { KvConsistency, type KvSnapshotOpenRes, KvStatus, type KvV1Handlers } from "../gen/kv.ts";
+import { KvConsistency, type KvSnapshotOpenRes, KvStatus } from "../gen/kv.ts";
+import type { KvHandlers } from "../handlers.ts";
 import { refusal } from "../refusal.ts";
 import type { ClientSnapshots } from "../snapshots/for-clients.ts";
 import type { StateMachine } from "../state/state-machine.ts";
@@ -18,7 +19,7 @@ const UNEXPLAINED = refusal(
 /** The whole store, piece by piece. */
 export function snapshotAnswers(
   parts: SnapshotAnswerParts,
-): Pick<KvV1Handlers, "snapshotOpen" | "snapshotRead" | "snapshotHistory"> {
+): Pick<KvHandlers, "snapshotOpen" | "snapshotRead" | "snapshotHistory"> {
   const { machine, snapshots } = parts;
   return {
     snapshotOpen: async ({ revision, consistency }): Promise<KvSnapshotOpenRes> => {

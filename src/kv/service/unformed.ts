@@ -1,9 +1,9 @@
 import { SOFTWARE } from "../../base/version.ts";
 import { NO_REPORTS, type Reports, reportAnswers } from "../front/reports.ts";
-import { KvRole, KvStatus, type KvStatusRes, type KvV1Handlers } from "../gen/kv.ts";
+import { KvRole, KvStatus, type KvStatusRes } from "../gen/kv.ts";
 import { type RaftHelloArgs, type RaftHelloRes, type RaftRefusal, RaftStatus } from "../gen/raft.ts";
+import { handlersFrom, type KvHandlers } from "../handlers.ts";
 import type { RaftHandlers } from "../node/append-call.ts";
-import { handlersFrom } from "../procedures.ts";
 import { NOT_FORMED, refusal } from "../refusal.ts";
 
 /**
@@ -15,7 +15,7 @@ export function unformedKvHandlers(
   address: string,
   isReturning: boolean = false,
   reports: Reports = NO_REPORTS,
-): KvV1Handlers {
+): KvHandlers {
   const header = { cluster: 0, server, term: 0, revision: 0 };
   const message = isReturning
     ? "this server is not back in its cluster yet: it waits for an answer from the others"
@@ -39,7 +39,7 @@ export function unformedKvHandlers(
     },
   });
   const answered = { null: () => {}, status, ...reportAnswers(() => header, reports) };
-  return { ...handlersFrom(() => refused as never), ...answered };
+  return { ...handlersFrom(() => refused), ...answered };
 }
 
 /**

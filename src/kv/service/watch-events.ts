@@ -9,17 +9,14 @@ import {
   type KvWatchRes,
 } from "../gen/kv.ts";
 import { StoreRecordKind } from "../gen/store.ts";
-import type { Pair } from "../model/pairs.ts";
+import { PAIR_BYTES, shownPair } from "../model/events.ts";
+import { bytesOf, type Pair } from "../model/pairs.ts";
 import type { Found } from "../node/change-waiters.ts";
 import { refusal } from "../refusal.ts";
 import { type Change, revisionFor } from "../store/change.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 
 type Result = KvWatchRes["result"];
-
-const NO_VALUE = new Uint8Array(0);
-/** What a pair takes in an answer besides its key and value, at most, with its share of the event. */
-const PAIR_BYTES = 48;
 
 export function compacted(oldest: number): Extract<Result, { readonly message: string }> {
   const message = `history was compacted: the oldest revision that can be read is ${oldest}; read the state, and watch from the revision after it`;
@@ -50,7 +47,7 @@ export function watchResult(
     if (revision !== latest) whole = events.length;
     const previous = flags & KV_WATCH_PREVIOUS ? pairBefore(store, change, flags, limitBytes - bytes) : null;
     const event = eventOf(change, previous, flags);
-    bytes += sizeOf(event.pair) + sizeOf(event.previous);
+    bytes += bytesOf(event.pair) + bytesOf(event.previous);
     const isFull = bytes > limitBytes || events.length === KV_EVENTS_MAX;
     if (whole > 0 && isFull) return upToWhole();
     events.push(event);
@@ -62,17 +59,13 @@ export function watchResult(
 
 /** The changes of a revision always fit into a reply; the end of a lease may leave no room for earlier pairs. */
 function answer(all: readonly KvEvent[], next: number): Result {
-  let room = all.reduce((left, { pair }) => left - PAIR_BYTES - sizeOf(pair), RESULT_BYTES_MAX);
+  let room = all.reduce((left, { pair }) => left - PAIR_BYTES - bytesOf(pair), RESULT_BYTES_MAX);
   const events = all.map((event) => {
     if (event.previous === null) return event;
-    room -= PAIR_BYTES + sizeOf(event.previous);
+    room -= PAIR_BYTES + bytesOf(event.previous);
     return room >= 0 ? event : { ...event, previous: null };
   });
   return { status: KvStatus.KV_OK, ok: { events, next } };
-}
-
-function sizeOf(pair: Pick<Pair, "key" | "value"> | null): number {
-  return pair === null ? 0 : pair.key.length + pair.value.length;
 }
 
 function eventOf(change: Change, previous: Pair | null, flags: number): KvEvent {
@@ -98,12 +91,11 @@ function pairBefore(
   const record = store.recordAt(store.locate(key), before);
   if (record === 0) return null;
   const pair = pairOf(store.changes.glance(record), flags);
-  if (together !== undefined && sizeOf(pair) > room) return null;
+  if (together !== undefined && bytesOf(pair) > room) return null;
   return flags & KV_WATCH_NO_VALUES ? { ...pair, key } : store.get(key, before)!;
 }
 
 function pairOf(change: Change, flags: number): Pair {
-  const { key, createRevision, keyVersion } = change;
-  const value = flags & KV_WATCH_NO_VALUES ? NO_VALUE : change.value;
-  return { key, value, createRevision, modRevision: revisionFor(change), keyVersion };
+  const { key, value, createRevision, keyVersion } = change;
+  return shownPair(flags, { key, value, createRevision, modRevision: revisionFor(change), keyVersion });
 }

@@ -1,18 +1,10 @@
-import { asEncoded, whenWritten } from "../../oncrpc/late-result.ts";
-import type { CallContext } from "../../oncrpc/procedure.ts";
+import { EncodedResult, LateResult } from "../../oncrpc/late-result.ts";
 import { encodeXdr } from "../../xdr/index.ts";
 import { WatcherPlaces } from "../front/watcher-slots.ts";
-import {
-  KV_WATCH_NO_DELETES,
-  KV_WATCH_NO_PUTS,
-  KvStatus,
-  type KvV1Handlers,
-  type KvWatchArgs,
-  type KvWatchRes,
-  kvWatchArgsCodec,
-  kvWatchResCodec,
-} from "../gen/kv.ts";
+import { KvStatus, type KvWatchArgs, type KvWatchRes, kvWatchArgsCodec, kvWatchResCodec } from "../gen/kv.ts";
 import { StoreRecordKind } from "../gen/store.ts";
+import type { KvContext, KvHandlers } from "../handlers.ts";
+import { isWanted } from "../model/events.ts";
 import { toLatin1 } from "../model/latin1.ts";
 import { spanMatcher } from "../model/span-index.ts";
 import type { ChangeWaiters, Found, Interest, Waited } from "../node/change-waiters.ts";
@@ -62,7 +54,7 @@ const STOPPING = "this server is stopping; ask another one";
 const NO_LEADER = "no server leads now, so no changes can be reported; try again, or ask another server";
 
 /** Reports changes, waiting for them if necessary. No state is kept between calls. */
-export function watchAnswers(parts: WatchAnswerParts): Pick<KvV1Handlers, "watch"> {
+export function watchAnswers(parts: WatchAnswerParts): Pick<KvHandlers, "watch"> {
   const places = new WatcherPlaces(parts.watchersLimit);
   const pace = new WatchPace(parts.clock);
   const finds = new RecentFinds(parts.clock);
@@ -79,7 +71,7 @@ export function watchAnswers(parts: WatchAnswerParts): Pick<KvV1Handlers, "watch
             ? await findPresent(parts)
             : await changesFrom({ ...parts, pace, finds }, args, context);
         if ("status" in end) return refused(end);
-        return whenWritten(() => asEncoded<KvWatchRes>(encodedOnce(parts, flags, end)));
+        return new LateResult<KvWatchRes>(() => new EncodedResult(encodedOnce(parts, flags, end)));
       } finally {
         places.leave(context.peer);
       }
@@ -120,7 +112,7 @@ async function findPresent(parts: WatchAnswerParts): Promise<Found | Refusal> {
 async function changesFrom(
   parts: WatchAnswerParts & { readonly pace: WatchPace; readonly finds: RecentFinds },
   args: KvWatchArgs,
-  context: CallContext,
+  context: KvContext,
 ): Promise<Found | Refusal> {
   const { machine, clock, random, searches, waiters, reads, limits, pace, finds } = parts;
   const { store } = machine;
@@ -170,14 +162,12 @@ async function changesFrom(
 
 function interestOf(args: KvWatchArgs): Interest {
   const { spans, flags, gatherMs } = args;
-  const unwanted = flags & KV_WATCH_NO_PUTS ? StoreRecordKind.STORE_PUT : undefined;
-  const unwantedToo = flags & KV_WATCH_NO_DELETES ? StoreRecordKind.STORE_DELETE : undefined;
   return {
     name: toLatin1(encodeXdr(kvWatchArgsCodec, { cluster: 0, from: 0, spans, flags, waitMs: 0, gatherMs })),
     // Copied, because the call's buffer does not outlive the wait.
     spans: spans.map(({ start, end }) => ({ start: Uint8Array.from(start), end: Uint8Array.from(end) })),
     gatherMs,
-    wants: ({ kind }) => kind !== unwanted && kind !== unwantedToo,
+    wants: ({ kind }) => isWanted(flags, kind === StoreRecordKind.STORE_PUT),
   };
 }
 

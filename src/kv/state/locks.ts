@@ -3,8 +3,9 @@ import type { Problem } from "../arguments.ts";
 import type { KvTxnArgs } from "../gen/kv.ts";
 import { type KvLockArgs, type KvLockOk, type KvLockRes, type KvLockWaitArgs, KvStatus } from "../gen/kv.ts";
 import { StoreLeaseKind, storeTxnCodec } from "../gen/store.ts";
-import { amongPlaces, lockOf, PLACE_LOST, placeOf, queueOf, queuesMetBy, strangerIn } from "../lease.ts";
+import { amongPlaces, lockOf, placeOf, queueOf, queuesMetBy } from "../lease.ts";
 import { type Decision, Effect } from "../model/decision.ts";
+import { PLACE_LOST, refusalOfPlace } from "../model/locks.ts";
 import { OTHER_CALL, refusal } from "../refusal.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Lease } from "./lease.ts";
@@ -19,12 +20,10 @@ const FIRST = new Uint8Array(0);
 /** Adds a place at the end of the queue. If the queue was empty, that place holds the lock. */
 export function takePlace(state: LeasedState, args: KvLockArgs): Decision<Result> {
   const { store, leases, logTimeMs } = state;
-  const { start: queue, end } = queueOf(args.name);
-  const first = nearest(store, queue, end, false);
-  const isStranger = first !== undefined && (placeAt(state, first) === undefined || !isFor(args.name, first));
-  if (isStranger) return refusal(KvStatus.KV_INVALID, strangerIn(queue, first));
-  if (first !== undefined && args.onlyIfFree)
-    return refusal(KvStatus.KV_CONFLICT, "somebody else holds the lock");
+  const { start, end } = queueOf(args.name);
+  const key = nearest(store, start, end, false);
+  const refused = refusalOfPlace(args, key && { key, isPlace: placeAt(state, key) !== undefined });
+  if (refused !== undefined) return refused;
   if (leases.size >= LEASES_LIMIT) return refusal(KvStatus.KV_BUSY, TOO_MANY_LEASES);
   const ticket = store.revision + 1;
   const place = placeOf(args.name, ticket);
@@ -73,10 +72,6 @@ export function placeAgain(
   const status = done.status as KvStatus;
   if (status !== KvStatus.KV_OK) return refusal(status, message);
   return keepPlace(state, { place: placeOf(name, ticket), waitMs: 0 });
-}
-
-function isFor(name: Uint8Array, place: Uint8Array): boolean {
-  return Buffer.compare(lockOf(place), name) === 0;
 }
 
 /** Why a transaction must not put its numbered keys, as the store is now. A worker would take a place for a job. */

@@ -1,7 +1,8 @@
 /** Servers come and go, without the cluster losing its majority or its data (dissertation §4; checklist 21 to 25). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvChangeKind, KvStanding, KvStatus } from "../../../src/kv/gen/kv.ts";
+import { KvChangeKind, type KvMembersRes, KvStanding, KvStatus } from "../../../src/kv/gen/kv.ts";
+import { callHandler } from "../../../src/kv/handlers.ts";
 import { callContext } from "../../support/call-context.ts";
 import { SimulatedCluster } from "../../support/simulated/cluster.ts";
 import type { SimulatedServer } from "../../support/simulated/server.ts";
@@ -189,12 +190,12 @@ test("who takes part survives the loss of power everywhere, also when the log wa
 test("every server answers who takes part; the leader is moved to where it is wanted", async () => {
   const cluster = await start();
   const [target, other] = cluster.followers() as [SimulatedServer, SimulatedServer];
-  const moving = other.node.kv.moveLeader({ server: target.id }, CONTEXT);
+  const moving = callHandler(other.node.kv, "moveLeader", { server: target.id }, CONTEXT);
   const moved = await cluster.complete(Promise.resolve(moving), "it is moved");
   assert.equal(moved.result, { status: KvStatus.KV_OK, leader: target.id });
   assert.is(await cluster.elect(), target);
   for (const server of cluster.servers) {
-    const asking = Promise.resolve(server.node.kv.members({ consistency: 0 }, CONTEXT));
+    const asking = Promise.resolve(callHandler(server.node.kv, "members", { consistency: 0 }, CONTEXT));
     const { result } = await cluster.complete(asking, "it is answered");
     if (result.status !== KvStatus.KV_OK) throw new Error(result.message);
     assert.is(result.ok.leader, target.id);
@@ -211,7 +212,7 @@ test("every server answers who takes part; the leader is moved to where it is wa
 });
 
 function reachable(from: SimulatedServer, to: SimulatedServer): boolean {
-  const result = from.node.kv.members({ consistency: 1 }, CONTEXT);
+  const result = from.node.kv.members({ consistency: 1 }, CONTEXT) as KvMembersRes;
   if (result instanceof Promise || result.result.status !== KvStatus.KV_OK)
     throw new Error("it is known at once");
   return result.result.ok.members.find(({ server }) => server === to.id)!.reachable;

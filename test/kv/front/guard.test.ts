@@ -2,7 +2,8 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type Guard, guarded } from "../../../src/kv/front/guard.ts";
-import { KV_PUT, KvConsistency, KvStatus, KvV1Client, kvV1Service } from "../../../src/kv/gen/kv.ts";
+import { KV_PUT, KvConsistency, KvStatus, KvV1Client } from "../../../src/kv/gen/kv.ts";
+import { kvService } from "../../../src/kv/handlers.ts";
 import type { Touched } from "../../../src/kv/procedures.ts";
 import { AcceptStat } from "../../../src/oncrpc/gen/rpc.ts";
 import {
@@ -35,7 +36,7 @@ test("a guard is told of each call what it touches, and its status when the answ
       };
     },
   };
-  const server = new RpcServer({ services: [guarded(kvV1Service(bench.service), guard)] });
+  const server = new RpcServer({ services: [guarded(kvService(bench.service), guard)] });
   const rpc = new RpcClient(memoryTransport((stream) => server.serve(stream)));
   const client = new KvV1Client(rpc);
   const key = Buffer.from("k");
@@ -65,7 +66,7 @@ test("a guard is told of a write whose caller has hung up, and never gets the an
   bench.answer = putDone(1, 0, 1);
   const ends: (KvStatus | undefined)[] = [];
   const guard: Guard = { begin: () => (status) => void ends.push(status) };
-  const { procedures } = guarded(kvV1Service(bench.service), guard);
+  const { procedures } = guarded(kvService(bench.service), guard);
   const args = { ...DELETE_ARGS, key: Buffer.from("k"), value: Buffer.from("v") };
   await procedures.get(KV_PUT.proc)!.handler(args, callContext());
   assert.equal(ends, [KvStatus.KV_OK]);

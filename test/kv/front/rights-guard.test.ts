@@ -18,20 +18,14 @@ import {
   type KvRight,
   KvStatus,
   KvWhen,
-  kvV1Service,
 } from "../../../src/kv/gen/kv.ts";
+import { handlersFrom, kvService } from "../../../src/kv/handlers.ts";
 import { Access } from "../../../src/kv/model/access.ts";
-import {
-  type ArgsOf,
-  handlersFrom,
-  type KeySpan,
-  type KvName,
-  PROCEDURES,
-} from "../../../src/kv/procedures.ts";
+import { type ArgsOf, type KeySpan, type KvName, PROCEDURES } from "../../../src/kv/procedures.ts";
 import { routed } from "../../../src/kv/service/routes.ts";
 import { AuthStat } from "../../../src/oncrpc/gen/rpc.ts";
 import { type CallContext, CallRefusal } from "../../../src/oncrpc/index.ts";
-import { asEncoded, encodeResult, whenWritten } from "../../../src/oncrpc/late-result.ts";
+import { EncodedResult, encodeResult, LateResult } from "../../../src/oncrpc/late-result.ts";
 import { callContext } from "../../support/call-context.ts";
 
 const NO_KEY = new Uint8Array(0);
@@ -99,7 +93,7 @@ class Bench {
   /** What the server had not heard of yet. */
   news: (access: Access) => void = () => {};
   isCurrent = true;
-  private readonly service: ReturnType<typeof kvV1Service>;
+  private readonly service: ReturnType<typeof kvService>;
 
   constructor(...rights: readonly KvRight[]) {
     this.access = new Access(rights);
@@ -107,7 +101,7 @@ class Bench {
       this.news(this.access);
       return this.isCurrent;
     };
-    const handlers = kvV1Service(handlersFrom(() => (() => this.answer) as never));
+    const handlers = kvService(handlersFrom(() => () => this.answer));
     this.service = withRights(handlers, () => ({ access: this.access, catchUp, header: HEADER }));
   }
 
@@ -231,7 +225,7 @@ test("nor does one whose linearizable read waited on the real way to it, while t
       .then(() => true);
   const parts = { reads: { pass: catchUp }, limits: { valueBytes: 1 } };
   const handlers = routed({ get: () => "answered" } as never, parts as never);
-  const service = withRights(kvV1Service(handlers), () => ({ access, catchUp, header: HEADER }));
+  const service = withRights(kvService(handlers), () => ({ access, catchUp, header: HEADER }));
   const get = async (): Promise<unknown> => service.procedures.get(KV_GET.proc)!.handler(CALLS.get, ANN);
   assert.is(await get(), "answered");
   news = () => void access.change({ granted: [], revoked: [read] });
@@ -241,9 +235,9 @@ test("nor does one whose linearizable read waited on the real way to it, while t
 test("a caller who takes an answer late does not get it when the right was taken back meanwhile", async () => {
   const read = granted("user:ann", KV_MAY_READ, "secret/", "secret0");
   const bench = new Bench(OF_OPS, read);
-  bench.answer = Promise.resolve(asEncoded(Buffer.from("now")));
+  bench.answer = Promise.resolve(new EncodedResult(Buffer.from("now")));
   assert.is(await textOf(bench), "now");
-  bench.answer = Promise.resolve(whenWritten(() => asEncoded(Buffer.from("late"))));
+  bench.answer = Promise.resolve(new LateResult(() => new EncodedResult(Buffer.from("late"))));
   assert.is(await textOf(bench), "late");
   const late = await bench.call("get", ANN);
   bench.access.change({ granted: [], revoked: [read] });

@@ -9,12 +9,12 @@ import {
   KvSeverity,
   KvStanding,
 } from "../../../src/kv/gen/kv.ts";
+import { callHandler } from "../../../src/kv/handlers.ts";
 import { ClusterWatch } from "../../../src/kv/monitor/cluster-watch.ts";
 import type { Monitor } from "../../../src/kv/monitor/monitor.ts";
 import type { Link } from "../../../src/kv/ports.ts";
 import { unformedKvHandlers } from "../../../src/kv/service/unformed.ts";
 import { RpcTransportError } from "../../../src/oncrpc/index.ts";
-import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 
 test("what a server has said last can be read after it has ended", async () => {
@@ -25,7 +25,7 @@ test("what a server has said last can be read after it has ended", async () => {
     ...{ reachable: true, matchIndex: 0 },
   };
   const said = { timeMs: 1, severity: KvSeverity.KV_ERROR, text: "the disk failed" };
-  const status = await unformedKvHandlers(2, seat.address).status({} as CallContext);
+  const status = await callHandler(unformedKvHandlers(2, seat.address), "status", undefined);
   const { header } = status;
   const answers = new Map<number, unknown>([
     [KV_STATUS.proc, status],

@@ -5,7 +5,8 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { observed } from "../../../src/kv/front/guard.ts";
 import * as generated from "../../../src/kv/gen/kv.ts";
-import { KvConsistency, KvStatus, KvV1Client, kvV1Service } from "../../../src/kv/gen/kv.ts";
+import { KvConsistency, KvStatus, KvV1Client } from "../../../src/kv/gen/kv.ts";
+import { kvService } from "../../../src/kv/handlers.ts";
 import { expose } from "../../../src/kv/monitor/exposition.ts";
 import { type DataHoldings, familiesOf, type ProcessHoldings } from "../../../src/kv/monitor/families.ts";
 import { Journal } from "../../../src/kv/monitor/journal.ts";
@@ -46,7 +47,7 @@ class Bench {
   });
   readonly client: KvV1Client;
   private readonly server = new RpcServer({
-    services: [observed(kvV1Service(this.service.service), this.meters.counterOf)],
+    services: [observed(kvService(this.service.service), this.meters.counterOf)],
   });
   private readonly rpc = new RpcClient(memoryTransport((stream) => this.server.serve(stream)));
 

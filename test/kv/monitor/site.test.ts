@@ -12,13 +12,13 @@ import { KvServerError } from "../../../src/kv/errors.ts";
 import { realClock } from "../../../src/kv/front/real-ports.ts";
 import { NO_REPORTS } from "../../../src/kv/front/reports.ts";
 import { type KvSeat, KvStanding } from "../../../src/kv/gen/kv.ts";
+import { callHandler } from "../../../src/kv/handlers.ts";
 import type { HttpOptions } from "../../../src/kv/monitor/http.ts";
 import type { Monitor } from "../../../src/kv/monitor/monitor.ts";
 import type { PageData } from "../../../src/kv/monitor/page-data.ts";
 import { Site } from "../../../src/kv/monitor/site.ts";
 import { unformedKvHandlers } from "../../../src/kv/service/unformed.ts";
 import { warn } from "../../../src/oncrpc/contain.ts";
-import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { Authority, CERTIFICATE_TOOLS_MISSING, type Certified } from "../../support/certificates.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
@@ -99,7 +99,7 @@ test("whoever opens the page right after the start is told how the servers are, 
         if (looks === 2) answerLook();
         return { self: 1, seats: [seat] };
       },
-      status: async () => asked.then(() => status({} as CallContext)),
+      status: async () => asked.then(() => callHandler({ status }, "status", undefined)),
       metrics: async () => [],
       lines: [],
     } as unknown as Monitor);

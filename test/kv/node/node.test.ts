@@ -5,6 +5,7 @@ import * as assert from "uvu/assert";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
 import type { RaftAppendRes, RaftVoteRes } from "../../../src/kv/gen/raft.ts";
 import { RaftStatus } from "../../../src/kv/gen/raft.ts";
+import { callHandler } from "../../../src/kv/handlers.ts";
 import type { AppendArgs } from "../../../src/kv/node/append-call.ts";
 import { EntryRun, RaftInvariantError } from "../../../src/raft/index.ts";
 import { XdrError } from "../../../src/xdr/index.ts";
@@ -75,18 +76,24 @@ test("a stopped server refuses requests of other servers, and reads and writes o
   const { node } = server;
   await cluster.complete(node.stop(), "stopped");
   const get = outcome(
-    Promise.resolve(node.kv.get({ key: Buffer.from("k"), revision: 0, consistency: 0 }, CONTEXT)),
+    Promise.resolve(
+      callHandler(node.kv, "get", { key: Buffer.from("k"), revision: 0, consistency: 0 }, CONTEXT),
+    ),
   );
   const session = new Uint8Array(8);
   const put = outcome(
     Promise.resolve(
-      node.kv.put(
+      callHandler(
+        node.kv,
+        "put",
         { session, sequence: 0, key: Buffer.from("k"), value: session, condition: { when: 0 } },
         CONTEXT,
       ),
     ),
   );
-  const replicas = outcome(Promise.resolve(node.kv.replicas({ revision: 0, waitMs: 60_000 }, CONTEXT)));
+  const replicas = outcome(
+    Promise.resolve(callHandler(node.kv, "replicas", { revision: 0, waitMs: 60_000 }, CONTEXT)),
+  );
   await cluster.advance(1);
   assert.is(get.value?.result.status, KvStatus.KV_UNAVAILABLE);
   assert.is(put.value?.result.status, KvStatus.KV_UNAVAILABLE);

@@ -9,6 +9,7 @@ import {
   kvReplicasArgsCodec,
   kvReplicasResCodec,
 } from "../../../src/kv/gen/kv.ts";
+import { callHandler } from "../../../src/kv/handlers.ts";
 import { decodeXdr, encodeXdr } from "../../../src/xdr/index.ts";
 import { callContext } from "../../support/call-context.ts";
 import { KvServiceBench as Bench, CONTEXT, failure, HEADER } from "../support/kv-service-bench.ts";
@@ -48,9 +49,11 @@ class FollowerBench extends Bench {
   res: KvReplicasRes | undefined;
 
   ask(waitMs: number): void {
-    void Promise.resolve(this.service.replicas({ revision: 1, waitMs }, CONTEXT)).then((res) => {
-      this.res = res;
-    });
+    void Promise.resolve(callHandler(this.service, "replicas", { revision: 1, waitMs }, CONTEXT)).then(
+      (res) => {
+        this.res = res;
+      },
+    );
   }
 
   asked(at: number): { readonly revision: number; readonly waitMs: number } {
@@ -124,7 +127,9 @@ test("whoever hangs up is not waited for any longer", async () => {
       return () => {};
     },
   });
-  const answered = Promise.resolve(bench.service.replicas({ revision: 1, waitMs: 60_000 }, context));
+  const answered = Promise.resolve(
+    callHandler(bench.service, "replicas", { revision: 1, waitMs: 60_000 }, context),
+  );
   assert.is(bench.line.forwards.length, 1);
   hangUp();
   assert.equal(bench.asked(1), { revision: 1, waitMs: 0 });

@@ -1,16 +1,10 @@
 /** Waiting for a lock: what the server that was called asks the log, and when. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import {
-  KV_MAY_ADMINISTER,
-  type KvLockRes,
-  KvStatus,
-  type KvV1Handlers,
-  type KvWatchRes,
-} from "../../../src/kv/gen/kv.ts";
+import { KV_MAY_ADMINISTER, type KvLockRes, KvStatus, type KvWatchRes } from "../../../src/kv/gen/kv.ts";
+import { callHandler, type KvContext, type KvHandlers } from "../../../src/kv/handlers.ts";
 import { Access } from "../../../src/kv/model/access.ts";
 import { waitForTurn } from "../../../src/kv/service/lock-turns.ts";
-import type { ForwardedContext } from "../../../src/kv/service/routes.ts";
 import { callContext } from "../../support/call-context.ts";
 import { LogOfWrites } from "../../support/log-of-writes.ts";
 import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
@@ -34,7 +28,7 @@ test("a place is kept by the rights of before the wait, so that the log refuses 
     revision: 2,
   };
   const handlers = {
-    lockWait: (_: unknown, context: ForwardedContext): KvLockRes => {
+    lockWait: (_: unknown, context: KvContext): KvLockRes => {
       asked.push(context.rightsVersion);
       return { header, result: { status: KvStatus.KV_OK, ok } };
     },
@@ -42,7 +36,7 @@ test("a place is kept by the rights of before the wait, so that the log refuses 
       change();
       return { header, result: { status: KvStatus.KV_OK, ok: { events: [], next: 3 } } };
     },
-  } as Pick<KvV1Handlers, "lockWait" | "watch">;
+  } as Pick<KvHandlers, "lockWait" | "watch">;
   const clock = new ProcessClock(new SimulatedClock(), 0);
   const { store, leases } = new LogOfWrites().machine;
   await waitForTurn(handlers, { clock, machine: { access, store, leases } })(
@@ -75,10 +69,10 @@ async function afterWait(meanwhile: (log: LogOfWrites, places: Buffer[]) => void
       meanwhile(log, places);
       return { header, result: { status: KvStatus.KV_OK, ok: { events: [], next: 4 } } };
     },
-  } as unknown as Pick<KvV1Handlers, "lockWait" | "watch">;
+  } as unknown as Pick<KvHandlers, "lockWait" | "watch">;
   const clock = new ProcessClock(new SimulatedClock(), 0);
   const wait = waitForTurn(handlers, { clock, machine: log.machine });
-  const { result } = await wait({ place: places[1]!, waitMs: 5_000 }, callContext());
+  const { result } = await callHandler({ lockWait: wait }, "lockWait", { place: places[1]!, waitMs: 5_000 });
   return ["ok" in result ? result.ok.held : result.status, asked];
 }
 

@@ -10,9 +10,9 @@ import {
   KvStatus,
   type KvStatusRes,
   KvWhen,
-  kvV1Service,
 } from "../../../src/kv/gen/kv.ts";
 import { RaftStatus } from "../../../src/kv/gen/raft.ts";
+import { kvService } from "../../../src/kv/handlers.ts";
 import { foundingCluster } from "../../../src/kv/members/cluster.ts";
 import { raftService } from "../../../src/kv/node/append-call.ts";
 import { statusText } from "../../../src/kv/refusal.ts";
@@ -52,7 +52,7 @@ async function answers(
 }
 
 test("clients are told that there is no cluster yet; what a server knows of itself is answered", async () => {
-  const service = kvV1Service(unformedKvHandlers(3, "c:3"));
+  const service = kvService(unformedKvHandlers(3, "c:3"));
   assert.is(service.prog, KV_PROGRAM);
   const header = { cluster: 0, server: 3, term: 0, revision: 0 };
   const args = { 1: { ...WRITE, value: WRITE.session }, 3: WRITE };

@@ -7,11 +7,11 @@ import {
   type KvRangeArgs,
   KvStatus,
   type KvStatusRes,
-  type KvV1Handlers,
   type KvWatchArgs,
   KvWhen,
   kvStatusResCodec,
 } from "../../../src/kv/gen/kv.ts";
+import type { KvHandlers } from "../../../src/kv/handlers.ts";
 import { foundingCluster } from "../../../src/kv/members/cluster.ts";
 import { Membership } from "../../../src/kv/members/membership.ts";
 import { ChangeWaiters } from "../../../src/kv/node/change-waiters.ts";
@@ -66,7 +66,7 @@ export class KvServiceBench {
   }[] = [];
   readonly counted: { readonly index: number; readonly waitMs: number }[] = [];
   readonly waiters: ChangeWaiters;
-  readonly service: KvV1Handlers;
+  readonly service: KvHandlers;
   private checkpointing: Promise<void> = Promise.resolve();
 
   constructor() {
@@ -184,7 +184,7 @@ export class KvServiceBench {
   status(): KvStatusRes {
     return decodeXdr(
       kvStatusResCodec,
-      encodeXdr(kvStatusResCodec, this.service.status(CONTEXT) as KvStatusRes),
+      encodeXdr(kvStatusResCodec, this.service.status(undefined, CONTEXT) as KvStatusRes),
     );
   }
 

@@ -1,7 +1,8 @@
 /** The simulated clock and network themselves: what they do to those who trust them. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvV1Client, kvV1Service } from "../../../src/kv/gen/kv.ts";
+import { KvV1Client } from "../../../src/kv/gen/kv.ts";
+import { callHandler, kvService } from "../../../src/kv/handlers.ts";
 import { unformedKvHandlers } from "../../../src/kv/service/unformed.ts";
 import { RpcTimeoutError, RpcTransportError } from "../../../src/oncrpc/errors.ts";
 import { seededRandom } from "../seeded-random.ts";
@@ -81,10 +82,10 @@ class Bench {
     const handlers = unformedKvHandlers(1, "s:1");
     const status = (): ReturnType<typeof handlers.status> => {
       this.served += 1;
-      return handlers.status({} as never);
+      return callHandler(handlers, "status", undefined);
     };
     this.server = this.network.host("s:1");
-    this.server.serve([kvV1Service({ ...handlers, status })]);
+    this.server.serve([kvService({ ...handlers, status })]);
     return this.server;
   }
 

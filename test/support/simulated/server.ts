@@ -1,5 +1,5 @@
-import { kvV1Service } from "../../../src/kv/gen/kv.ts";
 import type { RaftCluster, RaftMember } from "../../../src/kv/gen/raft.ts";
+import { kvService } from "../../../src/kv/handlers.ts";
 import { Log } from "../../../src/kv/log/log.ts";
 import type { LogOptions } from "../../../src/kv/log/log-options.ts";
 import { introduce } from "../../../src/kv/members/agreement.ts";
@@ -446,5 +446,5 @@ export class SimulatedServer {
 }
 
 function servicesOf(node: MemberNode): RpcService[] {
-  return [kvV1Service(node.kv), raftService(node.raft)];
+  return [kvService(node.kv), raftService(node.raft)];
 }
