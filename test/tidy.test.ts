@@ -17,6 +17,9 @@ const LONGER_FILES: Readonly<Record<string, string>> = {
   "src/kv/node/node.ts": "the order of all that happens in a turn is to be seen in one place",
   "src/kv/node/peer.ts": "a method for each procedure between servers, over connections that they share",
   "src/kv/client/kv-client.ts": "all that programs can call, each method with its description",
+  "src/kv/log/log.ts": "appending, cutting and restarting all move the same segments and indexes",
+  "src/kv/node/write-queue.ts": "each state of a waiting write, and each way from one to the next",
+  "src/oncrpc/server/server-connection.ts": "one state machine, whose table stands at its top",
   "src/kv/server/member.ts": "the one place that knows all parts of a member",
 };
 

@@ -2,11 +2,9 @@ import { logFor } from "../../base/debug-log.ts";
 import type { LogIndex, Raft } from "../../raft/index.ts";
 import type { Log } from "../log/log.ts";
 import type { Membership } from "../members/membership.ts";
-import type { Clock } from "../ports.ts";
-import type { StateMachine } from "../state/state-machine.ts";
-import { CleaningPace } from "./cleaning-pace.ts";
 import type { ImageKeeper } from "./image-keeper.ts";
 import { LogWait, WaitEndedError } from "./log-wait.ts";
+import { ReclaimSchedule, type ReclaimScheduleParts } from "./reclaim-schedule.ts";
 
 const debug = logFor("kv:checkpointer");
 
@@ -28,38 +26,24 @@ const RETRY_MS = 1_000;
 const UNCHECKPOINTED_LIMIT_BYTES = 256 << 20;
 /** The log is cut only if this much of it is not needed any more. */
 const CUT_STEP_ENTRIES = 4_096;
-/** The pause between two slices of a copy that makes the store's file smaller: others need the disk, too. */
-const SHRINK_PAUSE_MS = 5;
-/** After a copy that was given up. */
-const SHRINK_RETRY_MS = 10_000;
 /**
  * How many times longer the log may be for a server that fetches a snapshot. Otherwise that server might need
  * another one at once.
  */
 const HELD_TIMES = 4;
 
-export interface CheckpointerParts {
+export interface CheckpointerParts extends ReclaimScheduleParts {
   readonly raft: Pick<Raft, "discardThrough">;
   readonly log: Log;
-  readonly machine: StateMachine;
-  readonly clock: Clock;
   readonly membership: Pick<Membership, "heldIndex">;
   /** Bytes of log that are kept, at most, for members that lack them. */
   readonly logRetainBytes: number;
   /** Up to where members have or fetch a snapshot, and will need the log from there on. */
   readonly source: { heldIndex(): LogIndex };
-  /** Keeps the key index on the disk, so that a start is quick. */
-  readonly images?: Pick<ImageKeeper, "consider" | "savedRevision"> | undefined;
-  /** All other members have the changes up to here in their checkpoints. Default: nobody knows. */
-  readonly savedElsewhere?: () => number;
-  /** Memory or disk is full. Default: never. */
-  readonly lacksRoom?: () => boolean;
-  /** Somebody reads a snapshot, so no record may be removed. */
-  readonly isBeingRead: () => boolean;
   /** Called with the time that a checkpoint took. Default: nobody is. */
   readonly onDone?: ((ms: number) => void) | undefined;
-  /** A checkpoint failed for another reason than a full disk. */
-  readonly onFailure: (error: unknown) => void;
+  /** Keeps the key index on the disk, so that a start is quick. */
+  readonly images?: Pick<ImageKeeper, "consider" | "savedRevision"> | undefined;
 }
 
 /** Somebody who needs a checkpoint that holds this entry. */
@@ -71,9 +55,6 @@ interface Awaited {
 /** `late`: there is none yet. `full`: the disk has no room for one. */
 export type Reached = "reached" | "late" | "full";
 
-/** Something more important is to be done. */
-class ShrinkingEndedError extends Error {}
-
 /**
  * Periodically writes the state machine to disk, then trims the log.
  *
@@ -83,8 +64,9 @@ class ShrinkingEndedError extends Error {}
  * snapshot instead.
  */
 export class Checkpointer {
+  /** It uses the time between checkpoints. */
+  readonly reclaiming: ReclaimSchedule;
   private readonly parts: CheckpointerParts;
-  private readonly pace: CleaningPace;
   private readonly logWait: LogWait;
   private checkpointIndex: LogIndex;
   private cutIndex: LogIndex;
@@ -97,17 +79,11 @@ export class Checkpointer {
   private isForeign = false;
   private awaited: Awaited[] = [];
   private isEnding = false;
-  /** There was no room for it before. */
-  private cleanFromMs = 0;
-  /** The store's file is being made smaller, beside checkpoints. */
-  private shrinking: Promise<void> | null = null;
-  private shrinkFromMs = 0;
-  /** Something was removed, so the store's file may have become too large. */
-  private mayBeLoose = true;
 
   constructor(parts: CheckpointerParts) {
     this.parts = parts;
-    this.pace = new CleaningPace(parts.machine.store, parts.clock, () => parts.lacksRoom?.() ?? false);
+    const mustStop = (): boolean => this.isEnding || this.isSuspended || this.isForeign;
+    this.reclaiming = new ReclaimSchedule(parts, mustStop, () => this.isDue());
     this.logWait = new LogWait(parts.log);
     this.checkpointIndex = parts.machine.appliedIndex;
     this.cutIndex = parts.log.firstIndex - 1;
@@ -136,12 +112,11 @@ export class Checkpointer {
     if (this.isSuspended) return;
     this.cut(discardIndex);
     this.parts.images?.consider();
-    this.pace.look();
+    this.reclaiming.look();
     this.logWait.look();
-    if (this.running !== null) return;
+    if (this.running !== null || this.reclaiming.isCleaning) return;
     if (this.isDue()) this.begin();
-    else if (this.hasUpkeep && this.isIdle) this.beginUpkeep();
-    else if (this.mayShrink()) this.beginShrinking();
+    else this.reclaiming.consider();
   }
 
   /**
@@ -166,7 +141,7 @@ export class Checkpointer {
   async suspend(): Promise<void> {
     this.isSuspended = true;
     this.logWait.end();
-    await this.shrinking;
+    await this.reclaiming.ended();
     await this.running;
   }
 
@@ -185,7 +160,7 @@ export class Checkpointer {
   async finish(): Promise<void> {
     this.isEnding = true;
     this.logWait.end();
-    await this.shrinking;
+    await this.reclaiming.ended();
     await this.running;
     const isNeeded = !this.isSuspended && this.parts.machine.appliedIndex > this.checkpointIndex;
     if (isNeeded && this.isLogDurable) this.begin();
@@ -218,78 +193,6 @@ export class Checkpointer {
       this.lastMs = this.parts.clock.nowMs();
       this.settleAwaited();
     });
-  }
-
-  /** Something lies on the disk that nobody can see any more. */
-  get hasUpkeep(): boolean {
-    const { upkeep } = this.parts.machine.store;
-    return upkeep.isToBeCleaned || (upkeep.hasDeleted && upkeep.isToBePurged(this.knownRevision));
-  }
-
-  /**
-   * Every member has all changes up to here in a checkpoint, and so has the image from which this server
-   * would start.
-   */
-  private get knownRevision(): number {
-    const { savedElsewhere = () => 0, images } = this.parts;
-    return Math.min(savedElsewhere(), images?.savedRevision ?? Number.POSITIVE_INFINITY);
-  }
-
-  /** Upkeep can wait for everything else. */
-  private get isIdle(): boolean {
-    const { clock, isBeingRead } = this.parts;
-    if (this.isEnding || this.isSuspended || this.isForeign || this.shrinking !== null) return false;
-    if (this.pace.allowed === 0) return false;
-    return clock.nowMs() >= this.cleanFromMs && !this.isDue() && !isBeingRead();
-  }
-
-  private mayShrink(): boolean {
-    if (!this.mayBeLoose || this.isEnding || this.isForeign || this.shrinking !== null || this.hasUpkeep)
-      return false;
-    if (this.parts.clock.nowMs() < this.shrinkFromMs) return false;
-    this.mayBeLoose = this.parts.machine.store.upkeep.isLoose;
-    return this.mayBeLoose;
-  }
-
-  private beginShrinking(): void {
-    this.shrinking = this.shrink().finally(() => {
-      this.shrinking = null;
-      this.shrinkFromMs = this.parts.clock.nowMs() + SHRINK_RETRY_MS;
-    });
-  }
-
-  private async shrink(): Promise<void> {
-    const pause = (): Promise<void> =>
-      this.isEnding || this.isSuspended
-        ? Promise.reject(new ShrinkingEndedError())
-        : new Promise((resolve) => {
-            this.parts.clock.after(SHRINK_PAUSE_MS, resolve);
-          });
-    try {
-      if (await this.parts.machine.store.upkeep.shrink(pause)) debug("the store's file was made smaller");
-    } catch (error) {
-      const isHarmless =
-        error instanceof ShrinkingEndedError || (error as NodeJS.ErrnoException).code === "ENOSPC";
-      if (!isHarmless) this.parts.onFailure(error);
-    }
-  }
-
-  private beginUpkeep(): void {
-    this.running = this.keepUp().finally(() => {
-      this.running = null;
-    });
-  }
-
-  private async keepUp(): Promise<void> {
-    const { upkeep } = this.parts.machine.store;
-    try {
-      while (this.hasUpkeep && this.isIdle)
-        await (upkeep.isToBeCleaned ? upkeep.clean(this.pace.take()) : upkeep.purge(this.knownRevision));
-      this.mayBeLoose = true;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "ENOSPC") this.parts.onFailure(error);
-      else this.cleanFromMs = this.parts.clock.nowMs() + RETRY_MS;
-    }
   }
 
   private settleAwaited(): void {

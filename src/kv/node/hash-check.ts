@@ -49,6 +49,9 @@ type Answers = ReadonlyMap<number, RaftHashesOk>;
  * soon after the start and then now and then; and the records on its disk, as the `Scrubber` reads them. Where more
  * than half of all voters agree on other hashes, this server is the one that is damaged, and exits. Where there is
  * no such majority nobody can say who is right, and all continue.
+ *
+ * Its second job: the answers tell how far the others' checkpoints reach (`savedRevision`). Deleted keys are purged
+ * only up to there, so purging stands still while nobody is asked.
  */
 export class SecondOpinion {
   private readonly parts: SecondOpinionParts;

@@ -37,7 +37,12 @@ export interface HousekeeperParts {
   readonly clock: Clock;
 }
 
-/** The leader's background work: compacts history that exceeds the settings, and expires leases. */
+/**
+ * The leader's background work: compacts history that exceeds the settings, and expires leases.
+ *
+ * Its second job is to advance log time while nobody writes, by a KV_CHANGE_SETTINGS that changes nothing. Leases and
+ * the age of history depend on that.
+ */
 export class Housekeeper {
   private readonly parts: HousekeeperParts;
   private nextLookMs = 0;

@@ -29,7 +29,7 @@ export interface CheckEvents {
 export interface SelfCheckParts extends Omit<SecondOpinionParts, "tell"> {
   readonly raft: Pick<Raft, "role" | "leader" | "commitIndex">;
   readonly machine: StateMachine;
-  readonly checkpointer: Pick<Checkpointer, "savedIndex" | "hasUpkeep" | "reach">;
+  readonly checkpointer: Pick<Checkpointer, "savedIndex" | "reclaiming" | "reach">;
   readonly housekeeper: Pick<Housekeeper, "hasToCompact">;
   readonly logTime: Pick<LogTime, "nowMs">;
   /** Another alarm says why the store stands still: the disk is full, or a snapshot comes. */
@@ -113,7 +113,7 @@ export class SelfChecks {
       job("compacting history", PATIENCE_MS, () => when(housekeeper.hasToCompact, store.oldestRevision)),
       job("ending leases", PATIENCE_MS, () => this.overdueLease()),
       job("removing compacted history", LONG_PATIENCE_MS, () =>
-        when(!store.isClean || checkpointer.hasUpkeep, store.upkeep.steps),
+        when(!store.isClean || checkpointer.reclaiming.hasWork, store.upkeep.steps),
       ),
       job("checking the disk", LONG_PATIENCE_MS, () => when(raft.leader !== 0, this.scrubber.position)),
     ];

@@ -123,7 +123,7 @@ const STALLS: Readonly<Record<string, Stall>> = {
     return enable;
   },
   async "removing compacted history"(bench, server) {
-    const enable = disable(server.node["checkpointer"], "beginUpkeep");
+    const enable = disable(server.node["checkpointer"].reclaiming, "consider");
     await exceedBudget(bench, server);
     return enable;
   },

@@ -252,11 +252,11 @@ function keepsLimits(machine: StateMachine): boolean {
 
 /** All is in a checkpoint, what was compacted is gone, and the disk has been read once. */
 function isTidy({ machine, node }: SimulatedServer): boolean {
-  const { savedIndex, hasUpkeep } = node["checkpointer"];
+  const { savedIndex, reclaiming } = node["checkpointer"];
   return (
     savedIndex === machine.appliedIndex &&
     machine.store.isClean &&
-    !hasUpkeep &&
+    !reclaiming.hasWork &&
     node["checks"].scrubber.position === undefined
   );
 }

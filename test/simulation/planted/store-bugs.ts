@@ -181,13 +181,13 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "compaction with a server behind: deletions that it lacks are purged",
-    file: "src/kv/node/checkpointer.ts",
+    file: "src/kv/node/reclaim-schedule.ts",
     find: "Math.min(savedElsewhere(), ",
     replace: "Math.min(",
   },
   {
     name: "compaction with a snapshot: records are removed while it is read",
-    file: "src/kv/node/checkpointer.ts",
+    file: "src/kv/node/reclaim-schedule.ts",
     find: " && !isBeingRead();",
     replace: ";",
   },
