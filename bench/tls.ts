@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { Duplex } from "node:stream";
 import { connect as connectTls } from "node:tls";
 import { parseArgs } from "node:util";
-import { CertificateFolder } from "../src/kv/certs/directory.ts";
+import { CertificateDirectory } from "../src/kv/certs/directory.ts";
 import { KV_NULL } from "../src/kv/gen/kv.ts";
 import { certificates } from "../src/kv/index.ts";
 import { type ClientTransport, parseAddress, RpcClient, tcpTransport } from "../src/oncrpc/index.ts";
@@ -100,7 +100,7 @@ async function bareServer(
     server,
   ]);
   await poll("the bare TLS server", 30_000, async () => bare.output().includes("listening") || undefined);
-  const secureContext = tlsContext(new CertificateFolder(client, "client").read());
+  const secureContext = tlsContext(new CertificateDirectory(client, "client").read());
   const echo = async (): Promise<void> => {
     const socket = connectTls({ host: "127.0.0.1", port, secureContext });
     socket.write("x");

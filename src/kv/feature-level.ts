@@ -11,11 +11,11 @@
  *     7   an overdue lease of 1,000 keys ends together with a lock's place of the same id (`state/lease-writes.ts`);
  *         the revisions of a restored cluster leap (`store/format/leap.ts`)
  *
- * Whoever adds something raises `LEVEL`, adds a line here, and puts `since` into the declaration of the
+ * Whoever adds something raises `FEATURE_LEVEL`, adds a line here, and puts `since` into the declaration of the
  * procedures that need it. The cluster goes to a level when something of it is first asked for, and every
- * member understands it (`node/levels.ts`).
+ * member understands it (`node/feature-levels.ts`).
  */
-export const LEVEL = 7;
+export const FEATURE_LEVEL = 7;
 
 export const ARCHIVE_LEVEL = 2;
 export const COMPACTION_LEVEL = 3;

@@ -2,7 +2,7 @@
 /** A new command waits until every server understands it, and works from then on (src/kv/feature-level.ts). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { LEVEL } from "../../src/kv/feature-level.ts";
+import { FEATURE_LEVEL } from "../../src/kv/feature-level.ts";
 import { KV_ALARM_OLDER_MEMBER, type KvPutRes, KvStatus, KvWhen } from "../../src/kv/gen/kv.ts";
 import { KV_SERVER } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
@@ -81,7 +81,7 @@ test("a command of the next version is refused until the last server has it, whi
     assert.match(
       stderr,
       new RegExp(
-        `the cluster is at level ${LEVEL + 1}, and sundial .* understands ${LEVEL}: start a newer version with this directory`,
+        `the cluster is at level ${FEATURE_LEVEL + 1}, and sundial .* understands ${FEATURE_LEVEL}: start a newer version with this directory`,
       ),
     );
     assert.is((await kv.get("again"))?.value.toString(), "planted");

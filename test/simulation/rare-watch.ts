@@ -121,9 +121,9 @@ export class RareWatch {
         this.sightings.saw("a retry is answered from the session table");
       return outcome;
     };
-    const { upkeep } = machine.store;
-    const shrink = upkeep.shrink.bind(upkeep);
-    upkeep.shrink = async (pause) => {
+    const { reclaimer } = machine.store;
+    const shrink = reclaimer.shrink.bind(reclaimer);
+    reclaimer.shrink = async (pause) => {
       const isDone = await shrink(pause);
       if (isDone) this.sightings.saw("a store gives room back to the system");
       return isDone;
@@ -145,9 +145,9 @@ export class RareWatch {
   private watchSnapshots(node: MemberNode): void {
     const { store } = this.state.machine;
     const receiveSnapshot = store.receiveSnapshot.bind(store);
-    const { upkeep } = store;
-    const clean = upkeep.clean.bind(upkeep);
-    upkeep.clean = async () => {
+    const { reclaimer } = store;
+    const clean = reclaimer.clean.bind(reclaimer);
+    reclaimer.clean = async () => {
       await clean();
       this.sightings.saw("what was compacted gives its room back");
     };

@@ -1,4 +1,4 @@
-import { LEVEL } from "../../src/kv/feature-level.ts";
+import { FEATURE_LEVEL } from "../../src/kv/feature-level.ts";
 import { LOG_ENTRY_MAX } from "../../src/kv/gen/log.ts";
 import type { SimulatedClusterOptions } from "../support/simulated/cluster.ts";
 import { Dice } from "./dice.ts";
@@ -101,7 +101,7 @@ function withExtremeClients(scenario: Scenario): Scenario {
     cluster: {
       ...cluster,
       servers: Math.min(3, cluster.servers),
-      level: LEVEL,
+      level: FEATURE_LEVEL,
       clockSpeeds: [],
       log: { segmentBytes, tailLimitBytes: segmentBytes },
       logRetainBytes: segmentBytes,
@@ -183,7 +183,7 @@ function drawSessions(dice: Dice): SimulatedClusterOptions {
   return {
     sessionLimits: { sessions: 131_072, many: dice.between(1, 6), active: dice.between(1, 3), archive },
     searchedKeys: dice.between(1, 3),
-    level: dice.pick([1, LEVEL]),
+    level: dice.pick([1, FEATURE_LEVEL]),
   };
 }
 

@@ -17,7 +17,8 @@ export async function finishUpgrade(
 ): Promise<boolean> {
   // A member that never comes again has not said what it understands: it has to be removed first.
   if (!operator.isComplete || operator.inService.every(({ level }) => level < NEW_LEVEL)) return false;
-  if (operator.inService.every((server) => server.isUp && server.machine.level === NEW_LEVEL)) return false;
+  if (operator.inService.every((server) => server.isUp && server.machine.featureLevel === NEW_LEVEL))
+    return false;
   for (const server of operator.inService) {
     // What has ended it in the storm may show only now.
     await cluster.until(
@@ -39,7 +40,7 @@ export async function finishUpgrade(
     while (!isReached) {
       const { leader } = cluster;
       const obstacle = leader === undefined ? "no leader" : await leader.node.levels.reach(NEW_LEVEL);
-      isReached = obstacle === undefined && leader!.isUp && leader!.machine.level === NEW_LEVEL;
+      isReached = obstacle === undefined && leader!.isUp && leader!.machine.featureLevel === NEW_LEVEL;
       await new Promise<void>((resolve) => {
         cluster.clock.after(100, resolve);
       });

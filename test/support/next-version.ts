@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { build } from "esbuild";
 import { VERSION } from "../../src/base/version.ts";
-import { LEVEL } from "../../src/kv/feature-level.ts";
+import { FEATURE_LEVEL } from "../../src/kv/feature-level.ts";
 import { KV_DELETE, KV_PUT, type KvDeleteArgs, type KvPutRes } from "../../src/kv/gen/kv.ts";
 import type { Procedure } from "../../src/oncrpc/procedure.ts";
 import { ROOT } from "./child-programs.ts";
@@ -29,7 +29,7 @@ const ADDITIONS: Readonly<Record<string, readonly (readonly [before: string, add
     ["KV_NULL,\n  KV_PUT", "KV_PLANTED,\n"],
     [
       "null: { call: KV_NULL",
-      `planted: { call: KV_PLANTED, route: "log", touches: writesKey, again: "inSession", since: ${LEVEL + 1} },\n`,
+      `planted: { call: KV_PLANTED, route: "log", touches: writesKey, again: "inSession", since: ${FEATURE_LEVEL + 1} },\n`,
     ],
   ],
   "src/kv/state/writes.ts": [
@@ -44,7 +44,10 @@ const ADDITIONS: Readonly<Record<string, readonly (readonly [before: string, add
 };
 
 const REPLACEMENTS: Readonly<Record<string, readonly [find: string, replacement: string]>> = {
-  "src/kv/feature-level.ts": [`const LEVEL = ${LEVEL};`, `const LEVEL = ${LEVEL + 1};`],
+  "src/kv/feature-level.ts": [
+    `const FEATURE_LEVEL = ${FEATURE_LEVEL};`,
+    `const FEATURE_LEVEL = ${FEATURE_LEVEL + 1};`,
+  ],
   "src/base/version.ts": [`VERSION = "${VERSION}"`, `VERSION = "9.9.9"`],
 };
 

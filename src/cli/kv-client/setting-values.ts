@@ -19,8 +19,15 @@ export const SETTING_NAMES: readonly SettingName[] = [
 
 const UNITS: Readonly<Record<Kind, Readonly<Record<string, number>>>> = {
   size: {
-    ...{ b: 1, kb: 1e3, mb: 1e6, gb: 1e9, tb: 1e12 },
-    ...{ kib: 2 ** 10, mib: 2 ** 20, gib: 2 ** 30, tib: 2 ** 40 },
+    b: 1,
+    kb: 1e3,
+    mb: 1e6,
+    gb: 1e9,
+    tb: 1e12,
+    kib: 2 ** 10,
+    mib: 2 ** 20,
+    gib: 2 ** 30,
+    tib: 2 ** 40,
   },
   time: { s: 1_000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 },
   number: { "": 1 },

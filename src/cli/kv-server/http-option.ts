@@ -1,5 +1,5 @@
 import { isLoopbackHost } from "../../base/loopback-host.ts";
-import { CertificateFolder } from "../../kv/certs/directory.ts";
+import { CertificateDirectory } from "../../kv/certs/directory.ts";
 import { KvServerError } from "../../kv/errors.ts";
 import { realClock } from "../../kv/front/real-ports.ts";
 import type { Site } from "../../kv/monitor/site.ts";
@@ -38,7 +38,7 @@ export async function openSite(
   onEvent: (event: ServerEvent) => void,
 ): Promise<Site> {
   const { Site } = await import("../../kv/monitor/site.ts");
-  const certificates = certs === undefined ? undefined : new CertificateFolder(certs, "server");
+  const certificates = certs === undefined ? undefined : new CertificateDirectory(certs, "server");
   const onError = (error: unknown, peer: string): void => onEvent({ kind: "connectionFailed", peer, error });
   return Site.open({ address, certificates, onError }, realClock);
 }

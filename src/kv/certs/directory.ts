@@ -37,7 +37,7 @@ export interface Identity extends TlsIdentity {
 }
 
 /** The certificates that one server or one client uses, as currently found in a directory. */
-export class CertificateFolder {
+export class CertificateDirectory {
   readonly path: string;
   readonly role: CertificateRole;
   private readonly files: readonly string[];

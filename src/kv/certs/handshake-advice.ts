@@ -5,7 +5,7 @@ import type { RpcTransportError } from "../../oncrpc/errors.ts";
 import { nameOf } from "../../oncrpc/tls/certificate-host.ts";
 import { TlsRefusedError } from "../../oncrpc/tls/tls-transport.ts";
 import {
-  type CertificateFolder,
+  type CertificateDirectory,
   clockText,
   endMs,
   type Identity,
@@ -27,7 +27,7 @@ const UNTRUSTED: ReadonlySet<string> = new Set([
 
 /** The directory of this side, and the certificates from it that the handshake used. */
 interface OwnSide {
-  readonly folder: CertificateFolder;
+  readonly directory: CertificateDirectory;
   readonly identity: Identity;
 }
 
@@ -66,7 +66,7 @@ export function adviceOfServer(
   if (/NOT_RETURN_A_CERTIFICATE/.test(code))
     return "it shows no certificate: kv_client cert client makes one";
   if (!/^ECONNRESET$|^EPIPE$|ALERT/.test(code)) return problemOf(code, CALLER, own) ?? reason;
-  const guess = `it may not accept ${own.folder.file}, and says why itself; compare its ca.crt with ${own.folder.authorityFile}, and its clock with ${clockText()}`;
+  const guess = `it may not accept ${own.directory.file}, and says why itself; compare its ca.crt with ${own.directory.authorityFile}, and its clock with ${clockText()}`;
   return `it ended the connection in the middle of the handshake: ${ownProblem(own) ?? guess}`;
 }
 
@@ -74,7 +74,7 @@ export function adviceOfServer(
 function problemOf(code: string | undefined, { whose, file }: OtherSide, own: OwnSide): string | undefined {
   if (code === undefined) return undefined;
   if (UNTRUSTED.has(code))
-    return `${whose} certificate is not signed by ${own.folder.authorityFile}: it is from another cluster, or one side has the wrong ca.crt; check the address, or copy both sides' files from the same authority`;
+    return `${whose} certificate is not signed by ${own.directory.authorityFile}: it is from another cluster, or one side has the wrong ca.crt; check the address, or copy both sides' files from the same authority`;
   const clock = `by the clock of this machine, where it is ${clockText()}`;
   // OpenSSL gives the same two codes when it is our own ca.crt that is out of date.
   switch (code) {
@@ -96,11 +96,11 @@ function problemOf(code: string | undefined, { whose, file }: OtherSide, own: Ow
 }
 
 /** Describes the first certificate in this side's chain that is not valid now, if there is one. */
-function ownProblem({ folder, identity }: OwnSide): string | undefined {
+function ownProblem({ directory, identity }: OwnSide): string | undefined {
   return identity.chain
     .map(({ file, certificate }) =>
       certificate === identity.certificate
-        ? validityProblem(certificate, file, `make a new one with kv_client cert ${folder.role}`)
+        ? validityProblem(certificate, file, `make a new one with kv_client cert ${directory.role}`)
         : validityProblem(
             certificate,
             `the authority ${nameOf(certificate)} in ${file}`,
@@ -114,9 +114,9 @@ function ownProblem({ folder, identity }: OwnSide): string | undefined {
  * Works out why a server refused a certificate that is valid here, since Node hangs up without an alert. A server
  * always trusts the authority of its own certificate. If ours has the same one, that leaves the server's clock.
  */
-function likelyRefusal({ folder, identity }: OwnSide, server: X509Certificate): string {
+function likelyRefusal({ directory, identity }: OwnSide, server: X509Certificate): string {
   const { certificate, chain, authorities, endingFirst } = identity;
-  const refused = `the server does not accept ${folder.file}`;
+  const refused = `the server does not accept ${directory.file}`;
   const ours = chain.at(-1)!.certificate;
   const theirs = signersOf(server, sentWith(server), authorities)?.at(-1);
   if (theirs !== undefined && !theirs.publicKey.equals(ours.publicKey))

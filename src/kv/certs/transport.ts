@@ -3,7 +3,7 @@ import { RpcTransportError } from "../../oncrpc/errors.ts";
 import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { type TlsClientOptions, tlsTransport } from "../../oncrpc/tls/tls-transport.ts";
 import { KV_NULL } from "../gen/kv.ts";
-import { CertificateFolder, type Identity } from "./directory.ts";
+import { CertificateDirectory, type Identity } from "./directory.ts";
 import { CertificateError } from "./errors.ts";
 import { adviceOfClient } from "./handshake-advice.ts";
 
@@ -13,11 +13,11 @@ import { adviceOfClient } from "./handshake-advice.ts";
  *
  * @param current  the certificates for the next connection. Default: what the directory holds
  */
-export function folderTransport(
-  folder: CertificateFolder,
+export function directoryTransport(
+  directory: CertificateDirectory,
   server: HostPort,
   options: Pick<TlsClientOptions, "prog" | "vers" | "mode">,
-  current: () => Identity = () => folder.read(),
+  current: () => Identity = () => directory.read(),
 ): ClientTransport {
   let made: { readonly identity: Identity; readonly transport: ClientTransport } | undefined;
   const transportFor = (identity: Identity): ClientTransport => {
@@ -35,7 +35,9 @@ export function folderTransport(
       return await transport.connect(signal, timeoutMs);
     } catch (error) {
       const advice =
-        error instanceof RpcTransportError ? adviceOfClient({ folder, identity }, server, error) : undefined;
+        error instanceof RpcTransportError
+          ? adviceOfClient({ directory, identity }, server, error)
+          : undefined;
       if (advice === undefined) throw error;
       throw new RpcTransportError("TLS_FAILED", advice, false, new CertificateError(advice));
     }
@@ -51,8 +53,8 @@ export function folderTransport(
  * @throws CertificateError when they cannot be used
  */
 export function certificates(directory: string): (server: HostPort) => ClientTransport {
-  const folder = new CertificateFolder(directory, "client");
-  folder.read();
+  const opened = new CertificateDirectory(directory, "client");
+  opened.read();
   const { prog, vers } = KV_NULL;
-  return (server) => folderTransport(folder, server, { prog, vers });
+  return (server) => directoryTransport(opened, server, { prog, vers });
 }

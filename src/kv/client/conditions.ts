@@ -93,7 +93,10 @@ export class KvRangeCondition<Transaction> {
   isUnchangedSince(revision: number): Transaction {
     const number = checkedInteger("revision", revision);
     return this.add({
-      ...{ field: KvField.KV_SPAN_CHANGE, relation: KvRelation.KV_AT_MOST, number, value: NO_VALUE },
+      field: KvField.KV_SPAN_CHANGE,
+      relation: KvRelation.KV_AT_MOST,
+      number,
+      value: NO_VALUE,
     });
   }
 

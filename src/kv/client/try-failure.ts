@@ -65,8 +65,12 @@ export class OtherClusterError extends Error {
 export function failureOfError(error: unknown): TryFailure {
   if (error instanceof OtherClusterError)
     return {
-      ...{ reason: error.message, mayBeApplied: false, isLasting: true, isPremature: false },
-      ...{ status: undefined, error: undefined },
+      reason: error.message,
+      mayBeApplied: false,
+      isLasting: true,
+      isPremature: false,
+      status: undefined,
+      error: undefined,
     };
   if (!(error instanceof RpcError)) throw error;
   return {

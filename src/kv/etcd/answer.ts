@@ -3,7 +3,7 @@ import { type KvHeader, KvStatus } from "../gen/kv.ts";
 import type { KvContext } from "../handlers.ts";
 import type { ArgsOf, KvName, ResOf } from "../procedures.ts";
 import type { EtcdClient } from "./client.ts";
-import type { Errand } from "./etcd-call.ts";
+import type { EtcdCall } from "./etcd-call.ts";
 
 /** The procedures whose answers have a header and a result with a status. */
 export type RefusableName = Exclude<KvName, "null" | "status" | "metrics" | "journal">;
@@ -12,7 +12,7 @@ export type ResultOf<N extends RefusableName> = ResOf<N>["result"];
 
 /** What the gateway does for some procedures. Each may throw `Refused` instead of returning a refusal. */
 export type EtcdAnswers<Names extends RefusableName> = {
-  readonly [N in Names]: (args: ArgsOf<N>, errand: Errand, context: KvContext) => Promise<ResultOf<N>>;
+  readonly [N in Names]: (args: ArgsOf<N>, call: EtcdCall, context: KvContext) => Promise<ResultOf<N>>;
 };
 
 export function okWith<Ok>(ok: Ok): { readonly status: typeof KvStatus.KV_OK; readonly ok: Ok } {

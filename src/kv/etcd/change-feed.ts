@@ -102,8 +102,8 @@ export class ChangeFeed {
   private async follow(withPrevious: boolean): Promise<void> {
     const { etcd, rights } = this.parts;
     while (this.failure === undefined) {
-      // The errand is to get a stream. When one that has worked breaks, the time begins again.
-      await etcd.persist(etcd.errand(), "repeatable", async (endpoint, envelope) => {
+      // The call is to get a stream. When one that has worked breaks, the time begins again.
+      await etcd.persist(etcd.newCall(), "repeatable", async (endpoint, envelope) => {
         if (this.failure !== undefined) return;
         this.connection = new AbortController();
         const query = { after: this.through, withPrevious, signal: this.connection.signal };

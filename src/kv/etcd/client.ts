@@ -2,7 +2,7 @@ import type { Done__Output, Header__Output } from "../gen/etcd.ts";
 import type { Clock } from "../ports.ts";
 import { type Envelope, EtcdEndpoint, type EtcdTls } from "./endpoint.ts";
 import { EtcdError, hasCode } from "./errors.ts";
-import { Errand, sleep } from "./etcd-call.ts";
+import { EtcdCall, sleep } from "./etcd-call.ts";
 import { AUTHENTICATE, type Method } from "./protocol.ts";
 
 /** How to reach etcd. */
@@ -17,10 +17,10 @@ export interface EtcdOptions {
  *
  *     local        any member answers, also without a leader
  *     repeatable   needs a leader; twice is as good as once
- *     guarded      a write that its own checks keep from being applied twice
+ *     conditional  a write that its own checks keep from being applied twice
  *     once         a write that must not be sent again after it may have arrived
  */
-export type Manner = "local" | "repeatable" | "guarded" | "once";
+export type Manner = "local" | "repeatable" | "conditional" | "once";
 
 export type Attempt<T> = (endpoint: EtcdEndpoint, envelope: Envelope, timeoutMs: number) => Promise<T>;
 
@@ -47,46 +47,46 @@ export class EtcdClient {
   }
 
   /** Begins the time of a call. */
-  errand(timeoutMs: number = this.timeoutMs): Errand {
-    return new Errand(this.clock, timeoutMs);
+  newCall(timeoutMs: number = this.timeoutMs): EtcdCall {
+    return new EtcdCall(this.clock, timeoutMs);
   }
 
   /** @throws EtcdError (the promise) */
   async ask<Request, Response extends Done__Output>(
-    errand: Errand,
+    call: EtcdCall,
     manner: Manner,
     method: Method<Request, Response>,
     request: Request,
   ): Promise<Response> {
-    const response = await this.persist(errand, manner, (endpoint, envelope, timeoutMs) =>
+    const response = await this.persist(call, manner, (endpoint, envelope, timeoutMs) =>
       endpoint.ask(method, request, envelope, timeoutMs),
     );
     const { header } = response;
     if (header !== null && header.revision !== "0") {
       this.header = header;
-      errand.revision = Number(header.revision);
+      call.revision = Number(header.revision);
     }
     return response;
   }
 
-  /** Tries one member after the other, until one answers or the errand's time is over. */
-  async persist<T>(errand: Errand, manner: Manner, attempt: Attempt<T>): Promise<T> {
-    const isWrite = manner === "guarded" || manner === "once";
+  /** Tries one member after the other, until one answers or the call's time is over. */
+  async persist<T>(call: EtcdCall, manner: Manner, attempt: Attempt<T>): Promise<T> {
+    const isWrite = manner === "conditional" || manner === "once";
     let telling: EtcdError | undefined;
     for (let tries = 1; ; tries++) {
       const endpoint = this.endpoints[this.preferred]!;
       const share = manner === "once" || telling?.code === "NO_ANSWER" ? 1 : FIRST_TRY_SHARE;
-      const timeoutMs = Math.min(errand.leftMs, this.timeoutMs * share);
+      const timeoutMs = Math.min(call.leftMs, this.timeoutMs * share);
       try {
         return await this.at(endpoint, manner, timeoutMs, attempt);
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
-        errand.mayBeApplied ||= isWrite && error.code === "NO_ANSWER";
+        call.mayBeApplied ||= isWrite && error.code === "NO_ANSWER";
         if (!error.isPassing) throw error;
         if (error.code !== "TOKEN_OLD") this.avoid(endpoint);
         // A member that answers knows more than one that is down.
         if (telling === undefined || error.code !== "UNREACHABLE") telling = error;
-        if ((manner === "once" && error.code === "NO_ANSWER") || errand.leftMs <= 2 * ROUND_PAUSE_MS)
+        if ((manner === "once" && error.code === "NO_ANSWER") || call.leftMs <= 2 * ROUND_PAUSE_MS)
           throw telling;
         if (tries % this.endpoints.length === 0) await sleep(this.clock, ROUND_PAUSE_MS);
       }

@@ -23,8 +23,8 @@ const REPLICAS_PAUSE_MS = { least: 5, most: 200 };
 export function clusterAnswers(parts: ClusterParts): EtcdAnswers<"members" | "replicas" | "compact"> {
   const { etcd, watchers, waits } = parts;
   return {
-    async members({ consistency }, errand) {
-      await new EtcdReader(parts, errand, 0, consistency).read();
+    async members({ consistency }, call) {
+      await new EtcdReader(parts, call, 0, consistency).read();
       const { members, leader, latest } = await parts.members.look();
       return okWith({
         leader,
@@ -32,9 +32,9 @@ export function clusterAnswers(parts: ClusterParts): EtcdAnswers<"members" | "re
         members: members.map(({ seat }) => seat),
       });
     },
-    async replicas(args, errand, context) {
-      await new EtcdReader(parts, errand).read();
-      if (args.revision > errand.revision) return refusal(KvStatus.KV_FUTURE_REVISION);
+    async replicas(args, call, context) {
+      await new EtcdReader(parts, call).read();
+      if (args.revision > call.revision) return refusal(KvStatus.KV_FUTURE_REVISION);
       const count = (signal: AbortSignal): Promise<KvReplicasOk> =>
         countReplicas(parts, args.revision, signal);
       return okWith(
@@ -43,10 +43,10 @@ export function clusterAnswers(parts: ClusterParts): EtcdAnswers<"members" | "re
         ),
       );
     },
-    async compact({ revision }, errand) {
-      await confirmRights(parts, errand);
-      const done = await etcd.ask(errand, "guarded", COMPACT, { revision }).catch(unless("COMPACTED"));
-      const oldest = done === undefined ? await new EtcdReader(parts, errand).oldest(revision - 1) : revision;
+    async compact({ revision }, call) {
+      await confirmRights(parts, call);
+      const done = await etcd.ask(call, "conditional", COMPACT, { revision }).catch(unless("COMPACTED"));
+      const oldest = done === undefined ? await new EtcdReader(parts, call).oldest(revision - 1) : revision;
       watchers.compacted(oldest);
       return okWith({ oldest });
     },

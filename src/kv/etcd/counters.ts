@@ -13,7 +13,7 @@ import type { EtcdReader } from "./reader.ts";
 export class Counters {
   /** At least the revision that was read, so numbers and revisions stay close. */
   readonly last: number;
-  readonly guards: readonly Compare[];
+  readonly compares: readonly Compare[];
   private readonly keys: readonly Uint8Array[];
 
   /** @param keys  see `counterKey` */
@@ -30,7 +30,7 @@ export class Counters {
   private constructor(keys: readonly Uint8Array[], pairs: readonly (KvPair | undefined)[], revision: number) {
     this.keys = keys;
     this.last = Math.max(revision, ...pairs.map((pair) => Number(toLatin1(pair?.value ?? NO_KEY)) || 0));
-    this.guards = keys.map((key, at) => isAt(key, pairs[at]?.modRevision ?? 0));
+    this.compares = keys.map((key, at) => isAt(key, pairs[at]?.modRevision ?? 0));
   }
 
   /** What to write when `count` numbers after `last` are given. */

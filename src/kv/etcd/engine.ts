@@ -12,9 +12,9 @@ import { type EtcdAnswers, gatewayHeader, type RefusableName } from "./answer.ts
 import { EtcdClient, type EtcdOptions } from "./client.ts";
 import { type ClusterParts, clusterAnswers, LEFT_TO_ETCD } from "./cluster-answers.ts";
 import { Refused } from "./errors.ts";
-import type { Errand } from "./etcd-call.ts";
+import type { EtcdCall } from "./etcd-call.ts";
 import { type EtcdEvent, EtcdHealth } from "./health.ts";
-import { KeyTurns } from "./keyed-mutex.ts";
+import { KeyedMutex } from "./keyed-mutex.ts";
 import { etcdLeaseAnswers } from "./leases.ts";
 import { lockAnswers } from "./locks.ts";
 import { EtcdMembers } from "./members.ts";
@@ -65,7 +65,7 @@ export class EtcdEngine implements KnownRights {
       members,
       random,
       leases: new OwnLeases(etcd, random),
-      turns: new KeyTurns(),
+      mutex: new KeyedMutex(),
     };
     this.parts = parts;
     this.limits = limits;
@@ -79,7 +79,7 @@ export class EtcdEngine implements KnownRights {
       ...etcdAccessAnswers(parts),
       ...clusterAnswers(parts),
       ...LEFT_TO_ETCD,
-      watch: (args, errand, context) => watchers.watch(args, errand, context),
+      watch: (args, call, context) => watchers.watch(args, call, context),
     };
     this.kv = {
       ...handlersFrom((name) => this.handlerOf(name as RefusableName, answers)),
@@ -127,7 +127,7 @@ export class EtcdEngine implements KnownRights {
       underWay,
     } = this;
     return async (args, context) => {
-      const errand = etcd.errand();
+      const call = etcd.newCall();
       const [calls, bytes] = waitMs === undefined ? [1, context.argBytes.length] : [0, 0];
       let result: unknown = problem?.(args, this.limits);
       if (calls > 0 && (underWay.calls >= UNDER_WAY.calls || underWay.bytes > UNDER_WAY.bytes))
@@ -135,21 +135,21 @@ export class EtcdEngine implements KnownRights {
       underWay.calls += calls;
       underWay.bytes += bytes;
       try {
-        result ??= await answers[name](args, errand, context);
+        result ??= await answers[name](args, call, context);
       } catch (error) {
         if (!(error instanceof Refused)) throw error;
-        result = refusalFor(error, errand);
+        result = refusalFor(error, call);
       } finally {
         underWay.calls -= calls;
         underWay.bytes -= bytes;
       }
-      return { header: gatewayHeader(etcd, errand.revision), result };
+      return { header: gatewayHeader(etcd, call.revision), result };
     };
   }
 }
 
 /** Every status but KV_UNCERTAIN promises that nothing was changed. */
-function refusalFor({ status, message }: Refused, { mayBeApplied }: Errand): unknown {
+function refusalFor({ status, message }: Refused, { mayBeApplied }: EtcdCall): unknown {
   const text = mayBeApplied ? `the write may or may not have been applied: ${message}` : message;
   return refusal(mayBeApplied ? KvStatus.KV_UNCERTAIN : status, text);
 }

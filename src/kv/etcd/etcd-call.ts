@@ -1,7 +1,7 @@
 import type { Clock } from "../ports.ts";
 
 /** One call of a client, over all the requests to etcd that it takes. */
-export class Errand {
+export class EtcdCall {
   /** Of the store, in etcd's last answer; 0: there was none. */
   revision = 0;
   /** A write was sent, and what became of it is not known. */

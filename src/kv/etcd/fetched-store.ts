@@ -4,7 +4,7 @@ import { keyAfter } from "../key-prefix.ts";
 import type { CheckedStore } from "../model/checks.ts";
 import type { DraftBase, FirstKeys } from "../model/draft.ts";
 import { toLatin1 } from "../model/latin1.ts";
-import type { KeyPlace } from "../model/pairs.ts";
+import type { LocatedKey } from "../model/pairs.ts";
 import { unless } from "./errors.ts";
 import { rangesOf } from "./keys.ts";
 import { leaseIdOf } from "./leases.ts";
@@ -87,11 +87,11 @@ export class FetchedStore implements DraftBase, CheckedStore {
     throw new NotFetched(() => this.fetchValuesFrom(key));
   }
 
-  locate(key: Uint8Array): KeyPlace {
-    return { key, place: 0, modRevision: this.head(key)?.modRevision ?? 0 };
+  locate(key: Uint8Array): LocatedKey {
+    return { key, ref: 0, modRevision: this.head(key)?.modRevision ?? 0 };
   }
 
-  ageOf({ key }: KeyPlace): Pick<KvPair, "createRevision" | "keyVersion"> {
+  ageOf({ key }: LocatedKey): Pick<KvPair, "createRevision" | "keyVersion"> {
     return this.head(key) ?? { createRevision: 0, keyVersion: 0 };
   }
 
@@ -99,7 +99,7 @@ export class FetchedStore implements DraftBase, CheckedStore {
     return this.head(key)?.lease === (lease.length === 0 ? "0" : leaseIdOf(lease));
   }
 
-  keys(span: KeySpan, limit: number, hidden: readonly KeyPlace[]): FirstKeys {
+  keys(span: KeySpan, limit: number, hidden: readonly LocatedKey[]): FirstKeys {
     const known = this.listingOf(span);
     const needed = limit + hidden.length;
     if (known === undefined || (known.more && known.limit < needed))

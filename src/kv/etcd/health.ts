@@ -54,7 +54,7 @@ export class EtcdHealth {
   async read(): Promise<EtcdError | undefined> {
     const { etcd, rights, watchers } = this.parts;
     const before = { ...this.last, revision: Math.max(this.last.revision, rights.asOf) };
-    const reader = new EtcdReader(this.parts, etcd.errand());
+    const reader = new EtcdReader(this.parts, etcd.newCall());
     try {
       await reader.read();
     } catch (error) {
@@ -83,14 +83,15 @@ export class EtcdHealth {
     const index = Number(latest?.raftIndex ?? 0);
     return {
       software: `${SOFTWARE} on etcd ${latest?.version ?? ""}`.trim(),
-      ...{
-        role: KvRole.KV_FOLLOWER,
-        leader,
-        lastIndex: index,
-        commitIndex: index,
-        appliedIndex: Number(latest?.raftAppliedIndex ?? 0),
-      },
-      ...{ keys: this.counted.keys, storeHash: 0, sessions: 0, memoryBytes: process.memoryUsage.rss() },
+      role: KvRole.KV_FOLLOWER,
+      leader,
+      lastIndex: index,
+      commitIndex: index,
+      appliedIndex: Number(latest?.raftAppliedIndex ?? 0),
+      keys: this.counted.keys,
+      storeHash: 0,
+      sessions: 0,
+      memoryBytes: process.memoryUsage.rss(),
       alarms: isFull(cluster) ? KV_ALARM_QUOTA_FULL : 0,
       members: members.map(({ seat }) => seat),
     };
@@ -101,7 +102,7 @@ export class EtcdHealth {
     const beganMs = etcd.clock.nowMs();
     if (beganMs < this.counted.againMs) return;
     this.counted.againMs = Number.POSITIVE_INFINITY;
-    const reader = new EtcdReader(this.parts, etcd.errand(LOOK_MS), 0, KvConsistency.KV_SERIALIZABLE);
+    const reader = new EtcdReader(this.parts, etcd.newCall(LOOK_MS), 0, KvConsistency.KV_SERIALIZABLE);
     // The gateway's user may not have the right to all keys.
     const keys = await reader.count({ start: NO_KEY, end: NO_KEY }).catch(() => this.counted.keys);
     this.counted = { keys, againMs: beganMs + (etcd.clock.nowMs() - beganMs) / COUNTING_SHARE };

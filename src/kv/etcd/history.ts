@@ -78,7 +78,7 @@ export class EtcdHistory {
 
   private run(pass: Pass): Promise<void> {
     const { etcd, rights } = this.parts;
-    return etcd.persist(etcd.errand(), "repeatable", async (endpoint, envelope) => {
+    return etcd.persist(etcd.newCall(), "repeatable", async (endpoint, envelope) => {
       const query = { after: pass.through, withPrevious: pass.withPrevious, signal: pass.end.signal };
       for await (const revisions of revisionsFrom(endpoint, envelope, rights, query)) {
         pass.through = revisions.at(-1)?.revision ?? pass.through;

@@ -2,9 +2,9 @@ import { toLatin1 } from "../model/latin1.ts";
 
 /**
  * Lets writes that depend on the same keys go one after the other. Side by side all but one would fail their
- * guards, again and again.
+ * compares, again and again.
  */
-export class KeyTurns {
+export class KeyedMutex {
   private readonly lasts = new Map<string, Promise<unknown>>();
 
   async take<T>(keys: readonly Uint8Array[], work: () => Promise<T>): Promise<T> {

@@ -4,7 +4,7 @@ import { confirmRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import type { EtcdClient } from "./client.ts";
 import { etcdErrorOf, Refused, unless } from "./errors.ts";
-import { type Errand, within } from "./etcd-call.ts";
+import { type EtcdCall, within } from "./etcd-call.ts";
 import { isOwnLease, ttlSeconds } from "./own-leases.ts";
 import { LEASE_GRANT, LEASE_KEEP_ALIVE, LEASE_LEASES, LEASE_REVOKE, LEASE_TIME_TO_LIVE } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
@@ -36,10 +36,10 @@ function millisecondsOf(seconds: string): number {
 }
 
 /** Lets leases begin anew. Resolves with the time of each in milliseconds; 0: it had ended. */
-export function keepAlive(etcd: EtcdClient, errand: Errand, ids: readonly string[]): Promise<number[]> {
+export function keepAlive(etcd: EtcdClient, call: EtcdCall, ids: readonly string[]): Promise<number[]> {
   // etcd answers in order, so a second try goes on where the first one stopped.
   const times: number[] = [];
-  return etcd.persist(errand, "repeatable", (endpoint, envelope, timeoutMs) =>
+  return etcd.persist(call, "repeatable", (endpoint, envelope, timeoutMs) =>
     within(etcd.clock, timeoutMs, async (signal) => {
       const requests = ids.slice(times.length).map((id) => ({ id }));
       for await (const { ttl } of endpoint.stream(LEASE_KEEP_ALIVE, requests, envelope, signal))
@@ -55,13 +55,13 @@ export function etcdLeaseAnswers(
 ): EtcdAnswers<"leaseGrant" | "leaseRenew" | "leaseRevoke" | "leases"> {
   const { etcd } = parts;
   return {
-    async leaseGrant({ lease, ttlMs }, errand) {
+    async leaseGrant({ lease, ttlMs }, call) {
       const id = leaseIdOf(lease);
-      await confirmRights(parts, errand);
+      await confirmRights(parts, call);
       for (;;) {
-        const granting = etcd.ask(errand, "repeatable", LEASE_GRANT, { id, ttl: ttlSeconds(ttlMs) });
+        const granting = etcd.ask(call, "repeatable", LEASE_GRANT, { id, ttl: ttlSeconds(ttlMs) });
         if ((await granting.catch(unless("LEASE_EXISTS"))) !== undefined) return { status: KvStatus.KV_OK };
-        const [hasMs = 0] = await keepAlive(etcd, errand, [id]);
+        const [hasMs = 0] = await keepAlive(etcd, call, [id]);
         if (hasMs >= ttlMs) return { status: KvStatus.KV_OK };
         if (hasMs > 0)
           return refusal(
@@ -70,36 +70,38 @@ export function etcdLeaseAnswers(
           );
       }
     },
-    async leaseRenew({ leases }, errand) {
-      await confirmRights(parts, errand);
-      return okWith({ ttlMs: await keepAlive(etcd, errand, leases.map(leaseIdOf)) });
+    async leaseRenew({ leases }, call) {
+      await confirmRights(parts, call);
+      return okWith({ ttlMs: await keepAlive(etcd, call, leases.map(leaseIdOf)) });
     },
-    async leaseRevoke({ leases, onlyLate }, errand) {
-      await confirmRights(parts, errand);
+    async leaseRevoke({ leases, onlyLate }, call) {
+      await confirmRights(parts, call);
       const ok = { ended: 0, deleted: 0 };
       // etcd ends the late ones by itself.
       const ids = new Set(onlyLate ? [] : leases.map(leaseIdOf));
       // A large call may not finish in time. When it comes again, it goes on with the leases that are left.
-      const left = ids.size <= AT_ONCE ? [...ids] : (await allIds(etcd, errand)).filter((id) => ids.has(id));
+      const left = ids.size <= AT_ONCE ? [...ids] : (await allIds(etcd, call)).filter((id) => ids.has(id));
       await someAtOnce(left, async (id) => {
-        const { keys } = await stateOf(etcd, errand, id);
-        if ((await etcd.ask(errand, "guarded", LEASE_REVOKE, { id }).catch(unless("NO_LEASE"))) === undefined)
+        const { keys } = await stateOf(etcd, call, id);
+        if (
+          (await etcd.ask(call, "conditional", LEASE_REVOKE, { id }).catch(unless("NO_LEASE"))) === undefined
+        )
           return;
-        errand.mayBeApplied = true;
+        call.mayBeApplied = true;
         ok.ended += 1;
         ok.deleted += keys;
       });
       return okWith(ok);
     },
-    async leases({ from, consistency }, errand) {
+    async leases({ from, consistency }, call) {
       // A member lists what it has; after a linearizable read it has all.
-      await new EtcdReader(parts, errand, 0, consistency).read();
+      await new EtcdReader(parts, call, 0, consistency).read();
       const first = Buffer.from(from).readBigUInt64BE();
-      const ids = (await allIds(etcd, errand))
+      const ids = (await allIds(etcd, call))
         .map(BigInt)
         .filter((id) => id >= first)
         .sort((a, b) => (a < b ? -1 : 1));
-      const states = await someAtOnce(ids.slice(0, LISTED_MAX), (id) => stateOf(etcd, errand, String(id)));
+      const states = await someAtOnce(ids.slice(0, LISTED_MAX), (id) => stateOf(etcd, call, String(id)));
       return okWith({
         leases: states.filter(({ ttlMs }) => ttlMs > 0),
         next: leaseNameOf(ids[LISTED_MAX] ?? 0n),
@@ -122,13 +124,13 @@ async function someAtOnce<Item, Result>(
   return results;
 }
 
-async function allIds(etcd: EtcdClient, errand: Errand): Promise<string[]> {
-  const { leases } = await etcd.ask(errand, "repeatable", LEASE_LEASES, {});
+async function allIds(etcd: EtcdClient, call: EtcdCall): Promise<string[]> {
+  const { leases } = await etcd.ask(call, "repeatable", LEASE_LEASES, {});
   return leases.map(({ id }) => id).filter((id) => !isOwnLease(id));
 }
 
-async function stateOf(etcd: EtcdClient, errand: Errand, id: string): Promise<KvLeaseState> {
-  const { ttl, grantedTtl, keys } = await etcd.ask(errand, "repeatable", LEASE_TIME_TO_LIVE, {
+async function stateOf(etcd: EtcdClient, call: EtcdCall, id: string): Promise<KvLeaseState> {
+  const { ttl, grantedTtl, keys } = await etcd.ask(call, "repeatable", LEASE_TIME_TO_LIVE, {
     id,
     keys: true,
   });

@@ -14,7 +14,7 @@ import { requireRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { Counters } from "./counters.ts";
 import { EtcdError } from "./errors.ts";
-import { type Errand, within } from "./etcd-call.ts";
+import { type EtcdCall, within } from "./etcd-call.ts";
 import { counterKey, NO_KEY, requireOrdinary } from "./keys.ts";
 import { keepAlive } from "./leases.ts";
 import { isOwnLease } from "./own-leases.ts";
@@ -27,17 +27,17 @@ import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
 /** Locks, as in Sundial's own store: a queue of keys, each bound to a lease of its own. */
 export function lockAnswers(parts: WriterParts, waits: Waits): EtcdAnswers<"lock" | "lockWait"> {
   return {
-    lock: (args, errand, context) =>
-      new WriteOnce(parts, args, errand, context, placeFor(parts, errand, args)).run(),
-    async lockWait(args, errand, context) {
+    lock: (args, call, context) =>
+      new WriteOnce(parts, args, call, context, placeFor(parts, call, args)).run(),
+    async lockWait(args, call, context) {
       const { version } = parts.rights.access;
-      const before = await keep(parts, errand, args.place, version);
+      const before = await keep(parts, call, args.place, version);
       if (!("ok" in before) || before.ok.held || args.waitMs === 0) return before;
       const { behind, validMs } = before.ok;
       const waitMs = patienceOf(args, validMs);
       const wait = (signal: AbortSignal): Promise<void> => endOf(parts, behind, signal);
-      await errand.aside(() => waits.run(context, (gone) => within(parts.etcd.clock, waitMs, wait, gone)));
-      const reader = new EtcdReader(parts, errand);
+      await call.aside(() => waits.run(context, (gone) => within(parts.etcd.clock, waitMs, wait, gone)));
+      const reader = new EtcdReader(parts, call);
       const now = await standing(reader, args.place, validMs);
       requireRights(parts, version);
       return now.result;
@@ -47,7 +47,7 @@ export function lockAnswers(parts: WriterParts, waits: Waits): EtcdAnswers<"lock
 
 function placeFor(
   parts: WriterParts,
-  errand: Errand,
+  call: EtcdCall,
   { name, value, ttlMs, onlyIfFree }: KvLockArgs,
 ): EtcdWrite<KvLockResult> {
   const queue = queueOf(name);
@@ -56,24 +56,26 @@ function placeFor(
   const counter = counterKey(name);
   let lease: string | undefined;
   return {
-    ...{ proc: KV_LOCK.proc, codec: kvLockResultCodec, contended: [counter] },
+    proc: KV_LOCK.proc,
+    codec: kvLockResultCodec,
+    contended: [counter],
     async plan(reader) {
       const counters = await Counters.read(reader, [counter]);
       const [first] = (await reader.page(queue, { limit: 1, keysOnly: true })).pairs;
       const head = first && { key: first.key, isPlace: isOwnLease(first.lease, "place") };
       const refused = refusalOfPlace({ name, onlyIfFree }, head);
       if (refused !== undefined) return refused;
-      lease ??= await parts.leases.grant(errand, "place", ttlMs);
+      lease ??= await parts.leases.grant(call, "place", ttlMs);
       const place = placeOf(name, counters.last + 1);
       return {
         // Each new place moves the counter, so places are created in the order of their keys.
-        guards: counters.guards,
+        compares: counters.compares,
         ops: [{ range: placeBefore(place) }, { put: { key: place, value, lease } }, ...counters.advance(1)],
         notes: { number: counters.last },
         result: (revision, [before]) => placed(place, revision, pairsIn(before)[0], ttlMs, revision),
       };
     },
-    again: (_reader, _revision, { number }) => keep(parts, errand, placeOf(name, number + 1), version),
+    again: (_reader, _revision, { number }) => keep(parts, call, placeOf(name, number + 1), version),
   };
 }
 
@@ -121,21 +123,21 @@ async function standing(
 /** Renews a place, and says where it stands. */
 async function keep(
   parts: EtcdParts,
-  errand: Errand,
+  call: EtcdCall,
   place: Uint8Array,
   rightsVersion: number,
 ): Promise<KvLockResult> {
-  const { result, lease } = await standing(new EtcdReader(parts, errand), place, 0);
+  const { result, lease } = await standing(new EtcdReader(parts, call), place, 0);
   requireRights(parts, rightsVersion);
   if (!("ok" in result)) return result;
-  const [validMs = 0] = await keepAlive(parts.etcd, errand, [lease]);
+  const [validMs = 0] = await keepAlive(parts.etcd, call, [lease]);
   return validMs === 0 ? LOST : okWith({ ...result.ok, validMs });
 }
 
 /** Resolves when the key may be gone. A failure ends the wait too: the read that follows reports what is wrong. */
 async function endOf(parts: EtcdParts, key: Uint8Array, signal: AbortSignal): Promise<void> {
   const { etcd } = parts;
-  const watching = etcd.persist(etcd.errand(0), "repeatable", async (endpoint, envelope) => {
+  const watching = etcd.persist(etcd.newCall(0), "repeatable", async (endpoint, envelope) => {
     // A watch from a past revision waits up to 100 ms for etcd to catch it up; a read after the start does not.
     for await (const { created, canceled, events } of endpoint.stream(
       WATCH,
@@ -144,7 +146,7 @@ async function endOf(parts: EtcdParts, key: Uint8Array, signal: AbortSignal): Pr
       signal,
     )) {
       if (canceled || events.length > 0) return;
-      if (created && (await new EtcdReader(parts, etcd.errand()).head(key)) === undefined) return;
+      if (created && (await new EtcdReader(parts, etcd.newCall()).head(key)) === undefined) return;
     }
   });
   await watching.catch((error: unknown) => {

@@ -2,7 +2,7 @@ import { KV_SESSION_MIN_MS } from "../gen/kv.ts";
 import type { Random } from "../ports.ts";
 import type { EtcdClient } from "./client.ts";
 import { unless } from "./errors.ts";
-import type { Errand } from "./etcd-call.ts";
+import type { EtcdCall } from "./etcd-call.ts";
 import { LEASE_GRANT, LEASE_REVOKE, LEASE_TIME_TO_LIVE } from "./protocol.ts";
 
 /*
@@ -47,17 +47,17 @@ export class OwnLeases {
     this.random = random;
   }
 
-  async grant(errand: Errand, kind: OwnLeaseKind, ttlMs: number): Promise<string> {
+  async grant(call: EtcdCall, kind: OwnLeaseKind, ttlMs: number): Promise<string> {
     for (;;) {
       const id = String((MARKS[kind] << 32n) + BigInt(this.random.identifier() % 2 ** 32));
-      const granting = this.etcd.ask(errand, "repeatable", LEASE_GRANT, { id, ttl: ttlSeconds(ttlMs) });
+      const granting = this.etcd.ask(call, "repeatable", LEASE_GRANT, { id, ttl: ttlSeconds(ttlMs) });
       if ((await granting.catch(unless("LEASE_EXISTS"))) !== undefined) return id;
     }
   }
 
   /** Ends a lease that has no key any more. If that fails, it ends when its time is over. */
   discard(id: string): void {
-    this.etcd.ask(this.etcd.errand(), "repeatable", LEASE_REVOKE, { id }).catch(() => {});
+    this.etcd.ask(this.etcd.newCall(), "repeatable", LEASE_REVOKE, { id }).catch(() => {});
   }
 
   /** A lease that lasts well beyond KV_SESSION_MIN_MS from now. */
@@ -71,7 +71,7 @@ export class OwnLeases {
       Math.max(sinceMs - current.sinceMs, sinceDayMs - current.sinceDayMs) > USE_MS ||
       current.sessions >= SESSIONS_MAX
     ) {
-      const id = this.grant(this.etcd.errand(), "sessions", 2 * KV_SESSION_MIN_MS);
+      const id = this.grant(this.etcd.newCall(), "sessions", 2 * KV_SESSION_MIN_MS);
       id.catch(() => this.forget(id));
       current = { id, sinceMs, sinceDayMs, sessions: 0 };
       this.current = current;
@@ -81,8 +81,8 @@ export class OwnLeases {
   }
 
   /** Whether a lease of `forSession` was revoked by somebody else. Then the next session gets a new one. */
-  async isLost(errand: Errand, lease: Promise<string>): Promise<boolean> {
-    const { grantedTtl } = await this.etcd.ask(errand, "repeatable", LEASE_TIME_TO_LIVE, { id: await lease });
+  async isLost(call: EtcdCall, lease: Promise<string>): Promise<boolean> {
+    const { grantedTtl } = await this.etcd.ask(call, "repeatable", LEASE_TIME_TO_LIVE, { id: await lease });
     if (grantedTtl === "0") this.forget(lease);
     return grantedTtl === "0";
   }

@@ -21,12 +21,12 @@ import { isOwnLease, type OwnLeases } from "./own-leases.ts";
 import { pairsIn } from "./pair.ts";
 import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
 
-/** KV_PUT and KV_DELETE. As a rule each is one request: nothing is read first, unless the guards fail. */
+/** KV_PUT and KV_DELETE. As a rule each is one request: nothing is read first, unless the compares fail. */
 export function pairWriteAnswers(parts: WriterParts): EtcdAnswers<"put" | "delete"> {
   return {
-    put: (args, errand, context) => new WriteOnce(parts, args, errand, context, putOf(args)).run(),
-    delete: (args, errand, context) =>
-      new WriteOnce(parts, args, errand, context, deleteOf(args, parts.leases)).run(),
+    put: (args, call, context) => new WriteOnce(parts, args, call, context, putOf(args)).run(),
+    delete: (args, call, context) =>
+      new WriteOnce(parts, args, call, context, deleteOf(args, parts.leases)).run(),
   };
 }
 
@@ -36,17 +36,19 @@ function putOf({ key, value, condition }: KvPutArgs): EtcdWrite<KvPutResult> {
   const done = (revision: number, before: KvPair | undefined): KvPutResult =>
     okWith({ revision, prevRevision: before?.modRevision ?? 0, keyVersion: (before?.keyVersion ?? 0) + 1 });
   return {
-    ...{ proc: KV_PUT.proc, codec: kvPutResultCodec, contended: [] },
+    proc: KV_PUT.proc,
+    codec: kvPutResultCodec,
+    contended: [],
     async plan(reader, isFirst) {
       const looks = looksLikePlace(key) || (!isFirst && wanted !== undefined);
       const { modRevision = 0, lease = "0" } = (looks ? await reader.head(key) : undefined) ?? {};
       if (looks && modRevision !== (wanted ?? modRevision))
         return { status: KvStatus.KV_CONFLICT, modRevision };
-      const guarded = looks ? modRevision : wanted;
+      const compared = looks ? modRevision : wanted;
       // A put frees a key from its lease, but a place stays in its queue.
       const put = isOwnLease(lease, "place") ? { key, value, lease } : { key, value };
       return {
-        guards: guarded === undefined ? [] : [isAt(key, guarded)],
+        compares: compared === undefined ? [] : [isAt(key, compared)],
         ops: [{ range: { key, keysOnly: true } }, { put }],
         result: (revision, [before]) => done(revision, pairsIn(before)[0]),
       };
@@ -63,7 +65,9 @@ function deleteOf({ key, condition }: KvDeleteArgs, leases: OwnLeases): EtcdWrit
   requireOrdinary(key);
   const wanted = wantedBy(condition);
   return {
-    ...{ proc: KV_DELETE.proc, codec: kvDeleteResultCodec, contended: [] },
+    proc: KV_DELETE.proc,
+    codec: kvDeleteResultCodec,
+    contended: [],
     async plan(reader, isFirst) {
       if (!isFirst || wanted === 0) {
         const modRevision = (await reader.head(key))?.modRevision ?? 0;
@@ -71,7 +75,7 @@ function deleteOf({ key, condition }: KvDeleteArgs, leases: OwnLeases): EtcdWrit
         if (modRevision === 0) return refusal(KvStatus.KV_NOT_FOUND);
       }
       return {
-        guards: [wanted === undefined ? isPresent(key) : isAt(key, wanted)],
+        compares: [wanted === undefined ? isPresent(key) : isAt(key, wanted)],
         ops: [{ range: { key, keysOnly: true } }, { deleteRange: { key } }],
         result(revision, [before]) {
           const { modRevision: prevRevision, lease } = pairsIn(before)[0]!;

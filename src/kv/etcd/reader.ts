@@ -5,7 +5,7 @@ import { keyAfter } from "../key-prefix.ts";
 import { bytesOf } from "../model/pairs.ts";
 import type { EtcdClient } from "./client.ts";
 import { Refused, unless } from "./errors.ts";
-import type { Errand } from "./etcd-call.ts";
+import type { EtcdCall } from "./etcd-call.ts";
 import { ACCESS_KEY, rangesOf } from "./keys.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
 import { TXN } from "./protocol.ts";
@@ -37,32 +37,32 @@ const CAUTIOUS_PAIRS = 16;
 export class EtcdReader {
   revision: number;
   private readonly parts: EtcdParts;
-  private readonly errand: Errand;
+  private readonly call: EtcdCall;
   private readonly serializable: boolean;
 
-  constructor(parts: EtcdParts, errand: Errand, revision: number = 0, consistency?: KvConsistency) {
+  constructor(parts: EtcdParts, call: EtcdCall, revision: number = 0, consistency?: KvConsistency) {
     this.parts = parts;
-    this.errand = errand;
+    this.call = call;
     this.revision = revision;
     this.serializable = consistency === KvConsistency.KV_SERIALIZABLE;
   }
 
   /** The same store at another revision. */
   at(revision: number): EtcdReader {
-    return new EtcdReader(this.parts, this.errand, revision);
+    return new EtcdReader(this.parts, this.call, revision);
   }
 
   /** Without any request it still finds out the revision, and brings the rights up to date. */
   async read(requests: readonly RangeRequest[] = []): Promise<ResponseOp__Output[]> {
     const {
       parts: { etcd, rights },
-      errand,
+      call,
       revision,
       serializable,
     } = this;
     const ranges = requests.slice(0, READS_AT_ONCE).map((request) => ({ ...request, revision }));
     const success = [...ranges, ...rights.questions].map((range) => ({ range: { ...range, serializable } }));
-    const { header, responses } = await etcd.ask(errand, serializable ? "local" : "repeatable", TXN, {
+    const { header, responses } = await etcd.ask(call, serializable ? "local" : "repeatable", TXN, {
       success,
     });
     rights.answered(responses.splice(ranges.length), Number(header!.revision));

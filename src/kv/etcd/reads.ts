@@ -15,7 +15,7 @@ import { bytesOf } from "../model/pairs.ts";
 import { refusal } from "../refusal.ts";
 import { type EtcdAnswers, okWith, type ResultOf } from "./answer.ts";
 import { compactedAt, Refused, unless } from "./errors.ts";
-import type { Errand } from "./etcd-call.ts";
+import type { EtcdCall } from "./etcd-call.ts";
 import { isReserved, NO_KEY } from "./keys.ts";
 import { type EtcdPair, isCarriable, requireCarriable } from "./pair.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
@@ -35,12 +35,12 @@ export function readAnswers(
   const reading =
     <Args extends Pick<KvGetArgs, "revision" | "consistency">, Result>(
       gone: KvStatus,
-      read: (reader: EtcdReader, args: Args, errand: Errand) => Promise<Result>,
+      read: (reader: EtcdReader, args: Args, call: EtcdCall) => Promise<Result>,
     ) =>
-    async (args: Args, errand: Errand): Promise<Result> => {
+    async (args: Args, call: EtcdCall): Promise<Result> => {
       for (;;) {
-        const reader = new EtcdReader(parts, errand, args.revision, args.consistency);
-        const result = await read(reader, args, errand).catch(unless("COMPACTED"));
+        const reader = new EtcdReader(parts, call, args.revision, args.consistency);
+        const result = await read(reader, args, call).catch(unless("COMPACTED"));
         if (result !== undefined) return result;
         // Else a compaction came between two requests for the present.
         if (args.revision !== 0)
@@ -63,8 +63,8 @@ export function readAnswers(
         revision: reader.revision,
       });
     }),
-    list: reading(KvStatus.KV_COMPACTED, async (reader, args: KvListArgs, errand) => {
-      const listed = await list(reader, args, rangeBytes, errand);
+    list: reading(KvStatus.KV_COMPACTED, async (reader, args: KvListArgs, call) => {
+      const listed = await list(reader, args, rangeBytes, call);
       const { pairs = [], keys = [], count = pairs.length + keys.length, next = NO_KEY } = listed;
       return okWith({ pairs, keys, count, next, revision: reader.revision });
     }),
@@ -90,12 +90,12 @@ async function list(
   reader: EtcdReader,
   args: KvListArgs,
   limitBytes: number,
-  errand: Errand,
+  call: EtcdCall,
 ): Promise<Listed> {
   const { what, from, backwards: isBackwards } = args;
   const { start, end = NO_KEY } = keysLeft({ ...args.span, from, isBackwards });
   const span = { start, end };
-  if (what === KvListWhat.KV_LIST_LEVELS) return levels(reader, args, span, limitBytes, errand);
+  if (what === KvListWhat.KV_LIST_LEVELS) return levels(reader, args, span, limitBytes, call);
   if (what === KvListWhat.KV_LIST_COUNT) {
     const count = await reader.count(span);
     if (args.limit === 0 || count <= args.limit) return { count };
@@ -134,10 +134,10 @@ async function levels(
   args: KvListArgs,
   span: KeySpan,
   limitBytes: number,
-  errand: Errand,
+  call: EtcdCall,
 ): Promise<Listed> {
   const { separator, backwards: isBackwards } = args;
-  const hurryMs = errand.leftMs / 2;
+  const hurryMs = call.leftMs / 2;
   const keys: Uint8Array[] = [];
   let bytes = 0;
   for (let { start, end } = span; ; ) {
@@ -151,7 +151,7 @@ async function levels(
       const entry = level === 0 ? pair.key : pair.key.subarray(0, level);
       if (Buffer.compare(entry, keys.at(-1) ?? NO_KEY) === 0) continue;
       bytes += entry.length;
-      const isFull = keys.length === limitOf(args) || bytes > limitBytes || errand.leftMs < hurryMs;
+      const isFull = keys.length === limitOf(args) || bytes > limitBytes || call.leftMs < hurryMs;
       if (isFull && keys.length > 0) return { keys, next: keyOf(pair) };
       keys.push(keyOf({ ...pair, key: entry }));
     }

@@ -7,7 +7,7 @@ import { pairsIn } from "./pair.ts";
 
 /**
  * The gateway's copy of the rights in etcd. Each read also asks whether they have changed, and each write is
- * guarded by their version, so a change holds at all gateways from its revision on.
+ * conditional on their version, so a change holds at all gateways from its revision on.
  */
 export class StoredRights {
   readonly access: Access = new Access();

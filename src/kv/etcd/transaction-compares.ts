@@ -19,11 +19,11 @@ import { looksLikePlace } from "./keys.ts";
 
 /*
  * What must not change between the revision at which a transaction was decided and the one at which etcd
- * carries it out. etcd cannot check a span for deletions, so where they matter each key is a guard of its own.
+ * carries it out. etcd cannot check a span for deletions, so where they matter each key is a compare of its own.
  */
 
-/** More keys than this are not guarded one by one; unless its limit was raised, etcd refuses far fewer. */
-const GUARDED_KEYS_MAX = KV_LOOKS_MAX;
+/** More keys than this are not compared one by one; unless its limit was raised, etcd refuses far fewer. */
+const COMPARED_KEYS_MAX = KV_LOOKS_MAX;
 /** See `isBulkDeletion`. */
 const FEW_KEYS = 64;
 
@@ -51,7 +51,7 @@ export function isBulkDeletion(ops: readonly KvOp[]): boolean {
  * To be called within `FetchedStore.compute`.
  * @param checks  those that have decided which branch is carried out
  */
-export function guardsOf(
+export function comparesOf(
   store: FetchedStore,
   checks: readonly KvCheck[],
   ops: readonly KvOp[],
@@ -73,7 +73,7 @@ export function guardsOf(
   ];
 }
 
-export function guardsOfChanges(store: FetchedStore, changes: readonly Drafted[]): Compare[] {
+export function comparesOfChanges(store: FetchedStore, changes: readonly Drafted[]): Compare[] {
   const put = changes.filter(({ value }) => value !== null).map(({ at }) => at.key);
   // If others had deleted all the keys, etcd would change nothing, and answer with their revision.
   if (put.length === 0) return [isPresent(changes.at(-1)!.at.key)];
@@ -113,7 +113,7 @@ function ofDeletion(store: FetchedStore, { key, end }: KvOp, isCut: boolean): Co
 }
 
 function stillThere(store: FetchedStore, span: KeySpan, count: number): Compare[] {
-  if (count <= GUARDED_KEYS_MAX) return count === 0 ? [] : store.keys(span, count, []).keys.map(isPresent);
+  if (count <= COMPARED_KEYS_MAX) return count === 0 ? [] : store.keys(span, count, []).keys.map(isPresent);
   throw new TransactionRefusal(
     KvStatus.KV_TOO_LARGE,
     `on etcd this check of a span takes a check for each of ${count} keys, more than etcd allows (its --max-txn-ops)`,

@@ -28,17 +28,17 @@ import { leaseIdOf } from "./leases.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { requireCarriable } from "./pair.ts";
 import type { EtcdReader } from "./reader.ts";
-import { guardsOf, guardsOfChanges, isBulkDeletion, isOfSpan, readsKey } from "./transaction-compares.ts";
+import { comparesOf, comparesOfChanges, isBulkDeletion, isOfSpan, readsKey } from "./transaction-compares.ts";
 import { type EtcdWrite, type WriteNotes, WriteOnce, type WritePlan, type WriterParts } from "./writer.ts";
 
 /**
  * KV_TXN. etcd has no branches, sums or numbered keys, so the gateway reads, decides by the code of Sundial's
- * own store, and writes the changes under guards.
+ * own store, and writes the changes under compares.
  */
 export function transactionAnswers(parts: WriterParts): EtcdAnswers<"txn"> {
   return {
-    txn: (args, errand, context) =>
-      new WriteOnce(parts, args, errand, context, transactionOf(args.branches)).run(),
+    txn: (args, call, context) =>
+      new WriteOnce(parts, args, call, context, transactionOf(args.branches)).run(),
   };
 }
 
@@ -55,7 +55,8 @@ function transactionOf(branches: readonly KvBranch[]): EtcdWrite<KvTxnResult> {
     (item) => (readsKey(item) || isOfSpan(item)) && written.has(toLatin1(item.key)),
   );
   return {
-    ...{ proc: KV_TXN.proc, codec: kvTxnResultCodec },
+    proc: KV_TXN.proc,
+    codec: kvTxnResultCodec,
     contended: [...readAndWritten.map(({ key }) => key), ...countersOf(ops)],
     plan: (reader) =>
       planOf(new FetchedStore(reader), branches).catch((error: unknown) => {
@@ -93,17 +94,17 @@ async function planOf(
   const { results, changes } = await draftOf(store, ops, counters.last);
   const notes = { branch, number: counters.last, readRevision: changes.length === 0 ? reader.revision : 0 };
   if (changes.length === 0)
-    return { guards: [], ops: [], notes, result: () => done(branch, reader.revision, results) };
+    return { compares: [], ops: [], notes, result: () => done(branch, reader.revision, results) };
   const deciding = [...failed.map((at, earlier) => branches[earlier]!.checks[at]!), ...checks];
   return {
-    guards: [
-      ...(await store.compute(() => guardsOf(store, deciding, ops, results))),
-      ...counters.guards,
-      ...guardsOfChanges(store, changes),
+    compares: [
+      ...(await store.compute(() => comparesOf(store, deciding, ops, results))),
+      ...counters.compares,
+      ...comparesOfChanges(store, changes),
     ],
     ops: [...requestsFor(store, ops, changes), ...counters.advance(numbered.length)],
     notes,
-    // The pairs of spans are not guarded, so they may have been others by then.
+    // The pairs of spans are not compared, so they may have been others by then.
     result: (revision) =>
       revision === reader.revision + 1 || !ops.some(isOfSpan)
         ? done(branch, revision, results)

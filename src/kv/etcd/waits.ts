@@ -1,24 +1,24 @@
-import { WatcherPlaces } from "../front/watcher-slots.ts";
+import { WatcherSlots } from "../front/watcher-slots.ts";
 import { KvStatus } from "../gen/kv.ts";
 import type { KvContext } from "../handlers.ts";
 import { Refused } from "./errors.ts";
 
 /** The calls that wait for something to happen. They end early when their caller hangs up or the gateway stops. */
 export class Waits {
-  private readonly places: WatcherPlaces;
+  private readonly slots: WatcherSlots;
   private readonly current = new Set<AbortController>();
   private isStopping = false;
 
   /** @param limit  connections that may be there for nothing but waiting */
   constructor(limit: number) {
-    this.places = new WatcherPlaces(limit);
+    this.slots = new WatcherSlots(limit);
   }
 
   /** @throws Refused (the promise) */
   async run<T>(context: KvContext, wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
     if (this.isStopping)
       throw new Refused(KvStatus.KV_UNAVAILABLE, "this gateway is stopping; ask another one");
-    if (!this.places.enter(context.peer))
+    if (!this.slots.enter(context.peer))
       throw new Refused(KvStatus.KV_BUSY, "too many clients wait at this gateway; ask another one");
     const controller = new AbortController();
     const forget = context.onGone(() => controller.abort());
@@ -28,7 +28,7 @@ export class Waits {
     } finally {
       forget();
       this.current.delete(controller);
-      this.places.leave(context.peer);
+      this.slots.leave(context.peer);
     }
   }
 

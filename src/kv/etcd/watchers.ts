@@ -5,7 +5,7 @@ import { refusal } from "../refusal.ts";
 import { clusterOf, okWith, type ResultOf } from "./answer.ts";
 import { ChangeFeed } from "./change-feed.ts";
 import { hasCode, Refused } from "./errors.ts";
-import { type Errand, within } from "./etcd-call.ts";
+import { type EtcdCall, within } from "./etcd-call.ts";
 import { EtcdHistory } from "./history.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 import type { EtcdRevision } from "./revisions.ts";
@@ -36,13 +36,13 @@ export class EtcdWatchers {
     this.limitBytes = limitBytes;
   }
 
-  async watch(args: KvWatchArgs, errand: Errand, context: KvContext): Promise<ResultOf<"watch">> {
+  async watch(args: KvWatchArgs, call: EtcdCall, context: KvContext): Promise<ResultOf<"watch">> {
     const withPrevious = (args.flags & KV_WATCH_PREVIOUS) !== 0;
-    const feed = await this.feed(errand, withPrevious);
+    const feed = await this.feed(call, withPrevious);
     if (args.cluster !== 0 && args.cluster !== clusterOf(this.parts.etcd.header))
       return refusal(KvStatus.KV_OTHER_CLUSTER);
-    if (args.from === 0) return okWith({ events: [], next: (await this.present(errand)) + 1 });
-    if (args.from <= this.lostUntil + 1 && args.from > (await this.present(errand)) + 1)
+    if (args.from === 0) return okWith({ events: [], next: (await this.present(call)) + 1 });
+    if (args.from <= this.lostUntil + 1 && args.from > (await this.present(call)) + 1)
       return refusal(KvStatus.KV_OTHER_CLUSTER, RESTORED);
     const { clock } = this.parts.etcd;
     const endMs = clock.nowMs() + PROCEDURES.watch.waitMs!(args);
@@ -54,7 +54,7 @@ export class EtcdWatchers {
         const { next: first } = answer;
         const read = (late: AbortSignal): Promise<void> =>
           this.history.read(answer, feed, withPrevious, late);
-        await errand.aside(() => within(clock, errand.leftMs + endMs - clock.nowMs(), read, signal));
+        await call.aside(() => within(clock, call.leftMs + endMs - clock.nowMs(), read, signal));
         if (answer.next === first && !answer.isFull) throw new Refused(KvStatus.KV_UNAVAILABLE, BEHIND);
         if (answer.next <= feed.after) return;
       }
@@ -64,15 +64,9 @@ export class EtcdWatchers {
       }
       if (answer.hasNews) answer.skipThrough(feed.through);
       else
-        await this.wait(
-          errand,
-          answer,
-          feed,
-          { ...args, waitMs: Math.max(0, endMs - clock.nowMs()) },
-          signal,
-        );
+        await this.wait(call, answer, feed, { ...args, waitMs: Math.max(0, endMs - clock.nowMs()) }, signal);
     });
-    errand.revision = Math.max(errand.revision, feed.through);
+    call.revision = Math.max(call.revision, feed.through);
     return answer.result();
   }
 
@@ -104,24 +98,24 @@ export class EtcdWatchers {
     this.feeds.clear();
   }
 
-  private async present(errand: Errand): Promise<number> {
-    await new EtcdReader(this.parts, errand).read();
-    return errand.revision;
+  private async present(call: EtcdCall): Promise<number> {
+    await new EtcdReader(this.parts, call).read();
+    return call.revision;
   }
 
-  private async feed(errand: Errand, withPrevious: boolean): Promise<ChangeFeed> {
+  private async feed(call: EtcdCall, withPrevious: boolean): Promise<ChangeFeed> {
     const living = (): ChangeFeed | undefined => {
       const feed = this.feeds.get(withPrevious)?.feed;
       return feed?.failure === undefined ? feed : undefined;
     };
-    const present = living() === undefined ? await this.present(errand) : 0;
+    const present = living() === undefined ? await this.present(call) : 0;
     const feed = living() ?? new ChangeFeed(this.parts, present, withPrevious);
     this.feeds.set(withPrevious, { feed, usedMs: this.parts.etcd.clock.nowMs() });
     return feed;
   }
 
   private async wait(
-    errand: Errand,
+    call: EtcdCall,
     answer: WatchAnswer,
     feed: ChangeFeed,
     args: KvWatchArgs,
@@ -142,8 +136,8 @@ export class EtcdWatchers {
     const cleanUps = [feed.listen({ spans: args.spans, hear }, wake), clock.after(waitMs, wake)];
     signal.addEventListener("abort", wake);
     try {
-      if (feed.failure === undefined && !signal.aborted) await errand.aside(() => woken);
-      if (!answer.hasNews && !signal.aborted) await this.confirmSilence(errand, feed);
+      if (feed.failure === undefined && !signal.aborted) await call.aside(() => woken);
+      if (!answer.hasNews && !signal.aborted) await this.confirmSilence(call, feed);
       answer.skipThrough(feed.through);
     } finally {
       for (const cleanUp of cleanUps) cleanUp();
@@ -151,9 +145,9 @@ export class EtcdWatchers {
   }
 
   /** An answer without changes means that there were none. */
-  private async confirmSilence(errand: Errand, feed: ChangeFeed): Promise<void> {
-    const present = feed.failure === undefined ? await this.present(errand) : 0;
-    await feed.reach(present, errand.leftMs);
+  private async confirmSilence(call: EtcdCall, feed: ChangeFeed): Promise<void> {
+    const present = feed.failure === undefined ? await this.present(call) : 0;
+    await feed.reach(present, call.leftMs);
     // That the feed has fallen behind a compaction says nothing of this caller, who asks again.
     if (hasCode(feed.failure, "COMPACTED")) return;
     if (feed.failure !== undefined) throw feed.failure;

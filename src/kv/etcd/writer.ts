@@ -10,8 +10,8 @@ import { OTHER_CALL, refusal } from "../refusal.ts";
 import { requireRights } from "./access.ts";
 import { isAt } from "./compares.ts";
 import { hasCode, Refused, unless } from "./errors.ts";
-import { type Errand, sleep } from "./etcd-call.ts";
-import type { KeyTurns } from "./keyed-mutex.ts";
+import { type EtcdCall, sleep } from "./etcd-call.ts";
+import type { KeyedMutex } from "./keyed-mutex.ts";
 import { ACCESS_KEY, NO_KEY, sessionKey, shownKey } from "./keys.ts";
 import type { OwnLeases } from "./own-leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
@@ -23,7 +23,7 @@ export type WriteNotes = Pick<GatewayWrite, "branch" | "number" | "readRevision"
 
 /** One transaction of etcd that would carry a write out. */
 export interface WritePlan<Result> {
-  readonly guards: readonly Compare[];
+  readonly compares: readonly Compare[];
   readonly ops: readonly RequestOp[];
   readonly notes?: Partial<WriteNotes>;
   /** @param responses  to `ops` */
@@ -33,10 +33,10 @@ export interface WritePlan<Result> {
 export interface EtcdWrite<Result> {
   readonly proc: number;
   readonly codec: Codec<Result>;
-  /** The keys that its guards depend on, see `KeyTurns`. */
+  /** The keys that its compares depend on, see `KeyedMutex`. */
   readonly contended: readonly Uint8Array[];
   /**
-   * Decides what to do; called again whenever the guards have failed.
+   * Decides what to do; called again whenever the compares have failed.
    * @returns a result instead of a plan: the write is refused
    */
   plan(reader: EtcdReader, isFirst: boolean): Promise<WritePlan<Result> | Result>;
@@ -46,7 +46,7 @@ export interface EtcdWrite<Result> {
 
 export interface WriterParts extends EtcdParts {
   readonly leases: OwnLeases;
-  readonly turns: KeyTurns;
+  readonly mutex: KeyedMutex;
   readonly random: Random;
 }
 
@@ -63,12 +63,12 @@ const CONTENDED =
   "too many writes depend on the same keys, and etcd takes them one at a time; nothing was written; try again";
 
 /**
- * Carries a write out exactly once. The transaction that writes is guarded by the session's record, and
+ * Carries a write out exactly once. The transaction that writes is conditional on the session's record, and
  * replaces it. A refusal is recorded too, or a copy of the call that comes late could still be applied.
  */
 export class WriteOnce<Result extends { readonly status: KvStatus }> {
   private readonly parts: WriterParts;
-  private readonly errand: Errand;
+  private readonly call: EtcdCall;
   private readonly write: EtcdWrite<Result>;
   /** Of the session's record; undefined: there is no session. */
   private readonly key: Buffer | undefined;
@@ -81,18 +81,18 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
   constructor(
     parts: WriterParts,
     args: InSession,
-    errand: Errand,
+    call: EtcdCall,
     { argBytes }: KvContext,
     write: EtcdWrite<Result>,
   ) {
     this.parts = parts;
-    this.errand = errand;
+    this.call = call;
     this.write = write;
     this.key = hasSession(args) ? sessionKey(args.session) : undefined;
     this.sequence = args.sequence;
     this.checksum = crc32(argBytes, write.proc);
     this.rightsVersion = parts.rights.access.version;
-    this.lastMs = errand.leftMs * LAST_SHARE;
+    this.lastMs = call.leftMs * LAST_SHARE;
   }
 
   /** @throws Refused (the promise) */
@@ -101,16 +101,16 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     try {
       return await (contended.length === 0
         ? this.persist()
-        : this.parts.turns.take(contended, () => this.persist()));
+        : this.parts.mutex.take(contended, () => this.persist()));
     } catch (error) {
       if (!hasCode(error, "NO_SPACE")) throw error;
       // etcd applies the write that takes it over its quota, and then says that there is no space. And the
       // call may have come before, when there was room.
-      const { mayBeApplied } = this.errand;
-      this.errand.mayBeApplied = true;
+      const { mayBeApplied } = this.call;
+      this.call.mayBeApplied = true;
       if (this.key === undefined) throw error;
       const result = await this.recorded(await this.reader().get(this.key));
-      this.errand.mayBeApplied = mayBeApplied;
+      this.call.mayBeApplied = mayBeApplied;
       if (result === undefined) throw error;
       return result;
     }
@@ -118,7 +118,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
 
   private async persist(): Promise<Result> {
     const { etcd, random } = this.parts;
-    for (let tries = 0; this.errand.leftMs > this.lastMs; tries++) {
+    for (let tries = 0; this.call.leftMs > this.lastMs; tries++) {
       const planned = await this.write.plan(this.reader(), tries === 0).catch(unless("COMPACTED"));
       const result = planned && (await ("ops" in planned ? this.commit(planned) : this.refuse(planned)));
       if (result !== undefined) return result;
@@ -128,19 +128,19 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
   }
 
   private refuse(result: Result): Promise<Result | undefined> {
-    return this.commit({ guards: [], ops: [], result: () => result }, encodeXdr(this.write.codec, result));
+    return this.commit({ compares: [], ops: [], result: () => result }, encodeXdr(this.write.codec, result));
   }
 
   /** Resolves with undefined when the write has to be planned again. */
   private async commit(plan: WritePlan<Result>, refused: Uint8Array = NO_KEY): Promise<Result | undefined> {
     const {
       parts: { etcd, rights, leases },
-      errand,
+      call,
       key,
       sequence,
       checksum,
     } = this;
-    const compare = [isAt(ACCESS_KEY, this.rightsVersion), ...plan.guards];
+    const compare = [isAt(ACCESS_KEY, this.rightsVersion), ...plan.compares];
     const success = [...plan.ops];
     const failure = rights.questions.map((range) => ({ range }));
     const lease = key && leases.forSession(sequence === 1);
@@ -160,10 +160,10 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     }
     let response: TxnResponse__Output;
     try {
-      const manner = success.length === 0 ? "repeatable" : key === undefined ? "once" : "guarded";
-      response = await etcd.ask(errand, manner, TXN, { compare, success, failure });
+      const manner = success.length === 0 ? "repeatable" : key === undefined ? "once" : "conditional";
+      response = await etcd.ask(call, manner, TXN, { compare, success, failure });
     } catch (error) {
-      if (hasCode(error, "NO_LEASE") && lease !== undefined && (await leases.isLost(errand, lease)))
+      if (hasCode(error, "NO_LEASE") && lease !== undefined && (await leases.isLost(call, lease)))
         return undefined;
       const isOfPlan =
         plan.ops.length > 0 && (hasCode(error, "NO_LEASE") || hasCode(error, "REQUEST_TOO_LARGE"));
@@ -173,7 +173,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     }
     const { succeeded, responses } = response;
     const revision = Number(response.header!.revision);
-    errand.mayBeApplied ||= succeeded;
+    call.mayBeApplied ||= succeeded;
     if (succeeded) return plan.result(revision, responses);
     const [record] = pairsIn(key && responses.pop());
     rights.answered(responses, revision);
@@ -192,12 +192,12 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     if (last.sequence > this.sequence) throw new Refused(KvStatus.KV_SEQUENCE_OLD);
     if (last.checksum !== this.checksum) throw new Refused(KvStatus.KV_INVALID, OTHER_CALL);
     if (last.refusal.length > 0) return decodeXdr(this.write.codec, last.refusal);
-    this.errand.mayBeApplied = true;
+    this.call.mayBeApplied = true;
     return this.write.again(this.reader(), pair.modRevision, last);
   }
 
   private reader(): EtcdReader {
-    return new EtcdReader(this.parts, this.errand);
+    return new EtcdReader(this.parts, this.call);
   }
 }
 

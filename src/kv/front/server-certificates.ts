@@ -6,10 +6,17 @@ import { isForHost } from "../../oncrpc/tls/certificate-host.ts";
 import type { TlsServerOptions } from "../../oncrpc/tls/tls-offer.ts";
 import type { TlsOutcome } from "../../oncrpc/tls-session.ts";
 import { hostsOf } from "../certs/certificate.ts";
-import { CertificateFolder, daysLeft, endMs, type Identity, lastDay, SOON_DAYS } from "../certs/directory.ts";
+import {
+  CertificateDirectory,
+  daysLeft,
+  endMs,
+  type Identity,
+  lastDay,
+  SOON_DAYS,
+} from "../certs/directory.ts";
 import { CertificateError } from "../certs/errors.ts";
 import { adviceOfServer } from "../certs/handshake-advice.ts";
-import { folderTransport } from "../certs/transport.ts";
+import { directoryTransport } from "../certs/transport.ts";
 import { RAFT_NULL } from "../gen/raft.ts";
 import type { Clock } from "../ports.ts";
 import type { PortEvent } from "./events.ts";
@@ -37,7 +44,7 @@ export class ServerCertificates {
   private readonly options: CertificateOptions;
   private readonly clock: EventClock;
   private readonly onEvent: (event: PortEvent) => void;
-  private readonly folder: CertificateFolder;
+  private readonly directory: CertificateDirectory;
   private version: string;
   private identity: Identity;
   /** What the port was last given. */
@@ -57,16 +64,16 @@ export class ServerCertificates {
     this.options = options;
     this.clock = clock;
     this.onEvent = onEvent;
-    this.folder = new CertificateFolder(options.directory, "server");
-    this.version = this.folder.version;
-    this.identity = this.folder.read();
+    this.directory = new CertificateDirectory(options.directory, "server");
+    this.version = this.directory.version;
+    this.identity = this.directory.read();
     this.served = this.identity;
     const { host } = parseAddress(advertise);
     const { certificate } = this.identity;
     if (isForHost(certificate, host)) return;
     const hosts = hostsOf(certificate);
     throw new CertificateError(
-      `${this.folder.file} is for ${hosts.join(" and ") || "no host"}, and others call this server ${host}: make one for it with kv_client cert server ${[host, ...hosts].join(" ")}`,
+      `${this.directory.file} is for ${hosts.join(" and ") || "no host"}, and others call this server ${host}: make one for it with kv_client cert server ${[host, ...hosts].join(" ")}`,
     );
   }
 
@@ -74,15 +81,14 @@ export class ServerCertificates {
   get serving(): TlsServerOptions {
     const { ca, cert, key } = this.identity;
     return {
-      ...{
-        ca: ca!,
-        cert: cert!,
-        key: key!,
-        clientCertificates: "required",
-        require: !this.options.takesPlain,
-      },
+      ca: ca!,
+      cert: cert!,
+      key: key!,
+      clientCertificates: "required",
+      require: !this.options.takesPlain,
       // For stunnel and other TLS clients that know nothing of RPC.
-      ...{ alpn: "optional", probe: "optional" },
+      alpn: "optional",
+      probe: "optional",
       renewal: () => this.renewal(),
       onOutcome: (outcome) => this.turnedAway(outcome),
     };
@@ -102,7 +108,7 @@ export class ServerCertificates {
   transport(server: HostPort): ClientTransport {
     const { prog, vers } = RAFT_NULL;
     const mode = this.options.takesPlain ? "try" : "require";
-    const transport = folderTransport(this.folder, server, { prog, vers, mode }, () => this.current());
+    const transport = directoryTransport(this.directory, server, { prog, vers, mode }, () => this.current());
     return {
       target: transport.target,
       connect: (signal, timeoutMs) =>
@@ -123,7 +129,10 @@ export class ServerCertificates {
     const { file, certificate } = this.current().endingFirst;
     if (this.endSoon)
       this.onEvent({
-        ...{ kind: "certificateEnds", file, day: lastDay(certificate), daysLeft: daysLeft(certificate) },
+        kind: "certificateEnds",
+        file,
+        day: lastDay(certificate),
+        daysLeft: daysLeft(certificate),
       });
     this.cancel = this.clock.after(DAY_MS, () => this.watch());
   }
@@ -141,12 +150,12 @@ export class ServerCertificates {
 
   /** The directory's certificates, or the last usable ones if those cannot be used. */
   private current(): Identity {
-    const { version } = this.folder;
+    const { version } = this.directory;
     if (version === this.version && this.clock.nowMs() < this.retryAtMs) return this.identity;
     this.version = version;
     this.retryAtMs = Number.POSITIVE_INFINITY;
     try {
-      this.identity = this.folder.read();
+      this.identity = this.directory.read();
     } catch (error) {
       if (!(error instanceof CertificateError)) throw error;
       // The files may be being replaced one at a time.
@@ -155,7 +164,7 @@ export class ServerCertificates {
       return this.identity;
     }
     const until = lastDay(this.identity.certificate);
-    this.onEvent({ kind: "certificatesRenewed", directory: this.folder.path, until });
+    this.onEvent({ kind: "certificatesRenewed", directory: this.directory.path, until });
     return this.identity;
   }
 
@@ -165,7 +174,7 @@ export class ServerCertificates {
     this.tell({
       kind: "callerNotTrusted",
       address: host,
-      message: adviceOfServer({ folder: this.folder, identity: this.served }, outcome),
+      message: adviceOfServer({ directory: this.directory, identity: this.served }, outcome),
     });
   }
 

@@ -2,7 +2,7 @@
  * Limits the connections that are used only for waiting. They are never idle, so they are never evicted, and
  * must not use up all connections.
  */
-export class WatcherPlaces {
+export class WatcherSlots {
   private readonly limit: number;
   /** The calls that wait, by the addresses of their callers. */
   private readonly calls = new Map<string, number>();
@@ -12,7 +12,7 @@ export class WatcherPlaces {
     this.limit = limit;
   }
 
-  /** Returns false if the caller has no place yet, and none is left. */
+  /** Returns false if the caller has no slot yet, and none is left. */
   enter(caller: string): boolean {
     const calls = this.calls.get(caller) ?? 0;
     if (calls === 0 && this.calls.size >= this.limit) return false;

@@ -2,7 +2,7 @@ import { KV_ITEM_MAX, KV_OPS_MAX, KvStatus } from "../gen/kv.ts";
 import type { KeySpan } from "../procedures.ts";
 import { numberedKey } from "../transaction.ts";
 import { toLatin1 } from "./latin1.ts";
-import type { KeyChange, KeyPlace, Pair } from "./pairs.ts";
+import type { KeyChange, LocatedKey, Pair } from "./pairs.ts";
 
 /** Why a transaction cannot be carried out. */
 export class TransactionRefusal extends Error {
@@ -27,7 +27,7 @@ export const THIS_REVISION = 0;
 
 /** A `value` of null: the key is to be deleted, or never to have been. */
 export interface Drafted {
-  readonly at: KeyPlace;
+  readonly at: LocatedKey;
   value: Uint8Array | null;
   /** The lease that the key is to be bound to, as eight bytes; undefined: none. */
   lease: Uint8Array | typeof SAME_LEASE | undefined;
@@ -44,14 +44,14 @@ export interface DraftBase {
   /** Numbered keys get numbers above this one. */
   readonly lastNumber: number;
   get(key: Uint8Array): Pair | undefined;
-  locate(key: Uint8Array): KeyPlace;
+  locate(key: Uint8Array): LocatedKey;
   /** Zeros for a key that does not exist. */
-  ageOf(at: KeyPlace): Pick<Pair, "createRevision" | "keyVersion">;
+  ageOf(at: LocatedKey): Pick<Pair, "createRevision" | "keyVersion">;
   /**
    * The keys may be views that are valid until the store changes.
    * @param hidden  keys of the span that exist and are left out, in order
    */
-  keys(span: KeySpan, limit: number, hidden: readonly KeyPlace[]): FirstKeys;
+  keys(span: KeySpan, limit: number, hidden: readonly LocatedKey[]): FirstKeys;
 }
 
 /** The store as of some revision, with changes on top that nobody else sees. */
@@ -106,7 +106,7 @@ export class Draft {
 
   /** The keys of a span in their order, `limit` at most. They do not change when the store does. */
   keys({ start, end }: KeySpan, limit: number): FirstKeys {
-    const hidden: KeyPlace[] = [];
+    const hidden: LocatedKey[] = [];
     const added: Uint8Array[] = [];
     const last = end.length === 0 ? this.ordered.length : this.rankOf(end);
     for (let rank = this.rankOf(start); rank < last; rank++) {

@@ -1,4 +1,4 @@
-import type { KeyPlace } from "./pairs.ts";
+import type { LocatedKey } from "./pairs.ts";
 
 /** Which keys are to be found: those with start <= key < end, as of some revision. */
 export interface ListQuery {
@@ -19,7 +19,7 @@ export interface ListQuery {
   readonly isCount?: boolean;
   readonly revision: number;
   /** Keys of the range that exist and are left out, in the order of the search. Default: none. */
-  readonly hidden?: readonly KeyPlace[];
+  readonly hidden?: readonly LocatedKey[];
 }
 
 /** A range of keys; an undefined `end` means no upper bound. */

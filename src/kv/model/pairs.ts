@@ -13,17 +13,17 @@ export function bytesOf(pair: Pair | null): number {
 }
 
 /** A key and what the index knows of it: one search for a condition and the write that depends on it. */
-export interface KeyPlace {
+export interface LocatedKey {
   readonly key: Uint8Array;
   /** 0: there never was such a key. */
-  readonly place: number;
+  readonly ref: number;
   /** The revision that last changed the key; 0: there is no such key. */
   readonly modRevision: number;
 }
 
 /** What a key is to be. */
 export interface KeyChange {
-  readonly at: KeyPlace;
+  readonly at: LocatedKey;
   /** null: it is to be deleted. */
   readonly value: Uint8Array | null;
 }

@@ -203,7 +203,9 @@ function ofProcess({ meters, status: { status }, holdings }: Findings): MetricFa
         ];
   const version = status.software.replace(/^sundial /, "");
   const seconds = (name: string, help: string, type: "gauge" | "counter", ms: number): MetricFamily => ({
-    ...{ name, help, type },
+    name,
+    help,
+    type,
     samples: [{ labels: {}, value: ms / 1_000 }],
   });
   return [
@@ -218,7 +220,9 @@ function ofProcess({ meters, status: { status }, holdings }: Findings): MetricFa
     seconds("process_cpu_seconds_total", "Processor time of the process.", "counter", processorMs),
     seconds("process_start_time_seconds", "When it began, in seconds since 1970.", "gauge", meters.startedMs),
     {
-      ...{ name: "process_resident_memory_bytes", help: "Memory of the process.", type: "gauge" },
+      name: "process_resident_memory_bytes",
+      help: "Memory of the process.",
+      type: "gauge",
       samples: [{ labels: {}, value: status.memoryBytes }],
     },
   ];

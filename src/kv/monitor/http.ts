@@ -8,7 +8,7 @@ import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
 import type { OnConnectionError } from "../../oncrpc/contain.ts";
-import type { CertificateFolder } from "../certs/directory.ts";
+import type { CertificateDirectory } from "../certs/directory.ts";
 import { CertificateError } from "../certs/errors.ts";
 import { KvServerError } from "../errors.ts";
 
@@ -34,7 +34,7 @@ export type Answerer = (request: HttpRequest) => Promise<HttpAnswer>;
 export interface HttpOptions {
   readonly address: HostPort;
   /** Of the server, which then speaks HTTPS. Default: it speaks HTTP. */
-  readonly certificates?: CertificateFolder | undefined;
+  readonly certificates?: CertificateDirectory | undefined;
   /** Told of what was thrown for one request or connection. No other is affected. */
   readonly onError: OnConnectionError;
 }
@@ -137,7 +137,7 @@ function isKnown(socket: Duplex): boolean {
 }
 
 /** Clients without a certificate may connect too, since liveness probes rarely have one. */
-function secureServer(certificates: CertificateFolder, report: Report): SecureServer {
+function secureServer(certificates: CertificateDirectory, report: Report): SecureServer {
   let { version } = certificates;
   const asking = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: REQUEST_TIMEOUT_MS };
   const server = createSecureServer({ ...TIMEOUTS, ...asking, ...contextOf(certificates) });
@@ -157,7 +157,7 @@ function secureServer(certificates: CertificateFolder, report: Report): SecureSe
 }
 
 /** Without session tickets, since a resumed session skips the check of the certificate. */
-function contextOf(certificates: CertificateFolder): SecureContextOptions {
+function contextOf(certificates: CertificateDirectory): SecureContextOptions {
   const { ca, cert, key } = certificates.read();
   return { ca: String(ca), cert: String(cert), key: String(key), secureOptions: constants.SSL_OP_NO_TICKET };
 }

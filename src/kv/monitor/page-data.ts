@@ -80,8 +80,12 @@ export function pageData(watch: ClusterWatch, self: number, nowMs: number, since
     servers: members.map((member) => serverData(member, last)),
     times: moments.map(({ timeMs }) => timeMs),
     charts: {
-      ...{ writes: chart("writes"), reads: chart("reads"), syncMs: chart("syncMs"), busy: chart("busy") },
-      ...{ writeMs: chart("writeMs"), readMs: chart("readMs") },
+      writes: chart("writes"),
+      reads: chart("reads"),
+      syncMs: chart("syncMs"),
+      busy: chart("busy"),
+      writeMs: chart("writeMs"),
+      readMs: chart("readMs"),
     },
     events: eventsOf(members),
   };
@@ -96,7 +100,10 @@ function serverData({ seat, report, metrics }: ObservedMember, last: number): Se
     Record<KvStanding, string>
   >;
   return {
-    ...{ server, address, version: status.software.replace(/^sundial /, ""), revision: header.revision },
+    server,
+    address,
+    version: status.software.replace(/^sundial /, ""),
+    revision: header.revision,
     role: seats[standing] ?? (standing === KvStanding.KV_LEARNER ? "learner" : "joining"),
     behind: Math.max(0, last - status.appliedIndex),
     ...(started !== undefined && { startedMs: started * 1_000 }),
@@ -117,7 +124,10 @@ function eventsOf(members: readonly ObservedMember[]): readonly EventData[] {
   return members
     .flatMap(({ seat, lines }) =>
       lines.map(({ timeMs, severity, text }) => ({
-        ...{ timeMs, server: seat!.server, severity: SEVERITIES[severity], text },
+        timeMs,
+        server: seat!.server,
+        severity: SEVERITIES[severity],
+        text,
       })),
     )
     .sort((a, b) => b.timeMs - a.timeMs)

@@ -175,8 +175,12 @@ export class ChangeWaiters {
     const known = this.open.get(interest.name);
     if (known !== undefined) return known;
     const group: Group = {
-      ...{ interest, waiters: new Set<Waiter>(), revisions: [], bytes: 0 },
-      ...{ cancelGathering: undefined, end: undefined },
+      interest,
+      waiters: new Set<Waiter>(),
+      revisions: [],
+      bytes: 0,
+      cancelGathering: undefined,
+      end: undefined,
     };
     this.open.set(interest.name, group);
     this.groups.add(group);

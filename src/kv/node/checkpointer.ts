@@ -182,7 +182,7 @@ export class Checkpointer {
     const elapsedMs = clock.nowMs() - this.lastMs;
     if (this.outOfSpace) return elapsedMs >= RETRY_MS;
     if (this.awaited.length > 0) return true;
-    const dueBytes = machine.store.upkeep.isToBeCleaned ? DUE_BESIDE_CLEANING_BYTES : DUE_BYTES;
+    const dueBytes = machine.store.reclaimer.isToBeCleaned ? DUE_BESIDE_CLEANING_BYTES : DUE_BYTES;
     if (machine.store.uncheckpointedBytes >= dueBytes || elapsedMs >= DUE_MS) return true;
     return this.excessIndex() > this.checkpointIndex;
   }

@@ -14,7 +14,7 @@ const BUSY_MS = 500;
 const OWED_BYTES_MAX = 16 << 20;
 
 type Store = Pick<MvccStore, "revision" | "historyBytes" | "historyBytesEver"> & {
-  readonly upkeep: { readonly isToBeCleaned: boolean };
+  readonly reclaimer: { readonly isToBeCleaned: boolean };
 };
 
 /**
@@ -45,7 +45,7 @@ export class CleaningPace {
     const { store } = this;
     const removedBytes = store.historyBytesEver - store.historyBytes;
     const balance = PACE * store.historyBytesEver - removedBytes;
-    const { isToBeCleaned } = store.upkeep;
+    const { isToBeCleaned } = store.reclaimer;
     this.owedBytes = isToBeCleaned ? Math.max(0, this.owedBytes + balance - (this.balance ?? balance)) : 0;
     this.balance = balance;
     if (store.revision < this.countedRevision + BUSY_CHANGES) return;

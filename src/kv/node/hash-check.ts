@@ -15,7 +15,7 @@ const LONGEST_MS = 10_000;
 
 type AskedPeer = Pick<Peer, "storeHash" | "stateHash" | "recordsHash" | "reachable">;
 
-export interface SecondOpinionParts {
+export interface HashCheckParts {
   readonly machine: Pick<StateMachine, "store" | "states">;
   readonly membership: Pick<Membership, "members" | "peers" | "self">;
   readonly peers: ReadonlyMap<number, AskedPeer>;
@@ -53,8 +53,8 @@ type Answers = ReadonlyMap<number, RaftHashesOk>;
  * Its second job: the answers tell how far the others' checkpoints reach (`savedRevision`). Deleted keys are purged
  * only up to there, so purging stands still while nobody is asked.
  */
-export class SecondOpinion {
-  private readonly parts: SecondOpinionParts;
+export class HashCheck {
+  private readonly parts: HashCheckParts;
   private pauseMs = FIRST_MS;
   private cancel: () => void = () => {};
   private isStopped = false;
@@ -80,7 +80,7 @@ export class SecondOpinion {
     difference: (at, own, theirs) => `at entry ${at} ${differenceOf(own, theirs)}`,
   };
 
-  constructor(parts: SecondOpinionParts) {
+  constructor(parts: HashCheckParts) {
     this.parts = parts;
   }
 
@@ -163,7 +163,7 @@ export class SecondOpinion {
     const { doubted, doubters } = this;
     if (doubted === undefined || doubters.size === 0) return true;
     if (!store.isBetweenHistories) {
-      const span = store.upkeep.check.beginningOf({ ...doubted, oldest: store.oldestRevision });
+      const span = store.reclaimer.check.beginningOf({ ...doubted, oldest: store.oldestRevision });
       await this.judgeRecords(span, doubters);
     }
     return (

@@ -73,7 +73,7 @@ export class HistoryBudget {
 
   private goalByAge(nowMs: number): number {
     const limitMs = limitOf(this.machine, KV_HISTORY_MS);
-    return this.machine.upkeep.revisionAt(nowMs - limitMs);
+    return this.machine.settings.revisionAt(nowMs - limitMs);
   }
 
   private goalByChanges(nowMs: number): number {
@@ -84,7 +84,7 @@ export class HistoryBudget {
     if (changes.leapOver(revision - limit) !== undefined) return 0;
     return Math.min(
       changes.lastUpTo(revision - limit),
-      this.machine.upkeep.revisionAt(nowMs - KV_SESSION_MIN_MS),
+      this.machine.settings.revisionAt(nowMs - KV_SESSION_MIN_MS),
     );
   }
 }

@@ -13,10 +13,10 @@ import {
 import type { Clock } from "../ports.ts";
 import { limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import type { FeatureLevels } from "./feature-levels.ts";
 import { HistoryBudget } from "./history-budget.ts";
 import type { KeyMemory } from "./key-memory.ts";
 import { LeaseKeeper } from "./lease-keeper.ts";
-import type { Levels } from "./levels.ts";
 import type { LogTime } from "./log-time.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
@@ -31,7 +31,7 @@ export interface HousekeeperParts {
   readonly raft: Pick<Raft, "role">;
   readonly machine: StateMachine;
   readonly writes: Pick<WriteQueue, "submit">;
-  readonly levels: Pick<Levels, "reach" | "obstacleTo">;
+  readonly levels: Pick<FeatureLevels, "reach" | "obstacleTo">;
   readonly logTime: Pick<LogTime, "nowMs">;
   readonly memory: Pick<KeyMemory, "isFull">;
   readonly clock: Clock;
@@ -61,7 +61,9 @@ export class Housekeeper {
     const { machine, levels } = this.parts;
     const isExceeded = machine.store.historyBytes > limitOf(machine, KV_HISTORY_BYTES);
     return (
-      isExceeded && machine.level < COMPACTION_LEVEL && levels.obstacleTo(COMPACTION_LEVEL) !== undefined
+      isExceeded &&
+      machine.featureLevel < COMPACTION_LEVEL &&
+      levels.obstacleTo(COMPACTION_LEVEL) !== undefined
     );
   }
 

@@ -35,7 +35,7 @@ export interface ImageKeeperParts {
     | "indexBytes"
     | "keysEver"
     | "oldestRevision"
-    | "upkeep"
+    | "reclaimer"
     | "writeImage"
   >;
   readonly memory: Pick<KeyMemory, "isFull">;
@@ -101,7 +101,7 @@ export class ImageKeeper {
   private get isDue(): boolean {
     const { store, memory, changesMin = CHANGES_MIN } = this.parts;
     // Deleted keys are purged only as far as the image knows of them, and full memory admits no more changes.
-    if (store.oldestRevision > this.savedRevision && store.upkeep.hasDeleted && memory.isFull) return true;
+    if (store.oldestRevision > this.savedRevision && store.reclaimer.hasDeleted && memory.isFull) return true;
     return store.revision - this.lastRevision >= Math.max(changesMin, CHANGES_SHARE * store.keysEver);
   }
 

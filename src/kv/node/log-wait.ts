@@ -35,7 +35,7 @@ export class LogWait {
     });
   }
 
-  /** To be called when the log may have come further. A full one may never, and upkeep must not wait behind it. */
+  /** To be called when the log may have come further. A full one may never, and cleaning must not wait behind it. */
   look(): void {
     if (this.waiting === undefined) return;
     if (this.isDurable(this.waiting.index)) {

@@ -22,8 +22,8 @@ import type { Clock } from "../ports.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { ChangeWaiters } from "./change-waiters.ts";
 import type { Checkpointer } from "./checkpointer.ts";
+import type { FeatureLevels } from "./feature-levels.ts";
 import type { Housekeeper } from "./housekeeper.ts";
-import type { Levels } from "./levels.ts";
 import type { LogTime } from "./log-time.ts";
 import { Outbox } from "./outbox.ts";
 import type { Peers } from "./peers.ts";
@@ -65,7 +65,7 @@ export interface NodeParts {
   readonly snapshots: SnapshotsWanted;
   readonly housekeeper: Pick<Housekeeper, "look">;
   readonly logTime: LogTime;
-  readonly levels: Pick<Levels, "requireKnown">;
+  readonly levels: Pick<FeatureLevels, "requireKnown">;
   /** What comes of each request is reported by `receive` or `lost`. */
   readonly peers: Pick<Peers, "send">;
   readonly clock: Clock;
@@ -203,14 +203,14 @@ export class Node {
     this.wake();
   }
 
-  /** No entry is applied until `goOnApplying`: the state machine is given another state. */
+  /** No entry is applied until `resumeApplying`: the state machine is given another state. */
   holdApplying(): void {
     this.isHeld = true;
     this.reading = null;
   }
 
   /** Resumes from the state machine's current position. */
-  goOnApplying(): void {
+  resumeApplying(): void {
     this.isHeld = false;
     this.attempt(() => this.parts.levels.requireKnown());
     this.noticeApplied();

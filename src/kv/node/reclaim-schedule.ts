@@ -86,8 +86,8 @@ export class ReclaimSchedule {
 
   /** Something lies on the disk that nobody can see any more. */
   get hasWork(): boolean {
-    const { upkeep } = this.parts.machine.store;
-    return upkeep.isToBeCleaned || (upkeep.hasDeleted && upkeep.isToBePurged(this.knownRevision));
+    const { reclaimer } = this.parts.machine.store;
+    return reclaimer.isToBeCleaned || (reclaimer.hasDeleted && reclaimer.isToBePurged(this.knownRevision));
   }
 
   /**
@@ -110,7 +110,7 @@ export class ReclaimSchedule {
   private mayShrink(): boolean {
     if (!this.mayBeLoose || this.mustStop() || this.shrinking !== null || this.hasWork) return false;
     if (this.parts.clock.nowMs() < this.shrinkFromMs) return false;
-    this.mayBeLoose = this.parts.machine.store.upkeep.isLoose;
+    this.mayBeLoose = this.parts.machine.store.reclaimer.isLoose;
     return this.mayBeLoose;
   }
 
@@ -122,7 +122,7 @@ export class ReclaimSchedule {
             this.parts.clock.after(SHRINK_PAUSE_MS, resolve);
           });
     try {
-      if (await this.parts.machine.store.upkeep.shrink(pause)) debug("the store's file was made smaller");
+      if (await this.parts.machine.store.reclaimer.shrink(pause)) debug("the store's file was made smaller");
     } catch (error) {
       const isHarmless =
         error instanceof ShrinkingEndedError || (error as NodeJS.ErrnoException).code === "ENOSPC";
@@ -131,10 +131,12 @@ export class ReclaimSchedule {
   }
 
   private async clean(): Promise<void> {
-    const { upkeep } = this.parts.machine.store;
+    const { reclaimer } = this.parts.machine.store;
     try {
       while (this.hasWork && this.isIdle)
-        await (upkeep.isToBeCleaned ? upkeep.clean(this.pace.take()) : upkeep.purge(this.knownRevision));
+        await (reclaimer.isToBeCleaned
+          ? reclaimer.clean(this.pace.take())
+          : reclaimer.purge(this.knownRevision));
       this.mayBeLoose = true;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ENOSPC") this.parts.onFailure(error);

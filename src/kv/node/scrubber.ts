@@ -1,6 +1,6 @@
 import type { Clock } from "../ports.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import type { SecondOpinion } from "./hash-check.ts";
+import type { HashCheck } from "./hash-check.ts";
 
 /** Between two slices, which take a millisecond or two on each server: while nobody writes, and otherwise. */
 const IDLE_PAUSE_MS = 50;
@@ -19,9 +19,9 @@ const SHORT_REST_MS = 600_000;
 export interface ScrubberParts {
   readonly store: Pick<
     MvccStore,
-    "revision" | "savedRevision" | "oldestRevision" | "isBetweenHistories" | "upkeep"
+    "revision" | "savedRevision" | "oldestRevision" | "isBetweenHistories" | "reclaimer"
   >;
-  readonly opinion: Pick<SecondOpinion, "compareRecords">;
+  readonly hashCheck: Pick<HashCheck, "compareRecords">;
   readonly clock: Clock;
   readonly onFailure: (error: unknown) => void;
 }
@@ -80,15 +80,15 @@ export class Scrubber {
   }
 
   private async slice(): Promise<void> {
-    const { store, opinion, clock } = this.parts;
+    const { store, hashCheck, clock } = this.parts;
     const { first, pass } = this;
     const last = Math.min(this.last, first + this.width - 1);
     if (store.isBetweenHistories) return this.continueAfter(RETRY_MS);
-    const span = store.upkeep.check.beginningOf({ first, last, oldest: store.oldestRevision });
+    const span = store.reclaimer.check.beginningOf({ first, last, oldest: store.oldestRevision });
     const isBusy = store.revision - this.revision > BUSY_CHANGES * (clock.nowMs() - this.slicedMs);
     this.revision = store.revision;
     this.slicedMs = clock.nowMs();
-    const comparison = await opinion.compareRecords(span);
+    const comparison = await hashCheck.compareRecords(span);
     if (pass !== this.pass) return;
     if (comparison === "unanswered") {
       this.width = Math.ceil((span.last - first + 1) / NARROWING);

@@ -3,7 +3,7 @@ import { KV_ALARM_DIFFERS, KV_ALARM_FAULT, KV_ALARM_STALLED } from "../gen/kv.ts
 import type { Lease } from "../state/lease.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { Checkpointer } from "./checkpointer.ts";
-import { SecondOpinion, type SecondOpinionParts } from "./hash-check.ts";
+import { HashCheck, type HashCheckParts } from "./hash-check.ts";
 import type { Housekeeper } from "./housekeeper.ts";
 import type { LogTime } from "./log-time.ts";
 import { Scrubber } from "./scrubber.ts";
@@ -26,7 +26,7 @@ export interface CheckEvents {
   onFault(error: unknown, procedure: string, index: number): void;
 }
 
-export interface SelfCheckParts extends Omit<SecondOpinionParts, "tell"> {
+export interface SelfCheckParts extends Omit<HashCheckParts, "tell"> {
   readonly raft: Pick<Raft, "role" | "leader" | "commitIndex">;
   readonly machine: StateMachine;
   readonly checkpointer: Pick<Checkpointer, "savedIndex" | "reclaiming" | "reach">;
@@ -40,7 +40,7 @@ export interface SelfCheckParts extends Omit<SecondOpinionParts, "tell"> {
 
 /** All that a server does to notice that it is wrong: about its data, or in work that nobody waits for. */
 export class SelfChecks {
-  readonly opinion: SecondOpinion;
+  readonly hashCheck: HashCheck;
   readonly scrubber: Scrubber;
   private readonly parts: SelfCheckParts;
   private readonly stalls: StallWatch;
@@ -55,8 +55,8 @@ export class SelfChecks {
     this.parts = parts;
     const { machine, clock, events, onFailure } = parts;
     const tell = (message: string): void => events.onFinding(message);
-    this.opinion = new SecondOpinion({ ...parts, tell });
-    this.scrubber = new Scrubber({ store: machine.store, opinion: this.opinion, clock, onFailure });
+    this.hashCheck = new HashCheck({ ...parts, tell });
+    this.scrubber = new Scrubber({ store: machine.store, hashCheck: this.hashCheck, clock, onFailure });
     this.stalls = new StallWatch(this.jobs(), tell);
     machine.onFault = (error, name) => this.faulted(error, name);
   }
@@ -65,19 +65,19 @@ export class SelfChecks {
   get alarms(): number {
     return (
       (this.stalls.isAnyStalled ? KV_ALARM_STALLED : 0) |
-      (this.opinion.isInDoubt ? KV_ALARM_DIFFERS : 0) |
+      (this.hashCheck.isInDoubt ? KV_ALARM_DIFFERS : 0) |
       (this.parts.clock.nowMs() < this.faultMs + FAULT_MS ? KV_ALARM_FAULT : 0)
     );
   }
 
   start(): void {
-    this.opinion.start();
+    this.hashCheck.start();
     this.scrubber.start();
     this.lookLater();
   }
 
   stop(): void {
-    this.opinion.stop();
+    this.hashCheck.stop();
     this.scrubber.stop();
     this.cancel();
   }
@@ -113,7 +113,7 @@ export class SelfChecks {
       job("compacting history", PATIENCE_MS, () => when(housekeeper.hasToCompact, store.oldestRevision)),
       job("ending leases", PATIENCE_MS, () => this.overdueLease()),
       job("removing compacted history", LONG_PATIENCE_MS, () =>
-        when(!store.isClean || checkpointer.reclaiming.hasWork, store.upkeep.steps),
+        when(!store.isClean || checkpointer.reclaiming.hasWork, store.reclaimer.steps),
       ),
       job("checking the disk", LONG_PATIENCE_MS, () => when(raft.leader !== 0, this.scrubber.position)),
     ];
@@ -139,7 +139,7 @@ export class SelfChecks {
 
   private tellOfStrays(): void {
     const { machine, events } = this.parts;
-    const count = machine.store.upkeep.straysRemoved - this.toldStrays;
+    const count = machine.store.reclaimer.straysRemoved - this.toldStrays;
     if (count === 0) return;
     this.toldStrays += count;
     events.onFinding(
@@ -159,6 +159,6 @@ export class SelfChecks {
     if (this.faultMs < this.toldFaultMs + LOOK_MS) return;
     this.toldFaultMs = this.faultMs;
     events.onFault(error, procedure, machine.appliedIndex);
-    this.opinion.start();
+    this.hashCheck.start();
   }
 }

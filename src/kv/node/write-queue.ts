@@ -8,9 +8,9 @@ import { refusal, statusOfReply } from "../refusal.ts";
 import { commandArgs, encodeCommand, stampCommand } from "../state/command.ts";
 import type { UnreadResult } from "../state/transactions.ts";
 import type { WriteResult } from "../state/writes.ts";
+import type { FeatureLevels } from "./feature-levels.ts";
 import { IndexQueue } from "./index-queue.ts";
 import type { LeaderLine } from "./leader-line.ts";
-import type { Levels } from "./levels.ts";
 import type { LogTime } from "./log-time.ts";
 import {
   answer,
@@ -43,7 +43,7 @@ export interface WriteQueueOptions {
   readonly clock: Clock;
   /** Asks for a `flush` at the end of this turn. */
   readonly wake: () => void;
-  readonly levels: Pick<Levels, "reached" | "reach" | "obstacleTo">;
+  readonly levels: Pick<FeatureLevels, "reached" | "reach" | "obstacleTo">;
   /** To stamp commands with; as long as it is not known they wait. */
   readonly logTime: Pick<LogTime, "nowMs">;
   /** Finds the results that a transaction lacks. It never rejects. */

@@ -122,7 +122,13 @@ export async function openDataDirectory(
     const limits = { indexBytes: openingLimitBytes(keyMemoryBytes), hashKey };
     const openIndex = (): Promise<KeyImage | undefined> => openImage(disk, hashKey);
     const state = await openState({
-      ...{ identity, renew, openLog, openRecords, openImage: openIndex, dataDir, limits },
+      identity,
+      renew,
+      openLog,
+      openRecords,
+      openImage: openIndex,
+      dataDir,
+      limits,
     });
     undo.push(() => closeState(state));
     if (acceptLoss && !state.hasLostEnd && identity === restored) throw nothingLost(dataDir);

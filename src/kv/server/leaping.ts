@@ -42,6 +42,6 @@ export async function leap(
   const { store, sections, appliedIndex, appliedTerm, logTimeMs } = machine;
   if (store.revision >= revision) return;
   store.leap(revision);
-  sections.level.raise(LEAP_LEVEL);
+  sections.featureLevel.raise(LEAP_LEVEL);
   await store.checkpoint({ logId: log.id, appliedIndex, appliedTerm, logTimeMs }, sections.takeChanges());
 }

@@ -1,5 +1,5 @@
 import type { Raft, RaftStatus, ServerId } from "../../raft/index.ts";
-import { LEVEL } from "../feature-level.ts";
+import { FEATURE_LEVEL } from "../feature-level.ts";
 import type { Reports } from "../front/reports.ts";
 import type { KnownRights } from "../front/rights-guard.ts";
 import type { KvHeader } from "../gen/kv.ts";
@@ -13,11 +13,11 @@ import type { Access } from "../model/access.ts";
 import type { RaftHandlers } from "../node/append-call.ts";
 import { ChangeWaiters } from "../node/change-waiters.ts";
 import { Checkpointer } from "../node/checkpointer.ts";
+import { FeatureLevels } from "../node/feature-levels.ts";
 import { Housekeeper } from "../node/housekeeper.ts";
 import { ImageKeeper, type ImageKeeperParts } from "../node/image-keeper.ts";
 import { KeyMemory } from "../node/key-memory.ts";
 import { LeaderLine } from "../node/leader-line.ts";
-import { Levels } from "../node/levels.ts";
 import { LogTime } from "../node/log-time.ts";
 import { Node, type NodeEvents } from "../node/node.ts";
 import type { PeerEvents } from "../node/peer.ts";
@@ -71,7 +71,7 @@ export interface MemberNodeOptions {
   readonly reports?: Reports;
   /** Is told how long each checkpoint took. Default: nobody is. */
   readonly onCheckpoint?: (ms: number) => void;
-  /** What this server understands. Default: `LEVEL`. */
+  /** What this server understands. Default: `FEATURE_LEVEL`. */
   readonly level?: number;
   readonly events: NodeEvents &
     SnapshotEvents &
@@ -90,7 +90,7 @@ const PIECE_BYTES = 1 << 20;
 export class MemberNode implements KnownRights {
   readonly kv: KvHandlers;
   readonly raft: RaftHandlers;
-  readonly levels: Levels;
+  readonly levels: FeatureLevels;
   private readonly options: MemberNodeOptions;
   private readonly core: Raft;
   private readonly peers: Peers;
@@ -134,8 +134,8 @@ export class MemberNode implements KnownRights {
     this.peers = peers;
     this.line = line;
     this.logTime = new LogTime(clock);
-    const { level = LEVEL } = options;
-    this.levels = new Levels({ raft, machine, membership, peers, clock, wake, level });
+    const { level = FEATURE_LEVEL } = options;
+    this.levels = new FeatureLevels({ raft, machine, membership, peers, clock, wake, level });
     this.searches = new Searches(clock, requestTimeoutMs, options.searchPace);
     this.writes = this.makeWriteQueue();
     const { writes, levels, logTime, memory } = this;
@@ -151,7 +151,12 @@ export class MemberNode implements KnownRights {
     this.checkpointer = this.makeCheckpointer();
     const { checkpointer } = this;
     this.snapshots = new ClientSnapshots({
-      ...{ machine, checkpointer, clock, random, pieceBytes, requestTimeoutMs },
+      machine,
+      checkpointer,
+      clock,
+      random,
+      pieceBytes,
+      requestTimeoutMs,
     });
     const install = async (snapshot: FetchedSnapshot): Promise<boolean> => {
       const isInstalled = await this.installer.install(snapshot);
@@ -311,7 +316,7 @@ export class MemberNode implements KnownRights {
     const { core: raft, source, images, failed: onFailure } = this;
     const { log, machine, clock, membership, logRetainBytes } = this.options;
     const isBeingRead = (): boolean => this.snapshots.areOpen || !source.makeWay();
-    const savedElsewhere = (): number => this.checks.opinion.savedRevision;
+    const savedElsewhere = (): number => this.checks.hashCheck.savedRevision;
     const { onCheckpoint: onDone } = this.options;
     const lacksRoom = (): boolean => this.memory.isFull || log.full || this.checkpointer.isDiskFull;
     const keeping = { lacksRoom, onDone, logRetainBytes, source, images, savedElsewhere, isBeingRead };
@@ -388,9 +393,9 @@ export class MemberNode implements KnownRights {
       hasRoomFor: (bytes, entries) => this.hasRoomFor(bytes, entries),
       snapshots: this.source,
       machine: this.options.machine,
-      opinion: this.checks.opinion,
+      hashCheck: this.checks.hashCheck,
       changes: this.changes,
-      level: this.options.level ?? LEVEL,
+      level: this.options.level ?? FEATURE_LEVEL,
     });
   }
 }

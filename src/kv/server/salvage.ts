@@ -1,7 +1,7 @@
 import { copyFile, cp, mkdir, open, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { KvServerError } from "../errors.ts";
-import { LEVEL } from "../feature-level.ts";
+import { FEATURE_LEVEL } from "../feature-level.ts";
 import { realRandom } from "../front/real-ports.ts";
 import { Log } from "../log/log.ts";
 import { readIdentity } from "../members/identity.ts";
@@ -106,16 +106,20 @@ async function applyAll({ log, machine }: OpenState): Promise<OutgoingSnapshot |
   };
   while (machine.appliedIndex < log.lastIndex) {
     for (const run of await log.entriesFrom(machine.appliedIndex + 1, log.lastIndex, PIECE_BYTES))
-      for (let index = run.firstIndex; index <= run.lastIndex && machine.level <= LEVEL; index++)
+      for (
+        let index = run.firstIndex;
+        index <= run.lastIndex && machine.featureLevel <= FEATURE_LEVEL;
+        index++
+      )
         machine.apply(run, index);
-    if (machine.level > LEVEL)
+    if (machine.featureLevel > FEATURE_LEVEL)
       throw new KvServerError("USAGE", "the directory is of a later version: restore it with that one");
     if (store.uncheckpointedBytes >= CHECKPOINT_BYTES) await checkpoint();
   }
   if (machine.appliedIndex === 0) return null;
   await checkpoint();
   // Then copies of one directory come to the same file.
-  while (store.upkeep.isToBeCleaned) await store.upkeep.clean();
+  while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
   return store.openSnapshot();
 }
 

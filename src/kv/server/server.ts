@@ -257,7 +257,12 @@ export class KvServer {
     };
     this.member = new MemberNode({
       ...options,
-      ...{ membership, log, machine, network: port.network, clock: realClock, random: realRandom },
+      membership,
+      log,
+      machine,
+      network: port.network,
+      clock: realClock,
+      random: realRandom,
       keyMemoryBytes: () => this.keyMemoryBytes,
       images: { disk: opened.disk, freeBytes: () => freeBytesAt(opened.disk.path) },
       reports: port.monitor,

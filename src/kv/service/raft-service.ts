@@ -17,7 +17,7 @@ import type { MemberChanges } from "../members/changes.ts";
 import { memberOf } from "../members/cluster.ts";
 import type { Membership } from "../members/membership.ts";
 import type { RaftHandlers } from "../node/append-call.ts";
-import type { SecondOpinion } from "../node/hash-check.ts";
+import type { HashCheck } from "../node/hash-check.ts";
 import type { Node } from "../node/node.ts";
 import { fromAppendArgs, fromVoteArgs } from "../node/raft-wire.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
@@ -37,7 +37,7 @@ export interface RaftServiceParts {
   readonly hasRoomFor: (bytes: number, entries: number) => boolean;
   readonly snapshots: Pick<SnapshotSource, "openFor" | "read" | "history">;
   readonly machine: Pick<StateMachine, "store" | "states">;
-  readonly opinion: Pick<SecondOpinion, "confirm">;
+  readonly hashCheck: Pick<HashCheck, "confirm">;
   readonly changes: Pick<MemberChanges, "readmit">;
   /** What this server understands, see `feature-level.ts`. */
   readonly level: number;
@@ -155,7 +155,7 @@ function consensusHandlers(
 function helpingHandlers(
   parts: RaftServiceParts,
 ): Omit<RaftHandlers, "null" | "hello" | "readmit" | keyof ReturnType<typeof consensusHandlers>> {
-  const { snapshots, opinion } = parts;
+  const { snapshots, hashCheck } = parts;
   const { store, states } = parts.machine;
   return {
     forward: forMembers(parts, ({ proc, args }, context) => answerForwarded(parts, proc, args, 0, context)),
@@ -166,7 +166,7 @@ function helpingHandlers(
 
     // A damaged store must not spread: a second server that gets it from here could make it the majority.
     snapshotOpen: forMembers(parts, async ({ header }) => {
-      if (!(await opinion.confirm())) return STORE_IN_DOUBT;
+      if (!(await hashCheck.confirm())) return STORE_IN_DOUBT;
       const ok = await snapshots.openFor(header.from);
       return ok === null ? NO_SNAPSHOT : { status: RAFT_OK, ok };
     }),
@@ -196,7 +196,7 @@ function helpingHandlers(
     recordsHash: forMembers(parts, ({ first, last, oldest }) => {
       const isReached = last <= Math.min(store.savedRevision, store.revision) && oldest <= store.revision;
       const isReadable = isReached && oldest >= store.oldestRevision && !store.isBetweenHistories;
-      const hash = isReadable ? store.upkeep.check.hashOf({ first, last, oldest }) : undefined;
+      const hash = isReadable ? store.reclaimer.check.hashOf({ first, last, oldest }) : undefined;
       return hashesAt(last, hash === undefined ? undefined : [hash]);
     }),
   };

@@ -15,9 +15,9 @@ import {
   type KvServerStatus,
 } from "../gen/kv.ts";
 import type { Membership } from "../members/membership.ts";
+import type { FeatureLevels } from "../node/feature-levels.ts";
 import type { Housekeeper } from "../node/housekeeper.ts";
 import type { KeyMemory } from "../node/key-memory.ts";
-import type { Levels } from "../node/levels.ts";
 import type { Peers } from "../node/peers.ts";
 import type { Quota } from "../node/quota.ts";
 import type { SelfChecks } from "../node/self-checks.ts";
@@ -29,7 +29,7 @@ export interface ServerStatusParts {
   readonly machine: StateMachine;
   readonly membership: Membership;
   readonly peers: Pick<Peers, "isReachable">;
-  readonly levels: Pick<Levels, "isWaiting">;
+  readonly levels: Pick<FeatureLevels, "isWaiting">;
   readonly memory: Pick<KeyMemory, "isFull">;
   readonly quota: Pick<Quota, "isFull">;
   readonly housekeeper: Pick<Housekeeper, "isHeldUp">;

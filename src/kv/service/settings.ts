@@ -19,7 +19,7 @@ export function settingsAnswers(parts: SettingsAnswerParts): Pick<KvHandlers, "s
         const limit = limitOf(machine, name);
         return {
           setting: { name, limit: Number.isFinite(limit) ? limit : 0 },
-          isDefault: machine.upkeep.limitOf(name) === undefined,
+          isDefault: machine.settings.limitOf(name) === undefined,
           used: used[name]!,
         };
       });
@@ -40,9 +40,9 @@ function usedOf(machine: StateMachine): Readonly<Record<number, number>> {
 }
 
 /** How long ago the oldest revision that can be read was the latest. */
-function historyMs({ store, logTimeMs, upkeep }: StateMachine): number {
+function historyMs({ store, logTimeMs, settings }: StateMachine): number {
   const { oldestRevision, revision } = store;
   if (oldestRevision === revision) return 0;
   if (oldestRevision <= 1) return logTimeMs >= BEGINNING_MS ? logTimeMs - BEGINNING_MS : logTimeMs;
-  return logTimeMs - (upkeep.knownSinceMs ?? logTimeMs);
+  return logTimeMs - (settings.knownSinceMs ?? logTimeMs);
 }

@@ -1,6 +1,6 @@
 import { EncodedResult, LateResult } from "../../oncrpc/late-result.ts";
 import { encodeXdr } from "../../xdr/index.ts";
-import { WatcherPlaces } from "../front/watcher-slots.ts";
+import { WatcherSlots } from "../front/watcher-slots.ts";
 import { KvStatus, type KvWatchArgs, type KvWatchRes, kvWatchArgsCodec, kvWatchResCodec } from "../gen/kv.ts";
 import { StoreRecordKind } from "../gen/store.ts";
 import type { KvContext, KvHandlers } from "../handlers.ts";
@@ -55,7 +55,7 @@ const NO_LEADER = "no server leads now, so no changes can be reported; try again
 
 /** Reports changes, waiting for them if necessary. No state is kept between calls. */
 export function watchAnswers(parts: WatchAnswerParts): Pick<KvHandlers, "watch"> {
-  const places = new WatcherPlaces(parts.watchersLimit);
+  const slots = new WatcherSlots(parts.watchersLimit);
   const pace = new WatchPace(parts.clock);
   const finds = new RecentFinds(parts.clock);
   return {
@@ -64,7 +64,7 @@ export function watchAnswers(parts: WatchAnswerParts): Pick<KvHandlers, "watch">
       const refused = (result: Refusal): KvWatchRes => ({ header: answerHeader(parts), result });
       if (args.cluster !== 0 && args.cluster !== parts.membership.clusterId)
         return refused(refusal(KvStatus.KV_OTHER_CLUSTER));
-      if (!places.enter(context.peer)) return refused(refusal(KvStatus.KV_BUSY, TOO_MANY));
+      if (!slots.enter(context.peer)) return refused(refusal(KvStatus.KV_BUSY, TOO_MANY));
       try {
         const end =
           args.from === 0
@@ -73,7 +73,7 @@ export function watchAnswers(parts: WatchAnswerParts): Pick<KvHandlers, "watch">
         if ("status" in end) return refused(end);
         return new LateResult<KvWatchRes>(() => new EncodedResult(encodedOnce(parts, flags, end)));
       } finally {
-        places.leave(context.peer);
+        slots.leave(context.peer);
       }
     },
   };

@@ -25,7 +25,7 @@ export interface SnapshotInstallerParts {
   readonly machine: StateMachine;
   readonly membership: Pick<Membership, "hear" | "cluster" | "secure">;
   readonly checkpointer: Pick<Checkpointer, "suspend" | "resume" | "restored">;
-  readonly node: Pick<Node, "holdApplying" | "goOnApplying" | "wake">;
+  readonly node: Pick<Node, "holdApplying" | "resumeApplying" | "wake">;
   readonly clock: Clock;
   /** Bytes of records that are taken in between two turns of the event loop. */
   readonly pieceBytes: number;
@@ -80,7 +80,7 @@ export class SnapshotInstaller {
 
   private goOn(): void {
     this.parts.checkpointer.resume();
-    this.parts.node.goOnApplying();
+    this.parts.node.resumeApplying();
   }
 
   private async switchTo({ offer, incoming, sessions }: FetchedSnapshot): Promise<boolean> {

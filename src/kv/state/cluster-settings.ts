@@ -14,7 +14,7 @@ const NEVER: StoreMark = { logTimeMs: -SPACING_MS, revision: 0 };
  * What the cluster needs to manage its own size: limits, and marks that record the age of revisions. Like
  * sessions, this is replicated state.
  */
-export class Upkeep {
+export class ClusterSettings {
   private readonly limits = new Map<number, number>();
   /** The oldest first. */
   private marks: StoreMark[] = [];

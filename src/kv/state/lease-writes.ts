@@ -47,7 +47,7 @@ export function renewLeases(
 
 /** Each lease ends in a revision of its own. */
 export function revokeLeases(
-  { store, leases, logTimeMs, level }: LeasedState & { readonly level: number },
+  { store, leases, logTimeMs, featureLevel }: LeasedState & { readonly featureLevel: number },
   { leases: ids, onlyLate }: KvLeaseRevokeArgs,
 ): Decision<KvLeaseRevokeRes["result"]> {
   const ending = new Set<Lease>();
@@ -60,7 +60,7 @@ export function revokeLeases(
   }
   for (const lease of ending) keys += lease.keys.length;
   // A lease and the place of a lock can have the same id, and then no call names fewer.
-  const areFewest = ending.size === 1 || (ids.length === 1 && level >= LATE_TWINS_LEVEL);
+  const areFewest = ending.size === 1 || (ids.length === 1 && featureLevel >= LATE_TWINS_LEVEL);
   if (keys > KV_OPS_MAX && !areFewest)
     return refusal(
       KvStatus.KV_TOO_LARGE,

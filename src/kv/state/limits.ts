@@ -19,17 +19,17 @@ const DEFAULTS: ReadonlyMap<number, number> = new Map([
 /** Decides how much history is kept. */
 const OF_HISTORY = [KV_HISTORY_BYTES, KV_HISTORY_MS, KV_HISTORY_CHANGES];
 
-type Limited = Pick<StateMachine, "upkeep" | "hasTime" | "logTimeMs">;
+type Limited = Pick<StateMachine, "settings" | "hasTime" | "logTimeMs">;
 
 /** What a setting comes to; infinite: there is no limit. */
 export function limitOf(machine: Limited, name: number): number {
-  const limit = machine.upkeep.limitOf(name) ?? (isAsBefore(machine) ? 0 : DEFAULTS.get(name)) ?? 0;
+  const limit = machine.settings.limitOf(name) ?? (isAsBefore(machine) ? 0 : DEFAULTS.get(name)) ?? 0;
   return limit === 0 ? Number.POSITIVE_INFINITY : limit;
 }
 
 /** All history stays, and nobody has decided that. */
 export function keepsAllUnasked(machine: Limited): boolean {
-  return isAsBefore(machine) && OF_HISTORY.every((name) => machine.upkeep.limitOf(name) === undefined);
+  return isAsBefore(machine) && OF_HISTORY.every((name) => machine.settings.limitOf(name) === undefined);
 }
 
 function isAsBefore({ hasTime, logTimeMs }: Limited): boolean {

@@ -55,8 +55,13 @@ export function keepPlace(state: LeasedState, { place }: KvLockWaitArgs): Decisi
 /** A session remembers only the ticket from `takePlace`, since a resent call should get the current state. */
 export function rememberedPlace(argBytes: Uint8Array, before: number, result: Result): Uint8Array {
   return encodeXdr(storeTxnCodec, {
-    ...{ status: result.status, revision: "ok" in result ? result.ok.ticket : 0, before, branch: 0 },
-    ...{ checksum: checksumOf(argBytes), failed: [], message: "message" in result ? result.message : "" },
+    status: result.status,
+    revision: "ok" in result ? result.ok.ticket : 0,
+    before,
+    branch: 0,
+    checksum: checksumOf(argBytes),
+    failed: [],
+    message: "message" in result ? result.message : "",
   });
 }
 

@@ -1,7 +1,7 @@
 import { KvStatus } from "../gen/kv.ts";
 import { type Drafted, SAME_LEASE, TransactionRefusal } from "../model/draft.ts";
 import { toLatin1 } from "../model/latin1.ts";
-import type { KeyPlace } from "../model/pairs.ts";
+import type { LocatedKey } from "../model/pairs.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Lease } from "./lease.ts";
 import { LEASE_KEYS_MAX, type LeaseTable } from "./leases.ts";
@@ -40,7 +40,7 @@ export class NewBindings {
     });
   }
 
-  private ownerOf(at: KeyPlace): Lease | undefined {
+  private ownerOf(at: LocatedKey): Lease | undefined {
     return this.leases.ownerOf(this.store.recordAt(at));
   }
 

@@ -11,7 +11,7 @@ interface State {
   readonly store: Pick<MvccStore, "keyCount" | "liveHash" | "oldestRevision">;
   readonly leases: Hashed;
   readonly access: Hashed;
-  readonly upkeep: Hashed;
+  readonly settings: Hashed;
 }
 
 /**
@@ -30,11 +30,11 @@ export class RecentStates {
     return this.keys.latest;
   }
 
-  note({ appliedIndex: index, store, leases, access, upkeep }: State): void {
+  note({ appliedIndex: index, store, leases, access, settings }: State): void {
     this.keys.note(index, store.keyCount);
     this.pairs.note(index, store.liveHash);
     this.leases.note(index, leases.hash);
-    this.rules.note(index, mixed(mixed(access.hash, upkeep.hash), store.oldestRevision) >>> 0);
+    this.rules.note(index, mixed(mixed(access.hash, settings.hash), store.oldestRevision) >>> 0);
   }
 
   forget(): void {

@@ -3,15 +3,15 @@ import { Access } from "../model/access.ts";
 import { fromLatin1 } from "../model/latin1.ts";
 import type { SessionChange } from "../store/checkpoint-writer.ts";
 import { ClusterLevel } from "./cluster-level.ts";
-import { Upkeep } from "./cluster-settings.ts";
+import { ClusterSettings } from "./cluster-settings.ts";
 import { LeaseTable } from "./leases.ts";
 import { type Item, itemCodec, lastingItem, type Section } from "./section.ts";
 import { type SessionLimits, SessionTable } from "./sessions.ts";
 
 /** All replicated state other than keys. */
 export class Sections {
-  readonly level: ClusterLevel = new ClusterLevel();
-  readonly upkeep: Upkeep = new Upkeep();
+  readonly featureLevel: ClusterLevel = new ClusterLevel();
+  readonly settings: ClusterSettings = new ClusterSettings();
   readonly access: Access = new Access();
   readonly leases: LeaseTable = new LeaseTable();
   readonly sessions: SessionTable;
@@ -21,11 +21,11 @@ export class Sections {
   /** @param limits  Default: those of all servers. */
   constructor(limits?: SessionLimits) {
     this.limits = limits;
-    this.sessions = new SessionTable(this.level, limits);
+    this.sessions = new SessionTable(this.featureLevel, limits);
     this.all = [
       this.sessions,
-      this.level,
-      inOneItem("upkeep", this.upkeep),
+      this.featureLevel,
+      inOneItem("upkeep", this.settings),
       inOneItem("access", this.access),
       this.leases,
     ];
@@ -56,7 +56,7 @@ export class Sections {
   }
 }
 
-function inOneItem(own: string, state: Upkeep | Access): Section {
+function inOneItem(own: string, state: ClusterSettings | Access): Section {
   return {
     owns: (id) => id === own,
     takeChanged: () => (state.takeChanged() ? [own] : []),

@@ -1,4 +1,4 @@
-import { PLACE_MIN, type PlacedIds, PlaceTable } from "../store/index/ref-table.ts";
+import { type IdsByRef, REF_MIN, RefTable } from "../store/index/ref-table.ts";
 import type { Item } from "./section.ts";
 import { pack, packedBytesMax, packedEnd, unpack } from "./zero-packing.ts";
 
@@ -42,15 +42,15 @@ const TWO_32 = 0x1_0000_0000;
  * sequence, an unsigned hyper, and the bytes by which the last write is remembered
  *
  * Entries are only added, and pages go as a whole, the oldest first. An entry whose session was used again
- * since stays where it is, and means nothing: that session has a later place. Since no later place goes
+ * since stays where it is, and means nothing: that session has a later ref. Since no later ref goes
  * before an earlier one, reading the pages of a checkpoint in order rebuilds the same state.
  */
-export class SessionArchive implements PlacedIds<string> {
+export class SessionArchive implements IdsByRef<string> {
   private readonly limits: ArchiveLimits;
   /** The oldest one first; their numbers are consecutive. */
   private readonly pages: Page[] = [];
   private nextNumber = 1;
-  private readonly places = new PlaceTable<string>(this);
+  private readonly refs = new RefTable<string>(this);
   private changed = new Set<number>();
 
   constructor(limits: ArchiveLimits) {
@@ -59,7 +59,7 @@ export class SessionArchive implements PlacedIds<string> {
 
   /** Sessions that are found here. */
   get size(): number {
-    return this.places.size;
+    return this.refs.size;
   }
 
   get isFull(): boolean {
@@ -72,11 +72,11 @@ export class SessionArchive implements PlacedIds<string> {
   }
 
   find(id: string): ArchivedWrite | undefined {
-    if (this.places.size === 0) return undefined;
-    const place = this.places.find(id, hashOf(id));
-    if (place === 0) return undefined;
-    const { bytes } = this.pageAt(place);
-    const at = offsetIn(place) + ID_BYTES;
+    if (this.refs.size === 0) return undefined;
+    const ref = this.refs.find(id, hashOf(id));
+    if (ref === 0) return undefined;
+    const { bytes } = this.pageAt(ref);
+    const at = offsetIn(ref) + ID_BYTES;
     const write = unpack(bytes, at + LENGTH_BYTES, lengthAt(bytes, at));
     const view = new DataView(write.buffer);
     const sequence = view.getUint32(0) * TWO_32 + view.getUint32(4);
@@ -85,7 +85,7 @@ export class SessionArchive implements PlacedIds<string> {
 
   /** The session was used again, and is elsewhere now. */
   forget(id: string): void {
-    if (this.places.size > 0) this.places.delete(id, hashOf(id));
+    if (this.refs.size > 0) this.refs.delete(id, hashOf(id));
   }
 
   /**
@@ -108,7 +108,7 @@ export class SessionArchive implements PlacedIds<string> {
     page.usedBytes = pack(write, bytes, at + ID_BYTES + LENGTH_BYTES);
     page.lastUsedMs = lastUsedMs;
     page.lastUsedIndex = lastUsedIndex;
-    this.places.set(id, hashOf(id), placeOf(page, at));
+    this.refs.set(id, hashOf(id), refOf(page, at));
     this.changed.add(page.number);
   }
 
@@ -118,7 +118,7 @@ export class SessionArchive implements PlacedIds<string> {
     for (const at of entriesOf(page.bytes, page.usedBytes)) {
       const id = idAt(page.bytes, at);
       const hash = hashOf(id);
-      if (this.places.find(id, hash) === placeOf(page, at)) this.places.delete(id, hash);
+      if (this.refs.find(id, hash) === refOf(page, at)) this.refs.delete(id, hash);
     }
     this.pages.shift();
     this.changed.add(page.number);
@@ -151,23 +151,23 @@ export class SessionArchive implements PlacedIds<string> {
     this.nextNumber = number + 1;
     for (const at of entriesOf(bytes, page.usedBytes)) {
       const id = idAt(bytes, at);
-      this.places.set(id, hashOf(id), placeOf(page, at));
+      this.refs.set(id, hashOf(id), refOf(page, at));
     }
   }
 
-  hashAt(place: number): number {
-    return hashOf(idAt(this.pageAt(place).bytes, offsetIn(place)));
+  hashAt(ref: number): number {
+    return hashOf(idAt(this.pageAt(ref).bytes, offsetIn(ref)));
   }
 
-  isAt(place: number, id: string): boolean {
-    const { bytes } = this.pageAt(place);
-    const at = offsetIn(place);
+  isAt(ref: number, id: string): boolean {
+    const { bytes } = this.pageAt(ref);
+    const at = offsetIn(ref);
     for (let byte = 0; byte < ID_BYTES; byte++) if (bytes[at + byte] !== id.charCodeAt(byte)) return false;
     return true;
   }
 
-  private pageAt(place: number): Page {
-    return this.pages[(Math.floor(place / TWO_16) - this.pages[0]!.number) & (TWO_16 - 1)]!;
+  private pageAt(ref: number): Page {
+    return this.pages[(Math.floor(ref / TWO_16) - this.pages[0]!.number) & (TWO_16 - 1)]!;
   }
 
   private pageFor(roomBytes: number): Page {
@@ -207,12 +207,12 @@ function idAt(bytes: Uint8Array, at: number): string {
 }
 
 /** In 32 bits: the lower half of the page's number, and where in the page it begins. */
-function placeOf({ number }: Page, at: number): number {
-  return (number % TWO_16) * TWO_16 + at + PLACE_MIN;
+function refOf({ number }: Page, at: number): number {
+  return (number % TWO_16) * TWO_16 + at + REF_MIN;
 }
 
-function offsetIn(place: number): number {
-  return (place % TWO_16) - PLACE_MIN;
+function offsetIn(ref: number): number {
+  return (ref % TWO_16) - REF_MIN;
 }
 
 function hashOf(id: string): number {

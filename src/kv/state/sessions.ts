@@ -73,17 +73,17 @@ export const APPLY = "apply";
 const PAGE_ID = "archive ";
 
 /**
- * A place in the order of use: a doubly linked ring, so that being used costs the same for any number of
+ * A node in the order of use: a doubly linked ring, so that being used costs the same for any number of
  * sessions.
  */
-class Place {
+class LruNode {
   readonly id: string;
-  /** The id as two words, once the place has been among the recent ones. */
+  /** The id as two words, once the node has been among the recent ones. */
   high = 0;
   low = 0;
   session: Session;
-  older: Place = this;
-  newer: Place = this;
+  older: LruNode = this;
+  newer: LruNode = this;
   /** The checkpoint that will be the first to have it as it is. */
   changedFor = 0;
   /** Some checkpoint has it, or was to have it. */
@@ -99,16 +99,16 @@ class Place {
     this.newer.older = this.older;
   }
 
-  standBefore(place: Place): void {
-    this.older = place.older;
-    this.newer = place;
+  standBefore(node: LruNode): void {
+    this.older = node.older;
+    this.newer = node;
     this.older.newer = this;
-    place.older = this;
+    node.older = this;
   }
 }
 
 /** A power of two. */
-const RECENT_PLACES = 4096;
+const RECENT_NODES = 4096;
 
 const NOBODY: Session = {
   sequence: 0,
@@ -126,11 +126,11 @@ const NOBODY: Session = {
  * Ids are the eight bytes of the wire as a latin1 string.
  */
 export class SessionTable implements Section {
-  private readonly sessions = new Map<string, Place>();
+  private readonly sessions = new Map<string, LruNode>();
   /** Some of them, by bits of their ids. */
-  private readonly recent = new Array<Place | undefined>(RECENT_PLACES).fill(undefined);
+  private readonly recent = new Array<LruNode | undefined>(RECENT_NODES).fill(undefined);
   /** Where the ring begins and ends: the longest idle session is the next newer one. */
-  private readonly end = new Place("", NOBODY);
+  private readonly end = new LruNode("", NOBODY);
   private readonly archive: SessionArchive;
   /** Changed since the last checkpoint. */
   private changed: string[] = [];
@@ -138,7 +138,7 @@ export class SessionTable implements Section {
   private removed: string[] = [];
   private nextCheckpoint = 1;
   /** Of the session that was asked for last: the one that `record` is most likely called for. */
-  private latest: Place | undefined;
+  private latest: LruNode | undefined;
   private readonly limits: SessionLimits;
   private readonly level: Pick<ClusterLevel, "value">;
   /** Nothing expires before; it may be later, since sessions are used again. */
@@ -181,17 +181,17 @@ export class SessionTable implements Section {
   idOf(bytes: Uint8Array): string {
     const high = (bytes[0]! << 24) | (bytes[1]! << 16) | (bytes[2]! << 8) | bytes[3]!;
     const low = (bytes[4]! << 24) | (bytes[5]! << 16) | (bytes[6]! << 8) | bytes[7]!;
-    let place = this.recent[recentSlot(high, low)];
-    if (place === undefined || place.high !== high || place.low !== low) {
+    let node = this.recent[recentSlot(high, low)];
+    if (node === undefined || node.high !== high || node.low !== low) {
       const id = toLatin1(bytes);
-      place = this.sessions.get(id);
-      if (place === undefined) return id;
-      place.high = high;
-      place.low = low;
-      this.recent[recentSlot(high, low)] = place;
+      node = this.sessions.get(id);
+      if (node === undefined) return id;
+      node.high = high;
+      node.low = low;
+      this.recent[recentSlot(high, low)] = node;
     }
-    this.latest = place;
-    return place.id;
+    this.latest = node;
+    return node.id;
   }
 
   /** Decides, before a write is applied at log time `nowMs`, whether it may be. */
@@ -212,13 +212,13 @@ export class SessionTable implements Section {
   /** Remembers the result of an admitted write. */
   record(id: string, session: Session): void {
     const { latest } = this;
-    const place = latest?.id === id ? latest : (this.sessions.get(id) ?? this.add(id, session));
-    place.session = session;
-    place.leave();
-    place.standBefore(this.end);
+    const node = latest?.id === id ? latest : (this.sessions.get(id) ?? this.add(id, session));
+    node.session = session;
+    node.leave();
+    node.standBefore(this.end);
     if (this.hasArchive) this.archiveIdle(session.lastUsedMs);
-    if (place.changedFor === this.nextCheckpoint) return;
-    place.changedFor = this.nextCheckpoint;
+    if (node.changedFor === this.nextCheckpoint) return;
+    node.changedFor = this.nextCheckpoint;
     this.changed.push(id);
   }
 
@@ -235,9 +235,9 @@ export class SessionTable implements Section {
   takeChanged(): Set<string> {
     const taken = new Set(this.removed);
     for (const id of this.changed) {
-      const place = this.sessions.get(id);
-      if (place === undefined) continue;
-      place.wasSaved = true;
+      const node = this.sessions.get(id);
+      if (node === undefined) continue;
+      node.wasSaved = true;
       taken.add(id);
     }
     for (const number of this.archive.takeChanged()) taken.add(PAGE_ID + number);
@@ -265,12 +265,12 @@ export class SessionTable implements Section {
     return this.level.value >= ARCHIVE_LEVEL;
   }
 
-  private add(id: string, session: Session): Place {
-    const place = new Place(id, session);
-    place.standBefore(this.end);
-    this.sessions.set(id, place);
+  private add(id: string, session: Session): LruNode {
+    const node = new LruNode(id, session);
+    node.standBefore(this.end);
+    this.sessions.set(id, node);
     this.archive.forget(id);
-    return place;
+    return node;
   }
 
   /**
@@ -304,15 +304,15 @@ export class SessionTable implements Section {
     }
   }
 
-  private remove(place: Place): void {
-    place.leave();
-    if (this.latest === place) this.latest = undefined;
-    this.sessions.delete(place.id);
-    this.recent[recentSlot(place.high, place.low)] = undefined;
-    if (place.wasSaved) this.removed.push(place.id);
+  private remove(node: LruNode): void {
+    node.leave();
+    if (this.latest === node) this.latest = undefined;
+    this.sessions.delete(node.id);
+    this.recent[recentSlot(node.high, node.low)] = undefined;
+    if (node.wasSaved) this.removed.push(node.id);
   }
 }
 
 function recentSlot(high: number, low: number): number {
-  return (high ^ low) & (RECENT_PLACES - 1);
+  return (high ^ low) & (RECENT_NODES - 1);
 }

@@ -9,7 +9,7 @@ import type { WriteName } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 import { StoreDamagedError } from "../store/format/errors.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
-import type { Upkeep } from "./cluster-settings.ts";
+import type { ClusterSettings } from "./cluster-settings.ts";
 import { type Command, CommandDecoder, commandArgs } from "./command.ts";
 import type { LeaseTable } from "./leases.ts";
 import { RecentStates } from "./recent-states.ts";
@@ -77,8 +77,8 @@ export class StateMachine {
     return this.timeMs > 0 || this.revision > 0;
   }
 
-  get upkeep(): Upkeep {
-    return this.parts.upkeep;
+  get settings(): ClusterSettings {
+    return this.parts.settings;
   }
 
   get leases(): LeaseTable {
@@ -90,8 +90,8 @@ export class StateMachine {
   }
 
   /** What the log may hold, see `feature-level.ts`. */
-  get level(): number {
-    return this.parts.level.value;
+  get featureLevel(): number {
+    return this.parts.featureLevel.value;
   }
 
   get revision(): number {
@@ -121,7 +121,8 @@ export class StateMachine {
     const command = kind === EntryKind.COMMAND ? this.decoder.decode(entries, index) : null;
     this.index = index;
     this.term = entries.termAt(index);
-    if (kind === EntryKind.LEVEL) this.parts.level.raise(decodeXdr(uint32Codec, entries.dataAt(index)));
+    if (kind === EntryKind.LEVEL)
+      this.parts.featureLevel.raise(decodeXdr(uint32Codec, entries.dataAt(index)));
     const result = command === null ? null : this.execute(command, entries);
     this.states.note(this);
     return result;
@@ -130,7 +131,7 @@ export class StateMachine {
   private execute(command: Command, entries: EntryRun): WriteResult {
     // Each leader continues the time of the one before it, but may have heard less of it.
     const timeMs = Math.max(this.timeMs, command.logTimeMs);
-    if (this.level >= COMPACTION_LEVEL) this.upkeep.mark(this.timeMs, this.revision, timeMs);
+    if (this.featureLevel >= COMPACTION_LEVEL) this.settings.mark(this.timeMs, this.revision, timeMs);
     this.timeMs = timeMs;
     return carryOut(this.decideOrRefuse(command, entries));
   }

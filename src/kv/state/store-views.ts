@@ -2,7 +2,7 @@ import type { KeySpan } from "../arguments.ts";
 import type { CheckedStore } from "../model/checks.ts";
 import type { DraftBase, FirstKeys } from "../model/draft.ts";
 import { toLatin1 } from "../model/latin1.ts";
-import type { KeyPlace, Looks, Pair } from "../model/pairs.ts";
+import type { LocatedKey, Looks, Pair } from "../model/pairs.ts";
 import type { ListSearch } from "../store/list-search.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { LeasedState } from "./leases.ts";
@@ -49,17 +49,17 @@ export class StoreAsOf implements DraftBase {
   }
 
   /** Its `modRevision` is that of the record, and only says whether the key existed. */
-  locate(key: Uint8Array): KeyPlace {
+  locate(key: Uint8Array): LocatedKey {
     const at = this.store.locate(key);
     return { ...at, modRevision: this.store.recordAt(at, this.revision) };
   }
 
-  ageOf({ key }: KeyPlace): Age {
+  ageOf({ key }: LocatedKey): Age {
     return this.get(key) ?? { createRevision: 0, keyVersion: 0 };
   }
 
   /** @throws OUT_OF_STEPS */
-  keys({ start, end }: KeySpan, limit: number, hidden: readonly KeyPlace[]): FirstKeys {
+  keys({ start, end }: KeySpan, limit: number, hidden: readonly LocatedKey[]): FirstKeys {
     const { store, revision } = this;
     const search = this.search ?? store.search({ start, end, limit, revision, hidden });
     this.steps += search.advance(Math.max(1, this.stepsMax - this.steps));
@@ -73,23 +73,23 @@ export class StoreAsOf implements DraftBase {
 export class StoreNow extends StoreAsOf implements CheckedStore {
   private readonly leases: LeasedState["leases"];
   /** How many keys come before each hidden one. */
-  private readonly ranks = new Map<KeyPlace, number>();
+  private readonly ranks = new Map<LocatedKey, number>();
 
   constructor({ store, leases }: LeasedState) {
     super(store, store.revision);
     this.leases = leases;
   }
 
-  override locate(key: Uint8Array): KeyPlace {
+  override locate(key: Uint8Array): LocatedKey {
     return this.store.locate(key);
   }
 
-  override ageOf(at: KeyPlace): Age {
+  override ageOf(at: LocatedKey): Age {
     return this.store.ageAt(at);
   }
 
   /** Passes over hidden keys by counting: each of a thousand deletions of a span would visit a thousand. */
-  override keys(span: KeySpan, limit: number, hidden: readonly KeyPlace[]): FirstKeys {
+  override keys(span: KeySpan, limit: number, hidden: readonly LocatedKey[]): FirstKeys {
     if (hidden.length < COUNTED_MIN) return super.keys(span, limit, hidden);
     if (this.count(span) === hidden.length) return { keys: [], more: false };
     // So many of the hidden keys come before the first one that is not.
@@ -122,7 +122,7 @@ export class StoreNow extends StoreAsOf implements CheckedStore {
     return this.store.spans.since(span, revision, looks);
   }
 
-  private rankOf(at: KeyPlace): number {
+  private rankOf(at: LocatedKey): number {
     const rank = this.ranks.get(at) ?? this.count({ start: FIRST, end: at.key });
     this.ranks.set(at, rank);
     return rank;

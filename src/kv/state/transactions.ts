@@ -81,7 +81,11 @@ export function rememberedOf(
 ): Uint8Array {
   const { revision = 0, branch = 0 } = "ok" in result ? result.ok : {};
   return encodeXdr(storeTxnCodec, {
-    ...{ status: result.status, revision, before, branch, checksum: checksumOf(argBytes) },
+    status: result.status,
+    revision,
+    before,
+    branch,
+    checksum: checksumOf(argBytes),
     failed: "failed" in result ? result.failed : [],
     message: "message" in result ? result.message : "",
   });

@@ -20,7 +20,7 @@ import type { Access } from "../model/access.ts";
 import { type Decision, Effect } from "../model/decision.ts";
 import type { ArgsOf, ResOf, WriteName } from "../procedures.ts";
 import { OTHER_CALL, refusal } from "../refusal.ts";
-import type { Upkeep } from "./cluster-settings.ts";
+import type { ClusterSettings } from "./cluster-settings.ts";
 import { grantLease, renewLeases, revokeLeases } from "./lease-writes.ts";
 import type { LeasedState } from "./leases.ts";
 import { keepPlace, placeAgain, rememberedPlace, takePlace } from "./locks.ts";
@@ -45,9 +45,9 @@ export interface DoneWrite {
 
 /** What writes change. */
 export interface WrittenState extends LeasedState {
-  readonly upkeep: Upkeep;
+  readonly settings: ClusterSettings;
   readonly access: Access;
-  readonly level: number;
+  readonly featureLevel: number;
 }
 
 export interface Write<N extends WriteName = WriteName> {
@@ -139,18 +139,19 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
   },
   lockWait: { decide: keepPlace, remembered: kvLockResultCodec },
   compact: {
-    decide: ({ store, upkeep }, { revision }) => {
+    decide: ({ store, settings }, { revision }) => {
       if (revision > store.revision) return refusal(KvStatus.KV_FUTURE_REVISION);
       const oldest = store.oldestAfter(revision);
       return new Effect({ status: KvStatus.KV_OK, ok: { oldest } }, () => {
         store.compact(oldest);
-        upkeep.forgetBefore(store.oldestRevision);
+        settings.forgetBefore(store.oldestRevision);
       });
     },
     remembered: kvCompactResultCodec,
   },
   changeSettings: {
-    decide: ({ upkeep }, { changes }) => new Effect({ status: KvStatus.KV_OK }, () => upkeep.change(changes)),
+    decide: ({ settings }, { changes }) =>
+      new Effect({ status: KvStatus.KV_OK }, () => settings.change(changes)),
     remembered: kvChangeSettingsResultCodec,
     again: {
       remember: rememberedOf,

@@ -6,7 +6,7 @@ import {
   storeRecordCodec,
   storeTogetherCodec,
 } from "../gen/store.ts";
-import type { KeyPlace } from "../model/pairs.ts";
+import type { LocatedKey } from "../model/pairs.ts";
 import type { KeyEntries, KeyState } from "./index/key-entries.ts";
 
 /**
@@ -46,7 +46,7 @@ export function stateAfter(
 
 /** What becomes of a key that was just located. A `value` of null deletes it. */
 export function changeTo(
-  { key, place, modRevision }: KeyPlace,
+  { key, ref, modRevision }: LocatedKey,
   value: Uint8Array | null,
   entries: KeyEntries,
   revision: number,
@@ -57,8 +57,8 @@ export function changeTo(
     return { kind, revision, createRevision: 0, keyVersion: 0, key, value: NO_VALUE, together };
   }
   const isNew = modRevision === 0;
-  const createRevision = isNew ? revision + (together?.behind ?? 0) : entries.createRevision(place);
-  const keyVersion = isNew ? 1 : entries.keyVersion(place) + 1;
+  const createRevision = isNew ? revision + (together?.behind ?? 0) : entries.createRevision(ref);
+  const keyVersion = isNew ? 1 : entries.keyVersion(ref) + 1;
   return { kind: StoreRecordKind.STORE_PUT, revision, createRevision, keyVersion, key, value, together };
 }
 

@@ -58,7 +58,7 @@ export class DeletionPurger {
     const { deletions, next } = this.nextSlice(this.next);
     const { purgedUntil } = checkpoints.history;
     const removedBytes = await checkpoints.clean(deletions.values(), purgedUntil, { purgedUntil: this.end });
-    for (const [place, revision] of deletions) index.remove(place, revision);
+    for (const [ref, revision] of deletions) index.remove(ref, revision);
     this.next = next;
     return removedBytes;
   }
@@ -69,7 +69,7 @@ export class DeletionPurger {
     return !this.hasEnough ? 0 : Math.min(known, history.cleaned, saved.revision - 1);
   }
 
-  /** Deletions by the places of their keys, and where to go on. */
+  /** Deletions by the refs of their keys, and where to go on. */
   private nextSlice(from: Uint8Array): {
     readonly deletions: ReadonlyMap<number, number>;
     readonly next: Uint8Array | null;
@@ -78,14 +78,14 @@ export class DeletionPurger {
     const deletions = new Map<number, number>();
     let next: Uint8Array | null = null;
     let looked = 0;
-    index.walkDeleted(from, (place) => {
+    index.walkDeleted(from, (ref) => {
       if (looked === SLICE_KEYS) {
-        next = index.entries.key(place).slice();
+        next = index.entries.key(ref).slice();
         return false;
       }
       looked += 1;
-      const revision = index.entries.modRevision(place);
-      if (revision <= end) deletions.set(place, revision);
+      const revision = index.entries.modRevision(ref);
+      if (revision <= end) deletions.set(ref, revision);
       return true;
     });
     return { deletions, next };

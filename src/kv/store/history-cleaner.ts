@@ -12,7 +12,7 @@ const SLICE_RECORDS = 1000;
 const SLICE_BYTES = 1 << 20;
 
 interface Slice {
-  /** The last one of each key, by the key's place. */
+  /** The last one of each key, by the key's ref. */
   readonly successors: ReadonlyMap<number, number>;
   /** All records up to this revision have been scanned. */
   readonly cleaned: number;
@@ -50,11 +50,11 @@ export class HistoryCleaner {
     const { successors, cleaned, chain } = this.nextSlice(Math.min(records, SLICE_RECORDS));
     const gaps = { gapsUntil: chain.revision, ...chain.hash.state };
     const { history } = this.checkpoints;
-    const replaced = [...successors].flatMap(([place, revision]) =>
-      this.index.replacedIn(place, history.cleaned, revision),
+    const replaced = [...successors].flatMap(([ref, revision]) =>
+      this.index.replacedIn(ref, history.cleaned, revision),
     );
     const removedBytes = await this.checkpoints.clean(replaced, history.gapsUntil, { cleaned, ...gaps });
-    for (const [place, revision] of successors) this.index.forgetBefore(place, revision);
+    for (const [ref, revision] of successors) this.index.forgetBefore(ref, revision);
     return removedBytes;
   }
 

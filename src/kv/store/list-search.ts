@@ -24,8 +24,8 @@ export interface Fitting<Item> {
  */
 export class ListSearch {
   readonly revision: number;
-  /** The keys' places in the index. Valid while `revision` is readable, since none is purged before then. */
-  private readonly places: number[] = [];
+  /** The keys' refs in the index. Valid while `revision` is readable, since none is purged before then. */
+  private readonly refs: number[] = [];
   /** For each of them, the record that gave it its value. */
   private readonly records: number[] = [];
   private readonly changes: ChangeReader;
@@ -78,7 +78,7 @@ export class ListSearch {
    */
   keys(limitBytes: number = Number.POSITIVE_INFINITY): Fitting<Uint8Array> {
     const entryAt = (at: number): Uint8Array => {
-      const key = this.index.entries.key(this.places[at]!);
+      const key = this.index.entries.key(this.refs[at]!);
       return key.subarray(0, levelOf(key, this.query) || key.length);
     };
     return this.fitting(limitBytes, entryAt, ({ length }) => length);
@@ -111,26 +111,26 @@ export class ListSearch {
     const { hidden = [] } = query;
     this.done = true;
     this.nextKey = undefined;
-    const visit = (place: number): boolean => {
+    const visit = (ref: number): boolean => {
       if (this.looked >= lookedMax) {
         this.done = false;
-        return this.stopAt(place);
+        return this.stopAt(ref);
       }
       this.looked += 1;
-      if (this.passed < hidden.length && place === hidden[this.passed]!.place) {
+      if (this.passed < hidden.length && ref === hidden[this.passed]!.ref) {
         this.passed += 1;
         return true;
       }
-      const record = index.valueAt(place, query.revision);
+      const record = index.valueAt(ref, query.revision);
       if (record === 0) return true;
-      if (this.found === query.limit) return this.stopAt(place);
+      if (this.found === query.limit) return this.stopAt(ref);
       this.found += 1;
       if (!query.isCount) {
-        this.places.push(place);
+        this.refs.push(ref);
         this.records.push(record);
       }
       if (query.separator === undefined) return true;
-      const key = index.entries.key(place);
+      const key = index.entries.key(ref);
       const level = levelOf(key, query);
       return level === 0 || this.skip(key.slice(0, level));
     };
@@ -145,17 +145,17 @@ export class ListSearch {
   ): Fitting<Item> {
     const items: Item[] = [];
     let bytes = 0;
-    for (let at = 0; at < this.places.length; at++) {
+    for (let at = 0; at < this.refs.length; at++) {
       const item = read(at);
       bytes += sizeOf(item);
-      if (at > 0 && bytes > limitBytes) return { items, next: this.index.entries.key(this.places[at]!) };
+      if (at > 0 && bytes > limitBytes) return { items, next: this.index.entries.key(this.refs[at]!) };
       items.push(item);
     }
     return { items, next: this.nextKey };
   }
 
-  private stopAt(place: number): false {
-    const key = this.index.entries.key(place).slice();
+  private stopAt(ref: number): false {
+    const key = this.index.entries.key(ref).slice();
     this.nextKey = key;
     this.left = keysLeft({ ...this.query, from: key });
     return false;

@@ -7,7 +7,7 @@
  */
 import type { StoreOrigin } from "../gen/store.ts";
 import { keysLeft, type ListQuery } from "../model/list-query.ts";
-import type { KeyChange, KeyPlace, Pair } from "../model/pairs.ts";
+import type { KeyChange, LocatedKey, Pair } from "../model/pairs.ts";
 import type { DiskFile } from "../ports.ts";
 import { type Change, changeTo, isLast, stateAfter } from "./change.ts";
 import { ChangeReader } from "./change-reader.ts";
@@ -31,7 +31,7 @@ import { OutgoingSnapshot } from "./outgoing-snapshot.ts";
 import { RecentHashes } from "./recent-hashes.ts";
 import { RecentRecords } from "./recent-records.ts";
 import { type RecoveredStore, type RecoveryOptions, recordOrDamaged, recoverStore } from "./recover-store.ts";
-import { StoreUpkeep } from "./space-reclaimer.ts";
+import { SpaceReclaimer } from "./space-reclaimer.ts";
 import { SpanChanges } from "./span-changes.ts";
 
 /** The most of a snapshot to load in one step, which takes a few milliseconds. */
@@ -47,7 +47,7 @@ export class MvccStore {
   /** Its sessions; to be taken over once and then forgotten. */
   readonly recoveredSessions: RecoveredStore["sessions"];
   /** Reclaims space. */
-  readonly upkeep: StoreUpkeep;
+  readonly reclaimer: SpaceReclaimer;
   readonly hashes: RecentHashes = new RecentHashes();
   readonly changes: ChangeReader;
   readonly spans: SpanChanges;
@@ -100,7 +100,7 @@ export class MvccStore {
       this.recordsBytes -= bytes;
       this.removedBytes += bytes;
     };
-    this.upkeep = new StoreUpkeep(records, this.checkpoints, this.index, onRemoved, purgedMin);
+    this.reclaimer = new SpaceReclaimer(records, this.checkpoints, this.index, onRemoved, purgedMin);
     this.compacted = recovered.meta.history.compacted;
     this.hashes.note(recovered.revision, this.hash);
   }
@@ -166,32 +166,32 @@ export class MvccStore {
   }
 
   /** Where a key stands, from memory. It holds until the next write. */
-  locate(key: Uint8Array): KeyPlace {
+  locate(key: Uint8Array): LocatedKey {
     const { index } = this;
-    const place = index.find(key);
-    return { key, place, modRevision: index.exists(place) ? index.entries.shownRevision(place) : 0 };
+    const ref = index.find(key);
+    return { key, ref, modRevision: index.exists(ref) ? index.entries.shownRevision(ref) : 0 };
   }
 
   /**
    * The key whose last change is this record. Its value is not read.
    * @throws StoreDamagedError
    */
-  locateByRecord(record: number): KeyPlace {
+  locateByRecord(record: number): LocatedKey {
     const at = this.locate(Uint8Array.from(this.changes.glance(record).key));
     if (this.recordAt(at) === record) return at;
     throw new StoreDamagedError(this.records.path, record, "the record is not the last one of its key");
   }
 
   /** The record that gave a key the value which it had at `revision`; 0: there was no such key. */
-  recordAt({ place }: KeyPlace, revision: number = this.currentRevision): number {
-    return this.index.valueAt(place, revision);
+  recordAt({ ref }: LocatedKey, revision: number = this.currentRevision): number {
+    return this.index.valueAt(ref, revision);
   }
 
   /** Of a key that was just located; zeros: there is no such key. */
-  ageAt({ place, modRevision }: KeyPlace): Pick<Pair, "createRevision" | "keyVersion"> {
+  ageAt({ ref, modRevision }: LocatedKey): Pick<Pair, "createRevision" | "keyVersion"> {
     const { entries } = this.index;
     if (modRevision === 0) return { createRevision: 0, keyVersion: 0 };
-    return { createRevision: entries.createRevision(place), keyVersion: entries.keyVersion(place) };
+    return { createRevision: entries.createRevision(ref), keyVersion: entries.keyVersion(ref) };
   }
 
   /** From now on each change of an existing key is told, with its last record and the new one; 0: it was deleted. */
@@ -205,9 +205,9 @@ export class MvccStore {
   }
 
   /** The same for a key that was just located. */
-  putAt(place: KeyPlace, value: Uint8Array): { readonly revision: number; readonly keyVersion: number } {
-    const change = changeTo(place, value, this.index.entries, this.currentRevision + 1);
-    this.add(change, place.place);
+  putAt(at: LocatedKey, value: Uint8Array): { readonly revision: number; readonly keyVersion: number } {
+    const change = changeTo(at, value, this.index.entries, this.currentRevision + 1);
+    this.add(change, at.ref);
     const { revision, keyVersion } = change;
     return { revision, keyVersion };
   }
@@ -216,9 +216,9 @@ export class MvccStore {
    * Removes a key that was just located.
    * @returns the revision that this made; 0 when there is no such key, and then it made none
    */
-  deleteAt(place: KeyPlace): number {
-    if (place.modRevision === 0) return 0;
-    this.add(changeTo(place, null, this.index.entries, this.currentRevision + 1), place.place);
+  deleteAt(at: LocatedKey): number {
+    if (at.modRevision === 0) return 0;
+    this.add(changeTo(at, null, this.index.entries, this.currentRevision + 1), at.ref);
     return this.currentRevision;
   }
 
@@ -229,7 +229,7 @@ export class MvccStore {
     const last = changes.length - 1;
     changes.forEach(({ at, value }, before) => {
       const together = last > 0 ? { before, behind: last - before } : undefined;
-      this.add(changeTo(at, value, this.index.entries, this.currentRevision + 1, together), at.place);
+      this.add(changeTo(at, value, this.index.entries, this.currentRevision + 1, together), at.ref);
     });
   }
 
@@ -414,12 +414,12 @@ export class MvccStore {
     return change;
   }
 
-  /** @param place  of its key, as the index knows it before */
-  private add(change: Change, place: number): void {
+  /** @param ref  of its key, as the index knows it before */
+  private add(change: Change, ref: number): void {
     const { revision, key, value } = change;
     const size = recordBytes(key.length, value.length, change.together !== undefined);
     this.rollingHash.add(this.recent.add(change));
-    this.index.change(key, place, stateAfter(change, size));
+    this.index.change(key, ref, stateAfter(change, size));
     this.recordsBytes += size;
     this.currentRevision = revision;
     this.hashes.note(revision, this.hash);

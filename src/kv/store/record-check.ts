@@ -54,10 +54,9 @@ export class RecordCheck {
     let count = 0;
     let bytes = 0;
     records.scan(span.first, last, (revision, item) => {
-      const place = index.find(recordOrDamaged(item, records.path, revision).key);
-      this.requireKnown(place, revision);
-      if (revision > oldest || index.valueAt(place, oldest) === revision)
-        hash = mixed(hash, checksumOf(item));
+      const ref = index.find(recordOrDamaged(item, records.path, revision).key);
+      this.requireKnown(ref, revision);
+      if (revision > oldest || index.valueAt(ref, oldest) === revision) hash = mixed(hash, checksumOf(item));
       count += 1;
       bytes += item.length;
       if (count < times * SLICE_RECORDS && bytes < times * SLICE_BYTES) return true;
@@ -76,9 +75,9 @@ export class RecordCheck {
     return last === span.last ? hash : undefined;
   }
 
-  private requireKnown(place: number, revision: number): void {
+  private requireKnown(ref: number, revision: number): void {
     const { cleaned, purgedUntil } = this.checkpoints.history;
-    const known = Math.abs(this.index.changeAt(place, Math.max(revision, cleaned)));
+    const known = Math.abs(this.index.changeAt(ref, Math.max(revision, cleaned)));
     if (known === revision) return;
     if (known > revision || (known === 0 && revision <= Math.min(cleaned, purgedUntil)))
       this.strays.add(revision);

@@ -125,12 +125,12 @@ function indexFrom(
 function forgetRemoved(index: KeyIndex, records: RecordStore, { cleaned, purgedUntil }: StoreHistory): void {
   if (cleaned === 0) return;
   const purged: number[] = [];
-  index.walkDeleted(new Uint8Array(0), (place) => {
-    const revision = index.entries.modRevision(place);
-    if (revision <= purgedUntil && records.record(revision) === undefined) purged.push(place);
+  index.walkDeleted(new Uint8Array(0), (ref) => {
+    const revision = index.entries.modRevision(ref);
+    if (revision <= purgedUntil && records.record(revision) === undefined) purged.push(ref);
     return true;
   });
-  for (const place of purged) index.remove(place, index.entries.modRevision(place));
+  for (const ref of purged) index.remove(ref, index.entries.modRevision(ref));
   index.forgetReplacedUpTo(cleaned);
 }
 
@@ -161,10 +161,10 @@ function readInto(
     count += 1;
     bytes += item.length;
     xor ^= checksumOf(item);
-    const place = index.find(change.key);
+    const ref = index.find(change.key);
     // An image may have it already.
-    if (place !== 0 && index.entries.modRevision(place) >= revision) return true;
-    index.change(change.key, place, stateAfter(change, item.length));
+    if (ref !== 0 && index.entries.modRevision(ref) >= revision) return true;
+    index.change(change.key, ref, stateAfter(change, item.length));
     if (index.bytes > limitBytes) throw new StoreTooLargeError(records.path);
     return true;
   });
@@ -179,20 +179,20 @@ export function recordOrDamaged(item: Uint8Array, path: string, revision: number
 }
 
 /**
- * @param place  the revision of a record, or what else the item is
+ * @param which  the revision of a record, or what else the item is
  * @throws StoreDamagedError instead of SealError
  */
 export function unsealOrDamaged<T>(
   codec: Codec<T>,
   item: Uint8Array,
   path: string,
-  place: number | string,
+  which: number | string,
 ): T {
   try {
     return unseal(codec, item);
   } catch (error) {
     if (!(error instanceof SealError)) throw error;
-    const [revision, what] = typeof place === "number" ? [place, "the record"] : [null, place];
+    const [revision, what] = typeof which === "number" ? [which, "the record"] : [null, which];
     throw new StoreDamagedError(path, revision, `${what} is damaged: ${error.message}`);
   }
 }

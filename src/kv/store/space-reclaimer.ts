@@ -11,7 +11,7 @@ import { RecordCheck } from "./record-check.ts";
  * run one at a time; cleaning and purging do not run while a checkpoint is being written or a snapshot is
  * open.
  */
-export class StoreUpkeep {
+export class SpaceReclaimer {
   readonly check: RecordCheck;
   /** How many strays were removed since the store was opened. */
   straysRemoved = 0;

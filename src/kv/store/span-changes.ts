@@ -43,8 +43,8 @@ export class SpanChanges {
     looks.left -= looked;
     if (looked < living) return index.hasLatelyChanged(span.start, end, latest - looked);
     let isChanged = false;
-    index.walk(span.start, end, latest, (place) => {
-      isChanged = index.entries.shownRevision(place) > asked;
+    index.walk(span.start, end, latest, (ref) => {
+      isChanged = index.entries.shownRevision(ref) > asked;
       return !isChanged;
     });
     // Servers differ in which deletions before the oldest revision they have purged.

@@ -17,7 +17,7 @@ import {
 import { AuthFlavor, type OpaqueAuth, opaqueAuthCodec } from "../gen/rpc.ts";
 import { type GssContext, GssError, type GssProtection } from "../gss-context.ts";
 import type { CallOptions, Procedure, RpcCaller, RpcSender } from "../procedure.ts";
-import { Turns } from "../tls/semaphore.ts";
+import { Semaphore } from "../tls/semaphore.ts";
 import { openBody, SERVICES, sealBody, wordOf } from "./gss-body.ts";
 
 /** The program that a context is for; its procedure 0 is what the context is established by. */
@@ -107,7 +107,7 @@ export class GssSession {
   private readonly protection: GssProtection;
   private readonly handle: Uint8Array;
   /** RFC 2203 §5.3.1: the server discards calls when more are under way. */
-  private readonly turns: Turns;
+  private readonly semaphore: Semaphore;
   private seqNum = 0;
   private callsUnderWay = 0;
   private isRetired = false;
@@ -124,7 +124,7 @@ export class GssSession {
     this.context = context;
     this.protection = protection;
     this.handle = handle.slice();
-    this.turns = new Turns(Math.max(seqWindow, 1));
+    this.semaphore = new Semaphore(Math.max(seqWindow, 1));
   }
 
   /** The authenticated peer. */
@@ -199,7 +199,7 @@ export class GssSession {
         const { secured, sealed } = this.next(procedure);
         return await this.rpc.call(sealed, args, { ...options, secured });
       } finally {
-        this.turns.give();
+        this.semaphore.give();
       }
     } finally {
       this.callsUnderWay -= 1;
@@ -238,7 +238,7 @@ export class GssSession {
     return new Promise((resolve, reject) => {
       let hasBegun = false;
       let release = (): void => {};
-      const giveUp = this.turns.take(() => {
+      const giveUp = this.semaphore.take(() => {
         hasBegun = true;
         release();
         resolve();

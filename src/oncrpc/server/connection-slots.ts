@@ -5,7 +5,7 @@ import type { ServerLimits } from "./server-limits.ts";
 const GUEST_MS = 1_000;
 
 /** The connections of a server, whose number is limited. */
-export class ConnectionPlaces implements Iterable<ServerConnection> {
+export class ConnectionSlots implements Iterable<ServerConnection> {
   /** Connections that were closed to make room for others. */
   evicted = 0;
   private readonly limits: ServerLimits;
@@ -26,27 +26,27 @@ export class ConnectionPlaces implements Iterable<ServerConnection> {
   }
 
   /**
-   * Takes a place for one more connection, and closes another one if necessary.
+   * Takes a slot for one more connection, and closes another one if necessary.
    * @returns null when there is none; `guest`: there is one for a moment
    */
-  find(): "place" | "guest" | null {
+  find(): "slot" | "guest" | null {
     const { connectionsLimit, guestsLimit } = this.limits;
-    if (this.connections.size < connectionsLimit) return "place";
+    if (this.connections.size < connectionsLimit) return "slot";
     const counted = [...this.connections].filter((one) => !one.isKept && !this.guests.has(one));
-    if (counted.length < connectionsLimit) return "place";
+    if (counted.length < connectionsLimit) return "slot";
     const dispensable = idlest(counted) ?? counted.find((one) => one.hasPeerEnded);
     if (dispensable !== undefined) {
       this.evicted += 1;
       dispensable.close("there are too many connections, and it is idle or its peer has gone");
-      return "place";
+      return "slot";
     }
     const guests = [...this.guests.keys()].filter((guest) => !guest.isKept);
     return guests.length < guestsLimit ? "guest" : null;
   }
 
-  add(connection: ServerConnection, place: "place" | "guest"): void {
+  add(connection: ServerConnection, slot: "slot" | "guest"): void {
     this.connections.add(connection);
-    if (place === "guest") this.guests.set(connection, performance.now());
+    if (slot === "guest") this.guests.set(connection, performance.now());
   }
 
   delete(connection: ServerConnection): void {

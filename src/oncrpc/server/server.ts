@@ -24,7 +24,7 @@ import {
   type UdpListenerOwner,
   type UdpServerStats,
 } from "../udp/udp-listener.ts";
-import { ConnectionPlaces } from "./connection-slots.ts";
+import { ConnectionSlots } from "./connection-slots.ts";
 import type { RpcConnection, ServeOptions, ServerConnectionOwner } from "./rpc-connection.ts";
 import { ServerConnection } from "./server-connection.ts";
 import { DEFAULT_SERVER_LIMITS, type ServerLimits, sweepIntervalMs } from "./server-limits.ts";
@@ -109,7 +109,7 @@ export class RpcServer {
   private readonly owner: ServerConnectionOwner<ServerConnection>;
   private readonly tls: TlsOffer | undefined;
   private readonly udpOwner: UdpListenerOwner;
-  private readonly connections: ConnectionPlaces;
+  private readonly connections: ConnectionSlots;
   private readonly udpListeners = new Set<UdpListener>();
   private readonly sweeper: NodeJS.Timeout;
   private tcpAddress: HostPort | undefined;
@@ -130,7 +130,7 @@ export class RpcServer {
     const onError = reporter(options.onConnectionError);
     this.tls = tls === undefined ? undefined : new TlsOffer(tls, onError);
     this.limits = { ...DEFAULT_SERVER_LIMITS, ...options.limits };
-    this.connections = new ConnectionPlaces(this.limits);
+    this.connections = new ConnectionSlots(this.limits);
     const dispatcher = new Dispatcher(new DispatchTable(options.services), {
       ...options,
       requireTls: tls?.require === true,
@@ -240,8 +240,8 @@ export class RpcServer {
    */
   serve(stream: ByteStream, { credential }: ServeOptions = {}): RpcConnection | undefined {
     if (credential !== undefined) encodeCredential(credential);
-    const place = this.closing === undefined ? this.connections.find() : null;
-    if (place === null) {
+    const slot = this.closing === undefined ? this.connections.find() : null;
+    if (slot === null) {
       this.connectionsRefused += 1;
       log("%s: refused", stream.peer);
       stream.destroy();
@@ -251,7 +251,7 @@ export class RpcServer {
     log("%s: connected", stream.peer);
     const owner = credential === undefined ? this.owner : { ...this.owner, credential };
     const connection = new ServerConnection(stream, owner);
-    this.connections.add(connection, place);
+    this.connections.add(connection, slot);
     return connection;
   }
 

@@ -1,5 +1,5 @@
 /** Lets a limited number of tasks run at a time; the others wait, first come, first served. */
-export class Turns {
+export class Semaphore {
   private readonly limit: number;
   private readonly startsPerPass: number | undefined;
   private taken = 0;

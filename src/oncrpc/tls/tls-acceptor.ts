@@ -12,7 +12,7 @@ import {
   type TlsUpgradeEvents,
   tlsSessionOf,
 } from "../tls-session.ts";
-import type { Turns } from "./semaphore.ts";
+import type { Semaphore } from "./semaphore.ts";
 import { certificateProblem, describeTlsError } from "./tls-failure.ts";
 import { type TlsIdentity, tlsContextOptions } from "./tls-identity.ts";
 
@@ -45,13 +45,13 @@ const TURN_MS = 250;
 export class TlsAcceptor {
   private readonly server: Server;
   /** Counts for all `tls.Server`s, before and after a renewal. */
-  private readonly turns: Turns;
+  private readonly semaphore: Semaphore;
   private readonly alpn: AlpnRule;
   /** Added to why a client's certificate is not accepted. */
   private readonly hint: string;
 
   /** @throws RpcTlsOptionsError */
-  constructor(options: TlsAcceptorOptions, turns: Turns) {
+  constructor(options: TlsAcceptorOptions, semaphore: Semaphore) {
     const { cert, key, ca, clientCertificates } = options;
     if (cert === undefined || key === undefined)
       throw new RpcTlsOptionsError("tls: a server needs cert and key");
@@ -59,7 +59,7 @@ export class TlsAcceptor {
       throw new RpcTlsOptionsError("tls: clientCertificates is `required`, so ca must say who signs them");
     this.hint = ca === undefined ? "; the option ca, which says who may sign it, is not set" : "";
     this.alpn = options.alpn ?? "required";
-    this.turns = turns;
+    this.semaphore = semaphore;
     const context = {
       // Without `ca` Node would take any certificate of a public authority for a good one.
       ...tlsContextOptions({ ...options, ca: ca ?? [] }),
@@ -104,7 +104,7 @@ export class TlsAcceptor {
       plain.off("data", begun);
       plain.pause();
       plain.unshift(first);
-      stopWaiting = this.turns.take(() => {
+      stopWaiting = this.semaphore.take(() => {
         unlisten();
         this.shakeHands(plain, events, fail);
       });
@@ -138,7 +138,7 @@ export class TlsAcceptor {
     let hasTurn = true;
     const endTurn = (): void => {
       clearTimeout(timer);
-      if (hasTurn) this.turns.give();
+      if (hasTurn) this.semaphore.give();
       hasTurn = false;
     };
     const timer = setTimeout(endTurn, TURN_MS);

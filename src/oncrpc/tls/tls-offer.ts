@@ -4,7 +4,7 @@ import type { OnConnectionError } from "../contain.ts";
 import { RpcTlsOptionsError } from "../errors.ts";
 import { TLS_HANDSHAKE_BYTE, type TlsOutcome, type TlsSession, type TlsUpgrade } from "../tls-session.ts";
 import { nameOf } from "./certificate-host.ts";
-import { Turns } from "./semaphore.ts";
+import { Semaphore } from "./semaphore.ts";
 import { TlsAcceptor, type TlsAcceptorOptions } from "./tls-acceptor.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
 
@@ -47,7 +47,7 @@ export class TlsOffer {
   private readonly options: TlsServerOptions;
   private readonly onError: OnConnectionError;
   private acceptor: TlsAcceptor;
-  private readonly turns: Turns;
+  private readonly semaphore: Semaphore;
   private handshakesDone = 0;
   private handshakesFailed = 0;
 
@@ -63,12 +63,12 @@ export class TlsOffer {
       throw new RpcTlsOptionsError(
         `tls: handshakesLimit is ${handshakesLimit}; it must be an integer, and at least 1`,
       );
-    this.turns = new Turns(handshakesLimit, STARTS_PER_PASS);
-    this.acceptor = new TlsAcceptor(options, this.turns);
+    this.semaphore = new Semaphore(handshakesLimit, STARTS_PER_PASS);
+    this.acceptor = new TlsAcceptor(options, this.semaphore);
   }
 
   get stats(): { readonly done: number; readonly failed: number; readonly waiting: number } {
-    return { done: this.handshakesDone, failed: this.handshakesFailed, waiting: this.turns.waiters };
+    return { done: this.handshakesDone, failed: this.handshakesFailed, waiting: this.semaphore.waiters };
   }
 
   /**
@@ -88,7 +88,7 @@ export class TlsOffer {
    */
   renew(identity: TlsIdentity): void {
     const { clientCertificates = "optional", alpn = "required" } = this.options;
-    this.acceptor = new TlsAcceptor({ ...identity, clientCertificates, alpn }, this.turns);
+    this.acceptor = new TlsAcceptor({ ...identity, clientCertificates, alpn }, this.semaphore);
   }
 
   /**

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { holderOf } from "../../../src/kv/certs/certificate.ts";
-import { CertificateFolder } from "../../../src/kv/certs/directory.ts";
+import { CertificateDirectory } from "../../../src/kv/certs/directory.ts";
 import { CERTIFICATE_TOOLS_MISSING } from "../../support/certificates.ts";
 import { FakeCluster } from "../../support/fake-kv-server.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
@@ -69,7 +69,7 @@ test("each directory has what one machine needs, and keys that only their owner 
     ["alice", "client"],
   ] as const) {
     const path = join(home, directory);
-    const { certificate } = new CertificateFolder(path, role).read();
+    const { certificate } = new CertificateDirectory(path, role).read();
     assert.is(certificate.validTo, certificateIn(home, "ca.crt").validTo, "it outlives its authority");
     assert.is(statSync(join(path, `${role}.key`)).mode & 0o777, 0o600);
     assert.not(existsSync(join(path, "ca.key")));
@@ -88,7 +88,7 @@ test("a second authority does not replace the first; the same name again renews 
   await made(home, "client", "alice", "--group=ops");
   const second = certificateIn(home, "alice", "client.crt");
   assert.is.not(second.serialNumber, first.serialNumber);
-  new CertificateFolder(join(home, "alice"), "client").read();
+  new CertificateDirectory(join(home, "alice"), "client").read();
 });
 
 test("what cannot be made is said, with what to do", async () => {

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { makeCertificate } from "../../../src/cli/kv-client/certs/make-certificate.ts";
-import { CertificateFolder, type CertificateRole } from "../../../src/kv/certs/directory.ts";
+import { CertificateDirectory, type CertificateRole } from "../../../src/kv/certs/directory.ts";
 import { CertificateError } from "../../../src/kv/certs/errors.ts";
 import { certificates } from "../../../src/kv/certs/transport.ts";
 import { realClock } from "../../../src/kv/front/real-ports.ts";
@@ -128,7 +128,7 @@ testThatNeeds(LACK, "an expired intermediate authority is named, and counts as e
   const path = folder("client", through(new Authority("Users", undefined, expired)), root.cert);
   return serve(folder("server", root.issue(SERVER), root.cert), async ({ call }) => {
     assert.match(await call(certificates(path)), /"CN=Users" in \S+client\.crt has expired on 2021-01-01/);
-    assert.is(new CertificateFolder(path, "client").read().endingFirst.certificate.subject, "CN=Users");
+    assert.is(new CertificateDirectory(path, "client").read().endingFirst.certificate.subject, "CN=Users");
   });
 });
 

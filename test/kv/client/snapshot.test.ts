@@ -90,7 +90,7 @@ for (const [others, end] of [
     for (const [at, { machine }] of stores.entries()) {
       machine.store.compact(at === 0 ? 50 : others);
       await machine.store.checkpoint({ logId: 1, appliedIndex: 8, appliedTerm: 4, logTimeMs: 99 }, []);
-      while (machine.store.upkeep.isToBeCleaned) await machine.store.upkeep.clean();
+      while (machine.store.reclaimer.isToBeCleaned) await machine.store.reclaimer.clean();
     }
     const reading = read(kv, (pieces) => {
       if (pieces !== 2) return;

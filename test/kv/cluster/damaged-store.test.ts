@@ -2,7 +2,7 @@
 /** A server whose store differs from those of the others finds out, and ends; they go on. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { LEVEL } from "../../../src/kv/feature-level.ts";
+import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
 import { KV_ALARM_DIFFERS, KV_HISTORY_MS, KV_MAY_ADMINISTER } from "../../../src/kv/gen/kv.ts";
 import { type RaftSnapshotOpenRes, RaftStatus } from "../../../src/kv/gen/raft.ts";
 import { toServerError } from "../../../src/kv/server/to-server-error.ts";
@@ -116,7 +116,7 @@ const ADMIN = {
 const MISTAKES: Readonly<Record<string, (machine: StateMachine) => void>> = {
   leases: ({ leases }) => leases.begin("12345678", 0, 60_000, 1e14),
   rights: ({ access }) => access.change({ granted: [ADMIN], revoked: [] }),
-  settings: ({ upkeep }) => upkeep.change([{ name: KV_HISTORY_MS, limit: 1e9 }]),
+  settings: ({ settings }) => settings.change([{ name: KV_HISTORY_MS, limit: 1e9 }]),
 };
 
 for (const [what, mistake] of Object.entries(MISTAKES))
@@ -141,7 +141,7 @@ const ON_DISK: Readonly<Record<string, (item: Uint8Array) => Uint8Array | undefi
 
 for (const [what, change] of Object.entries(ON_DISK))
   test(`a record of compacted history that ${what} is found on the disk, though nobody reads it`, async () => {
-    const cluster = await SimulatedCluster.start({ level: LEVEL });
+    const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
     await cluster.converge();
     const damaged = cluster.followers()[0]!;
     await write(cluster, damaged);
@@ -171,7 +171,7 @@ test("a store that another server contradicts is not given to a third one", asyn
 });
 
 test("a doubt about records on the disk outlasts a compaction, and ends when they are right again", async () => {
-  const cluster = await SimulatedCluster.start({ servers: 2, level: LEVEL });
+  const cluster = await SimulatedCluster.start({ servers: 2, level: FEATURE_LEVEL });
   await cluster.converge();
   const [leader, other] = [cluster.leader!, cluster.followers()[0]!];
   await write(cluster, leader);

@@ -3,7 +3,7 @@
 /** Disks that are slow, full or fail under a server of a cluster, and what is on them afterwards. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { LEVEL } from "../../../src/kv/feature-level.ts";
+import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
 import { CheckpointError } from "../../../src/kv/store/format/errors.ts";
 import type { SimulatedClient } from "../../support/simulated/client.ts";
@@ -357,7 +357,7 @@ test("a server whose disk fails ends; the others go on, and it comes back on wha
 });
 
 test("memory that is too full for deletes still lets the cluster compact history", async () => {
-  const cluster = await SimulatedCluster.start({ level: LEVEL });
+  const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
   await fill(cluster, 100);
   for (const server of cluster.servers)
     server.keyMemoryBytes = cluster.leader!.machine.store.indexBytes / 1.4;

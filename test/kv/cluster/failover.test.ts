@@ -2,7 +2,7 @@
 /** Leaders that crash, stop and come back, with writes in flight (checklist 26, 27). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { LEVEL } from "../../../src/kv/feature-level.ts";
+import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
 import { BEGINNING_MS } from "../../../src/kv/state/limits.ts";
 import { SimulatedCluster } from "../../support/simulated/cluster.ts";
@@ -82,7 +82,7 @@ test("a write that a deposed leader still holds, behind the first of its session
 });
 
 test("a change of settings that a deposed leader still holds does not undo the next one", async () => {
-  const cluster = await SimulatedCluster.start({ level: LEVEL });
+  const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
   const leader = await cluster.elect();
   const follower = cluster.followers()[0]!;
   const client = cluster.kvClient(cluster.random, { servers: [follower.address] });

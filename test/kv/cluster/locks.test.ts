@@ -3,13 +3,13 @@
 /** Locks and leases of a cluster whose servers crash and are cut off, as KvClient has them. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { LATE_TWINS_LEVEL, LEVEL } from "../../../src/kv/feature-level.ts";
+import { FEATURE_LEVEL, LATE_TWINS_LEVEL } from "../../../src/kv/feature-level.ts";
 import { KvV1Client } from "../../../src/kv/gen/kv.ts";
 import type { KvClient, KvLock } from "../../../src/kv/index.ts";
 import { SimulatedCluster } from "../../support/simulated/cluster.ts";
 
 async function start(seed = 1): Promise<SimulatedCluster> {
-  const cluster = await SimulatedCluster.start({ seed, level: LEVEL });
+  const cluster = await SimulatedCluster.start({ seed, level: FEATURE_LEVEL });
   await cluster.converge();
   return cluster;
 }
@@ -227,7 +227,11 @@ function bind(cluster: SimulatedCluster, kv: KvClient, lease: string, keys: numb
 }
 
 async function startWithRoom(): Promise<SimulatedCluster> {
-  const cluster = await SimulatedCluster.start({ servers: 1, level: LEVEL, log: { segmentBytes: 1 << 18 } });
+  const cluster = await SimulatedCluster.start({
+    servers: 1,
+    level: FEATURE_LEVEL,
+    log: { segmentBytes: 1 << 18 },
+  });
   await cluster.converge();
   return cluster;
 }
@@ -253,7 +257,7 @@ test("a lease of 1,000 keys ends though the place of a lock has the same id, and
   await cluster.complete(stub.leaseGrant({ lease, ttlMs: 2_000, endsWithKeys: false }), "the lease 1");
   await bind(cluster, kv, lease.toString("hex"), 1_000);
   await cluster.until(() => cluster.leader!.machine.store.keyCount === 0, "both have ended", 3_000);
-  assert.is(cluster.leader!.machine.level, LATE_TWINS_LEVEL);
+  assert.is(cluster.leader!.machine.featureLevel, LATE_TWINS_LEVEL);
   kv.close();
 });
 

@@ -3,7 +3,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { KvClient } from "../../../src/kv/client/kv-client.ts";
-import { LEVEL } from "../../../src/kv/feature-level.ts";
+import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
 import {
   KV_ALARM_FAULT,
   KV_ALARM_STALLED,
@@ -25,7 +25,7 @@ class Bench {
   readonly findings: string[] = [];
 
   static async start(servers: number): Promise<Bench> {
-    const bench = new Bench(await SimulatedCluster.start({ servers, level: LEVEL }));
+    const bench = new Bench(await SimulatedCluster.start({ servers, level: FEATURE_LEVEL }));
     await bench.cluster.converge();
     return bench;
   }
@@ -180,7 +180,7 @@ test("a compaction that follows a transaction at once does not take away the res
 test("a server that has purged thousands of deleted keys gets through its disk, though the others have not", async () => {
   const { cluster, findings } = await Bench.start(3);
   const [tidy, ...others] = cluster.servers;
-  for (const { machine } of others) disable(machine.store.upkeep, "isToBePurged", false);
+  for (const { machine } of others) disable(machine.store.reclaimer, "isToBePurged", false);
   const kv = cluster.kvClient(cluster.random, { servers: [cluster.leader!.address] });
   for (const prefix of "abc") await putAll(cluster, kv, prefix);
   await cluster.complete(kv.deleteRange({ start: "a" }), "they are deleted");

@@ -4,7 +4,7 @@
 /** Followers that come back when the log they need is gone: snapshots (§7 of the paper; checklist 8, 9, 26). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { LEVEL } from "../../../src/kv/feature-level.ts";
+import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
 import { openStateMachine } from "../../../src/kv/state/open-state-machine.ts";
 import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
@@ -141,7 +141,7 @@ test("a follower that was down while the log was cut gets a snapshot, and then w
 });
 
 test("a follower comes back when the others have compacted what it lacks, and all agree, whoever leads then", async () => {
-  const bench = await Bench.start({ level: LEVEL });
+  const bench = await Bench.start({ level: FEATURE_LEVEL });
   const { cluster } = bench;
   const follower = cluster.followers()[0]!;
   const client = cluster.client();
@@ -155,7 +155,7 @@ test("a follower comes back when the others have compacted what it lacks, and al
   assert.is(received(follower), 1, follower.snapshotLines.join("; "));
   assert.is(follower.machine.store.get(Buffer.from("gone")), undefined);
   await bench.requireAgreement();
-  await cluster.until(() => !follower.machine.store.upkeep.isToBeCleaned, "it has cleaned up, too");
+  await cluster.until(() => !follower.machine.store.reclaimer.isToBeCleaned, "it has cleaned up, too");
   assert.ok(follower.records.recordCount < follower.machine.revision);
   // What it has now is enough for another one.
   const other = cluster.followers().find((server) => server !== follower)!;
@@ -165,7 +165,7 @@ test("a follower comes back when the others have compacted what it lacks, and al
 });
 
 test("a deleted key is forgotten when all members know that it is gone, and not before", async () => {
-  const bench = await Bench.start({ level: LEVEL });
+  const bench = await Bench.start({ level: FEATURE_LEVEL });
   const { cluster } = bench;
   const follower = cluster.followers()[0]!;
   const client = cluster.client();
@@ -190,7 +190,7 @@ test("a deleted key is forgotten when all members know that it is gone, and not 
 
 for (const who of ["receiver", "sender"] as const) {
   test(`the ${who} crashes again and again while a snapshot comes that lacks what was compacted`, async () => {
-    const bench = await Bench.start({ level: LEVEL });
+    const bench = await Bench.start({ level: FEATURE_LEVEL });
     const { cluster } = bench;
     const follower = cluster.followers()[0]!;
     await bench.leaveBehind(follower);
@@ -209,7 +209,7 @@ for (const who of ["receiver", "sender"] as const) {
 }
 
 test("history is compacted while a snapshot is interrupted: its receiver knows of it, too", async () => {
-  const bench = await Bench.start({ level: LEVEL, snapshotPieceBytes: 600 });
+  const bench = await Bench.start({ level: FEATURE_LEVEL, snapshotPieceBytes: 600 });
   const { cluster } = bench;
   const follower = cluster.followers()[0]!;
   await bench.leaveBehind(follower);
@@ -229,7 +229,7 @@ test("history is compacted while a snapshot is interrupted: its receiver knows o
 });
 
 test("a server whose disk is full, and which needs a snapshot, does not keep the leader from cleaning up", async () => {
-  const bench = await Bench.start({ level: LEVEL });
+  const bench = await Bench.start({ level: FEATURE_LEVEL });
   const { cluster } = bench;
   const follower = cluster.followers()[0]!;
   await bench.leaveBehind(follower);

@@ -99,7 +99,7 @@ testWithEtcd(
       const success = Array.from({ length: 1_000 }, (_, i) => ({
         put: { key: B(`big/a-long-name-of-a-service/${round}/${i}`) },
       }));
-      await client.ask(client.errand(), "once", TXN, { success });
+      await client.ask(client.newCall(), "once", TXN, { success });
     }
     client.close();
     const caller = new Caller((await etcd.gateway([PATIENT])).stub);
@@ -126,11 +126,11 @@ testWithEtcd(
     };
     const { etcd, rights } = parts;
     const stored = [{ who: "user:alice", may: KV_MAY_ADMINISTER, denied: false, start: B(""), end: B("") }];
-    await etcd.ask(etcd.errand(), "once", TXN, {
+    await etcd.ask(etcd.newCall(), "once", TXN, {
       success: [{ put: { key: ACCESS_KEY, value: new Access(stored).save() } }],
     });
     rights.access.restore(encodeXdr(kvAccessOkCodec, { rightsVersion: 9, rights: [] }));
-    await new EtcdReader(parts, etcd.errand()).read().finally(() => etcd.close());
+    await new EtcdReader(parts, etcd.newCall()).read().finally(() => etcd.close());
     assert.equal([rights.access.version, rights.access.all[0]?.who], [2, "user:alice"]);
   },
 );

@@ -2,7 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { EtcdClient } from "../../../src/kv/etcd/client.ts";
-import type { KeyTurns } from "../../../src/kv/etcd/keyed-mutex.ts";
+import type { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
 import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
 import { StoredRights } from "../../../src/kv/etcd/stored-rights.ts";
 import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
@@ -88,7 +88,7 @@ testWithEtcd(
       etcd,
       rights: new StoredRights(),
       leases: new OwnLeases(etcd, realRandom),
-      turns: { take: (_: unknown, work: () => unknown) => work() } as KeyTurns,
+      mutex: { take: (_: unknown, work: () => unknown) => work() } as KeyedMutex,
       random: realRandom,
     });
     const model = { store: MvccStore.open(new MemoryRecordStore()), leases: new LeaseTable(), logTimeMs: 0 };
@@ -96,7 +96,7 @@ testWithEtcd(
     const onBoth = async (branches: BranchText[]) => {
       const args = { ...txnArgs(since(branches, Number(etcd.header.revision))), ...firstTurn() };
       const modelArgs = txnArgs(since(branches, model.store.revision));
-      const result = await txn(args, etcd.errand(), { argBytes: B("") } as unknown as CallContext);
+      const result = await txn(args, etcd.newCall(), { argBytes: B("") } as unknown as CallContext);
       assert.equal(
         shown(result),
         shown(carryOut(decideTransaction(model, modelArgs))),
@@ -106,14 +106,14 @@ testWithEtcd(
     const draw = drawer(seed);
     let [isArmed, rivals] = [false, 0];
     const ask = etcd.ask.bind(etcd);
-    etcd.ask = async (errand, manner, method, request) => {
+    etcd.ask = async (call, manner, method, request) => {
       // With the session's record alone it changes nothing, and takes effect where it has read.
-      if (isArmed && manner === "guarded" && (request as TxnRequest).success!.length > 1) {
+      if (isArmed && manner === "conditional" && (request as TxnRequest).success!.length > 1) {
         isArmed = false;
         rivals += 1;
         await onBoth(draw.rival());
       }
-      return ask(errand, manner, method, request);
+      return ask(call, manner, method, request);
     };
     try {
       for (let round = 0; round < ROUNDS; round++) {

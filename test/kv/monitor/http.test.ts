@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { CertificateFolder } from "../../../src/kv/certs/directory.ts";
+import { CertificateDirectory } from "../../../src/kv/certs/directory.ts";
 import { type Answerer, HttpServer, plain } from "../../../src/kv/monitor/http.ts";
 import {
   Authority,
@@ -20,7 +20,7 @@ import { PLANTED, plantOnce, throwing } from "../../support/planted-error.ts";
 /** @param use  gets the port, and the errors that were reported */
 async function serve(
   answer: Answerer,
-  certificates: CertificateFolder | undefined,
+  certificates: CertificateDirectory | undefined,
   use: (port: number, errors: unknown[]) => Promise<void>,
 ): Promise<void> {
   const address = { host: "127.0.0.1", port: (await freePorts(1))[0]! };
@@ -89,7 +89,7 @@ testThatNeeds(LACK, "only a certificate makes a client known, and no session is 
   const { cert, key } = authority.issue({ commonName: "", altNames: "critical,DNS:web.example" });
   const path = certificateFolder("server", authority.issue(SERVER), ca);
   const answer: Answerer = async ({ isKnown }) => plain(200, isKnown ? "known" : "unknown");
-  await serve(answer, new CertificateFolder(path, "server"), async (port) => {
+  await serve(answer, new CertificateDirectory(path, "server"), async (port) => {
     for (const _ of ["at first", "after a renewal"]) {
       assert.equal(await askTwice(port, { ca }), ["new unknown", "new unknown"]);
       assert.equal(await askTwice(port, { ca, cert, key }), ["new known", "new known"]);
@@ -104,7 +104,10 @@ testThatNeeds(
   () => {
     const authority = new Authority();
     const ca = authority.cert;
-    const folder = new CertificateFolder(certificateFolder("server", authority.issue(SERVER), ca), "server");
+    const folder = new CertificateDirectory(
+      certificateFolder("server", authority.issue(SERVER), ca),
+      "server",
+    );
     return serve(ok, folder, async (port, errors) => {
       certificateFolder("server", authority.issue(SERVER), ca, folder.path);
       plantOnce(folder, "read");

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { SecureContextOptions, TLSSocket } from "node:tls";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { CertificateFolder } from "../../../src/kv/certs/directory.ts";
+import { CertificateDirectory } from "../../../src/kv/certs/directory.ts";
 import { KvServerError } from "../../../src/kv/errors.ts";
 import { realClock } from "../../../src/kv/front/real-ports.ts";
 import { NO_REPORTS } from "../../../src/kv/front/reports.ts";
@@ -145,7 +145,7 @@ testThatNeeds(
     );
     const [port] = await freePorts(1);
     const site = await Site.open(
-      { ...at(port!), certificates: new CertificateFolder(directory, "server") },
+      { ...at(port!), certificates: new CertificateDirectory(directory, "server") },
       realClock,
     );
     site.show(reading(async () => undefined));

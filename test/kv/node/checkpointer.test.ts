@@ -471,7 +471,7 @@ test("compacted history stays on disk for as long as a snapshot is read", async 
   store.compact(store.revision);
   bench.isBeingRead = true;
   await bench.pass(20_000);
-  assert.ok(store.upkeep.isToBeCleaned);
+  assert.ok(store.reclaimer.isToBeCleaned);
   bench.isBeingRead = false;
   await bench.pass(1_000);
   assert.ok(store.isClean);

@@ -9,7 +9,7 @@ function busy(isUrgent = false) {
     revision: 0,
     historyBytes: 2 ** 30,
     historyBytesEver: 2 ** 30,
-    upkeep: { isToBeCleaned: true },
+    reclaimer: { isToBeCleaned: true },
   };
   let nowMs = 0;
   const pace = new CleaningPace(store, { nowMs: () => nowMs }, () => isUrgent);
@@ -46,9 +46,9 @@ test("it goes at full speed until it has freed more than was added", () => {
   assert.is(after(1, 1, 80), ALL);
   assert.is(after(1, 1, -80), ALL);
   assert.is(after(1, 1, -10), 0);
-  store.upkeep.isToBeCleaned = false;
+  store.reclaimer.isToBeCleaned = false;
   after(1, 1, 500);
-  store.upkeep.isToBeCleaned = true;
+  store.reclaimer.isToBeCleaned = true;
   assert.is(after(1, 1), 0);
 });
 

@@ -53,7 +53,7 @@ test("for deleted keys, whose records compaction leaves, history is not given up
   assert.ok(store.revision - store.oldestRevision < 400, kept.join());
 
   // Every member knows of the deletions, so their records go. History has the budget for itself again, and no more.
-  while (store.upkeep.isToBePurged(store.revision)) await store.upkeep.purge(store.revision);
+  while (store.reclaimer.isToBePurged(store.revision)) await store.reclaimer.purge(store.revision);
   assert.ok(store.historyBytes < 20_000, String(store.historyBytes));
   for (let round = 0; round < 100; round++) {
     for (let change = 0; change < 10; change++) bench.put("key", 100);
@@ -139,7 +139,7 @@ test("a new cluster has a budget of 1 GiB; data that release 0.1.0 began are kep
   Object.defineProperty(machine.store, "historyBytes", { value: 2 ** 40 });
   for (let change = 0; change < 10; change++) old.put("key");
   await old.pass(HOUR_MS, MINUTE_MS);
-  assert.equal([machine.store.oldestRevision, keepsAllUnasked(machine), machine.level], [0, true, 1]);
+  assert.equal([machine.store.oldestRevision, keepsAllUnasked(machine), machine.featureLevel], [0, true, 1]);
   old.set({ name: KV_HISTORY_BYTES, limit: 2 ** 30 });
   await old.pass(SECOND_MS);
   assert.ok(machine.store.oldestRevision > 0);

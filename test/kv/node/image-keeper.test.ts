@@ -161,8 +161,8 @@ test("full memory renews an image that keeps deleted keys, and a restart does no
   assert.is(bench.keeper.savedRevision, store.revision);
 
   const full = store.indexBytes;
-  while (store.upkeep.isToBeCleaned) await store.upkeep.clean();
-  await store.upkeep.purge(store.revision);
+  while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
+  await store.reclaimer.purge(store.revision);
   await bench.restart();
   assert.is(bench.store.imageRevision, store.revision);
   assert.is(bench.store.keysEver, 19_000);

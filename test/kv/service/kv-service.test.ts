@@ -255,7 +255,7 @@ test("when the quota is used up the leader takes no puts, and says how much is t
   const last = { name: "put", result: refused(KvStatus.KV_CONFLICT, 3) } as const;
   machine.sessions.record("session1", { sequence: 7, lastUsedMs: 0, lastUsedIndex: 1, last });
   bench.fill("a", "b", "c");
-  machine.upkeep.change([{ name: KV_QUOTA_BYTES, limit: machine.store.liveBytes + 1 }]);
+  machine.settings.change([{ name: KV_QUOTA_BYTES, limit: machine.store.liveBytes + 1 }]);
   assert.is(bench.status().status.alarms, 0);
   await bench.put();
   assert.is(bench.submitted.length, 1);
@@ -282,7 +282,7 @@ test("the settings of the cluster are told with what is used of them; a strange 
   const { machine } = bench;
   bench.fill("a", "b");
   machine.store.put(Buffer.from("a"), Buffer.from("later"));
-  machine.upkeep.change([{ name: KV_HISTORY_CHANGES, limit: 70 }]);
+  machine.settings.change([{ name: KV_HISTORY_CHANGES, limit: 70 }]);
   const { result } = await bench.call("settings", { consistency: KvConsistency.KV_LINEARIZABLE });
   const { historyBytes, liveBytes } = machine.store;
   assert.ok(historyBytes > 0 && liveBytes > historyBytes);

@@ -100,7 +100,7 @@ test("an answer has at most KV_EVENTS_MAX changes, and a transaction may have as
 test("when the quota is used up, a transaction that only deletes goes on; one that may add does not", async () => {
   const bench = new Bench();
   bench.fill("a");
-  bench.machine.upkeep.change([{ name: KV_QUOTA_BYTES, limit: 1 }]);
+  bench.machine.settings.change([{ name: KV_QUOTA_BYTES, limit: 1 }]);
   const put = { ops: [{ kind: "KV_OP_PUT", key: "b", value: "" }] } as const;
   const remove = {
     ops: [

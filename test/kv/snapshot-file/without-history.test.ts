@@ -48,7 +48,7 @@ test("whatever was written, deleted and compacted before: each key is there as i
       if (below(20) === 0) store.compact(store.revision);
     }
     await store.checkpoint(POSITION, [SESSION]);
-    while (store.upkeep.isToBeCleaned) await store.upkeep.clean();
+    while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
     const { revision, keyCount } = store;
     const whole = await snapshotOf(store);
     const latest = await latestOf(whole.bytes);
@@ -64,7 +64,7 @@ test("whatever was written, deleted and compacted before: each key is there as i
     );
     // A deletion at the very end stays, since it has the last revision.
     assert.ok(records.recordCount - keyCount <= 1);
-    assert.not(after.upkeep.isToBeCleaned);
+    assert.not(after.reclaimer.isToBeCleaned);
     // What is left out once more is the same.
     assert.equal((await latestOf(latest.bytes)).bytes, latest.bytes);
   }

@@ -25,7 +25,7 @@ class Bench {
 
   constructor(limits?: SessionLimits) {
     this.sections = new Sections(limits);
-    this.sections.level.raise(ARCHIVE_LEVEL);
+    this.sections.featureLevel.raise(ARCHIVE_LEVEL);
   }
 
   get table(): SessionTable {
@@ -56,7 +56,7 @@ class Bench {
     this.checkpoint();
     const items = [...this.disk].map(([id, state]) => [id, decodeXdr(itemCodec, state)] as const);
     this.sections = this.sections.successor();
-    this.sections.level.raise(ARCHIVE_LEVEL);
+    this.sections.featureLevel.raise(ARCHIVE_LEVEL);
     this.sections.restore(items.reverse());
   }
 }

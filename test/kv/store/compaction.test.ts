@@ -27,7 +27,7 @@ function position(appliedIndex: number) {
 }
 
 async function cleaned(store: MvccStore): Promise<void> {
-  while (store.upkeep.isToBeCleaned) await store.upkeep.clean();
+  while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
 }
 
 /** Everything that can be read is what the model has. */
@@ -152,8 +152,9 @@ async function play(seed: number, seen: Seen): Promise<void> {
       if (below(8) === 0) compactions.set(model.revision, 1 + below(model.revision));
     } else if (dice < 12) for (let i = below(9); i >= 0; i--) server.apply(model, compactions);
     else if (dice < 15) await server.checkpoint();
-    else if (dice < 17 && store.upkeep.isToBeCleaned) await store.upkeep.clean();
-    else if (dice < 17 && store.upkeep.isToBePurged(known(server))) await store.upkeep.purge(known(server));
+    else if (dice < 17 && store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
+    else if (dice < 17 && store.reclaimer.isToBePurged(known(server)))
+      await store.reclaimer.purge(known(server));
     else if (dice === 17) seen.images += (await server.restart()) ? 1 : 0;
     else if (dice === 18 && below(2) === 0)
       await server.writeImage(() => {
@@ -162,9 +163,9 @@ async function play(seed: number, seen: Seen): Promise<void> {
     else if (dice === 18) {
       const other = servers[below(3)]!;
       if (other !== server && other.records.meta() !== undefined) await server.getSnapshotOf(other);
-    } else if (store.upkeep.isToBeCleaned) {
+    } else if (store.reclaimer.isToBeCleaned) {
       // The process ends before anybody knows what became of it.
-      void store.upkeep.clean();
+      void store.reclaimer.clean();
       await server.restart();
     }
     requireModel(server.store, model);
@@ -177,7 +178,7 @@ async function play(seed: number, seen: Seen): Promise<void> {
     requireModel(server.store, model);
     const { store } = server;
     const { recordCount } = server.records;
-    while (store.upkeep.isToBePurged(known(server))) await store.upkeep.purge(known(server));
+    while (store.reclaimer.isToBePurged(known(server))) await store.reclaimer.purge(known(server));
     seen.purged += recordCount - server.records.recordCount;
     requireModel(store, model);
     requireClean(server, model, known(server));
@@ -246,7 +247,7 @@ test("history is compacted as a checkpoint knows it, and stays so after a restar
   await server.checkpoint();
   await server.restart();
   assert.is(server.store.oldestRevision, 30);
-  assert.ok(server.store.upkeep.isToBeCleaned);
+  assert.ok(server.store.reclaimer.isToBeCleaned);
 });
 
 test("a record that was to be kept and is missing is noticed at the next start", async () => {
@@ -265,7 +266,7 @@ test("where cleaning finds no room nothing has changed, and it can be done later
   store.compact(40);
   await server.checkpoint();
   records.failNextCommit(new CheckpointError("ENOSPC", "no space left on device"));
-  await failureOfClass(CheckpointError, store.upkeep.clean());
+  await failureOfClass(CheckpointError, store.reclaimer.clean());
   assert.is(records.recordCount, 50);
   await cleaned(store);
   assert.is(records.recordCount, 20);
@@ -348,7 +349,7 @@ test("a deletion that was purged right before a leap is not taken for a revision
   store.compact(2);
   await store.checkpoint(position(2), []);
   await cleaned(store);
-  while (store.upkeep.isToBePurged(LEAP_MIN)) await store.upkeep.purge(LEAP_MIN);
+  while (store.reclaimer.isToBePurged(LEAP_MIN)) await store.reclaimer.purge(LEAP_MIN);
   assert.is(store.changes.at(2), undefined);
   assert.equal([store.changes.leapOver(2), store.changes.leapOver(3)], [undefined, LEAP_MIN]);
   await records.close();

@@ -22,11 +22,11 @@ class Server {
   async clean(): Promise<void> {
     this.store.compact(this.store.revision);
     await this.checkpoint();
-    while (this.store.upkeep.isToBeCleaned) await this.store.upkeep.clean();
+    while (this.store.reclaimer.isToBeCleaned) await this.store.reclaimer.clean();
   }
 
   async purge(known: number): Promise<void> {
-    while (this.store.upkeep.isToBePurged(known)) await this.store.upkeep.purge(known);
+    while (this.store.reclaimer.isToBePurged(known)) await this.store.reclaimer.purge(known);
   }
 
   async getSnapshotOf(other: Server): Promise<void> {
@@ -81,8 +81,8 @@ test("the file is not made smaller while records of a snapshot are on their way 
   const snapshot = await open(ahead.store);
   const incoming = behind.store.receiveSnapshot(snapshot.missing);
   const arriving = incoming.addRecords(snapshot.recordsFrom(incoming.nextRevision, 1_000, 1 << 20));
-  assert.ok(behind.store.upkeep.isLoose);
-  assert.not(await behind.store.upkeep.shrink(async () => {}));
+  assert.ok(behind.store.reclaimer.isLoose);
+  assert.not(await behind.store.reclaimer.shrink(async () => {}));
   await arriving;
   assert.ok(incoming.verifyRecords(snapshot.position));
   await install(behind.store, incoming, snapshot);
@@ -116,7 +116,7 @@ test("purging that a restart has cut short is finished without further writes", 
   for (let at = 0; at < 1_500; at++) deleteKey(server.store, bytes(`key ${at}`));
   fill([server], "last", 1);
   await server.clean();
-  await server.store.upkeep.purge(server.store.revision);
+  await server.store.reclaimer.purge(server.store.revision);
   server.store = MvccStore.open(server.records, { purgedMin: 1 });
   assert.is(server.store.keysEver, 501);
   await server.purge(server.store.revision);

@@ -106,11 +106,11 @@ export class LeaderBench {
       { logId: 1, appliedIndex, appliedTerm, logTimeMs },
       machine.sections.takeChanges(),
     );
-    while (store.upkeep.isToBeCleaned) await store.upkeep.clean();
+    while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
   }
 
   private submit({ proc, since = 1 }: KvCall, argBytes: Uint8Array): WriteAnswer {
-    if (since > this.machine.level) {
+    if (since > this.machine.featureLevel) {
       if (this.obstacle !== undefined) return refused(KvStatus.KV_UNAVAILABLE);
       this.apply(EntryKind.LEVEL, encodeXdr(uint32Codec, since));
     }

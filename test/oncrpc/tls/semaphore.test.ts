@@ -1,10 +1,10 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { Turns } from "../../../src/oncrpc/tls/semaphore.ts";
+import { Semaphore } from "../../../src/oncrpc/tls/semaphore.ts";
 import { turns as letRun } from "../../support/until.ts";
 
 test("so many begin at once, the others in the order in which they came", () => {
-  const turns = new Turns(2);
+  const turns = new Semaphore(2);
   const begun: string[] = [];
   for (const name of ["a", "b", "c", "d"]) turns.take(() => begun.push(name));
   assert.equal(begun, ["a", "b"]);
@@ -18,7 +18,7 @@ test("so many begin at once, the others in the order in which they came", () => 
 });
 
 test("who gives up waiting is passed by, and takes no turn", () => {
-  const turns = new Turns(1);
+  const turns = new Semaphore(1);
   const begun: string[] = [];
   const giveUp = ["a", "b", "c"].map((name) => turns.take(() => begun.push(name)));
   giveUp[0]!();
@@ -32,7 +32,7 @@ test("who gives up waiting is passed by, and takes no turn", () => {
 });
 
 test("only a few tasks start in one pass of the event loop; the rest follow in order, up to the limit", async () => {
-  const turns = new Turns(10, 4);
+  const turns = new Semaphore(10, 4);
   const started: number[] = [];
   for (let i = 0; i < 20; i++) turns.take(() => started.push(i));
   assert.is(started.length, 4);

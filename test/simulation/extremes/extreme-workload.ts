@@ -221,9 +221,9 @@ export class ExtremeWorkload {
     const reopened = openStateMachine(records, stateLimits);
     this.witness.compare(`server ${id} ends`, machine);
     this.witness.compare(`server ${id} would start from its records`, reopened);
-    const { upkeep, savedRevision: last, oldestRevision: oldest } = reopened.store;
-    upkeep.check.beginningOf({ first: 1, last, oldest }, Number.POSITIVE_INFINITY);
-    if (upkeep.check.strays.size + machine.store.upkeep.straysRemoved > 0)
+    const { reclaimer, savedRevision: last, oldestRevision: oldest } = reopened.store;
+    reclaimer.check.beginningOf({ first: 1, last, oldest }, Number.POSITIVE_INFINITY);
+    if (reclaimer.check.strays.size + machine.store.reclaimer.straysRemoved > 0)
       throw new Violation(`compaction has left records on the disk of server ${id}`);
     const counts = ({ store, states, appliedIndex, sessions }: StateMachine): unknown => ({
       hashes: states.at(appliedIndex),

@@ -63,7 +63,7 @@ export class ModelWitness {
       const result = apply(run, index);
       // That all others come to the same is seen by `SimulatedWitness`.
       if (index < this.model.states.length) return result;
-      this.model.level = machine.level;
+      this.model.level = machine.featureLevel;
       if (result === null) this.model.pass();
       else this.follow(machine, run, result, isWhole());
       return result;
@@ -72,7 +72,7 @@ export class ModelWitness {
 
   /** All that clients would read, and all that is counted beside it. */
   compare(when: string, machine: StateMachine): void {
-    const { store, leases, access, upkeep, appliedIndex } = machine;
+    const { store, leases, access, settings, appliedIndex } = machine;
     const state = this.model.states[appliedIndex]!;
     const nameOf = (lease: ReturnType<typeof leases.ownerOf>): string | undefined =>
       lease && leaseName(bytes(lease.id), lease.kind === StoreLeaseKind.STORE_PLACE);
@@ -98,7 +98,7 @@ export class ModelWitness {
     same("rights", [access.version, rightsOf(access.all)], [state.rightsVersion, rightsOf(state.rights)]);
     same(
       "settings",
-      SETTINGS.map((name) => upkeep.limitOf(name)),
+      SETTINGS.map((name) => settings.limitOf(name)),
       SETTINGS.map((name) => state.settings.get(name)),
     );
     const recordBytes = pairs.map(

@@ -1,4 +1,4 @@
-import { LEVEL } from "../../../src/kv/feature-level.ts";
+import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
 import { leaveMinority } from "./leaders.ts";
 import { lurk } from "./lurk.ts";
 import { WRITES, writeTo } from "./many-writes.ts";
@@ -7,7 +7,7 @@ import { secludedLearners } from "./secluded-learners.ts";
 import type { Strike } from "./strike.ts";
 
 /** What the next version understands. */
-export const NEW_LEVEL: number = LEVEL;
+export const NEW_LEVEL: number = FEATURE_LEVEL;
 
 /** Changes of who takes part. Each is asked for now, and made whenever the cluster comes to it. */
 export const MEMBER_STRIKES: Readonly<Record<MemberFault, Strike>> = {

@@ -37,8 +37,8 @@ const BUGS: readonly PlantedBug[] = [
   {
     name: "a check of a span visits all of its deleted keys",
     file: "src/kv/store/span-changes.ts",
-    find: "index.walk(span.start, end, latest, (place) => {\n      isChanged = ",
-    replace: "index.walk(span.start, end, 0, (place) => {\n      isChanged = index.exists(place) && ",
+    find: "index.walk(span.start, end, latest, (ref) => {\n      isChanged = ",
+    replace: "index.walk(span.start, end, 0, (ref) => {\n      isChanged = index.exists(ref) && ",
   },
   {
     name: "a transaction that is sent again is read again while it is applied",
@@ -84,8 +84,8 @@ const BUGS: readonly PlantedBug[] = [
   {
     name: "the purge forgets a key that was put and deleted again while it waited for the disk",
     file: "src/kv/store/index/key-index.ts",
-    find: "if (this.exists(place) || entries.modRevision(place) !== revision) return;",
-    replace: "if (this.exists(place)) return;",
+    find: "if (this.exists(ref) || entries.modRevision(ref) !== revision) return;",
+    replace: "if (this.exists(ref)) return;",
   },
   {
     name: "a session whose id begins like that of a page of the archive is taken for one",

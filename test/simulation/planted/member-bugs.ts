@@ -82,7 +82,7 @@ export const MEMBER_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "what is new is used though a member does not understand it",
-    file: "src/kv/node/levels.ts",
+    file: "src/kv/node/feature-levels.ts",
     find: "return version.level < level ?",
     replace: "return false ?",
   },

@@ -92,20 +92,20 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "a restored archive holds the first write of a session instead of its last",
     file: "src/kv/store/index/ref-table.ts",
-    find: "    else part.slots[known] = place;\n",
+    find: "    else part.slots[known] = ref;\n",
     replace: "",
   },
   {
     name: "a server that has an archive already gives the cluster one without asking what the others understand",
-    file: "src/kv/node/levels.ts",
+    file: "src/kv/node/feature-levels.ts",
     find: "      if (obstacle !== undefined) return obstacle;\n",
     replace: "",
   },
   {
     name: "each slice of a range shows its keys as they are by then",
     file: "src/kv/store/list-search.ts",
-    find: "const record = index.valueAt(place, query.revision);",
-    replace: "const record = index.valueAt(place, index.revision);",
+    find: "const record = index.valueAt(ref, query.revision);",
+    replace: "const record = index.valueAt(ref, index.revision);",
   },
   {
     name: "a range of the past lacks what was deleted since",
@@ -116,8 +116,8 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "a range of now shows keys that were deleted and came back as they were before",
     file: "src/kv/store/index/key-index.ts",
-    find: "if (revision >= latest) return this.exists(place)",
-    replace: "if (revision > latest) return this.exists(place)",
+    find: "if (revision >= latest) return this.exists(ref)",
+    replace: "if (revision > latest) return this.exists(ref)",
   },
   {
     name: "a write for which memory has no room is carried out, and told to be refused",
@@ -131,8 +131,8 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "compaction removes the last change of a key at the revision that can still be read",
     file: "src/kv/store/history-cleaner.ts",
-    find: "replacedIn(place, history.cleaned, revision)",
-    replace: "replacedIn(place, history.cleaned, revision + 1)",
+    find: "replacedIn(ref, history.cleaned, revision)",
+    replace: "replacedIn(ref, history.cleaned, revision + 1)",
   },
   {
     name: "compaction does not stop at the compacted revision",

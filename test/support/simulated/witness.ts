@@ -166,13 +166,13 @@ function stateOf({
   revision,
   logTimeMs,
   sessions,
-  level,
-  upkeep,
+  featureLevel,
+  settings,
   states,
   appliedIndex,
 }: StateMachine): string {
   const { hash, keyCount, oldestRevision } = store;
-  return `revision ${revision} with hash ${hash}, ${keyCount} keys, read from ${oldestRevision} on, ${sessions.size} sessions at ${logTimeMs}, level ${level}, upkeep ${crc32(upkeep.save())}, hashes ${states.at(appliedIndex)}`;
+  return `revision ${revision} with hash ${hash}, ${keyCount} keys, read from ${oldestRevision} on, ${sessions.size} sessions at ${logTimeMs}, level ${featureLevel}, settings ${crc32(settings.save())}, hashes ${states.at(appliedIndex)}`;
 }
 
 /** The archive does not keep when each session was used. */

@@ -63,7 +63,9 @@ export async function accessList({ io, options, connect }: CommandContext): Prom
     simple: () => "",
     json: () =>
       rights.map(({ who, denied, may, start, end }) => ({
-        ...{ who, denied, may: namesOfRights(may) },
+        who,
+        denied,
+        may: namesOfRights(may),
         ...jsonData("start", Buffer.from(start), options.hex),
         ...jsonData("end", Buffer.from(end), options.hex),
       })),

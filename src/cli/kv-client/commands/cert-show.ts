@@ -5,7 +5,7 @@ import { describeSystemError } from "../../../base/system-error.ts";
 import { holderOf, hostsOf, isOfServer } from "../../../kv/certs/certificate.ts";
 import {
   AUTHORITY_FILE,
-  CertificateFolder,
+  CertificateDirectory,
   certificatesIn,
   daysLeft,
   hasExpired,
@@ -89,7 +89,10 @@ function described(file: string, certificate: X509Certificate, problems: readonl
   const endsSoon = days <= SOON_DAYS && !hasExpired(certificate);
   const kind = certificate.ca ? "authority" : isOfServer(certificate) ? "server" : "client";
   return {
-    ...{ file, kind, names: kind === "server" ? hostsOf(certificate) : [user], groups },
+    file,
+    kind,
+    names: kind === "server" ? hostsOf(certificate) : [user],
+    groups,
     until: lastDay(certificate),
     notes: [...(endsSoon ? [`ends in ${days} days`] : []), ...problems],
   };
@@ -102,7 +105,7 @@ function problemsOf(directory: string, name: string): string[] {
   const open = (mode & 0o077) === 0 ? [] : [`others can read ${key}: chmod 600 it`];
   if (name !== "server.crt" && name !== "client.crt") return open;
   try {
-    new CertificateFolder(directory, name === "server.crt" ? "server" : "client").read();
+    new CertificateDirectory(directory, name === "server.crt" ? "server" : "client").read();
     return open;
   } catch (error) {
     if (!(error instanceof CertificateError)) throw error;

@@ -47,7 +47,9 @@ export async function txn(context: CommandContext, file: string | undefined): Pr
     simple: () =>
       [done.branch === 0 ? "OK\n" : "OK else\n", ...told.flatMap((one) => linesOf(one, hex))].join(""),
     json: () => ({
-      ...{ status: "OK", branch: done.branch, revision: done.revision },
+      status: "OK",
+      branch: done.branch,
+      revision: done.revision,
       results: told.map((one) => jsonOf(one, hex)),
     }),
     table: () => ({

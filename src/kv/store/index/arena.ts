@@ -1,6 +1,6 @@
 import { Holes } from "./holes.ts";
-import { CHUNK_BYTES, CHUNK_UNITS, chunkOf, PLACES_MAX, UNIT_BYTES, unitOf } from "./ref.ts";
-import { PLACE_MIN } from "./ref-table.ts";
+import { CHUNK_BYTES, CHUNK_UNITS, chunkOf, REFS_MAX, UNIT_BYTES, unitOf } from "./ref.ts";
+import { REF_MIN } from "./ref-table.ts";
 
 /**
  * The next items may be too large for small holes. So these count as room in full up to this share of the
@@ -10,7 +10,7 @@ const SMALL_HOLES_SHARE = 1 / 8;
 
 /**
  * Memory outside V8's heap, for millions of small items that the garbage collector would otherwise have to
- * scan. An item is addressed by its place, a 32-bit number, and never crosses the end of a chunk. Freed space
+ * scan. An item is addressed by its ref, a 32-bit number, and never crosses the end of a chunk. Freed space
  * is reused, but not returned to the system.
  */
 export class Arena {
@@ -27,30 +27,30 @@ export class Arena {
     const { largeUnits, smallUnits } = this.holes;
     const inFull = Math.min(smallUnits, units * SMALL_HOLES_SHARE);
     const small = inFull + Math.floor((smallUnits - inFull) * SMALL_HOLES_SHARE);
-    const room = largeUnits + Math.min(small, PLACES_MAX - units);
+    const room = largeUnits + Math.min(small, REFS_MAX - units);
     return (units - room) * UNIT_BYTES;
   }
 
-  /** Reserves a place of `units` units, at most `CHUNK_UNITS`. Its content is undefined. */
+  /** Reserves a ref of `units` units, at most `CHUNK_UNITS`. Its content is undefined. */
   allocate(units: number): number {
     const freed = this.holes.take(units);
     if (freed !== 0) return freed;
     if (unitOf(this.next) + units > CHUNK_UNITS || unitOf(this.next) === 0) this.addChunk();
-    const place = this.next;
+    const ref = this.next;
     this.next += units;
-    return place;
+    return ref;
   }
 
-  /** Frees a place. */
-  release(place: number, units: number): void {
-    this.holes.add(place, units);
+  /** Frees a ref. */
+  release(ref: number, units: number): void {
+    this.holes.add(ref, units);
   }
 
-  /** Copies an item to `target`, and returns its place there. */
-  copyTo(target: Arena, place: number, units: number): number {
+  /** Copies an item to `target`, and returns its ref there. */
+  copyTo(target: Arena, ref: number, units: number): number {
     const copy = target.allocate(units);
-    const from = unitOf(place) * UNIT_BYTES;
-    const things = this.bytes[chunkOf(place)]!.subarray(from, from + units * UNIT_BYTES);
+    const from = unitOf(ref) * UNIT_BYTES;
+    const things = this.bytes[chunkOf(ref)]!.subarray(from, from + units * UNIT_BYTES);
     target.bytes[chunkOf(copy)]!.set(things, unitOf(copy) * UNIT_BYTES);
     return copy;
   }
@@ -75,10 +75,10 @@ export class Arena {
 
   private addChunk(buffer: ArrayBufferLike = new ArrayBuffer(CHUNK_BYTES)): void {
     const chunk = this.numbers.length;
-    if (chunk * CHUNK_UNITS >= PLACES_MAX) throw new RangeError("the arena is full");
+    if (chunk * CHUNK_UNITS >= REFS_MAX) throw new RangeError("the arena is full");
     this.numbers.push(new Float64Array(buffer));
     this.words.push(new Uint32Array(buffer));
     this.bytes.push(new Uint8Array(buffer));
-    this.next = chunk * CHUNK_UNITS + (chunk === 0 ? PLACE_MIN : 0);
+    this.next = chunk * CHUNK_UNITS + (chunk === 0 ? REF_MIN : 0);
   }
 }

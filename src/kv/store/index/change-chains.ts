@@ -7,10 +7,10 @@ import { chunkOf, unitOf } from "./ref.ts";
 const CAPACITY_MAX = 1024;
 
 /**
- * The earlier revisions of keys, in blocks outside V8's heap. A chain is addressed by the place of its newest
+ * The earlier revisions of keys, in blocks outside V8's heap. A chain is addressed by the ref of its newest
  * block; 0 is the empty chain.
  *
- * A block has an eight-byte header: the place of the previous block, a 16-bit capacity and a 16-bit count.
+ * A block has an eight-byte header: the ref of the previous block, a 16-bit capacity and a 16-bit count.
  * The revisions follow as doubles, oldest first. A negative revision is a deletion.
  */
 export class ChangeChains {
@@ -93,9 +93,9 @@ export class ChangeChains {
     }
     let copy = 0;
     for (const block of blocks.reverse()) {
-      const place = this.arena.copyTo(target.arena, block, this.unitsOf(block));
-      target.arena.words[chunkOf(place)]![unitOf(place) * 2] = copy;
-      copy = place;
+      const ref = this.arena.copyTo(target.arena, block, this.unitsOf(block));
+      target.arena.words[chunkOf(ref)]![unitOf(ref) * 2] = copy;
+      copy = ref;
     }
     return copy;
   }

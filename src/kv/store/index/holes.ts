@@ -26,80 +26,80 @@ export class Holes {
     this.words = words;
   }
 
-  add(place: number, units: number): void {
-    let start = place;
-    let end = place + units;
+  add(ref: number, units: number): void {
+    let start = ref;
+    let end = ref + units;
     if (unitOf(start) !== 0 && this.isEdge(start - 1)) start -= this.remove(start - this.word(start, -1));
     if (unitOf(end) !== 0 && this.isEdge(end)) end += this.remove(end);
     this.insert(start, end - start);
   }
 
-  /** A place of `units` units; 0: no hole fits. */
+  /** A ref of `units` units; 0: no hole fits. */
   take(units: number): number {
     if (units > LARGE || units > this.largeUnits + this.smallUnits) return 0;
     let wanted = -1 << (units & 31);
     for (let at = units >>> 5; at < this.listed.length; at++, wanted = -1) {
       const sizes = this.listed[at]! & wanted;
       if (sizes === 0) continue;
-      const place = this.heads[at * 32 + 31 - Math.clz32(sizes & -sizes)]!;
-      const left = this.remove(place) - units;
-      if (left > 0) this.insert(place + units, left);
-      return place;
+      const ref = this.heads[at * 32 + 31 - Math.clz32(sizes & -sizes)]!;
+      const left = this.remove(ref) - units;
+      if (left > 0) this.insert(ref + units, left);
+      return ref;
     }
     return 0;
   }
 
-  private insert(place: number, units: number): void {
-    this.setWord(place, 0, units);
-    this.setWord(place, 2 * units - 1, units);
-    this.mark(place, units, true);
+  private insert(ref: number, units: number): void {
+    this.setWord(ref, 0, units);
+    this.setWord(ref, 2 * units - 1, units);
+    this.mark(ref, units, true);
     if (units === 1) return;
     const next = this.heads[Math.min(units, LARGE)]!;
-    this.setWord(place, NEXT, next);
-    this.setWord(place, PREVIOUS, 0);
-    if (next !== 0) this.setWord(next, PREVIOUS, place);
-    this.setHead(units, place);
+    this.setWord(ref, NEXT, next);
+    this.setWord(ref, PREVIOUS, 0);
+    if (next !== 0) this.setWord(next, PREVIOUS, ref);
+    this.setHead(units, ref);
   }
 
   /** @returns the size of the hole */
-  private remove(place: number): number {
-    const units = this.word(place, 0);
-    this.mark(place, units, false);
+  private remove(ref: number): number {
+    const units = this.word(ref, 0);
+    this.mark(ref, units, false);
     if (units === 1) return units;
-    const next = this.word(place, NEXT);
-    const previous = this.word(place, PREVIOUS);
+    const next = this.word(ref, NEXT);
+    const previous = this.word(ref, PREVIOUS);
     if (next !== 0) this.setWord(next, PREVIOUS, previous);
     if (previous !== 0) this.setWord(previous, NEXT, next);
     else this.setHead(units, next);
     return units;
   }
 
-  private mark(place: number, units: number, isHole: boolean): void {
-    const edges = this.edges[chunkOf(place)] ?? new Int32Array(CHUNK_UNITS / 32);
-    this.edges[chunkOf(place)] = edges;
-    setBit(edges, unitOf(place), isHole);
-    setBit(edges, unitOf(place) + units - 1, isHole);
+  private mark(ref: number, units: number, isHole: boolean): void {
+    const edges = this.edges[chunkOf(ref)] ?? new Int32Array(CHUNK_UNITS / 32);
+    this.edges[chunkOf(ref)] = edges;
+    setBit(edges, unitOf(ref), isHole);
+    setBit(edges, unitOf(ref) + units - 1, isHole);
     if (units >= LARGE) this.largeUnits += isHole ? units : -units;
     else this.smallUnits += isHole ? units : -units;
   }
 
-  private isEdge(place: number): boolean {
-    const edges = this.edges[chunkOf(place)];
-    return edges !== undefined && (edges[unitOf(place) >>> 5]! & (1 << (place & 31))) !== 0;
+  private isEdge(ref: number): boolean {
+    const edges = this.edges[chunkOf(ref)];
+    return edges !== undefined && (edges[unitOf(ref) >>> 5]! & (1 << (ref & 31))) !== 0;
   }
 
-  private setHead(units: number, place: number): void {
+  private setHead(units: number, ref: number): void {
     const size = Math.min(units, LARGE);
-    this.heads[size] = place;
-    setBit(this.listed, size, place !== 0);
+    this.heads[size] = ref;
+    setBit(this.listed, size, ref !== 0);
   }
 
-  private word(place: number, offset: number): number {
-    return this.words[chunkOf(place)]![unitOf(place) * 2 + offset]!;
+  private word(ref: number, offset: number): number {
+    return this.words[chunkOf(ref)]![unitOf(ref) * 2 + offset]!;
   }
 
-  private setWord(place: number, offset: number, value: number): void {
-    this.words[chunkOf(place)]![unitOf(place) * 2 + offset] = value;
+  private setWord(ref: number, offset: number, value: number): void {
+    this.words[chunkOf(ref)]![unitOf(ref) * 2 + offset] = value;
   }
 }
 

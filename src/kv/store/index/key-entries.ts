@@ -43,20 +43,20 @@ export class KeyEntries {
   }
 
   add(key: Uint8Array, state: KeyState): number {
-    const place = this.arena.allocate(FIXED_UNITS + Math.ceil(key.length / UNIT_BYTES));
-    const words = this.arena.words[chunkOf(place)]!;
-    const at = unitOf(place);
+    const ref = this.arena.allocate(FIXED_UNITS + Math.ceil(key.length / UNIT_BYTES));
+    const words = this.arena.words[chunkOf(ref)]!;
+    const at = unitOf(ref);
     words[at * 2 + CHAIN_WORD] = 0;
     words[at * 2 + LENGTHS_WORD] = key.length;
-    this.arena.bytes[chunkOf(place)]!.set(key, (at + FIXED_UNITS) * UNIT_BYTES);
-    this.change(place, state);
-    return place;
+    this.arena.bytes[chunkOf(ref)]!.set(key, (at + FIXED_UNITS) * UNIT_BYTES);
+    this.change(ref, state);
+    return ref;
   }
 
-  change(place: number, { modRevision, behind, createRevision, keyVersion, recordBytes }: KeyState): void {
-    const numbers = this.arena.numbers[chunkOf(place)]!;
-    const words = this.arena.words[chunkOf(place)]!;
-    const at = unitOf(place);
+  change(ref: number, { modRevision, behind, createRevision, keyVersion, recordBytes }: KeyState): void {
+    const numbers = this.arena.numbers[chunkOf(ref)]!;
+    const words = this.arena.words[chunkOf(ref)]!;
+    const at = unitOf(ref);
     words[at * 2] = modRevision;
     words[at * 2 + 1] = Math.floor(modRevision / TWO_32) + (behind << HIGH_BITS);
     numbers[at + 1] = createRevision;
@@ -66,111 +66,109 @@ export class KeyEntries {
   }
 
   /** Of its last record. */
-  modRevision(place: number): number {
-    const words = this.arena.words[chunkOf(place)]!;
-    const at = unitOf(place) * 2;
+  modRevision(ref: number): number {
+    const words = this.arena.words[chunkOf(ref)]!;
+    const at = unitOf(ref) * 2;
     return (words[at + 1]! & HIGH_MASK) * TWO_32 + words[at]!;
   }
 
   /** The revision that clients see. */
-  shownRevision(place: number): number {
-    return (
-      this.modRevision(place) + (this.arena.words[chunkOf(place)]![unitOf(place) * 2 + 1]! >>> HIGH_BITS)
-    );
+  shownRevision(ref: number): number {
+    return this.modRevision(ref) + (this.arena.words[chunkOf(ref)]![unitOf(ref) * 2 + 1]! >>> HIGH_BITS);
   }
 
-  createRevision(place: number): number {
-    return this.arena.numbers[chunkOf(place)]![unitOf(place) + 1]!;
+  createRevision(ref: number): number {
+    return this.arena.numbers[chunkOf(ref)]![unitOf(ref) + 1]!;
   }
 
   /** 0: the key was deleted. */
-  keyVersion(place: number): number {
-    return this.arena.numbers[chunkOf(place)]![unitOf(place) + 2]!;
+  keyVersion(ref: number): number {
+    return this.arena.numbers[chunkOf(ref)]![unitOf(ref) + 2]!;
   }
 
-  recordBytes(place: number): number {
-    return (this.lengths(place) >>> KEY_LENGTH_BITS) << 2;
+  recordBytes(ref: number): number {
+    return (this.lengths(ref) >>> KEY_LENGTH_BITS) << 2;
   }
 
   /** Of the earlier changes, see `ChangeChains`. */
-  chain(place: number): number {
-    return this.arena.words[chunkOf(place)]![unitOf(place) * 2 + CHAIN_WORD]!;
+  chain(ref: number): number {
+    return this.arena.words[chunkOf(ref)]![unitOf(ref) * 2 + CHAIN_WORD]!;
   }
 
-  setChain(place: number, chain: number): void {
-    this.arena.words[chunkOf(place)]![unitOf(place) * 2 + CHAIN_WORD] = chain;
+  setChain(ref: number, chain: number): void {
+    this.arena.words[chunkOf(ref)]![unitOf(ref) * 2 + CHAIN_WORD] = chain;
   }
 
   /** Frees the key's entry. */
-  release(place: number): void {
-    this.arena.release(place, this.unitsOf(place));
+  release(ref: number): void {
+    this.arena.release(ref, this.unitsOf(ref));
   }
 
-  /** Copies an entry to `target`, with `chain` as its earlier changes, and returns its place there. */
-  copyTo(target: KeyEntries, place: number, chain: number): number {
-    const copy = this.arena.copyTo(target.arena, place, this.unitsOf(place));
+  /** Copies an entry to `target`, with `chain` as its earlier changes, and returns its ref there. */
+  copyTo(target: KeyEntries, ref: number, chain: number): number {
+    const copy = this.arena.copyTo(target.arena, ref, this.unitsOf(ref));
     target.setChain(copy, chain);
     return copy;
   }
 
   /** A view that is valid until the next change of the index. */
-  key(place: number): Uint8Array {
-    const start = (unitOf(place) + FIXED_UNITS) * UNIT_BYTES;
-    const end = start + (this.lengths(place) & KEY_LENGTH_MASK);
-    return this.arena.bytes[chunkOf(place)]!.subarray(start, end);
+  key(ref: number): Uint8Array {
+    const start = (unitOf(ref) + FIXED_UNITS) * UNIT_BYTES;
+    const end = start + (this.lengths(ref) & KEY_LENGTH_MASK);
+    return this.arena.bytes[chunkOf(ref)]!.subarray(start, end);
   }
 
   /** Of the key, see `keyHash`. */
-  hash(place: number, hashKey: HashKey): number {
-    const start = (unitOf(place) + FIXED_UNITS) * UNIT_BYTES;
-    return keyHash(this.arena.bytes[chunkOf(place)]!, start, this.lengths(place) & KEY_LENGTH_MASK, hashKey);
+  hash(ref: number, hashKey: HashKey): number {
+    const start = (unitOf(ref) + FIXED_UNITS) * UNIT_BYTES;
+    return keyHash(this.arena.bytes[chunkOf(ref)]!, start, this.lengths(ref) & KEY_LENGTH_MASK, hashKey);
   }
 
-  hasKey(place: number, key: Uint8Array): boolean {
+  hasKey(ref: number, key: Uint8Array): boolean {
     const { length } = key;
-    if ((this.lengths(place) & KEY_LENGTH_MASK) !== length) return false;
-    const bytes = this.arena.bytes[chunkOf(place)]!;
-    const start = (unitOf(place) + FIXED_UNITS) * UNIT_BYTES;
+    if ((this.lengths(ref) & KEY_LENGTH_MASK) !== length) return false;
+    const bytes = this.arena.bytes[chunkOf(ref)]!;
+    const start = (unitOf(ref) + FIXED_UNITS) * UNIT_BYTES;
     return compareBytes(bytes, start, key, length) === 0;
   }
 
   /**
-   * Below 0 when the key at `place` comes before `key` in the order of their bytes, 0 when it is that key,
+   * Below 0 when the key at `ref` comes before `key` in the order of their bytes, 0 when it is that key,
    * else above.
    */
-  compare(place: number, key: Uint8Array): number {
-    const length = this.lengths(place) & KEY_LENGTH_MASK;
-    const bytes = this.arena.bytes[chunkOf(place)]!;
-    const start = (unitOf(place) + FIXED_UNITS) * UNIT_BYTES;
+  compare(ref: number, key: Uint8Array): number {
+    const length = this.lengths(ref) & KEY_LENGTH_MASK;
+    const bytes = this.arena.bytes[chunkOf(ref)]!;
+    const start = (unitOf(ref) + FIXED_UNITS) * UNIT_BYTES;
     return compareBytes(bytes, start, key, Math.min(length, key.length)) || length - key.length;
   }
 
   /** Of the key, in bytes. */
-  length(place: number): number {
-    return this.lengths(place) & KEY_LENGTH_MASK;
+  length(ref: number): number {
+    return this.lengths(ref) & KEY_LENGTH_MASK;
   }
 
   /** Four bytes of the key from `from` on, as a number. */
-  head(place: number, from: number): number {
-    const start = (unitOf(place) + FIXED_UNITS) * UNIT_BYTES;
-    return headOf(this.arena.bytes[chunkOf(place)]!, start + from, start + this.length(place));
+  head(ref: number, from: number): number {
+    const start = (unitOf(ref) + FIXED_UNITS) * UNIT_BYTES;
+    return headOf(this.arena.bytes[chunkOf(ref)]!, start + from, start + this.length(ref));
   }
 
-  /** Like `compare`, but only for the leading bytes. The key at `place` must have at least that many. */
-  compareFirst(place: number, key: Uint8Array, count: number): number {
-    const bytes = this.arena.bytes[chunkOf(place)]!;
-    const start = (unitOf(place) + FIXED_UNITS) * UNIT_BYTES;
+  /** Like `compare`, but only for the leading bytes. The key at `ref` must have at least that many. */
+  compareFirst(ref: number, key: Uint8Array, count: number): number {
+    const bytes = this.arena.bytes[chunkOf(ref)]!;
+    const start = (unitOf(ref) + FIXED_UNITS) * UNIT_BYTES;
     return compareBytes(bytes, start, key, Math.min(count, key.length)) || Number(key.length < count);
   }
 
   /** The length of the common prefix of two keys. */
-  common(place: number, other: number): number {
-    const bytes = this.arena.bytes[chunkOf(place)]!;
+  common(ref: number, other: number): number {
+    const bytes = this.arena.bytes[chunkOf(ref)]!;
     const others = this.arena.bytes[chunkOf(other)]!;
-    const start = (unitOf(place) + FIXED_UNITS) * UNIT_BYTES;
+    const start = (unitOf(ref) + FIXED_UNITS) * UNIT_BYTES;
     const otherStart = (unitOf(other) + FIXED_UNITS) * UNIT_BYTES;
-    const length = Math.min(this.length(place), this.length(other));
-    const words = this.arena.words[chunkOf(place)]!;
+    const length = Math.min(this.length(ref), this.length(other));
+    const words = this.arena.words[chunkOf(ref)]!;
     const otherWords = this.arena.words[chunkOf(other)]!;
     let at = 0;
     while (at + 4 <= length && words[(start + at) >>> 2] === otherWords[(otherStart + at) >>> 2]) at += 4;
@@ -178,12 +176,12 @@ export class KeyEntries {
     return at;
   }
 
-  private unitsOf(place: number): number {
-    return FIXED_UNITS + Math.ceil((this.lengths(place) & KEY_LENGTH_MASK) / UNIT_BYTES);
+  private unitsOf(ref: number): number {
+    return FIXED_UNITS + Math.ceil((this.lengths(ref) & KEY_LENGTH_MASK) / UNIT_BYTES);
   }
 
-  private lengths(place: number): number {
-    return this.arena.words[chunkOf(place)]![unitOf(place) * 2 + LENGTHS_WORD]!;
+  private lengths(ref: number): number {
+    return this.arena.words[chunkOf(ref)]![unitOf(ref) * 2 + LENGTHS_WORD]!;
   }
 }
 

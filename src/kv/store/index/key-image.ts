@@ -18,7 +18,7 @@ import { KeyIndex } from "./key-index.ts";
 import { CHUNK_BYTES } from "./ref.ts";
 
 const IS_LITTLE = endianness() === "LE";
-const PLACES_IN_PIECE = CHUNK_BYTES / Uint32Array.BYTES_PER_ELEMENT;
+const REFS_IN_PIECE = CHUNK_BYTES / Uint32Array.BYTES_PER_ELEMENT;
 const LENGTH_BYTES = 4;
 /** How many keys of the index are read in one go, which takes a millisecond or two. */
 const SLICE_KEYS = 2_000;
@@ -92,16 +92,16 @@ export async function writeKeyImage(
     let looked = 0;
     isDone = true;
     // Walk at revision 0, so that deleted keys are included.
-    index.walk(next, undefined, 0, (place) => {
+    index.walk(next, undefined, 0, (ref) => {
       if (looked === sliceKeys) {
-        next = index.entries.key(place).slice();
+        next = index.entries.key(ref).slice();
         isDone = false;
         return false;
       }
       looked += 1;
-      const chain = index.chains.copyTo(chains, index.entries.chain(place), cleaned);
-      if (keys % PLACES_IN_PIECE === 0) order.push(new Uint32Array(PLACES_IN_PIECE));
-      order[order.length - 1]![keys % PLACES_IN_PIECE] = index.entries.copyTo(entries, place, chain);
+      const chain = index.chains.copyTo(chains, index.entries.chain(ref), cleaned);
+      if (keys % REFS_IN_PIECE === 0) order.push(new Uint32Array(REFS_IN_PIECE));
+      order[order.length - 1]![keys % REFS_IN_PIECE] = index.entries.copyTo(entries, ref, chain);
       keys += 1;
       return true;
     });
@@ -110,9 +110,9 @@ export async function writeKeyImage(
   }
   const until = index.revision;
   const arenaPieces = pieces.written.length;
-  for (const [at, places] of order.entries()) {
-    const count = Math.min(PLACES_IN_PIECE, keys - at * PLACES_IN_PIECE);
-    await pieces.write(new Uint8Array(places.buffer, 0, count * Uint32Array.BYTES_PER_ELEMENT));
+  for (const [at, refs] of order.entries()) {
+    const count = Math.min(REFS_IN_PIECE, keys - at * REFS_IN_PIECE);
+    await pieces.write(new Uint8Array(refs.buffer, 0, count * Uint32Array.BYTES_PER_ELEMENT));
   }
   await pieces.end({
     ...origin,

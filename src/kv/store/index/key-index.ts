@@ -4,7 +4,7 @@ import { ChangeChains } from "./change-chains.ts";
 import { KeyEntries, type KeyState } from "./key-entries.ts";
 import { type HashKey, keyHash } from "./key-hash.ts";
 import { KeyOrder, type OrderCursor } from "./key-order.ts";
-import { type PlacedIds, PlaceTable } from "./ref-table.ts";
+import { type IdsByRef, RefTable } from "./ref-table.ts";
 
 /** A power of two, and more changes than the checks of a transaction may look at (KV_LOOKS_MAX). */
 const LATELY = 1 << 14;
@@ -12,16 +12,16 @@ const LATELY = 1 << 14;
 /**
  * All keys in byte order, each with the revisions that changed it; in memory, but outside V8's heap.
  *
- * A key is addressed by its place, which never changes; 0 means that the key never existed. Deleted keys are
+ * A key is addressed by its ref, which never changes; 0 means that the key never existed. Deleted keys are
  * kept separately, so that reads of the current state need not skip over them.
  */
-export class KeyIndex implements PlacedIds<Uint8Array> {
+export class KeyIndex implements IdsByRef<Uint8Array> {
   readonly entries: KeyEntries;
   readonly chains: ChangeChains;
   private readonly living: KeyOrder;
   private readonly deleted: KeyOrder;
   /** For single-key lookups, which take a third of the time of an ordered search. */
-  private readonly places = new PlaceTable<Uint8Array>(this);
+  private readonly refs = new RefTable<Uint8Array>(this);
   private readonly hashKey: HashKey;
   /** The keys of the latest changes, by revision, as long as they have not changed again. */
   private readonly lately = new Uint32Array(LATELY);
@@ -54,7 +54,7 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
 
   /** All keys, including deleted ones that have not been purged. */
   get size(): number {
-    return this.places.size;
+    return this.refs.size;
   }
 
   /** The size on disk of the latest records of existing keys. */
@@ -79,16 +79,16 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
 
   /** The size in memory, without the space that is free for new keys. */
   get bytes(): number {
-    const { entries, living, deleted, places } = this;
-    return entries.arena.takenBytes + living.sizeBytes + deleted.sizeBytes + places.sizeBytes;
+    const { entries, living, deleted, refs } = this;
+    return entries.arena.takenBytes + living.sizeBytes + deleted.sizeBytes + refs.sizeBytes;
   }
 
   find(key: Uint8Array): number {
-    return this.places.find(key, keyHash(key, 0, key.length, this.hashKey));
+    return this.refs.find(key, keyHash(key, 0, key.length, this.hashKey));
   }
 
-  exists(place: number): boolean {
-    return place !== 0 && this.entries.keyVersion(place) !== 0;
+  exists(ref: number): boolean {
+    return ref !== 0 && this.entries.keyVersion(ref) !== 0;
   }
 
   /** The key, which `find` has at `known`, was put (`keyVersion` > 0) or deleted (0). */
@@ -96,10 +96,10 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
     const { entries, chains } = this;
     const lives = state.keyVersion !== 0;
     if (known === 0) {
-      const place = entries.add(key, state);
-      this.places.add(keyHash(key, 0, key.length, this.hashKey), place);
-      (lives ? this.living : this.deleted).add(place, key);
-      this.count(place);
+      const ref = entries.add(key, state);
+      this.refs.add(keyHash(key, 0, key.length, this.hashKey), ref);
+      (lives ? this.living : this.deleted).add(ref, key);
+      this.count(ref);
       return;
     }
     const lived = this.exists(known);
@@ -117,60 +117,60 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
 
   /** Makes room for this many keys, before any is there. */
   reserve(keys: number): void {
-    this.places.reserve(keys);
+    this.refs.reserve(keys);
   }
 
   /** Adds keys whose entries are already in the arena. They are sorted, and come after all keys in the index. */
-  adopt(places: Uint32Array): void {
-    const hashes = new Uint32Array(places.length);
+  adopt(refs: Uint32Array): void {
+    const hashes = new Uint32Array(refs.length);
     const living: number[] = [];
     const deleted: number[] = [];
-    for (let at = 0; at < places.length; at++) {
-      const place = places[at]!;
-      hashes[at] = this.hashAt(place);
-      (this.exists(place) ? living : deleted).push(place);
-      this.count(place);
+    for (let at = 0; at < refs.length; at++) {
+      const ref = refs[at]!;
+      hashes[at] = this.hashAt(ref);
+      (this.exists(ref) ? living : deleted).push(ref);
+      this.count(ref);
     }
-    this.places.addAll(hashes, places);
+    this.refs.addAll(hashes, refs);
     this.living.append(living);
     this.deleted.append(deleted);
   }
 
   /** The revision that gave the key the value which it had at `revision`; 0: there was no such key then. */
-  valueAt(place: number, revision: number): number {
-    return Math.max(0, this.changeAt(place, revision));
+  valueAt(ref: number, revision: number): number {
+    return Math.max(0, this.changeAt(ref, revision));
   }
 
   /** The key's last change up to `revision`, negative if that is a deletion; 0: none is known. */
-  changeAt(place: number, revision: number): number {
-    if (place === 0) return 0;
+  changeAt(ref: number, revision: number): number {
+    if (ref === 0) return 0;
     const { entries } = this;
-    const latest = entries.modRevision(place);
-    if (revision >= latest) return this.exists(place) ? latest : -latest;
-    return this.chains.latestAt(entries.chain(place), revision);
+    const latest = entries.modRevision(ref);
+    if (revision >= latest) return this.exists(ref) ? latest : -latest;
+    return this.chains.latestAt(entries.chain(ref), revision);
   }
 
   /** The key's changes before `end` that were superseded after `start`. */
-  replacedIn(place: number, start: number, end: number): readonly number[] {
-    return this.chains.replacedIn(this.entries.chain(place), start, end);
+  replacedIn(ref: number, start: number, end: number): readonly number[] {
+    return this.chains.replacedIn(this.entries.chain(ref), start, end);
   }
 
   /** Drops the key's history before `revision`, which must be one of its changes. */
-  forgetBefore(place: number, revision: number): void {
+  forgetBefore(ref: number, revision: number): void {
     const { entries, chains } = this;
-    entries.setChain(place, chains.forgetBefore(entries.chain(place), revision));
+    entries.setChain(ref, chains.forgetBefore(entries.chain(ref), revision));
   }
 
   /** Drops the changes of all keys that were superseded up to `revision`. */
   forgetReplacedUpTo(revision: number): void {
     const { entries, chains } = this;
     for (const order of [this.living, this.deleted])
-      for (const cursor = order.between(new Uint8Array(0)); cursor.place !== 0; cursor.next()) {
-        const { place } = cursor;
-        const chain = entries.chain(place);
+      for (const cursor = order.between(new Uint8Array(0)); cursor.ref !== 0; cursor.next()) {
+        const { ref } = cursor;
+        const chain = entries.chain(ref);
         if (chain === 0) continue;
-        const latest = entries.modRevision(place);
-        this.forgetBefore(place, latest <= revision ? latest : Math.abs(chains.latestAt(chain, revision)));
+        const latest = entries.modRevision(ref);
+        this.forgetBefore(ref, latest <= revision ? latest : Math.abs(chains.latestAt(chain, revision)));
       }
   }
 
@@ -184,14 +184,14 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
     start: Uint8Array,
     end: Uint8Array | undefined,
     revision: number,
-    visit: (place: number) => boolean,
+    visit: (ref: number) => boolean,
   ): void {
     const living = this.living.between(start, end);
     const deleted = revision < this.latest ? this.deleted.between(start, end, revision) : undefined;
     for (;;) {
       const cursor = this.nextOf(living, deleted, false);
-      const { place } = cursor;
-      if (place === 0 || !visit(place)) return;
+      const { ref } = cursor;
+      if (ref === 0 || !visit(ref)) return;
       cursor.next();
     }
   }
@@ -201,14 +201,14 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
     start: Uint8Array,
     end: Uint8Array | undefined,
     revision: number,
-    visit: (place: number) => boolean,
+    visit: (ref: number) => boolean,
   ): void {
     const living = this.living.before(end);
     const deleted = revision < this.latest ? this.deleted.before(end) : undefined;
     for (;;) {
       const cursor = this.nextOf(living, deleted, true);
-      const { place } = cursor;
-      if (place === 0 || this.entries.compare(place, start) < 0 || !visit(place)) return;
+      const { ref } = cursor;
+      if (ref === 0 || this.entries.compare(ref, start) < 0 || !visit(ref)) return;
       cursor.previous();
     }
   }
@@ -224,79 +224,75 @@ export class KeyIndex implements PlacedIds<Uint8Array> {
 
   /** Whether a key of the span was deleted after `revision`, and does not exist now. */
   hasDeleted(start: Uint8Array, end: Uint8Array | undefined, revision: number): boolean {
-    return this.deleted.between(start, end, revision).place !== 0;
+    return this.deleted.between(start, end, revision).ref !== 0;
   }
 
   /** Whether a key of the span was put or deleted after `revision`, which clients see, and is at most KV_LOOKS_MAX ago. */
   hasLatelyChanged(start: Uint8Array, end: Uint8Array | undefined, revision: number): boolean {
     const { entries, lately } = this;
     for (let change = this.latest; change > revision; change--) {
-      const place = lately[change & (LATELY - 1)]!;
-      if (place === 0 || entries.modRevision(place) !== change) continue;
-      const isBefore = end === undefined || entries.compare(place, end) < 0;
-      if (isBefore && entries.compare(place, start) >= 0) return true;
+      const ref = lately[change & (LATELY - 1)]!;
+      if (ref === 0 || entries.modRevision(ref) !== change) continue;
+      const isBefore = end === undefined || entries.compare(ref, end) < 0;
+      if (isBefore && entries.compare(ref, start) >= 0) return true;
     }
     return false;
   }
 
   /** Visits the keys that were deleted, from `start` on, until `visit` returns false. */
-  walkDeleted(start: Uint8Array, visit: (place: number) => boolean): void {
-    for (
-      const cursor = this.deleted.between(start);
-      cursor.place !== 0 && visit(cursor.place);
-      cursor.next()
-    );
+  walkDeleted(start: Uint8Array, visit: (ref: number) => boolean): void {
+    for (const cursor = this.deleted.between(start); cursor.ref !== 0 && visit(cursor.ref); cursor.next());
   }
 
   /** Forgets a key that was deleted with `revision`, unless it has changed since. */
-  remove(place: number, revision: number): void {
+  remove(ref: number, revision: number): void {
     const { entries, chains } = this;
-    if (this.exists(place) || entries.modRevision(place) !== revision) return;
-    const key = entries.key(place).slice();
-    this.uncount(place);
+    if (this.exists(ref) || entries.modRevision(ref) !== revision) return;
+    const key = entries.key(ref).slice();
+    this.uncount(ref);
     this.deleted.remove(key);
-    this.places.delete(key, this.hashAt(place));
-    chains.forgetBefore(entries.chain(place), Number.POSITIVE_INFINITY);
-    entries.release(place);
+    this.refs.delete(key, this.hashAt(ref));
+    chains.forgetBefore(entries.chain(ref), Number.POSITIVE_INFINITY);
+    entries.release(ref);
   }
 
-  /** See `PlacedIds`. */
-  hashAt(place: number): number {
-    return this.entries.hash(place, this.hashKey);
+  /** See `IdsByRef`. */
+  hashAt(ref: number): number {
+    return this.entries.hash(ref, this.hashKey);
   }
 
-  /** See `PlacedIds`. */
-  isAt(place: number, key: Uint8Array): boolean {
-    return this.entries.hasKey(place, key);
+  /** See `IdsByRef`. */
+  isAt(ref: number, key: Uint8Array): boolean {
+    return this.entries.hasKey(ref, key);
   }
 
   /** Adds the key's last change to all that is counted here. */
-  private count(place: number): void {
-    const revision = this.entries.modRevision(place);
+  private count(ref: number): void {
+    const revision = this.entries.modRevision(ref);
     this.latest = Math.max(this.latest, revision);
-    if (revision > this.latest - LATELY) this.lately[revision & (LATELY - 1)] = place;
-    this.add(place, revision, 1);
+    if (revision > this.latest - LATELY) this.lately[revision & (LATELY - 1)] = ref;
+    this.add(ref, revision, 1);
   }
 
-  private uncount(place: number): void {
-    const revision = this.entries.modRevision(place);
-    if (this.lately[revision & (LATELY - 1)] === place) this.lately[revision & (LATELY - 1)] = 0;
-    this.add(place, revision, -1);
+  private uncount(ref: number): void {
+    const revision = this.entries.modRevision(ref);
+    if (this.lately[revision & (LATELY - 1)] === ref) this.lately[revision & (LATELY - 1)] = 0;
+    this.add(ref, revision, -1);
   }
 
-  private add(place: number, revision: number, sign: 1 | -1): void {
-    const bytes = sign * this.entries.recordBytes(place);
-    if (this.exists(place)) {
+  private add(ref: number, revision: number, sign: 1 | -1): void {
+    const bytes = sign * this.entries.recordBytes(ref);
+    if (this.exists(ref)) {
       this.latestBytes += bytes;
       this.sum = (this.sum + sign * mixed(0, revision)) | 0;
     } else this.deletionBytes += bytes;
   }
 
   private nextOf(living: OrderCursor, deleted: OrderCursor | undefined, isBackwards: boolean): OrderCursor {
-    const gone = deleted?.place ?? 0;
+    const gone = deleted?.ref ?? 0;
     if (gone === 0) return living;
-    if (living.place === 0) return deleted!;
-    const isBefore = this.entries.compare(living.place, this.entries.key(gone)) < 0;
+    if (living.ref === 0) return deleted!;
+    const isBefore = this.entries.compare(living.ref, this.entries.key(gone)) < 0;
     return isBefore === isBackwards ? deleted! : living;
   }
 }

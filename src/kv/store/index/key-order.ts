@@ -1,10 +1,10 @@
 import type { KeyEntries } from "./key-entries.ts";
-import { SortedPlaces } from "./sorted-refs.ts";
+import { SortedRefs } from "./sorted-refs.ts";
 
-/** Places in a block, at most: adding one moves some kilobytes. */
-const BLOCK_PLACES = 512;
+/** Refs in a block, at most: adding one moves some kilobytes. */
+const BLOCK_REFS = 512;
 /** The memory for a block, including its entry in the list of blocks. */
-const BLOCK_BYTES = BLOCK_PLACES * 8 + 300;
+const BLOCK_BYTES = BLOCK_REFS * 8 + 300;
 
 /** Where a key is, or would be. */
 interface Position {
@@ -14,7 +14,7 @@ interface Position {
 
 /** A position in the key order, moving in one direction. Valid until the next change. */
 export class OrderCursor {
-  private readonly blocks: readonly SortedPlaces[];
+  private readonly blocks: readonly SortedRefs[];
   private readonly end: Position;
   private readonly since: number;
   private block: number;
@@ -24,7 +24,7 @@ export class OrderCursor {
    * @param end  where moving forwards ends
    * @param since  moving forwards passes over keys that have not changed after this revision
    */
-  constructor(blocks: readonly SortedPlaces[], { block, at }: Position, end: Position, since: number) {
+  constructor(blocks: readonly SortedRefs[], { block, at }: Position, end: Position, since: number) {
     this.blocks = blocks;
     this.block = block;
     this.at = at;
@@ -34,7 +34,7 @@ export class OrderCursor {
   }
 
   /** 0: there are no more. */
-  get place(): number {
+  get ref(): number {
     const { block, at, end } = this;
     const isInside = block >= 0 && (block < end.block || (block === end.block && at < end.at));
     return isInside ? this.blocks[block]!.at(at) : 0;
@@ -74,8 +74,8 @@ export class OrderCursor {
 /** A set of keys in byte order, stored in non-empty blocks, with an index of each block's first key. */
 export class KeyOrder {
   private readonly entries: KeyEntries;
-  private readonly blocks: SortedPlaces[] = [];
-  private readonly firsts: SortedPlaces;
+  private readonly blocks: SortedRefs[] = [];
+  private readonly firsts: SortedRefs;
   private readonly isDated: boolean;
   private count = 0;
   /** How many keys come before each block; undefined: not counted since the last change. */
@@ -85,7 +85,7 @@ export class KeyOrder {
   constructor(entries: KeyEntries, { isDated = false }: { readonly isDated?: boolean } = {}) {
     this.entries = entries;
     this.isDated = isDated;
-    this.firsts = new SortedPlaces(entries, 16);
+    this.firsts = new SortedRefs(entries, 16);
   }
 
   get size(): number {
@@ -98,33 +98,33 @@ export class KeyOrder {
   }
 
   /** Adds a key that is not there. */
-  add(place: number, key: Uint8Array): void {
+  add(ref: number, key: Uint8Array): void {
     this.resize(1);
     const number = this.blockFor(key);
     const block = this.blocks[number];
     const at = block?.search(key) ?? 0;
     const isLast = number >= this.blocks.length - 1 && at === (block?.count ?? 0);
     // Keys that come in their order fill one block after the other.
-    if (block === undefined || (block.count === BLOCK_PLACES && isLast)) this.addBlock(place);
-    else if (block.count < BLOCK_PLACES) this.insert(number, at, place);
+    if (block === undefined || (block.count === BLOCK_REFS && isLast)) this.addBlock(ref);
+    else if (block.count < BLOCK_REFS) this.insert(number, at, ref);
     else {
       const half = block.count >>> 1;
       const upper = block.split(half);
       this.blocks.splice(number + 1, 0, upper);
       this.firsts.insert(number + 1, upper.at(0));
-      if (at <= half) this.insert(number, at, place);
-      else this.insert(number + 1, at - half, place);
+      if (at <= half) this.insert(number, at, ref);
+      else this.insert(number + 1, at - half, ref);
     }
   }
 
   /** Adds sorted keys that come after all others. */
-  append(places: readonly number[]): void {
-    this.resize(places.length);
-    for (let at = 0; at < places.length; ) {
+  append(refs: readonly number[]): void {
+    this.resize(refs.length);
+    for (let at = 0; at < refs.length; ) {
       const last = this.blocks[this.blocks.length - 1];
-      if (last === undefined || last.count === BLOCK_PLACES) this.addBlock(places[at++]!);
+      if (last === undefined || last.count === BLOCK_REFS) this.addBlock(refs[at++]!);
       else {
-        const fitting = places.slice(at, at + BLOCK_PLACES - last.count);
+        const fitting = refs.slice(at, at + BLOCK_REFS - last.count);
         last.append(fitting);
         at += fitting.length;
       }
@@ -197,15 +197,15 @@ export class KeyOrder {
     return isFirstThere ? number : Math.max(0, number - 1);
   }
 
-  private insert(number: number, at: number, place: number): void {
-    this.blocks[number]!.insert(at, place);
-    if (at === 0) this.firsts.replace(number, place);
+  private insert(number: number, at: number, ref: number): void {
+    this.blocks[number]!.insert(at, ref);
+    if (at === 0) this.firsts.replace(number, ref);
   }
 
-  private addBlock(place: number): void {
-    const block = new SortedPlaces(this.entries, BLOCK_PLACES, this.isDated);
-    block.insert(0, place);
-    this.firsts.insert(this.blocks.length, place);
+  private addBlock(ref: number): void {
+    const block = new SortedRefs(this.entries, BLOCK_REFS, this.isDated);
+    block.insert(0, ref);
+    this.firsts.insert(this.blocks.length, ref);
     this.blocks.push(block);
   }
 
@@ -214,7 +214,7 @@ export class KeyOrder {
     const block = this.blocks[number];
     const next = this.blocks[number + 1];
     if (block === undefined || next === undefined) return false;
-    if (block.count + next.count > BLOCK_PLACES / 2) return false;
+    if (block.count + next.count > BLOCK_REFS / 2) return false;
     block.join(next);
     this.dropBlock(number + 1);
     return true;

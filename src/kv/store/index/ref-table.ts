@@ -1,14 +1,14 @@
-/** The storage that places point into. It holds the ids, so the table does not duplicate them. */
-export interface PlacedIds<Id> {
-  /** The hash of the id at a place, computed as for lookups. */
-  hashAt(place: number): number;
-  isAt(place: number, id: Id): boolean;
+/** The storage that refs point into. It holds the ids, so the table does not duplicate them. */
+export interface IdsByRef<Id> {
+  /** The hash of the id at a ref, computed as for lookups. */
+  hashAt(ref: number): number;
+  isAt(ref: number, id: Id): boolean;
 }
 
 const EMPTY = 0;
 const GONE = 1;
-/** The lowest number that can be a place. */
-export const PLACE_MIN = 2;
+/** The lowest number that can be a ref. */
+export const REF_MIN = 2;
 
 /** The low bits of a hash lead to a part. Each part grows separately, which takes a millisecond or two. */
 const PARTS = 1024;
@@ -28,14 +28,14 @@ interface Part {
   live: number;
 }
 
-/** Maps ids to places in about seven bytes each: a hash table of 32-bit numbers. */
-export class PlaceTable<Id> {
-  private readonly ids: PlacedIds<Id>;
+/** Maps ids to refs in about seven bytes each: a hash table of 32-bit numbers. */
+export class RefTable<Id> {
+  private readonly ids: IdsByRef<Id>;
   private readonly parts: Part[] = new Array<Part>(PARTS).fill(emptyPart(SLOTS_MIN, 1));
   private count = 0;
   private slots = SLOTS_MIN;
 
-  constructor(ids: PlacedIds<Id>) {
+  constructor(ids: IdsByRef<Id>) {
     this.ids = ids;
   }
 
@@ -48,48 +48,48 @@ export class PlaceTable<Id> {
     return this.slots * Uint32Array.BYTES_PER_ELEMENT;
   }
 
-  /** The place of `id`; 0: it has none. */
+  /** The ref of `id`; 0: it has none. */
   find(id: Id, hash: number): number {
     const part = this.parts[hash & (PARTS - 1)]!;
     const slot = this.slotOf(part, id, hash);
     return slot === -1 ? 0 : part.slots[slot]!;
   }
 
-  /** Sets the place of `id`, and forgets another one that it had. */
-  set(id: Id, hash: number, place: number): void {
+  /** Sets the ref of `id`, and forgets another one that it had. */
+  set(id: Id, hash: number, ref: number): void {
     const part = this.parts[hash & (PARTS - 1)]!;
     const known = this.slotOf(part, id, hash);
-    if (known === -1) this.add(hash, place);
-    else part.slots[known] = place;
+    if (known === -1) this.add(hash, ref);
+    else part.slots[known] = ref;
   }
 
   /** Makes room for this many ids in all, before any is there. */
-  reserve(places: number): void {
+  reserve(refs: number): void {
     let length = SLOTS_MIN;
-    while (places * 1.5 > length) length *= 2;
+    while (refs * 1.5 > length) length *= 2;
     const step = Math.min(PARTS, Math.max(1, length / SPLIT_SLOTS));
     for (let number = 0; number < step; number++) this.install(number, emptyPart(length / step, step));
     this.slots = length;
   }
 
-  /** Sets the place of an id that has none. */
-  add(hash: number, place: number): void {
+  /** Sets the ref of an id that has none. */
+  add(hash: number, ref: number): void {
     const number = hash & (PARTS - 1);
     // A quarter of the slots stay empty.
     while ((this.parts[number]!.used + 1) * 4 > this.parts[number]!.slots.length * 3) this.rebuild(number);
-    insert(this.parts[number]!, hash, place);
+    insert(this.parts[number]!, hash, ref);
     this.count += 1;
   }
 
   /** Adds many, one part after the other: in any other order each would miss the processor's caches. */
-  addAll(hashes: Uint32Array, places: Uint32Array): void {
+  addAll(hashes: Uint32Array, refs: Uint32Array): void {
     const ends = new Uint32Array(PARTS);
     for (let at = 0; at < hashes.length; at++) ends[hashes[at]! & (PARTS - 1)]! += 2;
     for (let number = 1; number < PARTS; number++) ends[number]! += ends[number - 1]!;
     const pairs = new Uint32Array(2 * hashes.length);
     for (let at = 0; at < hashes.length; at++) {
       const number = hashes[at]! & (PARTS - 1);
-      pairs[--ends[number]!] = places[at]!;
+      pairs[--ends[number]!] = refs[at]!;
       pairs[--ends[number]!] = hashes[at]!;
     }
     for (let at = 0; at < pairs.length; at += 2) this.add(pairs[at]!, pairs[at + 1]!);
@@ -107,7 +107,7 @@ export class PlaceTable<Id> {
   private slotOf({ slots }: Part, id: Id, hash: number): number {
     const last = slots.length - 1;
     for (let slot = firstSlot(hash) & last; slots[slot] !== EMPTY; slot = (slot + 1) & last)
-      if (slots[slot]! >= PLACE_MIN && this.ids.isAt(slots[slot]!, id)) return slot;
+      if (slots[slot]! >= REF_MIN && this.ids.isAt(slots[slot]!, id)) return slot;
     return -1;
   }
 
@@ -125,10 +125,10 @@ export class PlaceTable<Id> {
       this.slots += each;
     }
     this.slots -= part.slots.length;
-    for (const place of part.slots) {
-      if (place < PLACE_MIN) continue;
-      const hash = this.ids.hashAt(place);
-      insert(this.parts[hash & (PARTS - 1)]!, hash, place);
+    for (const ref of part.slots) {
+      if (ref < REF_MIN) continue;
+      const hash = this.ids.hashAt(ref);
+      insert(this.parts[hash & (PARTS - 1)]!, hash, ref);
     }
   }
 
@@ -141,12 +141,12 @@ function emptyPart(length: number, step: number): Part {
   return { slots: new Uint32Array(length), step, used: 0, live: 0 };
 }
 
-function insert(part: Part, hash: number, place: number): void {
+function insert(part: Part, hash: number, ref: number): void {
   const { slots } = part;
   const last = slots.length - 1;
   let slot = firstSlot(hash) & last;
   while (slots[slot] !== EMPTY) slot = (slot + 1) & last;
-  slots[slot] = place;
+  slots[slot] = ref;
   part.used += 1;
   part.live += 1;
 }

@@ -2,18 +2,18 @@ import type { KeyEntries } from "./key-entries.ts";
 import { headOf } from "./key-head.ts";
 
 /**
- * Places of keys in the order of the keys' bytes.
+ * Refs of keys in the order of the keys' bytes.
  *
- * All keys here share a prefix. Beside each place are the next four bytes of its key, so that a search seldom
+ * All keys here share a prefix. Beside each ref are the next four bytes of its key, so that a search seldom
  * has to look at the keys themselves, which lie all over the memory.
  */
-export class SortedPlaces {
+export class SortedRefs {
   count = 0;
   /** The latest revision in which clients see a change of these keys; 0 unless it is dated. */
   newest = 0;
   private readonly isDated: boolean;
   private readonly entries: KeyEntries;
-  private places: Uint32Array;
+  private refs: Uint32Array;
   private heads: Uint32Array;
   /** All keys share at least this many leading bytes. */
   private shared = 0;
@@ -21,30 +21,30 @@ export class SortedPlaces {
   constructor(entries: KeyEntries, capacity: number, isDated: boolean = false) {
     this.isDated = isDated;
     this.entries = entries;
-    this.places = new Uint32Array(capacity);
+    this.refs = new Uint32Array(capacity);
     this.heads = new Uint32Array(capacity);
   }
 
   get capacity(): number {
-    return this.places.length;
+    return this.refs.length;
   }
 
   at(index: number): number {
-    return this.places[index]!;
+    return this.refs[index]!;
   }
 
   /** Where `key` is, or belongs: the first one that does not come before it. */
   search(key: Uint8Array): number {
-    const { entries, places, heads, shared, count } = this;
+    const { entries, refs, heads, shared, count } = this;
     if (count === 0) return 0;
-    const beginning = entries.compareFirst(places[0]!, key, shared);
+    const beginning = entries.compareFirst(refs[0]!, key, shared);
     if (beginning !== 0) return beginning < 0 ? count : 0;
     const head = headOf(key, shared, key.length);
     let low = 0;
     let high = count;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      const difference = heads[middle]! - head || entries.compare(places[middle]!, key);
+      const difference = heads[middle]! - head || entries.compare(refs[middle]!, key);
       if (difference < 0) low = middle + 1;
       else high = middle;
     }
@@ -52,55 +52,55 @@ export class SortedPlaces {
   }
 
   /** Adds a key where `search` says that it belongs. */
-  insert(index: number, place: number): void {
-    if (this.count === this.places.length) this.enlarge();
-    const { entries, places, heads, count } = this;
-    places.copyWithin(index + 1, index, count);
+  insert(index: number, ref: number): void {
+    if (this.count === this.refs.length) this.enlarge();
+    const { entries, refs, heads, count } = this;
+    refs.copyWithin(index + 1, index, count);
     heads.copyWithin(index + 1, index, count);
-    places[index] = place;
+    refs[index] = ref;
     this.count = count + 1;
-    if (this.isDated) this.newest = Math.max(this.newest, entries.shownRevision(place));
-    const shared = count === 0 ? entries.length(place) : entries.common(place, places[index === 0 ? 1 : 0]!);
+    if (this.isDated) this.newest = Math.max(this.newest, entries.shownRevision(ref));
+    const shared = count === 0 ? entries.length(ref) : entries.common(ref, refs[index === 0 ? 1 : 0]!);
     if (count === 0 || shared < this.shared) this.share(shared);
-    else heads[index] = entries.head(place, this.shared);
+    else heads[index] = entries.head(ref, this.shared);
   }
 
   /** The first index from `index` on whose key has changed after `revision`; `count`: there is none. */
   firstNewer(index: number, revision: number): number {
-    const { entries, places, count } = this;
+    const { entries, refs, count } = this;
     let at = index;
-    while (at < count && entries.shownRevision(places[at]!) <= revision) at++;
+    while (at < count && entries.shownRevision(refs[at]!) <= revision) at++;
     return at;
   }
 
   /** Finds `newest` again, which is known to be `most` at most. */
   redate(most: number = Number.POSITIVE_INFINITY): void {
     if (!this.isDated) return;
-    const { entries, places, count } = this;
+    const { entries, refs, count } = this;
     let newest = 0;
     for (let at = 0; at < count && newest < most; at++)
-      newest = Math.max(newest, entries.shownRevision(places[at]!));
+      newest = Math.max(newest, entries.shownRevision(refs[at]!));
     this.newest = newest;
   }
 
   remove(index: number): void {
     const wasNewest = this.isDated && this.entries.shownRevision(this.at(index)) === this.newest;
-    this.places.copyWithin(index, index + 1, this.count);
+    this.refs.copyWithin(index, index + 1, this.count);
     this.heads.copyWithin(index, index + 1, this.count);
     this.count -= 1;
     if (wasNewest) this.redate(this.newest);
   }
 
   /** Puts another key in the place of one, between the same neighbours. */
-  replace(index: number, place: number): void {
+  replace(index: number, ref: number): void {
     this.remove(index);
-    this.insert(index, place);
+    this.insert(index, ref);
   }
 
-  /** Moves the places from `index` on into a new block of the same capacity. */
-  split(index: number): SortedPlaces {
-    const upper = new SortedPlaces(this.entries, this.places.length, this.isDated);
-    upper.places.set(this.places.subarray(index, this.count));
+  /** Moves the refs from `index` on into a new block of the same capacity. */
+  split(index: number): SortedRefs {
+    const upper = new SortedRefs(this.entries, this.refs.length, this.isDated);
+    upper.refs.set(this.refs.subarray(index, this.count));
     upper.count = this.count - index;
     this.count = index;
     this.review();
@@ -108,36 +108,36 @@ export class SortedPlaces {
     return upper;
   }
 
-  /** Appends the places of `next`, whose keys all sort after these. */
-  join(next: SortedPlaces): void {
-    this.append(next.places.subarray(0, next.count));
+  /** Appends the refs of `next`, whose keys all sort after these. */
+  join(next: SortedRefs): void {
+    this.append(next.refs.subarray(0, next.count));
   }
 
-  /** Appends sorted places, whose keys all come after these. They must fit the capacity. */
-  append(places: ArrayLike<number>): void {
-    this.places.set(places, this.count);
-    this.count += places.length;
+  /** Appends sorted refs, whose keys all come after these. They must fit the capacity. */
+  append(refs: ArrayLike<number>): void {
+    this.refs.set(refs, this.count);
+    this.count += refs.length;
     this.review();
   }
 
   /** The keys are others now. */
   private review(): void {
     this.redate();
-    if (this.count > 0) this.share(this.entries.common(this.places[0]!, this.places[this.count - 1]!));
+    if (this.count > 0) this.share(this.entries.common(this.refs[0]!, this.refs[this.count - 1]!));
   }
 
   private share(bytes: number): void {
-    const { entries, places, heads, count } = this;
+    const { entries, refs, heads, count } = this;
     this.shared = bytes;
-    for (let index = 0; index < count; index++) heads[index] = entries.head(places[index]!, bytes);
+    for (let index = 0; index < count; index++) heads[index] = entries.head(refs[index]!, bytes);
   }
 
   private enlarge(): void {
-    const places = new Uint32Array(this.places.length * 2);
-    const heads = new Uint32Array(places.length);
-    places.set(this.places);
+    const refs = new Uint32Array(this.refs.length * 2);
+    const heads = new Uint32Array(refs.length);
+    refs.set(this.refs);
     heads.set(this.heads);
-    this.places = places;
+    this.refs = refs;
     this.heads = heads;
   }
 }

@@ -9,19 +9,19 @@ test("items of any size come and go without touching each other, and all their s
   const random = seededRandom(firstSeedOfTheDay(1));
   const below = (count: number) => Math.floor(random() * count);
   const arena = new Arena();
-  const items: { place: number; content: Float64Array; mark: number }[] = [];
+  const items: { ref: number; content: Float64Array; mark: number }[] = [];
   const releaseOne = () => {
-    const { place, content, mark } = items.splice(below(items.length), 1)[0]!;
+    const { ref, content, mark } = items.splice(below(items.length), 1)[0]!;
     assert.ok(content.every((number) => number === mark));
-    arena.release(place, content.length);
+    arena.release(ref, content.length);
   };
   for (const largest of [1030, 4, 70, 1030, 300]) {
     while (items.length < 2_000) {
       const [units, mark] = [2 + below(largest), random()];
-      const place = arena.allocate(units);
-      assert.ok(unitOf(place) + units <= CHUNK_UNITS);
-      const content = arena.numbers[chunkOf(place)]!.subarray(unitOf(place), unitOf(place) + units);
-      items.push({ place, mark, content: content.fill(mark) });
+      const ref = arena.allocate(units);
+      assert.ok(unitOf(ref) + units <= CHUNK_UNITS);
+      const content = arena.numbers[chunkOf(ref)]!.subarray(unitOf(ref), unitOf(ref) + units);
+      items.push({ ref, mark, content: content.fill(mark) });
       if (below(10) < 7) releaseOne();
     }
     while (items.length > 200) releaseOne();
@@ -33,10 +33,10 @@ test("items of any size come and go without touching each other, and all their s
 
 test("scattered holes count as little room; merged, they take larger items", () => {
   const arena = new Arena();
-  const places = Array.from({ length: CHUNK_UNITS - 1 }, () => arena.allocate(8));
-  for (const [at, place] of places.entries()) if (at % 2 === 0) arena.release(place, 8);
+  const refs = Array.from({ length: CHUNK_UNITS - 1 }, () => arena.allocate(8));
+  for (const [at, ref] of refs.entries()) if (at % 2 === 0) arena.release(ref, 8);
   assert.is(arena.takenBytes, (8 - 1 - 3 / 8) * CHUNK_BYTES);
-  for (const [at, place] of places.entries()) if (at % 2 === 1) arena.release(place, 8);
+  for (const [at, ref] of refs.entries()) if (at % 2 === 1) arena.release(ref, 8);
   for (let item = 0; item < 10_000; item++) arena.allocate(100);
   assert.is(arena.bytes.length, 8);
 });

@@ -44,9 +44,9 @@ function valueIn(changes: readonly number[], revision: number): number {
 
 function requireSame(index: KeyIndex, model: Model, revision: number, start: Uint8Array): void {
   const found: [string, number][] = [];
-  index.walk(start, undefined, revision, (place) => {
-    const change = index.valueAt(place, revision);
-    if (change !== 0) found.push([Buffer.from(index.entries.key(place)).toString("latin1"), change]);
+  index.walk(start, undefined, revision, (ref) => {
+    const change = index.valueAt(ref, revision);
+    if (change !== 0) found.push([Buffer.from(index.entries.key(ref)).toString("latin1"), change]);
     return true;
   });
   const expected = [...model]
@@ -87,14 +87,14 @@ test("of a key that changed often each revision is found, and those are told tha
   const key = Buffer.from("hot");
   const last = 9_000;
   for (let revision = 1; revision <= last; revision++) change(index, key, revision * 2, revision);
-  const place = index.find(key);
+  const ref = index.find(key);
   for (const revision of [1, 2, 3, 2_047, 2_048, 4_097, 17_998, 17_999, 18_000, 20_000])
-    assert.is(index.valueAt(place, revision), revision === 1 ? 0 : Math.min(2 * last, revision & ~1));
-  assert.equal(index.replacedIn(place, 5_000, 5_006), [5_004, 5_002, 5_000]);
-  assert.equal(index.replacedIn(place, 0, 6), [4, 2]);
-  index.forgetBefore(place, 17_000);
-  assert.is(index.valueAt(place, 17_001), 17_000);
-  assert.is(index.valueAt(place, 17_999), 17_998);
+    assert.is(index.valueAt(ref, revision), revision === 1 ? 0 : Math.min(2 * last, revision & ~1));
+  assert.equal(index.replacedIn(ref, 5_000, 5_006), [5_004, 5_002, 5_000]);
+  assert.equal(index.replacedIn(ref, 0, 6), [4, 2]);
+  index.forgetBefore(ref, 17_000);
+  assert.is(index.valueAt(ref, 17_001), 17_000);
+  assert.is(index.valueAt(ref, 17_999), 17_998);
 });
 
 test("the index takes as much memory as it says, and what was forgotten is used again", () => {

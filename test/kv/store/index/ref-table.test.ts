@@ -1,24 +1,24 @@
 /** The hash table of keys and archived sessions, at sizes where its parts split. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { PLACE_MIN, PlaceTable } from "../../../../src/kv/store/index/ref-table.ts";
+import { REF_MIN, RefTable } from "../../../../src/kv/store/index/ref-table.ts";
 
 const COUNT = 60_000;
 const scattered = (id: number): number => Math.imul(id ^ (id >>> 7), 0x9e37_79b1) >>> 0;
 
-/** Each id is at the place of its own number. A third of them is deleted again while the table grows. */
+/** Each id is at the ref of its own number. A third of them is deleted again while the table grows. */
 function fillAndFind(hashAt: (id: number) => number, reserved: number): void {
-  const table = new PlaceTable<number>({ hashAt, isAt: (place, id) => place === id });
+  const table = new RefTable<number>({ hashAt, isAt: (ref, id) => ref === id });
   if (reserved > 0) table.reserve(reserved);
-  const end = PLACE_MIN + COUNT;
+  const end = REF_MIN + COUNT;
   const deleted = new Set<number>();
-  for (let id = PLACE_MIN; id < end; id++) {
+  for (let id = REF_MIN; id < end; id++) {
     table.add(hashAt(id), id);
     if (id % 3 !== 0 || id < 10) continue;
     table.delete(id - 7, hashAt(id - 7));
     deleted.add(id - 7);
   }
-  for (let id = PLACE_MIN; id < end + 100; id++)
+  for (let id = REF_MIN; id < end + 100; id++)
     assert.is(table.find(id, hashAt(id)), id >= end || deleted.has(id) ? 0 : id);
   assert.is(table.size, COUNT - deleted.size);
   assert.ok(

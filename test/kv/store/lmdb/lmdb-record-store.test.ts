@@ -267,16 +267,16 @@ test("the file gets smaller when most of it is free, while changes and checkpoin
       await store.checkpoint(POSITION, [{ id: bytes("session"), state: bytes("state") }]);
       store.compact(store.revision);
       await store.checkpoint(POSITION, []);
-      assert.not(store.upkeep.isLoose);
-      while (store.upkeep.isToBeCleaned) await store.upkeep.clean();
-      assert.ok(store.upkeep.isLoose);
+      assert.not(store.reclaimer.isLoose);
+      while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
+      assert.ok(store.reclaimer.isLoose);
       const before = (await stat(path)).size;
       let pauses = 0;
       const goOn = async (): Promise<void> => {
         fill(store, 10);
         if (++pauses % 2 === 0) await store.checkpoint(POSITION, []);
       };
-      assert.ok(await store.upkeep.shrink(goOn));
+      assert.ok(await store.reclaimer.shrink(goOn));
       assert.ok(pauses > 0);
       const after = (await stat(path)).size;
       assert.ok(after * 10 < before, `${after} bytes after ${before}`);
@@ -302,9 +302,9 @@ test("making the file smaller is given up when something else needs the store, a
       store.compact(store.revision);
       await store.checkpoint(POSITION, []);
       const { hash } = store;
-      assert.not(await store.upkeep.shrink(() => store.upkeep.clean()));
+      assert.not(await store.reclaimer.shrink(() => store.reclaimer.clean()));
       const ended = new Error("the server stops");
-      assert.is(await failureOf(store.upkeep.shrink(() => Promise.reject(ended))), ended);
+      assert.is(await failureOf(store.reclaimer.shrink(() => Promise.reject(ended))), ended);
       await writeFile(`${path}.copy`, "of a process that was killed");
       assert.is(store.hash, hash);
       fill(store, 10);

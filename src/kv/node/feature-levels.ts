@@ -7,9 +7,9 @@ import type { Membership } from "../members/membership.ts";
 import type { Clock } from "../ports.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
-export interface LevelsParts {
+export interface FeatureLevelsParts {
   readonly raft: Pick<Raft, "role" | "leader" | "term" | "propose">;
-  readonly machine: Pick<StateMachine, "level">;
+  readonly machine: Pick<StateMachine, "featureLevel">;
   readonly membership: Pick<Membership, "members" | "self">;
   readonly peers: { versionOf(server: ServerId): RaftVersionOk | undefined };
   readonly clock: Clock;
@@ -28,26 +28,26 @@ const LOOK_MS = 10;
  * Members exchange their levels on each new connection (RAFT_VERSION). The leader then appends an entry,
  * after which the new level applies on every server. No request before that entry can prevent a downgrade.
  */
-export class Levels {
-  private readonly parts: LevelsParts;
+export class FeatureLevels {
+  private readonly parts: FeatureLevelsParts;
   /** By the level that is wanted. */
   private readonly reaching = new Map<number, Promise<string | undefined>>();
 
-  constructor(parts: LevelsParts) {
+  constructor(parts: FeatureLevelsParts) {
     this.parts = parts;
   }
 
   /** @throws KvServerError when the cluster has gone on to what this server does not understand */
   requireKnown(): void {
     const { machine, level } = this.parts;
-    if (machine.level <= level) return;
-    const problem = `the cluster is at level ${machine.level}, and ${SOFTWARE} understands ${level}`;
+    if (machine.featureLevel <= level) return;
+    const problem = `the cluster is at level ${machine.featureLevel}, and ${SOFTWARE} understands ${level}`;
     throw new KvServerError("DISAGREEMENT", `${problem}: start a newer version with this directory`);
   }
 
   /** What the log may hold by now. */
   get reached(): number {
-    return this.parts.machine.level;
+    return this.parts.machine.featureLevel;
   }
 
   /**
@@ -56,7 +56,7 @@ export class Levels {
    */
   get isWaiting(): boolean {
     const { machine, level } = this.parts;
-    return machine.level < level && this.obstacleTo(level) !== undefined;
+    return machine.featureLevel < level && this.obstacleTo(level) !== undefined;
   }
 
   /**
@@ -91,7 +91,7 @@ export class Levels {
   private async propose(level: number): Promise<string | undefined> {
     const { raft, machine, clock, wake } = this.parts;
     let proposedIn = 0;
-    while (machine.level < level && raft.role === "leader") {
+    while (machine.featureLevel < level && raft.role === "leader") {
       const obstacle = this.obstacleTo(level);
       if (obstacle !== undefined) return obstacle;
       if (proposedIn !== raft.term) {

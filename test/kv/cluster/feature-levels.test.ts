@@ -20,7 +20,7 @@ test("a cluster that is upgraded server by server can use what is new behind the
   await cluster.advance(1_000);
   assert.is(await cluster.complete(cluster.leader!.node.levels.reach(2), "an answer"), undefined);
   await cluster.converge();
-  for (const server of servers) assert.is(server.machine.level, 2);
+  for (const server of servers) assert.is(server.machine.featureLevel, 2);
 });
 
 test("a server that was added hears what all others understand, and can take what is new", async () => {
@@ -36,7 +36,7 @@ test("a server that was added hears what all others understand, and can take wha
   await cluster.complete(cluster.client().moveLeader(added.id), "it leads");
   await cluster.until(() => added.isLeader && !added.node.levels.isWaiting, "it knows what all understand");
   assert.is(await cluster.complete(added.node.levels.reach(2), "an answer"), undefined);
-  assert.is(added.machine.level, 2);
+  assert.is(added.machine.featureLevel, 2);
 });
 
 test("many sessions bring the cluster to level 2, as soon as all members understand it; then there can be more", async () => {
@@ -54,7 +54,7 @@ test("many sessions bring the cluster to level 2, as soon as all members underst
     (await cluster.complete(cluster.client().put(name, "1"), "an answer")).kind;
   for (let session = 1; session <= 6; session++) assert.is(await write(`old ${session}`), "ok");
   await cluster.advance(1_000);
-  assert.is(cluster.leader!.machine.level, 1);
+  assert.is(cluster.leader!.machine.featureLevel, 1);
   assert.is(await write("too many"), "refused");
 
   older.crash("process");
@@ -65,7 +65,7 @@ test("many sessions bring the cluster to level 2, as soon as all members underst
   for (let session = 1; session <= 20; session++) assert.is(await write(`new ${session}`), "ok");
   await cluster.converge();
   for (const { machine } of cluster.servers) {
-    assert.is(machine.level, 2);
+    assert.is(machine.featureLevel, 2);
     assert.is(machine.sessions.size, 26);
   }
 });

@@ -4,7 +4,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { RaftVersionOk } from "../../../src/kv/gen/raft.ts";
 import { foundingCluster } from "../../../src/kv/members/cluster.ts";
-import { Levels } from "../../../src/kv/node/levels.ts";
+import { FeatureLevels } from "../../../src/kv/node/feature-levels.ts";
 import { openStateMachine } from "../../../src/kv/state/open-state-machine.ts";
 import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
 import { EntryKind, type ProposeResult } from "../../../src/raft/index.ts";
@@ -24,11 +24,11 @@ class Bench {
   leader = 1;
   term = 1;
   outcome: ProposeResult = { outcome: "accepted", firstIndex: 1, term: 1 };
-  readonly levels: Levels;
+  readonly levels: FeatureLevels;
 
   constructor() {
     const bench = this;
-    this.levels = new Levels({
+    this.levels = new FeatureLevels({
       raft: {
         get role() {
           return bench.role;
@@ -79,7 +79,7 @@ test("a leader puts the level into the log once, and goes on when that is applie
   bench.commit(bench.proposed[0]!);
   await bench.clock.advance(50);
   assert.is(await reached, undefined);
-  assert.is(bench.machine.level, 2);
+  assert.is(bench.machine.featureLevel, 2);
 });
 
 test("servers that do not understand it are named, and nothing is put into the log", async () => {
@@ -145,10 +145,10 @@ test("the level survives a checkpoint, and an older one behind it in the log cha
   assert.is(changes.length, 1);
   await bench.store.checkpoint({ logId: 3, appliedIndex: 1, appliedTerm: 1, logTimeMs: 0 }, changes);
   const reopened = openStateMachine(records);
-  assert.is(reopened.level, 2);
+  assert.is(reopened.featureLevel, 2);
   assert.is(reopened.sessions.size, 0);
   applyEntry(reopened, { index: 2, term: 1, kind: EntryKind.LEVEL, data: Uint8Array.of(0, 0, 0, 1) });
-  assert.is(reopened.level, 2);
+  assert.is(reopened.featureLevel, 2);
 });
 
 test.run();
