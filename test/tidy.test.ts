@@ -189,6 +189,13 @@ test(`a function has at most ${FUNCTION_LINES_LIMIT} lines`, () => {
   );
 });
 
+test("no object literal is spread into another, which only saves lines", () => {
+  assert.equal(
+    HANDWRITTEN.filter(({ text }) => /\.\.\.\{\s/.test(code(text))).map(({ path }) => path),
+    [],
+  );
+});
+
 test("the consensus core has no clock, no chance, no promise and no I/O", () => {
   const wrong = SOURCES.filter(({ path }) => path.startsWith("src/raft/")).flatMap(({ path, text }) =>
     [

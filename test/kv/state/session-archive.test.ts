@@ -147,7 +147,7 @@ test("an archive that is full turns new sessions away, and makes room as soon as
 });
 
 test("a table of level 1 that is half full needs the archive, and fills it step by step when it comes", () => {
-  const { sessions: table, level } = new Sections(SMALL);
+  const { sessions: table, featureLevel } = new Sections(SMALL);
   const last = { name: "put", result: putDone(1, 0, 1) } as const;
   const use = (id: string, index: number): void => {
     assert.is(table.admit(id, 1, 0), APPLY);
@@ -159,7 +159,7 @@ test("a table of level 1 that is half full needs the archive, and fills it step 
   for (let at = 3; at <= 5; at++) use(`session${at}`, at);
   assert.is(table.needsArchive, true);
   assert.is(table.admit("session6", 1, 0), KvStatus.KV_BUSY);
-  level.raise(ARCHIVE_LEVEL);
+  featureLevel.raise(ARCHIVE_LEVEL);
   assert.is(table.needsArchive, false);
   use("session6", 6);
   assert.is(table.size, 6);

@@ -15,7 +15,7 @@ export const SCALED_DOWN: readonly Mutation[] = [
   size("store/deletion-purger.ts", "SLICE_KEYS", "1000", 100),
   size("store/history-cleaner.ts", "SLICE_BYTES", "1 << 20", 100),
   size("store/index/key-entries.ts", "LOOPED_BYTES", "96", 4),
-  size("store/index/key-order.ts", "BLOCK_PLACES", "512", 8),
+  size("store/index/key-order.ts", "BLOCK_REFS", "512", 8),
   size("store/mvcc-store.ts", "CATCH_UP_RECORDS", "1000", 3),
   size("store/index/ref-table.ts", "SPLIT_SLOTS", "8192", 16),
   size("store/record-check.ts", "SLICE_RECORDS", "500", 100),

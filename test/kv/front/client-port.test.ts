@@ -1,0 +1,102 @@
+/** A front end in the server's process: a `KvClient` on the port's own transport. */
+import { X509Certificate } from "node:crypto";
+import { copyFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import type { Guard } from "../../../src/kv/front/guard.ts";
+import {
+  KV_MAY_ADMINISTER,
+  KV_MAY_READ,
+  KV_MAY_WRITE,
+  KvClient,
+  KvDeniedError,
+} from "../../../src/kv/index.ts";
+import { KvServer } from "../../../src/kv/server/server.ts";
+import { Authority, CERTIFICATE_TOOLS_MISSING } from "../../support/certificates.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { lackOf, testThatNeeds } from "../../support/needs.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+
+const EMPTY = new Uint8Array(0);
+
+async function startServers(authority: Authority, guard: Guard): Promise<KvServer[]> {
+  const directory = scratchDirectory();
+  const own = authority.issue({ altNames: "IP:127.0.0.1", keyUsages: "serverAuth,clientAuth" });
+  copyFileSync(authority.certFile, join(directory, "ca.crt"));
+  copyFileSync(own.certFile, join(directory, "server.crt"));
+  copyFileSync(own.keyFile, join(directory, "server.key"));
+  const ports = await freePorts(2);
+  const addresses = ports.map((port) => `127.0.0.1:${port}`);
+  return Promise.all(
+    ports.map((port, at) =>
+      KvServer.start({
+        id: at + 1,
+        host: "127.0.0.1",
+        port,
+        advertise: addresses[at]!,
+        peers: { addresses: [addresses[1 - at]!], ids: new Map() },
+        dataDir: scratchDirectory(),
+        heartbeatMs: 50,
+        electionTimeoutMs: 1_000,
+        requestTimeoutMs: 3_000,
+        connectionsLimit: 10,
+        logRetainBytes: 1 << 20,
+        limits: { valueBytes: 1024, rangeBytes: 1024 },
+        certs: { directory, takesPlain: false },
+        guards: [guard],
+        onEvent: () => {},
+      }),
+    ),
+  );
+}
+
+testThatNeeds(
+  lackOf(CERTIFICATE_TOOLS_MISSING),
+  "a front end calls as its own client does: rights, guards and the demand for a certificate hold, at leader and follower",
+  async () => {
+    const authority = new Authority();
+    const seen = new Set<string>();
+    const guard: Guard = {
+      begin(name, _touched, { peer, tls }) {
+        if (name === "put") seen.add(`${peer} ${tls?.peerCertificate?.subject}`);
+        return undefined;
+      },
+    };
+    const servers = await startServers(authority, guard);
+    const clients: KvClient[] = [];
+    const clientOf = ({ port }: KvServer, user?: string): KvClient => {
+      const peerCertificate =
+        user === undefined ? undefined : new X509Certificate(authority.issue({ commonName: user }).cert);
+      const tls = peerCertificate && { protocol: "TLSv1.3", cipher: "any", peerCertificate };
+      const transport = () => port.transportFor({ peer: `${user}.example:1`, tls });
+      clients.push(new KvClient({ servers: ["localhost:1"], transport, timeoutMs: 30_000 }));
+      return clients.at(-1)!;
+    };
+    const failure = (call: Promise<unknown>): Promise<unknown> => call.catch((error) => error);
+    try {
+      const right = { denied: false, start: EMPTY, end: EMPTY };
+      await clientOf(servers[0]!, "ann").access.change({
+        granted: [
+          { ...right, who: "user:ann", may: KV_MAY_ADMINISTER },
+          { ...right, who: "user:ann", may: KV_MAY_WRITE },
+          { ...right, who: "user:bob", may: KV_MAY_READ },
+        ],
+      });
+      for (const [at, server] of servers.entries()) {
+        await clientOf(server, "ann").put("key", `at ${at}`);
+        const bob = clientOf(server, "bob");
+        assert.is((await bob.get("key"))?.value.toString(), `at ${at}`);
+        assert.instance(await failure(bob.put("key", "of bob")), KvDeniedError);
+        // This call takes no right.
+        assert.instance(await failure(clientOf(server).cluster.members()), KvDeniedError);
+      }
+      assert.equal([...seen], ["ann.example:1 CN=ann", "bob.example:1 CN=bob"]);
+    } finally {
+      for (const client of clients) client.close();
+      await Promise.all(servers.map((server) => server.stop()));
+    }
+  },
+);
+
+test.run();
