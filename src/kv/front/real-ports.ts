@@ -29,3 +29,8 @@ export const realRandom: Random = {
   },
   bytes: (count) => randomBytes(count),
 };
+
+/** Resolves when connections have had their turn. */
+export function nextTurn(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve));
+}

@@ -2,7 +2,7 @@ import { totalmem } from "node:os";
 import { join } from "node:path";
 import { errnoOf } from "../../base/system-error.ts";
 import { KvServerError } from "../errors.ts";
-import { realClock, realRandom } from "../front/real-ports.ts";
+import { nextTurn, realClock, realRandom } from "../front/real-ports.ts";
 import { Log } from "../log/log.ts";
 import type { LogOpening } from "../log/log-options.ts";
 import { type Identity, loadIdentity, renewIdentity, settleIdentity } from "../members/identity.ts";
@@ -129,6 +129,7 @@ export async function openDataDirectory(
       openImage: openIndex,
       dataDir,
       limits,
+      pause: nextTurn,
     });
     undo.push(() => closeState(state));
     if (acceptLoss && !state.hasLostEnd && identity === restored) throw nothingLost(dataDir);

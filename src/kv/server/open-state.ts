@@ -1,8 +1,9 @@
+import { allAtOnce, stepByStep } from "../../base/steps.ts";
 import { LogGoneError } from "../log/errors.ts";
 import type { Log } from "../log/log.ts";
 import type { LogOpening } from "../log/log-options.ts";
 import type { Identity } from "../members/identity.ts";
-import { openStateMachine, type StateLimits } from "../state/open-state-machine.ts";
+import { openingStateMachine, type StateLimits } from "../state/open-state-machine.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { RecordStore } from "../store/format/record-store.ts";
 import type { KeyImage } from "../store/index/key-image.ts";
@@ -34,6 +35,8 @@ export interface StateParts {
   /** For messages to people. */
   readonly dataDir: string;
   readonly limits?: StateLimits;
+  /** Lets probes be answered meanwhile. Default: nothing else happens. */
+  readonly pause?: () => Promise<void>;
 }
 
 /**
@@ -53,7 +56,8 @@ export async function openState(parts: StateParts): Promise<OpenState> {
   try {
     records = await openRecords();
     const image = await parts.openImage?.();
-    const machine = openStateMachine(records, parts.limits, image);
+    const opening = openingStateMachine(records, parts.limits, image);
+    const machine = parts.pause === undefined ? allAtOnce(opening) : await stepByStep(opening, parts.pause);
     const beginning = newBeginning(log, machine);
     const hasLostEnd = log.recovered.isShort || beginning?.reason === "lostTail";
     const identity = hasLostEnd ? await parts.renew() : parts.identity;

@@ -1,4 +1,6 @@
+import { stepByStep } from "../../base/steps.ts";
 import { KvServerError } from "../errors.ts";
+import { nextTurn } from "../front/real-ports.ts";
 import { segmentNumber } from "../log/format.ts";
 import type { Log } from "../log/log.ts";
 import { SPARE_NAME } from "../log/spare-segment.ts";
@@ -136,7 +138,7 @@ async function requireNoData({ disk, openLog, openRecords }: RestoreParts): Prom
   const log = await openLog();
   await log.close();
   const records = await openRecords();
-  const { appliedIndex } = MvccStore.open(records).recovered;
+  const { appliedIndex } = (await stepByStep(MvccStore.opening(records), nextTurn)).recovered;
   await records.close();
   if (log.lastIndex === 0 && appliedIndex === 0) return;
   throw new KvServerError(
@@ -175,9 +177,7 @@ async function fill(
     }
     const { appliedIndex, appliedTerm, logTimeMs } = reader.about;
     const origin = { term: appliedTerm, logSequence };
-    // Nothing else happens in this process yet.
-    const pause = (): Promise<void> => Promise.resolve();
-    await incoming.switchTo({ logId, appliedIndex, appliedTerm, logTimeMs }, origin, pause);
+    await incoming.switchTo({ logId, appliedIndex, appliedTerm, logTimeMs }, origin, nextTurn);
     return reader.about.revision;
   } finally {
     await records.close();

@@ -2,7 +2,7 @@ import { copyFile, cp, mkdir, open, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { KvServerError } from "../errors.ts";
 import { FEATURE_LEVEL } from "../feature-level.ts";
-import { realRandom } from "../front/real-ports.ts";
+import { nextTurn, realRandom } from "../front/real-ports.ts";
 import { Log } from "../log/log.ts";
 import { readIdentity } from "../members/identity.ts";
 import { SnapshotFileWriter } from "../snapshot-file/writer.ts";
@@ -62,6 +62,7 @@ async function salvage(directory: string, scratch: string, file: string): Promis
       openLog: (how) => Log.open(logDisk, { random: realRandom, ...how }),
       openRecords: () => LmdbRecordStore.open(join(scratch, STORE_FILE)),
       dataDir: directory,
+      pause: nextTurn,
     });
     undo.push(
       () => state.log.close(),

@@ -1,3 +1,4 @@
+import { allAtOnce, type Steps } from "../../base/steps.ts";
 import { decodeXdr } from "../../xdr/index.ts";
 import { toLatin1 } from "../model/latin1.ts";
 import type { RecordStore } from "../store/format/record-store.ts";
@@ -26,12 +27,17 @@ export interface StateLimits {
  * @param image  of the key index. Default: all records are read.
  * @throws StoreDamagedError, StoreTooLargeError
  */
-export function openStateMachine(
+export function openStateMachine(records: RecordStore, limits?: StateLimits, image?: KeyImage): StateMachine {
+  return allAtOnce(openingStateMachine(records, limits, image));
+}
+
+/** The same in steps. */
+export function* openingStateMachine(
   records: RecordStore,
   { indexBytes: indexLimitBytes, hashKey, purgedMin, ...limits }: StateLimits = {},
   image?: KeyImage,
-): StateMachine {
-  const store = MvccStore.open(records, { indexLimitBytes, hashKey, purgedMin, image });
+): Steps<StateMachine> {
+  const store = yield* MvccStore.opening(records, { indexLimitBytes, hashKey, purgedMin, image });
   const sections = new Sections(limits.sessions);
   sections.restore(
     store.recoveredSessions.map(({ id, state }) => [toLatin1(id), decodeXdr(itemCodec, state)]),

@@ -5,6 +5,8 @@
  * revisions changed a key; the records of a revision are in memory until a checkpoint with them is durable, and
  * then in the record store.
  */
+
+import { allAtOnce, type Steps } from "../../base/steps.ts";
 import type { StoreOrigin } from "../gen/store.ts";
 import { keysLeft, type ListQuery } from "../model/list-query.ts";
 import type { KeyChange, LocatedKey, Pair } from "../model/pairs.ts";
@@ -74,7 +76,12 @@ export class MvccStore {
    * @throws StoreDamagedError, StoreTooLargeError
    */
   static open(records: RecordStore, options: RecoveryOptions = {}): MvccStore {
-    return new MvccStore(records, recoverStore(records, options), options.purgedMin);
+    return allAtOnce(MvccStore.opening(records, options));
+  }
+
+  /** The same in steps. */
+  static *opening(records: RecordStore, options: RecoveryOptions = {}): Steps<MvccStore> {
+    return new MvccStore(records, yield* recoverStore(records, options), options.purgedMin);
   }
 
   private constructor(records: RecordStore, recovered: RecoveredStore, purgedMin: number | undefined) {

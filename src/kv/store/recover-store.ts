@@ -1,3 +1,4 @@
+import type { Steps } from "../../base/steps.ts";
 import type { Codec } from "../../xdr/index.ts";
 import { type StoreHistory, type StoreOrigin, storeSessionCodec } from "../gen/store.ts";
 import { type Change, changeCodec, stateAfter } from "./change.ts";
@@ -37,6 +38,10 @@ export interface RecoveredStore {
 /** What messages call the item of `store_meta`. */
 export const META_ITEM = "the item with the key 1 of the database meta";
 
+/** What one step reads of a disk that may be slow. */
+const STEP_BYTES = 256 << 10;
+const STEP_LOOKUPS = 64;
+
 const NOTHING: MetaItem = {
   logId: 0,
   appliedIndex: 0,
@@ -73,11 +78,12 @@ interface Indexed {
  *
  * @throws StoreDamagedError, StoreTooLargeError
  */
-export function recoverStore(records: RecordStore, options: RecoveryOptions): RecoveredStore {
+export function* recoverStore(records: RecordStore, options: RecoveryOptions): Steps<RecoveredStore> {
   const { indexLimitBytes = Number.POSITIVE_INFINITY, hashKey, image } = options;
   const meta = readMeta(records);
-  const later = indexFrom(image, records, meta, indexLimitBytes);
-  const { index, chain, history } = later ?? indexAll(new KeyIndex(hashKey), records, meta, indexLimitBytes);
+  const later = yield* indexFrom(image, records, meta, indexLimitBytes);
+  const { index, chain, history } =
+    later ?? (yield* indexAll(new KeyIndex(hashKey), records, meta, indexLimitBytes));
   const { hash } = chain;
   if (hash.value !== meta.storeHash) {
     throw new StoreDamagedError(
@@ -100,20 +106,20 @@ export function recoverStore(records: RecordStore, options: RecoveryOptions): Re
 }
 
 /** Goes on from an image; undefined when there is none, or it is of another history than the records. */
-function indexFrom(
+function* indexFrom(
   image: KeyImage | undefined,
   records: RecordStore,
   meta: MetaItem,
   limitBytes: number,
-): Indexed | undefined {
+): Steps<Indexed | undefined> {
   if (image === undefined || image.until > meta.revision) return undefined;
   // The size of a newly installed snapshot's records has not been counted, and keys may have been deleted
   // without trace.
   if (meta.origin !== null || image.revision < meta.history.purgedUntil) return undefined;
   const { index, revision, recordBytes } = image;
-  forgetRemoved(index, records, meta.history);
+  yield* forgetRemoved(index, records, meta.history);
   const chain = new RecordChain(meta.history, revision, StoreHash.of(image));
-  const { bytes } = readInto(index, chain, records, meta.revision, limitBytes);
+  const { bytes } = yield* readInto(index, chain, records, meta.revision, limitBytes);
   if (chain.revision !== meta.revision || chain.hash.value !== meta.storeHash) return undefined;
   // As long as nothing was compacted, the store does not say it.
   const isWhole = meta.history.compacted === 0 && meta.history.gapsUntil === 0;
@@ -122,21 +128,33 @@ function indexFrom(
 }
 
 /** An image may hold history and deleted keys that were removed later. Newer keys may need their memory. */
-function forgetRemoved(index: KeyIndex, records: RecordStore, { cleaned, purgedUntil }: StoreHistory): void {
+function* forgetRemoved(
+  index: KeyIndex,
+  records: RecordStore,
+  { cleaned, purgedUntil }: StoreHistory,
+): Steps<void> {
   if (cleaned === 0) return;
-  const purged: number[] = [];
+  const deleted: number[] = [];
   index.walkDeleted(new Uint8Array(0), (ref) => {
-    const revision = index.entries.modRevision(ref);
-    if (revision <= purgedUntil && records.record(revision) === undefined) purged.push(ref);
+    if (index.entries.modRevision(ref) <= purgedUntil) deleted.push(ref);
     return true;
   });
-  for (const ref of purged) index.remove(ref, index.entries.modRevision(ref));
+  for (const [at, ref] of deleted.entries()) {
+    const revision = index.entries.modRevision(ref);
+    if (records.record(revision) === undefined) index.remove(ref, revision);
+    if (at % STEP_LOOKUPS === 0) yield;
+  }
   index.forgetReplacedUpTo(cleaned);
 }
 
-function indexAll(index: KeyIndex, records: RecordStore, meta: MetaItem, limitBytes: number): Indexed {
+function* indexAll(
+  index: KeyIndex,
+  records: RecordStore,
+  meta: MetaItem,
+  limitBytes: number,
+): Steps<Indexed> {
   const chain = new RecordChain(meta.history);
-  const { count, bytes, xor } = readInto(index, chain, records, meta.revision, limitBytes);
+  const { count, bytes, xor } = yield* readInto(index, chain, records, meta.revision, limitBytes);
   if (chain.revision !== meta.revision) throw missing(records, chain.revision + 1);
   const { records: noted, recordsXor } = meta.history;
   const areAll = noted === 0 || (noted === count && recordsXor === xor);
@@ -145,17 +163,18 @@ function indexAll(index: KeyIndex, records: RecordStore, meta: MetaItem, limitBy
 }
 
 /** Takes in the records after those of the chain, up to `last` or to where one is missing. */
-function readInto(
+function* readInto(
   index: KeyIndex,
   chain: RecordChain,
   records: RecordStore,
   last: number,
   limitBytes: number,
-): { readonly count: number; readonly bytes: number; readonly xor: number } {
+): Steps<{ readonly count: number; readonly bytes: number; readonly xor: number }> {
   let count = 0;
   let bytes = 0;
   let xor = 0;
-  records.scan(chain.revision + 1, last, (revision, item) => {
+  let stepEnd = 0;
+  const take = (revision: number, item: Uint8Array): boolean => {
     const change = recordOrDamaged(item, records.path, revision);
     if (!chain.add(revision, checksumOf(item))) return false;
     count += 1;
@@ -163,11 +182,16 @@ function readInto(
     xor ^= checksumOf(item);
     const ref = index.find(change.key);
     // An image may have it already.
-    if (ref !== 0 && index.entries.modRevision(ref) >= revision) return true;
-    index.change(change.key, ref, stateAfter(change, item.length));
+    if (ref === 0 || index.entries.modRevision(ref) < revision)
+      index.change(change.key, ref, stateAfter(change, item.length));
     if (index.bytes > limitBytes) throw new StoreTooLargeError(records.path);
-    return true;
-  });
+    return bytes < stepEnd;
+  };
+  while (bytes >= stepEnd) {
+    stepEnd = bytes + STEP_BYTES;
+    records.scan(chain.revision + 1, last, take);
+    yield;
+  }
   return { count, bytes, xor: xor >>> 0 };
 }
 

@@ -1,5 +1,7 @@
 import { readSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
+import { setImmediate } from "node:timers/promises";
+import { stepByStep } from "../../../base/steps.ts";
 import { StoreDamagedError } from "../format/errors.ts";
 import { LmdbNumbers } from "./lmdb-numbers.ts";
 import { type LmdbTree, LmdbTreeError, LmdbTrees, NO_PAGE, PAGE_HEADER_BYTES, treeAt } from "./lmdb-trees.ts";
@@ -92,7 +94,10 @@ class LmdbFile {
     );
     try {
       for (const [which, name] of TREE_NAMES.entries())
-        pages.check(trees[which]!, `${name}, by the meta page at byte ${at},`);
+        await stepByStep(
+          pages.check(trees[which]!, `${name}, by the meta page at byte ${at},`),
+          setImmediate,
+        );
     } catch (error) {
       if (error instanceof LmdbTreeError) throw new StoreDamagedError(this.path, null, error.message);
       throw error;

@@ -1,3 +1,4 @@
+import type { Steps } from "../../../base/steps.ts";
 import { LmdbNumbers } from "./lmdb-numbers.ts";
 
 /*
@@ -39,6 +40,9 @@ export function treeAt(numbers: LmdbNumbers, at: number): LmdbTree {
   return { depth: numbers.u16(at + 6), entries: numbers.u64(at + 32), root: numbers.u64(at + 40) };
 }
 
+/** On a volume in the cloud each may take a millisecond or more. */
+const STEP_READS = 32;
+
 /** Why the trees of a file are not what LMDB wrote. */
 export class LmdbTreeError extends Error {
   override readonly name: string = "LmdbTreeError";
@@ -49,8 +53,7 @@ export class LmdbTreeError extends Error {
  * that what is in it lies inside the page, that none is in two places, and that each tree has as many entries
  * as it says.
  *
- * What the entries hold is not its business. It reads on the calling thread, before there is anything else to
- * do.
+ * What the entries hold is not its business. It reads on the calling thread, some pages in a step.
  */
 export class LmdbTrees {
   private readonly readFile: (target: Buffer, at: number) => number;
@@ -63,6 +66,7 @@ export class LmdbTrees {
   private readonly window = Buffer.allocUnsafeSlow(READ_AHEAD_BYTES);
   private windowBytes = 0;
   private windowAt = 0;
+  private readsInStep = 0;
 
   /**
    * @param transaction  the last one that was committed
@@ -80,17 +84,21 @@ export class LmdbTrees {
   }
 
   /** @throws LmdbTreeError */
-  check({ depth, entries, root }: LmdbTree, name: string): void {
+  *check({ depth, entries, root }: LmdbTree, name: string): Steps<void> {
     if (root === NO_PAGE && depth === 0 && entries === 0) return;
     if (depth < 1 || depth > DEPTH_MAX) throw new LmdbTreeError(`${name} is a tree of ${depth} levels`);
     if (root === NO_PAGE) throw new LmdbTreeError(`${name} has no valid first page`);
-    const found = this.checkPage(root, depth);
+    const found = yield* this.checkPage(root, depth);
     if (found !== entries) throw new LmdbTreeError(`${name} has ${found} entries instead of ${entries}`);
-    for (const database of this.databases.splice(0)) this.check(...database);
+    for (const database of this.databases.splice(0)) yield* this.check(...database);
   }
 
   /** @returns the entries below the page */
-  private checkPage(number: number, depth: number): number {
+  private *checkPage(number: number, depth: number): Steps<number> {
+    if (this.readsInStep >= STEP_READS) {
+      this.readsInStep = 0;
+      yield;
+    }
     this.visit(number, 1);
     const page = this.read(number, depth === 1 ? LEAF : BRANCH);
     const lower = page.u16(20);
@@ -104,18 +112,11 @@ export class LmdbTrees {
       if (at < upper || at + NODE_HEADER_BYTES > room) throw damaged(number, "has a node outside");
       const node = PAGE_HEADER_BYTES + at;
       const nodeRoom = room - at - NODE_HEADER_BYTES - page.u16(node + 6);
-      entries +=
-        depth === 1
-          ? this.checkLeaf(page, node, nodeRoom, number)
-          : this.checkBranch(page, node, nodeRoom, number, depth);
+      if (depth === 1) entries += this.checkLeaf(page, node, nodeRoom, number);
+      else if (nodeRoom < 0) throw damaged(number, "has a key that does not end in it");
+      else entries += yield* this.checkPage(page.u32(node) + page.u16(node + 4) * 2 ** 32, depth - 1);
     }
     return entries;
-  }
-
-  /** @param node  where it begins in the page */
-  private checkBranch(page: LmdbNumbers, node: number, room: number, number: number, depth: number): number {
-    if (room < 0) throw damaged(number, "has a key that does not end in it");
-    return this.checkPage(page.u32(node) + page.u16(node + 4) * 2 ** 32, depth - 1);
   }
 
   /** @param node  where it begins in the page */
@@ -178,6 +179,7 @@ export class LmdbTrees {
   }
 
   private readInto(bytes: Buffer, at: number): Buffer {
+    this.readsInStep += 1;
     let filled = 0;
     while (filled < bytes.length) {
       const count = this.readFile(bytes.subarray(filled), at + filled);
