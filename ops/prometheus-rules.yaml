@@ -1,6 +1,7 @@
 # Alerts for Sundial. "page": clients notice it, or will soon. "look": somebody should look at it today.
 groups:
   - name: sundial
+    interval: 15s
     rules:
       - alert: SundialNoLeader
         expr: sundial_has_leader == 0
@@ -17,12 +18,22 @@ groups:
         annotations:
           summary: "No server of {{ $labels.job }} answers Prometheus"
           action: "Start the servers; if they run, look at the way from Prometheus to their --http ports."
-      - alert: SundialServerDown
-        expr: max by (job, to) (sundial_peer_reachable) == 0
+      - alert: SundialServerNotScraped
+        expr: up == 0 and on (job, instance) last_over_time(sundial_has_leader[1d])
         for: 1m
         labels: { severity: look }
         annotations:
-          summary: "Server {{ $labels.to }} does not answer any other server"
+          summary: "{{ $labels.instance }} does not answer Prometheus"
+          action: "kv_client status says whether it runs; if so, look at the way from Prometheus to its --http port."
+      # What the leader says counts. Without one, and at gateways, what all say.
+      - alert: SundialServerDown
+        expr: >-
+          max by (job, to) (sundial_peer_reachable and on (job, instance) sundial_is_leader == 1) == 0
+          or max by (job, to) (sundial_peer_reachable) == 0
+        for: 1m
+        labels: { severity: look }
+        annotations:
+          summary: "Server {{ $labels.to }} does not answer the leader"
           action: "Start it again, or replace it if it is gone for good."
       - alert: SundialLeaderChanges
         expr: increase(sundial_leader_changes_total[15m]) >= 4
@@ -104,7 +115,7 @@ groups:
           summary: "The thread of {{ $labels.instance }} is busy {{ $value | humanizePercentage }} of the time"
           action: "It can do little more: spread clients over the servers."
       - alert: SundialCertificateEnds
-        expr: sundial_certificate_expiry_seconds - time() < 14 * 24 * 3600
+        expr: sundial_certificate_expiry_seconds - time() and on (job, instance) sundial_alarm{alarm="certificate_ends"} == 1
         labels: { severity: look }
         annotations:
           summary: "The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"

@@ -1,6 +1,6 @@
 # promtool test rules: what must raise an alert, and what must not.
 rule_files: [../../ops/prometheus-rules.yaml]
-evaluation_interval: 30s
+evaluation_interval: 15s
 tests:
   - name: a server that two others miss is told of once, and one that a single server misses is not
     interval: 30s
@@ -15,7 +15,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: look, job: s, to: "3" }
             exp_annotations:
-              summary: Server 3 does not answer any other server
+              summary: Server 3 does not answer the leader
               action: Start it again, or replace it if it is gone for good.
   - name: an election is no reason to wake somebody, a cluster without a leader is
     interval: 10s
@@ -89,3 +89,126 @@ tests:
             exp_annotations:
               summary: A fault kept c from deciding a write
               action: Its log has the fault; report it.
+  - name: a server that the leader misses is down, whatever a follower says
+    interval: 1m
+    input_series:
+      - { series: 'sundial_is_leader{job="s",instance="a"}', values: "1x5" }
+      - { series: 'sundial_is_leader{job="s",instance="b"}', values: "0x5" }
+      - { series: 'sundial_peer_reachable{job="s",instance="a",to="3"}', values: "1 0x4" }
+      - { series: 'sundial_peer_reachable{job="s",instance="b",to="3"}', values: "1x5" }
+      - { series: 'sundial_peer_reachable{job="s",instance="a",to="2"}', values: "1x5" }
+      - { series: 'sundial_peer_reachable{job="s",instance="c",to="2"}', values: "0x5" }
+    promql_expr_test:
+      - expr: count by (to) (ALERTS{alertname="SundialServerDown",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{to="3"}', value: 1 }]
+  - name: one server that is not scraped, but no target of another kind
+    interval: 1m
+    input_series:
+      - { series: 'up{instance="bad"}', values: "1 0x4" }
+      - { series: 'up{instance="good"}', values: "1 0x4" }
+      - { series: 'sundial_has_leader{instance="bad"}', values: "1 stale" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialServerNotScraped",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: four changes of the leader, but not one
+    interval: 1m
+    input_series:
+      - { series: 'sundial_leader_changes_total{instance="bad"}', values: "0+1x10" }
+      - { series: 'sundial_leader_changes_total{instance="good"}', values: "0 1x10" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialLeaderChanges",alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: writes that keep failing, but not one
+    interval: 1m
+    input_series:
+      - { series: 'sundial_proposals_failed_total{instance="bad"}', values: "0+5x10" }
+      - { series: 'sundial_proposals_failed_total{instance="good"}', values: "0 1x10" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialWritesFail",alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: the first fault
+    interval: 1m
+    input_series:
+      - { series: 'sundial_calls_total{instance="bad",status="FAILED"}', values: "0 0 1x5" }
+      - { series: 'sundial_calls_total{instance="good",status="FAILED"}', values: "0x7" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialFaults",alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: an alarm that stops writes, but no other
+    interval: 1m
+    input_series:
+      - { series: 'sundial_alarm{instance="bad",alarm="disk_full"}', values: "0 1x4" }
+      - { series: 'sundial_alarm{instance="good",alarm="far_behind"}', values: "1x5" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialAlarm",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a quota that is nearly used up
+    interval: 1m
+    input_series:
+      - { series: 'sundial_live_bytes{instance="bad"}', values: "90x15" }
+      - { series: 'sundial_live_bytes{instance="good"}', values: "70x15" }
+      - { series: 'sundial_quota_bytes{instance="bad"}', values: "100x15" }
+      - { series: 'sundial_quota_bytes{instance="good"}', values: "100x15" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialQuotaSoonUsed",alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: memory that is nearly full of keys
+    interval: 1m
+    input_series:
+      - { series: 'sundial_key_memory_bytes{instance="bad"}', values: "90x15" }
+      - { series: 'sundial_key_memory_bytes{instance="good"}', values: "70x15" }
+      - { series: 'sundial_key_memory_limit_bytes{instance="bad"}', values: "100x15" }
+      - { series: 'sundial_key_memory_limit_bytes{instance="good"}', values: "100x15" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialKeyMemorySoonUsed",alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a disk that fills within a day, but not within a week
+    interval: 1m
+    input_series:
+      - { series: 'sundial_disk_free_bytes{instance="bad"}', values: "1000-1x45" }
+      - { series: 'sundial_disk_free_bytes{instance="good"}', values: "10000-1x45" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialDiskSoonFull",alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: syncs of a second, but not of a tenth
+    interval: 1m
+    input_series:
+      - { series: 'sundial_log_sync_seconds_bucket{instance="bad",le="0.1"}', values: "0x20" }
+      - { series: 'sundial_log_sync_seconds_bucket{instance="good",le="0.1"}', values: "0+60x20" }
+      - { series: 'sundial_log_sync_seconds_bucket{instance="bad",le="1"}', values: "0+60x20" }
+      - { series: 'sundial_log_sync_seconds_bucket{instance="good",le="1"}', values: "0+60x20" }
+      - { series: 'sundial_log_sync_seconds_bucket{instance="bad",le="+Inf"}', values: "0+60x20" }
+      - { series: 'sundial_log_sync_seconds_bucket{instance="good",le="+Inf"}', values: "0+60x20" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialSlowDisk",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a thread that is always busy, but not half of the time
+    interval: 1m
+    input_series:
+      - { series: 'sundial_busy_seconds_total{instance="bad"}', values: "0+59x20" }
+      - { series: 'sundial_busy_seconds_total{instance="good"}', values: "0+30x20" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialBusy",alertstate="firing"})
+        eval_time: 18m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a certificate near its end, but not a new one for a day
+    interval: 1m
+    input_series:
+      - { series: 'sundial_certificate_expiry_seconds{instance="bad"}', values: "3600x3" }
+      - { series: 'sundial_certificate_expiry_seconds{instance="good"}', values: "86400x3" }
+      - { series: 'sundial_alarm{instance="bad",alarm="certificate_ends"}', values: "1x3" }
+      - { series: 'sundial_alarm{instance="good",alarm="certificate_ends"}', values: "0x3" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialCertificateEnds",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]

@@ -72,7 +72,8 @@ export class CallCounter implements CallObserver, TurnEnder {
   *byOutcome(): Generator<readonly [outcome: Outcome, text: string, count: number]> {
     for (const [outcome, text] of OUTCOMES) {
       const count = this.counts[placeOf(outcome)]!;
-      if (count > 0) yield [outcome, text, count];
+      // Prometheus sees no increase in a series that begins at 1.
+      if (count > 0 || text === "FAILED") yield [outcome, text, count];
     }
   }
 }

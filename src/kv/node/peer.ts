@@ -1,5 +1,5 @@
 import { logFor } from "../../base/debug-log.ts";
-import { RpcAcceptedError, RpcError } from "../../oncrpc/errors.ts";
+import { RpcAcceptedError, RpcError, RpcTimeoutError } from "../../oncrpc/errors.ts";
 import { AcceptStat } from "../../oncrpc/gen/rpc.ts";
 import type { CallOptions } from "../../oncrpc/procedure.ts";
 import type { AppendRequest, Message, VoteRequest } from "../../raft/index.ts";
@@ -253,7 +253,9 @@ export class Peer {
         this.client.storeHash({ header, revision }, { timeoutMs: WHO_TIMEOUT_MS }),
       );
       return res.status === RaftStatus.RAFT_OK ? res.ok : null;
-    } catch {
+    } catch (error) {
+      // Followers ask each other nothing else. A call that waits longer makes the link give up a silent connection.
+      if (error instanceof RpcTimeoutError) this.askForMembers();
       return null;
     }
   }

@@ -78,11 +78,16 @@ test("calls are counted by procedure and status, and timed unless they wait by t
   await bench.client.replicas({ revision: 0, waitMs: 0 });
   await bench.time.advance(3);
   const { samples } = await bench.family("sundial_calls_total");
-  assert.equal(samples, [
-    { labels: { procedure: "put", status: "OK" }, value: 1 },
-    { labels: { procedure: "get", status: "NOT_FOUND" }, value: 2 },
-    { labels: { procedure: "replicas", status: "OK" }, value: 1 },
-  ]);
+  // Prometheus would see no increase in a series that begins at 1.
+  assert.ok(samples.some(({ labels, value }) => labels["status"] === "FAILED" && value === 0));
+  assert.equal(
+    samples.filter(({ value }) => value > 0),
+    [
+      { labels: { procedure: "put", status: "OK" }, value: 1 },
+      { labels: { procedure: "get", status: "NOT_FOUND" }, value: 2 },
+      { labels: { procedure: "replicas", status: "OK" }, value: 1 },
+    ],
+  );
   const timed = (await bench.family("sundial_call_seconds")).samples.filter(
     ({ suffix }) => suffix === "_count",
   );

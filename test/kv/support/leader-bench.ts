@@ -55,6 +55,10 @@ export class LeaderBench {
       memory: this.memory,
       machine,
       writes: {
+        submitFor: (reply, procedure, argBytes) => {
+          this.written.push(procedure.proc);
+          return Promise.resolve(reply(this.submit(procedure, argBytes)));
+        },
         submit: (procedure, argBytes) => {
           this.written.push(procedure.proc);
           return Promise.resolve(this.submit(procedure, argBytes));
