@@ -100,7 +100,7 @@ async function bareServer(
     server,
   ]);
   await poll("the bare TLS server", 30_000, async () => bare.output().includes("listening") || undefined);
-  const secureContext = tlsContext(new CertificateDirectory(client, "client").read());
+  const secureContext = tlsContext(new CertificateDirectory(client, "client").read().tls);
   const echo = async (): Promise<void> => {
     const socket = connectTls({ host: "127.0.0.1", port, secureContext });
     socket.write("x");

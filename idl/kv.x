@@ -223,6 +223,8 @@ struct kv_member {
     unsigned hyper match_index;     /* the last log entry known to be on its disk; 0 unless the leader answers */
 };
 
+const KV_LEADER_UNTOLD = 1000000000;    /* as the leader of a gateway's etcd: it has one, and does not say which */
+
 const KV_ALARM_DISK_FULL = 1;       /* no writes until there is room */
 const KV_ALARM_SNAPSHOT = 2;        /* far behind: receiving a snapshot from the leader */
 const KV_ALARM_OLDER_MEMBER = 4;    /* a server runs an older version: new features wait until it is upgraded */
@@ -231,7 +233,7 @@ const KV_ALARM_MEMORY_FULL = 16;    /* no writes except deletes: keys and their 
 const KV_ALARM_QUOTA_FULL = 32;     /* no writes except deletes: keys and values have reached KV_QUOTA_BYTES */
 const KV_ALARM_HISTORY_KEPT = 64;   /* all history is kept: release 0.1.0 created the data, and no limit has been set */
 const KV_ALARM_HISTORY_WAITS = 128; /* there is too much history, but it is kept until all servers are upgraded */
-const KV_ALARM_CERTIFICATE = 256;   /* the server's certificate has expired, or will within 30 days: replace it */
+const KV_ALARM_CERTIFICATE = 256;   /* the server's certificate has expired, or will soon: replace it */
 const KV_ALARM_STALLED = 512;       /* work in the background makes no progress: the server's log names it */
 const KV_ALARM_DIFFERS = 1024;      /* another server has other data than this one */
 const KV_ALARM_FAULT = 2048;        /* within the last hour a fault in the server kept it from deciding a write */
@@ -998,6 +1000,10 @@ struct kv_lock_res {
  *
  * A call that lacks a right is rejected at the RPC level: AUTH_ERROR, AUTH_TOOWEAK (RFC 5531). Revoking a right also
  * affects calls in progress.
+ *
+ * A denial of all three rights to cert:SERIAL revokes the certificate with that serial number (hex, in capitals, without
+ * leading zeros). Its calls are rejected with AUTH_BADCRED, and its connections closed. Such a denial does not count as
+ * the first right.
  */
 const KV_WHO_MAX = 80;
 const KV_RIGHTS_MAX = 1024;         /* in the whole cluster; their total size is limited to 60,000 bytes */
@@ -1007,7 +1013,7 @@ const KV_MAY_WRITE = 2;
 const KV_MAY_ADMINISTER = 4;        /* includes reading and writing all keys, unless that is denied */
 
 struct kv_right {
-    string who<KV_WHO_MAX>;         /* user:NAME or group:NAME */
+    string who<KV_WHO_MAX>;         /* user:NAME, group:NAME or cert:SERIAL */
     bool denied;
     unsigned int may;               /* bitwise OR of KV_MAY_ flags */
     kv_key start;                   /* the keys covered, as in KV_RANGE; both empty for KV_MAY_ADMINISTER */

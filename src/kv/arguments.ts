@@ -27,3 +27,8 @@ export function hasSession({ session }: { readonly session: Uint8Array }): boole
   for (let at = 0; at < session.length; at++) if (session[at] !== 0) return true;
   return false;
 }
+
+/** Whether it stands for a revoked certificate, see `kv_right`. */
+export function isRevocation({ who }: { readonly who: string }): boolean {
+  return who.startsWith("cert:");
+}

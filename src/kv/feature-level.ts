@@ -10,12 +10,13 @@
  *     6   release 0.2.0: rights, and the version as of which the caller of a write was found to have them (`model/access.ts`)
  *     7   an overdue lease of 1,000 keys ends together with a lock's place of the same id (`state/lease-writes.ts`);
  *         the revisions of a restored cluster leap (`store/format/leap.ts`)
+ *     8   certificates are revoked, by denials that do not count as rights (`model/access.ts`)
  *
  * Whoever adds something raises `FEATURE_LEVEL`, adds a line here, and puts `since` into the declaration of the
  * procedures that need it. The cluster goes to a level when something of it is first asked for, and every
  * member understands it (`node/feature-levels.ts`).
  */
-export const FEATURE_LEVEL = 7;
+export const FEATURE_LEVEL = 8;
 
 export const ARCHIVE_LEVEL = 2;
 export const COMPACTION_LEVEL = 3;
@@ -24,3 +25,4 @@ export const LEASE_LEVEL = 5;
 export const ACCESS_LEVEL = 6;
 export const LATE_TWINS_LEVEL = 7;
 export const LEAP_LEVEL = 7;
+export const REVOCATION_LEVEL = 8;

@@ -1,7 +1,13 @@
 import type { CallContext, Procedure } from "../oncrpc/procedure.ts";
 import type { Codec } from "../xdr/index.ts";
-import type { KeySpan, KvLimits, Problem } from "./arguments.ts";
-import { ACCESS_LEVEL, COMPACTION_LEVEL, LEASE_LEVEL, TRANSACTION_LEVEL } from "./feature-level.ts";
+import { isRevocation, type KeySpan, type KvLimits, type Problem } from "./arguments.ts";
+import {
+  ACCESS_LEVEL,
+  COMPACTION_LEVEL,
+  LEASE_LEVEL,
+  REVOCATION_LEVEL,
+  TRANSACTION_LEVEL,
+} from "./feature-level.ts";
 import {
   KV_ACCESS,
   KV_CHANGE_ACCESS,
@@ -132,6 +138,8 @@ export interface KvProcedure<Args, Res, R extends Route = Route> {
   readonly problem?: (args: Args, limits: KvLimits) => Problem | undefined;
   /** The level that introduced this kind of log entry, see `feature-level.ts`. Default: the first. */
   readonly since?: number;
+  /** A higher one, where these arguments need it. */
+  readonly sinceWith?: (args: Args) => number | undefined;
   /**
    * What it writes takes room for good, so it is refused when memory is nearly full or the quota is used up.
    */
@@ -189,9 +197,11 @@ function unfitSetting({ changes }: ArgsOf<"changeSettings">): Problem | undefine
 const MAY = KV_MAY_READ | KV_MAY_WRITE | KV_MAY_ADMINISTER;
 
 function unfitRights({ granted, revoked }: ArgsOf<"changeAccess">): Problem | undefined {
-  for (const { who, may, start, end } of [...granted, ...revoked]) {
+  for (const { who, denied, may, start, end } of [...granted, ...revoked]) {
     const invalid = (message: string): Problem => refusal(KvStatus.KV_INVALID, message);
-    if (!/^(user|group):./s.test(who)) return invalid(`write user:NAME or group:NAME instead of "${who}"`);
+    const isCertificate = /^cert:(0|[1-9A-F][0-9A-F]*)$/.test(who) && denied && may === MAY;
+    if (!/^(user|group):./s.test(who) && !isCertificate)
+      return invalid(`write user:NAME or group:NAME instead of "${who}"`);
     if (may === 0 || (may & ~MAY) !== 0) return invalid("there is no such right");
     if ((may & KV_MAY_ADMINISTER) !== 0 && start.length + end.length > 0)
       return invalid("who administers does so for the whole cluster, not for some keys");
@@ -317,6 +327,8 @@ export const PROCEDURES: {
     touches: cluster,
     again: "sameEnd",
     since: ACCESS_LEVEL,
+    sinceWith: ({ granted, revoked }) =>
+      [...granted, ...revoked].some(isRevocation) ? REVOCATION_LEVEL : undefined,
     problem: unfitRights,
   },
   metrics: { call: KV_METRICS, route: "here", touches: nothing, again: "nothing" },

@@ -221,7 +221,9 @@ async function refusesOtherClusters(cluster: RealCluster, one: RealServer): Prom
 
 async function takesNewFiles(cluster: RealCluster, home: Home, alice: string): Promise<void> {
   const [one] = cluster.servers as [RealServer];
-  await home.make("server", "localhost", "127.0.0.1", "--days=10");
+  const valid = [Date.UTC(2020, 0), Date.now() + 10 * 86_400_000] as const;
+  const ending = home.authority.issue({ altNames: LOOPBACK, keyUsages: "serverAuth,clientAuth", valid });
+  certificateFolder("server", ending, home.authority.cert, join(home.path, "localhost"));
   const status = await run([
     ...[process.execPath, KV_CLIENT, `--server=${cluster.addresses.join()}`, `--certs=${alice}`, "status"],
   ]);
@@ -288,7 +290,7 @@ async function leavesTraces(file: string): Promise<void> {
           (line) => line["user"] === "bob" && line["procedure"] === procedure && line["outcome"] === outcome,
         ),
     );
-  const { time, address, revision, ...put } = await find("KV_PUT", "OK");
+  const { time, address, serial, changes, revision, ...put } = await find("KV_PUT", "OK");
   const what = { procedure: "KV_PUT", writes: ['"app/x"'], outcome: "OK" };
   assert.equal(put, { user: "bob", groups: ["dev"], ...what });
   assert.ok(Date.parse(String(time)) > 0 && String(address).startsWith("127.0.0.1:") && Number(revision) > 0);

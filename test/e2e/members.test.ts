@@ -76,7 +76,7 @@ async function move(cluster: RealCluster, server: RealServer): Promise<RealServe
   const other = cluster.others(server)[0]!;
   const change = ["member", "update", `${server.id}`, `localhost:${port}`];
   const printed = await done(cluster, `--server=${other.address}`, ...change);
-  assert.match(printed, `./kv_server --id=${server.id} --port=${port} --join=`);
+  assert.match(printed, `kv_server --id=${server.id} --port=${port} --join=`);
   await server.line(new RegExp(`look for this server at localhost:${port} now: start it there$`));
   await server.kill("SIGTERM");
   const moved = cluster.variant(server, { port, flags: [/--join=\S+/.exec(printed)![0]] });

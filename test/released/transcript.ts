@@ -56,7 +56,8 @@ export function saysTheSame(released: Exchange, today: Exchange): boolean {
   if (!REPORTS.has(released.command[0]!)) return released.stdout === today.stdout;
   const said = wordsOf(today.stdout);
   let at = 0;
-  return wordsOf(released.stdout).every((word) => {
+  // Releases named a file that exists neither in a clone nor after an installation.
+  return wordsOf(released.stdout.replace("./kv_server", "kv_server")).every((word) => {
     at = said.indexOf(word, at) + 1;
     return at > 0;
   });

@@ -24,8 +24,10 @@ export interface Wish {
   readonly altNames?: string;
   /** For example `serverAuth`. Default: for anything. */
   readonly keyUsages?: string;
-  /** Default: valid now. */
-  readonly valid?: "now" | "formerly" | "later";
+  /** Or from when to when, in ms since 1970. Default: valid now. */
+  readonly valid?: "now" | "formerly" | "later" | readonly [number, number];
+  /** Further ones, as `openssl req -addext` takes them. */
+  readonly extensions?: readonly string[];
   /** As `openssl req -newkey` takes it, such as `rsa:512`. Default: an elliptic curve. */
   readonly keyKind?: string;
   /** It may sign others. */
@@ -85,8 +87,8 @@ export class Authority implements Certified {
   }
 
   /** Makes an authority whose certificate this one signs. */
-  delegate(name: string): Authority {
-    return new Authority(name, undefined, this.issue({ commonName: name, isAuthority: true }));
+  delegate(name: string, wish: Wish = {}): Authority {
+    return new Authority(name, undefined, this.issue({ commonName: name, isAuthority: true, ...wish }));
   }
 
   issue({
@@ -96,11 +98,13 @@ export class Authority implements Certified {
     valid = "now",
     isAuthority,
     keyKind,
+    extensions: further = [],
   }: Wish = {}): Certified {
     this.count += 1;
     const file = (ending: string): string => join(this.directory, `${this.count}.${ending}`);
     const extensions = [
       ...altNamesOf(altNames),
+      ...further.flatMap((extension) => ["-addext", extension]),
       ...(isAuthority === true ? ["-addext", "basicConstraints=critical,CA:TRUE"] : []),
       ...(keyUsages === undefined ? [] : ["-addext", `extendedKeyUsage=${keyUsages}`]),
     ];
@@ -108,7 +112,10 @@ export class Authority implements Certified {
     const request = ["-keyout", file("key"), "-out", file("csr"), "-subj", subject];
     const key = keyKind === undefined ? KEY : ["-newkey", keyKind, "-nodes"];
     this.openssl("req", "-new", ...key, ...request, ...extensions);
-    const [from, to] = VALIDITY[valid];
+    const [from, to] =
+      typeof valid === "string"
+        ? VALIDITY[valid]
+        : (valid.map((ms) => new Date(ms).toISOString().replace(/[-:T]|\.\d+/g, "")) as [string, string]);
     const sign = ["-cert", "ca.pem", "-keyfile", "ca.key", "-in", file("csr"), "-out", file("pem")];
     const times = ["-startdate", from, "-enddate", to];
     this.openssl("ca", "-batch", "-config", "config", "-notext", ...sign, ...times);

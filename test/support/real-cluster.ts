@@ -129,7 +129,7 @@ export class RealCluster {
    * @param seat  where it runs; its data are in the directory of the cluster, unless told otherwise
    */
   newcomer(printed: string, seat: Partial<Seat> & Pick<Seat, "port">): RealServer {
-    const command = /^ {2}\.\/kv_server --id=(\d+) (.*--join=\S+)$/m.exec(printed);
+    const command = /^ {2}kv_server --id=(\d+) (.*--join=\S+)$/m.exec(printed);
     if (command === null)
       throw new HopelessError(`member add does not say how to start the server: ${printed}`);
     const id = Number(command[1]);

@@ -11,7 +11,7 @@ import { isInstalled } from "./program.ts";
 import { scratchDirectory } from "./scratch-directory.ts";
 
 /** `SUNDIAL_ETCD=/path/to/etcd` runs the tests against another version. */
-const ETCD = process.env["SUNDIAL_ETCD"] ?? "etcd";
+export const ETCD: string = process.env["SUNDIAL_ETCD"] ?? "etcd";
 
 export const ETCD_LACK: string | undefined = lackOf([
   ...(isInstalled(ETCD, ["--version"]) ? [] : ["etcd-server"]),

@@ -37,6 +37,12 @@ function comparisonsOf(reports: readonly KvServerReport[]): ReadonlyMap<KvServer
   return new Map([...olderNotes(reports), ...damageNotes(reports), ...strangerNotes(reports)]);
 }
 
+const ETCD_NOTES: Readonly<Record<number, string>> = {
+  [KV_ALARM_QUOTA_FULL]: "etcd is full: no writes",
+  [KV_ALARM_DIFFERS]: "etcd has the alarm CORRUPT: no writes",
+  [KV_ALARM_FAULT]: "etcd reports an error: the log has it",
+};
+
 const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
   [KV_ALARM_DIFFERS, "STORE DIFFERS from that of another server: its log says how"],
   [KV_ALARM_DISK_FULL, "disk full: no writes"],
@@ -55,8 +61,8 @@ const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
 function notesOf(report: UpReport): string[] {
   const { header, status } = report;
   return [
-    ...ALARM_NOTES.filter(([alarm]) => (status.alarms & alarm) !== 0).map(([alarm, note]) =>
-      isGateway(report) && alarm === KV_ALARM_QUOTA_FULL ? "etcd is full: no writes" : note,
+    ...ALARM_NOTES.filter(([alarm]) => (status.alarms & alarm) !== 0).map(
+      ([alarm, note]) => (isGateway(report) ? ETCD_NOTES[alarm] : undefined) ?? note,
     ),
     ...unreachableNotes(status.members, header.server),
     ...(isUnformed(report) ? ["takes no part in a cluster yet"] : []),

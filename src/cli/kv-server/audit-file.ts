@@ -1,31 +1,59 @@
-import { openSync, write, writeSync } from "node:fs";
-import { describeSystemError } from "../../base/system-error.ts";
+import { closeSync, constants, fstatSync, openSync, statSync, write, writeSync } from "node:fs";
+import { isatty } from "node:tty";
+import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 
 /** Key names are confidential, so only the owner may read this file. */
 const MODE = 0o600;
+/** A write to a pipe or a terminal that nobody reads must fail rather than wait: the process could not exit. */
+const FLAGS =
+  constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NONBLOCK | constants.O_NOCTTY;
 /** How much is buffered for a slow or full disk before lines are dropped. */
 const WAITING_MAX = 16 << 20;
+const RETRY_MS = { pipe: 10, disk: 1_000 };
 const NOTHING = Buffer.alloc(0);
 
+/** Under systemd these are sockets, which cannot be opened by name. */
+const STANDARD: Readonly<Record<string, "stdout" | "stderr">> = {
+  "-": "stdout",
+  "/dev/stdout": "stdout",
+  "/dev/fd/1": "stdout",
+  "/proc/self/fd/1": "stdout",
+  "/dev/stderr": "stderr",
+  "/dev/fd/2": "stderr",
+  "/proc/self/fd/2": "stderr",
+};
+
 /**
- * An append-only file of lines. Callers never wait for the disk. While the disk is full, lines are buffered,
- * and each new line retries the write.
+ * An append-only file of lines. Callers never wait for the disk. While that is full, lines are buffered. When the file
+ * is renamed or removed, later lines go to a new one of its name.
  */
 export class AuditFile {
-  private readonly fd: number;
+  /** undefined: it is not opened by name. */
+  private readonly path: string | undefined;
   private readonly onProblem: (problem: string) => void;
+  private fd: number;
   /** The part of the current write that the disk has not accepted yet. */
   private begun: Buffer = NOTHING;
   /** Lines queued after the current write. */
   private waiting = "";
   private isWriting = false;
+  /** The name leads elsewhere, and no file can be opened there. */
+  private isAstray = false;
+  private retry: NodeJS.Timeout | undefined;
   /** The last problem reported; cleared when a write succeeds. */
   private problem = "";
 
   /** @throws the system's error when the file cannot be opened */
   constructor(path: string, onProblem: (problem: string) => void) {
-    this.fd = openSync(path, "a", MODE);
+    const standard = Object.hasOwn(STANDARD, path) ? STANDARD[path] : undefined;
+    this.path = standard === undefined ? path : undefined;
+    this.fd = standard === undefined ? openSync(path, FLAGS, MODE) : openStandard(standard);
     this.onProblem = onProblem;
+  }
+
+  /** All lines are written. */
+  get isFlushed(): boolean {
+    return this.begun.length === 0 && this.waiting === "";
   }
 
   add(line: string): void {
@@ -34,38 +62,70 @@ export class AuditFile {
     if (!this.isWriting) this.write();
   }
 
-  /** Flushes the buffer synchronously, for use at exit. */
+  /** Writes what can be written without waiting, for use at exit. */
   finish(): void {
-    const begun = this.isWriting ? NOTHING : this.begun;
-    try {
-      writeSync(this.fd, Buffer.concat([begun, Buffer.from(this.waiting)]));
-    } catch (error) {
-      this.tell(describeSystemError(error));
-    }
+    const rest = Buffer.concat([this.isWriting ? NOTHING : this.begun, Buffer.from(this.waiting)]);
     this.waiting = "";
+    try {
+      for (let at = 0; at < rest.length; ) at += writeSync(this.fd, rest, at);
+    } catch (error) {
+      this.tell(
+        `${errnoOf(error) === "EAGAIN" ? "nobody reads it" : describeSystemError(error)}, and lines are lost`,
+      );
+    }
   }
 
   private write(): void {
+    clearTimeout(this.retry);
     if (this.begun.length === 0) {
+      if (this.waiting === "") return;
       this.begun = Buffer.from(this.waiting);
       this.waiting = "";
+      this.followName();
     }
-    if (this.begun.length === 0) return;
     this.isWriting = true;
     write(this.fd, this.begun, (error, written) => {
       this.isWriting = false;
-      if (error !== null) {
-        this.tell(describeSystemError(error));
-        return;
-      }
-      this.problem = "";
+      if (error !== null) return this.failed(error);
       this.begun = this.begun.subarray(written);
+      if (this.isFlushed && !this.isAstray) this.problem = "";
       this.write();
     });
+  }
+
+  private failed(error: Error): void {
+    const isSlow = errnoOf(error) === "EAGAIN";
+    if (!isSlow) {
+      this.tell(describeSystemError(error));
+      this.followName();
+    }
+    this.retry = setTimeout(() => this.write(), isSlow ? RETRY_MS.pipe : RETRY_MS.disk).unref();
+  }
+
+  private followName(): void {
+    if (this.path === undefined) return;
+    try {
+      const [named, open] = [statSync(this.path, { throwIfNoEntry: false }), fstatSync(this.fd)];
+      if (named?.ino !== open.ino || named.dev !== open.dev) {
+        const before = this.fd;
+        this.fd = openSync(this.path, FLAGS, MODE);
+        closeSync(before);
+      }
+      this.isAstray = false;
+    } catch (error) {
+      this.isAstray = true;
+      this.tell(`${describeSystemError(error)}; lines still go to the file that had this name`);
+    }
   }
 
   private tell(problem: string): void {
     if (problem !== this.problem) this.onProblem(problem);
     this.problem = problem;
   }
+}
+
+/** Node makes a pipe or socket non-blocking when its stream is first asked for, but not a terminal. */
+function openStandard(name: "stdout" | "stderr"): number {
+  const { fd } = process[name];
+  return isatty(fd) ? openSync(`/dev/${name}`, FLAGS) : fd;
 }

@@ -1,79 +1,130 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { holderOf } from "../../kv/certs/certificate.ts";
-import type { Guard } from "../../kv/front/guard.ts";
-import { type KvRight, KvStatus, kvChangeAccessArgsCodec } from "../../kv/gen/kv.ts";
-import { isWrite, PROCEDURES, type Touched } from "../../kv/procedures.ts";
-import { rightText } from "../../kv/right-text.ts";
+import type { ClientPort } from "../../kv/front/client-port.ts";
+import type { CallEnd, Guard } from "../../kv/front/guard.ts";
+import { KV_LEASE_REVOKE, KvEventKind, type KvHeader, KvStatus } from "../../kv/gen/kv.ts";
+import type { ExpiredLeases } from "../../kv/node/lease-keeper.ts";
+import { isWrite, type KvName, PROCEDURES, type Touched } from "../../kv/procedures.ts";
 import { spanText } from "../../kv/span-text.ts";
 import { CallRefusal } from "../../oncrpc/dispatch/call-refusal.ts";
 import type { CallContext } from "../../oncrpc/procedure.ts";
-import { decodeXdr } from "../../xdr/index.ts";
+import { decodeXdr } from "../../xdr/codec.ts";
+import { ASKED, changeOf, DONE, type Done, type Fields, leasesOf, ofDeletions } from "./audit-details.ts";
 import { AuditFile } from "./audit-file.ts";
 
+/** How long a server that stops waits for the last lines. */
+const CLOSING_MS = 1_000;
+const STATUS_NAMES = new Map(
+  Object.entries(KvStatus).map(([name, status]) => [status, name.slice("KV_".length)]),
+);
+
+interface Answer {
+  readonly header: KvHeader;
+  readonly result: { readonly ok?: { readonly revision?: number } };
+}
+
 /**
- * Writes a line of JSON for each write, cluster change and denied call: the caller, and what the call
- * touched. Values are never logged.
- *
- * @param onProblem  told when lines cannot be written; the server goes on
- * @throws the system's error when the file cannot be opened
+ * Writes a line of JSON for each write, change of the cluster, snapshot and denied call, and for leases that expire:
+ * who called, and what was done. Values are never logged.
  */
-export function auditTo(path: string, onProblem: (problem: string) => void): Guard {
-  const file = new AuditFile(path, (problem) => onProblem(`--audit=${path} cannot be written: ${problem}`));
-  process.on("exit", () => file.finish());
-  return {
-    begin(name, touched, context) {
-      const time = new Date().toISOString();
-      const rights = name === "changeAccess" ? rightsIn(context.argBytes) : {};
-      return (status, outcome) => {
-        const isDenied = outcome instanceof CallRefusal && "authStat" in outcome.refusedWith;
-        const isChange = isWrite(name) || (touched.cluster === true && PROCEDURES[name].route === "leader");
-        if (!isChange && !isDenied) return;
-        const revision = isDenied ? undefined : revisionOf(name, outcome);
-        const line = {
-          time,
-          ...callerOf(context),
-          procedure: PROCEDURES[name].call.name,
-          ...aboutOf(touched),
-          ...rights,
-        };
-        file.add(JSON.stringify({ ...line, outcome: isDenied ? "DENIED" : nameOf(status), revision }));
-      };
-    },
-  };
+export class Audit implements Guard {
+  /** Finds the keys that a call has deleted without naming them. */
+  port: Pick<ClientPort, "changesIn"> | undefined;
+  private readonly file: AuditFile;
+  /** Lines whose keys are being looked up. */
+  private readonly unfinished = new Set<Fields>();
+
+  /**
+   * @param onProblem  told when lines cannot be written; the server continues
+   * @throws the system's error when the file cannot be opened
+   */
+  constructor(path: string, onProblem: (problem: string) => void) {
+    this.file = new AuditFile(path, (problem) => onProblem(`--audit=${path} cannot be written: ${problem}`));
+    process.on("exit", () => {
+      for (const line of this.unfinished) this.file.add(JSON.stringify({ ...line, changes: null }));
+      this.file.finish();
+    });
+  }
+
+  begin(name: KvName, touched: Touched, context: CallContext, args: unknown): CallEnd {
+    const time = new Date().toISOString();
+    const { call, route } = PROCEDURES[name];
+    const isNoted =
+      isWrite(name) || name === "snapshotOpen" || (touched.cluster === true && route === "leader");
+    return (status, outcome) => {
+      const isDenied = outcome instanceof CallRefusal && "authStat" in outcome.refusedWith;
+      if (!isNoted && !isDenied) return;
+      const answer = status === KvStatus.KV_OK ? answerIn(name, outcome) : undefined;
+      this.write({
+        time,
+        ...callerOf(context),
+        procedure: call.name,
+        ...aboutOf(touched),
+        ...ASKED[name]?.(args as never),
+        outcome: isDenied ? "DENIED" : (STATUS_NAMES.get(status!) ?? "FAILED"),
+        revision: answer?.result.ok?.revision,
+        ...(answer && DONE[name]?.(args as never, answer.result.ok as never, answer.header)),
+      });
+    };
+  }
+
+  /** This server leads, and has ended leases that were not renewed. */
+  expired({ leases, deleted, revision }: ExpiredLeases): void {
+    const line = {
+      time: new Date().toISOString(),
+      user: null,
+      address: null,
+      procedure: KV_LEASE_REVOKE.name,
+    };
+    const done = deleted === 0 ? { changes: [] } : ofDeletions(revision, deleted);
+    this.write({ ...line, ...leasesOf(leases), expired: true, outcome: "OK", ...done });
+  }
+
+  /** Resolves when all lines are written, or after a second. */
+  async close(): Promise<void> {
+    const endMs = performance.now() + CLOSING_MS;
+    while ((this.unfinished.size > 0 || !this.file.isFlushed) && performance.now() < endMs) await sleep(5);
+  }
+
+  private write({ unknown, ...line }: Done): void {
+    if (unknown === undefined) this.file.add(JSON.stringify(line));
+    else void this.writeWithKeys(line, unknown);
+  }
+
+  private async writeWithKeys(
+    line: Fields,
+    { first, last, count }: NonNullable<Done["unknown"]>,
+  ): Promise<void> {
+    this.unfinished.add(line);
+    const events = await this.port?.changesIn(first, last).catch(() => undefined);
+    const areAll = events !== undefined && events.length === (count ?? events.length);
+    const changes = events?.map(({ kind, pair }) =>
+      changeOf(kind === KvEventKind.KV_EVENT_PUT ? "put" : "delete", pair.key),
+    );
+    this.unfinished.delete(line);
+    this.file.add(JSON.stringify({ ...line, changes: areAll ? changes : null }));
+  }
 }
 
-function callerOf({ tls, peer }: CallContext): {
-  user: string | null;
-  groups?: readonly string[];
-  address: string;
-} {
+function answerIn(name: KvName, answer: unknown): Answer {
+  return (
+    answer instanceof Uint8Array ? decodeXdr<unknown>(PROCEDURES[name].call.result, answer) : answer
+  ) as Answer;
+}
+
+const CALLERS = new WeakMap<object, Fields>();
+
+function callerOf({ tls, peer }: CallContext): Fields {
   const certificate = tls?.peerCertificate;
-  const holder = certificate && holderOf(certificate);
-  return holder === undefined ? { user: null, address: peer } : { ...holder, address: peer };
+  if (certificate === undefined) return { user: null, address: peer };
+  if (!CALLERS.has(certificate))
+    CALLERS.set(certificate, { user: null, ...holderOf(certificate), serial: certificate.serialNumber });
+  return { ...CALLERS.get(certificate), address: peer };
 }
 
-function aboutOf({ reads = [], writes = [] }: Touched): { reads?: string[]; writes?: string[] } {
+function aboutOf({ reads = [], writes = [] }: Touched): Fields {
   return {
     ...(reads.length > 0 && { reads: reads.map(spanText) }),
     ...(writes.length > 0 && { writes: writes.map(spanText) }),
   };
-}
-
-/** The rights that a call grants and revokes. */
-function rightsIn(argBytes: Uint8Array): { granted: string[]; revoked: string[] } {
-  const { granted, revoked } = decodeXdr(kvChangeAccessArgsCodec, argBytes);
-  const textOf = (right: KvRight): string =>
-    `${right.who} ${right.denied ? "may not" : "may"} ${rightText(right)}`;
-  return { granted: granted.map(textOf), revoked: revoked.map(textOf) };
-}
-
-function nameOf(status: KvStatus | undefined): string {
-  const names = Object.keys(KvStatus) as (keyof typeof KvStatus)[];
-  return names.find((name) => KvStatus[name] === status)?.slice("KV_".length) ?? "FAILED";
-}
-
-/** Which revision a write has made; undefined: none. */
-function revisionOf(name: keyof typeof PROCEDURES, answer: unknown): number | undefined {
-  const { result: codec } = PROCEDURES[name].call;
-  const res = answer instanceof Uint8Array ? decodeXdr<unknown>(codec as never, answer) : answer;
-  return (res as { result?: { ok?: { revision?: number } } } | undefined)?.result?.ok?.revision;
 }

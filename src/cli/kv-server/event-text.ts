@@ -10,13 +10,13 @@ import type { FileSystemKind } from "../../kv/server/file-system.ts";
 
 /** One line for the operator. */
 export function describeEvent(
-  event: Exclude<ServerEvent | EtcdEvent, { kind: "failed" | "removed" }>,
+  event: Exclude<ServerEvent | EtcdEvent, { kind: "failed" | "removed" | "identified" | "leasesExpired" }>,
 ): string {
   switch (event.kind) {
     case "listening":
       return `listening on ${[...new Set([event.address, event.advertised])].join(", for others ")}`;
     case "etcdServes":
-      return `serving from etcd ${event.version}, with ${event.members} member${event.members === 1 ? "" : "s"}`;
+      return `serving from ${`etcd ${event.version}`.trim()}, with ${event.members} member${event.members === 1 ? "" : "s"}`;
     case "unusualDisk":
       return DISK_NOTES[event.fileSystem](event.name);
     case "tornTail":
@@ -36,11 +36,55 @@ export function describeEvent(
     case "restoring":
     case "restored":
     case "restoredBefore":
+    case "restoreIgnored":
       return describeRestore(event);
+    case "elected":
+      return `elected leader in term ${event.term}`;
+    case "following":
+      return `following server ${event.leader} in term ${event.term}`;
+    case "leaderless":
+      return "no server leads, since no majority of them can be reached: writes and linearizable reads wait. kv_client status says who is missing; if all members that this server knows were replaced, start it with --join=<a current member>";
+    case "shortage":
+      return event.of === null ? "the disk has room again" : SHORTAGE_TEXTS[event.of];
+    case "ownNameIsLoopback":
+    case "fewerConnections":
+    case "callFailed":
+    case "connectionFailed":
+      return describeConnections(event);
+    case "sharedId":
+    case "refused":
+    case "peerLost":
+    case "peerBack":
+    case "handingOver":
+      return describeOtherServer(event);
+    case "certificateEnds":
+    case "certificatesRenewed":
+    case "certificatesUnfit":
+    case "callerNotTrusted":
+    case "peerNotTrusted":
+    case "accessEnded":
+      return describeCertificateEvent(event);
+    case "etcdProblem":
+    case "finding":
+      return event.message;
+    default:
+      return describeMembers(event);
+  }
+}
+
+type MembersEvent = Extract<
+  ServerEvent,
+  { cluster: unknown } | { awaited: unknown } | { kind: "excluded" | "expectedAt" | "peersDiffer" }
+>;
+
+function describeMembers(event: MembersEvent): string {
+  switch (event.kind) {
     case "waiting":
       return `waiting for ${awaitedText(event.awaited, " and ")} to form the cluster`;
     case "asking":
       return `waiting for an answer from ${awaitedText(event.awaited, " or ")}, to learn who is in the cluster`;
+    case "excluded":
+      return `waiting to be added to the cluster: ${event.message}`;
     case "joined":
       return `joined the cluster: ${members(event.cluster.members)}`;
     case "membersChanged":
@@ -53,36 +97,18 @@ export function describeEvent(
       return `back in the cluster: ${members(event.cluster.members)}`;
     case "peersDiffer":
       return `--peers is not what the data directory says, which counts: ${event.addresses.join(", ") || "no others"}`;
-    case "elected":
-      return `elected leader in term ${event.term}`;
-    case "following":
-      return `following server ${event.leader} in term ${event.term}`;
-    case "leaderless":
-      return "no server leads, since no majority of them can be reached: writes and linearizable reads wait. kv_client status says who is missing; if all members that this server knows were replaced, start it with --join=<a current member>";
-    case "shortage":
-      return event.of === null ? "the disk has room again" : SHORTAGE_TEXTS[event.of];
-    case "fewerConnections":
-    case "callFailed":
-    case "connectionFailed":
-      return describeConnections(event);
-    case "sharedId":
-    case "refused":
-    case "peerLost":
-    case "peerBack":
-    case "handingOver":
-      return describeOtherServer(event);
-    case "etcdProblem":
-    case "finding":
-      return event.message;
-    default:
-      return describeCertificateEvent(event);
   }
 }
 
-type ConnectionEvent = Extract<ServerEvent, { kind: "fewerConnections" | "callFailed" | "connectionFailed" }>;
+type ConnectionEvent = Extract<
+  ServerEvent,
+  { kind: "ownNameIsLoopback" | "fewerConnections" | "callFailed" | "connectionFailed" }
+>;
 
 function describeConnections(event: ConnectionEvent): string {
   switch (event.kind) {
+    case "ownNameIsLoopback":
+      return `${event.host} is the loopback address ${event.ip} on this machine (see /etc/hosts), so no other machine can connect: start the server with --host=0.0.0.0 --advertise=${event.advertised}, or give ${event.host} its real address there`;
     case "fewerConnections":
       return `at most ${event.connections} connections at a time, since the system lets this process open ${event.openFiles} files (ulimit -n)`;
     case "callFailed":
@@ -136,7 +162,7 @@ function describeOtherServer(event: OtherServerEvent): string {
   }
 }
 
-type RestoreEvent = Extract<ServerEvent, { kind: "restoring" | "restored" | "restoredBefore" }>;
+type RestoreEvent = Extract<ServerEvent, { kind: `restor${string}` }>;
 
 function describeRestore(event: RestoreEvent): string {
   switch (event.kind) {
@@ -146,6 +172,8 @@ function describeRestore(event: RestoreEvent): string {
       return `restored the store from the file; the next write has revision ${event.revision + 1}`;
     case "restoredBefore":
       return `the data directory began with ${event.file}: there is nothing to restore`;
+    case "restoreIgnored":
+      return "--restore has no effect, since this server was added to a running cluster; to restore, give all servers an empty --data-dir";
   }
 }
 
@@ -161,6 +189,8 @@ function describeCertificateEvent(event: CertificateEvent): string {
       return `the new certificates cannot be used, and the previous ones remain in use: ${event.message}`;
     case "callerNotTrusted":
       return `turned away a call from ${event.address}: ${event.message}`;
+    case "accessEnded":
+      return `closed a connection with ${event.address}: ${event.message}`;
     case "peerNotTrusted":
       return `cannot call the server at ${event.address}: ${event.message}`;
   }
@@ -206,9 +236,12 @@ const SEVERITIES: Partial<Readonly<Record<(ServerEvent | EtcdEvent)["kind"], KvS
   leaderless: KvSeverity.KV_ERROR,
   lostTail: KvSeverity.KV_ERROR,
   sharedId: KvSeverity.KV_ERROR,
+  accessEnded: KvSeverity.KV_WARNING,
   callerNotTrusted: KvSeverity.KV_WARNING,
   certificateEnds: KvSeverity.KV_WARNING,
   etcdProblem: KvSeverity.KV_WARNING,
+  excluded: KvSeverity.KV_WARNING,
+  ownNameIsLoopback: KvSeverity.KV_WARNING,
   expectedAt: KvSeverity.KV_WARNING,
   finding: KvSeverity.KV_WARNING,
   fewerConnections: KvSeverity.KV_WARNING,

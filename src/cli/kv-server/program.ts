@@ -1,10 +1,11 @@
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { sendLogTo } from "../../base/debug-log.ts";
+import { describeSystemError } from "../../base/system-error.ts";
 import { SOFTWARE } from "../../base/version.ts";
 import { KvServerError, type KvServerErrorCode } from "../../kv/errors.ts";
 import type { EtcdGateway, EtcdGatewayOptions } from "../../kv/etcd/gateway.ts";
 import type { EtcdEvent } from "../../kv/etcd/health.ts";
-import { newObservation } from "../../kv/front/client-port.ts";
+import { newObservation, type Observation } from "../../kv/front/client-port.ts";
 import { realClock } from "../../kv/front/real-ports.ts";
 import { KV_VALUE_MAX, KvSeverity } from "../../kv/gen/kv.ts";
 import { removedError } from "../../kv/members/identity.ts";
@@ -19,7 +20,8 @@ import { sayLine } from "../operator-output.ts";
 import { RpcbindListing } from "../rpcbind-ts/listing.ts";
 import { onStop } from "../signals.ts";
 import { usageText, withSuggestion } from "../usage-text.ts";
-import { describeSlowCall } from "./call-log.ts";
+import { Audit } from "./audit.ts";
+import { callLog, describeSlowCall } from "./call-log.ts";
 import { certsOption } from "./certs-option.ts";
 import { addEtcdFlags, requireFlagsOf } from "./etcd-options.ts";
 import { describeEvent, severityOf } from "./event-text.ts";
@@ -60,6 +62,7 @@ export interface ServerRun {
   /** Where it can be looked at. */
   readonly http: HostPort | undefined;
   readonly logFormat: LogFormat;
+  readonly audit: string | undefined;
 }
 
 function wholeNumber(least: number, most: number): (text: string) => number {
@@ -81,8 +84,8 @@ export function buildServerProgram(
     .version(SOFTWARE)
     .option(
       "--id <number>",
-      "number of this server, which no other server of the cluster has",
-      wholeNumber(1, 999_999_999),
+      "number of this server, which no other server of the cluster has; auto: the cluster says it, by this server's address",
+      (text: string) => (text === "auto" ? text : wholeNumber(1, 999_999_999)(text)),
     )
     .option("--port <number>", "TCP port for clients and for the other servers", wholeNumber(1, 65_535))
     .option(
@@ -127,7 +130,10 @@ export function buildServerProgram(
       "--insecure",
       "take calls in plain text: on an address that others can reach, or beside --certs while a cluster changes over",
     )
-    .option("--audit <file>", "add a line to this file for each write, and for each call that is denied")
+    .option(
+      "--audit <file>",
+      "add a line to this file for each write, and for each call that is denied; - is standard output",
+    )
     .option("--rpcbind", "register with the rpcbind of this machine; works for one server on a machine")
     .addHelpText("after", HELP)
     .allowExcessArguments(false)
@@ -139,12 +145,13 @@ export function buildServerProgram(
     });
 }
 
-function runOf({ http, insecure, certs, rpcbind, logFormat }: ServerFlags): ServerRun {
+function runOf({ http, insecure, certs, rpcbind, logFormat, audit }: ServerFlags): ServerRun {
   const isOpen = insecure === true || certs !== undefined;
   return {
     rpcbind: rpcbind === true,
     http: http === undefined ? undefined : parseHttp(http, isOpen),
     logFormat,
+    audit,
   };
 }
 
@@ -220,6 +227,9 @@ The first of three machines, with certificates of kv_client cert:
 A fourth server, after "kv_client member add localhost:9004" has given it the id 4:
   kv_server --id=4 --port=9004 --join=localhost:9001,localhost:9002,localhost:9003
 
+One command line for the life of a machine, also after its disk was replaced:
+  kv_server --id=auto --port=9001 --host=db1 --peers=db1:9001,db2:9001,db3:9001 --certs=/etc/sundial --data-dir=/var/lib/sundial
+
 In front of an etcd cluster, without data of its own:
   kv_server --engine=etcd --etcd=http://localhost:2379 --port=9001
 
@@ -254,18 +264,11 @@ function usageError(program: Command, error: CommanderError): KvServerError {
   return new KvServerError("USAGE", usageText({ message: withSuggestion(program, error) }, "kv_server"));
 }
 
-async function serve(options: EngineOptions, { rpcbind, http, logFormat }: ServerRun): Promise<void> {
-  const observation = newObservation((call) =>
-    log.say({ text: describeSlowCall(call), event: "slowCall", isPrivate: true }),
-  );
-  const log = new ServerLog(
-    "id" in options ? options.id : 0,
-    logFormat,
-    realClock,
-    sayLine,
-    observation.journal,
-  );
+async function serve(options: EngineOptions, run: ServerRun): Promise<void> {
+  const { rpcbind, http, logFormat } = run;
+  const { observation, log } = observationAndLog(options, logFormat);
   const say = (text: string): void => log.say({ text });
+  const audit = openAudit(run.audit, log);
   sendLogTo(sayLine);
   // The reader of the messages may go away. That is no reason to stop.
   process.stderr.on("error", () => {});
@@ -278,6 +281,8 @@ async function serve(options: EngineOptions, { rpcbind, http, logFormat }: Serve
   const onEvent = (event: ServerEvent | EtcdEvent): void => {
     if (event.kind === "failed") fail(event.error);
     else if (event.kind === "removed") void leave();
+    else if (event.kind === "identified") log.server = event.server;
+    else if (event.kind === "leasesExpired") audit?.expired(event);
     else log.say({ text: describeEvent(event), severity: severityOf(event), event: event.kind });
   };
   const listing = new RpcbindListing(say);
@@ -292,6 +297,7 @@ async function serve(options: EngineOptions, { rpcbind, http, logFormat }: Serve
     await listing.end();
     // A server that is not up yet has nothing to hand over: it is only interrupted while it reads its files.
     await server?.stop().catch(fail);
+    await audit?.close();
   };
   const leave = async (): Promise<void> => {
     if (isStopping) return;
@@ -302,16 +308,18 @@ async function serve(options: EngineOptions, { rpcbind, http, logFormat }: Serve
   const stop = async (signal: NodeJS.Signals): Promise<void> => {
     if (isStopping) return;
     say(`stopping on ${signal}`);
-    tellServiceManager("STOPPING=1");
+    tellServiceManager("STOPPING=1", say);
     await close();
     say("stopped");
     process.exit(0);
   };
   onStop(stop);
-  server = await startEngine({ ...options, observation, onEvent }).catch(fail);
+  const guards = [...callLog(), ...(audit === undefined ? [] : [audit])];
+  server = await startEngine({ ...options, guards, observation, onEvent }).catch(fail);
+  if (audit !== undefined) audit.port = server.port;
   news = new PeerNews(server.port.monitor, realClock, onEvent);
   site?.show(server.port.monitor);
-  tellServiceManager("READY=1");
+  tellServiceManager("READY=1", say);
   void allowHeapGrowth();
   if (http !== undefined) say(`status page and metrics at ${urlOf(http, options.certs?.directory)}`);
   if (!rpcbind || isStopping) return;
@@ -321,6 +329,31 @@ async function serve(options: EngineOptions, { rpcbind, http, logFormat }: Serve
     isStopping = true;
     await server.stop().catch(fail);
     fail(error);
+  }
+}
+
+function observationAndLog(
+  options: EngineOptions,
+  format: LogFormat,
+): { observation: Observation; log: ServerLog } {
+  const observation = newObservation((call) =>
+    log.say({ text: describeSlowCall(call), event: "slowCall", isPrivate: true }),
+  );
+  const server = "id" in options ? (options.isIdAutomatic ? null : options.id) : 0;
+  const log = new ServerLog(server, format, realClock, sayLine, observation.journal);
+  return { observation, log };
+}
+
+function openAudit(path: string | undefined, log: ServerLog): Audit | undefined {
+  if (path === undefined) return undefined;
+  try {
+    return new Audit(path, (text) => log.say({ text, severity: KvSeverity.KV_ERROR, event: "audit" }));
+  } catch (error) {
+    throw new KvServerError(
+      "USAGE",
+      `--audit=${path} cannot be opened: ${describeSystemError(error)}`,
+      error,
+    );
   }
 }
 

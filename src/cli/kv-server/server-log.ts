@@ -32,14 +32,10 @@ export interface LogLine {
   readonly isPrivate?: boolean;
 }
 
-/** @param server  0: a gateway to etcd */
-export function speaker(server: number): string {
-  return server === 0 ? "gateway" : `server ${server}`;
-}
-
 /** What a server says to its operator: a line for each event, and none again and again for ever. */
 export class ServerLog {
-  private readonly server: number;
+  /** 0: a gateway to etcd. null: the cluster has not said yet which server this is. */
+  server: number | null;
   private readonly format: LogFormat;
   private readonly clock: Pick<Clock, "nowMs" | "timeOfDayMs">;
   private readonly write: (line: string) => void;
@@ -47,7 +43,7 @@ export class ServerLog {
   private readonly said = new Map<string, Said>();
 
   constructor(
-    server: number,
+    server: number | null,
     format: LogFormat,
     clock: Pick<Clock, "nowMs" | "timeOfDayMs">,
     write: (line: string) => void,
@@ -84,10 +80,11 @@ export class ServerLog {
 
   private lineOf(text: string, severity: KvSeverity, event: string | undefined): string {
     const { server, format } = this;
-    if (format === "text") return `${speaker(server)}: ${text}`;
+    const speaker = server === 0 ? "gateway" : server === null ? "new server" : `server ${server}`;
+    if (format === "text") return `${speaker}: ${text}`;
     const time = new Date(this.clock.timeOfDayMs()).toISOString();
     const level = LEVELS[severity];
     if (format === "json") return JSON.stringify({ time, level, server, event, text });
-    return `${time} ${level} ${speaker(server)}: ${text.replace(/\s*\n\s*/g, " | ")}`;
+    return `${time} ${level} ${speaker}: ${text.replace(/\s*\n\s*/g, " | ")}`;
   }
 }

@@ -5,7 +5,6 @@ import { describeSystemError } from "../../base/system-error.ts";
 import { KvServerError } from "../../kv/errors.ts";
 import type { EtcdGatewayOptions } from "../../kv/etcd/gateway.ts";
 import type { PortOptions } from "../../kv/front/client-port.ts";
-import type { Guard } from "../../kv/front/guard.ts";
 import { RAFT_MEMBERS_MAX } from "../../kv/gen/raft.ts";
 import { memberAddress } from "../../kv/members/address.ts";
 import type { PeerList } from "../../kv/members/cluster-search.ts";
@@ -13,21 +12,17 @@ import { snapshotFileAt } from "../../kv/server/file-on-disk.ts";
 import type { KvServerOptions } from "../../kv/server/server.ts";
 import type { StoredSnapshotFile } from "../../kv/snapshot-file/reader.ts";
 import { formatAddress, parseAddress, RpcAddressError } from "../../oncrpc/index.ts";
-import { sayLine } from "../operator-output.ts";
 import { usageText } from "../usage-text.ts";
-import { auditTo } from "./audit.ts";
-import { callLog } from "./call-log.ts";
 import { type EtcdFlags, etcdOptions } from "./etcd-options.ts";
 import { parseJoinList, parsePeerList } from "./peer-list.ts";
 import type { LogFormat } from "./server-log.ts";
-import { speaker } from "./server-log.ts";
 
 /** What comes in one answer to KV_RANGE, well below the limit of a record. */
 const RANGE_BYTES = 1 << 20;
 
 /** The flags of `kv_server`, as its help has them. */
 export interface ServerFlags extends EtcdFlags {
-  readonly id?: number;
+  readonly id?: number | "auto";
   readonly port?: number;
   readonly peers?: string;
   readonly join?: string;
@@ -59,21 +54,28 @@ export interface ServerFlags extends EtcdFlags {
  */
 export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEvent"> {
   const { host, heartbeatMs, electionTimeoutMs } = flags;
-  const id = required("--id <number>", flags.id);
+  const given = required("--id <number>", flags.id);
   const port = required("--port <number>", flags.port);
   if (electionTimeoutMs < 2 * heartbeatMs)
     throw usage(
       `--election-timeout-ms=${electionTimeoutMs} must be at least twice --heartbeat-ms=${heartbeatMs}`,
     );
   if (flags.dataDir === "") throw usage("--data-dir is empty");
-  const dataDir = normalize(flags.dataDir ?? `kv_data/server-${id}`);
+  if (given === "auto" && flags.dataDir === undefined)
+    throw usage("--id=auto needs a --data-dir, since the default one is named after the id");
+  const dataDir = normalize(flags.dataDir ?? `kv_data/server-${given}`);
   const named = parsePeerList(flags.peers ?? "");
-  const advertise = checkAddresses(flags, ownAddressIn(named, id, port, host));
+  const advertise = checkAddresses(
+    flags,
+    given === "auto" ? undefined : ownAddressIn(named, given, port, host),
+  );
+  const id = given === "auto" ? founderId(flags, named, advertise) : given;
   const peers = othersOf(named, id, advertise);
   if (flags.peers?.trim() === "" && !isOfCluster(dataDir))
     throw usage("--peers is empty; name the servers of the cluster, or leave it out for a cluster of one");
   return {
     id,
+    isIdAutomatic: given === "auto",
     peers,
     join: membersToJoin(flags, advertise),
     dataDir,
@@ -85,8 +87,14 @@ export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEven
     electionTimeoutMs,
     logRetainBytes: flags.logRetainMib * 2 ** 20,
     ...(flags.keyMemoryMib !== undefined && { keyMemoryBytes: flags.keyMemoryMib * 2 ** 20 }),
-    ...portOptions(flags, id, advertise),
+    ...portOptions(flags, advertise),
   };
+}
+
+/** The id with which a server forms the cluster: its position in `--peers`. 0: it forms none, and waits to be added. */
+function founderId({ join }: ServerFlags, { addresses, ids }: PeerList, own: string): number {
+  if (addresses.length === 0) return join === undefined ? 1 : 0;
+  return ids.get(own) ?? addresses.indexOf(own) + 1;
 }
 
 /**
@@ -100,10 +108,10 @@ export function gatewayOptions(flags: ServerFlags): Omit<EtcdGatewayOptions, "on
     flags,
     flags.certs === undefined ? formatAddress(flags.host, port) : undefined,
   );
-  return { etcd: etcdOptions(flags, process.env), ...portOptions(flags, 0, advertise) };
+  return { etcd: etcdOptions(flags, process.env), ...portOptions(flags, advertise) };
 }
 
-function portOptions(flags: ServerFlags, id: number, advertise: string): Omit<PortOptions, "onEvent"> {
+function portOptions(flags: ServerFlags, advertise: string): Omit<PortOptions, "onEvent"> {
   return {
     host: flags.host === "localhost" ? "127.0.0.1" : flags.host,
     port: flags.port!,
@@ -113,7 +121,6 @@ function portOptions(flags: ServerFlags, id: number, advertise: string): Omit<Po
     ...(flags.certs !== undefined && {
       certs: { directory: flags.certs, takesPlain: flags.insecure === true },
     }),
-    guards: [...callLog(), ...(flags.audit === undefined ? [] : [audit(flags.audit, id)])],
     limits: { valueBytes: flags.maxValueBytes, rangeBytes: RANGE_BYTES },
   };
 }
@@ -122,16 +129,8 @@ function usage(message: string, cause?: unknown): KvServerError {
   return new KvServerError("USAGE", message, cause);
 }
 
-function audit(path: string, id: number): Guard {
-  try {
-    return auditTo(path, (text) => sayLine(`${speaker(id)}: ${text}`));
-  } catch (error) {
-    throw usage(`--audit=${path} cannot be opened: ${describeSystemError(error)}`, error);
-  }
-}
-
 /** commander would complain of a missing flag before it looks for one that is spelt wrong. */
-function required(flag: string, value: number | undefined): number {
+function required<Value>(flag: string, value: Value | undefined): Value {
   if (value !== undefined) return value;
   throw usage(usageText({ message: `required option '${flag}' not specified` }, "kv_server"));
 }

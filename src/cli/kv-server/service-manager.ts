@@ -5,10 +5,12 @@ import { spawn } from "node:child_process";
  *
  * It listens on a Unix datagram socket, for which Node has nothing; so its own program sends the message.
  */
-export function tellServiceManager(state: "READY=1" | "STOPPING=1"): void {
+export function tellServiceManager(state: "READY=1" | "STOPPING=1", say: (text: string) => void): void {
   if (process.env["NOTIFY_SOCKET"] === undefined) return;
   const child = spawn("systemd-notify", [state], { stdio: "ignore" });
-  // Without the program systemd gives up after its time-out, and says so.
-  child.on("error", () => {});
+  // The unit has no time-out for the start, so nobody else would say why it never ends.
+  const failed = (why: string): void => say(`systemd-notify ${why}, so systemd does not learn of ${state}`);
+  child.on("error", (error) => failed(`cannot be run (${error.message})`));
+  child.on("exit", (code) => code !== null && code !== 0 && failed(`exits with ${code}`));
   child.unref();
 }

@@ -44,3 +44,11 @@ function usagesOf({ keyUsage }: X509Certificate): readonly string[] | undefined 
 export function hostsOf({ subjectAltName = "" }: X509Certificate): readonly string[] {
   return subjectAltName.split(", ").flatMap((name) => /^(?:DNS|IP Address):(.+)/.exec(name)?.[1] ?? []);
 }
+
+/** As a revocation names it: the serial number in hex, however it was written. */
+export function serialName(serial: string): string {
+  return `cert:${serial
+    .replace(/^0x|[:\s-]/gi, "")
+    .replace(/^0+(?=.)/, "")
+    .toUpperCase()}`;
+}

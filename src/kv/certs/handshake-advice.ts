@@ -4,16 +4,10 @@ import type { HostPort } from "../../oncrpc/address.ts";
 import type { RpcTransportError } from "../../oncrpc/errors.ts";
 import { nameOf } from "../../oncrpc/tls/certificate-host.ts";
 import { TlsRefusedError } from "../../oncrpc/tls/tls-transport.ts";
-import {
-  type CertificateDirectory,
-  clockText,
-  endMs,
-  type Identity,
-  isEarlyIn,
-  signersOf,
-  startMs,
-  validityProblem,
-} from "./directory.ts";
+import { sentWith, signersOf } from "./chain.ts";
+import { type CertificateDirectory, chainProblem, type Identity } from "./directory.ts";
+import { refusalInTrial } from "./trial.ts";
+import { clockText, endMs, isEarlyIn, startMs } from "./validity.ts";
 
 /** The codes for a certificate that no trusted authority has signed. */
 const UNTRUSTED: ReadonlySet<string> = new Set([
@@ -41,13 +35,16 @@ const SERVER: OtherSide = { whose: "the server's", file: "server.crt" };
 const CALLER: OtherSide = { whose: "its", file: "client.crt or server.crt" };
 
 /** Why a connection to a server failed, and what to do; undefined if certificates are not the cause. */
-export function adviceOfClient(
+export async function adviceOfClient(
   own: OwnSide,
   { host }: HostPort,
   error: RpcTransportError,
-): string | undefined {
+): Promise<string | undefined> {
   if (error instanceof TlsRefusedError)
-    return ownProblem(own) ?? likelyRefusal(own, error.session.peerCertificate!);
+    return (
+      (await refusalInTrial(own.directory, own.identity)) ??
+      likelyRefusal(own, error.session.peerCertificate!)
+    );
   const { code, cause } = error;
   // With a cause, the probe was not answered at all: the server may just be restarting.
   if (code === "TLS_UNAVAILABLE" && cause === undefined)
@@ -95,24 +92,14 @@ function problemOf(code: string | undefined, { whose, file }: OtherSide, own: Ow
   }
 }
 
-/** Describes the first certificate in this side's chain that is not valid now, if there is one. */
 function ownProblem({ directory, identity }: OwnSide): string | undefined {
-  return identity.chain
-    .map(({ file, certificate }) =>
-      certificate === identity.certificate
-        ? validityProblem(certificate, file, `make a new one with kv_client cert ${directory.role}`)
-        : validityProblem(
-            certificate,
-            `the authority ${nameOf(certificate)} in ${file}`,
-            "replace it, and the certificates it signed",
-          ),
-    )
-    .find((problem) => problem !== undefined);
+  return chainProblem(identity.chain, directory.role);
 }
 
 /**
  * Works out why a server refused a certificate that is valid here, since Node hangs up without an alert. A server
- * always trusts the authority of its own certificate. If ours has the same one, that leaves the server's clock.
+ * always trusts the authority of its own certificate. If ours has the same one, that leaves the server's clock, or
+ * its end.
  */
 function likelyRefusal({ directory, identity }: OwnSide, server: X509Certificate): string {
   const { certificate, chain, authorities, endingFirst } = identity;
@@ -124,10 +111,5 @@ function likelyRefusal({ directory, identity }: OwnSide, server: X509Certificate
   const fromMs = startMs(certificate);
   const untilMs = endMs(endingFirst.certificate);
   const state = isEarlyIn(fromMs, untilMs) ? "is probably not valid yet" : "has probably expired";
-  return `${refused}: the authority is right, so it ${state} by the server's clock (valid from ${clockText(fromMs)} to ${clockText(untilMs)}; here it is ${clockText()}); compare the clocks, the server's log has its time`;
-}
-
-/** The certificates that the peer sent after its own. */
-function sentWith({ issuerCertificate }: X509Certificate): X509Certificate[] {
-  return issuerCertificate === undefined ? [] : [issuerCertificate, ...sentWith(issuerCertificate)];
+  return `the server has closed the connection right after the handshake, and its log says why. It may have stopped; if it still runs, ${directory.file} ${state} by the server's clock (valid from ${clockText(fromMs)} to ${clockText(untilMs)}; here it is ${clockText()}): compare the clocks`;
 }

@@ -22,8 +22,7 @@ export function directoryTransport(
   let made: { readonly identity: Identity; readonly transport: ClientTransport } | undefined;
   const transportFor = (identity: Identity): ClientTransport => {
     if (made?.identity !== identity) {
-      const { ca, cert, key } = identity;
-      const transport = tlsTransport(server, { ...options, ca: ca!, cert: cert!, key: key! });
+      const transport = tlsTransport(server, { ...options, ...identity.tls });
       made = { identity, transport };
     }
     return made.transport;
@@ -36,7 +35,7 @@ export function directoryTransport(
     } catch (error) {
       const advice =
         error instanceof RpcTransportError
-          ? adviceOfClient({ directory, identity }, server, error)
+          ? await adviceOfClient({ directory, identity }, server, error)
           : undefined;
       if (advice === undefined) throw error;
       throw new RpcTransportError("TLS_FAILED", advice, false, new CertificateError(advice));
@@ -47,7 +46,7 @@ export function directoryTransport(
 
 /**
  * For `KvClientOptions.transport`: calls servers with the certificates of a directory (`ca.crt`,
- * `client.crt`, `client.key`), as `kv_client cert client` makes it. Files that are replaced serve the next
+ * `client.crt`, `client.key`; or `tls.crt`, `tls.key`), as `kv_client cert client` makes it. Files that are replaced serve the next
  * connection.
  *
  * @throws CertificateError when they cannot be used

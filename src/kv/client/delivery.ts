@@ -17,8 +17,10 @@ import {
   failureOfError,
   HOPELESS,
   isDenial,
+  isOfRevoked,
   OTHER_CLUSTER,
   OtherClusterError,
+  REVOKED,
   type TryFailure,
 } from "./try-failure.ts";
 
@@ -222,11 +224,13 @@ export class Delivery {
     const cause = (withError.find((failure) => failure.isLasting) ?? withError[0])?.error;
     if (this.missing !== undefined && !this.mayBeApplied && isDenial(cause))
       return new KvDeniedError(this.missing, cause);
+    if (!this.mayBeApplied && isOfRevoked(cause)) return new KvDeniedError(REVOKED, cause);
     const stranger = failures.find(({ reason }) => reason === OTHER_CLUSTER);
     if (stranger !== undefined && status === undefined && !this.mayBeApplied)
       return new KvRefusedError(stranger.server, KvStatus.KV_OTHER_CLUSTER, OTHER_CLUSTER);
     const elapsedMs = Math.round(this.servers.world.nowMs() - this.startedMs);
-    const why = `no answer within ${elapsedMs} ms (${failuresText(failures)})`;
+    const areRefusals = all.length > 0 && all.every(({ isLasting }) => isLasting);
+    const why = `${areRefusals ? "no server takes the call" : `no answer within ${elapsedMs} ms`} (${failuresText(failures)})`;
     if (this.mayBeApplied) {
       const message = `the write may or may not have been applied: ${why}`;
       return new KvUncertainError(message, failures, status, cause);

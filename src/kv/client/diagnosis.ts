@@ -9,6 +9,7 @@ import {
   KV_ALARM_SESSIONS_FULL,
   KV_ALARM_SNAPSHOT,
   KV_ALARM_STALLED,
+  KV_LEADER_UNTOLD,
   KvStanding,
 } from "../gen/kv.ts";
 import { haveOtherData, isGateway, isUnformed, type MemberView, type UpReport } from "./cluster-view.ts";
@@ -124,7 +125,8 @@ function diagnoseGateways(views: readonly MemberView[], [first]: readonly UpRepo
   const answering = members.length === 1 ? "it is alone" : `all ${members.length} members answer`;
   // Each gateway says the same of etcd.
   const problems = [...new Map(all.map((problem) => [problem.text, problem])).values()];
-  return concluded(problems, () => `Healthy: member ${leader} of etcd leads, and ${answering}.`);
+  const who = leader === KV_LEADER_UNTOLD ? "a member" : `member ${leader}`;
+  return concluded(problems, () => `Healthy: ${who} of etcd leads, and ${answering}.`);
 }
 
 function ofGateway({ address, status: { members, leader, alarms } }: UpReport): Problem[] {
@@ -135,6 +137,16 @@ function ofGateway({ address, status: { members, leader, alarms } }: UpReport): 
   return [
     ...(leader === 0 ? [serious(0, "no member of etcd leads", "start those that are down")] : []),
     ...(alarms & KV_ALARM_QUOTA_FULL ? [serious(0, "writes are refused, since etcd is full", room)] : []),
+    ...(alarms & KV_ALARM_DIFFERS
+      ? [
+          serious(
+            0,
+            "writes are refused, since etcd has the alarm CORRUPT",
+            "etcdctl alarm list names the member to replace",
+          ),
+        ]
+      : []),
+    ...(alarms & KV_ALARM_FAULT ? [minor(0, "etcd reports an error", "the gateway's log has it")] : []),
     ...away.map((member) =>
       minor(0, `member ${member.server} of etcd (${member.address}) does not answer`, "start it again"),
     ),

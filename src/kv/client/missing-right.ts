@@ -14,6 +14,7 @@ export function missingRight<Args>({ proc }: Procedure<Args, unknown>, args: Arg
     ...(forWriters === true ? ["write at least one key"] : []),
     ...(cluster === true ? ["administer the cluster"] : []),
   ];
+  if (rights.length === 0) return "the server wants a certificate";
   return `it takes the right to ${rights.join(" and to ")}; kv_client access shows and grants rights`;
 }
 

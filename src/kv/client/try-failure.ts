@@ -31,6 +31,12 @@ export function isDenial(error: unknown): boolean {
   return error instanceof RpcDeniedError && error.authStat === AuthStat.AUTH_TOOWEAK;
 }
 
+export const REVOKED = "the certificate was revoked; ask an administrator for a new one";
+
+export function isOfRevoked(error: unknown): boolean {
+  return error instanceof RpcDeniedError && error.authStat === AuthStat.AUTH_BADCRED;
+}
+
 /** Whether a call failed since one side wants, or does not accept, the other's certificate. */
 export function isOfCertificates({ cause }: KvUnavailableError): boolean {
   if (isDenial(cause)) return true;
@@ -105,6 +111,7 @@ function reasonOf(error: RpcError): string {
   }
   if (error instanceof RpcTransportError && error.cause instanceof CertificateError)
     return error.cause.message;
+  if (isOfRevoked(error)) return REVOKED;
   if (isDenial(error)) return "the server takes no calls in plain text: it wants a certificate (--certs)";
   switch (error.code) {
     case "CONNECT_FAILED":

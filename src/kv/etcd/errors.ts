@@ -12,6 +12,7 @@ export type EtcdErrorCode =
   | "NOT_AUTHENTICATED"
   | "DENIED"
   | "NO_SPACE"
+  | "CORRUPT"
   | "REQUEST_TOO_LARGE"
   | "RESPONSE_TOO_LARGE"
   | "COMPACTED"
@@ -65,6 +66,9 @@ export function compactedAt(oldest: number): EtcdError {
 export const ETCD_FULL =
   "etcd is full (its alarm NOSPACE); reads go on; make room with etcdctl del, compact and defrag, then etcdctl alarm disarm";
 
+export const ETCD_CORRUPT =
+  "etcd refuses writes, since its members have different data (its alarm CORRUPT); etcdctl alarm list names the one to replace, then etcdctl alarm disarm";
+
 const { KV_UNAVAILABLE, KV_INVALID, KV_TOO_LARGE } = KvStatus;
 
 /** etcd's errors share a few gRPC codes; its own client tells them apart by their texts, too. */
@@ -101,6 +105,7 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
     KV_INVALID,
     "etcd denies this to the gateway's user, who needs these keys, the prefix __sundial/, for watching the right to read all keys, and for compaction the role root",
   ],
+  [/corrupt cluster/, "CORRUPT", KV_UNAVAILABLE, ETCD_CORRUPT],
   [/database space exceeded/, "NO_SPACE", KvStatus.KV_NO_SPACE, ETCD_FULL],
   [
     /too many operations/,

@@ -1,11 +1,11 @@
 import { SOFTWARE } from "../../base/version.ts";
 import { KvServerError } from "../errors.ts";
-import { KV_ALARM_QUOTA_FULL, KvConsistency, KvRole, type KvServerStatus } from "../gen/kv.ts";
+import { KvConsistency, KvRole, type KvServerStatus } from "../gen/kv.ts";
 import { clusterOf } from "./answer.ts";
 import type { ClusterParts } from "./cluster-answers.ts";
-import { ETCD_FULL, EtcdError } from "./errors.ts";
+import { EtcdError } from "./errors.ts";
 import { NO_KEY } from "./keys.ts";
-import { isFull } from "./members.ts";
+import { alarmsOf } from "./members.ts";
 import { EtcdReader } from "./reader.ts";
 
 export type EtcdEvent =
@@ -92,7 +92,7 @@ export class EtcdHealth {
       storeHash: 0,
       sessions: 0,
       memoryBytes: process.memoryUsage.rss(),
-      alarms: isFull(cluster) ? KV_ALARM_QUOTA_FULL : 0,
+      alarms: alarmsOf(cluster).reduce((all, { alarm }) => all | alarm, 0),
       members: members.map(({ seat }) => seat),
     };
   }
@@ -112,13 +112,9 @@ export class EtcdHealth {
     const cluster = await this.parts.members.look();
     if (this.isStopped) return;
     const away = cluster.members.filter(({ seat }) => !seat.reachable).map(({ seat }) => seat.address);
-    const problem =
-      failure?.message ??
-      (isFull(cluster)
-        ? ETCD_FULL
-        : away.length > 0
-          ? `etcd does not answer at ${away.join(" and ")}`
-          : undefined);
+    const problems = new Set(alarmsOf(cluster).map(({ message }) => message));
+    if (away.length > 0) problems.add(`etcd does not answer at ${away.join(" and ")}`);
+    const problem = failure?.message ?? ([...problems].join("; and ") || undefined);
     // Which member fails first differs from one look to the next.
     const state = failure?.code ?? problem ?? "";
     if (state !== this.told)

@@ -37,13 +37,16 @@ function millisecondsOf(seconds: string): number {
 
 /** Lets leases begin anew. Resolves with the time of each in milliseconds; 0: it had ended. */
 export function keepAlive(etcd: EtcdClient, call: EtcdCall, ids: readonly string[]): Promise<number[]> {
-  // etcd answers in order, so a second try goes on where the first one stopped.
-  const times: number[] = [];
+  // etcd's proxy answers in any order. A second try asks for those that are left.
+  const times = new Map<string, number>();
+  const left = new Set(ids);
   return etcd.persist(call, "repeatable", (endpoint, envelope, timeoutMs) =>
     within(etcd.clock, timeoutMs, async (signal) => {
-      const requests = ids.slice(times.length).map((id) => ({ id }));
-      for await (const { ttl } of endpoint.stream(LEASE_KEEP_ALIVE, requests, envelope, signal))
-        if (times.push(millisecondsOf(ttl)) === ids.length) return times;
+      const requests = [...left].map((id) => ({ id }));
+      for await (const { id, ttl } of endpoint.stream(LEASE_KEEP_ALIVE, requests, envelope, signal)) {
+        if (left.delete(id)) times.set(id, millisecondsOf(ttl));
+        if (left.size === 0) return ids.map((one) => times.get(one)!);
+      }
       throw etcdErrorOf(endpoint.url, "deadline exceeded");
     }),
   );

@@ -1,9 +1,18 @@
-import type { Member__Output, Nothing, StatusResponse__Output } from "../gen/etcd.ts";
-import { KV_MEMBERS_MAX, type KvSeat, KvStanding } from "../gen/kv.ts";
-import type { EtcdClient } from "./client.ts";
+import type { Member__Output, StatusResponse__Output } from "../gen/etcd.ts";
+import {
+  KV_ALARM_DIFFERS,
+  KV_ALARM_FAULT,
+  KV_ALARM_QUOTA_FULL,
+  KV_LEADER_UNTOLD,
+  KV_MEMBERS_MAX,
+  type KvSeat,
+  KvStanding,
+} from "../gen/kv.ts";
+import type { EtcdClient, Manner } from "./client.ts";
 import { EtcdEndpoint, type EtcdTls } from "./endpoint.ts";
-import { EtcdError } from "./errors.ts";
-import { MEMBER_LIST, MEMBER_STATUS, type Method } from "./protocol.ts";
+import { ETCD_CORRUPT, ETCD_FULL, EtcdError, unless } from "./errors.ts";
+import { ACCESS_KEY } from "./keys.ts";
+import { MEMBER_LIST, MEMBER_STATUS, type Method, TXN } from "./protocol.ts";
 
 /** A member of etcd, and what it has said of itself; undefined: it did not answer. */
 export interface SeenMember {
@@ -13,13 +22,15 @@ export interface SeenMember {
 
 export interface SeenCluster {
   readonly members: readonly SeenMember[];
-  /** Its number among the members; 0: none is known. */
+  /** Its number among the members; 0: there is none. See KV_LEADER_UNTOLD. */
   readonly leader: number;
   /** Of the member that has come furthest. */
   readonly latest: StatusResponse__Output | undefined;
 }
 
 const ANSWER_MS = 500;
+/** In place of the id of a leader. */
+const UNTOLD = "untold";
 
 /** Who the members of etcd are and how they are doing. They are numbered from 1, in the order of their names. */
 export class EtcdMembers {
@@ -51,7 +62,7 @@ export class EtcdMembers {
 
   private async lookNow(): Promise<SeenCluster> {
     const { endpoints } = this.etcd;
-    const named = await Promise.all(endpoints.map((endpoint) => this.ask(endpoint, MEMBER_STATUS)));
+    const named = await Promise.all(endpoints.map((endpoint) => this.statusOf(endpoint)));
     for (const [at, status] of named.entries())
       if (status !== undefined) this.met.set(endpoints[at]!, status.header!.memberId);
     const leading = endpoints.find(
@@ -60,15 +71,12 @@ export class EtcdMembers {
     // Any other member would hand each write on to this one.
     if (leading !== undefined) this.etcd.prefer(leading);
     const answering = leading ?? endpoints.find((_, at) => named[at] !== undefined);
-    const list = answering && (await this.ask(answering, MEMBER_LIST));
+    const list = answering && (await this.ask(answering, MEMBER_LIST, {}).catch(unlessOfEtcd));
     this.known =
       list?.members
         .sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }))
         .slice(0, KV_MEMBERS_MAX) ?? this.known;
-    const all = [
-      ...named,
-      ...(await Promise.all(this.unnamed().map((endpoint) => this.ask(endpoint, MEMBER_STATUS)))),
-    ];
+    const all = [...named, ...(await Promise.all(this.unnamed().map((endpoint) => this.statusOf(endpoint))))];
     const members = this.known.map((member, at) =>
       seen(
         member,
@@ -80,7 +88,8 @@ export class EtcdMembers {
       .flatMap(({ status }) => status ?? [])
       .sort((a, b) => Number(b.raftIndex) - Number(a.raftIndex));
     const leader = statuses.find((status) => status.leader !== "0")?.leader;
-    return { members, leader: this.known.findIndex(({ id }) => id === leader) + 1, latest: statuses[0] };
+    const number = leader === UNTOLD ? KV_LEADER_UNTOLD : this.known.findIndex(({ id }) => id === leader) + 1;
+    return { members, leader: number, latest: statuses[0] };
   }
 
   private unnamed(): EtcdEndpoint[] {
@@ -98,19 +107,42 @@ export class EtcdMembers {
     return [...this.others.values()];
   }
 
-  private async ask<Response>(
-    endpoint: EtcdEndpoint,
-    method: Method<Nothing, Response>,
-  ): Promise<Response | undefined> {
+  /** undefined: it does not answer. */
+  private async statusOf(endpoint: EtcdEndpoint): Promise<StatusResponse__Output | undefined> {
     try {
-      return await this.etcd.at(endpoint, "local", ANSWER_MS, (_, envelope) =>
-        endpoint.ask(method, {}, envelope, ANSWER_MS),
+      return (
+        (await this.ask(endpoint, MEMBER_STATUS, {}).catch(unless("DENIED"))) ??
+        (await this.glanceAt(endpoint))
       );
     } catch (error) {
-      if (error instanceof EtcdError) return undefined;
-      throw error;
+      return unlessOfEtcd(error);
     }
   }
+
+  /** etcd 3.6.0 to 3.6.11 tell their status to root alone. A read shows who answers, and whether anybody leads. */
+  private async glanceAt(endpoint: EtcdEndpoint): Promise<StatusResponse__Output> {
+    const read = { success: [{ range: { key: ACCESS_KEY, keysOnly: true, serializable: true } }] };
+    const led = await this.ask(endpoint, TXN, read, "repeatable").catch(unless("NO_LEADER"));
+    const { header } = led ?? (await this.ask(endpoint, TXN, read));
+    const leader = led === undefined ? "0" : UNTOLD;
+    return { header, version: "", leader, raftIndex: "0", raftAppliedIndex: "0", errors: [] };
+  }
+
+  private ask<Request, Response>(
+    endpoint: EtcdEndpoint,
+    method: Method<Request, Response>,
+    request: Request,
+    manner: Manner = "local",
+  ): Promise<Response> {
+    return this.etcd.at(endpoint, manner, ANSWER_MS, (_, envelope) =>
+      endpoint.ask(method, request, envelope, ANSWER_MS),
+    );
+  }
+}
+
+function unlessOfEtcd(error: unknown): undefined {
+  if (error instanceof EtcdError) return undefined;
+  throw error;
 }
 
 function seen(
@@ -132,6 +164,14 @@ function seen(
   };
 }
 
-export function isFull({ latest }: SeenCluster): boolean {
-  return latest?.errors.some((error) => error.includes("NOSPACE")) === true;
+/** etcd's alarms, as a gateway reports them. */
+export function alarmsOf({ members }: SeenCluster): { readonly alarm: number; readonly message: string }[] {
+  const said = members
+    .flatMap(({ status }) => status?.errors ?? [])
+    .filter((error) => !/no leader/.test(error));
+  return [...new Set(said)].sort().map((error) => {
+    if (error.includes("NOSPACE")) return { alarm: KV_ALARM_QUOTA_FULL, message: ETCD_FULL };
+    if (error.includes("CORRUPT")) return { alarm: KV_ALARM_DIFFERS, message: ETCD_CORRUPT };
+    return { alarm: KV_ALARM_FAULT, message: `etcd reports: ${error}` };
+  });
 }

@@ -1,10 +1,12 @@
+import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
 import type { RpcService } from "../../oncrpc/procedure.ts";
 import { RpcServer } from "../../oncrpc/server/server.ts";
 import type { ByteStream, ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { memoryTransport } from "../../oncrpc/stream/memory-stream.ts";
 import type { KvLimits } from "../arguments.ts";
-import { handlersFrom, kvService } from "../handlers.ts";
+import { KV_WATCH_NO_VALUES, type KvEvent, KvStatus } from "../gen/kv.ts";
+import { callHandler, handlersFrom, kvService } from "../handlers.ts";
 import type { ProcessHoldings } from "../monitor/families.ts";
 import { Journal } from "../monitor/journal.ts";
 import { Meters } from "../monitor/meters.ts";
@@ -16,7 +18,7 @@ import type { PortEvent } from "./events.ts";
 import { following, type Guard, guarded, observed } from "./guard.ts";
 import { connectionsWithin, openFilesLimit } from "./open-files.ts";
 import { busyMs, realClock } from "./real-ports.ts";
-import { type KnownRights, withRights } from "./rights-guard.ts";
+import { isRevoked, type KnownRights, withRights } from "./rights-guard.ts";
 import { type CertificateOptions, ServerCertificates } from "./server-certificates.ts";
 import { tcpNetwork } from "./tcp-network.ts";
 
@@ -91,17 +93,28 @@ export class ClientPort {
     this.options = options;
     this.observation = observation;
     this.certificates = certs && new ServerCertificates(certs, advertise, realClock, onEvent);
+    if (this.certificates !== undefined)
+      this.certificates.isRevoked = (shown) => isRevoked(this.engine.rights, shown);
     const network = tcpNetwork(options.requestTimeoutMs, this.certificates, onConnectionError);
     this.network = observation.meters.network(network);
-    const looks = { engine: () => this.engine, holdings: () => this.holdings(), network: this.network };
-    this.monitor = new Monitor({ ...observation, ...looks });
+    this.monitor = new Monitor({
+      ...observation,
+      engine: () => this.engine,
+      holdings: () => this.holdings(),
+      network: this.network,
+      lapseOf: (shown) => this.certificates?.lapseOf(shown),
+    });
     const openFiles = openFilesLimit();
     const limits = connectionsWithin(openFiles, options.connectionsLimit, dataFiles);
     const connections = limits.connectionsLimit;
     if (connections < options.connectionsLimit) onEvent({ kind: "fewerConnections", connections, openFiles });
     this.watchersLimit = Math.max(1, Math.floor(connections * WATCHERS_SHARE));
     const current = following(() => this.service);
-    const checked = withRights(current, () => this.engine.rights);
+    const checked = withRights(
+      current,
+      () => this.engine.rights,
+      () => this.certificates?.own,
+    );
     this.rpc = new RpcServer({
       services: [observed(guards.reduce(guarded, checked), observation.meters.counterOf), ...forServers],
       limits: forServers.length > 0 ? limits : { connectionsLimit: connections },
@@ -122,14 +135,17 @@ export class ClientPort {
     this.service = kvService(engine.kv);
   }
 
-  /** @throws RpcTransportError `LISTEN_FAILED` (the promise) */
+  /** @throws CertificateError, RpcTransportError `LISTEN_FAILED` (the promise) */
   async listen(): Promise<void> {
     const { host, port, advertise, onEvent } = this.options;
-    await this.rpc.listen({ host, port });
+    await this.certificates?.requireAccepted();
+    const { host: ip } = await this.rpc.listen({ host, port });
     const isLocal = host === "127.0.0.1" && advertise === formatAddress("localhost", port);
     const address = isLocal ? advertise : formatAddress(host, port);
     onEvent({ kind: "listening", address, advertised: advertise });
-    this.certificates?.watch();
+    if (isLoopbackHost(ip) && !isLoopbackHost(host))
+      onEvent({ kind: "ownNameIsLoopback", host, ip, advertised: advertise });
+    this.certificates?.watch(this.rpc);
   }
 
   /**
@@ -140,6 +156,29 @@ export class ClientPort {
    */
   transportFor({ peer, tls }: Pick<ByteStream, "peer" | "tls">): ClientTransport {
     return memoryTransport((stream) => this.rpc.serve(Object.assign(stream, { tls })), { peer });
+  }
+
+  /**
+   * The changes of the revisions from `first` to `last`, without values and without a check of rights; undefined:
+   * the engine cannot say, or not in time.
+   */
+  async changesIn(first: number, last: number): Promise<KvEvent[] | undefined> {
+    const all = [{ start: new Uint8Array(0), end: new Uint8Array(0) }];
+    const asked = {
+      cluster: 0,
+      spans: all,
+      flags: KV_WATCH_NO_VALUES,
+      waitMs: this.options.requestTimeoutMs,
+      gatherMs: 0,
+    };
+    const found: KvEvent[] = [];
+    for (let from = first; from <= last; ) {
+      const { result } = await callHandler(this.engine.kv, "watch", { ...asked, from });
+      if (result.status !== KvStatus.KV_OK || result.ok.next <= from) return undefined;
+      found.push(...result.ok.events.filter(({ pair }) => pair.modRevision <= last));
+      from = result.ok.next;
+    }
+    return found;
   }
 
   /** Answers the calls in flight, and takes no others. */

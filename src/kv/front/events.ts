@@ -1,6 +1,6 @@
 /** What concerns certificates, see `--certs`. */
 export type CertificateEvent =
-  /** The certificate of this server or of its authority has expired, or will within a few weeks. */
+  /** The certificate of this server or of its authority has expired, or will soon. */
   | {
       readonly kind: "certificateEnds";
       readonly file: string;
@@ -13,6 +13,8 @@ export type CertificateEvent =
   | { readonly kind: "certificatesUnfit"; readonly message: string }
   /** Somebody wants to call this server whose certificate is not accepted. */
   | { readonly kind: "callerNotTrusted"; readonly address: string; readonly message: string }
+  /** A connection was closed, since the certificate of the other side is no longer valid. */
+  | { readonly kind: "accessEnded"; readonly address: string; readonly message: string }
   /** Another server cannot be called, since one of the two does not accept the other's certificate. */
   | { readonly kind: "peerNotTrusted"; readonly address: string; readonly message: string };
 
@@ -20,6 +22,13 @@ export type CertificateEvent =
 export type PortEvent =
   /** On its own address, and under which the others reach it. */
   | { readonly kind: "listening"; readonly address: string; readonly advertised: string }
+  /** `--host` is a name that other machines may know, and leads to this loopback address. */
+  | {
+      readonly kind: "ownNameIsLoopback";
+      readonly host: string;
+      readonly ip: string;
+      readonly advertised: string;
+    }
   /**
    * The system lets this process open so few files that clients get fewer connections than
    * `--max-connections`.

@@ -14,7 +14,7 @@ export type CallEnd = (status: KvStatus | undefined, outcome: unknown) => void;
 /** Inspects each client call at the server that received it, even if another server answers it. */
 export interface Guard {
   /** @throws CallRefusal when the caller may not do that */
-  begin(name: KvName, touched: Touched, context: CallContext): CallEnd | undefined;
+  begin(name: KvName, touched: Touched, context: CallContext, args: unknown): CallEnd | undefined;
 }
 
 /**
@@ -26,7 +26,7 @@ export function guarded(service: RpcService, guard: Guard): RpcService {
     const name = nameOf(proc)!;
     const touches = PROCEDURES[name].touches as (args: unknown) => Touched;
     return (args, context) => {
-      const end = guard.begin(name, touches(args), context);
+      const end = guard.begin(name, touches(args), context, args);
       return end === undefined ? handler(args, context) : answerSeen(() => handler(args, context), end);
     };
   });

@@ -3,8 +3,8 @@ import { CallRefusal } from "../../oncrpc/dispatch/call-refusal.ts";
 import { AuthStat } from "../../oncrpc/gen/rpc.ts";
 import { isPromise, seeResult } from "../../oncrpc/late-result.ts";
 import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
-import { holderOf } from "../certs/certificate.ts";
-import { KV_MAY_READ, KV_MAY_WRITE, type KvHeader, KvStatus } from "../gen/kv.ts";
+import { holderOf, serialName } from "../certs/certificate.ts";
+import { KV_MAY_READ, KV_MAY_WRITE, type KvChangeAccessArgs, type KvHeader, KvStatus } from "../gen/kv.ts";
 import type { Access, Names } from "../model/access.ts";
 import { isWrite, nameOf, PROCEDURES, type Touched } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
@@ -19,6 +19,14 @@ export interface KnownRights {
 }
 
 const NOBODY: Names = new Set();
+const REVOKED = "the certificate was revoked";
+const SERIALS = new WeakMap<X509Certificate, string>();
+
+export function isRevoked(known: KnownRights | null, shown: X509Certificate | undefined): boolean {
+  if (known === null || known.access.revoked.size === 0 || shown === undefined) return false;
+  if (!SERIALS.has(shown)) SERIALS.set(shown, serialName(shown.serialNumber));
+  return known.access.revoked.has(SERIALS.get(shown)!);
+}
 
 /**
  * Wraps the KV program so that each call needs the rights to what it touches.
@@ -29,8 +37,13 @@ const NOBODY: Names = new Set();
  * so a right granted before the call always counts.
  *
  * @param known  null: the server takes part in no cluster, and answers nothing that needs a right
+ * @param own  the certificate of this server
  */
-export function withRights(service: RpcService, known: () => KnownRights | null): RpcService {
+export function withRights(
+  service: RpcService,
+  known: () => KnownRights | null,
+  own: () => X509Certificate | undefined = () => undefined,
+): RpcService {
   const names = new WeakMap<X509Certificate, Names>();
   const namesOf = ({ tls }: CallContext): Names => {
     const certificate = tls?.peerCertificate;
@@ -45,7 +58,9 @@ export function withRights(service: RpcService, known: () => KnownRights | null)
     const touches = PROCEDURES[name].touches as (args: unknown) => Touched;
     const isChange = name === "changeAccess";
     const isWritten = isWrite(name);
-    const problem = ({ access }: KnownRights, args: unknown, context: CallContext): string | undefined => {
+    const problem = (member: KnownRights, args: unknown, context: CallContext): string | undefined => {
+      const { access } = member;
+      if (isRevoked(member, context.tls?.peerCertificate)) return REVOKED;
       if (access.isOpen && !isChange) return undefined;
       const caller = namesOf(context);
       if (isChange && caller.size === 0) return "rights belong to certificates: call with one";
@@ -53,7 +68,8 @@ export function withRights(service: RpcService, known: () => KnownRights | null)
     };
     const require = (member: KnownRights, args: unknown, context: CallContext): void => {
       const found = problem(member, args, context);
-      if (found !== undefined) throw new CallRefusal(found, { authStat: AuthStat.AUTH_TOOWEAK });
+      const authStat = found === REVOKED ? AuthStat.AUTH_BADCRED : AuthStat.AUTH_TOOWEAK;
+      if (found !== undefined) throw new CallRefusal(found, { authStat });
     };
     const read = (member: KnownRights, args: unknown, context: CallContext): unknown => {
       const { version } = member.access;
@@ -65,7 +81,10 @@ export function withRights(service: RpcService, known: () => KnownRights | null)
       return returned.then((result: unknown) => seeResult(result, look));
     };
     const answer = (member: KnownRights, args: unknown, context: CallContext): unknown =>
-      isWritten ? handler(args, context) : read(member, args, context);
+      isWritten
+        ? ((isChange ? lockOut(member, args, context.tls?.peerCertificate, own()) : undefined) ??
+          handler(args, context))
+        : read(member, args, context);
     const answerWhenCurrent = async (
       member: KnownRights,
       args: unknown,
@@ -86,6 +105,15 @@ export function withRights(service: RpcService, known: () => KnownRights | null)
       return isAllowed ? answer(member, args, context) : answerWhenCurrent(member, args, context);
     };
   });
+}
+
+/** The refusal of a call that would revoke a certificate of its own connection. Servers often share theirs. */
+function lockOut({ header }: KnownRights, args: unknown, ...inUse: (X509Certificate | undefined)[]): unknown {
+  const names = inUse.map((certificate) => certificate && serialName(certificate.serialNumber));
+  const found = (args as KvChangeAccessArgs).granted.find(({ who }) => names.includes(who));
+  if (found === undefined) return undefined;
+  const whose = found.who === names[0] ? "the caller's own" : "this server's";
+  return { header, result: refusal(KvStatus.KV_INVALID, `that certificate is ${whose}: replace it first`) };
 }
 
 function namesIn(certificate: X509Certificate): Names {

@@ -1,22 +1,21 @@
+import type { X509Certificate } from "node:crypto";
 import { errnoOf } from "../../base/system-error.ts";
 import { type HostPort, parseAddress } from "../../oncrpc/address.ts";
-import { RpcError } from "../../oncrpc/errors.ts";
-import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
+import { RpcError, RpcTransportError } from "../../oncrpc/errors.ts";
+import type { RpcServer } from "../../oncrpc/server/server.ts";
+import type { ByteStream, ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { isForHost } from "../../oncrpc/tls/certificate-host.ts";
+import type { TlsIdentity } from "../../oncrpc/tls/tls-identity.ts";
 import type { TlsServerOptions } from "../../oncrpc/tls/tls-offer.ts";
 import type { TlsOutcome } from "../../oncrpc/tls-session.ts";
 import { hostsOf } from "../certs/certificate.ts";
-import {
-  CertificateDirectory,
-  daysLeft,
-  endMs,
-  type Identity,
-  lastDay,
-  SOON_DAYS,
-} from "../certs/directory.ts";
+import { CertificateDirectory, type Identity } from "../certs/directory.ts";
 import { CertificateError } from "../certs/errors.ts";
 import { adviceOfServer } from "../certs/handshake-advice.ts";
+import { Lapses } from "../certs/lapses.ts";
 import { directoryTransport } from "../certs/transport.ts";
+import { refusalInTrial } from "../certs/trial.ts";
+import { daysLeft, endMs, endsSoon, lastDay } from "../certs/validity.ts";
 import { RAFT_NULL } from "../gen/raft.ts";
 import type { Clock } from "../ports.ts";
 import type { PortEvent } from "./events.ts";
@@ -38,10 +37,15 @@ const NEWS_MS = 600_000;
 const NEWS_MAX = 1_000;
 /** Unusable files are read again after this long: time or a `chown` can make them usable. */
 const RETRY_MS = 10_000;
+/** How often the files, and the certificates of open connections, are looked at. */
+const LOOK_MS = 1_000;
 
 /** The certificates of a server: what it shows to clients and to other servers, and whom it trusts. */
 export class ServerCertificates {
+  /** Whether the cluster has revoked a certificate. */
+  isRevoked: (shown: X509Certificate) => boolean = () => false;
   private readonly options: CertificateOptions;
+  private readonly host: string;
   private readonly clock: EventClock;
   private readonly onEvent: (event: PortEvent) => void;
   private readonly directory: CertificateDirectory;
@@ -49,6 +53,12 @@ export class ServerCertificates {
   private identity: Identity;
   /** What the port was last given. */
   private served: Identity;
+  /** The latest one that has passed its trial. */
+  private proven: Identity;
+  private lapses: Lapses;
+  /** Connections to other servers. */
+  private readonly outgoing = new Set<ByteStream>();
+  private warnAtMs = 0;
   private retryAtMs = Number.POSITIVE_INFINITY;
   /** When each message was last logged. */
   private readonly told = new Map<string, number>();
@@ -66,11 +76,19 @@ export class ServerCertificates {
     this.onEvent = onEvent;
     this.directory = new CertificateDirectory(options.directory, "server");
     this.version = this.directory.version;
-    this.identity = this.directory.read();
+    this.host = parseAddress(advertise).host;
+    this.identity = this.read();
     this.served = this.identity;
-    const { host } = parseAddress(advertise);
-    const { certificate } = this.identity;
-    if (isForHost(certificate, host)) return;
+    this.proven = this.identity;
+    this.lapses = new Lapses(this.identity.authorities);
+  }
+
+  /** @throws CertificateError */
+  private read(): Identity {
+    const { host } = this;
+    const identity = this.directory.read();
+    const { certificate } = identity;
+    if (isForHost(certificate, host)) return identity;
     const hosts = hostsOf(certificate);
     throw new CertificateError(
       `${this.directory.file} is for ${hosts.join(" and ") || "no host"}, and others call this server ${host}: make one for it with kv_client cert server ${[host, ...hosts].join(" ")}`,
@@ -79,11 +97,8 @@ export class ServerCertificates {
 
   /** For the server's own port. */
   get serving(): TlsServerOptions {
-    const { ca, cert, key } = this.identity;
     return {
-      ca: ca!,
-      cert: cert!,
-      key: key!,
+      ...this.identity.tls,
       clientCertificates: "required",
       require: !this.options.takesPlain,
       // For stunnel and other TLS clients that know nothing of RPC.
@@ -94,9 +109,21 @@ export class ServerCertificates {
     };
   }
 
-  /** Whether a certificate in the chain expires within `SOON_DAYS`, or already has. */
+  /** Whether a certificate in the chain ends soon, or already has. */
   get endSoon(): boolean {
-    return daysLeft(this.current().endingFirst.certificate) <= SOON_DAYS;
+    return this.current().chain.some(({ certificate }) => endsSoon(certificate));
+  }
+
+  /** What this server shows. */
+  get own(): X509Certificate {
+    return this.current().certificate;
+  }
+
+  /** Why a peer that has shown this certificate is not trusted any more; undefined: it is. */
+  lapseOf(shown: X509Certificate): string | undefined {
+    if (this.isRevoked(shown)) return "its certificate was revoked";
+    // During a trial nobody can say which authorities count.
+    return this.identity === this.proven ? this.lapses.of(shown) : undefined;
   }
 
   /** When the first certificate in the chain expires, in ms since 1970. */
@@ -112,40 +139,73 @@ export class ServerCertificates {
     return {
       target: transport.target,
       connect: (signal, timeoutMs) =>
-        transport.connect(signal, timeoutMs).catch((error: Error) => {
-          const reason = error instanceof CertificateError ? error : error.cause;
-          if (reason instanceof CertificateError)
-            this.tell({ kind: "peerNotTrusted", address: transport.target, message: reason.message });
-          // What the network or the other server do shows as its absence; the rest is a fault here.
-          else if (!(error instanceof RpcError || errnoOf(error) !== undefined || signal.aborted))
-            this.onEvent({ kind: "connectionFailed", peer: transport.target, error });
-          throw error;
-        }),
+        transport
+          .connect(signal, timeoutMs)
+          .then((stream) => this.kept(stream))
+          .catch((error: Error) => {
+            const reason = error instanceof CertificateError ? error : error.cause;
+            if (reason instanceof CertificateError)
+              this.tell({ kind: "peerNotTrusted", address: transport.target, message: reason.message });
+            // What the network or the other server do shows as its absence; the rest is a fault here.
+            else if (!(error instanceof RpcError || errnoOf(error) !== undefined || signal.aborted))
+              this.onEvent({ kind: "connectionFailed", peer: transport.target, error });
+            throw error;
+          }),
     };
   }
 
-  /** Warns once a day when a certificate ends soon. */
-  watch(): void {
-    const { file, certificate } = this.current().endingFirst;
-    if (this.endSoon)
+  /** @throws CertificateError (the promise) when OpenSSL would not accept them of another server */
+  async requireAccepted(): Promise<void> {
+    const refusal = await refusalInTrial(this.directory, this.identity);
+    if (refusal !== undefined) throw new CertificateError(refusal);
+  }
+
+  /** From now on it closes connections whose certificates have lapsed, and warns once a day when its own end soon. */
+  watch(server: Pick<RpcServer, "closeConnections">): void {
+    this.cancel = this.clock.after(LOOK_MS, () => this.watch(server));
+    const ending = this.current().chain.find(({ certificate }) => endsSoon(certificate));
+    if (ending !== undefined && this.clock.nowMs() >= this.warnAtMs) {
+      const { file, certificate } = ending;
+      this.warnAtMs = this.clock.nowMs() + DAY_MS;
       this.onEvent({
         kind: "certificateEnds",
         file,
         day: lastDay(certificate),
         daysLeft: daysLeft(certificate),
       });
-    this.cancel = this.clock.after(DAY_MS, () => this.watch());
+    }
+    server.closeConnections((connection) => this.reasonToClose(connection));
+    for (const stream of this.outgoing) if (this.reasonToClose(stream) !== undefined) stream.destroy();
   }
 
   stop(): void {
     this.cancel?.();
   }
 
+  private reasonToClose({ peer, tls }: Pick<ByteStream, "peer" | "tls">): string | undefined {
+    const message = tls?.peerCertificate && this.lapseOf(tls.peerCertificate);
+    if (message !== undefined)
+      this.tell({ kind: "accessEnded", address: peer.replace(/:\d+$/, ""), message });
+    return message;
+  }
+
+  /** Keeps a connection to another server in sight for as long as it is open. */
+  private kept(stream: ByteStream): ByteStream {
+    const shown = stream.tls?.peerCertificate;
+    if (shown === undefined) return stream;
+    if (this.isRevoked(shown)) {
+      stream.destroy();
+      const message = "its certificate was revoked";
+      throw new RpcTransportError("TLS_FAILED", message, false, new CertificateError(message));
+    }
+    return whileOpen(stream, this.outgoing);
+  }
+
   /** The certificates for the port, if they have changed since it last asked. */
-  private renewal(): Identity | undefined {
+  private renewal(): TlsIdentity | undefined {
     if (this.current() === this.served) return undefined;
     this.served = this.identity;
-    return this.served;
+    return this.served.tls;
   }
 
   /** The directory's certificates, or the last usable ones if those cannot be used. */
@@ -155,7 +215,7 @@ export class ServerCertificates {
     this.version = version;
     this.retryAtMs = Number.POSITIVE_INFINITY;
     try {
-      this.identity = this.directory.read();
+      this.identity = this.read();
     } catch (error) {
       if (!(error instanceof CertificateError)) throw error;
       // The files may be being replaced one at a time.
@@ -163,9 +223,26 @@ export class ServerCertificates {
       this.tell({ kind: "certificatesUnfit", message: error.message });
       return this.identity;
     }
-    const until = lastDay(this.identity.certificate);
-    this.onEvent({ kind: "certificatesRenewed", directory: this.directory.path, until });
+    void this.prove(this.identity);
     return this.identity;
+  }
+
+  /** New certificates serve at once, and for good when they have passed their trial, some milliseconds later. */
+  private async prove(identity: Identity): Promise<void> {
+    const message = await refusalInTrial(this.directory, identity);
+    if (identity !== this.identity) return;
+    if (message !== undefined) {
+      this.identity = this.proven;
+      return this.tell({ kind: "certificatesUnfit", message });
+    }
+    this.proven = identity;
+    this.warnAtMs = 0;
+    this.lapses = new Lapses(identity.authorities);
+    this.onEvent({
+      kind: "certificatesRenewed",
+      directory: this.directory.path,
+      until: lastDay(identity.certificate),
+    });
   }
 
   private turnedAway(outcome: TlsOutcome): void {
@@ -188,4 +265,22 @@ export class ServerCertificates {
     told.set(key, nowMs);
     this.onEvent(event);
   }
+}
+
+/** Has a stream in `open` from its start to its end. */
+function whileOpen(stream: ByteStream, open: Set<ByteStream>): ByteStream {
+  const start = stream.start.bind(stream);
+  stream.start = (receiver) => {
+    open.add(stream);
+    start({
+      onData: (chunk) => receiver.onData(chunk),
+      onDrain: () => receiver.onDrain(),
+      onEnd: () => receiver.onEnd(),
+      onClose(error) {
+        open.delete(stream);
+        receiver.onClose(error);
+      },
+    });
+  };
+  return stream;
 }

@@ -751,6 +751,8 @@ export const kvMemberCodec: Codec<KvMember> = {
   },
 };
 
+/** as the leader of a gateway's etcd: it has one, and does not say which */
+export const KV_LEADER_UNTOLD = 1000000000;
 /** no writes until there is room */
 export const KV_ALARM_DISK_FULL = 1;
 /** far behind: receiving a snapshot from the leader */
@@ -767,7 +769,7 @@ export const KV_ALARM_QUOTA_FULL = 32;
 export const KV_ALARM_HISTORY_KEPT = 64;
 /** there is too much history, but it is kept until all servers are upgraded */
 export const KV_ALARM_HISTORY_WAITS = 128;
-/** the server's certificate has expired, or will within 30 days: replace it */
+/** the server's certificate has expired, or will soon: replace it */
 export const KV_ALARM_CERTIFICATE = 256;
 /** work in the background makes no progress: the server's log names it */
 export const KV_ALARM_STALLED = 512;
@@ -3214,6 +3216,12 @@ export const kvLockResCodec: Codec<KvLockRes> = {
  * A call that lacks a right is rejected at the RPC level: AUTH_ERROR, AUTH_TOOWEAK (RFC 5531). Revoking a
  * right also
  * affects calls in progress.
+ *
+ * A denial of all three rights to cert:SERIAL revokes the certificate with that serial number (hex, in
+ * capitals, without
+ * leading zeros). Its calls are rejected with AUTH_BADCRED, and its connections closed. Such a denial does
+ * not count as
+ * the first right.
  */
 export const KV_WHO_MAX = 80;
 /** in the whole cluster; their total size is limited to 60,000 bytes */
@@ -3225,7 +3233,7 @@ export const KV_MAY_ADMINISTER = 4;
 
 /** struct kv_right */
 export interface KvRight {
-  /** user:NAME or group:NAME */
+  /** user:NAME, group:NAME or cert:SERIAL */
   readonly who: string;
   readonly denied: boolean;
   /** bitwise OR of KV_MAY_ flags */

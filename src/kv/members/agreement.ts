@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { RaftCluster, RaftHelloRes, RaftMember } from "../gen/raft.ts";
-import { foundingCluster, memberOf } from "./cluster.ts";
+import { foundingCluster, hasLeft, memberOf } from "./cluster.ts";
 import { findExclusion } from "./exclusion.ts";
 
 /** What a server that has not joined a cluster knows of itself. */
@@ -21,6 +21,8 @@ export type Agreement =
       /** The problem, if the server has answered and is started wrongly. */
       readonly problem?: string;
     }
+  /** It waits to be added. */
+  | { readonly kind: "excluded"; readonly message: string }
   | { readonly kind: "agreed"; readonly cluster: RaftCluster }
   | { readonly kind: "disagreement"; readonly message: string };
 
@@ -68,15 +70,20 @@ export function introduce(
 /**
  * The answer of a member that is not back in its cluster yet. It does not name the members, since its
  * knowledge may be old. The exception is a question from a server with an empty directory in the place of
- * another member, which would otherwise take both servers for new ones.
+ * another member, which would otherwise take both servers for new ones. And a server that was removed forms no
+ * cluster with anybody.
  */
 export function introduceAbsentee(
   introduction: RaftHelloRes,
   cluster: RaftCluster,
   asker: RaftMember,
 ): RaftHelloRes {
-  const known = memberOf(cluster, asker.server)?.incarnation ?? 0;
-  return known === 0 || known === asker.incarnation ? introduction : { ...introduction, cluster };
+  const seat =
+    memberOf(cluster, asker.server) ?? cluster.members.find(({ address }) => address === asker.address);
+  const isReplaced = seat !== undefined && seat.incarnation !== 0 && seat.incarnation !== asker.incarnation;
+  return isReplaced || hasLeft(cluster, introduction.self.server)
+    ? { ...introduction, cluster }
+    : introduction;
 }
 
 /**

@@ -1,7 +1,9 @@
 import { type RaftCluster, type RaftMember, RaftV1Client } from "../gen/raft.ts";
 import type { Clock, Link, Network } from "../ports.ts";
 import { admitToCluster } from "./admission.ts";
-import { Formation, type OnWaiting } from "./formation.ts";
+import { agreeOnMembers } from "./agreement.ts";
+import { Formation, type FormationOptions, type OnWaiting } from "./formation.ts";
+import { findOwnSeat, type Seeking } from "./own-seat.ts";
 
 /** What `--peers` says: where the other servers are. */
 export interface PeerList {
@@ -14,6 +16,8 @@ export interface PeerList {
 export type Approach =
   /** It forms one with these. */
   | { readonly kind: "form"; readonly peers: PeerList }
+  /** It forms one with these, or takes the seat that theirs has for its address. */
+  | ({ readonly kind: "seek"; readonly peers: PeerList } & Seeking)
   /** It was added to the cluster of these, or has moved; `clusterId` 0: it was in none before. */
   | { readonly kind: "join"; readonly members: readonly string[]; readonly clusterId: number };
 
@@ -25,6 +29,7 @@ export interface ClusterSearchOptions {
   readonly network: Network;
   readonly clock: Clock;
   readonly onWaiting: OnWaiting;
+  readonly onExcluded?: FormationOptions["onExcluded"];
 }
 
 /** Between two rounds of questions to servers that do not answer yet. */
@@ -49,19 +54,9 @@ export class ClusterSearch {
    * @throws KvServerError `DISAGREEMENT`
    */
   async run(): Promise<RaftCluster | null> {
-    const { approach } = this.options;
-    return approach.kind === "join"
-      ? this.ask(approach.members, approach.clusterId)
-      : this.ask(approach.peers.addresses, null, approach.peers.ids);
-  }
-
-  /** @param clusterId  the cluster to join, 0 for whichever it is; null: a new one is to be formed */
-  private async ask(
-    peerAddresses: readonly string[],
-    clusterId: number | null,
-    peerIds: ReadonlyMap<string, number> = new Map(),
-  ): Promise<RaftCluster | null> {
-    const { self, beganWith, network, clock, onWaiting } = this.options;
+    const { self, beganWith, approach, network, clock, onWaiting, onExcluded } = this.options;
+    const { addresses: peerAddresses, ids: peerIds } =
+      approach.kind === "join" ? { addresses: approach.members, ids: new Map() } : approach.peers;
     const links = new Map<string, Link>();
     for (const address of peerAddresses) {
       links.set(address, network.link(address, { onConnect() {}, onDisconnect() {} }));
@@ -74,9 +69,13 @@ export class ClusterSearch {
           new RaftV1Client(links.get(address)!).hello(args, { timeoutMs: HELLO_TIMEOUT_MS }),
         retryMs: RETRY_MS,
         onWaiting,
-        ...(clusterId !== null && {
-          decide: (newcomer, answers) => admitToCluster(newcomer, answers, clusterId),
-        }),
+        onExcluded,
+        decide(newcomer, answers) {
+          if (approach.kind === "join") return admitToCluster(newcomer, answers, approach.clusterId);
+          return approach.kind === "seek"
+            ? findOwnSeat(newcomer, answers, approach)
+            : agreeOnMembers(newcomer, answers);
+        },
       },
     );
     try {

@@ -16,6 +16,8 @@ export interface FormationOptions {
   /** Between two rounds of questions. */
   readonly retryMs: number;
   readonly onWaiting: OnWaiting;
+  /** Told why this server is no member yet, when that changes and every ten seconds. */
+  readonly onExcluded?: ((message: string) => void) | undefined;
 }
 
 /** A server whose answer is missing. */
@@ -29,6 +31,7 @@ export interface Awaited {
 export type OnWaiting = (awaited: readonly Awaited[]) => void;
 
 const REMINDER_MS = 10_000;
+const EXCLUDED_RETRY_MS = 500;
 
 /**
  * Finds out to which cluster a server belongs, at its first start: asks others who they are until that is
@@ -42,6 +45,7 @@ export class Formation {
   private readonly options: FormationOptions;
   private readonly answers = new Map<string, RaftHelloRes>();
   private stopped = false;
+  private wasAsked = false;
   /** Why those that have not answered did not. */
   private readonly failures = new Map<string, string>();
   private waitingFor = "";
@@ -71,9 +75,13 @@ export class Formation {
       const agreement = this.decide();
       if (agreement.kind === "disagreement") throw new KvServerError("DISAGREEMENT", agreement.message);
       if (agreement.kind === "agreed") return agreement.cluster;
-      this.reportWaiting(agreement);
+      if (agreement.kind === "waiting") this.reportWaiting(agreement);
+      else if (this.wasAsked && this.isNews(agreement.message)) this.options.onExcluded?.(agreement.message);
       await this.askAll();
-      if (this.decide().kind === "waiting") await this.pause();
+      const { kind } = this.decide();
+      if (kind === "waiting") await this.pause(this.options.retryMs);
+      // A member asks a majority before it answers a stranger.
+      if (kind === "excluded") await this.pause(EXCLUDED_RETRY_MS);
     }
     return null;
   }
@@ -100,23 +108,27 @@ export class Formation {
         }
       }),
     );
+    this.wasAsked = true;
+  }
+
+  private isNews(now: string): boolean {
+    const nowMs = this.options.clock.nowMs();
+    if (now === this.waitingFor && nowMs - this.reportedMs < REMINDER_MS) return false;
+    this.waitingFor = now;
+    this.reportedMs = nowMs;
+    return true;
   }
 
   private reportWaiting({ forAddresses, problem }: Extract<Agreement, { kind: "waiting" }>): void {
-    const nowMs = this.options.clock.nowMs();
-    const now = forAddresses.join();
-    if (this.answers.size + forAddresses.length === 0) return;
-    if (now === this.waitingFor && nowMs - this.reportedMs < REMINDER_MS) return;
-    this.waitingFor = now;
-    this.reportedMs = nowMs;
+    if (this.answers.size + forAddresses.length === 0 || !this.isNews(forAddresses.join())) return;
     this.options.onWaiting(
       forAddresses.map((address) => ({ address, reason: problem ?? this.failures.get(address) })),
     );
   }
 
-  private pause(): Promise<void> {
+  private pause(delayMs: number): Promise<void> {
     return new Promise((resolve) => {
-      this.options.clock.after(this.options.retryMs, resolve);
+      this.options.clock.after(delayMs, resolve);
     });
   }
 }

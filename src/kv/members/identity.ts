@@ -34,6 +34,8 @@ export interface Identity {
   readonly heirOf?: string;
   /** The store was restored, and has still to leap over the revisions of the old cluster (ADR 10). */
   readonly mustLeap?: true;
+  /** The directory was emptied when the cluster added its server (`--id=auto`), whatever `--restore` said. */
+  readonly wasAdded?: true;
 }
 
 /**
@@ -75,6 +77,25 @@ export async function loadIdentity(
   }
   if (hasLeft(cluster, server)) throw removedError();
   return { ...found, address: memberOf(cluster, server)!.address };
+}
+
+/**
+ * The same for a server without an id of its own: the directory's id counts, also that of a removed server.
+ * @param founder  its id as long as it belongs to no cluster
+ */
+export async function loadAnyIdentity(
+  disk: Disk,
+  random: Random,
+  founder: number,
+  address: string,
+): Promise<Identity> {
+  const found = await readIdentity(disk);
+  if (found?.cluster === null && found.server !== founder)
+    await saveIdentity(disk, { ...found, server: founder });
+  if (found === undefined || found.cluster === null) return loadIdentity(disk, random, founder, address);
+  return hasLeft(found.cluster, found.server)
+    ? { ...found, address }
+    : loadIdentity(disk, random, found.server, address);
 }
 
 /**

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { decodeXdr, encodeXdr } from "../../xdr/index.ts";
-import type { KeySpan } from "../arguments.ts";
+import { isRevocation, type KeySpan } from "../arguments.ts";
 import {
   KV_MAY_ADMINISTER,
   KV_RIGHTS_MAX,
@@ -28,6 +28,8 @@ const NOBODY_LEFT =
 /** Who may do what. Replicated state, as the sessions are: it changes by entries of the log alone. */
 export class Access {
   private rights: readonly KvRight[];
+  /** Those of them that stand for certificates. */
+  private revocations: Names;
   private changes = 0;
   private isChanged = false;
   private checksum = 0;
@@ -36,6 +38,7 @@ export class Access {
 
   constructor(rights: readonly KvRight[] = []) {
     this.rights = rights;
+    this.revocations = revocationsIn(rights);
   }
 
   /** Greater with each change; 0: there never was a right. */
@@ -54,7 +57,12 @@ export class Access {
 
   /** There are no rights, so everybody may do everything. */
   get isOpen(): boolean {
-    return this.rights.length === 0;
+    return this.rights.length === this.revocations.size;
+  }
+
+  /** The certificates that are revoked, as `cert:SERIAL`. */
+  get revoked(): Names {
+    return this.revocations;
   }
 
   change(args: KvChangeAccessArgs): KvChangeAccessResult {
@@ -82,7 +90,9 @@ export class Access {
         KvStatus.KV_TOO_LARGE,
         "there are too many rights: give them to groups, and to longer spans",
       );
-    if (!hasAdministrator(next)) return refusal(KvStatus.KV_INVALID, NOBODY_LEFT);
+    const changed = [...granted, ...revoked];
+    const isOfCertificates = changed.length > 0 && changed.every(isRevocation);
+    if (!isOfCertificates && !hasAdministrator(next)) return refusal(KvStatus.KV_INVALID, NOBODY_LEFT);
     return new Effect({ status: KvStatus.KV_OK, rightsVersion: this.changes + 1 }, () => {
       this.set(this.changes + 1, next);
       this.isChanged = true;
@@ -126,6 +136,7 @@ export class Access {
   private set(version: number, rights: readonly KvRight[]): void {
     this.changes = version;
     this.rights = rights;
+    this.revocations = revocationsIn(rights);
     this.checksum = crc32(this.save());
     this.allowances = new WeakMap();
   }
@@ -136,6 +147,10 @@ export class Access {
     this.allowances.set(names, allowance);
     return allowance;
   }
+}
+
+function revocationsIn(rights: readonly KvRight[]): Names {
+  return new Set(rights.filter(isRevocation).map(({ who }) => who));
 }
 
 function nameOf({ who, denied, start, end }: KvRight): string {

@@ -1,4 +1,4 @@
-import { constants } from "node:crypto";
+import { constants, type X509Certificate } from "node:crypto";
 import type { EventEmitter } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
@@ -19,6 +19,8 @@ export interface HttpRequest {
   readonly accept: string;
   /** False if the server uses certificates and the client has not shown a valid one. */
   readonly isKnown: boolean;
+  /** The valid one that it has shown when it connected. */
+  readonly certificate?: X509Certificate | undefined;
 }
 
 export interface HttpAnswer {
@@ -111,6 +113,7 @@ export class HttpServer {
     const { status, contentType, body, maxAgeSeconds = 0 } = answer;
     response.writeHead(status, {
       ...SAFETY,
+      ...(status === 405 && { allow: "GET, HEAD" }),
       "content-type": contentType,
       "content-length": Buffer.byteLength(body),
       "cache-control": maxAgeSeconds === 0 ? "no-store" : `max-age=${maxAgeSeconds}`,
@@ -123,17 +126,24 @@ export class HttpServer {
     if (method !== "GET" && method !== "HEAD") return plain(405, "this site is read-only");
     if (this.isLocal && !isLocalName(headers.host ?? ""))
       return plain(403, "this address is for this machine alone: open it as localhost");
-    if (!URL.canParse(`http://here${url}`)) return plain(400, "this is not a path");
-    const { pathname: path, searchParams: query } = new URL(`http://here${url}`);
-    return this.answer({ path, query, accept: headers.accept ?? "", isKnown: isKnown(request.socket) });
+    // RFC 9112 §3.2.2: a server must accept a whole URL, too.
+    const whole = /^https?:\/\//i.test(url) ? url : `http://here${url}`;
+    if (!URL.canParse(whole)) return plain(400, "this is not a path");
+    const { pathname: path, searchParams: query } = new URL(whole);
+    const { socket } = request;
+    const certificate = socket instanceof TLSSocket ? certificateOf(socket) : undefined;
+    const isKnown = !(socket instanceof TLSSocket) || certificate !== undefined;
+    return this.answer({ path, query, accept: headers.accept ?? "", isKnown, certificate });
   }
 }
 
+/** Node tells the intermediates that came with a certificate only once. */
+const SHOWN = new WeakMap<TLSSocket, X509Certificate | undefined>();
+
 /** In a resumed session Node says `authorized` also of a client that has never shown a certificate. */
-function isKnown(socket: Duplex): boolean {
-  return (
-    !(socket instanceof TLSSocket) || (socket.authorized && socket.getPeerX509Certificate() !== undefined)
-  );
+function certificateOf(socket: TLSSocket): X509Certificate | undefined {
+  if (!SHOWN.has(socket)) SHOWN.set(socket, socket.authorized ? socket.getPeerX509Certificate() : undefined);
+  return SHOWN.get(socket);
 }
 
 /** Clients without a certificate may connect too, since liveness probes rarely have one. */
@@ -158,8 +168,7 @@ function secureServer(certificates: CertificateDirectory, report: Report): Secur
 
 /** Without session tickets, since a resumed session skips the check of the certificate. */
 function contextOf(certificates: CertificateDirectory): SecureContextOptions {
-  const { ca, cert, key } = certificates.read();
-  return { ca: String(ca), cert: String(cert), key: String(key), secureOptions: constants.SSL_OP_NO_TICKET };
+  return { ...certificates.read().tls, secureOptions: constants.SSL_OP_NO_TICKET };
 }
 
 export function plain(status: number, text: string): HttpAnswer {

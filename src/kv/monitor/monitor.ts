@@ -1,3 +1,4 @@
+import type { X509Certificate } from "node:crypto";
 import {
   KV_METRICS_MAX,
   KvConsistency,
@@ -32,6 +33,8 @@ export interface MonitorParts {
   readonly engine: () => MonitoredEngine;
   readonly holdings: () => ProcessHoldings;
   readonly network: Network;
+  /** Why a certificate that was good at its handshake is not any more. Default: it stays good. */
+  readonly lapseOf?: (shown: X509Certificate) => string | undefined;
 }
 
 /** Puts together what a server knows of itself. */
@@ -45,6 +48,10 @@ export class Monitor {
   /** Where the other servers are looked at from. */
   get network(): Network {
     return this.parts.network;
+  }
+
+  lapseOf(shown: X509Certificate): string | undefined {
+    return this.parts.lapseOf?.(shown);
   }
 
   async status(): Promise<KvStatusRes> {

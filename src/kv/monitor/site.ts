@@ -55,7 +55,7 @@ export class Site {
     await this.http?.close();
   }
 
-  private async answer({ path, query, accept, isKnown }: HttpRequest): Promise<HttpAnswer> {
+  private async answer({ path, query, accept, isKnown, certificate }: HttpRequest): Promise<HttpAnswer> {
     // Any answer shows that the server is alive. A restart would not fix any other problem.
     if (path === "/livez") return plain(200, "ok");
     if (path === "/readyz") return this.readiness();
@@ -64,6 +64,8 @@ export class Site {
         403,
         "show a certificate that ca.crt of the servers has signed: kv_client cert client makes one",
       );
+    const lapse = certificate && this.monitor?.lapseOf(certificate);
+    if (lapse !== undefined) return plain(403, `this client is not trusted any more: ${lapse}`);
     if (path === "/metrics") return this.metrics(accept.includes(OPEN_METRICS));
     if (path === "/cluster.json") return this.cluster(Number(query.get("since") ?? 0));
     return assetAt(path);

@@ -16,7 +16,7 @@ import type { StateMachine } from "../state/state-machine.ts";
 import type { FeatureLevels } from "./feature-levels.ts";
 import { HistoryBudget } from "./history-budget.ts";
 import type { KeyMemory } from "./key-memory.ts";
-import { LeaseKeeper } from "./lease-keeper.ts";
+import { LeaseKeeper, type LeaseKeeperParts } from "./lease-keeper.ts";
 import type { LogTime } from "./log-time.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
@@ -27,10 +27,10 @@ const TIME_STEP_MS = 60_000;
 
 const NO_CHANGE = { session: new Uint8Array(KV_SESSION_SIZE), sequence: 0, changes: [] };
 
-export interface HousekeeperParts {
+export interface HousekeeperParts extends Pick<LeaseKeeperParts, "onExpired"> {
   readonly raft: Pick<Raft, "role">;
   readonly machine: StateMachine;
-  readonly writes: Pick<WriteQueue, "submit">;
+  readonly writes: Pick<WriteQueue, "submit" | "submitFor">;
   readonly levels: Pick<FeatureLevels, "reach" | "obstacleTo">;
   readonly logTime: Pick<LogTime, "nowMs">;
   readonly memory: Pick<KeyMemory, "isFull">;

@@ -1,18 +1,35 @@
 import type { Raft } from "../../raft/index.ts";
 import { encodeXdr } from "../../xdr/index.ts";
 import { LATE_TWINS_LEVEL, LEASE_LEVEL } from "../feature-level.ts";
-import { KV_LEASE_REVOKE, KV_OPS_MAX, KvStatus, kvLeaseRevokeArgsCodec } from "../gen/kv.ts";
+import {
+  KV_LEASE_REVOKE,
+  KV_OPS_MAX,
+  type KvLeaseRevokeRes,
+  KvStatus,
+  kvLeaseRevokeArgsCodec,
+} from "../gen/kv.ts";
 import type { Lease } from "../state/lease.ts";
 import { LEASE_KEYS_MAX } from "../state/leases.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { LogTime } from "./log-time.ts";
+import type { WriteAnswer } from "./pending-write.ts";
 import type { WriteQueue } from "./write-queue.ts";
+
+export interface ExpiredLeases {
+  /** Those that were overdue. One that was renewed at the last moment has not ended. */
+  readonly leases: readonly Uint8Array[];
+  /** How many keys went with them, and the store's revision after that. */
+  readonly deleted: number;
+  readonly revision: number;
+}
 
 export interface LeaseKeeperParts {
   readonly raft: Pick<Raft, "role">;
-  readonly machine: Pick<StateMachine, "leases" | "access">;
-  readonly writes: Pick<WriteQueue, "submit">;
+  readonly machine: Pick<StateMachine, "leases" | "access" | "revision">;
+  readonly writes: Pick<WriteQueue, "submitFor">;
   readonly logTime: Pick<LogTime, "nowMs">;
+  /** Default: nobody is told. */
+  readonly onExpired?: ((expired: ExpiredLeases) => void) | undefined;
 }
 
 /** What one log entry ends. */
@@ -83,7 +100,15 @@ export class LeaseKeeper {
     const { writes, machine } = this.parts;
     this.isWriting = true;
     const leases = [...ids].map((id) => Buffer.from(id, "latin1"));
-    const answer = await writes.submit(
+    // Called as the entry is applied, so the store's revision is the one that it has made.
+    const told = (answer: WriteAnswer): WriteAnswer => {
+      const here = answer instanceof Uint8Array ? undefined : (answer as KvLeaseRevokeRes["result"]);
+      if (here?.status === KvStatus.KV_OK && here.ok.ended > 0)
+        this.parts.onExpired?.({ leases, deleted: here.ok.deleted, revision: machine.revision });
+      return answer;
+    };
+    const answer = await writes.submitFor(
+      told,
       { proc: KV_LEASE_REVOKE.proc, since: keys > LEASE_KEYS_MAX ? LATE_TWINS_LEVEL : LEASE_LEVEL },
       encodeXdr(kvLeaseRevokeArgsCodec, { leases, onlyLate: true }),
       true,

@@ -5,7 +5,13 @@ import { KvServerError } from "../errors.ts";
 import { nextTurn, realClock, realRandom } from "../front/real-ports.ts";
 import { Log } from "../log/log.ts";
 import type { LogOpening } from "../log/log-options.ts";
-import { type Identity, loadIdentity, renewIdentity, settleIdentity } from "../members/identity.ts";
+import {
+  type Identity,
+  loadAnyIdentity,
+  loadIdentity,
+  renewIdentity,
+  settleIdentity,
+} from "../members/identity.ts";
 import { type OnSync, timedDisk } from "../monitor/timed-disk.ts";
 import { IMAGE_FILES, openImage } from "../node/image-keeper.ts";
 import { openingLimitBytes } from "../node/key-memory.ts";
@@ -20,7 +26,7 @@ import { type FileSystem, fileSystemAt, keepBlocks, networkRefused } from "./fil
 import { proposalOf } from "./leaping.ts";
 import { type OpenState, openState } from "./open-state.ts";
 import { RealDisk, type RequireHeld } from "./real-disk.ts";
-import { restoreIfAsked, type Survivor } from "./restore.ts";
+import { restoreIfAsked, type Survivor, startAfresh } from "./restore.ts";
 import { LOG_DIRECTORY, STORE_FILE, survivorAt } from "./salvage.ts";
 import { toServerError } from "./to-server-error.ts";
 
@@ -36,9 +42,14 @@ export { STORE_FILE };
 
 /** LMDB maps it, and makes it again where it is missing. */
 const STORE_LOCK = `${STORE_FILE}-lock`;
+const STORE_FILES = [STORE_FILE, STORE_LOCK, ...IMAGE_FILES];
 
 export interface DataDirectoryOptions {
   readonly id: number;
+  /** True: `id` holds only for forming a cluster, and is 0 if the server forms none. Default: false. */
+  readonly isIdAutomatic?: boolean;
+  /** True: the cluster has just added this server, and whatever the directory holds is removed. Default: false. */
+  readonly isAdded?: boolean;
   readonly advertise: string;
   readonly dataDir: string;
   /** The store that a new cluster is to begin with. */
@@ -77,7 +88,7 @@ export async function openDataDirectory(
   options: DataDirectoryOptions,
   requireStart: () => Promise<void>,
 ): Promise<DataDirectory> {
-  const { dataDir, id, advertise, acceptLoss = false, keyMemoryBytes = KEY_MEMORY_BYTES } = options;
+  const { dataDir, acceptLoss = false, keyMemoryBytes = KEY_MEMORY_BYTES } = options;
   const { onLogSync = () => () => {} } = options;
   const undo: (() => Promise<void>)[] = [];
   try {
@@ -93,7 +104,7 @@ export async function openDataDirectory(
     const logDisk = await RealDisk.open(join(dataDir, LOG_DIRECTORY), requireHeld);
     undo.push(() => logDisk.close());
     if (fileSystem.kind === "copyOnWrite") await prepareCopyOnWrite(options, disk, logDisk);
-    const found = await loadIdentity(disk, realRandom, id, advertise);
+    const found = await identityFor(options, disk, logDisk);
     const openLog = (how?: LogOpening): Promise<Log> =>
       Log.open(timedDisk(logDisk, onLogSync), {
         random: realRandom,
@@ -102,14 +113,14 @@ export async function openDataDirectory(
       });
     const openRecords = (): Promise<RecordStore> =>
       LmdbRecordStore.open(join(dataDir, STORE_FILE), undefined, requireHeld);
-    const restored = await restoreIfAsked(originOf(options), {
+    const restored = await restoreIfAsked(originOf(options, found), {
       propose: options.keepRevisions
         ? undefined
         : (revision) => proposalOf(revision, realClock.timeOfDayMs(), realRandom.identifier()),
       identity: found,
       disk,
       logDisk,
-      storeFiles: [STORE_FILE, STORE_LOCK, ...IMAGE_FILES],
+      storeFiles: STORE_FILES,
       openLog,
       openRecords,
       onBegin: (file, revision) => options.onEvent({ kind: "restoring", file, revision }),
@@ -141,7 +152,29 @@ export async function openDataDirectory(
   }
 }
 
-function originOf({ restore, dataDir }: DataDirectoryOptions): StoredSnapshotFile | Survivor | undefined {
+function identityFor(options: DataDirectoryOptions, disk: RealDisk, logDisk: RealDisk): Promise<Identity> {
+  const { id: server, advertise: address } = options;
+  if (options.isAdded !== true)
+    return (options.isIdAutomatic ? loadAnyIdentity : loadIdentity)(disk, realRandom, server, address);
+  const identity = {
+    server,
+    incarnation: realRandom.identifier(),
+    address,
+    cluster: null,
+    wasAdded: true,
+  } as const;
+  return startAfresh(identity, { disk, logDisk, storeFiles: STORE_FILES });
+}
+
+function originOf(
+  { restore, dataDir, isAdded, onEvent }: DataDirectoryOptions,
+  { wasAdded, cluster }: Identity,
+): StoredSnapshotFile | Survivor | undefined {
+  // The flag may stay in the command line that all servers share.
+  if (restore !== undefined && (isAdded || (wasAdded && cluster !== null))) {
+    onEvent({ kind: "restoreIgnored" });
+    return undefined;
+  }
   return restore !== undefined && "directory" in restore ? survivorAt(restore.directory, dataDir) : restore;
 }
 

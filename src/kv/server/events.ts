@@ -3,6 +3,7 @@ import type { PortEvent } from "../front/events.ts";
 import type { RaftCluster } from "../gen/raft.ts";
 import type { Shortage } from "../log/errors.ts";
 import type { Awaited } from "../members/formation.ts";
+import type { ExpiredLeases } from "../node/lease-keeper.ts";
 import type { FileSystemKind } from "./file-system.ts";
 
 /** What happens in the life of a member that its operator should know. */
@@ -31,6 +32,12 @@ export type ServerEvent =
   | { readonly kind: "restored"; readonly revision: number }
   /** The server belongs to the cluster that began with this file: there is nothing to restore. */
   | { readonly kind: "restoredBefore"; readonly file: string }
+  /** The server has its data from the cluster that added it. */
+  | { readonly kind: "restoreIgnored" }
+  /** With `--id=auto`: from now on it is this server. */
+  | { readonly kind: "identified"; readonly server: ServerId }
+  /** With `--id=auto`: the cluster has no seat for this server yet. */
+  | { readonly kind: "excluded"; readonly message: string }
   /**
    * Another server was started with the id of this one. It is told the same, or ends and leaves this one
    * waiting.
@@ -76,6 +83,7 @@ export type ServerEvent =
     }
   /** What the server has noticed in checking itself; it continues. */
   | { readonly kind: "finding"; readonly message: string }
+  | ({ readonly kind: "leasesExpired" } & ExpiredLeases)
   | { readonly kind: "handingOver"; readonly to: ServerId }
   /** The server cannot go on; the process must end. Nothing that was acknowledged is lost by that. */
   | { readonly kind: "failed"; readonly error: unknown };

@@ -14,7 +14,7 @@ import type { RaftHandlers } from "../node/append-call.ts";
 import { ChangeWaiters } from "../node/change-waiters.ts";
 import { Checkpointer } from "../node/checkpointer.ts";
 import { FeatureLevels } from "../node/feature-levels.ts";
-import { Housekeeper } from "../node/housekeeper.ts";
+import { Housekeeper, type HousekeeperParts } from "../node/housekeeper.ts";
 import { ImageKeeper, type ImageKeeperParts } from "../node/image-keeper.ts";
 import { KeyMemory } from "../node/key-memory.ts";
 import { LeaderLine } from "../node/leader-line.ts";
@@ -71,6 +71,8 @@ export interface MemberNodeOptions {
   readonly reports?: Reports;
   /** Is told how long each checkpoint took. Default: nobody is. */
   readonly onCheckpoint?: (ms: number) => void;
+  /** Default: nobody is told. */
+  readonly onExpired?: HousekeeperParts["onExpired"];
   /** What this server understands. Default: `FEATURE_LEVEL`. */
   readonly level?: number;
   readonly events: NodeEvents &
@@ -139,7 +141,16 @@ export class MemberNode implements KnownRights {
     this.searches = new Searches(clock, requestTimeoutMs, options.searchPace);
     this.writes = this.makeWriteQueue();
     const { writes, levels, logTime, memory } = this;
-    this.housekeeper = new Housekeeper({ raft, machine, writes, levels, logTime, memory, clock });
+    this.housekeeper = new Housekeeper({
+      raft,
+      machine,
+      writes,
+      levels,
+      logTime,
+      memory,
+      clock,
+      onExpired: options.onExpired,
+    });
     this.reads = new ReadBarriers({ raft, line, clock, wake, machine, requestTimeoutMs });
     this.replicas = new ReplicaCounter(() => raft.status(), clock);
     const { rangeBytes: answerBytes } = options.limits;

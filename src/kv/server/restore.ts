@@ -80,7 +80,7 @@ export async function restoreIfAsked(
  */
 async function restore(file: StoredSnapshotFile, parts: RestoreParts): Promise<Identity> {
   const { disk } = parts;
-  const { beganWith, mustLeap: _, ...identity } = parts.identity;
+  const { beganWith, mustLeap: _, wasAdded: __, ...identity } = parts.identity;
   const hash = await hashAtEndOf(file);
   if (identity.cluster !== null && (beganWith === hash || beganWith === leapingHash(hash))) {
     // The flag may stay in the unit file that starts the server.
@@ -147,8 +147,23 @@ async function requireNoData({ disk, openLog, openRecords }: RestoreParts): Prom
   );
 }
 
+/** Empties a data directory for a server that the cluster has just added. Half of that never passes for a store. */
+export async function startAfresh(
+  identity: Identity,
+  parts: Pick<RestoreParts, "disk" | "logDisk" | "storeFiles">,
+): Promise<Identity> {
+  await saveIdentity(parts.disk, { ...identity, beganWith: UNFINISHED });
+  await clear(parts);
+  await saveIdentity(parts.disk, identity);
+  return identity;
+}
+
 /** Removes log and store, if there are any, and nothing else that lies there. */
-async function clear({ disk, logDisk, storeFiles }: RestoreParts): Promise<void> {
+async function clear({
+  disk,
+  logDisk,
+  storeFiles,
+}: Pick<RestoreParts, "disk" | "logDisk" | "storeFiles">): Promise<void> {
   const isOfLog = (name: string): boolean => name === SPARE_NAME || segmentNumber(name) !== undefined;
   for (const name of await logDisk.list()) if (isOfLog(name)) await logDisk.remove(name);
   await logDisk.syncDirectory();

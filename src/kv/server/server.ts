@@ -1,21 +1,23 @@
 import { RpcServer } from "../../oncrpc/index.ts";
 import type { RpcService } from "../../oncrpc/procedure.ts";
-import { KvServerError } from "../errors.ts";
 import { ClientPort, type PortOptions } from "../front/client-port.ts";
 import { following } from "../front/guard.ts";
 import { realClock, realRandom } from "../front/real-ports.ts";
+import { isRevoked } from "../front/rights-guard.ts";
 import { RAFT_MEMBERS_MAX, type RaftCluster, type RaftHelloArgs, type RaftHelloRes } from "../gen/raft.ts";
 import type { KvHandlers } from "../handlers.ts";
 import { introduce, introduceAbsentee } from "../members/agreement.ts";
 import { hasLeft, memberOf } from "../members/cluster.ts";
-import { type Approach, ClusterSearch, type PeerList } from "../members/cluster-search.ts";
+import { type Approach, ClusterSearch } from "../members/cluster-search.ts";
 import { type Identity, saveIdentity } from "../members/identity.ts";
 import { Membership } from "../members/membership.ts";
+import { seatAt } from "../members/own-seat.ts";
 import { Readmission, settleReadmission } from "../members/readmission.ts";
 import { raftService } from "../node/append-call.ts";
 import { forServers } from "../service/peer-guard.ts";
 import { unformedKvHandlers, unformedRaftHandlers } from "../service/unformed.ts";
 import { freeBytesAt } from "../store/lmdb/lmdb-record-store.ts";
+import { type ApproachOptions, approachOf, requireNotAlone } from "./approach.ts";
 import { endingOnDamage } from "./connection-errors.ts";
 import {
   closeDataDirectory,
@@ -31,11 +33,7 @@ import { leap } from "./leaping.ts";
 import { MemberNode } from "./member.ts";
 import { toServerError } from "./to-server-error.ts";
 
-export interface KvServerOptions extends DataDirectoryOptions, PortOptions {
-  /** With whom it forms a cluster at its first start. */
-  readonly peers: PeerList;
-  /** Members of the cluster that it joins at its first start instead. Default: none. */
-  readonly join?: readonly string[];
+export interface KvServerOptions extends DataDirectoryOptions, ApproachOptions, PortOptions {
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
   /** How much of the log is kept for servers that lack it. A server that lacks more gets a snapshot. */
@@ -56,6 +54,7 @@ export class KvServer {
   private readonly options: KvServerOptions;
   private readonly news: LeaderNews;
   private opened!: DataDirectory;
+  private isOpen = false;
   private identity!: Identity;
   private search: Pick<ClusterSearch, "stop"> | null = null;
   private member: MemberNode | null = null;
@@ -73,9 +72,7 @@ export class KvServer {
    */
   static async start(options: KvServerOptions): Promise<KvServer> {
     const server = new KvServer(options);
-    const { onLogSync } = server.port.observation.meters;
-    server.opened = await openDataDirectory({ ...options, onLogSync }, () => requirePort(options));
-    server.identity = server.opened.identity;
+    await server.open(options, () => requirePort(options));
     try {
       await server.begin();
     } catch (error) {
@@ -93,7 +90,13 @@ export class KvServer {
       { ...options, onEvent: endingOnDamage(options.onEvent) },
       {
         dataFiles: Math.ceil(options.logRetainBytes / SEGMENT_BYTES) * LOG_GROWTH,
-        forServers: [forServers(raft, (server) => this.member?.addressOf(server))],
+        forServers: [
+          forServers(
+            raft,
+            (server) => this.member?.addressOf(server),
+            (shown) => isRevoked(this.member, shown),
+          ),
+        ],
       },
     );
   }
@@ -102,6 +105,33 @@ export class KvServer {
   stop(): Promise<void> {
     this.stopping ??= this.shutDown();
     return this.stopping;
+  }
+
+  private async open(options: DataDirectoryOptions, requireStart: () => Promise<void>): Promise<void> {
+    const { onLogSync } = this.port.observation.meters;
+    this.opened = await openDataDirectory({ ...options, onLogSync }, requireStart);
+    this.isOpen = true;
+    this.identity = this.opened.identity;
+    const { server, cluster } = this.identity;
+    if (options.isIdAutomatic && (options.isAdded || (cluster !== null && !hasLeft(cluster, server))))
+      options.onEvent({ kind: "identified", server });
+    this.serve(unformedKvHandlers(server, options.advertise, cluster !== null, this.port.monitor));
+  }
+
+  private async closeData(): Promise<void> {
+    if (!this.isOpen) return;
+    this.isOpen = false;
+    await closeDataDirectory(this.opened);
+  }
+
+  /** Becomes the server that the cluster has added at this address. What the directory holds is of no use then. */
+  private async reopenAs(id: number): Promise<void> {
+    this.port.serve({
+      kv: unformedKvHandlers(id, this.options.advertise, true, this.port.monitor),
+      rights: null,
+    });
+    await this.closeData();
+    await this.open({ ...this.options, id, isAdded: true, acceptLoss: false }, async () => {});
   }
 
   private get keyMemoryBytes(): number {
@@ -120,7 +150,7 @@ export class KvServer {
     const introduction = introduce({ server, incarnation, address }, options.peers.addresses, beganWith);
     const { cluster } = this.identity;
     if (cluster !== null) return introduceAbsentee(introduction, cluster, self);
-    const isNamesake = self.server === server && self.incarnation !== incarnation;
+    const isNamesake = !options.isIdAutomatic && self.server === server && self.incarnation !== incarnation;
     if (isNamesake && !namesakes.has(self.address) && namesakes.size < RAFT_MEMBERS_MAX) {
       namesakes.add(self.address);
       options.onEvent({ kind: "sharedId", server, address: self.address });
@@ -131,12 +161,12 @@ export class KvServer {
   private async begin(): Promise<void> {
     const { options, identity, port } = this;
     this.tellWhatWasFound();
-    if (identity.cluster !== null) this.requireNotAlone(identity.cluster);
-    const approach = this.approach();
-    this.serve(unformedKvHandlers(options.id, options.advertise, identity.cluster !== null, port.monitor));
+    if (identity.cluster !== null) requireNotAlone(options, identity.cluster);
+    const approach = approachOf(this.options, this.identity);
     await port.listen();
-    if (identity.cluster !== null) this.comparePeers(identity.cluster);
-    const coming = identity.former === undefined ? this.come(approach) : this.comeBack();
+    if (identity.cluster !== null && !options.isIdAutomatic) this.comparePeers(identity.cluster);
+    const coming =
+      identity.former === undefined || approach?.kind === "seek" ? this.come(approach) : this.comeBack();
     coming.catch((error: unknown) => options.onEvent({ kind: "failed", error }));
   }
 
@@ -192,30 +222,7 @@ export class KvServer {
       this.identity = settled;
     });
     await this.saving;
-    if (this.stopping === null) await this.come(this.approach());
-  }
-
-  /** How this server comes to its cluster; null: its data directory says all that is needed. */
-  private approach(): Approach | null {
-    const { peers, join = [], advertise, dataDir } = this.options;
-    const { cluster, address } = this.identity;
-    if (join.length > 0 && cluster === null && this.identity.beganWith !== undefined)
-      throw new KvServerError(
-        "DISAGREEMENT",
-        `${dataDir} holds the data of a snapshot file, which are not those of the cluster to join; give this server another --data-dir`,
-      );
-    if (cluster === null)
-      return join.length > 0 ? { kind: "join", members: join, clusterId: 0 } : { kind: "form", peers };
-    const others = cluster.members.map((member) => member.address).filter((other) => other !== address);
-    // A server that was away while all others were replaced has to be told the new ones.
-    const isAstray = join.length > 0 && !join.some((member) => others.includes(member));
-    if (address === advertise && !isAstray) return null;
-    const members = join.length > 0 ? join : others;
-    if (members.length > 0) return { kind: "join", members, clusterId: cluster.id };
-    throw new KvServerError(
-      "DISAGREEMENT",
-      `${dataDir}: the cluster knows this server as ${address}, not ${advertise}; start it with that --host and --port, or with --advertise=${address}`,
-    );
+    if (this.stopping === null) await this.come(approachOf(this.options, this.identity));
   }
 
   /** Finds the cluster, by asking others if need be, and takes part in it. */
@@ -223,7 +230,7 @@ export class KvServer {
     const { onEvent, advertise: address } = this.options;
     const before = this.identity;
     const { server, incarnation } = before;
-    const isForming = approach.kind === "form";
+    const isForming = approach.kind !== "join";
     const search = new ClusterSearch({
       self: { server, incarnation, address },
       beganWith: before.beganWith,
@@ -231,13 +238,22 @@ export class KvServer {
       network: this.port.network,
       clock: realClock,
       onWaiting: (awaited) => onEvent({ kind: isForming ? "waiting" : "asking", awaited }),
+      onExcluded: (message) => onEvent({ kind: "excluded", message }),
     });
     this.search = search;
     const found = await search.run();
     if (found === null || this.stopping !== null) return;
+    const seat = approach.kind === "seek" ? seatAt(found, address)! : undefined;
+    if (seat?.incarnation === 0) {
+      this.saving = this.reopenAs(seat.server);
+      await this.saving;
+      const members = found.members.map((member) => member.address).filter((other) => other !== address);
+      return this.stopping === null ? this.enter({ kind: "join", members, clusterId: found.id }) : undefined;
+    }
+    if (seat !== undefined) onEvent({ kind: "identified", server: seat.server });
     // The server that answered may know less than this one.
     const cluster = before.cluster !== null && before.cluster.index > found.index ? before.cluster : found;
-    this.identity = { ...before, address };
+    this.identity = { ...before, server: seat?.server ?? server, address };
     this.saving = this.save(cluster).then(() => this.leapIfRestored(cluster));
     await this.saving;
     if (this.stopping !== null) return;
@@ -267,6 +283,7 @@ export class KvServer {
       images: { disk: opened.disk, freeBytes: () => freeBytesAt(opened.disk.path) },
       reports: port.monitor,
       onCheckpoint: port.observation.meters.checkpoints.observe,
+      onExpired: (expired) => onEvent({ kind: "leasesExpired", ...expired }),
       watchersLimit: port.watchersLimit,
       certificatesEndSoon: () => port.certificates?.endSoon === true,
       events: {
@@ -298,7 +315,8 @@ export class KvServer {
   }
 
   private membersChanged(cluster: RaftCluster): void {
-    const { onEvent, id, advertise } = this.options;
+    const { onEvent, advertise } = this.options;
+    const { server: id } = this.identity;
     if (hasLeft(cluster, id)) {
       onEvent({ kind: "removed" });
       return;
@@ -306,17 +324,6 @@ export class KvServer {
     onEvent({ kind: "membersChanged", cluster });
     const { address } = memberOf(cluster, id)!;
     if (address !== advertise) onEvent({ kind: "expectedAt", address });
-  }
-
-  /** Without `--peers` at its first start, the server has a cluster of one, which others cannot join. */
-  private requireNotAlone({ members, index }: RaftCluster): void {
-    const given = this.options.peers.addresses;
-    if (members.length > 1 || index > 0 || given.length === 0) return;
-    const { dataDir } = this.options;
-    throw new KvServerError(
-      "DISAGREEMENT",
-      `${dataDir} belongs to a cluster of this server alone, since it was first started without --peers; to be one with ${given.join(" and ")} it needs another --data-dir, and to go on alone no --peers`,
-    );
   }
 
   private comparePeers(cluster: RaftCluster): void {
@@ -339,7 +346,7 @@ export class KvServer {
     await this.member?.stop();
     // A write that is under way when the server stops is finished; `enter` reports its errors.
     await this.saving.catch(() => undefined);
-    await closeDataDirectory(this.opened);
+    await this.closeData();
   }
 }
 

@@ -26,11 +26,13 @@ type Introduced =
 export function forServers(
   service: RpcService,
   addressOf: (server: number) => string | undefined,
+  isRevoked: (shown: X509Certificate) => boolean,
 ): RpcService {
   const known = new WeakMap<X509Certificate, Set<string>>();
   return withHandlers(service, (proc, { handler }) => (args: Introduced, context: CallContext) => {
     const certificate = context.tls?.peerCertificate;
     if (proc === 0 || certificate === undefined) return handler(args, context);
+    if (isRevoked(certificate)) throw notFor("it was revoked");
     const server = args?.header?.from ?? args?.server;
     const address = args?.self?.address ?? (server === undefined ? undefined : addressOf(server));
     const names = known.get(certificate) ?? new Set();

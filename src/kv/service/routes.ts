@@ -59,12 +59,16 @@ function wayTo(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler 
         ? new EncodedResult(answer)
         : { header: answerHeader(parts), result: answer };
     const adds = PROCEDURES[name].adds as ((args: ArgsOf<WriteName>) => boolean) | undefined;
+    const sinceWith = PROCEDURES[name].sinceWith as
+      | ((args: ArgsOf<WriteName>) => number | undefined)
+      | undefined;
     const written = { proc: call.proc, since };
     return (args, { argBytes, rightsVersion = parts.machine.access.version }) => {
       const obstacle = obstacleTo(name, args, { adds: adds?.(args) ?? false, frees }, parts);
       if (obstacle !== undefined) return answered(obstacle);
       const exactlyOnce = again === "sameEnd" || hasSession(args);
-      return writes.submitFor(answered, written, argBytes, exactlyOnce, rightsVersion);
+      const procedure = sinceWith === undefined ? written : { ...written, since: sinceWith(args) ?? since };
+      return writes.submitFor(answered, procedure, argBytes, exactlyOnce, rightsVersion);
     };
   }
   const answer = answers[name] as AnyHandler;

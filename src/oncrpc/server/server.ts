@@ -189,6 +189,17 @@ export class RpcServer {
   }
 
   /**
+   * Closes connections at once, for example those whose certificate has expired since their handshake.
+   * @param reasonFor  why a connection is to be closed, for the log; undefined: it stays
+   */
+  closeConnections(reasonFor: (connection: RpcConnection) => string | undefined): void {
+    for (const connection of this.connections) {
+      const reason = reasonFor(connection);
+      if (reason !== undefined) connection.close(reason);
+    }
+  }
+
+  /**
    * Listens on a TCP port. A server may listen on several.
    * @param address  default: the loopback address and a port of the system's choice, which is port 0
    * @returns the address, with the real port

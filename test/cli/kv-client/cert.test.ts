@@ -105,8 +105,14 @@ test("cert show tells until when each is valid, and what is wrong", async () => 
   const root = scratchDirectory();
   const [home, other] = [join(root, "certs"), join(root, "other")];
   assert.match(await refused(2, home, "show"), /cannot be read.*--certs says where/);
-  await made(home, "ca");
-  await made(home, "server", "db1", "10.0.0.1", "--days=10");
+  const { now } = Date;
+  Date.now = () => now() - 355 * 86_400_000;
+  try {
+    await made(home, "ca");
+    await made(home, "server", "db1", "10.0.0.1");
+  } finally {
+    Date.now = now;
+  }
   await made(home, "client", "alice", "--group=ops");
   await made(home, "client", "bob");
   await made(other, "ca");
@@ -122,7 +128,10 @@ test("cert show tells until when each is valid, and what is wrong", async () => 
   assert.equal(of("db1/server.crt").names, ["db1", "10.0.0.1"]);
   assert.match(of("db1/server.crt").notes.join(), /^ends in \d+ days$/);
   assert.equal(of("alice/client.crt").groups, ["ops"]);
-  assert.match(of("alice/client.crt").notes.join(), /is not signed by \S+ca.crt: .*different authorities/);
+  assert.match(
+    of("alice/client.crt").notes.join(),
+    /is not signed by \S+ca.crt: its issuer "CN=Sundial authority/,
+  );
   assert.match(of("bob/client.crt").notes.join(), /others can read \S+client.key: chmod 600/);
   assert.match(await made(home, "show"), /^FILE +KIND +FOR +GROUPS +UNTIL +NOTE\n/);
 });

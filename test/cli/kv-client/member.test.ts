@@ -15,7 +15,7 @@ test("member add prints the command that starts the new server; again, it prints
       [
         "OK server 4 is added. Start it with:",
         "",
-        "  ./kv_server --id=4 --port=9004 --join=localhost:9001,localhost:9002,localhost:9003",
+        "  kv_server --id=4 --port=9004 --join=localhost:9001,localhost:9002,localhost:9003",
         "",
         "It votes as soon as it has caught up, which kv_client member list shows.",
         "",
@@ -27,7 +27,7 @@ test("member add prints the command that starts the new server; again, it prints
 test("a server on another machine is told to listen there; a learner, how it gets a vote", async () => {
   const cluster = new FakeCluster(1);
   const { stdout } = await runKvClient(cluster, ["member", "add", "--learner", "db4:9001"]);
-  assert.match(stdout, "  ./kv_server --id=2 --host=db4 --insecure --port=9001 --join=localhost:9001\n");
+  assert.match(stdout, "  kv_server --id=2 --host=db4 --insecure --port=9001 --join=localhost:9001\n");
   assert.match(stdout, "It is a learner; kv_client member promote 2 makes it vote.");
   const promoted = await runKvClient(cluster, ["member", "promote", "2"]);
   assert.is(promoted.stdout, "OK server 2 will vote as soon as it has caught up\n");
@@ -110,7 +110,7 @@ test("member remove and update say what happens to the server", async () => {
   const cluster = new FakeCluster();
   const moved = await runKvClient(cluster, ["member", "update", "3", "localhost:9013"]);
   assert.match(moved.stdout, /^OK server 3 is expected at localhost:9013\./);
-  assert.match(moved.stdout, "  ./kv_server --id=3 --port=9013 --join=");
+  assert.match(moved.stdout, "  kv_server --id=3 --port=9013 --join=");
   const removed = await runKvClient(cluster, ["member", "remove", "3", "--output", "json"]);
   const { status, server, members } = JSON.parse(removed.stdout);
   assert.equal([status, server, members.length], ["OK", 3, 2]);

@@ -38,6 +38,7 @@ for (const command of ["get", "put"]) {
         ![
           "src/cli/kv-client/program.ts",
           "src/cli/exit-codes.ts",
+          "src/kv/arguments.ts",
           "src/kv/certs/errors.ts",
           "src/kv/gen/kv.ts",
           "src/kv/key-prefix.ts",

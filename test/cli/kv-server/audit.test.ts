@@ -4,10 +4,9 @@ import { closeSync, constants, openSync, readFileSync, readSync } from "node:fs"
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { auditTo } from "../../../src/cli/kv-server/audit.ts";
+import { Audit } from "../../../src/cli/kv-server/audit.ts";
 import { AuditFile } from "../../../src/cli/kv-server/audit-file.ts";
-import { KV_MAY_READ, KV_MAY_WRITE, KvStatus, kvChangeAccessArgsCodec } from "../../../src/kv/gen/kv.ts";
-import { encodeXdr } from "../../../src/xdr/index.ts";
+import { KV_MAY_READ, KV_MAY_WRITE, KvStatus } from "../../../src/kv/gen/kv.ts";
 import { callContext } from "../../support/call-context.ts";
 import { eventually } from "../../support/eventually.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
@@ -51,11 +50,10 @@ test("what waits is written before the process ends", () => {
 
 test("a change of rights says who may do what from then on", async () => {
   const path = join(scratchDirectory(), "audit.log");
-  const guard = auditTo(path, (problem) => assert.unreachable(problem));
+  const guard = new Audit(path, (problem) => assert.unreachable(problem));
   const [start, end] = [Buffer.from("app/"), Buffer.from("app0")];
   const granted = [{ who: "user:bob", denied: false, may: KV_MAY_READ | KV_MAY_WRITE, start, end }];
-  const argBytes = encodeXdr(kvChangeAccessArgsCodec, { granted, revoked: [] });
-  const told = guard.begin("changeAccess", { cluster: true }, callContext({ argBytes }));
+  const told = guard.begin("changeAccess", { cluster: true }, callContext(), { granted, revoked: [] });
   told!(KvStatus.KV_OK, { result: { status: KvStatus.KV_OK } });
   const line = await eventually("a line", () => readFileSync(path, "utf8") || undefined);
   const { procedure, granted: given, revoked, outcome } = JSON.parse(line);

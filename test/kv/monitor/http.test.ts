@@ -49,6 +49,23 @@ test("connections that say nothing do not keep a probe out", () =>
     }
   }));
 
+test("RFC 9110 §15.5.6, RFC 9112 §3.2.2: a 405 says what is allowed, and a request may name a whole URL", () =>
+  serve(
+    async ({ path }) => plain(path === "/livez" ? 200 : 404, ""),
+    undefined,
+    async (port) => {
+      assert.is(
+        (await fetch(`http://127.0.0.1:${port}/`, { method: "POST" })).headers.get("allow"),
+        "GET, HEAD",
+      );
+      const [response] = await once(
+        getPlain({ host: "127.0.0.1", port, path: "http://localhost/livez", agent: false }),
+        "response",
+      );
+      assert.is(response.resume().statusCode, 200);
+    },
+  ));
+
 test("an error in making an answer, or in sending it, fails that request and is reported; a bad path is not", () => {
   const answer: Answerer = async ({ path }) =>
     path === "/throw" ? throwing() : plain(Number(path.slice(1)), "");

@@ -1,6 +1,7 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject, randomBytes, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
 import type { Extension, JsonNameParams, X509Certificate } from "@peculiar/x509";
+import { certificatesIn } from "../../../kv/certs/pem.ts";
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const DAY_MS = 86_400_000;
@@ -36,7 +37,7 @@ export async function makeCertificate(
   const spki = keys.publicKey.export({ type: "spki", format: "der" });
   const publicKey = await webcrypto.subtle.importKey("spki", spki, ALGORITHM, true, ["verify"]);
   const issuer = authority && {
-    certificate: new x509.X509Certificate(authority.certificate),
+    certificate: new x509.X509Certificate(certificatesIn(authority.certificate, "")[0]!.toString()),
     key: createPrivateKey(authority.key),
   };
   const name = new x509.Name(nameOf(subject));
@@ -88,11 +89,11 @@ async function extensionsOf(
   const x509 = await import("@peculiar/x509");
   const { digitalSignature, keyCertSign, cRLSign } = x509.KeyUsageFlags;
   const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
+  // RFC 5280 §4.2.1.2: it is copied, since authorities compute theirs in different ways.
+  const issuerId = issuer?.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
   const common = [
     await x509.SubjectKeyIdentifierExtension.create(publicKey),
-    ...(issuer === undefined
-      ? []
-      : [await x509.AuthorityKeyIdentifierExtension.create(await issuer.publicKey.export())]),
+    ...(issuerId === undefined ? [] : [new x509.AuthorityKeyIdentifierExtension(issuerId)]),
   ];
   if (subject.kind === "authority")
     return [
@@ -112,7 +113,10 @@ async function extensionsOf(
 }
 
 function alternativeName(host: string): { type: "ip" | "dns"; value: string } {
-  return { type: isIP(host) ? "ip" : "dns", value: host };
+  // The library misreads an IPv6 address that ends in an IPv4 one; a URL has it in hex.
+  const value =
+    isIP(host) === 6 ? new URL(`http://[${host.replace(/%.*/, "")}]`).hostname.slice(1, -1) : host;
+  return { type: isIP(host) ? "ip" : "dns", value };
 }
 
 function signingKey(key: KeyObject): Promise<webcrypto.CryptoKey> {

@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import { isRevocation } from "../../../kv/arguments.ts";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../../kv/gen/kv.ts";
 import { endOfPrefix, keyAfter } from "../../../kv/key-prefix.ts";
 import { Access } from "../../../kv/model/access.ts";
@@ -26,6 +27,7 @@ export async function accessAdd(
   command: Command,
 ): Promise<void> {
   const denied = command.name() === "deny";
+  if (isRevocation({ who })) throw new CommandFailure(ExitCode.USAGE, "kv_client cert revoke does that");
   const granted = rightsOf(context, { who, denied, may: mayOf(rights), prefix });
   await context.connect().access.change({ granted });
   await told(context, `${who} ${denied ? "may not" : "may"} ${granted.map(rightText).join(", ")}`);
@@ -78,7 +80,7 @@ export async function accessList({ io, options, connect }: CommandContext): Prom
     }),
   });
   await io.stdout.write(text);
-  if (rights.length === 0)
+  if (rights.every(isRevocation))
     await io.stderr.write("there are no rights yet: everybody with a certificate may do everything\n");
 }
 

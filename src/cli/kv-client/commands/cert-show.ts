@@ -2,17 +2,12 @@ import type { X509Certificate } from "node:crypto";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { describeSystemError } from "../../../base/system-error.ts";
-import { holderOf, hostsOf, isOfServer } from "../../../kv/certs/certificate.ts";
-import {
-  AUTHORITY_FILE,
-  CertificateDirectory,
-  certificatesIn,
-  daysLeft,
-  hasExpired,
-  lastDay,
-  SOON_DAYS,
-} from "../../../kv/certs/directory.ts";
+import { holderOf, hostsOf, isOfClient, isOfServer } from "../../../kv/certs/certificate.ts";
+import { AUTHORITY_FILE, CertificateDirectory } from "../../../kv/certs/directory.ts";
 import { CertificateError } from "../../../kv/certs/errors.ts";
+import { certificatesIn } from "../../../kv/certs/pem.ts";
+import { refusalInTrial } from "../../../kv/certs/trial.ts";
+import { daysLeft, endsSoon, hasExpired, lastDay } from "../../../kv/certs/validity.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { render } from "../output-format.ts";
@@ -32,7 +27,7 @@ interface Shown {
 /** Shows the certificates of a directory, and of those in it. */
 export async function certShow({ io, options }: CommandContext): Promise<void> {
   const directory = options.certs ?? "certs";
-  const shown = [directory, ...foldersIn(directory)].flatMap(certificatesOf);
+  const shown = (await Promise.all([directory, ...foldersIn(directory)].flatMap(certificatesOf))).flat();
   if (shown.length === 0)
     throw new CommandFailure(
       ExitCode.NO,
@@ -54,7 +49,9 @@ export async function certShow({ io, options }: CommandContext): Promise<void> {
 function foldersIn(directory: string): string[] {
   try {
     const entries = readdirSync(directory).sort();
+    // A Kubernetes secret keeps its files in "..data", too.
     return entries
+      .filter((name) => !name.startsWith(".."))
       .map((name) => join(directory, name))
       .filter((path) => statSync(path, { throwIfNoEntry: false })?.isDirectory() === true);
   } catch (error) {
@@ -65,18 +62,19 @@ function foldersIn(directory: string): string[] {
   }
 }
 
-function certificatesOf(directory: string): Shown[] {
+function certificatesOf(directory: string): Promise<Shown[]>[] {
   const names = readdirSync(directory).filter((name) => name.endsWith(".crt"));
-  return names.sort().flatMap((name) => certificatesOfFile(directory, name));
+  return names.sort().map((name) => certificatesOfFile(directory, name));
 }
 
-function certificatesOfFile(directory: string, name: string): Shown[] {
+async function certificatesOfFile(directory: string, name: string): Promise<Shown[]> {
   const file = join(directory, name);
   try {
-    const certificates = certificatesIn(readFileSync(file, "utf8"), file);
-    const problems = problemsOf(directory, name);
+    const certificates = certificatesIn(readFileSync(file), file);
+    const own = certificates.find(({ ca }) => !ca) ?? certificates[0]!;
+    const problems = await problemsOf(directory, name, own);
     if (name === AUTHORITY_FILE) return certificates.map((one) => described(file, one, problems));
-    return [described(file, certificates[0]!, problems)];
+    return [described(file, own, problems)];
   } catch (error) {
     const note = error instanceof CertificateError ? error.message : describeSystemError(error);
     return [{ file, kind: "unreadable", names: [], groups: [], until: "", notes: [note] }];
@@ -86,7 +84,7 @@ function certificatesOfFile(directory: string, name: string): Shown[] {
 function described(file: string, certificate: X509Certificate, problems: readonly string[]): Shown {
   const { user = "", groups = [] } = holderOf(certificate) ?? {};
   const days = daysLeft(certificate);
-  const endsSoon = days <= SOON_DAYS && !hasExpired(certificate);
+  const isEnding = endsSoon(certificate) && !hasExpired(certificate);
   const kind = certificate.ca ? "authority" : isOfServer(certificate) ? "server" : "client";
   return {
     file,
@@ -94,19 +92,21 @@ function described(file: string, certificate: X509Certificate, problems: readonl
     names: kind === "server" ? hostsOf(certificate) : [user],
     groups,
     until: lastDay(certificate),
-    notes: [...(endsSoon ? [`ends in ${days} days`] : []), ...problems],
+    notes: [...(isEnding ? [`ends in ${days} days`] : []), ...problems],
   };
 }
 
 /** Why a server or client would refuse the certificate, and who else could use its key. */
-function problemsOf(directory: string, name: string): string[] {
+async function problemsOf(directory: string, name: string, own: X509Certificate): Promise<string[]> {
   const key = join(directory, name.replace(/\.crt$/, ".key"));
   const mode = statSync(key, { throwIfNoEntry: false })?.mode ?? 0;
   const open = (mode & 0o077) === 0 ? [] : [`others can read ${key}: chmod 600 it`];
-  if (name !== "server.crt" && name !== "client.crt") return open;
+  if (!["server.crt", "client.crt", "tls.crt"].includes(name)) return open;
   try {
-    new CertificateDirectory(directory, name === "server.crt" ? "server" : "client").read();
-    return open;
+    const isServer = name === "server.crt" || (name === "tls.crt" && isOfServer(own) && isOfClient(own));
+    const opened = new CertificateDirectory(directory, isServer ? "server" : "client");
+    const refusal = await refusalInTrial(opened, opened.read());
+    return refusal === undefined ? open : [refusal, ...open];
   } catch (error) {
     if (!(error instanceof CertificateError)) throw error;
     return [error.message, ...open];

@@ -9,11 +9,10 @@ import {
   AUTHORITY_KEY_FILE,
   type CertificateRole,
   certificateFile,
-  certificatesIn,
   keyFile,
-  lastDay,
-  privateKeyIn,
 } from "../../../kv/certs/directory.ts";
+import { certificatesIn, privateKeyIn } from "../../../kv/certs/pem.ts";
+import { lastDay } from "../../../kv/certs/validity.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
 import { type MadeCertificate, makeCertificate, NAME_MAX, type Subject } from "../certs/make-certificate.ts";
@@ -115,28 +114,31 @@ function authorityIn(directory: string): MadeCertificate {
   const [certificate, key] = [AUTHORITY_FILE, AUTHORITY_KEY_FILE].map((name) => {
     const file = join(directory, name);
     try {
-      return readFileSync(file, "utf8");
+      return readFileSync(file);
     } catch (error) {
       throw new CommandFailure(
         ExitCode.USAGE,
         `${file} cannot be read: ${describeSystemError(error)}; kv_client cert ca makes an authority, and --certs says where one is`,
       );
     }
-  }) as [string, string];
+  }) as [Buffer, Buffer];
   const keyPath = join(directory, AUTHORITY_KEY_FILE);
-  const { asymmetricKeyType, asymmetricKeyDetails } = privateKeyIn(key, keyPath);
+  const privateKey = privateKeyIn(key, keyPath);
+  const { asymmetricKeyType, asymmetricKeyDetails } = privateKey;
   if (asymmetricKeyType !== "ec" || asymmetricKeyDetails?.namedCurve !== "prime256v1")
     throw new CommandFailure(
       ExitCode.USAGE,
       `${keyPath} was not made by kv_client cert ca: have its owner sign certificates; docs/security.md lists the requirements`,
     );
-  const [own] = certificatesIn(certificate, join(directory, AUTHORITY_FILE));
-  if (!own!.checkPrivateKey(privateKeyIn(key, keyPath)))
+  const all = certificatesIn(certificate, join(directory, AUTHORITY_FILE));
+  const own = all.find((one) => one.checkPrivateKey(privateKey));
+  if (own === undefined)
     throw new CommandFailure(
       ExitCode.USAGE,
       `${keyPath} is not the private key of ${join(directory, AUTHORITY_FILE)}`,
     );
-  return { certificate, key };
+  const ownFirst = [own, ...all.filter((one) => one !== own)].join("");
+  return { certificate: ownFirst, key: privateKey.export({ type: "pkcs8", format: "pem" }).toString() };
 }
 
 function makeFolder(path: string): void {

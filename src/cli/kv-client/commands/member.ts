@@ -172,7 +172,7 @@ function startCommand(ok: KvChangeMembersOk, isSecure: boolean): string {
   const listen = host === "localhost" ? "" : ` --host=${host}${insecure}`;
   const certs = isSecure ? ` --certs=certs/${host}` : "";
   const members = join.map((member) => member.address).join();
-  return `./kv_server --id=${server}${listen} --port=${port}${certs}${members && ` --join=${members}`}`;
+  return `kv_server --id=${server}${listen} --port=${port}${certs}${members && ` --join=${members}`}`;
 }
 
 function seatIn({ server, now }: KvChangeMembersOk): KvSeat {

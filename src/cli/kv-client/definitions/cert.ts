@@ -32,6 +32,15 @@ export function addCert(program: Command, run: Runner): void {
     .option("--group <name>", "a group of the user; may be repeated", gathered)
     .action(run(code, "certClient"));
   cert
+    .command("revoke <certificate>")
+    .summary("Have all servers refuse one certificate.")
+    .description(
+      "Have all servers refuse one certificate, and close its connections. Name its file or directory. It takes an administrator, and kv_client access list shows what is revoked.",
+    )
+    .option("--serial", "the certificate is named by its serial number in hex, as the audit has it")
+    .option("--undo", "accept it again")
+    .action(run(() => import("../commands/cert-revoke.ts"), "certRevoke"));
+  cert
     .command("show")
     .summary("Print all certificates, and what is wrong.")
     .description("Print all certificates, with their expiry dates and any problems.")

@@ -1,0 +1,110 @@
+import { isUtf8 } from "node:buffer";
+import {
+  KV_HISTORY_BYTES,
+  KV_HISTORY_CHANGES,
+  KV_HISTORY_MS,
+  KV_QUOTA_BYTES,
+  type KvHeader,
+  KvOpKind,
+  type KvRight,
+  type KvTxnArgs,
+  type KvTxnOk,
+} from "../../kv/gen/kv.ts";
+import { toLatin1 } from "../../kv/model/latin1.ts";
+import { type ArgsOf, type KvName, PROCEDURES, type ResOf } from "../../kv/procedures.ts";
+import { rightText } from "../../kv/right-text.ts";
+import { spanText } from "../../kv/span-text.ts";
+import { numberedKey } from "../../kv/transaction.ts";
+
+/* What a line of the audit says of each procedure, beside who called and how it ended. */
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+/** A key as it is, or in base64 if it is no text. */
+export function changeOf(kind: "put" | "delete", bytes: Uint8Array): Fields {
+  const key = Buffer.from(bytes);
+  return isUtf8(key) ? { kind, key: key.toString() } : { kind, keyBase64: key.toString("base64") };
+}
+
+export function leasesOf(leases: readonly Uint8Array[]): Fields {
+  return { leases: leases.map((lease) => Buffer.from(lease).toString("hex")) };
+}
+
+function rightsOf(rights: readonly KvRight[]): string[] {
+  return rights.map((right) => `${right.who} ${right.denied ? "may not" : "may"} ${rightText(right)}`);
+}
+
+const SETTING_NAMES: Readonly<Record<number, string>> = {
+  [KV_HISTORY_BYTES]: "history-size",
+  [KV_HISTORY_MS]: "history-age",
+  [KV_HISTORY_CHANGES]: "history-changes",
+  [KV_QUOTA_BYTES]: "quota",
+};
+
+/** What the caller asked for, whatever came of it. */
+export const ASKED: { readonly [N in KvName]?: (args: ArgsOf<N>) => Fields } = {
+  changeAccess: ({ granted, revoked }) => ({ granted: rightsOf(granted), revoked: rightsOf(revoked) }),
+  changeSettings: ({ changes }) => ({
+    settings: Object.fromEntries(
+      changes.map(({ name, limit }) => [SETTING_NAMES[name] ?? name, limit || null]),
+    ),
+  }),
+  changeMembers: ({ change: { kind: _, ...change } }) => ({ member: change }),
+  moveLeader: ({ server }) => ({ leader: server || null }),
+  compact: ({ revision }) => ({ oldest: revision }),
+  leaseGrant: ({ lease, ttlMs }) => ({ ...leasesOf([lease]), ttlMs }),
+  leaseRenew: ({ leases }) => leasesOf(leases),
+  leaseRevoke: ({ leases }) => leasesOf(leases),
+};
+
+/** What a call has done that was answered KV_OK. */
+export interface Done extends Fields {
+  /** The revisions with changes whose keys only the store knows. */
+  readonly unknown?: { readonly first: number; readonly last: number; readonly count?: number };
+}
+
+type OkOf<N extends KvName> =
+  ResOf<N> extends { readonly result: infer Result } ? Extract<Result, { ok: unknown }>["ok"] : never;
+
+export const DONE: { readonly [N in KvName]?: (args: ArgsOf<N>, ok: OkOf<N>, header: KvHeader) => Done } = {
+  put: ({ key }) => ({ changes: [changeOf("put", key)] }),
+  delete: ({ key }) => ({ changes: [changeOf("delete", key)] }),
+  lock: (_, { place }) => ({ changes: [changeOf("put", place)] }),
+  txn: ofTransaction,
+  leaseRevoke(_, { ended, deleted }, { server, revision }) {
+    if (deleted === 0) return { changes: [] };
+    if (server !== 0) return ofDeletions(revision, deleted);
+    // etcd gives each lease one revision, and others may write in between.
+    return ended === 1
+      ? { revision, unknown: { first: revision, last: revision, count: deleted } }
+      : { changes: null };
+  },
+};
+
+/** A member's store counts a revision for each key. */
+export function ofDeletions(revision: number, count: number): Done {
+  return { revision, unknown: { first: revision - count + 1, last: revision, count } };
+}
+
+function ofTransaction(args: KvTxnArgs, { branch, revision, results }: KvTxnOk): Done {
+  const ran = args.branches[branch]!;
+  const { writes = [] } = PROCEDURES.txn.touches({ ...args, branches: [ran] });
+  const fields = { branch, writes: writes.length > 0 ? writes.map(spanText) : undefined };
+  const last = new Map<string, Fields>();
+  for (const [at, { kind, key }] of ran.ops.entries()) {
+    // A transaction that was sent again may come without results.
+    const number = results[at]?.number;
+    const isNumbered = kind === KvOpKind.KV_OP_PUT_NUMBERED;
+    if ((kind === KvOpKind.KV_OP_DELETE_SPAN && Number(number) !== 0) || (isNumbered && number === undefined))
+      return number === undefined && !isNumbered
+        ? { ...fields, changes: null }
+        : { ...fields, unknown: { first: revision, last: revision } };
+    const written = isNumbered ? numberedKey(key, Number(number)) : key;
+    if (isNumbered || kind === KvOpKind.KV_OP_PUT || kind === KvOpKind.KV_OP_ADD)
+      last.set(toLatin1(written), changeOf("put", written));
+    if (kind === KvOpKind.KV_OP_DELETE && Number(number) !== 0)
+      last.set(toLatin1(key), changeOf("delete", key));
+  }
+  // Without a change, its revision is the one that it has read.
+  return { ...fields, changes: [...last.values()], ...(last.size === 0 && { revision: undefined }) };
+}

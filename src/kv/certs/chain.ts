@@ -1,0 +1,36 @@
+import type { X509Certificate } from "node:crypto";
+import { endMs } from "./validity.ts";
+
+/**
+ * The issuers of a certificate, through the intermediates in `between` to an authority, and on as far as the
+ * authorities reach; undefined if none of them signed it.
+ */
+export function signersOf(
+  certificate: X509Certificate,
+  between: readonly X509Certificate[],
+  authorities: readonly X509Certificate[],
+): X509Certificate[] | undefined {
+  const hasSigned = (issuer: X509Certificate): boolean =>
+    certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+  // An authority that was renewed with the same key may be listed twice.
+  const [authority] = authorities.filter(hasSigned).sort((a, b) => endMs(b) - endMs(a));
+  if (authority !== undefined) {
+    const others = isRoot(authority) ? [] : authorities.filter((one) => one !== authority);
+    return [authority, ...(signersOf(authority, [], others) ?? [])];
+  }
+  for (const next of between.filter(hasSigned)) {
+    const others = between.filter((one) => one !== next && !hasSigned(one));
+    const rest = signersOf(next, others, authorities);
+    if (rest !== undefined) return [next, ...rest];
+  }
+  return undefined;
+}
+
+export function isRoot(certificate: X509Certificate): boolean {
+  return certificate.subject === certificate.issuer && certificate.verify(certificate.publicKey);
+}
+
+/** The certificates that the peer of a connection sent after its own. */
+export function sentWith({ issuerCertificate }: X509Certificate): X509Certificate[] {
+  return issuerCertificate === undefined ? [] : [issuerCertificate, ...sentWith(issuerCertificate)];
+}

@@ -1,0 +1,65 @@
+import type { X509Certificate } from "node:crypto";
+
+const DAY_MS = 86_400_000;
+/** A certificate ends soon within this time, or in the last tenth of its life: by then any tool has renewed it. */
+const SOON_MS = 30 * DAY_MS;
+const SOON_PART = 1 / 10;
+
+/** Also when it has ended. */
+export function endsSoon(certificate: X509Certificate): boolean {
+  const lifeMs = endMs(certificate) - startMs(certificate);
+  return endMs(certificate) - Date.now() <= Math.min(SOON_MS, lifeMs * SOON_PART);
+}
+
+export function startMs({ validFrom }: X509Certificate): number {
+  return Date.parse(validFrom);
+}
+
+/** Whether less than half of this period has passed. */
+export function isEarlyIn(fromMs: number, untilMs: number): boolean {
+  return Date.now() < (fromMs + untilMs) / 2;
+}
+
+export function endMs({ validTo }: X509Certificate): number {
+  return Date.parse(validTo);
+}
+
+/** Whole days until it expires; negative once it has. */
+export function daysLeft(certificate: X509Certificate): number {
+  return Math.floor((endMs(certificate) - Date.now()) / DAY_MS);
+}
+
+/** The day it ends, as in 2027-12-20. */
+export function lastDay({ validTo }: X509Certificate): string {
+  return new Date(validTo).toISOString().slice(0, 10);
+}
+
+/** A time to the minute, for people who have to compare two clocks. Default: now. */
+export function clockText(timeMs: number = Date.now()): string {
+  return `${new Date(timeMs).toISOString().slice(0, 16).replace("T", " ")} UTC`;
+}
+
+export function isNotYetValid({ validFrom }: X509Certificate): boolean {
+  return Date.parse(validFrom) > Date.now();
+}
+
+export function hasExpired(certificate: X509Certificate): boolean {
+  return endMs(certificate) < Date.now();
+}
+
+/**
+ * Why a certificate is not valid now; undefined if it is.
+ * @param name  how the message refers to it
+ * @param remedy  what to do if it has expired
+ */
+export function validityProblem(
+  certificate: X509Certificate,
+  name: string,
+  remedy: string,
+): string | undefined {
+  const clock = `by the clock of this machine, where it is ${clockText()}`;
+  if (hasExpired(certificate)) return `${name} has expired on ${lastDay(certificate)}, ${clock}; ${remedy}`;
+  if (isNotYetValid(certificate))
+    return `${name} is not valid before ${new Date(certificate.validFrom).toISOString()}, ${clock}: set the clock, or wait`;
+  return undefined;
+}

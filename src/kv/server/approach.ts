@@ -1,0 +1,57 @@
+import { KvServerError } from "../errors.ts";
+import type { RaftCluster } from "../gen/raft.ts";
+import { hasLeft } from "../members/cluster.ts";
+import type { Approach, PeerList } from "../members/cluster-search.ts";
+import type { Identity } from "../members/identity.ts";
+import type { DataDirectoryOptions } from "./data-directory.ts";
+
+export interface ApproachOptions
+  extends Pick<DataDirectoryOptions, "id" | "isIdAutomatic" | "advertise" | "dataDir"> {
+  /** With whom it forms a cluster at its first start. */
+  readonly peers: PeerList;
+  /** Members of the cluster that it joins at its first start instead. Default: none. */
+  readonly join?: readonly string[];
+}
+
+/** How this server comes to its cluster; null: its data directory says all that is needed. */
+export function approachOf(options: ApproachOptions, identity: Identity): Approach | null {
+  const { peers, join = [], advertise, dataDir, id, isIdAutomatic } = options;
+  const { cluster, address, server } = identity;
+  if (isIdAutomatic && (cluster === null || hasLeft(cluster, server))) {
+    const asked = join.length > 0 ? { addresses: join, ids: new Map() } : peers;
+    return {
+      kind: "seek",
+      peers: asked,
+      mayFound: id !== 0 && cluster === null,
+      formerCluster: cluster?.id ?? 0,
+    };
+  }
+  if (join.length > 0 && cluster === null && identity.beganWith !== undefined)
+    throw new KvServerError(
+      "DISAGREEMENT",
+      `${dataDir} holds the data of a snapshot file, which are not those of the cluster to join; give this server another --data-dir`,
+    );
+  if (cluster === null)
+    return join.length > 0 ? { kind: "join", members: join, clusterId: 0 } : { kind: "form", peers };
+  const others = cluster.members.map((member) => member.address).filter((other) => other !== address);
+  // A server that was away while all others were replaced has to be told the new ones.
+  const isAstray = join.length > 0 && !join.some((member) => others.includes(member));
+  if (address === advertise && !isAstray) return null;
+  const members = join.length > 0 ? join : others;
+  if (members.length > 0) return { kind: "join", members, clusterId: cluster.id };
+  throw new KvServerError(
+    "DISAGREEMENT",
+    `${dataDir}: the cluster knows this server as ${address}, not ${advertise}; start it with that --host and --port, or with --advertise=${address}`,
+  );
+}
+
+/** Without `--peers` at its first start, the server has a cluster of one, which others cannot join. */
+export function requireNotAlone(options: ApproachOptions, { members, index }: RaftCluster): void {
+  const given = options.peers.addresses;
+  if (members.length > 1 || index > 0 || given.length === 0) return;
+  const { dataDir } = options;
+  throw new KvServerError(
+    "DISAGREEMENT",
+    `${dataDir} belongs to a cluster of this server alone, since it was first started without --peers; to be one with ${given.join(" and ")} it needs another --data-dir, and to go on alone no --peers`,
+  );
+}

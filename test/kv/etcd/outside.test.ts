@@ -1,0 +1,104 @@
+// test-mostly-waits
+// test-budget-s: 15
+
+/** The gateway believes only what etcd says. */
+import { once } from "node:events";
+import { connect, createServer, type IncomingHttpHeaders } from "node:http2";
+import type { AddressInfo } from "node:net";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { KvStatus } from "../../../src/kv/gen/kv.ts";
+import { start } from "../../support/child-programs.ts";
+import { eventually } from "../../support/eventually.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { ETCD, testWithEtcd } from "../../support/real-etcd.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+
+testWithEtcd(
+  "through etcd's proxy, which answers in any order, each lease gets its own time",
+  {},
+  async (etcd) => {
+    const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+    const flags = [
+      `--endpoints=127.0.0.1:${etcd.ports[0]}`,
+      `--listen-addr=${address}`,
+      `--data-dir=${scratchDirectory()}`,
+    ];
+    const proxy = start([ETCD, "grpc-proxy", "start", ...flags, `--advertise-client-url=${address}`]);
+    const { stub, kv } = await etcd.gateway([`--etcd=http://${address}`]);
+    await kv.put("ready", "");
+    const [ended, living] = ["ended---", "living--"].map((name) => Buffer.from(name)) as [Buffer, Buffer];
+    await stub.leaseGrant({ lease: living, ttlMs: 600_000, endsWithKeys: false });
+    for (let round = 0; round < 10; round++) {
+      const { result } = await stub.leaseRenew({ leases: [ended, living, living] });
+      assert.equal(result, { status: KvStatus.KV_OK, ok: { ttlMs: [0, 600_000, 600_000] } });
+    }
+    proxy.process.kill("SIGKILL");
+  },
+);
+
+testWithEtcd("the alarm CORRUPT is named by the log, by status and by writes", {}, async (etcd) => {
+  const gateway = await etcd.gateway();
+  const [, memberID] = /"MemberID" : (\d+)/.exec(await etcd.ctl("endpoint", "status", "--write-out=fields"))!;
+  const body = JSON.stringify({ action: "ACTIVATE", memberID, alarm: "CORRUPT" });
+  assert.ok((await fetch(`${etcd.urls[0]}/v3/maintenance/alarm`, { method: "POST", body })).ok);
+  await gateway.says(/alarm CORRUPT/);
+  const { code, stderr } = await gateway.kvClient("status", "--check");
+  assert.is(code, 1);
+  assert.match(stderr, "CORRUPT");
+  const put = {
+    session: Buffer.alloc(8),
+    sequence: 0,
+    key: Buffer.from("k"),
+    value: Buffer.from(""),
+    condition: { when: 0 },
+  } as const;
+  assert.is((await gateway.stub.put(put)).result.status, KvStatus.KV_UNAVAILABLE);
+});
+
+testWithEtcd(
+  "where etcd tells its status to root alone, as 3.6.0 to 3.6.11 do, it is still healthy",
+  {},
+  async (etcd) => {
+    const upstream = connect(etcd.urls[0]!).on("error", () => {});
+    const relay = createServer().on("stream", (stream, headers) => {
+      stream.on("error", () => {});
+      const denial = {
+        "content-type": "application/grpc",
+        "grpc-status": 7,
+        "grpc-message": "etcdserver: permission denied",
+      };
+      if (headers[":path"]!.endsWith("/Status")) return stream.resume().respond(denial, { endStream: true });
+      let trailers: IncomingHttpHeaders = {};
+      const call = upstream.request(headers).on("error", () => stream.destroy());
+      call
+        .on("trailers", (all) => (trailers = all))
+        .on("response", (answer) => {
+          if (stream.destroyed) return;
+          stream.respond(answer, { waitForTrailers: true });
+          call.pipe(stream.on("wantTrailers", () => stream.sendTrailers(trailers)));
+        });
+      stream.pipe(call);
+    });
+    await once(relay.listen(0, "127.0.0.1"), "listening");
+    try {
+      const gateway = await etcd.gateway([
+        `--etcd=http://127.0.0.1:${(relay.address() as AddressInfo).port}`,
+      ]);
+      await gateway.says(/serving from etcd, with 1 member/);
+      await eventually(
+        "it is healthy",
+        async () =>
+          /^Healthy: a member of etcd leads/.exec((await gateway.kvClient("status", "--check")).stdout) ??
+          undefined,
+      );
+      const { stdout, stderr } = await gateway.kvClient("put", "key", "value");
+      assert.equal([stdout, stderr], ["OK (replicated to 1 node)\n", ""]);
+    } finally {
+      relay.close();
+      upstream.destroy();
+    }
+  },
+);
+
+test.run();
