@@ -1,6 +1,7 @@
-# Three servers, each on a node and a volume of its own. Before:
+# Three servers, each on a node and a volume of its own; docs/deployment.md has the procedures. Before, with the name of
+# your namespace in place of "default":
 #   kv_client cert ca
-#   kv_client cert server sundial-0.sundial sundial-1.sundial sundial-2.sundial localhost
+#   kv_client cert server sundial-{0,1,2,3,4}.sundial sundial-{0,1,2,3,4}.sundial.default.svc localhost
 #   kubectl create secret generic sundial-certs --from-file=certs/sundial-0.sundial
 # Clients inside the cluster: kv_client --server=sundial-0.sundial:9001,sundial-1.sundial:9001,sundial-2.sundial:9001 --certs=…
 apiVersion: v1
@@ -22,6 +23,8 @@ metadata:
   name: sundial
 spec:
   maxUnavailable: 1
+  # A pod that is not ready can always be replaced.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector: { matchLabels: { app: sundial } }
 ---
 apiVersion: apps/v1
@@ -32,13 +35,21 @@ spec:
   serviceName: sundial
   replicas: 3
   podManagementPolicy: Parallel
+  # A rolling update would take a second pod while one is down. kubernetes-update.sh heeds the disruption budget.
+  updateStrategy: { type: OnDelete }
   selector: { matchLabels: { app: sundial } }
   template:
     metadata:
       labels: { app: sundial }
     spec:
       terminationGracePeriodSeconds: 60
-      securityContext: { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000 }
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -46,17 +57,28 @@ spec:
               labelSelector: { matchLabels: { app: sundial } }
       containers:
         - name: server
-          image: sundial
+          # Push the image of ops/Containerfile to your registry and name it here, or load it onto the nodes.
+          image: sundial:0.3.0
+          imagePullPolicy: IfNotPresent
           command: ["/bin/sh", "-c"]
           args:
-            - >-
-              exec kv_server --id=$((${HOSTNAME##*-} + 1)) --port=9001 --host=0.0.0.0
-              --advertise=$HOSTNAME.sundial:9001
-              --peers=sundial-0.sundial:9001,sundial-1.sundial:9001,sundial-2.sundial:9001
-              --data-dir=/data/server --certs=/certs --http=0.0.0.0:9101 --log-format=json
+            - |
+              if [ -e /data/restore.sundial ]; then
+                if [ -e /data/server ]; then rm -rf /data/replaced; mv /data/server /data/replaced; fi
+                mv /data/restore.sundial /data/restored.sundial
+              fi
+              if [ -e /data/restored.sundial ]; then restore=--restore=/data/restored.sundial; fi
+              exec kv_server --id=auto --port=9001 --host=0.0.0.0 --advertise=$HOSTNAME.sundial:9001 \
+                --peers=sundial-0.sundial:9001,sundial-1.sundial:9001,sundial-2.sundial:9001 \
+                --data-dir=/data/server --certs=/certs --http=0.0.0.0:9101 --log-format=json $restore
           ports:
             - { name: rpc, containerPort: 9001 }
             - { name: http, containerPort: 9101 }
+          startupProbe:
+            httpGet: { path: /livez, port: http, scheme: HTTPS }
+            timeoutSeconds: 5
+            periodSeconds: 2
+            failureThreshold: 150
           # Only a server that does not answer at all is restarted. One without a majority, or with a full disk, is left alone.
           livenessProbe:
             httpGet: { path: /livez, port: http, scheme: HTTPS }

@@ -1,7 +1,6 @@
 /** The files of `ops/` work as they are. */
 import { X509Certificate } from "node:crypto";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { get } from "node:https";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -11,6 +10,7 @@ import { enterNamespaces } from "../support/namespaces.ts";
 import { lackOf, testThatNeeds } from "../support/needs.ts";
 import { isInstalled } from "../support/program.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
+import { makeCertificates } from "./pods.ts";
 
 const lack = enterNamespaces();
 const OPS = join(ROOT, "ops");
@@ -38,6 +38,15 @@ testThatNeeds(
   },
 );
 
+test("each alert has a case in which it fires", () => {
+  const cases = read("test/ops/alerts.yaml").replace(/.*exp_alerts: \[\].*/g, "");
+  const names = [...read("ops/prometheus-rules.yaml").matchAll(/alert: (\w+)/g)].map(([, name]) => name!);
+  assert.equal(
+    names.filter((name) => !new RegExp(`alertname\\W+${name}\\b`).test(cases)),
+    [],
+  );
+});
+
 test("alerts and dashboard use metrics that docs/monitoring.md has, and a panel has a place of its own", () => {
   const known = new Set([...read("docs/monitoring.md").matchAll(/^\| `(\w+)/gm)].map(([, name]) => name));
   for (const file of ["ops/prometheus-rules.yaml", "ops/grafana.json"]) {
@@ -56,19 +65,9 @@ test("alerts and dashboard use metrics that docs/monitoring.md has, and a panel 
   assert.is(new Set(places).size, places.length);
 });
 
-/** Runs the commands at the top of kubernetes.yaml, and returns the directory that becomes the secret. */
-async function makeSecret(text: string): Promise<string> {
-  const cwd = scratchDirectory();
-  for (const [, words] of text.matchAll(/^# +kv_client (cert .*)$/gm)) {
-    const { code, stderr } = await run([process.execPath, KV_CLIENT, ...words!.split(" ")], { cwd });
-    assert.is(code, 0, stderr);
-  }
-  return join(cwd, /--from-file=(\S+)/.exec(text)![1]!);
-}
-
 test("the first lines of kubernetes.yaml make certificates that all its servers can use", async () => {
   const text = read("ops/kubernetes.yaml");
-  const secret = await makeSecret(text);
+  const secret = join(await makeCertificates(), "sundial-0.sundial");
   assert.equal(readdirSync(secret).sort(), ["ca.crt", "server.crt", "server.key"]);
   const certificate = new X509Certificate(readFileSync(join(secret, "server.crt")));
   const hosts = /--peers=(\S+)/
@@ -101,44 +100,6 @@ testThatNeeds(
     assert.match(stderr, /server 1: stopping on SIGTERM\nserver 1: stopped\n$/);
   },
 );
-
-/** Asks as a kubelet does: by IP address, without showing or checking a certificate. */
-function probe(host: string, path: string): Promise<number | undefined> {
-  return new Promise((resolve) => {
-    get({ host, port: 9101, path, rejectUnauthorized: false, agent: false }, (response) =>
-      resolve(response.resume().statusCode),
-    ).on("error", () => resolve(undefined));
-  });
-}
-
-testThatNeeds(lack, "the command of the StatefulSet forms a cluster that passes its probes", async () => {
-  const text = read("ops/kubernetes.yaml");
-  const secret = await makeSecret(text);
-  // The pods share one network here, so each listens on a loopback address of its own.
-  const hosts = ["127.0.1.1", "127.0.1.2", "127.0.1.3"];
-  const names = join(scratchDirectory(), "hosts");
-  writeFileSync(
-    names,
-    `127.0.0.1 localhost\n${hosts.map((host, i) => `${host} sundial-${i}.sundial\n`).join("")}`,
-  );
-  assert.is((await run(["mount", "--bind", names, "/etc/hosts"])).code, 0);
-  const line = /- >-\n(.*?)\n +ports:/s.exec(text)![1]!.replace(/\s+/g, " ").replace("=/certs", `=${secret}`);
-  const pods = hosts.map((host, i) => {
-    const command = line.replaceAll("0.0.0.0", host).replace("=/data", `=${scratchDirectory()}`);
-    return start(["/bin/sh", "-c", command], { env: { PATH, HOSTNAME: `sundial-${i}` } });
-  });
-  const paths = [...text.matchAll(/httpGet: \{ path: (\S+),/g)].map(([, path]) => path!);
-  assert.is(paths.length, 2);
-  for (const host of hosts)
-    for (const path of paths)
-      await eventually(`${host} passes ${path}`, async () => (await probe(host, path)) === 200 || undefined);
-  for (const pod of pods) {
-    pod.process.kill("SIGTERM");
-    const { code, stderr } = await pod.ended;
-    assert.is(code, 0, stderr);
-    for (const logged of stderr.trimEnd().split("\n")) JSON.parse(logged);
-  }
-});
 
 /** Stands in for systemd's notification socket, since Node has no Unix datagram sockets. */
 const NOTIFY_LISTENER = `

@@ -12,6 +12,9 @@ const TOOLKIT = "src/oncrpc/index.ts";
 export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/behaviour/jobs.test.ts": [KV_CLIENT],
   "test/behaviour/site.ts": [KV_CLIENT, "src/kv/index.ts"],
+  "test/e2e/access-ends.test.ts": [KV_CLIENT],
+  "test/e2e/audit.test.ts": [KV_SERVER],
+  "test/ops/procedures.test.ts": [KV_SERVER],
   "test/e2e/certificates.test.ts": [KV_SERVER, KV_CLIENT],
   "test/e2e/each-server.test.ts": [KV_CLIENT],
   "test/e2e/examples.test.ts": [
@@ -36,6 +39,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/oncrpc/client/client-start-up.test.ts": [TOOLKIT],
   "test/oncrpc/udp/udp-client.test.ts": [TOOLKIT],
   "test/ops/ops.test.ts": [KV_SERVER, KV_CLIENT],
+  "test/ops/pods.ts": [KV_SERVER, KV_CLIENT],
   "test/released/certified.ts": [KV_CLIENT],
   "test/released/clients.test.ts": [KV_SERVER, KV_CLIENT],
   "test/released/defaults.test.ts": [KV_SERVER, KV_CLIENT],
