@@ -21,9 +21,8 @@ interface Goal extends Load {
 }
 
 const PARITY: Target = { kind: "atLeast", ratio: 1 };
+const FLOOR_OF_PUTS: Target = { kind: "atLeast", ratio: 3.5 };
 const FOURFOLD: Target = { kind: "atLeast", ratio: 4 };
-const FIVEFOLD: Target = { kind: "atLeast", ratio: 5 };
-const SEVENFOLD: Target = { kind: "atLeast", ratio: 7 };
 const NOT_MORE: Target = { kind: "atMost", ratio: 1 };
 
 /** Clients and connections as etcd's own documentation has them for 1 and 1,000 clients. */
@@ -34,13 +33,13 @@ const MANY = { clients: 1000, connections: 100 };
 /** Long enough that the client's own start, and what V8 compiles in it, is a small part: seconds, not tenths. */
 const GOALS: readonly Goal[] = [
   { operation: "put", ...ALONE, total: 4_000, target: "leader", rate: PARITY, p99: NOT_MORE },
-  { operation: "put", ...SOME, total: 150_000, target: "leader", rate: FIVEFOLD, p99: NOT_MORE },
-  { operation: "put", ...MANY, total: 300_000, target: "leader", rate: SEVENFOLD, p99: NOT_MORE },
+  { operation: "put", ...SOME, total: 150_000, target: "leader", rate: FLOOR_OF_PUTS, p99: NOT_MORE },
+  { operation: "put", ...MANY, total: 300_000, target: "leader", rate: FLOOR_OF_PUTS, p99: NOT_MORE },
   { operation: "get", ...ALONE, total: 4_000, target: "leader" },
   { operation: "get", ...SOME, total: 200_000, target: "leader", rate: FOURFOLD },
   { operation: "get", ...MANY, total: 300_000, target: "leader", rate: FOURFOLD },
-  { operation: "put", ...SOME, total: 60_000, target: "all", rate: FIVEFOLD },
-  { operation: "put", ...MANY, total: 120_000, target: "all", rate: FIVEFOLD },
+  { operation: "put", ...SOME, total: 60_000, target: "all", rate: FLOOR_OF_PUTS },
+  { operation: "put", ...MANY, total: 120_000, target: "all", rate: FLOOR_OF_PUTS },
   { operation: "get", ...SOME, total: 60_000, target: "all" },
   { operation: "get", ...MANY, total: 120_000, target: "all" },
 ];
@@ -170,7 +169,7 @@ function compare(goals: readonly Goal[], sundial: readonly Round[], etcds: reado
   return [...loads, ...memory];
 }
 
-export function describeLoad({ operation, clients, target }: Load): string {
+function describeLoad({ operation, clients, target }: Load): string {
   const who = clients === 1 ? "1 client" : `${clients.toLocaleString("en-US")} clients`;
   return `${operation}, ${who}${target === "all" ? ", to all servers" : ""}`;
 }

@@ -1,5 +1,5 @@
 /**
- * The benchmarks: `npm run bench [-- codec|rpc|cluster|gateway|startup|failover …] [--quick]`.
+ * The benchmarks: `npm run bench [-- codec|rpc|cluster|work|startup|failover …] [--quick]`.
  *
  * Each part compares Sundial with peers that run beside it, in turns. The result is one table of ratios, and a
  * JSON file in bench/results/. Exits 1 when a part could not be measured, never because a figure is short.
@@ -11,7 +11,6 @@ import { parseArgs } from "node:util";
 import { cluster } from "./cluster.ts";
 import { codec } from "./codec.ts";
 import { failover } from "./failover.ts";
-import { gateway } from "./gateway.ts";
 import { judge, type Result } from "./harness/comparison.ts";
 import { describeMachine } from "./harness/machine.ts";
 import type { Part, PartContext } from "./harness/part.ts";
@@ -20,8 +19,9 @@ import { ROOT } from "./harness/workers.ts";
 import { Workspace } from "./harness/workspace.ts";
 import { rpc } from "./rpc.ts";
 import { startup } from "./startup.ts";
+import { work } from "./work.ts";
 
-const PARTS: readonly Part[] = [codec, rpc, cluster, gateway, startup, failover];
+const PARTS: readonly Part[] = [codec, rpc, cluster, work, startup, failover];
 
 interface Report {
   readonly results: Result[];

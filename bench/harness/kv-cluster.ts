@@ -46,6 +46,9 @@ export type EndSignal = "SIGKILL" | "SIGTERM";
 
 /** Three servers of one kind on this machine; servers are numbered 0, 1, 2. */
 export interface KvCluster {
+  /** `host:port` of each, separated by commas. */
+  readonly addresses: string;
+  readonly pids: readonly number[];
   /** @throws Error when a call fails */
   load(load: Load): Promise<LoadSummary>;
   contents(): Promise<Contents>;

@@ -89,7 +89,10 @@ export class SundialCluster implements KvCluster {
     return cluster;
   }
 
-  /** For `kv_client --server`. */
+  get pids(): number[] {
+    return this.members.map(({ running }) => running.pid);
+  }
+
   get addresses(): string {
     return this.members.map(({ port }) => `127.0.0.1:${port}`).join();
   }

@@ -2,15 +2,29 @@
 
 package main
 
-import "go.etcd.io/etcd/clientv3"
+import (
+	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/clientv3/concurrency"
+)
 
 // The client under the name that it has in Debian's golang-etcd-server-dev.
 type (
 	client       = clientv3.Client
 	clientConfig = clientv3.Config
+	op           = clientv3.Op
+	opOption     = clientv3.OpOption
+	session      = concurrency.Session
 )
 
 var (
-	newClient  = clientv3.New
-	withPrefix = clientv3.WithPrefix
+	newClient         = clientv3.New
+	withPrefix        = clientv3.WithPrefix
+	withRange         = clientv3.WithRange
+	withKeysOnly      = clientv3.WithKeysOnly
+	withCreatedNotify = clientv3.WithCreatedNotify
+	opPut             = clientv3.OpPut
+	compare           = clientv3.Compare
+	modRevision       = clientv3.ModRevision
+	newSession        = concurrency.NewSession
+	newMutex          = concurrency.NewMutex
 )

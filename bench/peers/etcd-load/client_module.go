@@ -2,15 +2,29 @@
 
 package main
 
-import clientv3 "go.etcd.io/etcd/client/v3"
+import (
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
+)
 
 // The client under the name that it has as a Go module.
 type (
 	client       = clientv3.Client
 	clientConfig = clientv3.Config
+	op           = clientv3.Op
+	opOption     = clientv3.OpOption
+	session      = concurrency.Session
 )
 
 var (
-	newClient  = clientv3.New
-	withPrefix = clientv3.WithPrefix
+	newClient         = clientv3.New
+	withPrefix        = clientv3.WithPrefix
+	withRange         = clientv3.WithRange
+	withKeysOnly      = clientv3.WithKeysOnly
+	withCreatedNotify = clientv3.WithCreatedNotify
+	opPut             = clientv3.OpPut
+	compare           = clientv3.Compare
+	modRevision       = clientv3.ModRevision
+	newSession        = concurrency.NewSession
+	newMutex          = concurrency.NewMutex
 )

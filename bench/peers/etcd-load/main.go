@@ -5,10 +5,11 @@
 //	etcd-load check  --endpoints=…
 //	etcd-load leader --endpoints=…
 //	etcd-load probe  --endpoints=… [--interval-ms=5]
+//	etcd-load work   --endpoints=… JSON
 //
 // It is built like etcd's own "benchmark" tool: connections with one endpoint each, shared by clients with one call
 // at a time each. Puts go through the keys in turn, gets take them at random, as "kv_client bench" does it. All but
-// probe print one JSON value.
+// probe and work print one JSON value.
 package main
 
 import (
@@ -41,6 +42,7 @@ var commands = map[string]command{
 	"check":  runCheck,
 	"leader": runLeader,
 	"probe":  runProbe,
+	"work":   runWork,
 }
 
 func parse(name string, args []string) (settings, error) {
@@ -63,7 +65,7 @@ func parse(name string, args []string) (settings, error) {
 
 func run(args []string) error {
 	if len(args) == 0 || commands[args[0]] == nil {
-		return fmt.Errorf("the first argument must be put, get, check, leader or probe")
+		return fmt.Errorf("the first argument must be put, get, check, leader, probe or work")
 	}
 	s, err := parse(args[0], args[1:])
 	if err != nil {

@@ -65,8 +65,17 @@ export class EtcdCluster implements KvCluster {
     return cluster;
   }
 
-  get endpoints(): string {
+  get addresses(): string {
     return this.members.map(({ endpoint }) => endpoint).join();
+  }
+
+  get pids(): number[] {
+    return this.members.map(({ running }) => running.pid);
+  }
+
+  /** The client for `runWork`. */
+  worker(address: string): string[] {
+    return [this.loadProgram, "work", `--endpoints=${address}`];
   }
 
   load(load: Load): Promise<LoadSummary> {
@@ -129,7 +138,7 @@ export class EtcdCluster implements KvCluster {
 
   private flags(more: Readonly<Record<string, string | number | boolean>>): string[] {
     const flags = {
-      endpoints: this.endpoints,
+      endpoints: this.addresses,
       "value-size": VALUE_BYTES,
       "key-space": KEY_SPACE,
       ...more,

@@ -33,7 +33,7 @@ export async function prepareEtcd(
 }
 
 /** The same for the version that `peers/etcd-server` pins, which is built for it. */
-export async function preparePinnedEtcd(workspace: Workspace): Promise<Contestant | string> {
+export async function preparePinnedEtcd(workspace: Workspace): Promise<Contestant<EtcdCluster> | string> {
   const etcd = join(workspace.directory, "etcd-server.exe");
   try {
     await runProgram(
