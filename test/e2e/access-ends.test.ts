@@ -139,13 +139,17 @@ testThatNeeds(LACK, "one command revokes a user's or a server's certificate at a
       async () => /revoked/.exec((await kvClient(follower.address, bob, "get", "key")).stderr) ?? undefined,
     );
 
-    assert.is((await revoke(join(own[follower.id - 1]!, "server.crt"))).code, 0);
+    const followers = join(own[follower.id - 1]!, "server.crt");
+    assert.match((await revoke(followers)).stderr, `that of the server at ${follower.address}`);
+    await follower.kill("SIGTERM");
+    assert.is((await revoke(followers)).code, 0);
+    follower.start();
     await eventually(
       "the leader loses it",
       () => /cannot call the server .*revoked/.exec(leader.stderr) ?? undefined,
     );
     await kvClient(leader.address, ann, "put", "key", "2");
-    assert.is((await kvClient(follower.address, ann, "get", "key", "--serializable")).stdout, "1\n");
+    assert.not.match((await kvClient(follower.address, ann, "get", "key", "--serializable")).stdout, "2");
     made("server", team, ca, SERVER, own[follower.id - 1]);
     await eventually(
       "it is back",
@@ -154,6 +158,14 @@ testThatNeeds(LACK, "one command revokes a user's or a server's certificate at a
 
     assert.is((await revoke(bob, "--undo")).code, 0);
     await eventually("bob is let in", () => kv.get("key"));
+
+    assert.match((await revoke(team.certFile)).stderr, /the caller's own/);
+    const guests = team.delegate("Guests");
+    const issued = guests.issue({ commonName: "cy" });
+    const cy = certificateFolder("client", { ...issued, cert: issued.cert + guests.cert + team.cert }, ca);
+    assert.is((await kvClient(leader.address, cy, "get", "key")).code, 0);
+    assert.is((await revoke(guests.certFile)).code, 0);
+    assert.match((await kvClient(leader.address, cy, "get", "key")).stderr, /was revoked/);
   }),
 );
 

@@ -141,6 +141,11 @@ const REFUSALS: readonly (readonly [string, readonly string[], string])[] = [
     "--peers is empty; name the servers of the cluster, or leave it out for a cluster of one",
   ],
   [
+    "an automatic id, and nobody to ask",
+    ["--id=auto", "--port=9001", "--peers=localhost:9001", "--data-dir=none"],
+    "--id=auto needs other servers in --peers: alone, this one would form a second cluster after losing its disk; for a cluster of one use --id=1",
+  ],
+  [
     "peers with spaces between them",
     [...VALID, "--peers=db1:1 db2:1"],
     '--peers=db1:1 db2:1: address "db1:1 db2:1": there is a space in it; write commas between addresses',

@@ -71,6 +71,10 @@ export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEven
   );
   const id = given === "auto" ? founderId(flags, named, advertise) : given;
   const peers = othersOf(named, id, advertise);
+  if (given === "auto" && id !== 0 && peers.addresses.length === 0 && !isOfCluster(dataDir))
+    throw usage(
+      "--id=auto needs other servers in --peers: alone, this one would form a second cluster after losing its disk; for a cluster of one use --id=1",
+    );
   if (flags.peers?.trim() === "" && !isOfCluster(dataDir))
     throw usage("--peers is empty; name the servers of the cluster, or leave it out for a cluster of one");
   return {

@@ -12,13 +12,15 @@ export function signersOf(
 ): X509Certificate[] | undefined {
   const hasSigned = (issuer: X509Certificate): boolean =>
     certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
-  // An authority that was renewed with the same key may be listed twice.
-  const [authority] = authorities.filter(hasSigned).sort((a, b) => endMs(b) - endMs(a));
+  // An issuer that was renewed with the same key may be listed twice.
+  const issuersIn = (all: readonly X509Certificate[]): X509Certificate[] =>
+    all.filter(hasSigned).sort((a, b) => endMs(b) - endMs(a));
+  const [authority] = issuersIn(authorities);
   if (authority !== undefined) {
     const others = isRoot(authority) ? [] : authorities.filter((one) => one !== authority);
     return [authority, ...(signersOf(authority, [], others) ?? [])];
   }
-  for (const next of between.filter(hasSigned)) {
+  for (const next of issuersIn(between)) {
     const others = between.filter((one) => one !== next && !hasSigned(one));
     const rest = signersOf(next, others, authorities);
     if (rest !== undefined) return [next, ...rest];

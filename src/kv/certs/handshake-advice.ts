@@ -111,5 +111,5 @@ function likelyRefusal({ directory, identity }: OwnSide, server: X509Certificate
   const fromMs = startMs(certificate);
   const untilMs = endMs(endingFirst.certificate);
   const state = isEarlyIn(fromMs, untilMs) ? "is probably not valid yet" : "has probably expired";
-  return `the server has closed the connection right after the handshake, and its log says why. It may have stopped; if it still runs, ${directory.file} ${state} by the server's clock (valid from ${clockText(fromMs)} to ${clockText(untilMs)}; here it is ${clockText()}): compare the clocks`;
+  return `the server has closed the connection right after the handshake, and its log says why. It may have stopped, or the certificate was revoked; otherwise ${directory.file} ${state} by the server's clock (valid from ${clockText(fromMs)} to ${clockText(untilMs)}; here it is ${clockText()}): compare the clocks`;
 }

@@ -110,11 +110,7 @@ export class ClientPort {
     if (connections < options.connectionsLimit) onEvent({ kind: "fewerConnections", connections, openFiles });
     this.watchersLimit = Math.max(1, Math.floor(connections * WATCHERS_SHARE));
     const current = following(() => this.service);
-    const checked = withRights(
-      current,
-      () => this.engine.rights,
-      () => this.certificates?.own,
-    );
+    const checked = withRights(current, () => this.engine.rights, this.certificates?.inUse);
     this.rpc = new RpcServer({
       services: [observed(guards.reduce(guarded, checked), observation.meters.counterOf), ...forServers],
       limits: forServers.length > 0 ? limits : { connectionsLimit: connections },

@@ -4,6 +4,7 @@ import { AuthStat } from "../../oncrpc/gen/rpc.ts";
 import { isPromise, seeResult } from "../../oncrpc/late-result.ts";
 import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
 import { holderOf, serialName } from "../certs/certificate.ts";
+import { sentWith } from "../certs/chain.ts";
 import { KV_MAY_READ, KV_MAY_WRITE, type KvChangeAccessArgs, type KvHeader, KvStatus } from "../gen/kv.ts";
 import type { Access, Names } from "../model/access.ts";
 import { isWrite, nameOf, PROCEDURES, type Touched } from "../procedures.ts";
@@ -16,17 +17,34 @@ export interface KnownRights {
   /** Resolves with true once the server has all acknowledged writes, or false if it cannot get them. */
   catchUp(): Promise<boolean>;
   readonly header: KvHeader;
+  /** Of the other servers that call this one. Default: none. */
+  readonly peerAddresses?: readonly string[];
 }
 
 const NOBODY: Names = new Set();
 const REVOKED = "the certificate was revoked";
-const SERIALS = new WeakMap<X509Certificate, string>();
+const NAMES = new WeakMap<X509Certificate, Names>();
+const SERIALS = new WeakMap<X509Certificate, readonly string[]>();
+
+/** Of a certificate and of its issuers. */
+function serialsOf(shown: X509Certificate): readonly string[] {
+  if (!SERIALS.has(shown))
+    SERIALS.set(
+      shown,
+      [shown, ...sentWith(shown)].map(({ serialNumber }) => serialName(serialNumber)),
+    );
+  return SERIALS.get(shown)!;
+}
 
 export function isRevoked(known: KnownRights | null, shown: X509Certificate | undefined): boolean {
   if (known === null || known.access.revoked.size === 0 || shown === undefined) return false;
-  if (!SERIALS.has(shown)) SERIALS.set(shown, serialName(shown.serialNumber));
-  return known.access.revoked.has(SERIALS.get(shown)!);
+  return serialsOf(shown).some((serial) => known.access.revoked.has(serial));
 }
+
+/** The certificates that this server and those at these addresses show now. */
+export type CertificatesInUse = (
+  addresses: readonly string[],
+) => Promise<(readonly [whose: string, X509Certificate])[]>;
 
 /**
  * Wraps the KV program so that each call needs the rights to what it touches.
@@ -37,21 +55,12 @@ export function isRevoked(known: KnownRights | null, shown: X509Certificate | un
  * so a right granted before the call always counts.
  *
  * @param known  null: the server takes part in no cluster, and answers nothing that needs a right
- * @param own  the certificate of this server
  */
 export function withRights(
   service: RpcService,
   known: () => KnownRights | null,
-  own: () => X509Certificate | undefined = () => undefined,
+  inUse: CertificatesInUse = async () => [],
 ): RpcService {
-  const names = new WeakMap<X509Certificate, Names>();
-  const namesOf = ({ tls }: CallContext): Names => {
-    const certificate = tls?.peerCertificate;
-    if (certificate === undefined) return NOBODY;
-    const found = names.get(certificate) ?? namesIn(certificate);
-    names.set(certificate, found);
-    return found;
-  };
   return withHandlers(service, (proc, { handler }) => {
     const name = nameOf(proc)!;
     const { route } = PROCEDURES[name];
@@ -80,11 +89,17 @@ export function withRights(
       };
       return returned.then((result: unknown) => seeResult(result, look));
     };
-    const answer = (member: KnownRights, args: unknown, context: CallContext): unknown =>
-      isWritten
-        ? ((isChange ? lockOut(member, args, context.tls?.peerCertificate, own()) : undefined) ??
-          handler(args, context))
-        : read(member, args, context);
+    const revoke = async (member: KnownRights, args: unknown, context: CallContext): Promise<unknown> => {
+      const refused = await lockOut(member, args as KvChangeAccessArgs, context, inUse);
+      require(member, args, context);
+      return refused ?? handler(args, context);
+    };
+    const answer = (member: KnownRights, args: unknown, context: CallContext): unknown => {
+      if (!isWritten) return read(member, args, context);
+      const revokes =
+        isChange && (args as KvChangeAccessArgs).granted.some(({ who }) => who.startsWith("cert:"));
+      return revokes ? revoke(member, args, context) : handler(args, context);
+    };
     const answerWhenCurrent = async (
       member: KnownRights,
       args: unknown,
@@ -107,13 +122,29 @@ export function withRights(
   });
 }
 
-/** The refusal of a call that would revoke a certificate of its own connection. Servers often share theirs. */
-function lockOut({ header }: KnownRights, args: unknown, ...inUse: (X509Certificate | undefined)[]): unknown {
-  const names = inUse.map((certificate) => certificate && serialName(certificate.serialNumber));
-  const found = (args as KvChangeAccessArgs).granted.find(({ who }) => names.includes(who));
-  if (found === undefined) return undefined;
-  const whose = found.who === names[0] ? "the caller's own" : "this server's";
-  return { header, result: refusal(KvStatus.KV_INVALID, `that certificate is ${whose}: replace it first`) };
+/** The refusal of a revocation that would shut out the caller or a server: without a majority, nobody could undo it. */
+async function lockOut(
+  member: KnownRights,
+  { granted }: KvChangeAccessArgs,
+  { tls }: CallContext,
+  inUse: CertificatesInUse,
+): Promise<unknown> {
+  const isMeant = (shown: X509Certificate | undefined): boolean =>
+    shown !== undefined && granted.some(({ who }) => serialsOf(shown).includes(who));
+  const whose = isMeant(tls?.peerCertificate)
+    ? "the caller's own"
+    : (await inUse(member.peerAddresses ?? [])).find(([, shown]) => isMeant(shown))?.[0];
+  if (whose === undefined) return undefined;
+  const message = `that certificate is ${whose}: replace it first`;
+  return { header: member.header, result: refusal(KvStatus.KV_INVALID, message) };
+}
+
+function namesOf({ tls }: CallContext): Names {
+  const certificate = tls?.peerCertificate;
+  if (certificate === undefined) return NOBODY;
+  const found = NAMES.get(certificate) ?? namesIn(certificate);
+  NAMES.set(certificate, found);
+  return found;
 }
 
 function namesIn(certificate: X509Certificate): Names {

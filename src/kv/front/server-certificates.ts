@@ -19,6 +19,7 @@ import { daysLeft, endMs, endsSoon, lastDay } from "../certs/validity.ts";
 import { RAFT_NULL } from "../gen/raft.ts";
 import type { Clock } from "../ports.ts";
 import type { PortEvent } from "./events.ts";
+import type { CertificatesInUse } from "./rights-guard.ts";
 
 /** What `--certs` says, and `--insecure` beside it. */
 export interface CertificateOptions {
@@ -39,6 +40,8 @@ const NEWS_MAX = 1_000;
 const RETRY_MS = 10_000;
 /** How often the files, and the certificates of open connections, are looked at. */
 const LOOK_MS = 1_000;
+/** How long another server may take to show its certificate. */
+const ASK_MS = 2_000;
 
 /** The certificates of a server: what it shows to clients and to other servers, and whom it trusts. */
 export class ServerCertificates {
@@ -114,10 +117,18 @@ export class ServerCertificates {
     return this.current().chain.some(({ certificate }) => endsSoon(certificate));
   }
 
-  /** What this server shows. */
-  get own(): X509Certificate {
-    return this.current().certificate;
-  }
+  /** Asks by new connections: the open ones may be older than a renewal. A server that is down is left out. */
+  readonly inUse: CertificatesInUse = async (addresses) => {
+    const others = addresses.map(async (address) => {
+      const connecting = this.transport(parseAddress(address)).connect(new AbortController().signal, ASK_MS);
+      const stream = await connecting.catch(() => undefined);
+      const shown = stream?.tls?.peerCertificate;
+      stream?.destroy();
+      return shown === undefined ? [] : [[`that of the server at ${address}`, shown] as const];
+    });
+    const own = this.current().chain.map(({ certificate }) => ["this server's", certificate] as const);
+    return [...own, ...(await Promise.all(others)).flat()];
+  };
 
   /** Why a peer that has shown this certificate is not trusted any more; undefined: it is. */
   lapseOf(shown: X509Certificate): string | undefined {

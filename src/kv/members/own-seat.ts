@@ -51,6 +51,6 @@ export function findOwnSeat(
   const message =
     seat === undefined
       ? `"${client} add ${self.address}" adds this server`
-      : `the cluster knows ${self.address} as server ${seat.server}, with another data directory; if that one is lost, run "${client} remove ${seat.server}" and then "member add ${self.address}"`;
+      : `the cluster knows ${self.address} as server ${seat.server}, with another data directory; if that one is lost, run "${client} remove ${seat.server}" and then "member add ${self.address}"; if most servers have lost theirs, restore a backup`;
   return { kind: "excluded", message };
 }

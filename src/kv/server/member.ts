@@ -194,6 +194,10 @@ export class MemberNode implements KnownRights {
     return this.options.machine.access;
   }
 
+  get peerAddresses(): string[] {
+    return this.options.membership.peers.map(({ address }) => address);
+  }
+
   /** Of what it answers now. */
   get header(): KvHeader {
     return answerHeader({ ...this.options, raft: this.core });

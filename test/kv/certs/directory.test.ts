@@ -1,4 +1,5 @@
 /** Certificates as people get them: each form works, or is refused with its cause. */
+import { execFileSync } from "node:child_process";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -38,14 +39,20 @@ testThatNeeds(LACK, "a bundle in any order, and an issuing authority without its
   const root = new Authority("Root");
   const team = root.delegate("Team");
   const own = team.issue(SERVER);
+  const again = ["req", "-x509", "-key", team.keyFile, "-subj", "/CN=Team", "-days", "1"];
+  const byRoot = ["-CA", root.certFile, "-CAkey", root.keyFile];
+  const teamBefore = execFileSync("openssl", [...again, ...byRoot], { encoding: "utf8" });
   for (const [cert, ca] of [
     [own.cert + team.cert, root.cert],
+    [own.cert + teamBefore + team.cert, root.cert],
     [root.cert + team.cert + own.cert, root.cert],
     [own.cert, team.cert],
     [own.cert + team.cert, team.cert],
     [own.cert, team.cert + root.cert],
   ])
     assert.is(await verdict(own, cert!, ca!), "works");
+  const renewed = certificateFolder("server", { ...own, cert: own.cert + teamBefore + team.cert }, root.cert);
+  assert.is(new CertificateDirectory(renewed, "server").read().chain[1]!.certificate.toString(), team.cert);
   assert.match(await verdict(own, own.cert, root.cert), /issuer "CN=Team" is in neither.*intermediate/);
   assert.match(await verdict(own, own.cert.slice(0, 200) + team.cert, root.cert), /server.crt is cut short/);
 });

@@ -2,6 +2,7 @@ import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { serialName } from "../../../kv/certs/certificate.ts";
+import { isRoot } from "../../../kv/certs/chain.ts";
 import { certificatesIn } from "../../../kv/certs/pem.ts";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
@@ -23,33 +24,37 @@ export async function certRevoke(
   which: string,
   options: CertRevokeOptions,
 ): Promise<void> {
-  const who = serialName(options.serial ? which : serialIn(which));
-  if (!/^cert:[0-9A-F]{1,64}$/.test(who))
+  const names = [...new Set((options.serial ? [which] : serialsIn(which)).map(serialName))];
+  if (!names.every((who) => /^cert:[0-9A-F]{1,64}$/.test(who)))
     throw new CommandFailure(
       ExitCode.USAGE,
       `"${which}" is no serial number: write it in hex, as openssl x509 -serial does`,
     );
-  const denial = [{ who, denied: true, may: ALL, start: NO_KEY, end: NO_KEY }];
+  const denials = names.map((who) => ({ who, denied: true, may: ALL, start: NO_KEY, end: NO_KEY }));
   const { access } = context.connect();
-  if (options.undo && !(await access.list()).rights.some((right) => right.who === who))
+  if (options.undo && !(await access.list()).rights.some(({ who }) => names.includes(who)))
     throw new CommandFailure(
       ExitCode.NO,
       "that certificate is not revoked; kv_client access list shows those that are",
     );
-  await access.change(options.undo ? { revoked: denial } : { granted: denial });
-  const serial = who.slice("cert:".length);
+  await access.change(options.undo ? { revoked: denials } : { granted: denials });
+  const serials = names.map((who) => who.slice("cert:".length));
   const revoked = options.undo !== true;
+  const state = revoked ? "revoked" : "accepted again";
   const text = await render(context.options.output === "json" ? "json" : "simple", {
     simple: () =>
-      `OK the certificate with the serial number ${serial} is ${revoked ? "revoked" : "accepted again"}\n`,
-    json: () => ({ serial, revoked }),
+      serials.map((one) => `OK the certificate with the serial number ${one} is ${state}\n`).join(""),
+    json: () => ({ serials, revoked }),
     table: () => ({ titles: [], rows: [] }),
   });
   await context.io.stdout.write(text);
 }
 
-/** @param path  a certificate's file, or the directory with it */
-function serialIn(path: string): string {
+/**
+ * Of all certificates in a file that have issued none of the others: it may hold an old one and its renewal.
+ * @param path  the file, or the directory with it
+ */
+function serialsIn(path: string): string[] {
   const stateOf = (name: string) => statSync(name, { throwIfNoEntry: false });
   const file = stateOf(path)?.isDirectory()
     ? (FILES.map((name) => join(path, name)).find(stateOf) ?? path)
@@ -63,8 +68,9 @@ function serialIn(path: string): string {
       `${file} cannot be read: ${describeSystemError(error)}; name the certificate's file or directory, or its number with --serial`,
     );
   }
-  const own = certificatesIn(content, file).find(({ ca }) => !ca);
-  if (own !== undefined) return own.serialNumber;
+  const all = certificatesIn(content, file);
+  const own = all.filter((one) => !isRoot(one) && !all.some((other) => other.checkIssued(one)));
+  if (own.length > 0) return own.map(({ serialNumber }) => serialNumber);
   throw new CommandFailure(
     ExitCode.USAGE,
     `${file} is an authority's: remove it from ca.crt on the servers instead`,
