@@ -13,6 +13,7 @@ import { EtcdClient, type EtcdOptions } from "./client.ts";
 import { type ClusterParts, clusterAnswers, LEFT_TO_ETCD } from "./cluster-answers.ts";
 import { Refused } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
+import { GatheredReads } from "./gathered-reads.ts";
 import { type EtcdEvent, EtcdHealth } from "./health.ts";
 import { KeyedMutex } from "./keyed-mutex.ts";
 import { etcdLeaseAnswers } from "./leases.ts";
@@ -55,11 +56,13 @@ export class EtcdEngine implements KnownRights {
     const etcd = new EtcdClient(options.etcd, clock, options.requestTimeoutMs);
     const rights = new StoredRights();
     const waits = new Waits(options.watchersLimit);
-    const watchers = new EtcdWatchers({ etcd, rights }, waits, limits.rangeBytes);
+    const reads = new GatheredReads(etcd, rights);
+    const watchers = new EtcdWatchers({ etcd, rights, reads }, waits, limits.rangeBytes);
     const members = new EtcdMembers(etcd, options.etcd.tls);
     const parts = {
       etcd,
       rights,
+      reads,
       waits,
       watchers,
       members,

@@ -58,7 +58,12 @@ export class FetchedStore implements DraftBase, CheckedStore {
     }
   }
 
-  /** Fetches keys that will be needed, by one request. Afterwards the reader has its revision. */
+  /** What the key holds will not matter, so it is not read. */
+  ignore(key: Uint8Array): void {
+    this.heads.set(toLatin1(key), undefined);
+  }
+
+  /** Fetches keys that will be needed, by one request. Unless all are ignored, the reader has its revision afterwards. */
   async fetch(wanted: readonly { readonly key: Uint8Array; readonly keysOnly: boolean }[]): Promise<void> {
     const requests = new Map<string, (typeof wanted)[number]>();
     for (const request of wanted) {
@@ -66,7 +71,7 @@ export class FetchedStore implements DraftBase, CheckedStore {
       const isKnown = request.keysOnly ? this.heads.has(name) || requests.has(name) : this.pairs.has(name);
       if (!isKnown) requests.set(name, request);
     }
-    if (requests.size === 0 && this.reader.revision !== 0) return;
+    if (requests.size === 0 && (wanted.length > 0 || this.reader.revision !== 0)) return;
     const responses = await this.reader.read([...requests.values()]);
     for (const [at, [name, { keysOnly }]] of [...requests].entries()) {
       const [pair] = pairsIn(responses[at]);

@@ -14,6 +14,7 @@ const PREFIX = "__sundial/";
 const RESERVED = { start: Buffer.from(PREFIX), end: endOfPrefix(Buffer.from(PREFIX)) };
 /** As a key it is the first one; as the end of a range it lies after the last one. */
 const ZERO = Buffer.of(0);
+const SLASH = 0x2f;
 
 export const NO_KEY: Uint8Array = new Uint8Array(0);
 export const ACCESS_KEY: Buffer = Buffer.from(`${PREFIX}access`);
@@ -60,7 +61,7 @@ export function rangesOf({ start, end }: KeySpan): EtcdRange[] {
 
 /** Whether the key has the form of a place in the queue of a lock. */
 export function looksLikePlace(key: Uint8Array): boolean {
-  return /^\/00[0-9a-f]{14}$/.test(toLatin1(key.subarray(-17)));
+  return key.at(-17) === SLASH && /^\/00[0-9a-f]{14}$/.test(toLatin1(key.subarray(-17)));
 }
 
 /** For a message. */

@@ -16,6 +16,7 @@ const MARKS = { sessions: 0x5375_6e64n, place: 0x5375_6e6cn };
 export type OwnLeaseKind = keyof typeof MARKS;
 
 export function isOwnLease(id: string, kind?: OwnLeaseKind): boolean {
+  if (id === "0") return false;
   const mark = BigInt(id) >> 32n;
   return kind === undefined ? Object.values(MARKS).includes(mark) : mark === MARKS[kind];
 }

@@ -1,29 +1,53 @@
-import type { KeyValue__Output, ResponseOp__Output } from "../gen/etcd.ts";
+import type { ResponseOp__Output } from "../gen/etcd.ts";
 import { KV_KEY_MAX, KV_VALUE_MAX, type KvPair, KvStatus } from "../gen/kv.ts";
 import { Refused } from "./errors.ts";
-import { shownKey } from "./keys.ts";
+import { NO_KEY, shownKey } from "./keys.ts";
 
 export interface EtcdPair extends KvPair {
   /** In decimal; "0": none. */
   readonly lease: string;
 }
 
-export function pairOf({
-  key,
-  value,
-  createRevision,
-  modRevision,
-  version,
-  lease,
-}: KeyValue__Output): EtcdPair {
-  return {
-    key,
-    value,
-    createRevision: Number(createRevision),
-    modRevision: Number(modRevision),
-    keyVersion: Number(version),
-    lease,
-  };
+/* The tags of a KeyValue's fields: eight times the number, and 2 more for bytes. */
+const KEY = 10;
+const CREATE_REVISION = 16;
+const MOD_REVISION = 24;
+const VERSION = 32;
+const VALUE = 42;
+const LEASE = 48;
+
+/** Decodes a KeyValue of `idl/etcd.proto`. Key and value are views of it. */
+export function pairOf(bytes: Uint8Array): EtcdPair {
+  const pair = { key: NO_KEY, value: NO_KEY, createRevision: 0, modRevision: 0, keyVersion: 0, lease: "0" };
+  const { buffer, byteOffset, length } = bytes;
+  for (let at = 0; at < length; ) {
+    const tag = bytes[at++]!;
+    const first = at;
+    let number = 0;
+    for (let factor = 1, byte = 0x80; byte >= 0x80; factor *= 0x80) {
+      byte = bytes[at++]!;
+      number += (byte & 0x7f) * factor;
+    }
+    const end = (tag & 7) === 2 ? at + number : at;
+    if (end > length) throw new Refused(KvStatus.KV_UNAVAILABLE, "etcd has sent a pair that is cut short");
+    if (tag === KEY) pair.key = new Uint8Array(buffer, byteOffset + at, number);
+    else if (tag === VALUE) pair.value = new Uint8Array(buffer, byteOffset + at, number);
+    else if (tag === CREATE_REVISION) pair.createRevision = number;
+    else if (tag === MOD_REVISION) pair.modRevision = number;
+    else if (tag === VERSION) pair.keyVersion = number;
+    else if (tag === LEASE) pair.lease = int64Text(bytes.subarray(first, at));
+    at = end;
+  }
+  return pair;
+}
+
+function int64Text(varint: Uint8Array): string {
+  return String(
+    BigInt.asIntN(
+      64,
+      varint.reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 0x7f), 0n),
+    ),
+  );
 }
 
 export function pairsIn(response: ResponseOp__Output | undefined): EtcdPair[] {

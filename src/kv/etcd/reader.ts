@@ -6,15 +6,16 @@ import { bytesOf } from "../model/pairs.ts";
 import type { EtcdClient } from "./client.ts";
 import { Refused, unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
+import { type GatheredReads, READS_AT_ONCE } from "./gathered-reads.ts";
 import { ACCESS_KEY, rangesOf } from "./keys.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
-import { TXN } from "./protocol.ts";
 import type { StoredRights } from "./stored-rights.ts";
 
 /** The way to etcd's data. */
 export interface EtcdParts {
   readonly etcd: EtcdClient;
   readonly rights: StoredRights;
+  readonly reads: GatheredReads;
 }
 
 export interface PageQuery {
@@ -28,8 +29,6 @@ export interface EtcdPage {
   readonly more: boolean;
 }
 
-/** Below etcd's default of 128 operations in a transaction. */
-const READS_AT_ONCE = 100;
 /** etcd limits an answer by pairs, not by bytes. This many of the largest fit into what the gateway takes. */
 const CAUTIOUS_PAIRS = 16;
 
@@ -54,20 +53,11 @@ export class EtcdReader {
 
   /** Without any request it still finds out the revision, and brings the rights up to date. */
   async read(requests: readonly RangeRequest[] = []): Promise<ResponseOp__Output[]> {
-    const {
-      parts: { etcd, rights },
-      call,
-      revision,
-      serializable,
-    } = this;
+    const { parts, call, revision, serializable } = this;
     const ranges = requests.slice(0, READS_AT_ONCE).map((request) => ({ ...request, revision }));
-    const success = [...ranges, ...rights.questions].map((range) => ({ range: { ...range, serializable } }));
-    const { header, responses } = await etcd.ask(call, serializable ? "local" : "repeatable", TXN, {
-      success,
-    });
-    rights.answered(responses.splice(ranges.length), Number(header!.revision));
-    if (revision > Number(header!.revision)) throw new Refused(KvStatus.KV_FUTURE_REVISION);
-    this.revision ||= Number(header!.revision);
+    const { responses, revision: present } = await parts.reads.read(call, ranges, serializable);
+    if (revision > present) throw new Refused(KvStatus.KV_FUTURE_REVISION);
+    this.revision ||= present;
     return requests.length <= READS_AT_ONCE
       ? responses
       : [...responses, ...(await this.read(requests.slice(READS_AT_ONCE)))];

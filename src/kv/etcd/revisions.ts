@@ -1,4 +1,3 @@
-import type { KeyValue__Output } from "../gen/etcd.ts";
 import { type KvEvent, KvEventKind, type KvPair } from "../gen/kv.ts";
 import type { Envelope, EtcdEndpoint } from "./endpoint.ts";
 import { compactedAt, etcdErrorOf, hasCode } from "./errors.ts";
@@ -70,13 +69,13 @@ async function* watchAll(
     if (response.compactRevision !== "0") throw compactedAt(Number(response.compactRevision));
     if (response.canceled) throw etcdErrorOf(endpoint.url, response.cancelReason);
     for (const { type, kv, prevKv } of response.events) {
-      const pair = owned(kv!);
+      const pair = owned(kv);
       const revision = pair.modRevision;
       if (revision <= after) continue;
       if (revisions.at(-1)?.revision !== revision) revisions.push({ revision, events: [] });
       const kind = type === "PUT" ? KvEventKind.KV_EVENT_PUT : KvEventKind.KV_EVENT_DELETE;
       if (!isReserved(pair.key))
-        revisions.at(-1)!.events.push({ kind, pair, previous: prevKv && owned(prevKv) });
+        revisions.at(-1)!.events.push({ kind, pair, previous: prevKv.length === 0 ? null : owned(prevKv) });
       else if (ACCESS_KEY.equals(pair.key)) rights.learn(type === "PUT" ? pair : undefined, revision);
     }
     yield [
@@ -87,6 +86,6 @@ async function* watchAll(
 }
 
 /** A view would keep the whole message in memory. */
-function owned(kv: KeyValue__Output): KvPair {
-  return pairOf({ ...kv, key: Buffer.from(kv.key), value: Buffer.from(kv.value) });
+function owned(keyValue: Uint8Array): KvPair {
+  return pairOf(Buffer.from(keyValue));
 }

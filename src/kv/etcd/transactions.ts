@@ -23,7 +23,7 @@ import { type EtcdAnswers, okWith } from "./answer.ts";
 import { Counters } from "./counters.ts";
 import { Refused, unless } from "./errors.ts";
 import { FetchedStore } from "./fetched-store.ts";
-import { counterKey, rangesOf, requireOrdinary } from "./keys.ts";
+import { counterKey, looksLikePlace, rangesOf, requireOrdinary } from "./keys.ts";
 import { leaseIdOf } from "./leases.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { requireCarriable } from "./pair.ts";
@@ -84,6 +84,7 @@ async function planOf(
     const [first] = (await reader.page(queue, { limit: 1, keysOnly: true })).pairs;
     if (first !== undefined && isOwnLease(first.lease, "place")) return amongPlaces(first.key);
   }
+  for (const key of blindlyPut(branches)) store.ignore(key);
   await fetchKeys(store, [...branches.flatMap(({ checks }) => checks), ...branches[0]!.ops]);
   const failed = await store.compute(() => failedChecks(store, branches));
   const branch = failed.length;
@@ -110,6 +111,15 @@ async function planOf(
         ? done(branch, revision, results)
         : replay(reader, ops, revision, notes),
   };
+}
+
+/** The keys that are only overwritten. A place keeps its lease, and so has to be read. */
+function blindlyPut(branches: readonly KvBranch[]): Uint8Array[] {
+  const checks = branches.flatMap((branch) => branch.checks);
+  const ops = branches.flatMap((branch) => branch.ops);
+  if (checks.some(isOfSpan) || ops.some(({ kind }) => kind !== KvOpKind.KV_OP_PUT)) return [];
+  const checked = new Set(checks.map(({ key }) => toLatin1(key)));
+  return ops.map(({ key }) => key).filter((key) => !checked.has(toLatin1(key)) && !looksLikePlace(key));
 }
 
 function fetchKeys(store: FetchedStore, items: readonly (KvCheck | KvOp)[]): Promise<void> {

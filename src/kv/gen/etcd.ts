@@ -119,14 +119,14 @@ export type Event_Type__Output = typeof Event_Type[keyof typeof Event_Type]
 
 export interface Event {
   'type'?: (Event_Type);
-  'kv'?: (KeyValue | null);
-  'prevKv'?: (KeyValue | null);
+  'kv'?: (Buffer | Uint8Array | string);
+  'prevKv'?: (Buffer | Uint8Array | string);
 }
 
 export interface Event__Output {
   'type': (Event_Type__Output);
-  'kv': (KeyValue__Output | null);
-  'prevKv': (KeyValue__Output | null);
+  'kv': (Buffer);
+  'prevKv': (Buffer);
 }
 
 export interface Header {
@@ -141,24 +141,6 @@ export interface Header__Output {
   'memberId': (string);
   'revision': (string);
   'raftTerm': (string);
-}
-
-export interface KeyValue {
-  'key'?: (Buffer | Uint8Array | string);
-  'createRevision'?: (number | string | Long);
-  'modRevision'?: (number | string | Long);
-  'version'?: (number | string | Long);
-  'value'?: (Buffer | Uint8Array | string);
-  'lease'?: (number | string | Long);
-}
-
-export interface KeyValue__Output {
-  'key': (Buffer);
-  'createRevision': (string);
-  'modRevision': (string);
-  'version': (string);
-  'value': (Buffer);
-  'lease': (string);
 }
 
 export interface LeaseGrantRequest {
@@ -312,13 +294,13 @@ export interface RangeRequest__Output {
 }
 
 export interface RangeResponse {
-  'kvs'?: (KeyValue)[];
+  'kvs'?: (Buffer | Uint8Array | string)[];
   'more'?: (boolean);
   'count'?: (number | string | Long);
 }
 
 export interface RangeResponse__Output {
-  'kvs': (KeyValue__Output)[];
+  'kvs': (Buffer)[];
   'more': (boolean);
   'count': (string);
 }

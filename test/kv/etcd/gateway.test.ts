@@ -10,6 +10,7 @@ import { certificates } from "../../../src/kv/certs/transport.ts";
 import { KvDeniedError } from "../../../src/kv/client/errors.ts";
 import { KvClient } from "../../../src/kv/client/kv-client.ts";
 import { EtcdClient } from "../../../src/kv/etcd/client.ts";
+import { GatheredReads } from "../../../src/kv/etcd/gathered-reads.ts";
 import { ACCESS_KEY } from "../../../src/kv/etcd/keys.ts";
 import { TXN } from "../../../src/kv/etcd/protocol.ts";
 import { EtcdReader } from "../../../src/kv/etcd/reader.ts";
@@ -120,11 +121,9 @@ testWithEtcd(
   "a gateway takes on rights that are older than its copy, as after a restore of etcd",
   {},
   async ({ urls }) => {
-    const parts = {
-      etcd: new EtcdClient({ urls, tls: {}, user: undefined }, realClock, 60_000),
-      rights: new StoredRights(),
-    };
-    const { etcd, rights } = parts;
+    const etcd = new EtcdClient({ urls, tls: {}, user: undefined }, realClock, 60_000);
+    const rights = new StoredRights();
+    const parts = { etcd, rights, reads: new GatheredReads(etcd, rights) };
     const stored = [{ who: "user:alice", may: KV_MAY_ADMINISTER, denied: false, start: B(""), end: B("") }];
     await etcd.ask(etcd.newCall(), "once", TXN, {
       success: [{ put: { key: ACCESS_KEY, value: new Access(stored).save() } }],

@@ -2,6 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { EtcdClient } from "../../../src/kv/etcd/client.ts";
+import { GatheredReads } from "../../../src/kv/etcd/gathered-reads.ts";
 import type { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
 import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
 import { StoredRights } from "../../../src/kv/etcd/stored-rights.ts";
@@ -84,9 +85,11 @@ testWithEtcd(
   {},
   async ({ urls }) => {
     const etcd = new EtcdClient({ urls, tls: {}, user: undefined }, realClock, 60_000);
+    const rights = new StoredRights();
     const { txn } = transactionAnswers({
       etcd,
-      rights: new StoredRights(),
+      rights,
+      reads: new GatheredReads(etcd, rights),
       leases: new OwnLeases(etcd, realRandom),
       mutex: { take: (_: unknown, work: () => unknown) => work() } as KeyedMutex,
       random: realRandom,
