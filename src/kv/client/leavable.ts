@@ -9,25 +9,16 @@ export function leavable<Item>(
   make: (signal: AbortSignal) => AsyncGenerator<Item, void>,
 ): AsyncGenerator<Item, void> {
   const left = new AbortController();
-  const items = untilLeft(
-    make(signal === undefined ? left.signal : AbortSignal.any([signal, left.signal])),
-    left.signal,
-  );
-  const end = items.return.bind(items);
+  const items = make(signal === undefined ? left.signal : AbortSignal.any([signal, left.signal]));
+  const [next, end] = [items.next.bind(items), items.return.bind(items)];
+  const unlessLeft = (error: unknown): IteratorReturnResult<void> => {
+    if (!left.signal.aborted) throw error;
+    return { done: true, value: undefined };
+  };
+  items.next = () => next().catch(unlessLeft);
   items.return = (value) => {
     left.abort();
-    return end(value);
+    return end(value).catch(unlessLeft);
   };
   return items;
-}
-
-async function* untilLeft<Item>(
-  items: AsyncGenerator<Item, void>,
-  left: AbortSignal,
-): AsyncGenerator<Item, void> {
-  try {
-    yield* items;
-  } catch (error) {
-    if (!left.aborted) throw error;
-  }
 }

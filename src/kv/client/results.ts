@@ -1,3 +1,4 @@
+import { copyInto } from "../../xdr/typed-array.ts";
 import type { KvHeader, KvServerStatus, KvPair as WirePair } from "../gen/kv.ts";
 import type { KvError } from "./errors.ts";
 
@@ -52,5 +53,12 @@ export type KvServerReport =
 /** A pair with bytes of its own. Those from the wire are views that would keep the whole answer in memory. */
 export function ownPair(pair: WirePair): KvPair {
   const { key, value, createRevision, modRevision, keyVersion } = pair;
-  return { key: Buffer.from(key), value: Buffer.from(value), createRevision, modRevision, keyVersion };
+  return { key: ownBytes(key), value: ownBytes(value), createRevision, modRevision, keyVersion };
+}
+
+/** As `Buffer.from`, which first has to find out what it was given. */
+export function ownBytes(bytes: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafe(bytes.length);
+  copyInto(copy, bytes, 0);
+  return copy;
 }

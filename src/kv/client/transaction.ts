@@ -49,6 +49,7 @@ interface Step {
 
 interface Branch {
   readonly checks: KvCheck[];
+  readonly ops: KvOp[];
   readonly steps: Step[];
 }
 
@@ -80,7 +81,7 @@ export class KvTransaction<
   Results extends readonly unknown[] = [],
 > {
   private readonly send: SendTransaction;
-  private readonly branches: Branch[] = [{ checks: [], steps: [] }];
+  private readonly branches: Branch[] = [{ checks: [], ops: [], steps: [] }];
   /** `if` was called, but its condition has not been completed. */
   private isHalfSaid = false;
 
@@ -98,8 +99,8 @@ export class KvTransaction<
       throw new RangeError("if: conditions come before what is to be done; begin another branch with else()");
     const isKey = typeof what === "string" || ArrayBuffer.isView(what);
     const { start: key, end } = isKey ? { start: keyBytes(what), end: EMPTY } : boundsOf(OF_SPAN.check(what));
-    const add = (check: Omit<KvCheck, "key" | "end">): this => {
-      checks.push({ ...check, key, end });
+    const add = ({ field, relation, number, value }: Omit<KvCheck, "key" | "end">): this => {
+      checks.push({ field, relation, key, end, number, value });
       this.isHalfSaid = false;
       return this;
     };
@@ -123,7 +124,7 @@ export class KvTransaction<
     this.requireWhole();
     if (this.branch.checks.length === 0)
       throw new RangeError("else: there is no condition before it, so it would never be done");
-    this.branches.push({ checks: [], steps: [] });
+    this.branches.push({ checks: [], ops: [], steps: [] });
     return this as never;
   }
 
@@ -188,18 +189,14 @@ export class KvTransaction<
   async commit(...mistaken: never[]): Promise<Outcome | KvTransactionOutcome<Earlier["length"], Results>> {
     refuseConditions(mistaken[0]);
     this.requireWhole();
-    const branches = this.branches.map(({ checks, steps }) => ({
-      checks,
-      ops: steps.flatMap(({ ops }) => ops),
-    }));
+    const branches = this.branches.map(({ checks, ops }) => ({ checks: [...checks], ops: [...ops] }));
     requireLimits(branches);
     const { branch, revision, results } = await carryOut(this.send, branches);
     const told: unknown[] = [];
     let next = 0;
     for (const { ops, resultOf } of this.branches[branch]!.steps) {
-      const own = results.slice(next, next + ops.length);
+      if (resultOf !== undefined) told.push(resultOf(results.slice(next, next + ops.length)));
       next += ops.length;
-      if (resultOf !== undefined) told.push(resultOf(own));
     }
     return { branch, revision, results: told } as never;
   }
@@ -217,6 +214,7 @@ export class KvTransaction<
   /** Adds a step, and returns this builder with the type that the chain has at that point. */
   private step(ops: Step["ops"], resultOf: Step["resultOf"]): never {
     this.requireWhole();
+    this.branch.ops.push(...ops);
     this.branch.steps.push({ ops, resultOf });
     return this as never;
   }
@@ -264,13 +262,13 @@ function refuseConditions(options: object | undefined): void {
   if (options?.constructor === Object) OF_STEP.check(options);
 }
 
-function opOf(kind: KvOpKind, key: Uint8Array): KvOp {
-  return { kind, key, end: EMPTY, value: EMPTY, number: 0, lease: NO_LEASE };
+function opOf(kind: KvOpKind, key: Uint8Array, value: Uint8Array = EMPTY): KvOp {
+  return { kind, key, end: EMPTY, value, number: 0, lease: NO_LEASE };
 }
 
 function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, options: Pick<KvPutOptions, "lease">): KvOp {
   const { lease } = OF_PUT_IN_TRANSACTION.check(options);
-  const op = { ...opOf(kind, keyBytes(key)), value: valueBytes(value) };
+  const op = opOf(kind, keyBytes(key), valueBytes(value));
   return lease === undefined ? op : { ...op, lease: leaseBytes(lease) };
 }
 

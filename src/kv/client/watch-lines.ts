@@ -1,11 +1,19 @@
+import type { KvWatchOk } from "../gen/kv.ts";
 import type { ServerList } from "./server-list.ts";
+import { SharedCalls } from "./shared-calls.ts";
 
 /** A server takes no more than 1024 calls at a time over one connection. */
 const WATCHES_MAX = 500;
 
+export interface KvWatched {
+  readonly cluster: number;
+  readonly ok: KvWatchOk;
+}
+
 /** Connections that some watches share. */
 export interface WatchLine {
   readonly servers: ServerList;
+  readonly calls: SharedCalls<KvWatched>;
   watches: number;
 }
 
@@ -39,7 +47,7 @@ export class WatchLines {
   }
 
   private open(): WatchLine {
-    const line = { servers: this.servers.patient(), watches: 0 };
+    const line = { servers: this.servers.patient(), calls: new SharedCalls<KvWatched>(), watches: 0 };
     this.lines.add(line);
     return line;
   }

@@ -10,9 +10,13 @@ export interface WatchPosition {
 
 const TEXT = /^([0-9a-f]{1,14}):(\d{1,16})(?::([sc])(\d{1,15}))?$/;
 
+/** Writing 53 bits in hex takes longer than all else that a watch does for a change. */
+let last = { cluster: 0, text: "0" };
+
 export function positionText({ cluster, revision, isInState, count }: WatchPosition): string {
   const part = count === undefined ? "" : `:${isInState ? "s" : "c"}${count}`;
-  return `${cluster.toString(16)}:${revision}${part}`;
+  if (cluster !== last.cluster) last = { cluster, text: cluster.toString(16) };
+  return `${last.text}:${revision}${part}`;
 }
 
 /** @throws RangeError */

@@ -7,8 +7,8 @@ import { leavable } from "./leavable.ts";
 import { pagesForwards } from "./lists.ts";
 import type { Outages } from "./outages.ts";
 import { boundsOf, checkedInteger, limitsOf } from "./read-arguments.ts";
-import { type KvPair, type KvRange, ownPair } from "./results.ts";
-import type { WatchLine, WatchLines } from "./watch-lines.ts";
+import { type KvPair, type KvRange, ownBytes } from "./results.ts";
+import type { KvWatched, WatchLine, WatchLines } from "./watch-lines.ts";
 import { parsePosition, positionText, type WatchPosition } from "./watch-position.ts";
 
 /** Which changes to watch. Default: all. */
@@ -78,7 +78,9 @@ export function watchChanges(parts: WatchParts, options: KvWatchOptions): AsyncG
 }
 
 async function* changesOf(batches: AsyncIterable<KvBatch>): AsyncGenerator<KvChange, void> {
-  for await (const { changes } of batches) for (const { position: _, ...change } of changes) yield change;
+  for await (const { changes } of batches)
+    for (const { kind, key, value, createRevision, modRevision, keyVersion } of changes)
+      yield { kind, key, value, createRevision, modRevision, keyVersion };
 }
 
 class Watch {
@@ -87,6 +89,8 @@ class Watch {
   private readonly span: KeySpan;
   private readonly after: WatchPosition | undefined;
   private readonly hasState: boolean;
+  /** The same for watches that make the same calls. */
+  private readonly name: string;
   private cluster = 0;
   /** The next revision; 0: the one after the latest. */
   private from: number;
@@ -99,6 +103,8 @@ class Watch {
     this.limits = limitsOf(options);
     this.span = spanOf(options);
     this.after = after === undefined ? undefined : parsePosition(after);
+    const bounds = [this.span.start, this.span.end].map((bound) => Buffer.from(bound).toString("hex"));
+    this.name = [this.after?.cluster, options.timeoutMs, ...bounds].join();
     this.hasState = this.after?.isInState ?? withState === true;
     const isWithin = this.after?.count !== undefined && !this.hasState;
     this.from = this.after ? this.after.revision + Number(!isWithin) : checkedInteger("from", from ?? 0);
@@ -116,7 +122,8 @@ class Watch {
       this.from ||= answer.next;
       yield this.isWithin(this.from) ? this.readyWithin() : this.batch("ready", this.from - 1);
       for (;;) {
-        yield* this.revisions(answer.events);
+        // Not `yield*`, which would take further turns for each.
+        for (const batch of this.revisions(answer.events)) yield batch;
         if (answer.events.length === 0 && answer.next > this.from)
           yield this.batch("progress", answer.next - 1);
         this.from = answer.next;
@@ -153,15 +160,21 @@ class Watch {
     for (let first = 0, end = 0; first < events.length; first = end) {
       const revision = events[first]!.pair.modRevision;
       while (events[end]?.pair.modRevision === revision) end += 1;
-      const changes = events.slice(first, end).map(({ kind, pair }, at) => ({
-        kind: kind === KvEventKind.KV_EVENT_PUT ? ("put" as const) : ("delete" as const),
-        ...ownPair(pair),
-        position: this.position(revision, first + at + 1 === end ? undefined : at + 1),
-      }));
-      yield {
-        ...this.batch("changes", revision),
-        changes: changes.slice(this.isWithin(revision) ? this.after!.count : 0),
-      };
+      const position = this.position(revision);
+      const changes: (KvChange & { position: string })[] = [];
+      for (let at = first + (this.isWithin(revision) ? this.after!.count! : 0); at < end; at++) {
+        const { kind, pair } = events[at]!;
+        changes.push({
+          kind: kind === KvEventKind.KV_EVENT_PUT ? "put" : "delete",
+          key: ownBytes(pair.key),
+          value: ownBytes(pair.value),
+          createRevision: pair.createRevision,
+          modRevision: revision,
+          keyVersion: pair.keyVersion,
+          position: at + 1 === end ? position : this.position(revision, at + 1 - first),
+        });
+      }
+      yield { kind: "changes", revision, changes, position };
     }
   }
 
@@ -182,10 +195,11 @@ class Watch {
     return positionText({ cluster: this.cluster, revision, isInState, count });
   }
 
-  private ask({ servers }: WatchLine, waitMs: number): Promise<KvWatchOk> {
+  /** Watches of the same keys that have come equally far share one call. */
+  private async ask({ servers, calls }: WatchLine, waitMs: number): Promise<KvWatchOk> {
     const { parts, limits, after, span, from } = this;
-    const { timeoutMs = parts.timeoutMs, signal } = limits;
-    return parts.outages.outlast(limits, async () => {
+    const { timeoutMs = parts.timeoutMs } = limits;
+    const call = async (signal: AbortSignal | undefined): Promise<KvWatched> => {
       const delivery = new Delivery(servers, {
         timeoutMs,
         tryTimeoutMs: ANSWER_MS,
@@ -194,9 +208,8 @@ class Watch {
         signal,
         isWrite: false,
       });
-      const cluster = after?.cluster ?? servers.cluster;
       const { header, result } = await delivery.carryOut(KV_WATCH, {
-        cluster,
+        cluster: after?.cluster ?? servers.cluster,
         from,
         spans: [span],
         flags: 0,
@@ -206,9 +219,14 @@ class Watch {
         gatherMs: 0,
       });
       if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
-      this.cluster = header.cluster;
-      return result.ok;
-    });
+      return { cluster: header.cluster, ok: result.ok };
+    };
+    // Not the first call: "now" must be later than the start of this watch.
+    const { cluster, ok } = await parts.outages.outlast(limits, () =>
+      waitMs === 0 ? call(limits.signal) : calls.join(`${from} ${this.name}`, limits.signal, call),
+    );
+    this.cluster = cluster;
+    return ok;
   }
 }
 
