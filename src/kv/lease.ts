@@ -84,11 +84,12 @@ export function strangerIn(queue: Uint8Array, key: Uint8Array): string {
 
 /** The queues of the locks among whose places the numbered keys of a transaction would be. */
 export function queuesMetBy({ branches }: Pick<KvTxnArgs, "branches">): KeySpan[] {
-  const prefixes = branches
-    .flatMap(({ ops }) => ops)
-    .filter(({ kind, key }) => kind === KvOpKind.KV_OP_PUT_NUMBERED && key.at(-1) === SLASH)
-    .map(({ key }) => Buffer.from(key).toString("latin1"));
-  return [...new Set(prefixes)].map((prefix) => queueOf(Buffer.from(prefix.slice(0, -1), "latin1")));
+  const prefixes = new Set<string>();
+  for (const { ops } of branches)
+    for (const { kind, key } of ops)
+      if (kind === KvOpKind.KV_OP_PUT_NUMBERED && key.at(-1) === SLASH)
+        prefixes.add(Buffer.from(key).toString("latin1"));
+  return [...prefixes].map((prefix) => queueOf(Buffer.from(prefix.slice(0, -1), "latin1")));
 }
 
 export function amongPlaces(place: Uint8Array): Problem {

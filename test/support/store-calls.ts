@@ -1,21 +1,26 @@
+import { kvRangeOkCodec } from "../../src/kv/gen/kv.ts";
 import type { ListQuery } from "../../src/kv/model/list-query.ts";
 import type { Pair } from "../../src/kv/model/pairs.ts";
 import type { MvccStore } from "../../src/kv/store/mvcc-store.ts";
+import { decodeXdr, XdrWriter } from "../../src/xdr/index.ts";
 
 /** Its `revision` may be 0, for the current one. */
 export interface RangeQuery extends ListQuery {
   readonly limitBytes: number;
 }
 
-/** Reads a range in one go. */
+/** Reads a range in one go, as KV_RANGE does. */
 export function rangeOf(
   store: Pick<MvccStore, "search" | "revision">,
   query: RangeQuery,
 ): { pairs: Pair[]; more: boolean } {
   const search = store.search({ ...query, revision: query.revision || store.revision });
   search.advance(Number.POSITIVE_INFINITY);
-  const { items, next } = search.pairs(query.limitBytes);
-  return { pairs: items, more: next !== undefined };
+  const writer = new XdrWriter();
+  writer.bool(search.writePairs(writer, query.limitBytes));
+  writer.uhyperNumber(search.revision);
+  const { pairs, more } = decodeXdr(kvRangeOkCodec, writer.view());
+  return { pairs: [...pairs], more };
 }
 
 /** Returns the revision that this made; 0: there was no such key. */

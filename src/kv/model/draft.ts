@@ -59,8 +59,8 @@ export class Draft {
   private readonly base: DraftBase;
   /** By their keys, in latin1. */
   private readonly drafted = new Map<string, Drafted>();
-  /** The same in the order of the keys. */
-  private readonly ordered: Drafted[] = [];
+  /** The same in the order of the keys, from the first listing on. */
+  private ordered: Drafted[] | undefined;
   /** How many numbers it has given. */
   private numbered = 0;
 
@@ -108,9 +108,11 @@ export class Draft {
   keys({ start, end }: KeySpan, limit: number): FirstKeys {
     const hidden: LocatedKey[] = [];
     const added: Uint8Array[] = [];
-    const last = end.length === 0 ? this.ordered.length : this.rankOf(end);
-    for (let rank = this.rankOf(start); rank < last; rank++) {
-      const { at, value } = this.ordered[rank]!;
+    this.ordered ??= [...this.drafted.values()].sort((a, b) => Buffer.compare(a.at.key, b.at.key));
+    const { ordered } = this;
+    const last = end.length === 0 ? ordered.length : rankIn(ordered, end);
+    for (let rank = rankIn(ordered, start); rank < last; rank++) {
+      const { at, value } = ordered[rank]!;
       if (value === null && at.modRevision !== 0) hidden.push(at);
       else if (value !== null && at.modRevision === 0) added.push(at.key);
     }
@@ -168,20 +170,20 @@ export class Draft {
       );
     const first = { at: this.base.locate(key), value, lease };
     this.drafted.set(name, first);
-    this.ordered.splice(this.rankOf(key), 0, first);
+    this.ordered?.splice(rankIn(this.ordered, key), 0, first);
   }
+}
 
-  /** How many of the keys that were changed come before this one. */
-  private rankOf(key: Uint8Array): number {
-    let low = 0;
-    let high = this.ordered.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (Buffer.compare(this.ordered[middle]!.at.key, key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+/** How many of the keys that were changed come before this one. */
+function rankIn(ordered: readonly Drafted[], key: Uint8Array): number {
+  let low = 0;
+  let high = ordered.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (Buffer.compare(ordered[middle]!.at.key, key) < 0) low = middle + 1;
+    else high = middle;
   }
+  return low;
 }
 
 /** `slice` of a Buffer would be a view. */

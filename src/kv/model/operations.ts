@@ -97,7 +97,8 @@ function runOne(draft: Draft, op: KvOp, rooms: { readonly get: Room; readonly ra
 }
 
 function isNone(lease: Uint8Array): boolean {
-  return lease.every((byte) => byte === 0);
+  for (let at = 0; at < lease.length; at++) if (lease[at] !== 0) return false;
+  return true;
 }
 
 function deleteSpan(draft: Draft, { key, end, number }: KvOp): KvOpResult {

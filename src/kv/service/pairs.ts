@@ -1,4 +1,5 @@
-import { LateResult, type Reply } from "../../oncrpc/late-result.ts";
+import { EncodedResult, LateResult, type Reply } from "../../oncrpc/late-result.ts";
+import { XdrWriter } from "../../xdr/index.ts";
 import {
   KV_RANGE_MAX,
   type KvGetArgs,
@@ -6,6 +7,7 @@ import {
   type KvRangeArgs,
   type KvRangeRes,
   KvStatus,
+  kvHeaderCodec,
 } from "../gen/kv.ts";
 import type { KvHandlers } from "../handlers.ts";
 import type { KvLimits } from "../procedures.ts";
@@ -23,6 +25,8 @@ export interface PairAnswerParts extends AnswerHeaderParts {
 
 export const TAKING_IN = "this server was far behind, and is taking in a snapshot; ask another one";
 
+const USUAL_PAIR_BYTES = 192;
+
 type UnreadableStatus = typeof KvStatus.KV_FUTURE_REVISION | typeof KvStatus.KV_UNAVAILABLE;
 
 /** Reads of the store as this server has it. */
@@ -31,11 +35,7 @@ export function pairAnswers(parts: PairAnswerParts): Pick<KvHandlers, "get" | "r
     get: (args) => new LateResult(() => ({ header: answerHeader(parts), result: readPair(parts, args) })),
     range: (args) => {
       // At the current revision, a range costs what it returns.
-      if (args.revision === 0)
-        return new LateResult(() => ({
-          header: answerHeader(parts),
-          result: readRange(parts, searchFor(parts, args)),
-        }));
+      if (args.revision === 0) return new LateResult(() => readRange(parts, searchFor(parts, args)));
       return rangeOfThePast(parts, args);
     },
   };
@@ -44,7 +44,8 @@ export function pairAnswers(parts: PairAnswerParts): Pick<KvHandlers, "get" | "r
 function readPair({ machine }: PairAnswerParts, { key, revision }: KvGetArgs): KvGetRes["result"] {
   const obstacle = unreadable(machine, revision, KvStatus.KV_INVALID);
   if (obstacle !== undefined) return obstacle;
-  const pair = machine.store.get(key, revisionFor(machine, revision));
+  // A late result is encoded at once.
+  const pair = machine.store.peek(key, revisionFor(machine, revision));
   return pair === undefined ? refusal(KvStatus.KV_NOT_FOUND) : { status: KvStatus.KV_OK, pair };
 }
 
@@ -84,7 +85,7 @@ async function rangeOfThePast(parts: PairAnswerParts, args: KvRangeArgs): Promis
   if (obstacle !== undefined) return refused(obstacle);
   const search = searchFor(parts, args);
   if (!(await parts.searches.complete(search))) return refused(refusal(KvStatus.KV_BUSY, TOO_LONG));
-  return new LateResult(() => ({ header: answerHeader(parts), result: readRange(parts, search) }));
+  return new LateResult(() => readRange(parts, search));
 }
 
 const TOO_LONG = "the range could not be read as of that revision in time; try again, or ask for less of it";
@@ -94,11 +95,17 @@ function searchFor({ machine }: PairAnswerParts, { start, end, limit, revision }
   return machine.store.search({ start, end, limit: limitPairs, revision: revisionFor(machine, revision) });
 }
 
-function readRange({ machine, limits }: PairAnswerParts, search: ListSearch): KvRangeRes["result"] {
+/** A kv_range_res. Its pairs go from their records to the wire without becoming objects. */
+function readRange(parts: PairAnswerParts, search: ListSearch): KvRangeRes | EncodedResult {
+  const header = answerHeader(parts);
   // History may have been compacted while it was looked for.
-  const obstacle = unreadable(machine, search.revision, KvStatus.KV_INVALID);
-  if (obstacle !== undefined) return obstacle;
+  const obstacle = unreadable(parts.machine, search.revision, KvStatus.KV_INVALID);
+  if (obstacle !== undefined) return { header, result: obstacle };
   if (!search.isDone) search.advance(Number.POSITIVE_INFINITY);
-  const { items: pairs, next } = search.pairs(limits.rangeBytes);
-  return { status: KvStatus.KV_OK, ok: { pairs, more: next !== undefined, revision: search.revision } };
+  const writer = new XdrWriter((search.count + 1) * USUAL_PAIR_BYTES);
+  kvHeaderCodec.encode(writer, header);
+  writer.int32(KvStatus.KV_OK);
+  writer.bool(search.writePairs(writer, parts.limits.rangeBytes));
+  writer.uhyperNumber(search.revision);
+  return new EncodedResult(writer.view());
 }

@@ -13,7 +13,7 @@ import { PAIR_BYTES, shownPair } from "../model/events.ts";
 import { bytesOf, type Pair } from "../model/pairs.ts";
 import type { Found } from "../node/change-waiters.ts";
 import { refusal } from "../refusal.ts";
-import { type Change, revisionFor } from "../store/change.ts";
+import { type Change, pairOf, revisionFor } from "../store/change.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 
 type Result = KvWatchRes["result"];
@@ -71,7 +71,7 @@ function answer(all: readonly KvEvent[], next: number): Result {
 function eventOf(change: Change, previous: Pair | null, flags: number): KvEvent {
   return {
     kind: change.kind === StoreRecordKind.STORE_PUT ? KvEventKind.KV_EVENT_PUT : KvEventKind.KV_EVENT_DELETE,
-    pair: pairOf(change, flags),
+    pair: shownPair(flags, pairOf(change)),
     previous,
   };
 }
@@ -90,12 +90,7 @@ function pairBefore(
   if (before === 0 || before < store.oldestRevision || store.isBetweenHistories) return null;
   const record = store.recordAt(store.locate(key), before);
   if (record === 0) return null;
-  const pair = pairOf(store.changes.glance(record), flags);
+  const pair = shownPair(flags, pairOf(store.changes.glance(record)));
   if (together !== undefined && bytesOf(pair) > room) return null;
   return flags & KV_WATCH_NO_VALUES ? { ...pair, key } : store.get(key, before)!;
-}
-
-function pairOf(change: Change, flags: number): Pair {
-  const { key, value, createRevision, keyVersion } = change;
-  return shownPair(flags, { key, value, createRevision, modRevision: revisionFor(change), keyVersion });
 }

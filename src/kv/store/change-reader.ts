@@ -1,9 +1,9 @@
 import { XdrError } from "../../xdr/index.ts";
 import type { Pair } from "../model/pairs.ts";
-import { type Change, changeCodec, lastRevisionUpTo, revisionFor } from "./change.ts";
+import { type Change, changeCodec, lastRevisionUpTo, pairOf } from "./change.ts";
 import { StoreDamagedError } from "./format/errors.ts";
 import { LEAP_MIN, mayBeLeap } from "./format/leap.ts";
-import { CHECKSUM_BYTES, decodeBody } from "./format/record-codec.ts";
+import { CHECKSUM_BYTES, decodeBody, isWhole, revisionOf } from "./format/record-codec.ts";
 import type { RecordStore } from "./format/record-store.ts";
 import type { RecentRecords } from "./recent-records.ts";
 import { recordOrDamaged } from "./recover-store.ts";
@@ -46,8 +46,27 @@ export class ChangeReader {
   pairAt(revision: number): Pair {
     const change = this.at(revision);
     if (change === undefined) throw new StoreDamagedError(this.path, revision, "the record is missing");
-    const { key, value, createRevision, keyVersion } = change;
-    return { key, value, createRevision, modRevision: revisionFor(change), keyVersion };
+    return pairOf(change);
+  }
+
+  /**
+   * A record that must be there, checked, and valid until the next read or change.
+   * @throws StoreDamagedError
+   */
+  sealedAt(revision: number): Uint8Array {
+    const item = this.viewOf(revision);
+    // One that never left memory needs no check. Decoding says what is wrong.
+    if (revision < this.firstInMemory && !(isWhole(item) && revisionOf(item) === revision))
+      recordOrDamaged(item, this.path, revision);
+    return item;
+  }
+
+  /**
+   * Like `pairAt` without a copy: valid until the next read or change.
+   * @throws StoreDamagedError
+   */
+  peekAt(revision: number): Pair {
+    return pairOf(this.decoded(this.sealedAt(revision), revision));
   }
 
   /**
@@ -56,9 +75,17 @@ export class ChangeReader {
    * @throws StoreDamagedError
    */
   glance(revision: number): Change {
+    return this.decoded(this.viewOf(revision), revision);
+  }
+
+  private viewOf(revision: number): Uint8Array {
     const recent = this.recent();
     const item = revision < recent.firstRevision ? this.records.view(revision) : recent.sealedAt(revision);
     if (item === undefined) throw new StoreDamagedError(this.path, revision, "the record is missing");
+    return item;
+  }
+
+  private decoded(item: Uint8Array, revision: number): Change {
     try {
       return decodeBody(changeCodec, item.subarray(CHECKSUM_BYTES));
     } catch (error) {

@@ -6,7 +6,7 @@ import {
   storeRecordCodec,
   storeTogetherCodec,
 } from "../gen/store.ts";
-import type { LocatedKey } from "../model/pairs.ts";
+import type { LocatedKey, Pair } from "../model/pairs.ts";
 import type { KeyEntries, KeyState } from "./index/key-entries.ts";
 
 /**
@@ -24,6 +24,11 @@ const NO_VALUE = new Uint8Array(0);
 /** In which revision clients see the change. */
 export function revisionFor({ revision, together }: Change): number {
   return together === undefined ? revision : revision + together.behind;
+}
+
+export function pairOf(change: Change): Pair {
+  const { key, value, createRevision, keyVersion } = change;
+  return { key, value, createRevision, modRevision: revisionFor(change), keyVersion };
 }
 
 /** Whether this is the last change of its transaction. */
@@ -73,14 +78,17 @@ export const changeCodec: Codec<Change> = {
       return;
     }
     const kindTogether = kind === STORE_PUT ? STORE_PUT_TOGETHER : STORE_DELETE_TOGETHER;
-    storeRecordCodec.encode(writer, { ...change, kind: kindTogether });
+    // Field by field: a spread takes longer than the encoding.
+    const { revision, createRevision, keyVersion, key, value } = change;
+    storeRecordCodec.encode(writer, { kind: kindTogether, revision, createRevision, keyVersion, key, value });
     storeTogetherCodec.encode(writer, together);
   },
   decode(reader) {
     const record = storeRecordCodec.decode(reader);
-    const { kind } = record;
+    const { kind, revision, createRevision, keyVersion, key, value } = record;
     if (kind === STORE_PUT || kind === STORE_DELETE) return record as Change;
     const together = storeTogetherCodec.decode(reader);
-    return { ...record, kind: kind === STORE_PUT_TOGETHER ? STORE_PUT : STORE_DELETE, together };
+    const plain = kind === STORE_PUT_TOGETHER ? STORE_PUT : STORE_DELETE;
+    return { kind: plain, revision, createRevision, keyVersion, key, value, together };
   },
 };

@@ -1,7 +1,9 @@
+import type { XdrWriter } from "../../xdr/index.ts";
 import { endOfPrefix } from "../key-prefix.ts";
 import { type KeysLeft, keysLeft, type ListQuery, levelOf } from "../model/list-query.ts";
 import { bytesOf, type Pair } from "../model/pairs.ts";
 import type { ChangeReader } from "./change-reader.ts";
+import { writePair } from "./format/wire-pair.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 
 /**
@@ -91,6 +93,26 @@ export class ListSearch {
    */
   pairs(limitBytes: number): Fitting<Pair> {
     return this.fitting(limitBytes, (at) => this.changes.pairAt(this.records[at]!), bytesOf);
+  }
+
+  /**
+   * Writes the same pairs as an array of kv_pair.
+   * @returns whether there are more
+   * @throws StoreDamagedError
+   */
+  writePairs(writer: XdrWriter, limitBytes: number): boolean {
+    const { records, changes } = this;
+    const countAt = writer.position;
+    writer.uint32(records.length);
+    for (let at = 0, bytes = 0; at < records.length; at++) {
+      const { position } = writer;
+      bytes += writePair(writer, changes.sealedAt(records[at]!));
+      if (at === 0 || bytes <= limitBytes) continue;
+      writer.truncate(position);
+      writer.patchUint32(countAt, at);
+      return true;
+    }
+    return this.nextKey !== undefined;
   }
 
   /**

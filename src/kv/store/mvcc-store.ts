@@ -249,6 +249,12 @@ export class MvccStore {
     return change === 0 ? undefined : this.changes.pairAt(change);
   }
 
+  /** The same without a copy: valid until the next read or change. */
+  peek(key: Uint8Array, revision: number): Pair | undefined {
+    const change = this.index.valueAt(this.index.find(key), revision);
+    return change === 0 ? undefined : this.changes.peekAt(change);
+  }
+
   /** Begins to look for keys. */
   search(query: ListQuery): ListSearch {
     return new ListSearch(this.index, this.changes, query);

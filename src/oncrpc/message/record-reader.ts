@@ -171,13 +171,15 @@ export class RecordReader {
     // Geometric growth keeps copying linear; there is no use in exceeding the announced size.
     const announced = this.joinedBytes + this.fragmentRemaining;
     const generous = Math.max(this.joined.length * GROWTH_FACTOR, JOINED_BYTES_MIN);
-    const capacity = Math.max(needed, Math.min(generous, announced));
+    const capacity =
+      announced <= Math.max(generous, needed * GROWTH_FACTOR) ? announced : Math.max(needed, generous);
     const more = capacity - this.joined.length;
     if (this.budget?.take(more) === false) this.abandon();
     // Reserving memory may have given up this very record.
     else if (this.violation !== undefined) this.budget?.give(more);
     if (this.violation !== undefined) return false;
-    const larger = new Uint8Array(capacity);
+    // All of it is written before the record is given out.
+    const larger = Buffer.allocUnsafeSlow(capacity);
     larger.set(new Uint8Array(this.joined.buffer, 0, this.joinedBytes));
     this.joined = larger;
     return true;

@@ -166,6 +166,7 @@ test("a flipped bit anywhere in a record is found when it is read, and when the 
     flipped[bit >> 3] = flipped[bit >> 3]! ^ (1 << (bit & 7));
     records.overwriteRecord(2, flipped);
     assert.is(damage(() => store.get(bytes("b"))).revision, 2);
+    assert.is(damage(() => store.peek(bytes("b"), 3)).revision, 2);
     assert.is(
       damage(() =>
         rangeOf(store, { start: bytes("a"), end: bytes(""), limit: 9, limitBytes: 9, revision: 0 }),
@@ -189,6 +190,7 @@ test("a record that is missing, cut short or in the place of another is found", 
   ]) {
     records.overwriteRecord(2, bad);
     assert.is(damage(() => store.get(bytes("b"))).revision, 2);
+    assert.is(damage(() => store.peek(bytes("b"), 3)).revision, 2);
     assert.is(damage(() => MvccStore.open(records)).revision, 2);
   }
   records.overwriteRecord(2, second);

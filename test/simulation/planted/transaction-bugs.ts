@@ -5,8 +5,8 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
   {
     name: "transactions: after a crash the changes of one are changes by themselves",
     file: "src/kv/store/change.ts",
-    find: "? STORE_PUT : STORE_DELETE, together };",
-    replace: "? STORE_PUT : STORE_DELETE };",
+    find: "keyVersion, key, value, together };\n  },",
+    replace: "keyVersion, key, value };\n  },",
   },
   {
     name: "transactions: one that comes again is carried out again",

@@ -5,6 +5,8 @@ import { crc32 } from "node:zlib";
 import { type Codec, encodeXdr, XdrError, XdrReader } from "../../../xdr/index.ts";
 
 export const CHECKSUM_BYTES = 4;
+/** Behind checksum and kind. */
+export const REVISION_AT = 8;
 /** Kind, three hypers, and the lengths of key and value. */
 const RECORD_FIXED_BYTES = CHECKSUM_BYTES + 4 + 3 * 8 + 2 * 4;
 
@@ -36,17 +38,18 @@ export class SealError extends Error {
 
 const reader = new XdrReader(new Uint8Array(0));
 
+export function isWhole(item: Uint8Array): boolean {
+  return item.length >= CHECKSUM_BYTES && crc32(item.subarray(CHECKSUM_BYTES)) === checksumOf(item);
+}
+
 /**
  * Checks an item and takes it apart. Opaque data in the result are views of `item`.
  * @throws SealError
  */
 export function unseal<T>(codec: Codec<T>, item: Uint8Array): T {
-  const body = item.subarray(CHECKSUM_BYTES);
-  if (item.length < CHECKSUM_BYTES || crc32(body) !== checksumOf(item)) {
-    throw new SealError("it fails its checksum");
-  }
+  if (!isWhole(item)) throw new SealError("it fails its checksum");
   try {
-    return decodeBody(codec, body);
+    return decodeBody(codec, item.subarray(CHECKSUM_BYTES));
   } catch (error) {
     if (error instanceof XdrError) throw new SealError(`it is not what it should be (${error.message})`);
     throw error;
@@ -66,11 +69,18 @@ export function decodeBody<T>(codec: Codec<T>, body: Uint8Array): T {
 
 /** The revision of a sealed record, which must be whole. */
 export function revisionOf(item: Uint8Array): number {
-  const view = new DataView(item.buffer, item.byteOffset + CHECKSUM_BYTES);
-  return view.getUint32(4) * 0x1_0000_0000 + view.getUint32(8);
+  return hyperAt(item, REVISION_AT);
 }
 
 /** The CRC-32 that an item of at least `CHECKSUM_BYTES` claims. */
 export function checksumOf(item: Uint8Array): number {
-  return ((item[0]! << 24) | (item[1]! << 16) | (item[2]! << 8) | item[3]!) >>> 0;
+  return wordAt(item, 0);
+}
+
+export function wordAt(item: Uint8Array, at: number): number {
+  return ((item[at]! << 24) | (item[at + 1]! << 16) | (item[at + 2]! << 8) | item[at + 3]!) >>> 0;
+}
+
+export function hyperAt(item: Uint8Array, at: number): number {
+  return wordAt(item, at) * 0x1_0000_0000 + wordAt(item, at + 4);
 }
