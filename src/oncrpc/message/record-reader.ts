@@ -170,9 +170,7 @@ export class RecordReader {
   private grow(needed: number): boolean {
     // Geometric growth keeps copying linear; there is no use in exceeding the announced size.
     const announced = this.joinedBytes + this.fragmentRemaining;
-    const generous = Math.max(this.joined.length * GROWTH_FACTOR, JOINED_BYTES_MIN);
-    const capacity =
-      announced <= Math.max(generous, needed * GROWTH_FACTOR) ? announced : Math.max(needed, generous);
+    const capacity = Math.min(announced, Math.max(needed * GROWTH_FACTOR, JOINED_BYTES_MIN));
     const more = capacity - this.joined.length;
     if (this.budget?.take(more) === false) this.abandon();
     // Reserving memory may have given up this very record.

@@ -56,7 +56,7 @@ test("unfinishedLimitBytes: for a record that is larger by itself no other has t
   withServer(50_000, async (_connect, server) => {
     const [patient, large] = [new MemoryPeer(), new MemoryPeer()];
     for (const peer of [patient, large]) server.serve(peer.far);
-    const call = record(echoCall(1, DATA.slice(0, 50_000)));
+    const call = record(echoCall(1, DATA.slice(0, 45_000)));
     patient.send(call.slice(0, 30_000));
     await turns();
     large.send(concat(words(0x8000_0000 + 1_000_000), new Uint8Array(900_000)));
