@@ -45,7 +45,6 @@ const GOALS: readonly Goal[] = [
   goal("put to 200 watchers", { kind: "watch", clients: 8, watchers: 200, ...SMALL }, 2.5, 1),
   goal("lock and unlock", { kind: "lock", clients: 8, ...SMALL }, 3.4, 1),
   FRESH,
-  // On a cluster of its own, so that it does not begin with the removal of what the others wrote.
   AGED,
   goal("get of 64 KiB", { kind: "get", clients: 8, ...LARGE }, 2),
   goal("put of 64 KiB", { kind: "put", clients: 8, ...LARGE }, 2),
@@ -142,8 +141,9 @@ async function gatewayTo(workspace: Workspace, etcd: EtcdCluster): Promise<Targe
 async function runRound({ workspace, quick }: PartContext, side: Side): Promise<void> {
   const times = quick ? QUICK_TIMES : TIMES;
   let peakBytes = 0;
-  for (const goals of [side.goals.filter((one) => one !== AGED), side.goals.filter((one) => one === AGED)]) {
-    if (goals.length === 0) continue;
+  // These two have a cluster of their own, so that neither pays for what the others wrote.
+  const pair = side.goals.filter((one) => one === FRESH || one === AGED);
+  for (const goals of [side.goals.filter((one) => !pair.includes(one)), pair]) {
     const { client, pids, stop } = await side.start();
     const run = (one: Goal, changes: Partial<Work> = {}): Promise<WorkFigures> =>
       runWork(
@@ -152,6 +152,7 @@ async function runRound({ workspace, quick }: PartContext, side: Side): Promise<
         { prefix: `${GOALS.indexOf(one)}/`, ...one.work, ...times, ...changes },
         pids,
       );
+    await run(FRESH, { prefix: "warm-up/" });
     // All first, so that what is read has left the servers' memory by then.
     for (const one of goals)
       if (one.work.kind === "get" || one.work.kind === "range") await run(one, { kind: "fill", clients: 64 });

@@ -141,8 +141,9 @@ testThatNeeds(LACK, "one command revokes a user's or a server's certificate at a
 
     const followers = join(own[follower.id - 1]!, "server.crt");
     assert.match((await revoke(followers)).stderr, `that of the server at ${follower.address}`);
-    await follower.kill("SIGTERM");
+    follower.signal("SIGSTOP");
     assert.is((await revoke(followers)).code, 0);
+    await follower.kill("SIGKILL");
     follower.start();
     await eventually(
       "the leader loses it",

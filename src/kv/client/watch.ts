@@ -104,7 +104,7 @@ class Watch {
     this.span = spanOf(options);
     this.after = after === undefined ? undefined : parsePosition(after);
     const bounds = [this.span.start, this.span.end].map((bound) => Buffer.from(bound).toString("hex"));
-    this.name = [this.after?.cluster, options.timeoutMs, ...bounds].join();
+    this.name = [this.after?.cluster, ...bounds].join();
     this.hasState = this.after?.isInState ?? withState === true;
     const isWithin = this.after?.count !== undefined && !this.hasState;
     this.from = this.after ? this.after.revision + Number(!isWithin) : checkedInteger("from", from ?? 0);
@@ -221,9 +221,10 @@ class Watch {
       if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
       return { cluster: header.cluster, ok: result.ok };
     };
-    // Not the first call: "now" must be later than the start of this watch.
+    // Not the first call: "now" must be later than the start of this watch. Nor with a time-out of its own.
+    const isShared = waitMs > 0 && limits.timeoutMs === undefined;
     const { cluster, ok } = await parts.outages.outlast(limits, () =>
-      waitMs === 0 ? call(limits.signal) : calls.join(`${from} ${this.name}`, limits.signal, call),
+      isShared ? calls.join(`${from} ${this.name}`, limits.signal, call) : call(limits.signal),
     );
     this.cluster = cluster;
     return ok;

@@ -194,7 +194,7 @@ function requestsFor(store: FetchedStore, ops: readonly KvOp[], changes: readonl
     lease,
   } of [...changes].sort((a, b) => Buffer.compare(a.at.key, b.at.key))) {
     if (value !== null) {
-      const isPlace = isOwnLease(store.head(key)?.lease ?? "0", "place");
+      const isPlace = looksLikePlace(key) && isOwnLease(store.head(key)?.lease ?? "0", "place");
       const id = lease === SAME_LEASE || isPlace ? store.head(key)?.lease : lease && leaseIdOf(lease);
       puts.push({ put: { key, value, lease: id ?? "0" } });
       run = undefined;

@@ -41,7 +41,7 @@ const RETRY_MS = 10_000;
 /** How often the files, and the certificates of open connections, are looked at. */
 const LOOK_MS = 1_000;
 /** How long another server may take to show its certificate. */
-const ASK_MS = 2_000;
+const ASK_MS = 1_000;
 
 /** The certificates of a server: what it shows to clients and to other servers, and whom it trusts. */
 export class ServerCertificates {
@@ -117,11 +117,15 @@ export class ServerCertificates {
     return this.current().chain.some(({ certificate }) => endsSoon(certificate));
   }
 
-  /** Asks by new connections: the open ones may be older than a renewal. A server that is down is left out. */
+  /** Asks by new connections: the open ones may be older than a renewal. A server that is down or hangs is left out. */
   readonly inUse: CertificatesInUse = async (addresses) => {
     const others = addresses.map(async (address) => {
-      const connecting = this.transport(parseAddress(address)).connect(new AbortController().signal, ASK_MS);
-      const stream = await connecting.catch(() => undefined);
+      const late = new AbortController();
+      const cancel = this.clock.after(ASK_MS, () => late.abort());
+      const stream = await this.transport(parseAddress(address))
+        .connect(late.signal)
+        .catch(() => undefined);
+      cancel();
       const shown = stream?.tls?.peerCertificate;
       stream?.destroy();
       return shown === undefined ? [] : [[`that of the server at ${address}`, shown] as const];
