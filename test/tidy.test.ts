@@ -20,6 +20,7 @@ const LONGER_FILES: Readonly<Record<string, string>> = {
   "src/kv/log/log.ts": "appending, cutting and restarting all move the same segments and indexes",
   "src/kv/node/write-queue.ts": "each state of a waiting write, and each way from one to the next",
   "src/oncrpc/server/server-connection.ts": "one state machine, whose table stands at its top",
+  "src/xdr/reader.ts": "a method for each type of RFC 4506, all on one position",
   "src/kv/server/member.ts": "the one place that knows all parts of a member",
 };
 
@@ -31,9 +32,10 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   rpcgen: [],
   rpcbind: ["base", "xdr", "oncrpc"],
   gssapi: ["oncrpc"],
+  json: ["xdr", "oncrpc", "rpcgen"],
   raft: [],
   kv: ["base", "xdr", "oncrpc", "raft"],
-  cli: ["base", "xdr", "oncrpc", "rpcgen", "rpcbind", "raft", "kv"],
+  cli: ["base", "xdr", "oncrpc", "rpcgen", "rpcbind", "gssapi", "json", "raft", "kv"],
 };
 
 /** Folders each of which may import those before it. */

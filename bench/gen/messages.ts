@@ -22,7 +22,7 @@ export const fileTypeCodec: Codec<FileType> = {
     writer.int32(checkFileType(value), "file_type");
   },
   decode(reader) {
-    return checkFileType(reader.int32("file_type"));
+    return reader.enumValue(checkFileType, "file_type");
   },
 };
 

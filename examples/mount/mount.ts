@@ -63,7 +63,7 @@ export const mountstat3Codec: Codec<Mountstat3> = {
     writer.int32(checkMountstat3(value), "mountstat3");
   },
   decode(reader) {
-    return checkMountstat3(reader.int32("mountstat3"));
+    return reader.enumValue(checkMountstat3, "mountstat3");
   },
 };
 

@@ -18,6 +18,8 @@ const FUNCTIONS = {
   gss_release_name: "pp",
   gss_release_buffer: "pp",
   gss_display_status: "piippp",
+  gss_acquire_cred: "ppipippp",
+  gss_release_cred: "pp",
   gss_init_sec_context: "pppppiipppppp",
   gss_accept_sec_context: "ppppppppppp",
   gss_delete_sec_context: "ppp",
@@ -34,6 +36,8 @@ type Functions = Readonly<Record<keyof typeof FUNCTIONS, StatusFunction>>;
  * 4121).
  */
 const HOST_BASED_SERVICE = Buffer.from("2a864886f71201020104", "hex");
+/** 1.2.840.113554.1.2.2.1, GSS_KRB5_NT_PRINCIPAL_NAME (RFC 1964 §2.1.1). */
+const PRINCIPAL = Buffer.from("2a864886f71201020201", "hex");
 const KERBEROS = Buffer.from("2a864886f712010202", "hex");
 
 /** Mutual authentication, confidentiality, integrity; RFC 2203 §5.2.2 wants no more. */
@@ -43,8 +47,17 @@ const ERRORS = 0xffff_0000;
 const CONTINUE_NEEDED = 1;
 /** GSS_C_INDEFINITE, of a lifetime in seconds. */
 const INDEFINITE = 0xffff_ffff;
+const TO_INITIATE = 1;
 const CODE_OF_GSS = 1;
 const CODE_OF_MECHANISM = 2;
+
+/** Whom a client speaks for. Default: whoever has logged in by `kinit`. */
+export interface GssInitiateOptions {
+  /** A ticket cache, as in KRB5CCNAME: `FILE:/tmp/krb5cc_1000`. */
+  readonly cache?: string | undefined;
+  /** A keytab, with whose first key tickets are obtained. Without `cache` they are kept in memory. */
+  readonly keytab?: string | undefined;
+}
 
 /**
  * Kerberos, by the system's GSS-API library (MIT krb5), for `GssCaller` and the option `gss` of `RpcServer`.
@@ -55,6 +68,8 @@ const CODE_OF_MECHANISM = 2;
 export class Gssapi {
   private readonly functions: Functions;
   private readonly memory: Memory;
+  /** Loaded when it is needed: it is an extension, which not every library has. */
+  private readonly acquireFrom: () => StatusFunction;
 
   private constructor(koffi: Koffi, library: string) {
     const loaded = koffi.load(library);
@@ -63,6 +78,7 @@ export class Gssapi {
       return [name, loaded.func(name, "uint32_t", types)];
     };
     this.functions = Object.fromEntries(Object.entries(FUNCTIONS).map(load)) as Functions;
+    this.acquireFrom = () => load(["gss_acquire_cred_from", "ppipipppp"])[1];
     this.memory = new Memory(koffi, this.functions.gss_release_buffer);
   }
 
@@ -80,25 +96,73 @@ export class Gssapi {
   }
 
   /**
-   * The client's side of a new context, as whoever has logged in by `kinit`.
-   * @param service  whom to talk to, for example `nfs@server.example`
+   * The client's side of a new context.
+   * @param service  whom to talk to: `nfs@server.example`, or a principal such as `nfs/server.example@REALM`
    * @throws GssError
    */
-  initiate(service: string): GssContext {
+  initiate(service: string, options: GssInitiateOptions = {}): GssContext {
     const { functions, memory } = this;
     const name = place();
-    const type = memory.describe(HOST_BASED_SERVICE);
+    const type = memory.describe(service.includes("/") ? PRINCIPAL : HOST_BASED_SERVICE);
     this.check(functions.gss_import_name, memory.describe(Buffer.from(service)), type, name);
     const target = pointerIn(name);
     const mechanism = memory.describe(KERBEROS);
-    const context: NativeContext = new NativeContext(this, (token, output) => {
+    const own = place();
+    const context: NativeContext = new NativeContext(this, async (token, output) => {
       const none: Pointer = null;
-      const request = [REQUESTED_FLAGS, 0, none, token, none, output, none, none];
-      return this.later(functions.gss_init_sec_context, none, context.handle, target, mechanism, ...request);
+      const request = [target, mechanism, REQUESTED_FLAGS, 0, none, token, none, output, none, none];
+      try {
+        if (token === null) await this.acquire(options, own);
+        return await this.later(functions.gss_init_sec_context, pointerIn(own), context.handle, ...request);
+      } catch (error) {
+        throw error instanceof GssError ? this.explained(error, service, options) : error;
+      }
     });
     context.peer = service;
-    context.onClose = () => void functions.gss_release_name(place(), name);
+    context.onClose = () => {
+      functions.gss_release_name(place(), name);
+      functions.gss_release_cred(place(), own);
+    };
     return context;
+  }
+
+  /** @param own  gets the credential; it stays empty for the default one */
+  private async acquire({ cache, keytab }: GssInitiateOptions, own: Buffer): Promise<void> {
+    if (cache === undefined && keytab === undefined) return;
+    const ccache = cache ?? `MEMORY:${keytab}`;
+    const store = this.memory.keyValueSet(
+      keytab === undefined ? { ccache } : { ccache, client_keytab: keytab },
+    );
+    await this.later(
+      this.acquireFrom(),
+      null,
+      0,
+      this.memory.oidSet(KERBEROS),
+      TO_INITIATE,
+      store,
+      own,
+      null,
+      null,
+    );
+  }
+
+  /** The library tells details only to the thread that has failed. Whether there are tickets can be asked again here. */
+  private explained(error: GssError, service: string, { cache, keytab }: GssInitiateOptions): GssError {
+    const from = keytab ?? cache;
+    let { message } = error;
+    if (error.code === "GSS_S_NO_CRED" && from === undefined) {
+      const [minor, own] = [place(), place()];
+      const mechanisms = this.memory.oidSet(KERBEROS);
+      const major = this.functions.gss_acquire_cred(minor, null, 0, mechanisms, TO_INITIATE, own, null, null);
+      if (major !== 0) ({ message } = this.errorOf(major, minor.readUInt32LE()));
+      this.functions.gss_release_cred(place(), own);
+      message += "; log in with kinit";
+    }
+    return new GssError(
+      `${service}${from === undefined ? "" : `, with ${from}`}: ${message}`,
+      error.major,
+      error.minor,
+    );
   }
 
   /** The server's side of a new context, as any service whose key is in the keytab. */

@@ -7,4 +7,4 @@
  * const server = new RpcServer({ services, gss: { accept: () => gss.accept() } });
  * ```
  */
-export { Gssapi } from "./gssapi.ts";
+export { Gssapi, type GssInitiateOptions } from "./gssapi.ts";

@@ -47,6 +47,33 @@ export class Memory {
     return memory;
   }
 
+  /** A `gss_OID_set_desc` of one element, which has the form of a description. */
+  oidSet(oid: Uint8Array): Buffer {
+    const memory = this.describe(this.describe(oid));
+    memory.writeBigUInt64LE(1n, 0);
+    memory.writeBigUInt64LE(
+      this.koffi.address(memory) + BigInt(2 * DESCRIPTION_BYTES),
+      DESCRIPTION_BYTES + POINTER_BYTES,
+    );
+    return memory;
+  }
+
+  /** A `gss_key_value_set_desc`: a count, and a pointer to pairs of pointers to texts. All in one piece of memory. */
+  keyValueSet(entries: Readonly<Record<string, string>>): Buffer {
+    const texts = Object.entries(entries).flatMap((entry) => entry.map((text) => Buffer.from(`${text}\0`)));
+    const memory = this.describe(Buffer.concat([Buffer.alloc(texts.length * POINTER_BYTES), ...texts]));
+    memory.writeBigUInt64LE(BigInt(texts.length / 2), 0);
+    let at = DESCRIPTION_BYTES + texts.length * POINTER_BYTES;
+    for (const [index, { length }] of texts.entries()) {
+      memory.writeBigUInt64LE(
+        this.koffi.address(memory) + BigInt(at),
+        DESCRIPTION_BYTES + index * POINTER_BYTES,
+      );
+      at += length;
+    }
+    return memory;
+  }
+
   /** Memory for a description that a function writes. */
   description(): Buffer {
     return Buffer.alloc(DESCRIPTION_BYTES);

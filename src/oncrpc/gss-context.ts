@@ -41,14 +41,24 @@ export interface GssContext {
   close(): void;
 }
 
+/** From 1 on, RFC 2744 §3.9.1. */
+const ROUTINE_ERRORS =
+  `BAD_MECH BAD_NAME BAD_NAMETYPE BAD_BINDINGS BAD_STATUS BAD_MIC NO_CRED NO_CONTEXT DEFECTIVE_TOKEN
+  DEFECTIVE_CREDENTIAL CREDENTIALS_EXPIRED CONTEXT_EXPIRED FAILURE BAD_QOP UNAUTHORIZED UNAVAILABLE`.split(
+    /\s+/,
+  );
+
 /** An error from a GSS-API library. Its two status codes are sent to the peer during context creation. */
 export class GssError extends Error {
   override readonly name: string = "GssError";
+  /** The name of the error in `major`, such as `GSS_S_NO_CRED`. Stable: programs may switch on it. */
+  readonly code: string;
   readonly major: number;
   readonly minor: number;
 
   constructor(message: string, major: number, minor: number = 0) {
     super(message);
+    this.code = `GSS_S_${ROUTINE_ERRORS[((major >>> 16) & 0xff) - 1] ?? "FAILURE"}`;
     this.major = major;
     this.minor = minor;
   }

@@ -29,6 +29,7 @@ export {
   type GssProtection,
   type GssStep,
 } from "./gss-context.ts";
+export { type InterceptedCall, type Interceptor, interceptCaller, interceptService } from "./intercept.ts";
 export { RecordReader, type RecordReaderOptions } from "./message/record-reader.ts";
 export type {
   CallContext,
@@ -78,6 +79,7 @@ export { RpcServer, type RpcServerOptions, type RpcServerStats } from "./server/
 export { DEFAULT_SERVER_LIMITS, type ServerLimits } from "./server/server-limits.ts";
 export type { ByteStream, ByteStreamReceiver, ClientTransport } from "./stream/byte-stream.ts";
 export { duplexStream, streamTransport } from "./stream/duplex-stream.ts";
+export type { LocalEnd } from "./stream/local-end.ts";
 export { type MemoryStreamOptions, memoryStreamPair, memoryTransport } from "./stream/memory-stream.ts";
 export { tcpTransport } from "./stream/tcp-stream.ts";
 export { unixTransport } from "./stream/unix-stream.ts";
@@ -91,4 +93,4 @@ export type { RetransmissionOptions } from "./udp/retransmission.ts";
 export { RpcUdpClient, type RpcUdpClientOptions, type RpcUdpClientStats } from "./udp/udp-client.ts";
 export type { UdpLimits, UdpListenOptions } from "./udp/udp-limits.ts";
 export type { UdpServerStats } from "./udp/udp-listener.ts";
-export type { UdpTarget } from "./udp/udp-target.ts";
+export type { UdpOrigin, UdpTarget } from "./udp/udp-target.ts";

@@ -37,6 +37,8 @@ export interface CallOptions extends SendOptions {
 
 /** Anything that can carry out calls; what the generated client classes are built on. */
 export interface RpcCaller {
+  /** Of calls that do not set one, if it is known. */
+  readonly timeoutMs?: number | undefined;
   call<Args, Result>(procedure: Procedure<Args, Result>, args: Args, options?: CallOptions): Promise<Result>;
 }
 

@@ -2,13 +2,15 @@ import { chmod } from "node:fs/promises";
 import { isIPv6 } from "node:net";
 import { logFor } from "../base/debug-log.ts";
 import { errnoOf } from "../base/system-error.ts";
-import { PMAP_V2, RPCB_V3, RPCB_V4, RPCBPROG } from "../oncrpc/gen/rpcbind.ts";
+import { PMAP_V2, RPCB_PORT, RPCB_V3, RPCB_V4, RPCBPROG } from "../oncrpc/gen/rpcbind.ts";
 import {
   type ByteStream,
   formatAddress,
   type HostPort,
+  RpcBindingError,
   RpcServer,
   type RpcTransportError,
+  type ServedProgram,
   toUniversalAddress,
 } from "../oncrpc/index.ts";
 import type { Listener } from "../oncrpc/stream/listener.ts";
@@ -18,7 +20,7 @@ import { judge } from "./access.ts";
 import { Binder } from "./binder.ts";
 import { callerOf } from "./caller.ts";
 import { CallerIdentity } from "./caller-identity.ts";
-import { ownerOfUid } from "./owner.ts";
+import { type Owner, ownerOfUid } from "./owner.ts";
 import { Registry } from "./registry.ts";
 import { rpcbindServices } from "./services.ts";
 import { loadState, saveState } from "./state-file.ts";
@@ -30,9 +32,10 @@ export interface RpcbindServerOptions {
    * Addresses to listen on, besides the loopback ones; `0.0.0.0` and `::` are all of a family. Default: none.
    */
   readonly hosts?: readonly string[];
-  readonly port: number;
-  /** The Unix-domain socket; undefined: none. */
-  readonly socketPath: string | undefined;
+  /** For TCP and UDP; 0: any that is free. Default: 111, where clients look, and which takes root. */
+  readonly port?: number;
+  /** The Unix-domain socket, which programs in C expect at `RPCBIND_SOCKET`. Default: none. */
+  readonly socketPath?: string | undefined;
   /** Passes calls on for other machines, too. Default: false. */
   readonly remoteCalls?: boolean;
   /** Where registrations are kept from one run to the next; undefined: nowhere. */
@@ -41,6 +44,7 @@ export interface RpcbindServerOptions {
   readonly onWarning?: (text: string) => void;
 }
 
+const PORT_TRIES = 5;
 const LOOPBACK_4 = "127.0.0.1";
 const LOOPBACK_6 = "::1";
 const ANY_4 = "0.0.0.0";
@@ -58,6 +62,7 @@ const UDP_LIMITS = { replyLimitBytes: UDP_MESSAGE_MAX };
 
 /** rpcbind: tells callers where programs are, by what the programs have told it (RFC 1833). */
 export class RpcbindServer {
+  readonly port: number;
   private readonly options: RpcbindServerOptions;
   private readonly registry = new Registry();
   private readonly identity: CallerIdentity;
@@ -74,8 +79,20 @@ export class RpcbindServer {
    * Starts one.
    * @throws RpcTransportError `LISTEN_FAILED`
    */
-  static async start(options: RpcbindServerOptions): Promise<RpcbindServer> {
-    const server = new RpcbindServer(options);
+  static async start(options: RpcbindServerOptions = {}): Promise<RpcbindServer> {
+    const { port = RPCB_PORT } = options;
+    for (let tries = 1; ; tries++) {
+      try {
+        return await RpcbindServer.startAt(port || (await freeTcpPort()), options);
+      } catch (error) {
+        // It must be free for UDP and IPv6 too.
+        if (port !== 0 || tries === PORT_TRIES) throw error;
+      }
+    }
+  }
+
+  private static async startAt(port: number, options: RpcbindServerOptions): Promise<RpcbindServer> {
+    const server = new RpcbindServer(port, options);
     try {
       await server.listen();
     } catch (error) {
@@ -89,9 +106,10 @@ export class RpcbindServer {
     return server;
   }
 
-  private constructor(options: RpcbindServerOptions) {
+  private constructor(port: number, options: RpcbindServerOptions) {
+    this.port = port;
     this.options = options;
-    this.identity = new CallerIdentity(options.port);
+    this.identity = new CallerIdentity(port);
     const { registry, identity } = this;
     const binder = new Binder({ registry, identity, remoteCalls: options.remoteCalls ?? false });
     this.rpc = new RpcServer({
@@ -118,6 +136,18 @@ export class RpcbindServer {
     return this.identity.provesUnixPeers;
   }
 
+  /**
+   * Registers a program of this process.
+   * @returns what unregisters it
+   * @throws RpcBindingError `REGISTRATION_REFUSED`, RpcAddressError
+   */
+  register({ prog, vers, netid, at }: ServedProgram): () => void {
+    const entry = { prog, vers, netid, address: toUniversalAddress(at), owner: ownOwner() };
+    if (this.registry.set(entry)) return () => void this.registry.unset(entry, entry.owner);
+    const problem = `it is registered at another address, or ${entry.address} is none for "${netid}"`;
+    throw new RpcBindingError("REGISTRATION_REFUSED", `program ${prog} version ${vers}: ${problem}`);
+  }
+
   /** Serves one more connection, however it was made. */
   serve(stream: ByteStream): void {
     this.rpc.serve(stream);
@@ -140,7 +170,8 @@ export class RpcbindServer {
   }
 
   private async listen(): Promise<void> {
-    const { port, socketPath } = this.options;
+    const { port } = this;
+    const { socketPath } = this.options;
     const wanted = new Set(this.options.hosts ?? []);
     if (!wanted.has(ANY_4)) wanted.add(LOOPBACK_4);
     if (!wanted.has(ANY_6)) wanted.add(LOOPBACK_6);
@@ -170,7 +201,7 @@ export class RpcbindServer {
 
   /** As rpcbind does it, and in its order. */
   private registerItself(): void {
-    const owner = ownerOfUid(process.getuid?.() ?? 0, true);
+    const owner = ownOwner();
     const add = (netid: string, address: string, versions: readonly number[]): void => {
       for (const vers of versions) this.registry.set({ prog: RPCBPROG, vers, netid, address, owner });
     };
@@ -208,6 +239,15 @@ export class RpcbindServer {
     log("%s", text);
     this.options.onWarning?.(text);
   }
+}
+
+function ownOwner(): Owner {
+  return ownerOfUid(process.getuid?.() ?? 0, true);
+}
+
+async function freeTcpPort(): Promise<number> {
+  const probe = new RpcServer({ services: [] });
+  return (await probe.listen().finally(() => probe.close())).port;
 }
 
 function isLackOfIpv6({ cause }: RpcTransportError): boolean {

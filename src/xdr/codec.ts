@@ -9,35 +9,19 @@ export interface Codec<T> {
   decode(reader: XdrReader): T;
 }
 
-/**
- * What `encodeXdr` writes to, value after value: a buffer for each would cost more than the encoding.
- * undefined while it is in use, by a codec that itself calls `encodeXdr`.
- */
-let slab: XdrWriter | undefined;
-const SLAB_BYTES = 128 * 1024;
+/** What `encodeXdr` writes to; undefined while it is in use, or after a failure discarded it. */
+let idleWriter: XdrWriter | undefined;
+const KEPT_BYTES = 128 * 1024;
 
-/**
- * The XDR form of `value`, as bytes that do not change any more.
- * They share a buffer of 128 KiB with others: copy them if you keep only a few for long.
- */
+/** The XDR form of `value`, in memory of its own: the caller may keep, change or transfer it. */
 export function encodeXdr<T>(codec: Codec<T>, value: T): Uint8Array {
-  const writer = slab ?? new XdrWriter(SLAB_BYTES);
-  slab = undefined;
-  try {
-    codec.encode(writer, value);
-    const bytes = writer.handOut();
-    keepSlab(writer, bytes.length);
-    return bytes;
-  } catch (error) {
-    writer.truncate(0);
-    keepSlab(writer, 0);
-    throw error;
-  }
-}
-
-/** Keeps the writer for reuse, unless it lacks room for another such value or has grown. */
-function keepSlab(writer: XdrWriter, valueBytes: number): void {
-  if (writer.roomBytes >= valueBytes && writer.capacityBytes === SLAB_BYTES) slab = writer;
+  const writer = idleWriter ?? new XdrWriter();
+  idleWriter = undefined;
+  codec.encode(writer, value);
+  const bytes = writer.viewFrom(0).slice();
+  writer.truncate(0);
+  if (writer.capacityBytes <= KEPT_BYTES) idleWriter = writer;
+  return bytes;
 }
 
 /** The reader of `decodeXdr`; undefined while in use, or after a failure discarded it. */

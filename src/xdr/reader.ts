@@ -1,15 +1,20 @@
-import { XdrError } from "./errors.ts";
+import { outOfRange, XdrError } from "./errors.ts";
 import { paddingOf } from "./padding.ts";
 import { bigints, biguints, doubles, floats, HIGH, LOW, words } from "./scratch.ts";
 import { stringFromBytes } from "./string-bytes.ts";
 import { readAscii, SHORT_READ_MAX } from "./text.ts";
-import { bufferOf, byteOffsetOf } from "./typed-array.ts";
+import { bufferOf, byteOffsetOf, isUint8Array } from "./typed-array.ts";
 
 export interface XdrReaderOptions {
   /** Accept padding bytes that are not zero, as libtirpc does. Default: false. */
   readonly allowNonZeroPadding?: boolean;
   /** Let {@link XdrReader.finish} pass when bytes are left over. Default: false. */
   readonly allowTrailingBytes?: boolean;
+  /**
+   * Accept values of enums that the `.x` file lacks, as C does: they are plain numbers, which select the default arm of a
+   * union. Any bool but 0 is true. Default: false.
+   */
+  readonly allowUnknownEnums?: boolean;
   /** How deep values may nest through optionals and recursive types. Default: 128. */
   readonly depthLimit?: number;
 }
@@ -38,6 +43,7 @@ const NO_BYTES = new Uint8Array(0);
  * The last parameter of each method, `field`, is only for the error text.
  */
 export class XdrReader {
+  readonly allowsUnknownEnums: boolean;
   private bytes: Uint8Array;
   /** Where `bytes` are; looked up when the first view of them is wanted, since many messages have none. */
   private buffer: ArrayBufferLike | undefined;
@@ -51,7 +57,8 @@ export class XdrReader {
   private readonly depthLimit: number;
 
   constructor(bytes: Uint8Array, options: XdrReaderOptions = {}) {
-    this.bytes = bytes;
+    this.allowsUnknownEnums = options.allowUnknownEnums === true;
+    this.bytes = checked(bytes);
     this.buffer = undefined;
     this.offset = 0;
     this.end = bytes.length;
@@ -63,7 +70,7 @@ export class XdrReader {
   /** Starts over on other bytes, from `start` to `end`, so that one reader serves many messages. */
   reset(bytes: Uint8Array, start: number = 0, end: number = bytes.length): void {
     if (bytes !== this.bytes) this.buffer = undefined;
-    this.bytes = bytes;
+    this.bytes = checked(bytes);
     this.offset = start;
     this.end = Math.min(end, bytes.length);
     this.depth = 0;
@@ -108,8 +115,18 @@ export class XdrReader {
   /** bool: 0 or 1, nothing else (RFC 4506 §4.4). */
   bool(field?: string): boolean {
     const value = this.int32(field);
-    if (value >>> 0 > 1) throw new XdrError("XDR_BAD_BOOL", `bool is ${value}`, field);
-    return value === 1;
+    if (value >>> 0 > 1 && !this.allowsUnknownEnums)
+      throw new XdrError("XDR_BAD_BOOL", `bool is ${value}`, field);
+    return value !== 0;
+  }
+
+  /**
+   * enum (RFC 4506 §4.3).
+   * @param member  throws for a value that is no member
+   */
+  enumValue<T extends number>(member: (value: number) => T, field?: string): T {
+    const value = this.int32(field);
+    return this.allowsUnknownEnums ? (value as T) : member(value);
   }
 
   /** hyper as bigint (RFC 4506 §4.5). */
@@ -380,6 +397,11 @@ export class XdrReader {
   private truncated(needed: number, field: string | undefined): XdrError {
     return new XdrError("XDR_TRUNCATED", `${needed} bytes needed, ${this.remaining} remain`, field);
   }
+}
+
+function checked(bytes: Uint8Array): Uint8Array {
+  if (!isUint8Array(bytes)) throw outOfRange(bytes, "Uint8Array", undefined);
+  return bytes;
 }
 
 function tooLong(length: number, limit: number, field: string | undefined): XdrError {

@@ -20,7 +20,7 @@ export const colourCodec: Codec<Colour> = {
     writer.int32(checkColour(value), "colour");
   },
   decode(reader) {
-    return checkColour(reader.int32("colour"));
+    return reader.enumValue(checkColour, "colour");
   },
 };
 

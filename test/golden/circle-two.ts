@@ -18,7 +18,7 @@ export const lightCodec: Codec<Light> = {
     writer.int32(checkLight(value), "light");
   },
   decode(reader) {
-    return checkLight(reader.int32("light"));
+    return reader.enumValue(checkLight, "light");
   },
 };
 
@@ -80,6 +80,8 @@ export const chosenCodec: Codec<Chosen> = {
         return { c, first: oneCodec.decode(reader) };
       case Colour.BLUE:
         return { c };
+      default:
+        throw new XdrError("XDR_BAD_UNION", `there is no arm for ${c}`, "chosen.c");
     }
   },
 };

@@ -72,7 +72,7 @@ export const colorCodec: Codec<Color> = {
     writer.int32(checkColor(value), "color");
   },
   decode(reader) {
-    return checkColor(reader.int32("color"));
+    return reader.enumValue(checkColor, "color");
   },
 };
 

@@ -83,7 +83,7 @@ export const impliedCodec: Codec<Implied> = {
     writer.int32(checkImplied(value), "implied");
   },
   decode(reader) {
-    return checkImplied(reader.int32("implied"));
+    return reader.enumValue(checkImplied, "implied");
   },
 };
 
@@ -113,7 +113,7 @@ export const againCodec: Codec<Again> = {
     writer.int32(checkAgain(value), "again");
   },
   decode(reader) {
-    return checkAgain(reader.int32("again"));
+    return reader.enumValue(checkAgain, "again");
   },
 };
 
@@ -212,7 +212,7 @@ export const includedKindCodec: Codec<IncludedKind> = {
     writer.int32(checkIncludedKind(value), "included_kind");
   },
   decode(reader) {
-    return checkIncludedKind(reader.int32("included_kind"));
+    return reader.enumValue(checkIncludedKind, "included_kind");
   },
 };
 
@@ -437,7 +437,7 @@ export const impliedCodec_: Codec<Implied_> = {
     writer.int32(checkImplied_(value), "implied");
   },
   decode(reader) {
-    return checkImplied_(reader.int32("implied"));
+    return reader.enumValue(checkImplied_, "implied");
   },
 };
 
@@ -523,6 +523,8 @@ export const qualifiedCodec: Codec<Qualified> = {
         return { which, a: namedCodec.decode(reader) };
       case Implied_.B:
         return { which };
+      default:
+        throw new XdrError("XDR_BAD_UNION", `there is no arm for ${which}`, "qualified.which");
     }
   },
 };

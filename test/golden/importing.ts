@@ -9,7 +9,7 @@ import type {
   RpcCaller,
   RpcService,
 } from "../../src/oncrpc/index.ts";
-import type { Codec } from "../../src/xdr/index.ts";
+import { type Codec, XdrError } from "../../src/xdr/index.ts";
 import { type Fingerprint, fingerprintCodec } from "../rpcgen/fingerprint.ts";
 import {
   INCLUDED_MAX,
@@ -58,6 +58,8 @@ export const choiceCodec: Codec<Choice> = {
         return { kind, one: reader.string(INCLUDED_MAX, "choice.one") };
       case IncludedKind_.INCLUDED_MANY:
         return { kind, many: includedListCodec.decode(reader) };
+      default:
+        throw new XdrError("XDR_BAD_UNION", `there is no arm for ${kind}`, "choice.kind");
     }
   },
 };

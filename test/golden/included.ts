@@ -14,7 +14,7 @@ export const includedKindCodec: Codec<IncludedKind> = {
     writer.int32(checkIncludedKind(value), "included_kind");
   },
   decode(reader) {
-    return checkIncludedKind(reader.int32("included_kind"));
+    return reader.enumValue(checkIncludedKind, "included_kind");
   },
 };
 

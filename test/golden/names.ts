@@ -33,7 +33,7 @@ export const enumerationCodec: Codec<Enumeration> = {
     writer.int32(checkEnumeration(value), "enumeration");
   },
   decode(reader) {
-    return checkEnumeration(reader.int32("enumeration"));
+    return reader.enumValue(checkEnumeration, "enumeration");
   },
 };
 

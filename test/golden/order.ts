@@ -68,6 +68,8 @@ export const answerCodec: Codec<Answer> = {
         return { kind, data: reader.varOpaque(COUNT, "answer.data") };
       case Kind.LARGE:
         return { kind, more: detailsCodec.decode(reader) };
+      default:
+        throw new XdrError("XDR_BAD_UNION", `there is no arm for ${kind}`, "answer.kind");
     }
   },
 };
@@ -142,7 +144,7 @@ export const kindCodec: Codec<Kind> = {
     writer.int32(checkKind(value), "kind");
   },
   decode(reader) {
-    return checkKind(reader.int32("kind"));
+    return reader.enumValue(checkKind, "kind");
   },
 };
 

@@ -25,7 +25,7 @@ export const filekindCodec: Codec<Filekind> = {
     writer.int32(checkFilekind(value), "filekind");
   },
   decode(reader) {
-    return checkFilekind(reader.int32("filekind"));
+    return reader.enumValue(checkFilekind, "filekind");
   },
 };
 
@@ -79,6 +79,8 @@ export const filetypeCodec: Codec<Filetype> = {
         return { kind, creator: reader.string(MAXNAMELEN, "filetype.creator") };
       case Filekind.EXEC:
         return { kind, interpretor: reader.string(MAXNAMELEN, "filetype.interpretor") };
+      default:
+        throw new XdrError("XDR_BAD_UNION", `there is no arm for ${kind}`, "filetype.kind");
     }
   },
 };

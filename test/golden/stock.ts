@@ -74,7 +74,7 @@ export const impliedCodec: Codec<Implied> = {
     writer.int32(checkImplied(value), "implied");
   },
   decode(reader) {
-    return checkImplied(reader.int32("implied"));
+    return reader.enumValue(checkImplied, "implied");
   },
 };
 
@@ -102,7 +102,7 @@ export const moreCodec: Codec<More> = {
     writer.int32(checkMore(value), "more");
   },
   decode(reader) {
-    return checkMore(reader.int32("more"));
+    return reader.enumValue(checkMore, "more");
   },
 };
 
@@ -128,7 +128,7 @@ export const conditionalCodec: Codec<Conditional> = {
     writer.int32(checkConditional(value), "conditional");
   },
   decode(reader) {
-    return checkConditional(reader.int32("conditional"));
+    return reader.enumValue(checkConditional, "conditional");
   },
 };
 

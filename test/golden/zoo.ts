@@ -38,7 +38,7 @@ export const colorCodec: Codec<Color> = {
     writer.int32(checkColor(value), "color");
   },
   decode(reader) {
-    return checkColor(reader.int32("color"));
+    return reader.enumValue(checkColor, "color");
   },
 };
 
@@ -61,7 +61,7 @@ export const numbersCodec: Codec<Numbers> = {
     writer.int32(checkNumbers(value), "numbers");
   },
   decode(reader) {
-    return checkNumbers(reader.int32("numbers"));
+    return reader.enumValue(checkNumbers, "numbers");
   },
 };
 
@@ -113,6 +113,8 @@ export const shapeCodec: Codec<Shape> = {
       case Color.GREEN:
       case Color.BLUE:
         return { which, corner: pointCodec.decode(reader) };
+      default:
+        throw new XdrError("XDR_BAD_UNION", `there is no arm for ${which}`, "shape.which");
     }
   },
 };
@@ -326,7 +328,7 @@ export const unnamedSwitchCodec: Codec<UnnamedSwitch> = {
     writer.int32(checkUnnamedSwitch(value), "unnamed_switch");
   },
   decode(reader) {
-    return checkUnnamedSwitch(reader.int32("unnamed_switch"));
+    return reader.enumValue(checkUnnamedSwitch, "unnamed_switch");
   },
 };
 
@@ -934,7 +936,7 @@ export const inlineTypesTwoCodec: Codec<InlineTypesTwo> = {
     writer.int32(checkInlineTypesTwo(value), "inline_types_two");
   },
   decode(reader) {
-    return checkInlineTypesTwo(reader.int32("inline_types_two"));
+    return reader.enumValue(checkInlineTypesTwo, "inline_types_two");
   },
 };
 
@@ -1021,7 +1023,7 @@ export const inlineTypesFiveCodec: Codec<InlineTypesFive> = {
     writer.int32(checkInlineTypesFive(value), "inline_types_five");
   },
   decode(reader) {
-    return checkInlineTypesFive(reader.int32("inline_types_five"));
+    return reader.enumValue(checkInlineTypesFive, "inline_types_five");
   },
 };
 
@@ -1392,6 +1394,8 @@ export const byEnumCoveredCodec: Codec<ByEnumCovered> = {
     switch (tag) {
       case Numbers.TWO_MORE:
         return { tag, a: reader.int32("by_enum_covered.a") };
+      default:
+        throw new XdrError("XDR_BAD_UNION", `there is no arm for ${tag}`, "by_enum_covered.tag");
     }
   },
 };
@@ -1716,7 +1720,7 @@ export const zooInlineResultCodec: Codec<ZooInlineResult> = {
     writer.int32(checkZooInlineResult(value), "ZOO_INLINE_result");
   },
   decode(reader) {
-    return checkZooInlineResult(reader.int32("ZOO_INLINE_result"));
+    return reader.enumValue(checkZooInlineResult, "ZOO_INLINE_result");
   },
 };
 

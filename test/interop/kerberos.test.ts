@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { Gssapi } from "../../src/gssapi/index.ts";
+import { Gssapi, type GssInitiateOptions } from "../../src/gssapi/index.ts";
 import {
   GssCaller,
   GssError,
@@ -20,7 +20,7 @@ import { int32Codec } from "../../src/xdr/index.ts";
 import { type RunningProgram, run, start } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
 import { failureOfClass } from "../support/failure.ts";
-import { joinRealm, MISSING_KERBEROS, SERVICE, USER } from "../support/kdc.ts";
+import { joinRealm, MISSING_KERBEROS, REALM, SERVICE, USER } from "../support/kdc.ts";
 import { lackOf, testThatNeeds } from "../support/needs.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { compileProgram, missingCPackages } from "../support/stock-rpcgen.ts";
@@ -167,5 +167,32 @@ testThatNeeds(
 );
 
 test.after(async () => void (await realm)?.kdc.process.kill("SIGTERM"));
+
+testThatNeeds(
+  LACK,
+  "a caller may have a cache or a keytab of its own, and errors name the service",
+  async () => {
+    const { gss } = await theRealm();
+    const directory = dirname(process.env["KRB5_CONFIG"]!);
+    const principalWith = async (options: GssInitiateOptions, service = `nfs/localhost@${REALM}`) => {
+      const [client, server] = [gss.initiate(service, options), gss.accept()];
+      try {
+        await server.step((await client.step(undefined)).token);
+        return server.peer;
+      } finally {
+        client.close();
+        server.close();
+      }
+    };
+    assert.is(await principalWith({ cache: `FILE:${directory}/tickets` }), USER);
+    assert.is(await principalWith({ keytab: `${directory}/keytab` }), `nfs/localhost@${REALM}`);
+    const none = await failureOfClass(GssError, principalWith({ cache: `FILE:${directory}/none` }));
+    assert.equal([none.code, none.message.includes(`${directory}/none`)], ["GSS_S_NO_CRED", true]);
+    assert.match(
+      (await failureOfClass(GssError, principalWith({}, "ftp@localhost"))).message,
+      /^ftp@localhost: /,
+    );
+  },
+);
 
 test.run();

@@ -300,4 +300,9 @@ test("several programs and versions in one file, some of them with the same name
   assert.equal(constants, ["F_1", "F_2", "G", "F_1_"]);
 });
 
+test("the pragmas of Linux's xdrgen are passed over", () => {
+  const text = "enum state { FINE = 0 };";
+  assert.is(codeOf(`pragma header demo;\n${text}\npragma big_endian state;`), codeOf(text));
+});
+
 test.run();

@@ -1,7 +1,15 @@
 /** What generated codecs do beside encoding and decoding: their errors, limits and lists. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { type Codec, decodeXdr, encodeXdr, XdrError, type XdrErrorCode } from "../../src/xdr/index.ts";
+import { acceptedReplyDataCodec, rejectedReplyCodec } from "../../src/oncrpc/gen/rpc.ts";
+import {
+  boolCodec,
+  type Codec,
+  decodeXdr,
+  encodeXdr,
+  XdrError,
+  type XdrErrorCode,
+} from "../../src/xdr/index.ts";
 import { SHORTER, wordsCodec } from "../golden/dialect.ts";
 import { type Own, ownCodec } from "../golden/names.ts";
 import { type File, Filekind, fileCodec } from "../golden/rfc4506.ts";
@@ -228,6 +236,17 @@ test("bytes that were decoded are views of the input, not copies", () => {
   const { data } = decodeXdr(fileCodec, input);
   assert.is(data.buffer, input.buffer);
   assert.is(Buffer.from(data).toString(), "abcd");
+});
+
+test("allowUnknownEnums: a value that the enum lacks is read, selects the default arm, and is never sent", () => {
+  const lenient = { allowUnknownEnums: true };
+  const unknown = Uint8Array.of(0, 0, 0, 116);
+  assert.throws(() => decodeXdr(acceptedReplyDataCodec, unknown), /not a member/);
+  const value = decodeXdr(acceptedReplyDataCodec, unknown, lenient);
+  assert.equal(value, { stat: 116 });
+  assert.throws(() => encodeXdr(acceptedReplyDataCodec, value), /not a member/);
+  assert.throws(() => decodeXdr(rejectedReplyCodec, unknown, lenient), /no arm for 116/);
+  assert.is(decodeXdr(boolCodec, unknown, lenient), true);
 });
 
 test.run();

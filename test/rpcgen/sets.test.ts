@@ -105,4 +105,10 @@ test("members of enums may have one name; alone it means none of them, but in a 
   assert.match(importsOf({ "t.x": text }, { strict: true })["t.x"]!, 't.x:2:10: "OK" is already declared');
 });
 
+test("each file's undefined names are told at once, and of one that two files define, which to import", () => {
+  const texts = ["struct a { c_type x; }; const N = 1;", "const N = 2;", "struct c { other y[N]; };"];
+  const results = compileModules(texts.map((text, at) => new Source(text, `${"abc"[at]}.x`)));
+  assert.equal([...(results[2] as RpcgenError).flags].sort(), ["--import a.x=./a.js", "-D other=TYPE"]);
+});
+
 test.run();

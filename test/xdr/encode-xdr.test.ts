@@ -121,4 +121,17 @@ test("handOut: the writer goes on behind what it handed out, and never writes ov
   assert.is(hex(writer.take()), "00000007");
 });
 
+test("encodeXdr: a result may be transferred, and has no other value in its memory", () => {
+  const kept = encodeXdr(int32Codec, 1);
+  const given = encodeXdr(int32Codec, 2);
+  assert.is(structuredClone(given, { transfer: [given.buffer as ArrayBuffer] }).buffer.byteLength, 4);
+  assert.equal([hex(kept), hex(encodeXdr(int32Codec, 3))], ["00000001", "00000003"]);
+});
+
+test("decodeXdr: what is no Uint8Array is refused as such", () => {
+  for (const input of ["AAAAKAAA", new ArrayBuffer(4), [0, 0, 0, 1]])
+    for (const options of [undefined, {}])
+      assert.throws(() => decodeXdr(int32Codec, input as never, options), /is not of type Uint8Array/);
+});
+
 test.run();

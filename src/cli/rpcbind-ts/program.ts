@@ -39,7 +39,7 @@ interface Flags {
 
 /** What to do after the flags were read. */
 export interface RpcbindRun {
-  readonly server: RpcbindServerOptions;
+  readonly server: RpcbindServerOptions & { readonly port: number };
   /** The user to become when everything is open; undefined: the process keeps its user. */
   readonly user: string | undefined;
   readonly debug: boolean;

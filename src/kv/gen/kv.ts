@@ -173,7 +173,7 @@ export const kvStatusCodec: Codec<KvStatus> = {
     writer.int32(checkKvStatus(value), "kv_status");
   },
   decode(reader) {
-    return checkKvStatus(reader.int32("kv_status"));
+    return reader.enumValue(checkKvStatus, "kv_status");
   },
 };
 
@@ -268,7 +268,7 @@ export const kvWhenCodec: Codec<KvWhen> = {
     writer.int32(checkKvWhen(value), "kv_when");
   },
   decode(reader) {
-    return checkKvWhen(reader.int32("kv_when"));
+    return reader.enumValue(checkKvWhen, "kv_when");
   },
 };
 
@@ -304,6 +304,8 @@ export const kvConditionCodec: Codec<KvCondition> = {
         return { when };
       case KvWhen.KV_IF_REVISION:
         return { when, modRevision: reader.uhyperNumber("kv_condition.mod_revision") };
+      default:
+        throw new XdrError("XDR_BAD_UNION", `there is no arm for ${when}`, "kv_condition.when");
     }
   },
 };
@@ -520,7 +522,7 @@ export const kvConsistencyCodec: Codec<KvConsistency> = {
     writer.int32(checkKvConsistency(value), "kv_consistency");
   },
   decode(reader) {
-    return checkKvConsistency(reader.int32("kv_consistency"));
+    return reader.enumValue(checkKvConsistency, "kv_consistency");
   },
 };
 
@@ -709,7 +711,7 @@ export const kvRoleCodec: Codec<KvRole> = {
     writer.int32(checkKvRole(value), "kv_role");
   },
   decode(reader) {
-    return checkKvRole(reader.int32("kv_role"));
+    return reader.enumValue(checkKvRole, "kv_role");
   },
 };
 
@@ -1176,7 +1178,7 @@ export const kvStandingCodec: Codec<KvStanding> = {
     writer.int32(checkKvStanding(value), "kv_standing");
   },
   decode(reader) {
-    return checkKvStanding(reader.int32("kv_standing"));
+    return reader.enumValue(checkKvStanding, "kv_standing");
   },
 };
 
@@ -1314,7 +1316,7 @@ export const kvChangeKindCodec: Codec<KvChangeKind> = {
     writer.int32(checkKvChangeKind(value), "kv_change_kind");
   },
   decode(reader) {
-    return checkKvChangeKind(reader.int32("kv_change_kind"));
+    return reader.enumValue(checkKvChangeKind, "kv_change_kind");
   },
 };
 
@@ -1411,6 +1413,8 @@ export const kvChangeCodec: Codec<KvChange> = {
         return { kind, remove: reader.uint32("kv_change.remove") };
       case KvChangeKind.KV_UPDATE_MEMBER:
         return { kind, update: kvUpdateMemberCodec.decode(reader) };
+      default:
+        throw new XdrError("XDR_BAD_UNION", `there is no arm for ${kind}`, "kv_change.kind");
     }
   },
 };
@@ -1956,7 +1960,7 @@ export const kvListWhatCodec: Codec<KvListWhat> = {
     writer.int32(checkKvListWhat(value), "kv_list_what");
   },
   decode(reader) {
-    return checkKvListWhat(reader.int32("kv_list_what"));
+    return reader.enumValue(checkKvListWhat, "kv_list_what");
   },
 };
 
@@ -2179,7 +2183,7 @@ export const kvEventKindCodec: Codec<KvEventKind> = {
     writer.int32(checkKvEventKind(value), "kv_event_kind");
   },
   decode(reader) {
-    return checkKvEventKind(reader.int32("kv_event_kind"));
+    return reader.enumValue(checkKvEventKind, "kv_event_kind");
   },
 };
 
@@ -2352,7 +2356,7 @@ export const kvFieldCodec: Codec<KvField> = {
     writer.int32(checkKvField(value), "kv_field");
   },
   decode(reader) {
-    return checkKvField(reader.int32("kv_field"));
+    return reader.enumValue(checkKvField, "kv_field");
   },
 };
 
@@ -2389,7 +2393,7 @@ export const kvRelationCodec: Codec<KvRelation> = {
     writer.int32(checkKvRelation(value), "kv_relation");
   },
   decode(reader) {
-    return checkKvRelation(reader.int32("kv_relation"));
+    return reader.enumValue(checkKvRelation, "kv_relation");
   },
 };
 
@@ -2468,7 +2472,7 @@ export const kvOpKindCodec: Codec<KvOpKind> = {
     writer.int32(checkKvOpKind(value), "kv_op_kind");
   },
   decode(reader) {
-    return checkKvOpKind(reader.int32("kv_op_kind"));
+    return reader.enumValue(checkKvOpKind, "kv_op_kind");
   },
 };
 
@@ -3472,7 +3476,7 @@ export const kvSeverityCodec: Codec<KvSeverity> = {
     writer.int32(checkKvSeverity(value), "kv_severity");
   },
   decode(reader) {
-    return checkKvSeverity(reader.int32("kv_severity"));
+    return reader.enumValue(checkKvSeverity, "kv_severity");
   },
 };
 

@@ -148,7 +148,7 @@ export const logEntryKindCodec: Codec<LogEntryKind> = {
     writer.int32(checkLogEntryKind(value), "log_entry_kind");
   },
   decode(reader) {
-    return checkLogEntryKind(reader.int32("log_entry_kind"));
+    return reader.enumValue(checkLogEntryKind, "log_entry_kind");
   },
 };
 

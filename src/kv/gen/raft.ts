@@ -83,7 +83,7 @@ export const raftStandingCodec: Codec<RaftStanding> = {
     writer.int32(checkRaftStanding(value), "raft_standing");
   },
   decode(reader) {
-    return checkRaftStanding(reader.int32("raft_standing"));
+    return reader.enumValue(checkRaftStanding, "raft_standing");
   },
 };
 
@@ -224,7 +224,7 @@ export const raftStatusCodec: Codec<RaftStatus> = {
     writer.int32(checkRaftStatus(value), "raft_status");
   },
   decode(reader) {
-    return checkRaftStatus(reader.int32("raft_status"));
+    return reader.enumValue(checkRaftStatus, "raft_status");
   },
 };
 
@@ -405,7 +405,7 @@ export const raftEntryKindCodec: Codec<RaftEntryKind> = {
     writer.int32(checkRaftEntryKind(value), "raft_entry_kind");
   },
   decode(reader) {
-    return checkRaftEntryKind(reader.int32("raft_entry_kind"));
+    return reader.enumValue(checkRaftEntryKind, "raft_entry_kind");
   },
 };
 

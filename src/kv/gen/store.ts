@@ -46,7 +46,7 @@ export const storeRecordKindCodec: Codec<StoreRecordKind> = {
     writer.int32(checkStoreRecordKind(value), "store_record_kind");
   },
   decode(reader) {
-    return checkStoreRecordKind(reader.int32("store_record_kind"));
+    return reader.enumValue(checkStoreRecordKind, "store_record_kind");
   },
 };
 
@@ -270,7 +270,7 @@ export const storeLeaseKindCodec: Codec<StoreLeaseKind> = {
     writer.int32(checkStoreLeaseKind(value), "store_lease_kind");
   },
   decode(reader) {
-    return checkStoreLeaseKind(reader.int32("store_lease_kind"));
+    return reader.enumValue(checkStoreLeaseKind, "store_lease_kind");
   },
 };
 

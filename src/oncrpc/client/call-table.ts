@@ -32,6 +32,8 @@ export interface CallTableOwner {
    * @returns the latest time for the timer to fire again, regardless of the calls' deadlines
    */
   onTimer(nowMs: number): number;
+  /** What to add to the message of a time-out. */
+  timeoutHint?(): string;
   /** Makes a call. */
   call: RpcCaller["call"];
 }
@@ -264,7 +266,7 @@ export class CallTable {
 
   private timeoutError({ procedure, timeoutMs }: PendingCall, sent: boolean): RpcTimeoutError {
     const message = `${procedure.name}: no reply from ${this.options.target} within ${timeoutMs} ms`;
-    return new RpcTimeoutError(message, timeoutMs, sent);
+    return new RpcTimeoutError(message + (this.owner.timeoutHint?.() ?? ""), timeoutMs, sent);
   }
 }
 

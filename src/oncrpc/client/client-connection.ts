@@ -1,3 +1,4 @@
+import type { HostPort } from "../address.ts";
 import { RpcProtocolError } from "../errors.ts";
 import { RecordReader, type RecordReaderOptions } from "../message/record-reader.ts";
 import type { ByteStream, ByteStreamReceiver } from "../stream/byte-stream.ts";
@@ -18,6 +19,7 @@ export interface ClientConnectionOwner {
 /** One connection to a server, from when it is made to when it ends: records in, records out. */
 export class ClientConnection implements ByteStreamReceiver {
   readonly output: CorkedOutput;
+  readonly local: HostPort | undefined;
   private readonly stream: ByteStream;
   private readonly reader: RecordReader;
   private readonly owner: ClientConnectionOwner;
@@ -32,6 +34,7 @@ export class ClientConnection implements ByteStreamReceiver {
 
   constructor(stream: ByteStream, options: RecordReaderOptions, owner: ClientConnectionOwner) {
     this.stream = new ContainedStream(stream, this.fail);
+    this.local = stream.local;
     this.output = new CorkedOutput(this.stream);
     this.reader = new RecordReader(options);
     this.owner = owner;
@@ -40,6 +43,10 @@ export class ClientConnection implements ByteStreamReceiver {
 
   get tls(): TlsSession | undefined {
     return this.stream.tls;
+  }
+
+  get isInsideRecord(): boolean {
+    return this.reader.isInsideRecord;
   }
 
   /** When something last arrived, or else the connection was made; on the clock of `performance.now()`. */

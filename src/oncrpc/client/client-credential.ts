@@ -39,7 +39,7 @@ export class ClientCredential implements CallCredential {
   /** Looks at the verifier of a reply. */
   onVerifier({ flavor, body }: OpaqueAuth): void {
     if (flavor === AuthFlavor.AUTH_SHORT && this.mayBeShort)
-      this.current = new Uint8Array(encodeXdr(opaqueAuthCodec, { flavor, body }));
+      this.current = encodeXdr(opaqueAuthCodec, { flavor, body });
   }
 
   /** The server no longer knows the short form. */

@@ -1,4 +1,5 @@
 import { type XdrReaderOptions, XdrWriter } from "../../xdr/index.ts";
+import type { HostPort } from "../address.ts";
 import type { CallCredential } from "../call-credential.ts";
 import { contain, type OnConnectionError, reporter } from "../contain.ts";
 import { RpcCancelledError, RpcTransportError } from "../errors.ts";
@@ -45,6 +46,7 @@ export interface RpcClientOptions extends RecordReaderOptions {
   readonly onConnectionError?: OnConnectionError;
 }
 
+const UNFINISHED = "; part of a record has come, but not its end (see lastFragmentAfterBytes)";
 const DEFAULT_TIMEOUT_MS = 30_000;
 const DEFAULT_CONNECT_TIMEOUT_MS = 5_000;
 const DEFAULT_UNSENT_LIMIT_BYTES = 64 << 20;
@@ -84,6 +86,8 @@ interface OneWayCall extends Waiter {
 export class RpcClient implements RpcCaller, RpcSender {
   /** The server, for messages, for example `localhost:9001`. */
   readonly target: string;
+  /** Of calls that do not set one. */
+  readonly timeoutMs: number;
   private readonly options: RpcClientOptions;
   private readonly silenceTimeoutMs: number;
   private readonly unsentLimitBytes: number;
@@ -105,6 +109,7 @@ export class RpcClient implements RpcCaller, RpcSender {
     this.silenceTimeoutMs = options.silenceTimeoutMs ?? Number.POSITIVE_INFINITY;
     this.unsentLimitBytes = options.unsentLimitBytes ?? DEFAULT_UNSENT_LIMIT_BYTES;
     const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+    this.timeoutMs = timeoutMs;
     const messageLimitBytes = options.recordLimitBytes ?? DEFAULT_RECORD_LIMIT_BYTES;
     const credential = new ClientCredential(options.credential ?? { flavor: "none" });
     this.calls = new CallTable(
@@ -118,6 +123,7 @@ export class RpcClient implements RpcCaller, RpcSender {
       },
       {
         onTimer: (nowMs) => this.checkSilence(nowMs),
+        timeoutHint: () => (this.connection?.isInsideRecord === true ? UNFINISHED : ""),
         call: (procedure, args, callOptions) => this.call(procedure, args, callOptions),
       },
     );
@@ -145,6 +151,11 @@ export class RpcClient implements RpcCaller, RpcSender {
   /** The TLS session around the connection; undefined: there is none, or no connection. */
   get tls(): TlsSession | undefined {
     return this.connection?.tls;
+  }
+
+  /** The address and port of this end of the connection; undefined: it has none, or there is no connection. */
+  get local(): HostPort | undefined {
+    return this.connection?.local;
   }
 
   /** How many calls wait for their reply. */

@@ -2,6 +2,7 @@ import { logFor } from "../../base/debug-log.ts";
 import { decodeXdr, encodeXdr } from "../../xdr/index.ts";
 import {
   RPCSEC_GSS_MAXSEQ,
+  type RpcGssCred,
   type RpcGssCredVers1,
   type RpcGssInitRes,
   RpcGssProc,
@@ -70,7 +71,7 @@ export class GssGate {
   receive(header: Readonly<Header>, message: Uint8Array, origin: CallOrigin): void {
     const { xid, prog, vers, proc, credStart, credEnd, argsStart } = header;
     const called = { xid, prog, vers, proc, credStart, credEnd, argsStart };
-    const credential = attempt(() => decodeXdr(rpcGssCredCodec, message.subarray(credStart, credEnd)));
+    const credential = attempt(() => credentialIn(message.subarray(credStart, credEnd)));
     if (credential === undefined) {
       denyAuth(xid, AuthStat.AUTH_BADCRED, origin);
       return;
@@ -79,7 +80,8 @@ export class GssGate {
     const isFirst = call.gssProc === RpcGssProc.RPCSEC_GSS_INIT;
     if (isFirst || call.gssProc === RpcGssProc.RPCSEC_GSS_CONTINUE_INIT) {
       const served = proc === 0 ? this.unfinished(isFirst, call.handle, origin) : undefined;
-      if (served === undefined) denyAuth(xid, AuthStat.RPCSEC_GSS_CREDPROBLEM, origin);
+      // Not RPCSEC_GSS_CREDPROBLEM, which RFC 2203 §5.2.3.2 rules out here.
+      if (served === undefined) denyAuth(xid, AuthStat.AUTH_REJECTEDCRED, origin);
       else {
         origin.callBegan();
         this.establish(served, called, message, origin)
@@ -228,4 +230,13 @@ function reply(xid: number, verifier: OpaqueAuth, results: Uint8Array, origin: C
   encodeVerifiedHeader(origin.writer, xid, verifier);
   origin.writer.encoded(results);
   origin.endReply(start);
+}
+
+/** In a creation request the service is undefined, and must be ignored (RFC 2203 §5.2.2). */
+function credentialIn(bytes: Uint8Array): RpcGssCred {
+  const credential = decodeXdr(rpcGssCredCodec, bytes, { allowUnknownEnums: true });
+  const { gssProc } = credential.call;
+  const isCreation =
+    gssProc === RpcGssProc.RPCSEC_GSS_INIT || gssProc === RpcGssProc.RPCSEC_GSS_CONTINUE_INIT;
+  return isCreation ? credential : decodeXdr(rpcGssCredCodec, bytes);
 }

@@ -24,7 +24,7 @@ export const rpcGssProcCodec: Codec<RpcGssProc> = {
     writer.int32(checkRpcGssProc(value), "rpc_gss_proc");
   },
   decode(reader) {
-    return checkRpcGssProc(reader.int32("rpc_gss_proc"));
+    return reader.enumValue(checkRpcGssProc, "rpc_gss_proc");
   },
 };
 
@@ -52,7 +52,7 @@ export const rpcGssServiceCodec: Codec<RpcGssService> = {
     writer.int32(checkRpcGssService(value), "rpc_gss_service");
   },
   decode(reader) {
-    return checkRpcGssService(reader.int32("rpc_gss_service"));
+    return reader.enumValue(checkRpcGssService, "rpc_gss_service");
   },
 };
 

@@ -32,7 +32,7 @@ export const authFlavorCodec: Codec<AuthFlavor> = {
     writer.int32(checkAuthFlavor(value), "auth_flavor");
   },
   decode(reader) {
-    return checkAuthFlavor(reader.int32("auth_flavor"));
+    return reader.enumValue(checkAuthFlavor, "auth_flavor");
   },
 };
 
@@ -79,7 +79,7 @@ export const msgTypeCodec: Codec<MsgType> = {
     writer.int32(checkMsgType(value), "msg_type");
   },
   decode(reader) {
-    return checkMsgType(reader.int32("msg_type"));
+    return reader.enumValue(checkMsgType, "msg_type");
   },
 };
 
@@ -101,7 +101,7 @@ export const replyStatCodec: Codec<ReplyStat> = {
     writer.int32(checkReplyStat(value), "reply_stat");
   },
   decode(reader) {
-    return checkReplyStat(reader.int32("reply_stat"));
+    return reader.enumValue(checkReplyStat, "reply_stat");
   },
 };
 
@@ -136,7 +136,7 @@ export const acceptStatCodec: Codec<AcceptStat> = {
     writer.int32(checkAcceptStat(value), "accept_stat");
   },
   decode(reader) {
-    return checkAcceptStat(reader.int32("accept_stat"));
+    return reader.enumValue(checkAcceptStat, "accept_stat");
   },
 };
 
@@ -167,7 +167,7 @@ export const rejectStatCodec: Codec<RejectStat> = {
     writer.int32(checkRejectStat(value), "reject_stat");
   },
   decode(reader) {
-    return checkRejectStat(reader.int32("reject_stat"));
+    return reader.enumValue(checkRejectStat, "reject_stat");
   },
 };
 
@@ -212,7 +212,7 @@ export const authStatCodec: Codec<AuthStat> = {
     writer.int32(checkAuthStat(value), "auth_stat");
   },
   decode(reader) {
-    return checkAuthStat(reader.int32("auth_stat"));
+    return reader.enumValue(checkAuthStat, "auth_stat");
   },
 };
 
@@ -353,6 +353,8 @@ export const rejectedReplyCodec: Codec<RejectedReply> = {
         return { stat, mismatch: mismatchInfoCodec.decode(reader) };
       case RejectStat.AUTH_ERROR:
         return { stat, authError: authStatCodec.decode(reader) };
+      default:
+        throw new XdrError("XDR_BAD_UNION", `there is no arm for ${stat}`, "rejected_reply.stat");
     }
   },
 };
@@ -380,6 +382,8 @@ export const replyBodyCodec: Codec<ReplyBody> = {
         return { stat, areply: acceptedReplyCodec.decode(reader) };
       case ReplyStat.MSG_DENIED:
         return { stat, rreply: rejectedReplyCodec.decode(reader) };
+      default:
+        throw new XdrError("XDR_BAD_UNION", `there is no arm for ${stat}`, "reply_body.stat");
     }
   },
 };
@@ -407,6 +411,8 @@ export const rpcMsgBodyCodec: Codec<RpcMsgBody> = {
         return { mtype, cbody: callBodyCodec.decode(reader) };
       case MsgType.REPLY:
         return { mtype, rbody: replyBodyCodec.decode(reader) };
+      default:
+        throw new XdrError("XDR_BAD_UNION", `there is no arm for ${mtype}`, "rpc_msg_body.mtype");
     }
   },
 };

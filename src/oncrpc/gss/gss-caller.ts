@@ -2,6 +2,7 @@ import { RpcDeniedError } from "../errors.ts";
 import { AuthStat } from "../gen/rpc.ts";
 import type { GssContext, GssProtection } from "../gss-context.ts";
 import type { CallOptions, Procedure, RpcCaller, RpcSender } from "../procedure.ts";
+import { CallTime } from "./call-time.ts";
 import { type GssProgram, GssSession } from "./gss-session.ts";
 
 export interface GssCallerOptions extends GssProgram {
@@ -22,8 +23,8 @@ export interface GssCallerOptions extends GssProgram {
  * ```
  *
  * A context is established with the first call, and again when the server does not know it any more. Calls
- * fail as those of the other client do, and with `GssError` when one side does not accept the other;
- * establishing a context has its own time, that of the other client. Not for `RpcUdpClient`: a server
+ * fail as those of the other client do, and with `GssError` when one side does not accept the other. Their
+ * time-out and signal also hold while they wait for a context, or for the server's window. Not for `RpcUdpClient`: a server
  * discards a call that is sent again in the same bytes.
  */
 export class GssCaller implements RpcCaller, RpcSender {
@@ -41,10 +42,11 @@ export class GssCaller implements RpcCaller, RpcSender {
     args: Args,
     options?: CallOptions,
   ): Promise<Result> {
+    const time = new CallTime(procedure.name, options, this.rpc.timeoutMs);
     const established = this.established();
-    const session = await established;
+    const session = await within(time, established);
     try {
-      if (session.isFresh) return await session.call(procedure, args, options);
+      if (session.isFresh) return await session.call(procedure, args, time);
     } catch (error) {
       // RFC 2203 §5.3.3.3: the call was not carried out.
       if (!isForgotten(error)) throw error;
@@ -53,11 +55,12 @@ export class GssCaller implements RpcCaller, RpcSender {
       this.session = undefined;
       session.retire();
     }
-    return (await this.established()).call(procedure, args, options);
+    return (await within(time, this.established())).call(procedure, args, time);
   }
 
   async send<Args>(procedure: Procedure<Args, unknown>, args: Args): Promise<void> {
-    await (await this.established()).send(procedure, args);
+    const time = new CallTime(procedure.name, {}, this.rpc.timeoutMs);
+    await (await within(time, this.established())).send(procedure, args, time);
   }
 
   /** Who the server has proven to be, for example `nfs@server`. Establishes a context if there is none. */
@@ -87,6 +90,14 @@ export class GssCaller implements RpcCaller, RpcSender {
     });
     return session;
   }
+}
+
+/** Other calls may wait for the same context, so it is established further. */
+function within(time: CallTime, session: Promise<GssSession>): Promise<GssSession> {
+  return time.wait((resolve, reject) => {
+    session.then(resolve, reject);
+    return () => {};
+  });
 }
 
 function isForgotten(error: unknown): boolean {

@@ -1,7 +1,5 @@
 import { encodeXdr, voidCodec } from "../../xdr/index.ts";
 import type { CallCredential } from "../call-credential.ts";
-import { onAbort } from "../client/abort-watch.ts";
-import { abortedError } from "../client/call-table.ts";
 import { RpcProtocolError } from "../errors.ts";
 import {
   RPCSEC_GSS_MAXSEQ,
@@ -17,7 +15,8 @@ import {
 import { AuthFlavor, type OpaqueAuth, opaqueAuthCodec } from "../gen/rpc.ts";
 import { type GssContext, GssError, type GssProtection } from "../gss-context.ts";
 import type { CallOptions, Procedure, RpcCaller, RpcSender } from "../procedure.ts";
-import { Semaphore } from "../tls/semaphore.ts";
+import { CallTime } from "./call-time.ts";
+import { CallWindow } from "./call-window.ts";
 import { openBody, SERVICES, sealBody, wordOf } from "./gss-body.ts";
 
 /** The program that a context is for; its procedure 0 is what the context is established by. */
@@ -106,9 +105,7 @@ export class GssSession {
   private readonly context: GssContext;
   private readonly protection: GssProtection;
   private readonly handle: Uint8Array;
-  /** RFC 2203 §5.3.1: the server discards calls when more are under way. */
-  private readonly semaphore: Semaphore;
-  private seqNum = 0;
+  private readonly window: CallWindow;
   private callsUnderWay = 0;
   private isRetired = false;
 
@@ -124,7 +121,7 @@ export class GssSession {
     this.context = context;
     this.protection = protection;
     this.handle = handle.slice();
-    this.semaphore = new Semaphore(Math.max(seqWindow, 1));
+    this.window = new CallWindow(seqWindow);
   }
 
   /** The authenticated peer. */
@@ -137,7 +134,7 @@ export class GssSession {
    * replaced.
    */
   get isFresh(): boolean {
-    return !this.isRetired && this.seqNum < RPCSEC_GSS_MAXSEQ - 1;
+    return !this.isRetired && this.window.last + this.callsUnderWay < RPCSEC_GSS_MAXSEQ - 1;
   }
 
   /**
@@ -187,29 +184,17 @@ export class GssSession {
     throw new GssError(`no context is established after ${ROUNDS_LIMIT} rounds`, 1);
   }
 
-  async call<Args, Result>(
-    procedure: Procedure<Args, Result>,
-    args: Args,
-    options?: CallOptions,
-  ): Promise<Result> {
-    this.callsUnderWay += 1;
-    try {
-      await this.turn(procedure.name, options?.signal);
-      try {
-        const { secured, sealed } = this.next(procedure);
-        return await this.rpc.call(sealed, args, { ...options, secured });
-      } finally {
-        this.semaphore.give();
-      }
-    } finally {
-      this.callsUnderWay -= 1;
-      if (this.isRetired) this.retire();
-    }
+  call<Args, Result>(procedure: Procedure<Args, Result>, args: Args, time: CallTime): Promise<Result> {
+    return this.inTurn(RpcGssProc.RPCSEC_GSS_DATA, procedure, time, (sealed, options) =>
+      this.rpc.call(sealed, args, options),
+    );
   }
 
-  send<Args>(procedure: Procedure<Args, unknown>, args: Args): Promise<void> {
-    const { secured, sealed } = this.next(procedure);
-    return this.rpc.send(sealed, args, { secured });
+  /** Nobody learns when the server has looked at it, so it holds no later call back. */
+  send<Args>(procedure: Procedure<Args, unknown>, args: Args, time: CallTime): Promise<void> {
+    return this.inTurn(RpcGssProc.RPCSEC_GSS_DATA, procedure, time, (sealed, options) =>
+      this.rpc.send(sealed, args, options),
+    );
   }
 
   /** Frees the context as soon as no call needs it any more. */
@@ -220,49 +205,41 @@ export class GssSession {
 
   /** Tells the server that it can forget the context (RFC 2203 §5.4), and frees it. */
   async close(): Promise<void> {
-    const secured = this.credential(RpcGssProc.RPCSEC_GSS_DESTROY);
     const last = { ...firstProcedure(this.program), args: voidCodec, result: voidCodec };
+    const time = new CallTime(last.name, {}, this.rpc.timeoutMs);
     try {
-      await this.rpc.call(this.sealed(last, this.seqNum), undefined, { secured });
+      await this.inTurn(RpcGssProc.RPCSEC_GSS_DESTROY, last, time, (sealed, options) =>
+        this.rpc.call(sealed, undefined, options),
+      );
     } catch {
       // The server forgets it by itself, sooner or later.
     }
     this.retire();
   }
 
-  /**
-   * Waits until one more call may begin. @throws RpcCancelledError when the caller cancels the call before
-   * that
-   */
-  private turn(name: string, signal: AbortSignal | undefined): Promise<void> {
-    return new Promise((resolve, reject) => {
-      let hasBegun = false;
-      let release = (): void => {};
-      const giveUp = this.semaphore.take(() => {
-        hasBegun = true;
-        release();
-        resolve();
-      });
-      if (hasBegun || signal === undefined) return;
-      release = onAbort(signal, () => {
-        release();
-        giveUp();
-        reject(abortedError(name, signal, false));
-      });
-    });
-  }
-
-  private next<Args, Result>(
+  private async inTurn<Args, Result, Outcome>(
+    gssProc: RpcGssProc,
     procedure: Procedure<Args, Result>,
-  ): { secured: CallCredential; sealed: Procedure<Args, Result> } {
-    const secured = this.credential(RpcGssProc.RPCSEC_GSS_DATA);
-    return { secured, sealed: this.sealed(procedure, this.seqNum) };
-  }
-
-  private credential(gssProc: RpcGssProc): CallCredential {
-    this.seqNum += 1;
-    const { context, seqNum, protection, handle } = this;
-    return new SignedCredential(context, { gssProc, seqNum, service: SERVICES[protection], handle });
+    time: CallTime,
+    send: (sealed: Procedure<Args, Result>, options: CallOptions) => Promise<Outcome>,
+  ): Promise<Outcome> {
+    const { context, protection, handle, window } = this;
+    this.callsUnderWay += 1;
+    let seqNum = 0;
+    try {
+      seqNum = await time.wait<number>((begin) => window.take(begin));
+      const secured = new SignedCredential(context, {
+        gssProc,
+        seqNum,
+        service: SERVICES[protection],
+        handle,
+      });
+      return await time.spend((options) => send(this.sealed(procedure, seqNum), { ...options, secured }));
+    } finally {
+      window.end(seqNum);
+      this.callsUnderWay -= 1;
+      if (this.isRetired) this.retire();
+    }
   }
 
   /** The same procedure, whose arguments and results are protected on their way. */

@@ -3,6 +3,8 @@ import type { XdrError, XdrErrorCode, XdrReaderOptions } from "../../xdr/index.t
 /** Deviations from the `.x` file that other implementations have, and that the `xdr` options accept. */
 const OPTIONS: { readonly [Code in XdrErrorCode]?: keyof XdrReaderOptions } = {
   XDR_TRAILING: "allowTrailingBytes",
+  XDR_BAD_ENUM: "allowUnknownEnums",
+  XDR_BAD_BOOL: "allowUnknownEnums",
   XDR_BAD_PADDING: "allowNonZeroPadding",
 };
 

@@ -6,6 +6,11 @@ export interface RecordReaderOptions {
   readonly recordLimitBytes?: number;
   /** Fragments in a record. Default: 1024. */
   readonly fragmentsLimit?: number;
+  /**
+   * For devices that never set the last-fragment bit: a fragment also ends its record if that has this many bytes by then.
+   * With 1 each fragment is a record. Default: only the bit counts.
+   */
+  readonly lastFragmentAfterBytes?: number;
   /** Where the memory for unfinished records is taken from. Default: unlimited. */
   readonly budget?: ByteBudget;
 }
@@ -30,6 +35,7 @@ const NO_BYTES = new Uint8Array(0);
 export class RecordReader {
   private readonly recordLimitBytes: number;
   private readonly fragmentsLimit: number;
+  private readonly enoughBytes: number;
   private readonly budget: ByteBudget | undefined;
 
   /** A header that is cut by the end of a chunk: its bytes so far, and how many they are. */
@@ -51,6 +57,7 @@ export class RecordReader {
   constructor(options: RecordReaderOptions = {}) {
     this.recordLimitBytes = options.recordLimitBytes ?? DEFAULT_RECORD_LIMIT_BYTES;
     this.fragmentsLimit = options.fragmentsLimit ?? DEFAULT_FRAGMENTS_LIMIT;
+    this.enoughBytes = options.lastFragmentAfterBytes ?? Number.POSITIVE_INFINITY;
     this.budget = options.budget;
   }
 
@@ -127,7 +134,7 @@ export class RecordReader {
 
   private beginFragment(header: number): void {
     const length = header & LENGTH_MASK;
-    this.isLastFragment = header < 0;
+    this.isLastFragment = header < 0 || this.joinedBytes + length >= this.enoughBytes;
     this.fragmentRemaining = length;
     this.fragments += 1;
     if (this.joinedBytes + length > this.recordLimitBytes) {

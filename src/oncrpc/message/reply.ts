@@ -102,8 +102,12 @@ function deniedError(reply: RejectedReply, name: string): RpcDeniedError {
     });
   }
   const authStat = reply.authError;
-  return new RpcDeniedError(`${name}: denied: ${nameOf(AuthStat, authStat)}`, { authStat });
+  const hint = authStat === AuthStat.AUTH_TOOWEAK ? TOO_WEAK : "";
+  return new RpcDeniedError(`${name}: denied: ${nameOf(AuthStat, authStat)}${hint}`, { authStat });
 }
+
+const TOO_WEAK =
+  "; the server may want another credential, TLS, or a call from a reserved port (reservedPort)";
 
 function acceptedError(reply: AcceptedReplyData, name: string): RpcAcceptedError | undefined {
   switch (reply.stat) {
@@ -115,6 +119,9 @@ function acceptedError(reply: AcceptedReplyData, name: string): RpcAcceptedError
       return new RpcAcceptedError(message, reply.stat, reply.mismatch);
     }
     default:
+      // `allowUnknownEnums` is for results.
+      if (!(reply.stat in MEANINGS))
+        throw new XdrError("XDR_BAD_UNION", `there is no arm for ${reply.stat}`, "accept_stat");
       return new RpcAcceptedError(
         `${name}: ${nameOf(AcceptStat, reply.stat)}: ${MEANINGS[reply.stat]}`,
         reply.stat,

@@ -6,14 +6,15 @@ import { RpcBindingError, RpcTransportError } from "../errors.ts";
 import { RPCB_PORT } from "../gen/rpcbind.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { streamTransport } from "../stream/duplex-stream.ts";
+import type { LocalEnd } from "../stream/local-end.ts";
 import { tcpTransport } from "../stream/tcp-stream.ts";
 import { unixTransport } from "../stream/unix-stream.ts";
-import { RpcbindClient } from "./rpcbind-client.ts";
+import { AS_DEVICES_ANSWER, findAddress, PORT_REPLY_BYTES } from "./find-port.ts";
 import { parseUniversalAddress, type ServiceAddress } from "./universal-address.ts";
 import { RPCBIND_SOCKET } from "./well-known.ts";
 
 /** A program, to be found by rpcbind. */
-export interface BoundTarget {
+export interface BoundTarget extends LocalEnd {
   readonly prog: number;
   readonly vers: number;
   /** The machine that serves it; without one it is found on the Unix-domain sockets of this machine. */
@@ -42,12 +43,15 @@ export function boundTransport(target: BoundTarget): ClientTransport {
 }
 
 async function connectOverTcp(target: BoundTarget, host: string, signal: AbortSignal): Promise<ByteStream> {
-  const place = tcpTransport({ host, port: target.rpcbindPort ?? RPCB_PORT });
+  const place = tcpTransport(
+    { host, port: target.rpcbindPort ?? RPCB_PORT },
+    { localAddress: target.localAddress },
+  );
   const rpcbind = await connect(place, `the rpcbind at ${place.target}`, target, signal);
   const { host: address } = parseAddress(rpcbind.peer);
   const found = await ask(rpcbind, target, isIPv6(address) ? "tcp6" : "tcp", signal);
   if (!("port" in found)) throw notThere(target, rpcbind.peer);
-  const service = tcpTransport({ host: address, port: found.port });
+  const service = tcpTransport({ host: address, port: found.port }, target);
   return connect(service, `at ${service.target}, where rpcbind has it`, target, signal);
 }
 
@@ -81,10 +85,13 @@ async function ask(
   netid: string,
   signal: AbortSignal,
 ): Promise<ServiceAddress> {
-  const rpc = new RpcClient(streamTransport(stream));
+  const rpc = new RpcClient(streamTransport(stream), {
+    xdr: AS_DEVICES_ANSWER,
+    lastFragmentAfterBytes: PORT_REPLY_BYTES,
+  });
   try {
     const { prog, vers } = target;
-    const address = await new RpcbindClient(rpc).getAddr({ prog, vers, netid }, { signal });
+    const address = await findAddress(rpc, { prog, vers, netid }, signal);
     if (address === undefined) throw notThere(target, stream.peer);
     return parseUniversalAddress(address);
   } finally {

@@ -3,8 +3,8 @@ import type { HostPort } from "../address.ts";
 import { RpcBindingError } from "../errors.ts";
 import { RPCB_PORT } from "../gen/rpcbind.ts";
 import { RpcUdpClient } from "../udp/udp-client.ts";
-import { hostAddresses, type UdpTarget } from "../udp/udp-target.ts";
-import { RpcbindClient } from "./rpcbind-client.ts";
+import { hostAddresses, type UdpOrigin, type UdpTarget } from "../udp/udp-target.ts";
+import { AS_DEVICES_ANSWER, findAddress } from "./find-port.ts";
 import { parseUniversalAddress } from "./universal-address.ts";
 
 /** A program that is served over UDP, to be found by rpcbind. */
@@ -31,7 +31,9 @@ export function boundUdp(target: BoundUdpTarget): UdpTarget {
   const { prog, vers, host = "localhost" } = target;
   return {
     target: `program ${prog} version ${vers} on ${host}`,
-    locate: async (signal) => [await locate(target, await hostAddresses(host), signal)],
+    locate: async (signal, origin) => [
+      await locate({ ...origin, ...target }, await hostAddresses(host), signal),
+    ],
   };
 }
 
@@ -52,12 +54,15 @@ async function locate(
   }
 }
 
-async function ask(target: BoundUdpTarget, host: string, signal: AbortSignal): Promise<HostPort> {
-  const { prog, vers, rpcbindPort = RPCB_PORT } = target;
-  const rpc = new RpcUdpClient({ host, port: rpcbindPort }, { timeoutMs: LOOKUP_TIMEOUT_MS });
+async function ask(target: BoundUdpTarget & UdpOrigin, host: string, signal: AbortSignal): Promise<HostPort> {
+  const { prog, vers, rpcbindPort = RPCB_PORT, localAddress, anyAddress } = target;
+  const rpc = new RpcUdpClient(
+    { host, port: rpcbindPort },
+    { timeoutMs: LOOKUP_TIMEOUT_MS, xdr: AS_DEVICES_ANSWER, localAddress, anyAddress },
+  );
   try {
     const netid = isIPv6(host) ? "udp6" : "udp";
-    const address = await new RpcbindClient(rpc).getAddr({ prog, vers, netid }, { signal });
+    const address = await findAddress(rpc, { prog, vers, netid }, signal);
     const service = address === undefined ? undefined : parseUniversalAddress(address);
     if (service !== undefined && "port" in service) return { host, port: service.port };
     const message = `program ${prog} version ${vers} is not registered with the rpcbind at ${rpc.target} for ${netid}`;

@@ -217,9 +217,7 @@ export class RpcServer {
    * Listens on a UDP port. A server may listen on several, and each has limits and a memory for duplicates of
    * its own.
    *
-   * A reply leaves by the socket that its call arrived at. Where a machine has several addresses and the
-   * socket is bound to all of them (0.0.0.0 or ::), the system chooses the one that the reply comes from;
-   * clients that expect the one they called need a `listenUdp` for each.
+   * On 0.0.0.0 or ::, a reply comes from the address that was called, if the machine had that address at this time.
    * @param address  default: the loopback address and a port of the system's choice, which is port 0
    * @returns the address, with the real port
    * @throws RpcTransportError `LISTEN_FAILED`, also when the server is closed, or meanwhile was

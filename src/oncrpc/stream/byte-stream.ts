@@ -1,3 +1,4 @@
+import type { HostPort } from "../address.ts";
 import type { TransportKind } from "../procedure.ts";
 import type { TlsSession, TlsUpgrade } from "../tls-session.ts";
 
@@ -12,6 +13,9 @@ export interface ByteStream {
 
   /** Where the other end is, for messages and logs, for example `127.0.0.1:40112`. */
   readonly peer: string;
+
+  /** The address and port of this end, where it has such. */
+  readonly local?: HostPort | undefined;
 
   /** The TLS session around what goes over it; undefined: there is none. */
   readonly tls?: TlsSession | undefined;

@@ -1,4 +1,6 @@
+import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { type HostPort, plainIp } from "../address.ts";
 import type { TransportKind } from "../procedure.ts";
 import type { TlsSession, TlsUpgrade } from "../tls-session.ts";
 import type { ByteStream, ByteStreamReceiver, ClientTransport } from "./byte-stream.ts";
@@ -52,6 +54,13 @@ export class DuplexStream implements ByteStream {
     this.takesAtOnce = takesAtOnce;
     this.session = session;
     this.keepErrorOf(duplex);
+  }
+
+  get local(): HostPort | undefined {
+    const { localAddress, localPort: port } = this.duplex as Partial<Socket>;
+    return localAddress === undefined || port === undefined
+      ? undefined
+      : { host: plainIp(localAddress), port };
   }
 
   get tls(): TlsSession | undefined {

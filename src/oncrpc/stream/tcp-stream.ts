@@ -1,9 +1,10 @@
-import type { Socket } from "node:net";
+import { isIP, type Socket } from "node:net";
 import { timerDelay } from "../../base/timer-delay.ts";
 import { formatAddress, type HostPort, plainIp } from "../address.ts";
 import type { ByteStream, ClientTransport } from "./byte-stream.ts";
 import { connectSocket } from "./connect-socket.ts";
 import { DuplexStream } from "./duplex-stream.ts";
+import { fromLocalPort, type LocalEnd } from "./local-end.ts";
 import { LOCALHOST } from "./localhost.ts";
 import { lookUp } from "./look-up.ts";
 
@@ -24,10 +25,10 @@ export function prepareTcp(socket: Socket): string {
 }
 
 /** Reaches a server over TCP. A name that has several addresses is tried at all of them. */
-export function tcpTransport(server: HostPort): ClientTransport {
+export function tcpTransport(server: HostPort, local: LocalEnd = {}): ClientTransport {
   return {
     target: formatAddress(server.host, server.port),
-    connect: async (signal, timeoutMs) => tcpStream(await connectTcp(server, signal, timeoutMs, true)),
+    connect: async (signal, timeoutMs) => tcpStream(await connectTcp(server, signal, timeoutMs, true, local)),
   };
 }
 
@@ -44,16 +45,21 @@ export async function connectTcp(
   signal: AbortSignal,
   timeoutMs: number = TIMEOUT_MS,
   sharesBuffer: boolean = false,
+  local: LocalEnd = {},
 ): Promise<Socket> {
   const autoSelectFamilyAttemptTimeout = Math.max(10, Math.floor(timerDelay(timeoutMs) / 2));
-  const how = { lookup: lookUp, autoSelectFamilyAttemptTimeout };
-  if (host !== "localhost") return connectSocket({ host, port, sharesBuffer, ...how }, signal);
+  const { localAddress } = local;
+  const from = localAddress === undefined ? {} : { localAddress, family: isIP(localAddress) };
+  const how = { port, sharesBuffer, lookup: lookUp, autoSelectFamilyAttemptTimeout, ...from };
+  const connectTo = (to: string): Promise<Socket> =>
+    fromLocalPort(local, (localPort) => connectSocket({ host: to, localPort, ...how }, signal));
+  if (host !== "localhost") return connectTo(host);
   const [first, second] = LOCALHOST;
   try {
-    return await connectSocket({ host: first, port, sharesBuffer }, signal);
+    return await connectTo(first);
   } catch (error) {
     if (signal.aborted) throw error;
     // The second address failed too; the first error is just as informative.
-    return connectSocket({ host: second, port, sharesBuffer }, signal).catch(() => Promise.reject(error));
+    return connectTo(second).catch(() => Promise.reject(error));
   }
 }

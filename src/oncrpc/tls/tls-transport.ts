@@ -12,6 +12,7 @@ import { RecordSearch } from "../message/record-search.ts";
 import { isReply, replyXid } from "../message/reply.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { DuplexStream } from "../stream/duplex-stream.ts";
+import type { LocalEnd } from "../stream/local-end.ts";
 import { connectTcp, prepareTcp, tcpStream } from "../stream/tcp-stream.ts";
 import {
   ALPN_SUNRPC,
@@ -27,7 +28,7 @@ import { encodeNullCall, encodeTlsProbe, refusalOfTls } from "./tls-probe.ts";
 
 const log = logFor("oncrpc:client");
 
-export interface TlsClientOptions extends TlsIdentity {
+export interface TlsClientOptions extends TlsIdentity, LocalEnd {
   /** The program that will be called; the server is asked about TLS in a call of it. */
   readonly prog: number;
   readonly vers: number;
@@ -80,7 +81,7 @@ export function tlsTransport(server: HostPort, options: TlsClientOptions): Clien
   return {
     target,
     connect: async (signal) => {
-      const socket = await connectTcp(server, signal);
+      const socket = await connectTcp(server, signal, undefined, false, options);
       const attempt = new TlsAttempt(socket, server.host, target, options, context);
       const giveUp = (): void => void socket.destroy();
       signal.addEventListener("abort", giveUp, { once: true });

@@ -1,3 +1,4 @@
+import type { Socket } from "node:dgram";
 import type { XdrWriter } from "../../xdr/index.ts";
 import { formatAddress, plainIp } from "../address.ts";
 import type { CallOrigin } from "../dispatch/call-origin.ts";
@@ -28,6 +29,8 @@ export class UdpCall implements CallOrigin, CallKey {
   /** As the system gives it. */
   readonly address: string;
   readonly port: number;
+  /** At which it arrived. */
+  readonly socket: Socket;
   checksum = 0;
   /** Its outcome is to be remembered, for its duplicates. */
   isToRemember = false;
@@ -36,7 +39,8 @@ export class UdpCall implements CallOrigin, CallKey {
   private awaited = 0;
   private readonly goneListeners = new GoneListeners(this);
 
-  constructor(owner: UdpCallOwner, message: Uint8Array, address: string, port: number) {
+  constructor(owner: UdpCallOwner, message: Uint8Array, address: string, port: number, socket: Socket) {
+    this.socket = socket;
     this.owner = owner;
     this.message = message;
     this.address = address;

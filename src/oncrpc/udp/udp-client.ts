@@ -11,9 +11,9 @@ import type { CallOptions, Credential, Procedure, RpcCaller, RpcSender, SendOpti
 import { type RetransmissionOptions, retransmissionDelayMs } from "./retransmission.ts";
 import { UdpLink, type UdpLinkOwner } from "./udp-link.ts";
 import { UDP_MESSAGE_MAX, UDP_MESSAGE_STOCK } from "./udp-socket.ts";
-import { portTarget, type UdpTarget } from "./udp-target.ts";
+import { portTarget, type UdpOrigin, type UdpTarget } from "./udp-target.ts";
 
-export interface RpcUdpClientOptions {
+export interface RpcUdpClientOptions extends UdpOrigin {
   /** The timeout for calls that do not set one; `Infinity`: none. Default: 30 s. */
   readonly timeoutMs?: number;
   /** When calls are sent again, within their time. */
@@ -24,12 +24,6 @@ export interface RpcUdpClientOptions {
    * large as they come.
    */
   readonly callLimitBytes?: number;
-  /**
-   * Take replies from all ports of the server's address, not only from the one that is called: rpcbind uses
-   * another for its replies to calls that it has passed on. The system then does not tell when nobody is
-   * there. Default: false.
-   */
-  readonly anyPort?: boolean;
   /** The credential for calls that do not set one. Default: AUTH_NONE. */
   readonly credential?: Credential;
   /** How strictly results are read. */
@@ -93,11 +87,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
       onMessage: (message) => this.receive(message),
       onLinkDown: (error) => this.linkDown(error),
     };
-    this.link = new UdpLink(
-      "locate" in server ? server : portTarget(server),
-      owner,
-      options.anyPort ?? false,
-    );
+    this.link = new UdpLink("locate" in server ? server : portTarget(server), owner, options);
     this.target = this.link.target;
     const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     const credential = new ClientCredential(options.credential ?? { flavor: "none" });
@@ -115,6 +105,11 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
         call: (procedure, args, callOptions) => this.call(procedure, args, callOptions),
       },
     );
+  }
+
+  /** The address and port that it sends from; undefined before the first call. */
+  get local(): HostPort | undefined {
+    return this.link.local;
   }
 
   /** How many calls wait for their reply. */

@@ -29,6 +29,11 @@ export const DEFAULT_UDP_LIMITS: UdpLimits = {
 
 export interface UdpListenOptions extends Partial<UdpLimits> {
   /**
+   * On 0.0.0.0 or ::, do without a socket for each address of the machine. Those share the port (SO_REUSEADDR), so that
+   * other users of the machine can bind it too, unless it is below 1024. Default: false.
+   */
+  readonly oneSocket?: boolean;
+  /**
    * Clients send a call again when its reply is late or lost. So that it is not carried out again, the
    * replies to the last calls are kept. A duplicate of a call that is in progress is dropped, and of one that
    * is done is answered with the same bytes; it is dropped where there is no reply to be had (a call without
@@ -40,7 +45,7 @@ export interface UdpListenOptions extends Partial<UdpLimits> {
 }
 
 /** The options with all defaults filled in. */
-export interface UdpSettings extends UdpLimits {
+export interface UdpSettings extends UdpLimits, Pick<UdpListenOptions, "oneSocket"> {
   readonly duplicateCache: DuplicateCacheLimits | undefined;
 }
 

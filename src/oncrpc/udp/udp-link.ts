@@ -1,10 +1,11 @@
 import type { RemoteInfo, Socket } from "node:dgram";
 import { logFor } from "../../base/debug-log.ts";
 import { describeSystemError } from "../../base/system-error.ts";
-import type { HostPort } from "../address.ts";
+import { type HostPort, PORT_MAX } from "../address.ts";
 import { RpcTransportError } from "../errors.ts";
-import { createUdpSocket, setReceiveBuffer } from "./udp-socket.ts";
-import type { UdpTarget } from "./udp-target.ts";
+import { fromLocalPort } from "../stream/local-end.ts";
+import { bindUdp, createUdpSocket, setReceiveBuffer } from "./udp-socket.ts";
+import type { UdpOrigin, UdpTarget } from "./udp-target.ts";
 
 const log = logFor("oncrpc:client");
 
@@ -37,7 +38,9 @@ export class UdpLink {
   readonly target: string;
   private readonly server: UdpTarget;
   private readonly owner: UdpLinkOwner;
-  private readonly anyPort: boolean;
+  private readonly origin: UdpOrigin;
+  /** Otherwise datagrams of others come in, too. */
+  private readonly connects: boolean;
   private state: "idle" | "opening" | "up" | "closed" = "idle";
   private socket: Socket | undefined;
   /** Addresses of the server that were not tried yet. */
@@ -49,12 +52,17 @@ export class UdpLink {
   private place: HostPort | undefined;
   private readonly closing = new AbortController();
 
-  /** @param anyPort  datagrams of all ports of the server count; then the socket is not connected */
-  constructor(server: UdpTarget, owner: UdpLinkOwner, anyPort: boolean) {
+  constructor(server: UdpTarget, owner: UdpLinkOwner, origin: UdpOrigin) {
     this.target = server.target;
     this.server = server;
     this.owner = owner;
-    this.anyPort = anyPort;
+    this.origin = origin;
+    this.connects = origin.anyPort !== true && origin.anyAddress !== true;
+  }
+
+  get local(): HostPort | undefined {
+    const bound = this.isUp ? this.socket?.address() : undefined;
+    return bound && { host: bound.address, port: bound.port };
   }
 
   get isUp(): boolean {
@@ -70,7 +78,7 @@ export class UdpLink {
     if (this.state !== "idle") return;
     this.state = "opening";
     this.firstError = undefined;
-    this.server.locate(this.closing.signal).then(
+    this.server.locate(this.closing.signal, this.origin).then(
       (places) => {
         if (this.state !== "opening") return;
         this.untried = [...places];
@@ -88,8 +96,8 @@ export class UdpLink {
   send(message: Uint8Array, onSent: (error: Error | null) => void): Socket {
     const { socket, place } = this;
     if (socket === undefined || place === undefined) throw new RangeError("the link is not up");
-    if (this.anyPort) socket.send(message, place.port, place.host, onSent);
-    else socket.send(message, onSent);
+    if (this.connects) socket.send(message, onSent);
+    else socket.send(message, place.port, place.host, onSent);
     return socket;
   }
 
@@ -114,36 +122,33 @@ export class UdpLink {
     this.hasHeard = false;
     this.state = "opening";
     log("%s: at %s port %d", this.target, host, port);
-    socket.on("error", (error) => this.abandon(socket, error));
-    const onConnect = (error?: Error): void => {
-      if (error !== undefined) this.abandon(socket, error);
-      else if (this.socket === socket) this.connected(socket, host);
-    };
-    try {
-      if (!this.anyPort) {
-        // Node's typings omit the error that the callback receives.
-        socket.connect(port, host, onConnect as () => void);
-      } else if (port > 0 && port < 0x1_0000) {
-        socket.bind(0, onConnect);
-      } else {
-        throw new RangeError(`${port} is not a port`);
-      }
-    } catch (error) {
-      // An invalid port.
-      this.abandon(socket, error as Error);
-      return;
-    }
+    this.prepare(socket, place).then(
+      () => this.socket === socket && this.connected(socket, host),
+      (error: Error) => this.abandon(socket, error),
+    );
     // Calls that wait have a timer, which keeps the process running. The socket must not do that when nobody
     // waits.
     socket.unref();
   }
 
+  private async prepare(socket: Socket, { host, port }: HostPort): Promise<void> {
+    if (!this.connects && !(port > 0 && port <= PORT_MAX)) throw new RangeError(`${port} is not a port`);
+    await fromLocalPort(this.origin, (local) => bindUdp(socket, local, this.origin.localAddress));
+    socket.on("error", (error) => this.abandon(socket, error));
+    if (!this.connects) return;
+    await new Promise<void>((resolve, reject) =>
+      // Node's typings omit the error that the callback receives.
+      socket.connect(port, host, (error?: Error) => (error === undefined ? resolve() : reject(error))),
+    );
+  }
+
   private connected(socket: Socket, host: string): void {
-    const { address, port } = this.anyPort ? { address: host, port: undefined } : socket.remoteAddress();
+    const { address, port } = this.connects ? socket.remoteAddress() : { address: host, port: undefined };
     setReceiveBuffer(socket);
     socket.on("message", (message: Uint8Array, from: RemoteInfo) => {
       // In the moment before it was connected anybody could send to it.
-      if (from.address !== address || (port !== undefined && from.port !== port)) return;
+      const isOfOther = from.address !== address || (port !== undefined && from.port !== port);
+      if (isOfOther && this.origin.anyAddress !== true) return;
       this.hasHeard = true;
       this.owner.onMessage(message);
     });

@@ -1,5 +1,4 @@
 import type { RemoteInfo, Socket } from "node:dgram";
-import { once } from "node:events";
 import { logFor } from "../../base/debug-log.ts";
 import { XdrWriter } from "../../xdr/index.ts";
 import { formatAddress, type HostPort, PORT_MAX } from "../address.ts";
@@ -11,7 +10,7 @@ import { DuplicateCache } from "./duplicate-cache.ts";
 
 import { UdpCall, type UdpCallOwner } from "./udp-call.ts";
 import type { UdpSettings } from "./udp-limits.ts";
-import { createUdpSocket, setReceiveBuffer } from "./udp-socket.ts";
+import { serverSockets, setReceiveBuffer } from "./udp-socket.ts";
 import { hostAddresses } from "./udp-target.ts";
 
 const log = logFor("oncrpc:server");
@@ -70,26 +69,21 @@ export async function listenUdp(
   owner: UdpListenerOwner,
 ): Promise<UdpListener> {
   const name = `${formatAddress(host, port)} (UDP)`;
-  let socket: Socket | undefined;
+  let sockets: Socket[];
   try {
     // Node would treat 65,536 as 0.
     if (!(port >= 0 && port <= PORT_MAX))
       throw new RangeError(`port ${port} is not between 0 and ${PORT_MAX}`);
     const [ip] = await hostAddresses(host);
-    socket = createUdpSocket(ip!, ipv6Only);
-    const bound = once(socket, "listening");
-    socket.bind({ address: ip!, port });
-    await bound;
+    sockets = await serverSockets(ip!, port, ipv6Only, settings.oneSocket === true);
   } catch (error) {
-    socket?.close();
     throw listenFailed(name, error);
   }
-  setReceiveBuffer(socket, settings.receiveBufferBytes);
-  return new UdpListener(socket, settings, owner);
+  return new UdpListener(sockets, settings, owner);
 }
 
 /**
- * One UDP socket of a server: datagrams in, calls to the dispatcher, replies out by the same socket.
+ * One UDP port of a server: datagrams in, calls to the dispatcher, replies out by the same socket.
  *
  * | state | what happens | is left by |
  * |---|---|---|
@@ -104,7 +98,7 @@ export class UdpListener implements Listener<HostPort>, UdpCallOwner {
   readonly credentials: CredentialReader = new CredentialReader();
   readonly writer: XdrWriter = new XdrWriter(NEW_BUFFER_BYTES);
   readonly replyLimitBytes: number;
-  private readonly socket: Socket;
+  private readonly sockets: readonly Socket[];
   private readonly settings: UdpSettings;
   private readonly owner: UdpListenerOwner;
   private readonly duplicates: DuplicateCache | undefined;
@@ -116,20 +110,23 @@ export class UdpListener implements Listener<HostPort>, UdpCallOwner {
   private isBlocked = false;
   private state: "open" | "finishing" | "closed" = "open";
 
-  constructor(socket: Socket, settings: UdpSettings, owner: UdpListenerOwner) {
-    const { address, port } = socket.address();
+  constructor(sockets: readonly Socket[], settings: UdpSettings, owner: UdpListenerOwner) {
+    const { address, port } = sockets[0]!.address();
     this.address = { host: address, port };
-    this.socket = socket;
+    this.sockets = sockets;
     this.settings = settings;
     this.replyLimitBytes = settings.replyLimitBytes;
     this.owner = owner;
     const { duplicateCache } = settings;
     this.duplicates =
       duplicateCache === undefined ? undefined : new DuplicateCache(duplicateCache, performance.now());
-    socket.on("message", (message: Uint8Array, from: RemoteInfo) =>
-      this.receive(new UdpCall(this, message, from.address, from.port)),
-    );
-    socket.on("error", (error) => log("%s: %s", formatAddress(address, port), error.message));
+    for (const socket of sockets) {
+      setReceiveBuffer(socket, settings.receiveBufferBytes);
+      socket.on("message", (message: Uint8Array, from: RemoteInfo) =>
+        this.receive(new UdpCall(this, message, from.address, from.port, socket)),
+      );
+      socket.on("error", (error) => log("%s: %s", formatAddress(address, port), error.message));
+    }
   }
 
   get isOpen(): boolean {
@@ -152,7 +149,7 @@ export class UdpListener implements Listener<HostPort>, UdpCallOwner {
   abandon(): void {
     if (this.state === "closed") return;
     this.state = "closed";
-    this.socket.close();
+    for (const socket of this.sockets) socket.close();
     this.owner.onClosed(this);
     for (const call of this.inFlight) call.tellGone();
     this.inFlight.clear();
@@ -160,7 +157,7 @@ export class UdpListener implements Listener<HostPort>, UdpCallOwner {
 
   replied(call: UdpCall, start: number): void {
     const reply = this.writer.viewFrom(start);
-    this.send(reply, call.address, call.port);
+    this.send(reply, call);
     this.settle(call, reply);
     // Do not reuse a buffer that the system has yet to send, or that an oversized result has grown.
     const isToReplace = this.isBlocked || this.writer.capacityBytes > KEPT_BUFFER_BYTES;
@@ -230,7 +227,7 @@ export class UdpListener implements Listener<HostPort>, UdpCallOwner {
       stats.duplicatesDropped += 1;
     } else {
       stats.duplicatesAnswered += 1;
-      this.send(reply, call.address, call.port);
+      this.send(reply, call);
     }
   }
 
@@ -241,8 +238,7 @@ export class UdpListener implements Listener<HostPort>, UdpCallOwner {
     this.duplicates?.finish(call, reply, performance.now());
   }
 
-  private send(reply: Uint8Array, address: string, port: number): void {
-    const { socket } = this;
+  private send(reply: Uint8Array, { address, port, socket }: UdpCall): void {
     if (this.state === "closed") return;
     if (this.isBlocked && socket.getSendQueueSize() > this.settings.unsentLimitBytes) {
       this.owner.stats.repliesDropped += 1;

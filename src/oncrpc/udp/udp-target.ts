@@ -1,7 +1,20 @@
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import { formatAddress, type HostPort } from "../address.ts";
+import type { LocalEnd } from "../stream/local-end.ts";
 import { LOCALHOST } from "../stream/localhost.ts";
+
+/** Where a client sends from, and whose datagrams it takes. */
+export interface UdpOrigin extends LocalEnd {
+  /**
+   * Take replies from all ports of the server's address, not only from the one that is called: rpcbind uses
+   * another for its replies to calls that it has passed on. The system then does not tell when nobody is
+   * there. Default: false.
+   */
+  readonly anyPort?: boolean | undefined;
+  /** Take replies from anybody, as libtirpc does: a server with several addresses may answer from another. Default: false. */
+  readonly anyAddress?: boolean | undefined;
+}
 
 /** A server that takes datagrams, wherever it turns out to be. */
 export interface UdpTarget {
@@ -12,7 +25,7 @@ export interface UdpTarget {
    * at least one.
    * @param signal  aborted when nobody waits for the answer any more
    */
-  locate(signal: AbortSignal): Promise<readonly HostPort[]>;
+  locate(signal: AbortSignal, origin?: UdpOrigin): Promise<readonly HostPort[]>;
 }
 
 /** A server whose port is known. */

@@ -28,7 +28,7 @@ function codecAndCheck(type: EnumModel, context: EmitContext): Printable[] {
   const field = JSON.stringify(type.name);
   const check = context.names.helper(type);
   const encode = [`writer.int32(${check}(value), ${field});`];
-  const decode = [`return ${check}(reader.int32(${field}));`];
+  const decode = [[call("return reader.enumValue", [check, field]), ";"]];
   const problem = `\`\${value} is not a member of the enum\``;
   const error = call(`throw new ${context.imports.xdr("XdrError")}`, [`"XDR_BAD_ENUM"`, problem, field]);
   const labels = withoutAliases(type.members).map((member) => `case ${context.names.reference(member)}:`);

@@ -159,7 +159,8 @@ class UnionEmitter {
       const statements = decodeFields(this.type.name, fields, this.context, { ahead: [tag] });
       return { ...this.switchCase(arm, statements), hasVariables: statements.length > 1 };
     });
-    if (this.lacksArms()) {
+    // A reader may let values pass that the enum lacks.
+    if (this.lacksArms() || (this.discriminant.kind === "enum" && coversAll(this.type))) {
       cases.push({ labels: ["default:"], statements: [this.noArm(`\`there is no arm for \${${local}}\``)] });
     }
     const read = decodeExpression(discriminant.type, this.tagLabel, this.context);

@@ -46,7 +46,8 @@ export class XdrParser extends DeclarationParser {
       cursor.beginDefinition();
       this.nesting = 0;
       try {
-        if (!this.namespaceBoundary() && !this.packageName()) definitions.push(this.definition());
+        if (!this.namespaceBoundary() && !this.packageName() && !this.pragma())
+          definitions.push(this.definition());
       } catch (error) {
         if (!(error instanceof SyntaxFailure)) throw error;
         // A stray ";" is an error of its own, and the next definition begins right after it.
@@ -105,6 +106,20 @@ export class XdrParser extends DeclarationParser {
     cursor.expect("text");
     cursor.expect(";");
     cursor.beyondRfc("there is no package in RFC 4506 §6.3: leave this out", span);
+    return true;
+  }
+
+  /**
+   * `pragma public name;` and the like, of the Linux kernel's xdrgen. They say nothing about the wire.
+   * @returns whether one was found and consumed
+   */
+  private pragma(): boolean {
+    const { cursor } = this;
+    const { span } = cursor.current;
+    if (!cursor.takeWord("pragma")) return false;
+    while (cursor.take("identifier"));
+    cursor.expect(";");
+    cursor.beyondRfc("there is no pragma in RFC 4506 §6.3: leave this out", span);
     return true;
   }
 

@@ -63,6 +63,18 @@ export function compileModules(
   });
 }
 
+/**
+ * What files mean that may use each other's names, without any code.
+ * @throws RpcgenError of the first that has errors
+ */
+export function resolveModules(sources: readonly Source[], options: CompileOptions): Model[] {
+  return new Project(sources, options).analyze().map((unit) => {
+    const error = errorOf(unit);
+    if (error !== undefined) throw error;
+    return unit.model;
+  });
+}
+
 function errorOf(unit: Unit): RpcgenError | undefined {
   const all = [...withUsed(unit)].map(({ report }) => report);
   const over = all.find((report) => report.isOver);

@@ -120,7 +120,10 @@ export class Project implements UnitHost {
   importFor(keys: readonly string[], user: Unit): string | undefined {
     const headers = new Set([user]);
     for (const unit of headers) for (const source of this.headersOf(unit)) headers.add(this.open(source));
-    const found = [...headers].find(({ names }) => keys.some((key) => names.has(key)))?.source.name;
+    // Several of the others may have it.
+    const owners = ownersOf(keys, this.others(user)).map(({ unit }) => unit);
+    const found = [...headers, ...owners].find(({ names }) => keys.some((key) => names.has(key)))?.source
+      .name;
     return found && `--import ${lastName(found)}=${moduleBeside(found)}`;
   }
 

@@ -61,7 +61,7 @@ export class Constants {
       this.scope.report.beyondRfc(message, node.span);
       return { value, constant: undefined };
     }
-    this.scope.report.error(`"${node.text}" is a text, not a number`, node.span, this.scope.placeOf(node));
+    this.scope.report.mistake(`"${node.text}" is a text, not a number`, node.span, this.scope.placeOf(node));
     return undefined;
   }
 
@@ -73,7 +73,7 @@ export class Constants {
       case "member":
         return this.resolve(declared);
       default:
-        this.scope.report.error(`"${node.text}" is ${describe(declared)}, not a constant`, node.span);
+        this.scope.report.mistake(`"${node.text}" is ${describe(declared)}, not a constant`, node.span);
         return undefined;
     }
   }
@@ -121,7 +121,7 @@ export class Constants {
     const known = this.known.get(node);
     if (known === "under way") {
       const span = node.value?.span ?? node.name.span;
-      this.scope.report.error(`the value of "${node.name.text}" depends on itself`, span);
+      this.scope.report.mistake(`the value of "${node.name.text}" depends on itself`, span);
       return undefined;
     }
     if (known !== undefined) return known;
@@ -255,7 +255,7 @@ export class Constants {
 
   inRange(value: bigint, low: number | bigint, high: number | bigint, what: string, span: Span): boolean {
     if (value >= BigInt(low) && value <= BigInt(high)) return true;
-    this.scope.report.error(`${what} must be ${low} to ${high}, not ${value}`, span);
+    this.scope.report.mistake(`${what} must be ${low} to ${high}, not ${value}`, span);
     return false;
   }
 }

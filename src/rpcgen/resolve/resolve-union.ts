@@ -81,7 +81,7 @@ class Labels {
     const { report } = this.types.scope;
     const rule = report.isStrict ? NO_DISCRIMINANT : NO_DISCRIMINANT_OF_RPCGEN;
     const unknown = "must be known for a union: say --import FILE.x=MODULE of the file that has it";
-    report.error(type.kind === "external" ? `what "${type.name}" is ${unknown}` : rule, span);
+    report.mistake(type.kind === "external" ? `what "${type.name}" is ${unknown}` : rule, span);
   }
 
   /** How the labels of a discriminant of this type are read; undefined when it must not be one. */
@@ -155,7 +155,7 @@ class Labels {
       const related = value.kind === "reference" ? this.types.scope.placeOf(value) : undefined;
       const name = value.kind === "reference" ? `"${value.text}"` : value.text;
       const message = `${name} is not a value of enum ${type.name}: leave this case out, or add a member for it`;
-      this.types.scope.report.error(message, value.span, related);
+      this.types.scope.report.mistake(message, value.span, related);
       return undefined;
     }
     // To C a member of another enum is its value.
@@ -171,7 +171,7 @@ class Labels {
     if (evaluated.value === 0n || evaluated.value === 1n) {
       return { value: Number(evaluated.value), constant: undefined };
     }
-    this.types.scope.report.error("a case of a bool must be TRUE or FALSE", value.span);
+    this.types.scope.report.mistake("a case of a bool must be TRUE or FALSE", value.span);
     return undefined;
   }
 

@@ -178,7 +178,7 @@ export class Scope {
     const namesakes = this.namesakes.get(entry);
     if (namesakes === undefined) return;
     const written = namesakes.map(({ declared }) => `${ownerOf(declared)?.name}::${text}`);
-    this.report.error(`"${text}" is a member of several enums: write ${written.join(" or ")}`, span);
+    this.report.mistake(`"${text}" is a member of several enums: write ${written.join(" or ")}`, span);
   }
 
   /** Whether a name may be that of a definition that could not be understood. */
@@ -218,7 +218,7 @@ export class Scope {
     first: Span | undefined,
     note: string = "first declared here",
   ): void {
-    this.report.error(message, span, first && { message: note, span: first });
+    this.report.mistake(message, span, first && { message: note, span: first });
   }
 
   private entry(name: Reference): Entry | undefined {
@@ -251,7 +251,7 @@ export class Scope {
     this.outside.reportMissing(name.span);
     if (last === undefined) {
       const place = this.outside.placeFor(name.text, usage);
-      this.report.error(`"${name.text}" is not defined${more}`, name.span, place);
+      this.report.mistake(`"${name.text}" is not defined${more}`, name.span, place);
       this.report.advise(this.outside.flagFor(keysOf(name), name.text, usage));
       return;
     }
@@ -264,7 +264,7 @@ export class Scope {
     const message = isKnown
       ? `there is no "${name.text}" in "${path}"`
       : `"${path}" is neither a namespace nor an enum`;
-    this.report.error(`${message}${more}`, isKnown ? name.span : last.span);
+    this.report.mistake(`${message}${more}`, isKnown ? name.span : last.span);
   }
 }
 

@@ -69,7 +69,7 @@ export class TypeResolver {
       case "number":
       case "program": {
         const message = `"${name.text}" is ${describe(declared)}, not a type`;
-        this.scope.report.error(message, name.span, this.scope.placeOf(name));
+        this.scope.report.mistake(message, name.span, this.scope.placeOf(name));
         return { kind: "void" };
       }
       case "scalar":
@@ -82,7 +82,7 @@ export class TypeResolver {
         if (tag !== undefined && declared.kind !== tag && !(tag === "struct" && declared.kind === "union")) {
           const article = tag === "enum" ? "an" : "a";
           const message = `"${name.text}" is ${describe(declared)}, not ${article} ${tag}`;
-          this.scope.report.error(message, node.span, this.scope.placeOf(name));
+          this.scope.report.mistake(message, node.span, this.scope.placeOf(name));
         }
         return declared;
     }

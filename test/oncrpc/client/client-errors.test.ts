@@ -80,7 +80,10 @@ test("RFC 5531 §9: AUTH_ERROR fails the call with RpcDeniedError and the reason
   const { code, rejectStat, authStat, mismatchInfo, message } = error as RpcDeniedError;
   assert.equal([code, rejectStat, authStat], ["AUTH_ERROR", RejectStat.AUTH_ERROR, AuthStat.AUTH_TOOWEAK]);
   assert.is(mismatchInfo, undefined);
-  assert.is(message, "ECHO: denied: AUTH_TOOWEAK");
+  assert.is(
+    message,
+    "ECHO: denied: AUTH_TOOWEAK; the server may want another credential, TLS, or a call from a reserved port (reservedPort)",
+  );
 });
 
 const SUCCESS = "00000001 00000000 00000000 00000000 00000000";

@@ -327,7 +327,7 @@ test("a server that cannot begin a context denies the call", () => {
   return secured(
     async ({ caller }) => {
       const error = await failureOfClass(RpcDeniedError, caller.call(ECHO, SECRET));
-      assert.is(error.authStat, AuthStat.RPCSEC_GSS_CREDPROBLEM);
+      assert.is(error.authStat, AuthStat.AUTH_REJECTEDCRED);
     },
     {},
     { gss: { accept } },

@@ -237,7 +237,7 @@ test("a datagram from port 0 is ignored: no reply could be sent there", async ()
   const socket = createSocket("udp4").bind(0, "127.0.0.1");
   await once(socket, "listening");
   const dispatcher = new Dispatcher(new DispatchTable([echoService()]), { onError: warn });
-  const listener = new UdpListener(socket, udpSettings({}), {
+  const listener = new UdpListener([socket], udpSettings({}), {
     dispatcher,
     stats,
     onError: warn,
@@ -283,7 +283,11 @@ test("unsentLimitBytes: replies that the system does not take stay as they are; 
   const socket = new FakeSocket(true);
   const dispatcher = new Dispatcher(new DispatchTable([echoService()]), { onError: warn });
   const owner = { dispatcher, stats, onError: warn, onClosed: () => {} };
-  const listener = new UdpListener(socket as unknown as Socket, udpSettings({ unsentLimitBytes: 80 }), owner);
+  const listener = new UdpListener(
+    [socket as unknown as Socket],
+    udpSettings({ unsentLimitBytes: 80 }),
+    owner,
+  );
   for (const xid of [1, 2, 3, 4]) socket.emit("message", echoCall(xid, A), { address: "127.0.0.1", port: 9 });
   assert.equal(
     socket.sent.map(hex),
@@ -299,7 +303,7 @@ test("a result far too large leaves no memory behind", () => {
     onError: warn,
   });
   const owner = { dispatcher, stats: noUdpStats(), onError: warn, onClosed: () => {} };
-  const listener = new UdpListener(socket as unknown as Socket, udpSettings({}), owner);
+  const listener = new UdpListener([socket as unknown as Socket], udpSettings({}), owner);
   socket.emit("message", echoCall(1, A), { address: "127.0.0.1", port: 9 });
   assert.is(hex(socket.sent[0]!), `00000001 ${SYSTEM_ERR}`);
   assert.ok(listener.writer.capacityBytes < 1 << 20);
@@ -313,7 +317,7 @@ test("nor does a reply that throws when it is half written", () => {
   });
   const dispatcher = new Dispatcher(new DispatchTable([refusing]), { onError: warn });
   const owner = { dispatcher, stats: noUdpStats(), onError: () => {}, onClosed: () => {} };
-  const listener = new UdpListener(socket as unknown as Socket, udpSettings({}), owner);
+  const listener = new UdpListener([socket as unknown as Socket], udpSettings({}), owner);
   socket.emit("message", echoCall(1, A), { address: "127.0.0.1", port: 9 });
   assert.equal([socket.sent, listener.writer.position], [[], 0]);
   listener.close();

@@ -27,7 +27,7 @@ export const gauntletColorCodec: Codec<GauntletColor> = {
     writer.int32(checkGauntletColor(value), "gauntlet_color");
   },
   decode(reader) {
-    return checkGauntletColor(reader.int32("gauntlet_color"));
+    return reader.enumValue(checkGauntletColor, "gauntlet_color");
   },
 };
 
@@ -155,6 +155,8 @@ export const gauntletChoiceCodec: Codec<GauntletChoice> = {
         return { color, text: reader.string(GAUNTLET_NAME_MAX, "gauntlet_choice.text") };
       case GauntletColor.GAUNTLET_BLUE:
         return { color };
+      default:
+        throw new XdrError("XDR_BAD_UNION", `there is no arm for ${color}`, "gauntlet_choice.color");
     }
   },
 };

@@ -1,0 +1,76 @@
+import { timerDelay } from "../../base/timer-delay.ts";
+import { onAbort } from "../client/abort-watch.ts";
+import { abortedError } from "../client/call-table.ts";
+import { RpcTimeoutError } from "../errors.ts";
+import type { CallOptions } from "../procedure.ts";
+
+/** The time-out and the signal of one call, which also hold while it waits for a context or for its turn. */
+export class CallTime {
+  private readonly name: string;
+  private readonly options: CallOptions;
+  private readonly timeoutMs: number | undefined;
+  private readonly beganMs = performance.now();
+
+  /** @param timeoutMs  of a call that sets none; undefined: it is not known, and counts from when the call is sent */
+  constructor(name: string, options: CallOptions = {}, timeoutMs?: number) {
+    this.name = name;
+    this.options = options;
+    this.timeoutMs = options.timeoutMs ?? timeoutMs;
+  }
+
+  /**
+   * @param begin  starts the wait, and returns what gives it up
+   * @throws RpcTimeoutError, RpcCancelledError (the promise)
+   */
+  wait<T>(begin: (resolve: (result: T) => void, reject: (error: unknown) => void) => () => void): Promise<T> {
+    const { name, options } = this;
+    if (options.signal?.aborted === true) return Promise.reject(abortedError(name, options.signal, false));
+    let timer: NodeJS.Timeout | undefined;
+    let release = (): void => {};
+    return new Promise<T>((resolve, reject) => {
+      let isOver = false;
+      const giveUp = begin((result) => {
+        isOver = true;
+        resolve(result);
+      }, reject);
+      if (isOver) return;
+      const fail = (error: Error): void => {
+        giveUp();
+        reject(error);
+      };
+      const { signal } = options;
+      if (signal !== undefined) release = onAbort(signal, () => fail(abortedError(name, signal, false)));
+      if (Number.isFinite(this.leftMs))
+        timer = setTimeout(() => fail(this.tooLate()), timerDelay(this.leftMs));
+    }).finally(() => {
+      clearTimeout(timer);
+      release();
+    });
+  }
+
+  /** Makes the call in the time that is left. */
+  async spend<T>(call: (options: CallOptions) => Promise<T>): Promise<T> {
+    const { options, timeoutMs, leftMs } = this;
+    if (timeoutMs === undefined) return call(options);
+    if (leftMs <= 0) throw this.tooLate();
+    try {
+      return await call({ ...options, timeoutMs: leftMs });
+    } catch (error) {
+      if (!(error instanceof RpcTimeoutError)) throw error;
+      throw new RpcTimeoutError(
+        error.message.replace(`${leftMs} ms`, `${timeoutMs} ms`),
+        timeoutMs,
+        error.sent,
+      );
+    }
+  }
+
+  private get leftMs(): number {
+    return (this.timeoutMs ?? Number.POSITIVE_INFINITY) - (performance.now() - this.beganMs);
+  }
+
+  private tooLate(): RpcTimeoutError {
+    const problem = `not sent within ${this.timeoutMs} ms: it has waited for the security context, or for earlier calls`;
+    return new RpcTimeoutError(`${this.name}: ${problem}`, this.timeoutMs!, false);
+  }
+}

@@ -1,0 +1,9 @@
+/**
+ * The port mapper (RFC 1833), to run inside a server's own process.
+ *
+ * ```ts
+ * const rpcbind = await RpcbindServer.start({ hosts: ["0.0.0.0"] });
+ * rpcbind.register({ prog: CALC, vers: CALC_V1, netid: "tcp", at: await server.listen({ host: "0.0.0.0" }) });
+ * ```
+ */
+export { RpcbindServer, type RpcbindServerOptions } from "./rpcbind-server.ts";
