@@ -23,8 +23,8 @@ import { fileURLToPath } from "node:url";
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 const OLD_NAME = "sundial-kv";
 const NAME = "sundial-rpc";
-const MODULES: readonly string[] = ["xdr", "oncrpc", "gssapi", "rpcgen"];
-const PROGRAMS: readonly string[] = ["rpcgen-ts", "rpcbind-ts", "rpcinfo-ts"];
+const MODULES: readonly string[] = ["xdr", "oncrpc", "gssapi", "rpcgen", "json", "rpcbind"];
+const PROGRAMS: readonly string[] = ["rpcgen-ts", "rpcbind-ts", "rpcinfo-ts", "rpcjson-ts"];
 const COPIED: readonly string[] = [
   "LICENSE",
   "docs/toolkit.md",
@@ -33,6 +33,7 @@ const COPIED: readonly string[] = [
   "examples/calculator",
   "examples/list-programs.ts",
   "examples/mount",
+  "examples/tracing.ts",
   "idl/rpc.x",
   "idl/rpcbind.x",
 ];

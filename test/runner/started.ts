@@ -12,6 +12,7 @@ const TOOLKIT = "src/oncrpc/index.ts";
 export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/behaviour/jobs.test.ts": [KV_CLIENT],
   "test/behaviour/site.ts": [KV_CLIENT, "src/kv/index.ts"],
+  "test/cli/rpcjson-ts.test.ts": ["src/cli/rpcjson-ts/program.ts"],
   "test/e2e/access-ends.test.ts": [KV_CLIENT],
   "test/e2e/audit.test.ts": [KV_SERVER],
   "test/ops/procedures.test.ts": [KV_SERVER],

@@ -1,0 +1,145 @@
+import { once } from "node:events";
+import { createReadStream } from "node:fs";
+import { buffer } from "node:stream/consumers";
+import { describeSystemError } from "../../base/system-error.ts";
+import { type Json, type JsonCodec, JsonPathError, Schema } from "../../json/index.ts";
+import type { Source } from "../../rpcgen/index.ts";
+import { encodeXdr, type XdrReaderOptions } from "../../xdr/index.ts";
+import { SourceFiles } from "../rpcgen-ts/source-files.ts";
+import { type CallFlags, connect } from "./connect.ts";
+import { Exit, Failure } from "./failure.ts";
+import { bytesIn, type Chunks, jsonIn } from "./text-input.ts";
+import { decodeRecords, decodeValues } from "./values.ts";
+
+/** Each command has some of them. */
+export interface Flags extends CallFlags {
+  readonly with?: readonly string[];
+  readonly include?: readonly string[];
+  readonly define?: Readonly<Record<string, string>>;
+  readonly format: "binary" | "hex" | "base64";
+  readonly records?: true;
+  readonly lenient?: true;
+  readonly text?: true;
+  readonly pretty?: true;
+}
+
+const LAST_FRAGMENT = 0x8000_0000;
+const LENIENT: XdrReaderOptions = {
+  allowNonZeroPadding: true,
+  allowTrailingBytes: true,
+  allowUnknownEnums: true,
+};
+/** JSON takes about this many times the bytes of its XDR form, at most. */
+const JSON_GROWTH = 4;
+
+async function schemaOf(file: string, flags: Flags): Promise<Schema> {
+  const files = new SourceFiles(() => buffer(process.stdin));
+  const sources: Source[] = [];
+  for (const path of new Set([file, ...(flags.with ?? [])])) sources.push(await files.source(path));
+  return new Schema(sources, {
+    defines: flags.define ?? {},
+    includeDirectories: flags.include ?? [],
+    readFile: (path) => files.include(path),
+    showText: flags.text === true,
+  });
+}
+
+/** @param name  of a type, `PROCEDURE.result`, or `PROCEDURE` for its arguments */
+function codecOf(schema: Schema, name: string): JsonCodec {
+  const [, procedure = name, part] = /^(.+)\.(args|result)$/.exec(name) ?? [];
+  const isProcedure =
+    part !== undefined || name.includes(".") || schema.procedures.some((one) => one.name === name);
+  return isProcedure ? schema.procedure(procedure)[part === "result" ? "result" : "args"] : schema.type(name);
+}
+
+async function* inputAt(path: string): Chunks {
+  try {
+    yield* path === "-" ? process.stdin : createReadStream(path);
+  } catch (error) {
+    throw new Failure(Exit.USAGE, `cannot read ${path}: ${describeSystemError(error)}`);
+  }
+}
+
+async function write(output: string | Uint8Array): Promise<void> {
+  if (output.length > 0 && !process.stdout.write(output)) await once(process.stdout, "drain");
+}
+
+/** A terminal would act on the controls that JSON leaves as they are. */
+function lineOf(value: Json, isPretty: boolean = process.stdout.isTTY): string {
+  const text = JSON.stringify(value, undefined, isPretty ? 2 : undefined);
+  return `${text.replace(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`)}\n`;
+}
+
+export async function list(file: string, flags: Flags): Promise<void> {
+  const { procedures, typeNames } = await schemaOf(file, flags);
+  const lines = procedures.flatMap(({ program, prog, version, vers, signature, proc }, at) => [
+    ...(procedures[at - 1]?.version === version
+      ? []
+      : [`program ${program} = ${prog}, version ${version} = ${vers}`]),
+    `  ${signature} = ${proc}`,
+  ]);
+  await write([...lines, "types", ...typeNames.map((name) => `  ${name}`), ""].join("\n"));
+}
+
+export async function template(file: string, name: string, flags: Flags): Promise<void> {
+  await write(lineOf(codecOf(await schemaOf(file, flags), name).template(), true));
+}
+
+export async function decode(file: string, name: string, input: string, flags: Flags): Promise<void> {
+  const codec = codecOf(await schemaOf(file, flags), name);
+  const chunks = flags.format === "binary" ? inputAt(input) : bytesIn(inputAt(input), flags.format);
+  const lines: string[] = [];
+  const pause = (): Promise<void> => write(lines.splice(0).join(""));
+  await (flags.records ? decodeRecords : decodeValues)(chunks, {
+    codec,
+    xdr: flags.lenient ? LENIENT : {},
+    limitBytes: flags.limitMib * 2 ** 20,
+    take: (value) => lines.push(lineOf(value, flags.pretty)),
+    pause,
+  }).finally(pause);
+}
+
+export async function encode(file: string, name: string, input: string, flags: Flags): Promise<void> {
+  const codec = codecOf(await schemaOf(file, flags), name);
+  const { format, records } = flags;
+  if (format === "binary" && process.stdout.isTTY)
+    throw new Failure(Exit.USAGE, "binary output is not for a terminal: redirect it, or say --format hex");
+  for await (const { value, line } of jsonIn(inputAt(input), JSON_GROWTH * flags.limitMib * 2 ** 20)) {
+    const body = encodedAt(line, codec, value);
+    const mark = Buffer.alloc(records ? 4 : 0);
+    if (records) mark.writeUInt32BE(LAST_FRAGMENT + body.length);
+    const bytes = Buffer.concat([mark, body]);
+    await write(format === "binary" ? bytes : `${bytes.toString(format)}\n`);
+  }
+}
+
+function encodedAt(line: number, codec: JsonCodec, value: Json): Uint8Array {
+  try {
+    return encodeXdr(codec, value);
+  } catch (error) {
+    throw error instanceof JsonPathError ? new Failure(Exit.MISFIT, `line ${line}: ${error.message}`) : error;
+  }
+}
+
+/** @param json  JSON, `@FILE`, or `-`: each value in it is one call */
+export async function call(
+  file: string,
+  name: string,
+  server: string,
+  json: string,
+  flags: Flags,
+): Promise<void> {
+  const procedure = (await schemaOf(file, flags)).procedure(name);
+  const input = json === "-" || json.startsWith("@") ? inputAt(json.replace(/^@/, "")) : [Buffer.from(json)];
+  const { caller, close } = await connect(server, procedure, flags, flags.lenient ? LENIENT : {});
+  let calls = 0;
+  try {
+    for await (const { value } of jsonIn(input, JSON_GROWTH * flags.limitMib * 2 ** 20)) {
+      await write(lineOf(await caller.call(procedure, value), flags.pretty));
+      calls += 1;
+    }
+  } finally {
+    await close();
+  }
+  if (calls === 0) throw new Failure(Exit.MISFIT, "the arguments are empty, so nothing was called");
+}

@@ -1,0 +1,123 @@
+import { readFileSync } from "node:fs";
+import { describeSystemError } from "../../base/system-error.ts";
+import { Gssapi } from "../../gssapi/index.ts";
+import {
+  authSys,
+  boundTransport,
+  boundUdp,
+  type ClientTransport,
+  GssCaller,
+  type HostPort,
+  type LocalEnd,
+  parseAddress,
+  type RpcCaller,
+  RpcClient,
+  RpcUdpClient,
+  tcpTransport,
+  tlsTransport,
+  unixTransport,
+} from "../../oncrpc/index.ts";
+import type { XdrReaderOptions } from "../../xdr/index.ts";
+import { Exit, Failure } from "./failure.ts";
+
+export const PROTECTIONS = { krb5: "none", krb5i: "integrity", krb5p: "privacy" } as const;
+
+export interface CallFlags extends LocalEnd {
+  readonly udp?: true;
+  readonly tls?: true;
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+  readonly rpcbindPort?: number;
+  readonly auth?: "none" | "sys" | keyof typeof PROTECTIONS;
+  readonly uid?: number;
+  readonly gid?: number;
+  readonly gids?: number[];
+  readonly service?: string;
+  readonly timeoutMs: number;
+  readonly limitMib: number;
+}
+
+interface Program {
+  readonly prog: number;
+  readonly vers: number;
+}
+
+export interface Connection {
+  readonly caller: RpcCaller;
+  readonly close: () => Promise<void>;
+}
+
+const UNIX = "unix:";
+/** The port of an address that names none. */
+const BY_RPCBIND = -1;
+const UDP_MESSAGE_MAX = 65_507;
+
+/** @param server  `HOST`, whose rpcbind is asked, `HOST:PORT`, or `unix:PATH` */
+export async function connect(
+  server: string,
+  { prog, vers }: Program,
+  flags: CallFlags,
+  xdr: XdrReaderOptions,
+): Promise<Connection> {
+  const { uid, gid, gids, timeoutMs, udp } = flags;
+  const ids = { ...(uid !== undefined && { uid }), ...(gid !== undefined && { gid }), ...(gids && { gids }) };
+  const auth = flags.auth ?? (Object.keys(ids).length > 0 ? "sys" : "none");
+  const options = { timeoutMs, xdr, ...(auth === "sys" && { credential: authSys(ids) }) };
+  const at = server.startsWith(UNIX) ? undefined : parseAddress(server, BY_RPCBIND);
+  const isTls = (flags.tls ?? flags.ca ?? flags.cert) !== undefined;
+  const isKerberos = auth !== "none" && auth !== "sys";
+  if (at === undefined && (udp || isTls))
+    throw new Failure(Exit.USAGE, "a Unix-domain socket has neither UDP nor TLS");
+  if (udp && (isTls || isKerberos))
+    throw new Failure(Exit.USAGE, "over UDP there is neither TLS nor Kerberos");
+  const program = { ...flags, prog, vers };
+  if (at !== undefined && udp) {
+    const target = at.port === BY_RPCBIND ? boundUdp({ ...program, host: at.host }) : at;
+    const rpc = new RpcUdpClient(target, { ...flags, ...options, callLimitBytes: UDP_MESSAGE_MAX });
+    return { caller: rpc, close: async () => rpc.close() };
+  }
+  const transport = at === undefined ? unixTransport(server.slice(UNIX.length)) : overTcp(at, program, isTls);
+  const rpc = new RpcClient(transport, { ...options, recordLimitBytes: flags.limitMib * 2 ** 20 });
+  if (!isKerberos) return { caller: rpc, close: async () => rpc.close() };
+  const gss = await Gssapi.load();
+  const { service = `nfs@${at?.host ?? "localhost"}` } = flags;
+  const caller = new GssCaller(rpc, {
+    prog,
+    vers,
+    protection: PROTECTIONS[auth],
+    initiate: () => gss.initiate(service),
+  });
+  return { caller, close: () => caller.close().then(() => rpc.close()) };
+}
+
+function overTcp({ host, port }: HostPort, program: Program & CallFlags, isTls: boolean): ClientTransport {
+  const plain =
+    port === BY_RPCBIND ? boundTransport({ ...program, host }) : tcpTransport({ host, port }, program);
+  if (!isTls) return plain;
+  const { prog, vers, ca, cert, key, reservedPort, localAddress } = program;
+  const files = {
+    ...(ca && { ca: read(ca) }),
+    ...(cert && { cert: read(cert) }),
+    ...(key && { key: read(key) }),
+  };
+  const secured = (to: number): ClientTransport =>
+    tlsTransport({ host, port: to }, { prog, vers, reservedPort, localAddress, ...files });
+  if (port !== BY_RPCBIND) return secured(port);
+  return {
+    target: plain.target,
+    async connect(signal) {
+      const found = await plain.connect(signal);
+      found.destroy();
+      return secured(parseAddress(found.peer).port).connect(signal);
+    },
+  };
+}
+
+function read(path: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (error) {
+    throw new Failure(Exit.USAGE, `cannot read ${path}: ${describeSystemError(error)}`);
+  }
+}

@@ -1,0 +1,138 @@
+import type { Json } from "../../json/index.ts";
+import { Exit, Failure } from "./failure.ts";
+
+export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+/** Text as people save it: UTF-8 or UTF-16, with or without a byte order mark. */
+async function* textOf(chunks: Chunks): AsyncGenerator<string, void> {
+  let decoder: InstanceType<typeof TextDecoder> | undefined;
+  let head = Buffer.alloc(0);
+  const decode = (bytes: Uint8Array, stream: boolean): string => {
+    decoder ??= new TextDecoder(encodingOf(bytes), { fatal: true });
+    try {
+      return decoder.decode(bytes, { stream });
+    } catch {
+      throw new Failure(
+        Exit.MISFIT,
+        `the input is no text in ${decoder.encoding.toUpperCase()}: save it as UTF-8`,
+      );
+    }
+  };
+  for await (const chunk of chunks) {
+    if (decoder !== undefined) yield decode(chunk, true);
+    else {
+      head = Buffer.concat([head, chunk]);
+      if (head.length >= 2) yield decode(head, true);
+    }
+  }
+  yield decode(decoder === undefined ? head : new Uint8Array(0), false);
+}
+
+/** JSON, hex and base64 begin with ASCII, so a zero byte tells UTF-16 too. */
+function encodingOf([first, second]: Uint8Array): string {
+  if (first === 0xff || second === 0) return "utf-16le";
+  return first === 0xfe || first === 0 ? "utf-16be" : "utf-8";
+}
+
+const FORMS = {
+  hex: { unit: 2, skipped: /[\s:]+/g, wrong: /[^0-9a-fA-F]/ },
+  base64: { unit: 4, skipped: /\s+/g, wrong: /[^\w+/=-]/ },
+} as const;
+
+/** The bytes that text stands for, however it is wrapped. Base64 may be padded after each value. */
+export async function* bytesIn(chunks: Chunks, form: "hex" | "base64"): AsyncGenerator<Uint8Array, void> {
+  const { unit, skipped, wrong } = FORMS[form];
+  let rest = "";
+  for await (const piece of textOf(chunks)) {
+    const text = rest + piece.replace(skipped, "");
+    const bad = wrong.exec(text)?.[0];
+    if (bad !== undefined)
+      throw new Failure(Exit.MISFIT, `the input is not ${form}: it has ${JSON.stringify(bad)}`);
+    const end = text.length - (text.length % unit);
+    rest = text.slice(end);
+    const parts = text.slice(0, end).split(/=+/);
+    yield Buffer.concat(parts.map((part) => Buffer.from(part, form)));
+  }
+  if (rest.length === 1) throw new Failure(Exit.MISFIT, `the ${form} ends in the middle of a byte`);
+  yield Buffer.from(rest, form);
+}
+
+export interface JsonAt {
+  readonly value: Json;
+  /** Where it begins. */
+  readonly line: number;
+}
+
+/** JSON values, one after the other: a line each, or over many lines. */
+export async function* jsonIn(chunks: Chunks, limitBytes: number): AsyncGenerator<JsonAt, void> {
+  const cutter = new JsonCutter(limitBytes);
+  for await (const text of textOf(chunks)) yield* cutter.push(text);
+  yield* cutter.end();
+}
+
+/** Finds where each value ends. What is in it is for `JSON.parse` to judge. */
+class JsonCutter {
+  private readonly limitBytes: number;
+  private begun = "";
+  private line = 1;
+  /** Of the value that has begun; 0: none has. */
+  private firstLine = 0;
+  private depth = 0;
+  private isInString = false;
+  private isEscaped = false;
+
+  constructor(limitBytes: number) {
+    this.limitBytes = limitBytes;
+  }
+
+  *push(text: string): Generator<JsonAt, void> {
+    let start = 0;
+    for (let at = 0; at < text.length; at++) {
+      const char = text[at]!;
+      if (char === "\n") this.line += 1;
+      const isSpace = char <= " " || char === "\ufeff";
+      if (this.firstLine === 0) {
+        start = at + Number(isSpace);
+        if (isSpace) continue;
+        this.firstLine = this.line;
+      }
+      if (!this.endsWith(char, isSpace)) continue;
+      yield this.parsed(this.begun + text.slice(start, at + 1));
+      start = at + 1;
+    }
+    this.begun += text.slice(start);
+    if (this.begun.length > this.limitBytes)
+      throw new Failure(Exit.MISFIT, `line ${this.firstLine}: a value is larger than --limit-mib allows`);
+  }
+
+  *end(): Generator<JsonAt, void> {
+    if (this.firstLine !== 0) yield this.parsed(this.begun);
+  }
+
+  private endsWith(char: string, isSpace: boolean): boolean {
+    if (this.isInString) {
+      this.isInString = this.isEscaped || char !== '"';
+      this.isEscaped = !this.isEscaped && char === "\\";
+      return !this.isInString && this.depth === 0;
+    }
+    if (char === '"') this.isInString = true;
+    else if (char === "{" || char === "[") this.depth += 1;
+    else if (char === "}" || char === "]") return --this.depth <= 0;
+    return isSpace && this.depth === 0;
+  }
+
+  private parsed(text: string): JsonAt {
+    const { firstLine: line } = this;
+    this.begun = "";
+    this.firstLine = 0;
+    try {
+      return { value: JSON.parse(text), line };
+    } catch (error) {
+      const cause = /[\u201c\u201d]/.test(text) ? "; it has typographic quotes" : "";
+      const problem = JSON.stringify((error as Error).message)
+        .slice(1, -1)
+        .replaceAll('\\"', '"');
+      throw new Failure(Exit.MISFIT, `the value that begins in line ${line} is not JSON: ${problem}${cause}`);
+    }
+  }
+}

@@ -1,0 +1,12 @@
+/**
+ * XDR as JSON and back, for any `.x` file and without generated code.
+ *
+ * ```ts
+ * const schema = new Schema(readFileSync("mount.x", "utf8"));
+ * const json = decodeXdr(schema.type("exports"), bytes);
+ * const exports = await rpc.call(schema.procedure("MOUNTPROC_EXPORT"), null);
+ * ```
+ */
+export { JsonPathError } from "./misfit.ts";
+export type { Json } from "./part.ts";
+export { JsonCodec, type JsonProcedure, Schema, SchemaError, type SchemaOptions } from "./schema.ts";

@@ -1,0 +1,46 @@
+import { XdrError, type XdrErrorCode } from "../xdr/index.ts";
+
+const SHOWN_MAX = 40;
+const NAMES_MAX = 20;
+
+/** Bytes or JSON that are no value of their type. `field` is the whole path: `args.entries[3].name`. */
+export class JsonPathError extends XdrError {
+  /** Where the item begins in the bytes; undefined: JSON was encoded. */
+  readonly offset: number | undefined;
+  /** The message without path and offset. */
+  readonly problem: string;
+
+  constructor(code: XdrErrorCode, problem: string, path: string, offset?: number) {
+    super(code, offset === undefined ? problem : `${problem}, at byte ${offset}`, path);
+    this.offset = offset;
+    this.problem = problem;
+  }
+}
+
+/**
+ * What to throw for an error of an item, one level further out.
+ * @param step  from there to the item: `.name`, `[3]`
+ * @param offset  where the item begins
+ */
+export function within(error: unknown, step: string, offset?: number): unknown {
+  if (error instanceof JsonPathError)
+    return new JsonPathError(error.code, error.problem, step + error.field, error.offset ?? offset);
+  return error instanceof XdrError ? new JsonPathError(error.code, error.message, step, offset) : error;
+}
+
+export function expected(what: string, found: unknown, code: XdrErrorCode = "XDR_OUT_OF_RANGE"): XdrError {
+  return new XdrError(code, `expected ${what}, found ${shown(found)}`);
+}
+
+export function listed(names: readonly string[]): string {
+  const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : "";
+  return names.slice(0, NAMES_MAX).join(", ") + more;
+}
+
+export function shown(value: unknown): string {
+  if (value === undefined) return "nothing";
+  if (Array.isArray(value)) return `an array of ${value.length}`;
+  if (typeof value === "object" && value !== null) return "an object";
+  if (typeof value !== "string") return String(value);
+  return JSON.stringify(value.length > SHOWN_MAX ? `${value.slice(0, SHOWN_MAX)}…` : value);
+}

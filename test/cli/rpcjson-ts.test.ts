@@ -1,0 +1,151 @@
+// test-budget-s: 20
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { calcV1Service } from "../../examples/calculator/calc.ts";
+import { bytesIn, jsonIn } from "../../src/cli/rpcjson-ts/text-input.ts";
+import { decodeValues } from "../../src/cli/rpcjson-ts/values.ts";
+import { Schema } from "../../src/json/index.ts";
+import { RpcServer } from "../../src/oncrpc/index.ts";
+import { RpcbindServer } from "../../src/rpcbind/index.ts";
+import { ROOT, run } from "../support/child-programs.ts";
+import { RealCluster } from "../support/real-cluster.ts";
+import { scratchDirectory } from "../support/scratch-directory.ts";
+
+const CALC = join(ROOT, "examples", "calculator", "calc.x");
+const DIRECTORY = scratchDirectory();
+const rpcjson = (...args: string[]) =>
+  run([process.execPath, join(ROOT, "bin", "rpcjson-ts"), ...args], { cwd: DIRECTORY });
+const byteByByte = (bytes: Buffer) => [...bytes].map((byte) => Uint8Array.of(byte));
+
+async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const found: T[] = [];
+  for await (const item of items) found.push(item);
+  return found;
+}
+
+test("JSON, hex and base64 are read as people save them, however they arrive", async () => {
+  const text = '{\r\n "a": "ä}\\\\\\""\r\n}\r\n\r\n12 "x"[]null';
+  const utf16 = Buffer.from(`\ufeff${text}`, "utf16le");
+  for (const saved of [
+    Buffer.from(text),
+    Buffer.from(`\ufeff${text}`),
+    utf16,
+    utf16.subarray(2),
+    Buffer.from(utf16).swap16(),
+  ])
+    for (const chunks of [[saved], byteByByte(saved)])
+      assert.equal(
+        (await all(jsonIn(chunks, 100))).map(({ value, line }) => [line, value]),
+        [
+          [1, { a: 'ä}\\"' }],
+          [5, 12],
+          [5, "x"],
+          [5, []],
+          [5, null],
+        ],
+      );
+  for (const [form, written] of [
+    ["hex", "61 62:6\r\n364"],
+    ["base64", "YQ==\r\nYm\nNk"],
+  ] as const)
+    for (const chunks of [[Buffer.from(written)], byteByByte(Buffer.from(written))])
+      assert.is(Buffer.concat(await all(bytesIn(chunks, form))).toString(), "abcd");
+});
+
+test("values are decoded across chunks, and the offset of an error counts from the start of the input", async () => {
+  const values: unknown[] = [];
+  const reading = {
+    codec: new Schema("struct s { string name<4>; };").type("s"),
+    xdr: {},
+    limitBytes: 100,
+    take: (value: unknown) => values.push(value),
+    pause: async () => {},
+  };
+  const failure = await decodeValues(
+    byteByByte(Buffer.from("00000001610000000000000000000005", "hex")),
+    reading,
+  ).catch(String);
+  assert.equal(values, [{ name: "a" }, { name: "" }]);
+  assert.match(failure!, "value 3: s.name: length 5 exceeds 4, at byte 12");
+});
+
+test("a template is encoded and decoded, with record marks, in base64", async () => {
+  assert.match(
+    (await rpcjson("list", CALC)).stdout,
+    /program CALC = \d+, version CALC_V1 = 1\n.*CALC_ADD\(calc_args\) = 1/s,
+  );
+  const { stdout: template } = await rpcjson("template", CALC, "CALC_ADD");
+  writeFileSync(join(DIRECTORY, "args.json"), template + template.replace("0", "7"));
+  const flags = ["--format=base64", "--records"];
+  writeFileSync(
+    join(DIRECTORY, "args.txt"),
+    (await rpcjson("encode", CALC, "calc_args", "args.json", ...flags)).stdout,
+  );
+  const decoded = await rpcjson("decode", CALC, "calc_args", "args.txt", ...flags);
+  assert.is(decoded.stdout, '{"left":0,"right":0}\n{"left":7,"right":0}\n');
+  const wrong = await rpcjson("decode", CALC, "calc", "args.txt");
+  assert.equal([wrong.code, wrong.stderr.includes("calc_args")], [2, true]);
+});
+
+test("a procedure is called over each transport, by address or by rpcbind, with a credential", async () => {
+  const service = calcV1Service({
+    add: ({ left }, { credential }) => ({
+      ok: true,
+      value: left + (credential.flavor === "sys" ? credential.uid : 0),
+    }),
+  });
+  const server = new RpcServer({ services: [service] });
+  const rpcbind = await RpcbindServer.start({ port: 0 });
+  const at = await server.listen();
+  rpcbind.register({ ...service, netid: "tcp", at });
+  rpcbind.register({ ...service, netid: "udp", at: await server.listenUdp() });
+  await server.listenUnix(join(DIRECTORY, "socket"));
+  const bound = ["127.0.0.1", `--rpcbind-port=${rpcbind.port}`];
+  const call = (name: string, json: string, [to, ...flags]: string[]) =>
+    rpcjson("call", CALC, name, to!, json, ...flags);
+  try {
+    for (const way of [[`127.0.0.1:${at.port}`], bound, [...bound, "--udp"], ["unix:socket"]])
+      assert.is(
+        (await call("CALC_ADD", '{"left":40,"right":0}', [...way, "--uid=2"])).stdout,
+        '{"ok":true,"value":42}\n',
+      );
+    const misfit = await call("CALC_ADD", '{"left":"40"}', bound);
+    assert.equal(
+      [misfit.code, misfit.stderr],
+      [1, 'rpcjson-ts: args.left: expected a whole number, found "40"\n'],
+    );
+    assert.is((await call("CALC_DIVIDE", '{"left":1,"right":1}', bound)).code, 3);
+  } finally {
+    await Promise.all([server.close(), rpcbind.stop()]);
+  }
+});
+
+test("the store takes a put and a get that are made of kv.x alone", async () => {
+  const cluster = await RealCluster.prepare();
+  try {
+    for (const server of cluster.servers) server.start();
+    const { address } = await cluster.leader();
+    const kv = join(ROOT, "idl", "kv.x");
+    const key = { text: "mykey" };
+    const put = {
+      ...JSON.parse((await rpcjson("template", kv, "KV_PUT")).stdout),
+      key,
+      value: { text: "Hello" },
+    };
+    assert.match(
+      (await rpcjson("call", kv, "KV_PUT", address, JSON.stringify(put))).stdout,
+      '"status":"KV_OK"',
+    );
+    const get = JSON.stringify({ key, revision: 0, consistency: "KV_LINEARIZABLE" });
+    assert.match(
+      (await rpcjson("call", kv, "KV_GET", address, get, "--text")).stdout,
+      '"value":{"text":"Hello"}',
+    );
+  } finally {
+    await cluster.stop();
+  }
+});
+
+test.run();
