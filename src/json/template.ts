@@ -1,17 +1,30 @@
 import type { FieldModel, StructModel, Type, UnionModel } from "../rpcgen/resolve/model.ts";
 import { discriminantType } from "../rpcgen/resolve/model.ts";
 import { isBoxed, tailLink } from "../rpcgen/resolve/recursion.ts";
+import { XdrError } from "../xdr/index.ts";
 import { armName, listIn, tagOf } from "./mapping.ts";
 import type { Json } from "./part.ts";
+
+/** After so many, what may be empty is: types that all point to each other would never end. */
+const SHOWN_ITEMS = 1000;
+const ITEMS_MAX = 1 << 20;
 
 /**
  * A value of a type that shows its shape: zeros, one element in each array, the first arm of each union.
  * @param trail  the types around it
  * @returns undefined: it would contain one of those
  */
-export function templateOf(type: Type, trail: readonly Type[] = []): Json | undefined {
+export function templateOf(
+  type: Type,
+  trail: readonly Type[] = [],
+  made: { items: number } = { items: 0 },
+): Json | undefined {
   if (trail.includes(type)) return undefined;
-  const inner = (part: Type): Json | undefined => templateOf(part, [...trail, type]);
+  made.items += type.kind === "fixed array" || type.kind === "fixed opaque" ? type.bound!.value : 1;
+  if (made.items > ITEMS_MAX) throw new XdrError("XDR_TOO_LONG", "the type is too large for a template");
+  const mayBeEmpty = type.kind === "optional" || type.kind === "variable array";
+  const inner = (part: Type): Json | undefined =>
+    mayBeEmpty && made.items > SHOWN_ITEMS ? undefined : templateOf(part, [...trail, type], made);
   switch (type.kind) {
     case "void":
     case "external":

@@ -1,5 +1,5 @@
 import { chmod } from "node:fs/promises";
-import { isIPv6 } from "node:net";
+import { isIP, isIPv6 } from "node:net";
 import { logFor } from "../base/debug-log.ts";
 import { errnoOf } from "../base/system-error.ts";
 import { PMAP_V2, RPCB_PORT, RPCB_V3, RPCB_V4, RPCBPROG } from "../oncrpc/gen/rpcbind.ts";
@@ -29,7 +29,7 @@ const log = logFor("rpcbind");
 
 export interface RpcbindServerOptions {
   /**
-   * Addresses to listen on, besides the loopback ones; `0.0.0.0` and `::` are all of a family. Default: none.
+   * IP addresses to listen on, besides the loopback ones; `0.0.0.0` and `::` are all of a family. Default: none.
    */
   readonly hosts?: readonly string[];
   /** For TCP and UDP; 0: any that is free. Default: 111, where clients look, and which takes root. */
@@ -80,7 +80,9 @@ export class RpcbindServer {
    * @throws RpcTransportError `LISTEN_FAILED`
    */
   static async start(options: RpcbindServerOptions = {}): Promise<RpcbindServer> {
-    const { port = RPCB_PORT } = options;
+    const { port = RPCB_PORT, hosts = [] } = options;
+    const name = hosts.find((host) => isIP(host) === 0);
+    if (name !== undefined) throw new RangeError(`hosts: "${name}" is not an IP address`);
     for (let tries = 1; ; tries++) {
       try {
         return await RpcbindServer.startAt(port || (await freeTcpPort()), options);
@@ -143,7 +145,12 @@ export class RpcbindServer {
    */
   register({ prog, vers, netid, at }: ServedProgram): () => void {
     const entry = { prog, vers, netid, address: toUniversalAddress(at), owner: ownOwner() };
-    if (this.registry.set(entry)) return () => void this.registry.unset(entry, entry.owner);
+    if (prog !== prog >>> 0 || vers !== vers >>> 0)
+      throw new RangeError("prog and vers: expected unsigned ints");
+    const unregister = (): void => {
+      if (this.registry.findExact(entry) === entry) this.registry.unset(entry, entry.owner);
+    };
+    if (this.registry.set(entry)) return unregister;
     const problem = `it is registered at another address, or ${entry.address} is none for "${netid}"`;
     throw new RpcBindingError("REGISTRATION_REFUSED", `program ${prog} version ${vers}: ${problem}`);
   }

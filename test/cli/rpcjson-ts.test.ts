@@ -48,10 +48,13 @@ test("JSON, hex and base64 are read as people save them, however they arrive", a
       );
   for (const [form, written] of [
     ["hex", "61 62:6\r\n364"],
-    ["base64", "YQ==\r\nYm\nNk"],
+    ["base64", "YQ==\r\nYmM=ZA\n\n"],
   ] as const)
     for (const chunks of [[Buffer.from(written)], byteByByte(Buffer.from(written))])
       assert.is(Buffer.concat(await all(bytesIn(chunks, form))).toString(), "abcd");
+  for (const written of ["AAAAAAAAAAE\nAAAAAAAAAAI\n", "AAAAAQ==A==="])
+    for (const chunks of [[Buffer.from(written)], byteByByte(Buffer.from(written))])
+      assert.match(await all(bytesIn(chunks, "base64")).then(() => "read", String), "is not base64");
 });
 
 test("values are decoded across chunks, and the offset of an error counts from the start of the input", async () => {

@@ -73,6 +73,13 @@ testThatNeeds(
       [],
     );
     unregister();
+    const in6 = rpcbind.register({ prog, vers, netid: "tcp6", at: await server.listen({ host: "::1" }) });
+    assert.is(
+      (await ping(new RpcClient(boundTransport({ host: "localhost", prog, vers, reservedPort: true }))))
+        ?.host,
+      "::1",
+    );
+    in6();
     const gone = await failureOfClass(
       RpcTransportError,
       ping(new RpcClient(boundTransport({ host, prog, vers }))),

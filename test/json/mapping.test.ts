@@ -94,7 +94,11 @@ test("errors name the path, what was expected, and the offset", () => {
       'args[0][1].name: expected a string, or {"hex": "…"}, found 5',
     ],
     [args, [[{ nam: "a" }], "1"], 'args[0][0]: there is no field "nam"; expected name'],
-    [args, [[], 2 ** 53], 'args[1]: expected a whole number in quotes, as in "12", found 9007199254740992'],
+    [
+      args,
+      [[], 2 ** 53],
+      'args[1]: expected a whole number in quotes, as in "12", found a number beyond 2^53 - 1',
+    ],
     [SCHEMA.type("paint"), { c: "red" }, 'paint.c: expected one of RED, GREEN, VERDE, BLUE, found "red"'],
     [SCHEMA.type("paint"), { c: "BLUE" }, 'paint: there is no arm for c "BLUE"'],
     [SCHEMA.type("paint"), { c: "RED" }, "paint.amount: expected a whole number, found nothing"],
@@ -119,6 +123,15 @@ test("values of generated code become JSON, and come back", () => {
   const file = codec.fromJson(fileCodec, json);
   assert.is(file.type.kind, 2);
   assert.equal(codec.toJson(fileCodec, file), json);
+});
+
+test("a template ends, also of types that all point to each other", () => {
+  const fields = Array.from({ length: 20 }, (_, at) => `m${at} *p${at};`).join(" ");
+  const schema = new Schema(
+    `${Array.from({ length: 20 }, (_, at) => `struct m${at} { ${fields} int n; };`).join("")} typedef opaque big[4000000000];`,
+  );
+  assert.ok(encodeXdr(schema.type("m0"), schema.type("m0").template()).length < 10_000);
+  assert.throws(() => schema.type("big").template(), /too large/);
 });
 
 test.run();

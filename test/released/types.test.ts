@@ -20,6 +20,13 @@ export type KeysOf<T> = T extends unknown ? keyof T : never;
 /** Classes whose constructor takes what no program can have: `KvClient` makes them. */
 const NOT_MADE_BY_PROGRAMS: ReadonlySet<string> = new Set(["KvCluster", "KvAccess"]);
 
+/**
+ * Added to `XdrReader` and `RpcClient`, which the toolkit also takes as arguments. They have private members, so what a
+ * program passes is always an instance of today's class.
+ */
+const ADDED_MEMBERS =
+  /^ *(?:readonly allowsUnknownEnums: |enumValue: |get local\(\)|readonly timeoutMs: number;(?=\s*constructor\(transport)).*$/gm;
+
 type Edit = (declarations: string) => string;
 
 /** Copies declarations in a form that can be compared. */
@@ -76,7 +83,7 @@ async function misfits(release: Release, edit: Edit = (text) => text): Promise<s
   const dist = join(await release.package(), "dist");
   const codes = new Map<string, string>();
   copyDeclarations(join(ROOT, "dist"), join(directory, "today"), (text) => {
-    const edited = edit(text);
+    const edited = edit(text.replace(ADDED_MEMBERS, ""));
     for (const [head, members] of codesIn(edited)) codes.set(head, members);
     return edited;
   });

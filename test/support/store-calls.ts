@@ -1,8 +1,8 @@
-import { kvRangeOkCodec } from "../../src/kv/gen/kv.ts";
+import { kvPairCodec } from "../../src/kv/gen/kv.ts";
 import type { ListQuery } from "../../src/kv/model/list-query.ts";
 import type { Pair } from "../../src/kv/model/pairs.ts";
 import type { MvccStore } from "../../src/kv/store/mvcc-store.ts";
-import { decodeXdr, XdrWriter } from "../../src/xdr/index.ts";
+import { XdrReader, XdrWriter } from "../../src/xdr/index.ts";
 
 /** Its `revision` may be 0, for the current one. */
 export interface RangeQuery extends ListQuery {
@@ -17,10 +17,9 @@ export function rangeOf(
   const search = store.search({ ...query, revision: query.revision || store.revision });
   search.advance(Number.POSITIVE_INFINITY);
   const writer = new XdrWriter();
-  writer.bool(search.writePairs(writer, query.limitBytes));
-  writer.uhyperNumber(search.revision);
-  const { pairs, more } = decodeXdr(kvRangeOkCodec, writer.view());
-  return { pairs: [...pairs], more };
+  const more = search.writePairs(writer, query.limitBytes);
+  const reader = new XdrReader(writer.view());
+  return { pairs: Array.from({ length: reader.uint32() }, () => kvPairCodec.decode(reader)), more };
 }
 
 /** Returns the revision that this made; 0: there was no such key. */

@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { isIP } from "node:net";
 import { describeSystemError } from "../../base/system-error.ts";
 import { Gssapi } from "../../gssapi/index.ts";
 import {
@@ -63,9 +64,13 @@ export async function connect(
   const { uid, gid, gids, timeoutMs, udp } = flags;
   const ids = { ...(uid !== undefined && { uid }), ...(gid !== undefined && { gid }), ...(gids && { gids }) };
   const auth = flags.auth ?? (Object.keys(ids).length > 0 ? "sys" : "none");
+  if (auth !== "sys" && Object.keys(ids).length > 0)
+    throw new Failure(Exit.USAGE, "--uid, --gid and --gids are for --auth sys");
+  if (isIP(flags.localAddress ?? "::") === 0)
+    throw new Failure(Exit.USAGE, "--local-address must be an IP address");
   const options = { timeoutMs, xdr, ...(auth === "sys" && { credential: authSys(ids) }) };
   const at = server.startsWith(UNIX) ? undefined : parseAddress(server, BY_RPCBIND);
-  const isTls = (flags.tls ?? flags.ca ?? flags.cert) !== undefined;
+  const isTls = (flags.tls ?? flags.ca ?? flags.cert ?? flags.key) !== undefined;
   const isKerberos = auth !== "none" && auth !== "sys";
   if (at === undefined && (udp || isTls))
     throw new Failure(Exit.USAGE, "a Unix-domain socket has neither UDP nor TLS");

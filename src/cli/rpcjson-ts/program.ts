@@ -35,6 +35,7 @@ Examples:
 const FLAGS: readonly (readonly [RegExp, string])[] = [
   [/the option xdr: \{ \w+: true \}/, "--lenient"],
   [/another credential, TLS, (.*)\(reservedPort\)/, "--auth, --tls, $1(--reserved-port)"],
+  [/the option (ca|cert|key)\b/, "--$1"],
   [/recordLimitBytes/, "--limit-mib"],
 ];
 

@@ -36,25 +36,35 @@ function encodingOf([first, second]: Uint8Array): string {
 
 const FORMS = {
   hex: { unit: 2, skipped: /[\s:]+/g, wrong: /[^0-9a-fA-F]/ },
-  base64: { unit: 4, skipped: /\s+/g, wrong: /[^\w+/=-]/ },
+  base64: { unit: 4, skipped: /[^\S\n]+/g, wrong: /[^\w+/=\n-]|===/ },
 } as const;
 
-/** The bytes that text stands for, however it is wrapped. Base64 may be padded after each value. */
+/**
+ * The bytes that text stands for. Base64 may be padded after each value. A line of it that ends within a group of four
+ * must be the last: it could be wrapped as well as unpadded.
+ */
 export async function* bytesIn(chunks: Chunks, form: "hex" | "base64"): AsyncGenerator<Uint8Array, void> {
   const { unit, skipped, wrong } = FORMS[form];
+  const misfit = (problem: string): Failure =>
+    new Failure(Exit.MISFIT, `the input is not ${form}: ${problem}`);
   let rest = "";
   for await (const piece of textOf(chunks)) {
     const text = rest + piece.replace(skipped, "");
     const bad = wrong.exec(text)?.[0];
-    if (bad !== undefined)
-      throw new Failure(Exit.MISFIT, `the input is not ${form}: it has ${JSON.stringify(bad)}`);
-    const end = text.length - (text.length % unit);
-    rest = text.slice(end);
-    const parts = text.slice(0, end).split(/=+/);
-    yield Buffer.concat(parts.map((part) => Buffer.from(part, form)));
+    if (bad !== undefined) throw misfit(`it has ${JSON.stringify(bad)}`);
+    const lines = text.split("\n").filter((line) => line !== "");
+    const last = lines.pop() ?? "";
+    if (lines.some(({ length }) => length % unit !== 0))
+      throw misfit("a line is no multiple of 4 characters; pad it with =");
+    const end = last.length - (last.length % unit);
+    rest = last.slice(end) + (end < last.length && text.endsWith("\n") ? "\n" : "");
+    const values = [...lines, last.slice(0, end)].join("").split(/(?<==)(?!=)/);
+    if (values.some((value) => value.includes("=") && value.length % unit !== 0))
+      throw misfit("it has a stray =");
+    yield Buffer.concat(values.map((value) => Buffer.from(value, form)));
   }
-  if (rest.length === 1) throw new Failure(Exit.MISFIT, `the ${form} ends in the middle of a byte`);
-  yield Buffer.from(rest, form);
+  if (rest.trim().length === 1) throw misfit("it ends in the middle of a byte");
+  yield Buffer.from(rest.trim(), form);
 }
 
 export interface JsonAt {

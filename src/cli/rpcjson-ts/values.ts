@@ -100,6 +100,6 @@ function misfit(
   more = "",
 ): Failure {
   const isLenient = code === "XDR_BAD_ENUM" || code === "XDR_BAD_BOOL" || code === "XDR_BAD_PADDING";
-  const hint = isLenient ? "; --lenient accepts that" : more;
+  const hint = isLenient ? "; --lenient may accept that" : more;
   return new Failure(Exit.MISFIT, `${which}: ${field}: ${problem}, at byte ${before + offset}${hint}`);
 }

@@ -9,6 +9,7 @@ import { streamTransport } from "../stream/duplex-stream.ts";
 import type { LocalEnd } from "../stream/local-end.ts";
 import { tcpTransport } from "../stream/tcp-stream.ts";
 import { unixTransport } from "../stream/unix-stream.ts";
+import { hostAddresses } from "../udp/udp-target.ts";
 import { AS_DEVICES_ANSWER, findAddress, PORT_REPLY_BYTES } from "./find-port.ts";
 import { parseUniversalAddress, type ServiceAddress } from "./universal-address.ts";
 import { RPCBIND_SOCKET } from "./well-known.ts";
@@ -38,17 +39,43 @@ export function boundTransport(target: BoundTarget): ClientTransport {
   return {
     target: nameOf(target),
     connect: (signal) =>
-      host === undefined ? connectLocally(target, signal) : connectOverTcp(target, host, signal),
+      host === undefined ? connectLocally(target, signal) : connectInEitherFamily(target, host, signal),
   };
 }
 
-async function connectOverTcp(target: BoundTarget, host: string, signal: AbortSignal): Promise<ByteStream> {
+/** An rpcbind tells only of the family in which it is asked, and a program may be served in the other one alone. */
+async function connectInEitherFamily(
+  target: BoundTarget,
+  host: string,
+  signal: AbortSignal,
+): Promise<ByteStream> {
+  const asked: string[] = [];
+  try {
+    return await connectOverTcp(target, host, signal, asked);
+  } catch (error) {
+    if (!((error as Error).cause instanceof RpcBindingError)) throw error;
+    const other = (await hostAddresses(host).catch(() => [])).find(
+      (one) => isIPv6(one) !== isIPv6(asked[0]!),
+    );
+    if (other === undefined) throw error;
+    return connectOverTcp(target, other, signal, asked).catch(() => Promise.reject(error));
+  }
+}
+
+/** @param asked  gets the address at which rpcbind was asked */
+async function connectOverTcp(
+  target: BoundTarget,
+  host: string,
+  signal: AbortSignal,
+  asked: string[],
+): Promise<ByteStream> {
   const place = tcpTransport(
     { host, port: target.rpcbindPort ?? RPCB_PORT },
     { localAddress: target.localAddress },
   );
   const rpcbind = await connect(place, `the rpcbind at ${place.target}`, target, signal);
   const { host: address } = parseAddress(rpcbind.peer);
+  asked.push(address);
   const found = await ask(rpcbind, target, isIPv6(address) ? "tcp6" : "tcp", signal);
   if (!("port" in found)) throw notThere(target, rpcbind.peer);
   const service = tcpTransport({ host: address, port: found.port }, target);
