@@ -3,8 +3,9 @@ import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { describeSystemError } from "../../base/system-error.ts";
 import { type Json, type JsonCodec, JsonPathError, Schema } from "../../json/index.ts";
+import { beginRecord, endRecord } from "../../oncrpc/message/record-writer.ts";
 import type { Source } from "../../rpcgen/index.ts";
-import { encodeXdr, type XdrReaderOptions } from "../../xdr/index.ts";
+import { type XdrReaderOptions, XdrWriter } from "../../xdr/index.ts";
 import { SourceFiles } from "../rpcgen-ts/source-files.ts";
 import { type CallFlags, connect } from "./connect.ts";
 import { Exit, Failure } from "./failure.ts";
@@ -23,7 +24,6 @@ export interface Flags extends CallFlags {
   readonly pretty?: true;
 }
 
-const LAST_FRAGMENT = 0x8000_0000;
 const LENIENT: XdrReaderOptions = {
   allowNonZeroPadding: true,
   allowTrailingBytes: true,
@@ -105,19 +105,18 @@ export async function encode(file: string, name: string, input: string, flags: F
   if (format === "binary" && process.stdout.isTTY)
     throw new Failure(Exit.USAGE, "binary output is not for a terminal: redirect it, or say --format hex");
   for await (const { value, line } of jsonIn(inputAt(input), JSON_GROWTH * flags.limitMib * 2 ** 20)) {
-    const body = encodedAt(line, codec, value);
-    const mark = Buffer.alloc(records ? 4 : 0);
-    if (records) mark.writeUInt32BE(LAST_FRAGMENT + body.length);
-    const bytes = Buffer.concat([mark, body]);
+    const writer = new XdrWriter();
+    const start = records ? beginRecord(writer) : undefined;
+    try {
+      codec.encode(writer, value);
+    } catch (error) {
+      throw error instanceof JsonPathError
+        ? new Failure(Exit.MISFIT, `line ${line}: ${error.message}`)
+        : error;
+    }
+    if (start !== undefined) endRecord(writer, start);
+    const bytes = writer.take();
     await write(format === "binary" ? bytes : `${bytes.toString(format)}\n`);
-  }
-}
-
-function encodedAt(line: number, codec: JsonCodec, value: Json): Uint8Array {
-  try {
-    return encodeXdr(codec, value);
-  } catch (error) {
-    throw error instanceof JsonPathError ? new Failure(Exit.MISFIT, `line ${line}: ${error.message}`) : error;
   }
 }
 
