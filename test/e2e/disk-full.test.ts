@@ -161,7 +161,7 @@ testOnSmallDisks("the disk of the leader is full: another one leads, and no writ
   await disks.diskOf(leader).fill(LEFT_BYTES);
   assert.is(await puts.many(BEYOND_SEGMENTS_MIB, 1 << 20), undefined);
   await leader.line(/: handing leadership over to server \d$/);
-  assert.is.not((await cluster.leader()).id, leader.id);
+  await eventually("another server leads", async () => (await cluster.leader()).id !== leader.id || undefined);
   disks.diskOf(leader).makeRoom();
   await requireEqual(cluster);
   await puts.check();
@@ -180,8 +180,14 @@ testOnSmallDisks(
       const refusal = await puts.many(1000, sizeBytes);
       assert.is(refusal?.code, "NO_SPACE", `values of ${sizeBytes} bytes`);
     }
-    const put = await cluster.kvClient("put", "key", "value");
-    assert.is(put.code, 4);
+    // A follower that refuses a batch may have room for one entry of it, and a resent write is uncertain.
+    let notRefused = 0;
+    const put = await eventually("kv_client is refused", async () => {
+      const outcome = await cluster.kvClient("put", "key", "value");
+      if (outcome.code === 4) return outcome;
+      notRefused += 1;
+      if (outcome.code !== 0) throw new Error(outcome.stderr);
+    });
     assert.match(
       put.stderr,
       /^kv_client: localhost:\d+ refused: the disk is full; nothing was written, reads go on; make room on the servers' disks\n$/,
@@ -191,7 +197,7 @@ testOnSmallDisks(
     const all = await Promise.all(cluster.servers.map((server) => server.status()));
     const revision = Math.max(...all.map(({ header }) => header.revision));
     const written = puts.writtenCount + 1;
-    assert.ok(revision >= written && revision <= written + puts.uncertainCount);
+    assert.ok(revision >= written && revision <= written + puts.uncertainCount + notRefused);
 
     // A server that is killed now finds no room when it starts, and must not need any.
     const killed = await cluster.follower();

@@ -235,7 +235,8 @@ export class RealCluster {
       return lines.map((line) => `  [${server.id}] ${line}`).join("\n");
     });
     const { message, stack, cause } = error instanceof Error ? error : new Error(String(error));
-    const because = cause === undefined ? "" : `\nbecause of ${cause}`;
+    const { details } = error as { details?: string | false };
+    const because = (details ? `\n${details}` : "") + (cause === undefined ? "" : `\nbecause of ${cause}`);
     const explained = new Error(`${message}${because}\nThe servers said:\n${said.join("\n")}`, {
       cause: error,
     });
