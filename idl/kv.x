@@ -690,6 +690,88 @@ struct kv_watch_res {
 };
 
 /*
+ * KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it expires.
+ *
+ * Whoever may read a key learns the time that its lease has left. The name of the lease is told to administrators
+ * alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is read may
+ * come without its lease.
+ *
+ * Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
+ */
+const KV_WITH_VALUES = 1;
+const KV_WITH_LEASE_NAMES = 2;      /* has no effect for a caller who may not administer */
+const KV_BY_LEVEL = 4;              /* as KV_LIST_LEVELS */
+const KV_BACKWARDS = 8;
+
+struct kv_entries_args {
+    kv_span span;                   /* as in KV_RANGE; if end equals start and is not empty: that key only */
+    unsigned int flags;             /* bitwise OR of the four flags above */
+    unsigned int separator;         /* for KV_BY_LEVEL: a byte, such as '/' */
+    unsigned int limit;             /* maximum number of entries; 0: KV_RANGE_MAX */
+    kv_revision revision;           /* the revision to read at; 0: the current one */
+    kv_consistency consistency;
+    kv_key from;                    /* empty at first; to continue, the previous answer's next */
+};
+
+struct kv_entry {
+    kv_pair pair;                   /* the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0 */
+    unsigned int value_size;
+    kv_lease lease;                 /* zeros: none, not told, or the key is a place in the queue of a lock */
+    unsigned int ttl_ms;            /* of the lease; 0: the key does not expire */
+    unsigned int left_ms;           /* until it expires, unless it is renewed */
+};
+
+/* If next is not empty, there is more: continue as with KV_LIST. */
+struct kv_entries_ok {
+    kv_entry entries<KV_RANGE_MAX>;
+    kv_key next;
+    kv_revision revision;           /* the revision that was read */
+};
+
+union kv_entries_result switch (kv_status status) {
+case KV_OK:
+    kv_entries_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_entries_res {
+    kv_header header;
+    kv_entries_result result;
+};
+
+/*
+ * KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is proportional to the
+ * size of its answer.
+ *
+ * Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
+ */
+struct kv_history_args {
+    kv_key key;
+    unsigned int limit;             /* maximum number of changes; 0: KV_EVENTS_MAX */
+    kv_revision revision;           /* the latest one to report; 0: the current one. To continue, the answer's next */
+    kv_consistency consistency;
+};
+
+struct kv_history_ok {
+    kv_event events<KV_EVENTS_MAX>; /* without previous pairs */
+    kv_revision next;               /* 0: there are no more */
+    bool cut_off;                   /* with next = 0: there may have been older changes, which were compacted */
+};
+
+union kv_history_result switch (kv_status status) {
+case KV_OK:
+    kv_history_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_history_res {
+    kv_header header;
+    kv_history_result result;
+};
+
+/*
  * KV_TXN changes several keys atomically. A transaction is a list of branches, and only the first branch whose checks
  * all hold is executed. Each branch says "if this holds, do that"; a final branch without checks is the "else".
  *
@@ -764,9 +846,11 @@ enum kv_op_kind {
     KV_OP_RANGE = 4,                /* reads from key to end, as in KV_RANGE; at most `number` pairs, 0: KV_RANGE_MAX */
     KV_OP_DELETE_SPAN = 5,          /* deletes from key to end (end must not be empty); at most `number` keys, 0: all */
     KV_OP_ADD = 6,                  /* adds `number` to the key's decimal value; a missing key counts as 0 */
-    KV_OP_PUT_NUMBERED = 7          /* puts a new key: key followed by an ever-increasing number in 16 hex digits. This
+    KV_OP_PUT_NUMBERED = 7,         /* puts a new key: key followed by an ever-increasing number in 16 hex digits. This
                                        lets many callers append to one queue without conflicts. KV_INVALID where the
                                        key would be among the places of a lock (KV_LOCK) */
+    KV_OP_PUT_KEEP_LEASE = 8        /* a put after which the key expires as it did before. Servers of release 0.2.0
+                                       and earlier do not know it: GARBAGE_ARGS */
 };
 
 /*
@@ -775,6 +859,10 @@ enum kv_op_kind {
  *
  * KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum is not
  * within 2^53. Always use it with a session: otherwise a resent call adds twice.
+ *
+ * KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the check that
+ * the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does not exist,
+ * put "0" with the lease and add; else add.
  */
 struct kv_op {
     kv_op_kind kind;
@@ -1064,6 +1152,27 @@ struct kv_change_access_res {
     kv_change_access_result result;
 };
 
+/* KV_WHOAMI says who the caller is, and which rights and denials apply. It needs no right. */
+typedef string kv_caller_name<KV_WHO_MAX>;
+
+struct kv_whoami_ok {
+    kv_caller_name names<KV_RIGHTS_MAX>;    /* user:NAME, then group:NAME; none without a certificate */
+    bool unrestricted;                      /* the cluster has no rights yet, so everybody may do everything */
+    kv_right rights<KV_RIGHTS_MAX>;
+};
+
+union kv_whoami_result switch (kv_status status) {
+case KV_OK:
+    kv_whoami_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_whoami_res {
+    kv_header header;
+    kv_whoami_result result;
+};
+
 /*
  * KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains. Counters start
  * at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
@@ -1132,5 +1241,8 @@ program KV_PROGRAM {
         kv_journal_res KV_JOURNAL(void) = 29;
         kv_lock_res KV_LOCK(kv_lock_args) = 32;
         kv_lock_res KV_LOCK_WAIT(kv_lock_wait_args) = 33;
+        kv_entries_res KV_ENTRIES(kv_entries_args) = 34;
+        kv_history_res KV_HISTORY(kv_history_args) = 35;
+        kv_whoami_res KV_WHOAMI(kv_access_args) = 36;
     } = 1;
 } = 0x20004B56;

@@ -11,12 +11,13 @@
  *     7   an overdue lease of 1,000 keys ends together with a lock's place of the same id (`state/lease-writes.ts`);
  *         the revisions of a restored cluster leap (`store/format/leap.ts`)
  *     8   certificates are revoked, by denials that do not count as rights (`model/access.ts`)
+ *     9   a put keeps the lease of its key (KV_OP_PUT_KEEP_LEASE)
  *
  * Whoever adds something raises `FEATURE_LEVEL`, adds a line here, and puts `since` into the declaration of the
  * procedures that need it. The cluster goes to a level when something of it is first asked for, and every
  * member understands it (`node/feature-levels.ts`).
  */
-export const FEATURE_LEVEL = 8;
+export const FEATURE_LEVEL = 9;
 
 export const ARCHIVE_LEVEL = 2;
 export const COMPACTION_LEVEL = 3;
@@ -26,3 +27,4 @@ export const ACCESS_LEVEL = 6;
 export const LATE_TWINS_LEVEL = 7;
 export const LEAP_LEVEL = 7;
 export const REVOCATION_LEVEL = 8;
+export const KEEP_LEASE_LEVEL = 9;

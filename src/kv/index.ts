@@ -17,6 +17,7 @@ export { RpcAddressError } from "../oncrpc/errors.ts";
 export { CertificateError } from "./certs/errors.ts";
 export { certificates } from "./certs/transport.ts";
 export type {
+  KvAddOptions,
   KvCallOptions,
   KvCountOptions,
   KvListOptions,
@@ -28,6 +29,15 @@ export type {
 } from "./client/call-options.ts";
 export type { TransportFactory } from "./client/client-world.ts";
 export type { KvKeyCondition, KvRangeCondition } from "./client/conditions.ts";
+export type {
+  KvEntriesOptions,
+  KvEntry,
+  KvEntryList,
+  KvEntryOptions,
+  KvHistoryOptions,
+  KvHistoryPage,
+  KvVersion,
+} from "./client/entries.ts";
 export * from "./client/errors.ts";
 export type { KvHolder } from "./client/holders.ts";
 export type { KvBytes } from "./client/key-value-bytes.ts";
@@ -72,4 +82,5 @@ export {
   type KvServerStatus,
   KvStanding,
   KvStatus,
+  type KvWhoamiOk,
 } from "./gen/kv.ts";

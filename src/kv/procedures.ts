@@ -4,18 +4,23 @@ import { isRevocation, type KeySpan, type KvLimits, type Problem } from "./argum
 import {
   ACCESS_LEVEL,
   COMPACTION_LEVEL,
+  KEEP_LEASE_LEVEL,
   LEASE_LEVEL,
   REVOCATION_LEVEL,
   TRANSACTION_LEVEL,
 } from "./feature-level.ts";
 import {
   KV_ACCESS,
+  KV_BACKWARDS,
+  KV_BY_LEVEL,
   KV_CHANGE_ACCESS,
   KV_CHANGE_MEMBERS,
   KV_CHANGE_SETTINGS,
   KV_COMPACT,
   KV_DELETE,
+  KV_ENTRIES,
   KV_GET,
+  KV_HISTORY,
   KV_HISTORY_BYTES,
   KV_HISTORY_CHANGES,
   KV_HISTORY_MS,
@@ -51,13 +56,16 @@ import {
   KV_WATCH_NO_PUTS,
   KV_WATCH_NO_VALUES,
   KV_WATCH_PREVIOUS,
+  KV_WHOAMI,
+  KV_WITH_LEASE_NAMES,
+  KV_WITH_VALUES,
   KvStatus,
   type KvV1Handlers,
 } from "./gen/kv.ts";
-import { keyAfter } from "./key-prefix.ts";
+import { keyAfter, keyOrSpan } from "./key-prefix.ts";
 import { queueOf, unfitGrant, unfitLeases, unfitLock } from "./lease.ts";
 import { refusal } from "./refusal.ts";
-import { addsToStore, touchedByTransaction, unfitTransaction } from "./transaction.ts";
+import { addsToStore, keepsLease, touchedByTransaction, unfitTransaction } from "./transaction.ts";
 
 export type { KeySpan, KvLimits, Problem } from "./arguments.ts";
 
@@ -215,18 +223,19 @@ const WATCH_FLAGS = KV_WATCH_NO_PUTS | KV_WATCH_NO_DELETES | KV_WATCH_NO_VALUES 
 
 function unfitWatch({ spans, flags }: ArgsOf<"watch">): Problem | undefined {
   if (spans.length === 0) return refusal(KvStatus.KV_INVALID, "name at least one span to watch");
-  if ((flags & ~WATCH_FLAGS) === 0) return undefined;
+  return unknownFlags(flags & ~WATCH_FLAGS);
+}
+
+function unknownFlags(flags: number): Problem | undefined {
+  if (flags === 0) return undefined;
   return refusal(KvStatus.KV_INVALID, "this server knows only some of these flags; a newer one may know all");
 }
 
-/** In KV_WATCH, a span whose end equals its start means that one key. */
-function watchedSpan({ start, end }: KeySpan): KeySpan {
-  return end.length > 0 && Buffer.compare(start, end) === 0 ? oneKey({ key: start }) : { start, end };
-}
-
-function unfitList({ separator }: ArgsOf<"list">): Problem | undefined {
+function unfitList({ separator }: { readonly separator: number }): Problem | undefined {
   return separator <= 0xff ? undefined : refusal(KvStatus.KV_INVALID, "the separator is one byte, 0 to 255");
 }
+
+const ENTRY_FLAGS = KV_WITH_VALUES | KV_WITH_LEASE_NAMES | KV_BY_LEVEL | KV_BACKWARDS;
 
 const OF_LEASES = { route: "log", touches: forWriters, again: "sameEnd", since: LEASE_LEVEL } as const;
 
@@ -280,10 +289,18 @@ export const PROCEDURES: {
     again: "nothing",
     problem: unfitList,
   },
+  entries: {
+    call: KV_ENTRIES,
+    route: "read",
+    touches: ({ span }) => ({ reads: [keyOrSpan(span)] }),
+    again: "nothing",
+    problem: (args) => unknownFlags(args.flags & ~ENTRY_FLAGS) ?? unfitList(args),
+  },
+  history: { call: KV_HISTORY, route: "read", touches: readsKey, again: "nothing", problem: emptyKey },
   watch: {
     call: KV_WATCH,
     route: "here",
-    touches: ({ spans }) => ({ reads: spans.map(watchedSpan) }),
+    touches: ({ spans }) => ({ reads: spans.map(keyOrSpan) }),
     again: "nothing",
     problem: unfitWatch,
     waitMs,
@@ -294,6 +311,7 @@ export const PROCEDURES: {
     touches: touchedByTransaction,
     again: "inSession",
     since: TRANSACTION_LEVEL,
+    sinceWith: (args) => (keepsLease(args) ? KEEP_LEASE_LEVEL : undefined),
     adds: addsToStore,
     problem: unfitTransaction,
   },
@@ -331,6 +349,7 @@ export const PROCEDURES: {
       [...granted, ...revoked].some(isRevocation) ? REVOCATION_LEVEL : undefined,
     problem: unfitRights,
   },
+  whoami: { call: KV_WHOAMI, route: "read", touches: nothing, again: "nothing" },
   metrics: { call: KV_METRICS, route: "here", touches: nothing, again: "nothing" },
   journal: { call: KV_JOURNAL, route: "here", touches: nothing, again: "nothing" },
 };

@@ -42,6 +42,7 @@ export const OF_OPS: { readonly [K in KvOpKind]: readonly Member[] } = {
   [KvOpKind.KV_OP_DELETE_SPAN]: ["key", "end", "number"],
   [KvOpKind.KV_OP_ADD]: ["key", "number"],
   [KvOpKind.KV_OP_PUT_NUMBERED]: ["key", "value", "lease"],
+  [KvOpKind.KV_OP_PUT_KEEP_LEASE]: ["key", "value"],
 };
 
 const LEASE_BYTES = 8;
@@ -140,13 +141,14 @@ function invalid(message: string): Problem {
   return refusal(KvStatus.KV_INVALID, message);
 }
 
-const WRITING: readonly KvOpKind[] = [
+/** The operations that give a key a value. */
+export const ADDING: readonly KvOpKind[] = [
   KvOpKind.KV_OP_PUT,
-  KvOpKind.KV_OP_DELETE,
-  KvOpKind.KV_OP_DELETE_SPAN,
   KvOpKind.KV_OP_ADD,
   KvOpKind.KV_OP_PUT_NUMBERED,
+  KvOpKind.KV_OP_PUT_KEEP_LEASE,
 ];
+const WRITING: readonly KvOpKind[] = [...ADDING, KvOpKind.KV_OP_DELETE, KvOpKind.KV_OP_DELETE_SPAN];
 
 /**
  * All keys that any branch may read or write. An add also counts as a read, since it reveals the old value.
@@ -176,9 +178,11 @@ function spanOf({ key, end }: Members, members: readonly Member[]): KeySpan {
   return { start: key, end: isOfSpan(members) ? end : keyAfter(key) };
 }
 
-const ADDING: readonly KvOpKind[] = [KvOpKind.KV_OP_PUT, KvOpKind.KV_OP_ADD, KvOpKind.KV_OP_PUT_NUMBERED];
-
 /** Whether any operation may take up space permanently. */
 export function addsToStore({ branches }: KvTxnArgs): boolean {
   return branches.some(({ ops }) => ops.some(({ kind }) => ADDING.includes(kind)));
+}
+
+export function keepsLease({ branches }: KvTxnArgs): boolean {
+  return branches.some(({ ops }) => ops.some(({ kind }) => kind === KvOpKind.KV_OP_PUT_KEEP_LEASE));
 }

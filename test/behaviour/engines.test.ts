@@ -7,6 +7,7 @@ import { testThatNeeds } from "../support/needs.ts";
 import { RealCluster } from "../support/real-cluster.ts";
 import { ETCD_LACK, RealEtcd } from "../support/real-etcd.ts";
 import { Caller } from "./caller.ts";
+import { OF_COMPACTED_HISTORY, OF_ENTRIES } from "./entries.ts";
 import { OF_EXTREMES } from "./extremes.ts";
 import { OF_LEASES } from "./leases.ts";
 import { OF_PAIRS } from "./pairs.ts";
@@ -26,9 +27,11 @@ const PATIENT = "--request-timeout-ms=60000";
 function behaves(engine: string, lack: string | undefined, begin: () => Promise<Running>): void {
   const all = Object.entries({
     ...OF_WATCHING,
+    ...OF_ENTRIES,
     ...OF_PAIRS,
     ...OF_TRANSACTIONS,
     ...OF_LEASES,
+    ...OF_COMPACTED_HISTORY,
     ...OF_EXTREMES,
   });
   let running: Promise<Running> | undefined;

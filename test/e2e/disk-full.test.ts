@@ -161,7 +161,10 @@ testOnSmallDisks("the disk of the leader is full: another one leads, and no writ
   await disks.diskOf(leader).fill(LEFT_BYTES);
   assert.is(await puts.many(BEYOND_SEGMENTS_MIB, 1 << 20), undefined);
   await leader.line(/: handing leadership over to server \d$/);
-  await eventually("another server leads", async () => (await cluster.leader()).id !== leader.id || undefined);
+  await eventually(
+    "another server leads",
+    async () => (await cluster.leader()).id !== leader.id || undefined,
+  );
   disks.diskOf(leader).makeRoom();
   await requireEqual(cluster);
   await puts.check();
@@ -186,7 +189,7 @@ testOnSmallDisks(
       const outcome = await cluster.kvClient("put", "key", "value");
       if (outcome.code === 4) return outcome;
       notRefused += 1;
-      if (outcome.code !== 0) throw new Error(outcome.stderr);
+      throw new Error(outcome.stdout + outcome.stderr);
     });
     assert.match(
       put.stderr,

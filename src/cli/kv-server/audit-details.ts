@@ -14,7 +14,7 @@ import { toLatin1 } from "../../kv/model/latin1.ts";
 import { type ArgsOf, type KvName, PROCEDURES, type ResOf } from "../../kv/procedures.ts";
 import { rightText } from "../../kv/right-text.ts";
 import { spanText } from "../../kv/span-text.ts";
-import { numberedKey } from "../../kv/transaction.ts";
+import { ADDING, numberedKey } from "../../kv/transaction.ts";
 
 /* What a line of the audit says of each procedure, beside who called and how it ended. */
 
@@ -100,8 +100,7 @@ function ofTransaction(args: KvTxnArgs, { branch, revision, results }: KvTxnOk):
         ? { ...fields, changes: null }
         : { ...fields, unknown: { first: revision, last: revision } };
     const written = isNumbered ? numberedKey(key, Number(number)) : key;
-    if (isNumbered || kind === KvOpKind.KV_OP_PUT || kind === KvOpKind.KV_OP_ADD)
-      last.set(toLatin1(written), changeOf("put", written));
+    if (ADDING.includes(kind)) last.set(toLatin1(written), changeOf("put", written));
     if (kind === KvOpKind.KV_OP_DELETE && Number(number) !== 0)
       last.set(toLatin1(key), changeOf("delete", key));
   }

@@ -26,8 +26,15 @@ export interface KvPutOptions extends KvWriteOptions {
   readonly lease?: KvLeaseId;
   /** The key goes away after this many milliseconds, from 2 seconds to 30 days, unless there is a `lease`. */
   readonly ttlMs?: number;
+  /** True: the key expires as it did before. Not together with `lease` or `ttlMs`. */
+  readonly keepLease?: boolean;
   /** True: write only if there is no such key; instead of `ifRevision: 0`. */
   readonly ifAbsent?: boolean;
+}
+
+export interface KvAddOptions extends KvCallOptions {
+  /** If the call creates the key, it goes away after this many milliseconds. Later calls do not prolong that. */
+  readonly ttlMs?: number;
 }
 
 export interface KvReadOptions extends KvCallOptions {

@@ -14,6 +14,8 @@ const FLAGS: ReadonlySet<string> = new Set([
   "reverse",
   "acrossCompaction",
   "ifAbsent",
+  "keepLease",
+  "values",
   "withState",
   "keepAlive",
   "endsWithKeys",
@@ -35,6 +37,8 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   ifAbsent: ["nx", "ifnotexists", "ifmissing", "ifnonematch", "createonly"],
   ttlMs: ["ex", "px", "expiresin", "expireafter", "ttlseconds"],
   lease: ["leaseid"],
+  keepLease: ["keepttl", "ignorelease"],
+  values: ["value", "withvalues"],
   prefix: ["startswith", "withprefix", "keyprefix", "match", "pattern", "prefixes"],
   key: ["keys"],
   start: ["gt", "gte", "startkey", "from"],
@@ -49,7 +53,6 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
 
 const CONDITION = "this method takes no condition: use txn().if(…)";
 const NO_CONDITIONS = { ifRevision: CONDITION, ifAbsent: CONDITION };
-const NO_LEASE = { lease: "only a put binds a key to a lease", ttlMs: "only a put lets a key expire" };
 const NO_KEY = { key: "a range is { prefix } or { start, end }" };
 
 /** The options of a method. */
@@ -118,16 +121,20 @@ export const OF_PUT: KnownOptions = new KnownOptions([
   "ifAbsent",
   "lease",
   "ttlMs",
+  "keepLease",
   ...OF_CALLS,
 ]);
 export const OF_DELETE: KnownOptions = new KnownOptions(["ifRevision", ...OF_CALLS], {
   ifAbsent: "only a put can have that condition",
 });
 export const OF_TRANSACTION: KnownOptions = new KnownOptions(OF_CALLS, NO_CONDITIONS);
-export const OF_ADD: KnownOptions = new KnownOptions(OF_CALLS, { ...NO_CONDITIONS, ...NO_LEASE });
+export const OF_ADD: KnownOptions = new KnownOptions([...OF_CALLS, "ttlMs"], {
+  ...NO_CONDITIONS,
+  lease: "only a put binds a key to a lease",
+});
 /** Of what takes none. */
 export const OF_STEP: KnownOptions = new KnownOptions([], NO_CONDITIONS);
-export const OF_PUT_IN_TRANSACTION: KnownOptions = new KnownOptions(["lease"], {
+export const OF_PUT_IN_TRANSACTION: KnownOptions = new KnownOptions(["lease", "keepLease"], {
   ...NO_CONDITIONS,
   ttlMs: "a put in a transaction takes a lease: see leases.grant",
 });
@@ -136,6 +143,12 @@ export const OF_RANGE: KnownOptions = new KnownOptions(
   [...OF_SPANS, "limit", "reverse", "separator", "acrossCompaction", ...OF_READS],
   NO_KEY,
 );
+export const OF_ENTRY: KnownOptions = new KnownOptions(["values", ...OF_READS]);
+export const OF_ENTRIES: KnownOptions = new KnownOptions(
+  [...OF_SPANS, "limit", "reverse", "separator", "from", "values", ...OF_READS],
+  NO_KEY,
+);
+export const OF_HISTORY: KnownOptions = new KnownOptions(["limit", ...OF_READS]);
 export const OF_SPAN: KnownOptions = new KnownOptions([...OF_SPANS, "limit"], NO_KEY);
 export const OF_DELETED_SPAN: KnownOptions = new KnownOptions(OF_SPANS, {
   ...NO_KEY,

@@ -2,10 +2,12 @@ import { ACCESS_LEVEL } from "../feature-level.ts";
 import {
   KV_ACCESS,
   KV_CHANGE_ACCESS,
+  KV_WHOAMI,
   type KvAccessOk,
   KvConsistency,
   type KvRight,
   KvStatus,
+  type KvWhoamiOk,
 } from "../gen/kv.ts";
 import type { KvCall } from "../procedures.ts";
 import type { KvCallOptions } from "./call-options.ts";
@@ -32,6 +34,14 @@ export class KvAccess {
   async list(options: KvCallOptions = {}): Promise<KvAccessOk> {
     const delivery = this.deliver(KV_ACCESS, options);
     const { result } = await delivery.carryOut(KV_ACCESS, { consistency: KvConsistency.KV_LINEARIZABLE });
+    if (result.status === KvStatus.KV_OK) return result.ok;
+    throw delivery.refusal(result);
+  }
+
+  /** Who the caller is, and the rights that apply. Everybody may ask that. */
+  async whoami(options: KvCallOptions = {}): Promise<KvWhoamiOk> {
+    const delivery = this.deliver(KV_WHOAMI, options);
+    const { result } = await delivery.carryOut(KV_WHOAMI, { consistency: KvConsistency.KV_LINEARIZABLE });
     if (result.status === KvStatus.KV_OK) return result.ok;
     throw delivery.refusal(result);
   }

@@ -4,7 +4,9 @@ import {
   KV_CHANGE_SETTINGS,
   KV_COMPACT,
   KV_DELETE,
+  KV_ENTRIES,
   KV_GET,
+  KV_HISTORY,
   KV_LIST,
   KV_LOCK,
   KV_PUT,
@@ -23,6 +25,7 @@ import {
 } from "../gen/kv.ts";
 import { type KvCall, nameOf, PROCEDURES } from "../procedures.ts";
 import type {
+  KvAddOptions,
   KvCallOptions,
   KvCountOptions,
   KvLeaseId,
@@ -36,6 +39,17 @@ import type {
 import { type ClientWorld, realWorld, type TransportFactory } from "./client-world.ts";
 import { Delivery, type StatusResult } from "./delivery.ts";
 import { endpointsOf } from "./endpoint.ts";
+import {
+  type KvEntriesOptions,
+  type KvEntry,
+  type KvEntryList,
+  type KvEntryOptions,
+  type KvHistoryOptions,
+  type KvHistoryPage,
+  listEntries,
+  listHistory,
+  readEntry,
+} from "./entries.ts";
 import { type HolderParts, holdersOf, type KvHolder } from "./holders.ts";
 import type { KeepAlive } from "./keep-alive.ts";
 import { type KvBytes, keyBytes, valueBytes } from "./key-value-bytes.ts";
@@ -55,7 +69,7 @@ import {
 import { KvAccess } from "./kv-access.ts";
 import { KvCluster } from "./kv-cluster.ts";
 import type { KvSnapshot } from "./kv-snapshot.ts";
-import { expiringPut, leasedPut } from "./leased-put.ts";
+import { addExpiring, expiringPut, leasedPut } from "./leased-put.ts";
 import { KvLease, KvLeases } from "./leases.ts";
 import { countKeys, listKeys, pagesBackwards, pagesForwards } from "./lists.ts";
 import { type KvLock, type KvLockOptions, type LockParts, lockOutcome, takeLock } from "./locks.ts";
@@ -191,12 +205,21 @@ export class KvClient {
   }
 
   private async putWith(key: KvBytes, value: KvBytes, options: KvPutOptions): Promise<KvPutOk> {
-    const { lease, ttlMs, ifAbsent, ifRevision = ifAbsent ? 0 : undefined } = OF_PUT.check(options);
+    const {
+      lease,
+      ttlMs,
+      keepLease,
+      ifAbsent,
+      ifRevision = ifAbsent ? 0 : undefined,
+    } = OF_PUT.check(options);
     if (ifAbsent && ifRevision !== 0) throw new RangeError("ifAbsent: not together with ifRevision");
     if (options instanceof KvLease) throw new TypeError("options: a lease is given as { lease }");
     const limits = limitsOf(options);
+    if (keepLease && (lease ?? ttlMs) !== undefined)
+      throw new RangeError("keepLease: not together with lease or ttlMs");
+    if (keepLease) return leasedPut(this.txn(limits), key, value, { keepLease }, ifRevision);
     const put = (own: KvLeaseId): Promise<KvPutOk> =>
-      leasedPut(this.txn(limits), key, value, own, ifRevision);
+      leasedPut(this.txn(limits), key, value, { lease: own }, ifRevision);
     if (ttlMs !== undefined && lease === undefined) return expiringPut(this.leases, ttlMs, limits, put);
     return lease === undefined
       ? this.put(key, value, { ...limits, ...(ifRevision !== undefined && { ifRevision }) })
@@ -217,8 +240,8 @@ export class KvClient {
    * Adds to the decimal number that is the key's value, exactly once; a missing key counts as 0.
    * @returns the sum
    */
-  async add(key: KvBytes, number: number = 1, options: KvCallOptions = NO_OPTIONS): Promise<number> {
-    const { results } = await this.txn(OF_ADD.check(options)).add(key, number).commit();
+  async add(key: KvBytes, number: number = 1, options: KvAddOptions = NO_OPTIONS): Promise<number> {
+    const { results } = await addExpiring(this, key, number, OF_ADD.check(options));
     return results[0];
   }
 
@@ -296,6 +319,21 @@ export class KvClient {
    */
   list(options: KvListOptions = NO_OPTIONS): AsyncGenerator<KvKeyList, void> {
     return listKeys(() => this.delivery(KV_LIST, options), options);
+  }
+
+  /** Reads the size, the revisions and the lease of `key`; with `values`, its value too. Undefined: there is no such key. */
+  entry(key: KvBytes, options: KvEntryOptions = NO_OPTIONS): Promise<KvEntry | undefined> {
+    return readEntry(() => this.delivery(KV_ENTRIES, options), key, options);
+  }
+
+  /** Like {@link list}, with all that {@link entry} tells of each key. */
+  entries(options: KvEntriesOptions = NO_OPTIONS): AsyncGenerator<KvEntryList, void> {
+    return listEntries(() => this.delivery(KV_ENTRIES, options), options);
+  }
+
+  /** Reads the changes of `key` up to `revision`, newest first and deletions included, in answers of bounded size. */
+  history(key: KvBytes, options: KvHistoryOptions = NO_OPTIONS): AsyncGenerator<KvHistoryPage, void> {
+    return listHistory(() => this.delivery(KV_HISTORY, options), key, options);
   }
 
   /** Counts keys. At the current revision, millions take no longer than a few. */

@@ -93,7 +93,7 @@ async function* answers(
 }
 
 /** @throws RangeError */
-function separatorOf(separator: KvBytes): number {
+export function separatorOf(separator: KvBytes): number {
   const bytes = toBytes("separator", separator);
   if (bytes.length === 1) return bytes[0]!;
   throw new RangeError(`separator: must be one byte, not ${bytes.length}`);

@@ -15,7 +15,7 @@ export function missingRight<Args>({ proc }: Procedure<Args, unknown>, args: Arg
     ...(cluster === true ? ["administer the cluster"] : []),
   ];
   if (rights.length === 0) return "the server wants a certificate";
-  return `it takes the right to ${rights.join(" and to ")}; kv_client access shows and grants rights`;
+  return `it takes the right to ${rights.join(" and to ")}; kv_client whoami shows your rights, kv_client access grants them`;
 }
 
 function spansText(spans: NonNullable<Touched["reads"]>): string {

@@ -23,6 +23,9 @@ import { type KvPair, ownPair } from "./results.ts";
 /** Which keys: all that begin with `prefix`, or those from `start` up to `end`. */
 export type KvSpanOptions = Pick<KvRangeOptions, "prefix" | "start" | "end">;
 
+/** With which lease a key that is put goes away. */
+export type Binding = Pick<KvPutOptions, "lease" | "keepLease">;
+
 /** The outcome of a transaction: the branch that was executed, counted from 0, and its results. */
 export interface KvTransactionOutcome<Branch extends number, Results extends readonly unknown[]> {
   readonly branch: Branch;
@@ -128,7 +131,7 @@ export class KvTransaction<
     return this as never;
   }
 
-  put(key: KvBytes, value: KvBytes, options: Pick<KvPutOptions, "lease"> = {}): this {
+  put(key: KvBytes, value: KvBytes, options: Binding = {}): this {
     return this.step([putOf(KvOpKind.KV_OP_PUT, key, value, options)], undefined);
   }
 
@@ -245,7 +248,9 @@ async function carryOut(send: SendTransaction, branches: readonly KvBranch[]): P
   const ok = await send(branches);
   const { ops } = branches[ok.branch]!;
   // A put has no result.
-  if (ok.results.length === ops.length || ops.every(({ kind }) => kind === KvOpKind.KV_OP_PUT)) return ok;
+  const isPut = ({ kind }: KvOp): boolean =>
+    kind === KvOpKind.KV_OP_PUT || kind === KvOpKind.KV_OP_PUT_KEEP_LEASE;
+  if (ok.results.length === ops.length || ops.every(isPut)) return ok;
   throw new KvUncertainError(
     `the transaction was carried out at revision ${ok.revision}; what it read is not known any more, since its first answer was lost, and history was compacted or has grown much since`,
     [],
@@ -266,9 +271,11 @@ function opOf(kind: KvOpKind, key: Uint8Array, value: Uint8Array = EMPTY): KvOp 
   return { kind, key, end: EMPTY, value, number: 0, lease: NO_LEASE };
 }
 
-function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, options: Pick<KvPutOptions, "lease">): KvOp {
-  const { lease } = OF_PUT_IN_TRANSACTION.check(options);
-  const op = opOf(kind, keyBytes(key), valueBytes(value));
+function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, options: Binding): KvOp {
+  const { lease, keepLease = false } = OF_PUT_IN_TRANSACTION.check(options);
+  if (keepLease && (lease !== undefined || kind !== KvOpKind.KV_OP_PUT))
+    throw new RangeError("keepLease: not together with another lease, or for a new key");
+  const op = opOf(keepLease ? KvOpKind.KV_OP_PUT_KEEP_LEASE : kind, keyBytes(key), valueBytes(value));
   return lease === undefined ? op : { ...op, lease: leaseBytes(lease) };
 }
 

@@ -24,12 +24,16 @@ export function requireRights({ rights }: EtcdParts, version: number): void {
   if (rights.access.version !== version) throw new Refused(KvStatus.KV_UNAVAILABLE, RIGHTS_CHANGED);
 }
 
-export function etcdAccessAnswers(parts: EtcdParts): EtcdAnswers<"access" | "changeAccess"> {
+export function etcdAccessAnswers(parts: EtcdParts): EtcdAnswers<"access" | "whoami" | "changeAccess"> {
   const { etcd, rights } = parts;
   return {
     async access({ consistency }, call) {
       await new EtcdReader(parts, call, 0, consistency).read();
       return okWith({ rightsVersion: rights.access.version, rights: rights.access.all });
+    },
+    async whoami({ consistency }, call) {
+      await new EtcdReader(parts, call, 0, consistency).read();
+      return okWith(rights.access.of(new Set()));
     },
     async changeAccess(args, call) {
       const { version, all } = rights.access;

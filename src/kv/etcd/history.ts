@@ -11,7 +11,7 @@ const TOO_MANY = "too many watchers are catching up with etcd's history; try aga
 
 interface Rider {
   readonly answer: WatchAnswer;
-  readonly feed: ChangeFeed;
+  readonly feed: Pick<ChangeFeed, "after">;
   leave(failure?: unknown): void;
 }
 
@@ -38,7 +38,7 @@ export class EtcdHistory {
    */
   async read(
     answer: WatchAnswer,
-    feed: ChangeFeed,
+    feed: Rider["feed"],
     withPrevious: boolean,
     signal: AbortSignal,
   ): Promise<void> {

@@ -26,7 +26,7 @@ export function leaseIdOf(name: Uint8Array): string {
 
 function leaseNameOf(id: bigint): Buffer {
   const name = Buffer.alloc(8);
-  name.writeBigUInt64BE(id);
+  name.writeBigUInt64BE(BigInt.asUintN(64, id));
   return name;
 }
 
@@ -113,7 +113,7 @@ export function etcdLeaseAnswers(
   };
 }
 
-async function someAtOnce<Item, Result>(
+export async function someAtOnce<Item, Result>(
   items: readonly Item[],
   work: (item: Item) => Promise<Result>,
 ): Promise<Result[]> {
@@ -132,10 +132,16 @@ async function allIds(etcd: EtcdClient, call: EtcdCall): Promise<string[]> {
   return leases.map(({ id }) => id).filter((id) => !isOwnLease(id));
 }
 
-async function stateOf(etcd: EtcdClient, call: EtcdCall, id: string): Promise<KvLeaseState> {
+/** @param countsKeys  false: `keys` is 0, which saves etcd sending them all */
+export async function stateOf(
+  etcd: EtcdClient,
+  call: EtcdCall,
+  id: string,
+  countsKeys: boolean = true,
+): Promise<KvLeaseState> {
   const { ttl, grantedTtl, keys } = await etcd.ask(call, "repeatable", LEASE_TIME_TO_LIVE, {
     id,
-    keys: true,
+    keys: countsKeys,
   });
   return {
     lease: leaseNameOf(BigInt(id)),

@@ -30,7 +30,7 @@ export interface EtcdPage {
 }
 
 /** etcd limits an answer by pairs, not by bytes. This many of the largest fit into what the gateway takes. */
-const CAUTIOUS_PAIRS = 16;
+export const CAUTIOUS_PAIRS = 16;
 
 /** Reads etcd as of one revision: the one that it is given, or else that of its first answer. */
 export class EtcdReader {

@@ -1,21 +1,26 @@
 import type { KeySpan, KvLimits } from "../arguments.ts";
 import {
   KV_RANGE_MAX,
+  type KvEntriesArgs,
   type KvGetArgs,
+  type KvHistoryArgs,
   type KvListArgs,
-  type KvListOk,
   KvListWhat,
   type KvPair,
   type KvRangeArgs,
   KvStatus,
 } from "../gen/kv.ts";
 import { endOfPrefix, keyAfter } from "../key-prefix.ts";
+import { listOf } from "../model/entries.ts";
 import { keysLeft, levelOf } from "../model/list-query.ts";
 import { bytesOf } from "../model/pairs.ts";
 import { refusal } from "../refusal.ts";
 import { type EtcdAnswers, okWith, type ResultOf } from "./answer.ts";
+import { entriesOf, type Listed } from "./entries.ts";
 import { compactedAt, Refused, unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
+import { EtcdHistory } from "./history.ts";
+import { historyOf } from "./key-history.ts";
 import { isReserved, NO_KEY } from "./keys.ts";
 import { type EtcdPair, isCarriable, requireCarriable } from "./pair.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
@@ -25,12 +30,11 @@ const LEVEL_PAGE = 250;
 /** After this many keys a count with a limit says where to go on. */
 const COUNT_PAGE = 10_000;
 
-type Listed = Partial<Omit<KvListOk, "revision">>;
-
 export function readAnswers(
   parts: EtcdParts,
   { rangeBytes }: KvLimits,
-): EtcdAnswers<"get" | "range" | "list"> {
+): EtcdAnswers<"get" | "range" | "list" | "entries" | "history"> {
+  const passes = new EtcdHistory(parts);
   /** @param gone  the status for a compacted revision: clients of the first procedures do not know KV_COMPACTED */
   const reading =
     <Args extends Pick<KvGetArgs, "revision" | "consistency">, Result>(
@@ -68,6 +72,13 @@ export function readAnswers(
       const { pairs = [], keys = [], count = pairs.length + keys.length, next = NO_KEY } = listed;
       return okWith({ pairs, keys, count, next, revision: reader.revision });
     }),
+    entries: reading(KvStatus.KV_COMPACTED, async (reader, args: KvEntriesArgs, call) => {
+      const listed = await list(reader, listOf(args), rangeBytes, call);
+      return okWith(await entriesOf({ etcd: parts.etcd, reader, call }, args, listed, rangeBytes));
+    }),
+    history: reading(KvStatus.KV_COMPACTED, async (reader, args: KvHistoryArgs, call) =>
+      okWith(await historyOf({ passes, clock: parts.etcd.clock, reader, call }, args, rangeBytes)),
+    ),
   };
 }
 

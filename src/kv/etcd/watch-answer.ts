@@ -24,7 +24,7 @@ export class WatchAnswer {
   /** Of the revision that had no room. */
   private leftOver: readonly KvEvent[] = [];
 
-  constructor({ from, spans, flags }: KvWatchArgs, limitBytes: number) {
+  constructor({ from, spans, flags }: Pick<KvWatchArgs, "from" | "spans" | "flags">, limitBytes: number) {
     this.next = from;
     this.flags = flags;
     this.hasKey = spanMatcher(spans);

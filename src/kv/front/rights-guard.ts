@@ -5,10 +5,19 @@ import { isPromise, seeResult } from "../../oncrpc/late-result.ts";
 import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
 import { holderOf, serialName } from "../certs/certificate.ts";
 import { sentWith } from "../certs/chain.ts";
-import { KV_MAY_READ, KV_MAY_WRITE, type KvChangeAccessArgs, type KvHeader, KvStatus } from "../gen/kv.ts";
+import {
+  KV_MAY_READ,
+  KV_MAY_WRITE,
+  KV_WITH_LEASE_NAMES,
+  type KvChangeAccessArgs,
+  type KvEntriesArgs,
+  type KvHeader,
+  KvStatus,
+  type KvWhoamiRes,
+} from "../gen/kv.ts";
 import type { Access, Names } from "../model/access.ts";
-import { isWrite, nameOf, PROCEDURES, type Touched } from "../procedures.ts";
-import { refusal } from "../refusal.ts";
+import { isWrite, type KvName, nameOf, PROCEDURES, type Touched } from "../procedures.ts";
+import { refusal, statusOfAnswer } from "../refusal.ts";
 import { withHandlers } from "./guard.ts";
 
 /** The rights that a server knows. */
@@ -61,8 +70,9 @@ export function withRights(
   known: () => KnownRights | null,
   inUse: CertificatesInUse = async () => [],
 ): RpcService {
-  return withHandlers(service, (proc, { handler }) => {
+  return withHandlers(service, (proc, row) => {
     const name = nameOf(proc)!;
+    const handler = forCaller(name, row.handler, known);
     const { route } = PROCEDURES[name];
     const touches = PROCEDURES[name].touches as (args: unknown) => Touched;
     const isChange = name === "changeAccess";
@@ -120,6 +130,28 @@ export function withRights(
       return isAllowed ? answer(member, args, context) : answerWhenCurrent(member, args, context);
     };
   });
+}
+
+type Handler = (args: unknown, context: CallContext) => unknown;
+
+/** Engines do not know who calls, and two answers depend on that. */
+function forCaller(name: KvName, handler: Handler, known: () => KnownRights | null): Handler {
+  if (name === "whoami")
+    return async (args, context) => {
+      const res = (await handler(args, context)) as KvWhoamiRes;
+      const ok = known()?.access.of(namesOf(context));
+      return statusOfAnswer(res) === KvStatus.KV_OK && ok !== undefined
+        ? { ...res, result: { ...res.result, ok } }
+        : res;
+    };
+  if (name !== "entries") return handler;
+  return (args, context) => {
+    const access = known()?.access;
+    if (access?.isOpen === true || access?.mayAdminister(namesOf(context)) === true)
+      return handler(args, context);
+    const asked = args as KvEntriesArgs;
+    return handler({ ...asked, flags: asked.flags & ~KV_WITH_LEASE_NAMES }, context);
+  };
 }
 
 /** The refusal of a revocation that would shut out the caller or a server: without a majority, nobody could undo it. */

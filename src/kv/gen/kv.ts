@@ -2284,6 +2284,263 @@ export const kvWatchResCodec: Codec<KvWatchRes> = {
 };
 
 /**
+ * KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it
+ * expires.
+ *
+ * Whoever may read a key learns the time that its lease has left. The name of the lease is told to
+ * administrators
+ * alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is
+ * read may
+ * come without its lease.
+ *
+ * Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
+ */
+export const KV_WITH_VALUES = 1;
+/** has no effect for a caller who may not administer */
+export const KV_WITH_LEASE_NAMES = 2;
+/** as KV_LIST_LEVELS */
+export const KV_BY_LEVEL = 4;
+export const KV_BACKWARDS = 8;
+
+/** struct kv_entries_args */
+export interface KvEntriesArgs {
+  /** as in KV_RANGE; if end equals start and is not empty: that key only */
+  readonly span: KvSpan;
+  /** bitwise OR of the four flags above */
+  readonly flags: number;
+  /** for KV_BY_LEVEL: a byte, such as '/' */
+  readonly separator: number;
+  /** maximum number of entries; 0: KV_RANGE_MAX */
+  readonly limit: number;
+  /** the revision to read at; 0: the current one */
+  readonly revision: KvRevision;
+  readonly consistency: KvConsistency;
+  /** empty at first; to continue, the previous answer's next */
+  readonly from: KvKey;
+}
+export const kvEntriesArgsCodec: Codec<KvEntriesArgs> = {
+  encode(writer, value) {
+    kvSpanCodec.encode(writer, value.span);
+    writer.uint32(value.flags, "kv_entries_args.flags");
+    writer.uint32(value.separator, "kv_entries_args.separator");
+    writer.uint32(value.limit, "kv_entries_args.limit");
+    writer.uhyperNumber(value.revision, "kv_entries_args.revision");
+    kvConsistencyCodec.encode(writer, value.consistency);
+    writer.varOpaque(value.from, KV_KEY_MAX, "kv_entries_args.from");
+  },
+  decode(reader) {
+    return {
+      span: kvSpanCodec.decode(reader),
+      flags: reader.uint32("kv_entries_args.flags"),
+      separator: reader.uint32("kv_entries_args.separator"),
+      limit: reader.uint32("kv_entries_args.limit"),
+      revision: reader.uhyperNumber("kv_entries_args.revision"),
+      consistency: kvConsistencyCodec.decode(reader),
+      from: reader.varOpaque(KV_KEY_MAX, "kv_entries_args.from"),
+    };
+  },
+};
+
+/** struct kv_entry */
+export interface KvEntry {
+  /** the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0 */
+  readonly pair: KvPair;
+  readonly valueSize: number;
+  /** zeros: none, not told, or the key is a place in the queue of a lock */
+  readonly lease: KvLease;
+  /** of the lease; 0: the key does not expire */
+  readonly ttlMs: number;
+  /** until it expires, unless it is renewed */
+  readonly leftMs: number;
+}
+export const kvEntryCodec: Codec<KvEntry> = {
+  encode(writer, value) {
+    kvPairCodec.encode(writer, value.pair);
+    writer.uint32(value.valueSize, "kv_entry.value_size");
+    writer.fixedOpaque(value.lease, 8, "kv_entry.lease");
+    writer.uint32(value.ttlMs, "kv_entry.ttl_ms");
+    writer.uint32(value.leftMs, "kv_entry.left_ms");
+  },
+  decode(reader) {
+    return {
+      pair: kvPairCodec.decode(reader),
+      valueSize: reader.uint32("kv_entry.value_size"),
+      lease: reader.fixedOpaque(8, "kv_entry.lease"),
+      ttlMs: reader.uint32("kv_entry.ttl_ms"),
+      leftMs: reader.uint32("kv_entry.left_ms"),
+    };
+  },
+};
+
+/** If next is not empty, there is more: continue as with KV_LIST. */
+export interface KvEntriesOk {
+  readonly entries: readonly KvEntry[];
+  readonly next: KvKey;
+  /** the revision that was read */
+  readonly revision: KvRevision;
+}
+export const kvEntriesOkCodec: Codec<KvEntriesOk> = {
+  encode(writer, value) {
+    writer.arrayLength(value.entries, KV_RANGE_MAX, "kv_entries_ok.entries");
+    for (const item of value.entries) kvEntryCodec.encode(writer, item);
+    writer.varOpaque(value.next, KV_KEY_MAX, "kv_entries_ok.next");
+    writer.uhyperNumber(value.revision, "kv_entries_ok.revision");
+  },
+  decode(reader) {
+    const entries: KvEntry[] = [];
+    for (let left = reader.arrayLength(KV_RANGE_MAX, 52, "kv_entries_ok.entries"); left > 0; left--)
+      entries.push(kvEntryCodec.decode(reader));
+    return {
+      entries,
+      next: reader.varOpaque(KV_KEY_MAX, "kv_entries_ok.next"),
+      revision: reader.uhyperNumber("kv_entries_ok.revision"),
+    };
+  },
+};
+
+/** union kv_entries_result */
+export type KvEntriesResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvEntriesOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvEntriesResultCodec: Codec<KvEntriesResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvEntriesOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_entries_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvEntriesOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_entries_result.message") };
+    }
+  },
+};
+
+/** struct kv_entries_res */
+export interface KvEntriesRes {
+  readonly header: KvHeader;
+  readonly result: KvEntriesResult;
+}
+export const kvEntriesResCodec: Codec<KvEntriesRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvEntriesResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvEntriesResultCodec.decode(reader) };
+  },
+};
+
+/**
+ * KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is
+ * proportional to the
+ * size of its answer.
+ *
+ * Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
+ */
+export interface KvHistoryArgs {
+  readonly key: KvKey;
+  /** maximum number of changes; 0: KV_EVENTS_MAX */
+  readonly limit: number;
+  /** the latest one to report; 0: the current one. To continue, the answer's next */
+  readonly revision: KvRevision;
+  readonly consistency: KvConsistency;
+}
+export const kvHistoryArgsCodec: Codec<KvHistoryArgs> = {
+  encode(writer, value) {
+    writer.varOpaque(value.key, KV_KEY_MAX, "kv_history_args.key");
+    writer.uint32(value.limit, "kv_history_args.limit");
+    writer.uhyperNumber(value.revision, "kv_history_args.revision");
+    kvConsistencyCodec.encode(writer, value.consistency);
+  },
+  decode(reader) {
+    return {
+      key: reader.varOpaque(KV_KEY_MAX, "kv_history_args.key"),
+      limit: reader.uint32("kv_history_args.limit"),
+      revision: reader.uhyperNumber("kv_history_args.revision"),
+      consistency: kvConsistencyCodec.decode(reader),
+    };
+  },
+};
+
+/** struct kv_history_ok */
+export interface KvHistoryOk {
+  /** without previous pairs */
+  readonly events: readonly KvEvent[];
+  /** 0: there are no more */
+  readonly next: KvRevision;
+  /** with next = 0: there may have been older changes, which were compacted */
+  readonly cutOff: boolean;
+}
+export const kvHistoryOkCodec: Codec<KvHistoryOk> = {
+  encode(writer, value) {
+    writer.arrayLength(value.events, KV_EVENTS_MAX, "kv_history_ok.events");
+    for (const item of value.events) kvEventCodec.encode(writer, item);
+    writer.uhyperNumber(value.next, "kv_history_ok.next");
+    writer.bool(value.cutOff, "kv_history_ok.cut_off");
+  },
+  decode(reader) {
+    const events: KvEvent[] = [];
+    for (let left = reader.arrayLength(KV_EVENTS_MAX, 40, "kv_history_ok.events"); left > 0; left--)
+      events.push(kvEventCodec.decode(reader));
+    return {
+      events,
+      next: reader.uhyperNumber("kv_history_ok.next"),
+      cutOff: reader.bool("kv_history_ok.cut_off"),
+    };
+  },
+};
+
+/** union kv_history_result */
+export type KvHistoryResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvHistoryOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvHistoryResultCodec: Codec<KvHistoryResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvHistoryOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_history_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvHistoryOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_history_result.message") };
+    }
+  },
+};
+
+/** struct kv_history_res */
+export interface KvHistoryRes {
+  readonly header: KvHeader;
+  readonly result: KvHistoryResult;
+}
+export const kvHistoryResCodec: Codec<KvHistoryRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvHistoryResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvHistoryResultCodec.decode(reader) };
+  },
+};
+
+/**
  * KV_TXN changes several keys atomically. A transaction is a list of branches, and only the first branch
  * whose checks
  * all hold is executed. Each branch says "if this holds, do that"; a final branch without checks is the
@@ -2465,6 +2722,11 @@ export const KvOpKind = {
    * key would be among the places of a lock (KV_LOCK)
    */
   KV_OP_PUT_NUMBERED: 7,
+  /**
+   * a put after which the key expires as it did before. Servers of release 0.2.0
+   * and earlier do not know it: GARBAGE_ARGS
+   */
+  KV_OP_PUT_KEEP_LEASE: 8,
 } as const;
 export type KvOpKind = (typeof KvOpKind)[keyof typeof KvOpKind];
 export const kvOpKindCodec: Codec<KvOpKind> = {
@@ -2486,6 +2748,7 @@ function checkKvOpKind(value: number): KvOpKind {
     case KvOpKind.KV_OP_DELETE_SPAN:
     case KvOpKind.KV_OP_ADD:
     case KvOpKind.KV_OP_PUT_NUMBERED:
+    case KvOpKind.KV_OP_PUT_KEEP_LEASE:
       return value;
     default:
       throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "kv_op_kind");
@@ -2500,6 +2763,12 @@ function checkKvOpKind(value: number): KvOpKind {
  * KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum
  * is not
  * within 2^53. Always use it with a session: otherwise a resent call adds twice.
+ *
+ * KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the
+ * check that
+ * the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does
+ * not exist,
+ * put "0" with the lease and add; else add.
  */
 export interface KvOp {
   readonly kind: KvOpKind;
@@ -3410,6 +3679,90 @@ export const kvChangeAccessResCodec: Codec<KvChangeAccessRes> = {
 };
 
 /**
+ * KV_WHOAMI says who the caller is, and which rights and denials apply. It needs no right.
+ *
+ * `typedef string kv_caller_name<KV_WHO_MAX>`
+ */
+export type KvCallerName = string;
+export const kvCallerNameCodec: Codec<KvCallerName> = {
+  encode(writer, value) {
+    writer.string(value, KV_WHO_MAX, "kv_caller_name");
+  },
+  decode(reader) {
+    return reader.string(KV_WHO_MAX, "kv_caller_name");
+  },
+};
+
+/** struct kv_whoami_ok */
+export interface KvWhoamiOk {
+  /** user:NAME, then group:NAME; none without a certificate */
+  readonly names: readonly KvCallerName[];
+  /** the cluster has no rights yet, so everybody may do everything */
+  readonly unrestricted: boolean;
+  readonly rights: readonly KvRight[];
+}
+export const kvWhoamiOkCodec: Codec<KvWhoamiOk> = {
+  encode(writer, value) {
+    writer.arrayLength(value.names, KV_RIGHTS_MAX, "kv_whoami_ok.names");
+    for (const item of value.names) writer.string(item, KV_WHO_MAX, "kv_whoami_ok.names");
+    writer.bool(value.unrestricted, "kv_whoami_ok.unrestricted");
+    writer.arrayLength(value.rights, KV_RIGHTS_MAX, "kv_whoami_ok.rights");
+    for (const item of value.rights) kvRightCodec.encode(writer, item);
+  },
+  decode(reader) {
+    const names: KvCallerName[] = [];
+    for (let left = reader.arrayLength(KV_RIGHTS_MAX, 4, "kv_whoami_ok.names"); left > 0; left--)
+      names.push(reader.string(KV_WHO_MAX, "kv_whoami_ok.names"));
+    const unrestricted = reader.bool("kv_whoami_ok.unrestricted");
+    const rights: KvRight[] = [];
+    for (let left = reader.arrayLength(KV_RIGHTS_MAX, 20, "kv_whoami_ok.rights"); left > 0; left--)
+      rights.push(kvRightCodec.decode(reader));
+    return { names, unrestricted, rights };
+  },
+};
+
+/** union kv_whoami_result */
+export type KvWhoamiResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvWhoamiOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvWhoamiResultCodec: Codec<KvWhoamiResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvWhoamiOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_whoami_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvWhoamiOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_whoami_result.message") };
+    }
+  },
+};
+
+/** struct kv_whoami_res */
+export interface KvWhoamiRes {
+  readonly header: KvHeader;
+  readonly result: KvWhoamiResult;
+}
+export const kvWhoamiResCodec: Codec<KvWhoamiRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvWhoamiResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvWhoamiResultCodec.decode(reader) };
+  },
+};
+
+/**
  * KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains.
  * Counters start
  * at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
@@ -3798,6 +4151,33 @@ export const KV_LOCK_WAIT: Procedure<KvLockWaitArgs, KvLockRes> = {
   result: kvLockResCodec,
 };
 
+export const KV_ENTRIES: Procedure<KvEntriesArgs, KvEntriesRes> = {
+  name: "KV_ENTRIES",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 34,
+  args: kvEntriesArgsCodec,
+  result: kvEntriesResCodec,
+};
+
+export const KV_HISTORY: Procedure<KvHistoryArgs, KvHistoryRes> = {
+  name: "KV_HISTORY",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 35,
+  args: kvHistoryArgsCodec,
+  result: kvHistoryResCodec,
+};
+
+export const KV_WHOAMI: Procedure<KvAccessArgs, KvWhoamiRes> = {
+  name: "KV_WHOAMI",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 36,
+  args: kvAccessArgsCodec,
+  result: kvWhoamiResCodec,
+};
+
 /** Calls version KV_V1 of KV_PROGRAM. */
 export class KvV1Client {
   readonly #caller: RpcCaller;
@@ -3921,6 +4301,18 @@ export class KvV1Client {
   lockWait(args: KvLockWaitArgs, options?: CallOptions): Promise<KvLockRes> {
     return this.#caller.call(KV_LOCK_WAIT, args, options);
   }
+
+  entries(args: KvEntriesArgs, options?: CallOptions): Promise<KvEntriesRes> {
+    return this.#caller.call(KV_ENTRIES, args, options);
+  }
+
+  history(args: KvHistoryArgs, options?: CallOptions): Promise<KvHistoryRes> {
+    return this.#caller.call(KV_HISTORY, args, options);
+  }
+
+  whoami(args: KvAccessArgs, options?: CallOptions): Promise<KvWhoamiRes> {
+    return this.#caller.call(KV_WHOAMI, args, options);
+  }
 }
 
 /** What a server of version KV_V1 of KV_PROGRAM answers. */
@@ -3972,6 +4364,9 @@ export interface KvV1Handlers {
   journal(context: CallContext): KvJournalRes | Promise<KvJournalRes>;
   lock(args: KvLockArgs, context: CallContext): KvLockRes | Promise<KvLockRes>;
   lockWait(args: KvLockWaitArgs, context: CallContext): KvLockRes | Promise<KvLockRes>;
+  entries(args: KvEntriesArgs, context: CallContext): KvEntriesRes | Promise<KvEntriesRes>;
+  history(args: KvHistoryArgs, context: CallContext): KvHistoryRes | Promise<KvHistoryRes>;
+  whoami(args: KvAccessArgs, context: CallContext): KvWhoamiRes | Promise<KvWhoamiRes>;
 }
 
 /**
@@ -4018,6 +4413,9 @@ export function kvV1Service(handlers: Partial<KvV1Handlers>): RpcService {
       dispatch(KV_JOURNAL, "journal", (_args, context) => handlers.journal!(context)),
       dispatch(KV_LOCK, "lock", (args, context) => handlers.lock!(args, context)),
       dispatch(KV_LOCK_WAIT, "lockWait", (args, context) => handlers.lockWait!(args, context)),
+      dispatch(KV_ENTRIES, "entries", (args, context) => handlers.entries!(args, context)),
+      dispatch(KV_HISTORY, "history", (args, context) => handlers.history!(args, context)),
+      dispatch(KV_WHOAMI, "whoami", (args, context) => handlers.whoami!(args, context)),
     ]),
   };
 }

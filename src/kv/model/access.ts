@@ -4,10 +4,12 @@ import { isRevocation, type KeySpan } from "../arguments.ts";
 import {
   KV_MAY_ADMINISTER,
   KV_RIGHTS_MAX,
+  KV_WHO_MAX,
   type KvChangeAccessArgs,
   type KvChangeAccessResult,
   type KvRight,
   KvStatus,
+  type KvWhoamiOk,
   kvAccessOkCodec,
 } from "../gen/kv.ts";
 import { refusal } from "../refusal.ts";
@@ -115,6 +117,15 @@ export class Access {
 
   mayAdminister(names: Names): boolean {
     return this.allowanceOf(names).mayAdminister;
+  }
+
+  /** What applies to a caller. A name that is too long for a right is left out. */
+  of(names: Names): KvWhoamiOk {
+    return {
+      names: [...names].filter((name) => Buffer.byteLength(name) <= KV_WHO_MAX).slice(0, KV_RIGHTS_MAX),
+      unrestricted: this.isOpen,
+      rights: this.rights.filter(({ who }) => names.has(who)),
+    };
   }
 
   /** Whether a checkpoint has to write it again. */

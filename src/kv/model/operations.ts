@@ -69,6 +69,9 @@ function runOne(draft: Draft, op: KvOp, rooms: { readonly get: Room; readonly ra
     case KvOpKind.KV_OP_PUT:
       draft.put(key, op.value, isNone(op.lease) ? undefined : op.lease);
       return NOTHING;
+    case KvOpKind.KV_OP_PUT_KEEP_LEASE:
+      draft.put(key, op.value, SAME_LEASE);
+      return NOTHING;
     case KvOpKind.KV_OP_PUT_NUMBERED:
       return {
         ...NOTHING,

@@ -8,7 +8,7 @@ export interface AccessAnswerParts extends AnswerHeaderParts {
 }
 
 /** Lists the rights, as far as this server has applied the log. */
-export function accessAnswers(parts: AccessAnswerParts): Pick<KvHandlers, "access"> {
+export function accessAnswers(parts: AccessAnswerParts): Pick<KvHandlers, "access" | "whoami"> {
   return {
     access: () => {
       const { version: rightsVersion, all: rights } = parts.machine.access;
@@ -17,5 +17,9 @@ export function accessAnswers(parts: AccessAnswerParts): Pick<KvHandlers, "acces
         result: { status: KvStatus.KV_OK, ok: { rightsVersion, rights } },
       };
     },
+    whoami: () => ({
+      header: answerHeader(parts),
+      result: { status: KvStatus.KV_OK, ok: parts.machine.access.of(new Set()) },
+    }),
   };
 }

@@ -2,6 +2,7 @@ import { NO_REPORTS, type Reports, reportAnswers } from "../front/reports.ts";
 import type { KvHandlers } from "../handlers.ts";
 import { type AccessAnswerParts, accessAnswers } from "./access.ts";
 import { answerHeader } from "./answer-header.ts";
+import { historyAnswers } from "./history.ts";
 import { type LeaseAnswerParts, leaseAnswers } from "./leases.ts";
 import { listAnswers } from "./lists.ts";
 import { waitForTurn } from "./lock-turns.ts";
@@ -36,6 +37,7 @@ export function kvHandlers(parts: KvServiceParts): KvHandlers {
       status: () => ({ header: answerHeader(parts), status: serverStatus(parts) }),
       ...pairAnswers(parts),
       ...listAnswers(parts),
+      ...historyAnswers(parts),
       ...replicaAnswers(parts),
       ...memberAnswers(parts),
       ...snapshotAnswers(parts),

@@ -1,14 +1,15 @@
 import { KV_LEASES_MAX, type KvLeasesOk, KvStatus } from "../gen/kv.ts";
+import { StoreLeaseKind } from "../gen/store.ts";
 import type { KvHandlers } from "../handlers.ts";
+import { type EntryLease, NO_LEASE_NAME } from "../model/entries.ts";
 import { toLatin1 } from "../model/latin1.ts";
+import type { Lease } from "../state/lease.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 
 export interface LeaseAnswerParts extends AnswerHeaderParts {
   readonly machine: StateMachine;
 }
-
-const NO_LEASE = new Uint8Array(8);
 
 /** All leases, as this server knows them. */
 export function leaseAnswers(parts: LeaseAnswerParts): Pick<KvHandlers, "leases"> {
@@ -39,10 +40,14 @@ function leasesFrom({ leases, logTimeMs }: StateMachine, from: string): KvLeases
   const next = ids[KV_LEASES_MAX];
   return {
     leases: ids.slice(0, KV_LEASES_MAX).map((id) => {
-      const { ttlMs, deadlineMs, keys } = leases.get(id)!;
-      const leftMs = Math.min(ttlMs, Math.max(0, deadlineMs - logTimeMs));
-      return { lease: Buffer.from(id, "latin1"), ttlMs, leftMs, keys: keys.length };
+      const lease = leases.get(id)!;
+      return { ...leaseState(lease, logTimeMs), keys: lease.keys.length };
     }),
-    next: next === undefined ? NO_LEASE : Buffer.from(next, "latin1"),
+    next: next === undefined ? NO_LEASE_NAME : Buffer.from(next, "latin1"),
   };
+}
+
+export function leaseState({ id, kind, ttlMs, deadlineMs }: Lease, logTimeMs: number): EntryLease {
+  const lease = kind === StoreLeaseKind.STORE_PLACE ? NO_LEASE_NAME : Buffer.from(id, "latin1");
+  return { lease, ttlMs, leftMs: Math.min(ttlMs, Math.max(0, deadlineMs - logTimeMs)) };
 }

@@ -1,6 +1,8 @@
 import { LateResult, type Reply } from "../../oncrpc/late-result.ts";
 import {
   KV_RANGE_MAX,
+  type KvEntriesOk,
+  type KvHeader,
   type KvListArgs,
   type KvListOk,
   type KvListRes,
@@ -8,62 +10,83 @@ import {
   KvStatus,
 } from "../gen/kv.ts";
 import type { KvHandlers } from "../handlers.ts";
+import { listOf, pairEntry } from "../model/entries.ts";
 import type { ListQuery } from "../model/list-query.ts";
 import { refusal } from "../refusal.ts";
 import type { ListSearch } from "../store/list-search.ts";
 import { answerHeader } from "./answer-header.ts";
+import { leaseState } from "./leases.ts";
 import { type PairAnswerParts, revisionFor, unreadable } from "./pairs.ts";
 
-type Result = KvListRes["result"];
+type Refusal = Exclude<KvListRes["result"], { readonly ok: unknown }>;
 
 const TOO_LONG = "the keys could not be looked at in time; try again a little later";
 const NOTHING: Pick<KvListOk, "pairs" | "keys" | "next"> = { pairs: [], keys: [], next: new Uint8Array(0) };
 
-/** Reads by level, backwards, without values, and counts. */
-export function listAnswers(parts: PairAnswerParts): Pick<KvHandlers, "list"> {
-  const answer = (result: Result): KvListRes => ({ header: answerHeader(parts), result });
+/** Reads by level, backwards, without values, with sizes and leases, and counts. */
+export function listAnswers(parts: PairAnswerParts): Pick<KvHandlers, "list" | "entries"> {
   return {
     list: (args) => {
-      if (args.revision === 0 && isQuickNow(args)) return new LateResult(() => answer(listNow(parts, args)));
-      return listInSteps(parts, args, answer);
+      if (args.what !== KvListWhat.KV_LIST_COUNT || args.revision !== 0 || args.limit !== 0)
+        return searched(parts, args, (search) => readList(parts, args, search));
+      return new LateResult(() => ({ header: answerHeader(parts), result: countNow(parts, args) }));
     },
+    entries: (args) => searched(parts, listOf(args), (search) => readEntries(parts, args.flags, search)),
   };
 }
 
-/**
- * At the current revision, listing keys costs in proportion to the answer, and a full count almost nothing.
- */
-function isQuickNow({ what, limit }: KvListArgs): boolean {
-  if (what === KvListWhat.KV_LIST_COUNT) return limit === 0;
-  return what !== KvListWhat.KV_LIST_LEVELS;
+/** At the current revision a full count costs almost nothing. */
+function countNow({ machine }: PairAnswerParts, args: KvListArgs): KvListRes["result"] {
+  const { revision, store } = machine;
+  const obstacle = unreadable(machine, 0, KvStatus.KV_COMPACTED);
+  if (obstacle !== undefined) return obstacle;
+  return {
+    status: KvStatus.KV_OK,
+    ok: { ...NOTHING, count: store.count(queryOf(args, revision)), revision },
+  };
 }
 
-function listNow(parts: PairAnswerParts, args: KvListArgs): Result {
-  const { revision, store } = parts.machine;
-  const query = queryOf(args, revision);
-  if (query.isCount) {
-    const obstacle = unreadable(parts.machine, 0, KvStatus.KV_COMPACTED);
-    if (obstacle !== undefined) return obstacle;
-    return { status: KvStatus.KV_OK, ok: { ...NOTHING, count: store.count(query), revision } };
-  }
-  const search = store.search(query);
-  search.advance(Number.POSITIVE_INFINITY);
-  return readList(parts, args, search);
+interface Answer<Ok> {
+  readonly header: KvHeader;
+  readonly result: { readonly status: typeof KvStatus.KV_OK; readonly ok: Ok } | Refusal;
 }
 
-async function listInSteps(
+/** Finds the keys, and reads them when the answer is written. */
+function searched<Ok>(
   parts: PairAnswerParts,
   args: KvListArgs,
-  answer: (result: Result) => KvListRes,
-): Promise<Reply<KvListRes>> {
+  read: (search: ListSearch) => Ok,
+): Reply<Answer<Ok>> | Promise<Reply<Answer<Ok>>> {
   const { machine, searches } = parts;
-  const obstacle = unreadable(machine, args.revision, KvStatus.KV_COMPACTED);
+  const answer = (result: Answer<Ok>["result"]): Answer<Ok> => ({ header: answerHeader(parts), result });
+  const begin = (): ListSearch => machine.store.search(queryOf(args, revisionFor(machine, args.revision)));
+  // History may have been compacted while the keys were looked for.
+  const finish = (search: ListSearch): Answer<Ok> =>
+    answer(
+      unreadable(machine, search.revision, KvStatus.KV_COMPACTED) ?? {
+        status: KvStatus.KV_OK,
+        ok: read(search),
+      },
+    );
+  const { what, revision } = args;
+  // At the current revision, listing keys costs in proportion to the answer.
+  if (revision === 0 && (what === KvListWhat.KV_LIST_PAIRS || what === KvListWhat.KV_LIST_KEYS))
+    return new LateResult(() => {
+      const search = begin();
+      search.advance(Number.POSITIVE_INFINITY);
+      return finish(search);
+    });
+  const obstacle = unreadable(machine, revision, KvStatus.KV_COMPACTED);
   if (obstacle !== undefined) return answer(obstacle);
-  const search = machine.store.search(queryOf(args, revisionFor(machine, args.revision)));
+  const search = begin();
   // A search that takes too long is answered with what it has found. The caller goes on from there.
-  if (!(await searches.complete(search)) && !search.hasBegun)
-    return answer(refusal(KvStatus.KV_BUSY, TOO_LONG));
-  return new LateResult(() => answer(readList(parts, args, search)));
+  return searches
+    .complete(search)
+    .then((isDone) =>
+      isDone || search.hasBegun
+        ? new LateResult(() => finish(search))
+        : answer(refusal(KvStatus.KV_BUSY, TOO_LONG)),
+    );
 }
 
 function queryOf(args: KvListArgs, revision: number): ListQuery {
@@ -81,14 +104,22 @@ function queryOf(args: KvListArgs, revision: number): ListQuery {
   };
 }
 
-function readList({ machine, limits }: PairAnswerParts, { what }: KvListArgs, search: ListSearch): Result {
+function readEntries({ machine, limits }: PairAnswerParts, flags: number, search: ListSearch): KvEntriesOk {
+  const { items: entries, next = NOTHING.next } = search.entries(limits.rangeBytes, (pair, record) => {
+    const lease = machine.leases.ownerOf(record);
+    return pairEntry(flags, pair, lease && leaseState(lease, machine.logTimeMs));
+  });
+  return { entries, next, revision: search.revision };
+}
+
+function readList({ limits }: PairAnswerParts, { what }: KvListArgs, search: ListSearch): KvListOk {
   const { revision, count } = search;
-  // History may have been compacted while the keys were looked for.
-  const obstacle = unreadable(machine, revision, KvStatus.KV_COMPACTED);
-  if (obstacle !== undefined) return obstacle;
-  const answered = (found: Partial<KvListOk>, next: Uint8Array = NOTHING.next): Result => ({
-    status: KvStatus.KV_OK,
-    ok: { ...NOTHING, count, revision, ...found, next },
+  const answered = (found: Partial<KvListOk>, next: Uint8Array = NOTHING.next): KvListOk => ({
+    ...NOTHING,
+    count,
+    revision,
+    ...found,
+    next,
   });
   if (what === KvListWhat.KV_LIST_COUNT) return answered({}, search.next);
   if (what === KvListWhat.KV_LIST_PAIRS) {

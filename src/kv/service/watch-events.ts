@@ -68,7 +68,7 @@ function answer(all: readonly KvEvent[], next: number): Result {
   return { status: KvStatus.KV_OK, ok: { events, next } };
 }
 
-function eventOf(change: Change, previous: Pair | null, flags: number): KvEvent {
+export function eventOf(change: Change, previous: Pair | null, flags: number): KvEvent {
   return {
     kind: change.kind === StoreRecordKind.STORE_PUT ? KvEventKind.KV_EVENT_PUT : KvEventKind.KV_EVENT_DELETE,
     pair: shownPair(flags, pairOf(change)),

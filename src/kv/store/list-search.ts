@@ -1,5 +1,7 @@
 import type { XdrWriter } from "../../xdr/index.ts";
+import type { KvEntry } from "../gen/kv.ts";
 import { endOfPrefix } from "../key-prefix.ts";
+import { levelEntry, weightOf } from "../model/entries.ts";
 import { type KeysLeft, keysLeft, type ListQuery, levelOf } from "../model/list-query.ts";
 import { bytesOf, type Pair } from "../model/pairs.ts";
 import type { ChangeReader } from "./change-reader.ts";
@@ -93,6 +95,21 @@ export class ListSearch {
    */
   pairs(limitBytes: number): Fitting<Pair> {
     return this.fitting(limitBytes, (at) => this.changes.pairAt(this.records[at]!), bytesOf);
+  }
+
+  /**
+   * Levels and pairs.
+   * @param entryOf  makes the entry of a pair, which this record has made
+   * @throws StoreDamagedError
+   */
+  entries(limitBytes: number, entryOf: (pair: Pair, record: number) => KvEntry): Fitting<KvEntry> {
+    const entryAt = (at: number): KvEntry => {
+      const key = this.index.entries.key(this.refs[at]!);
+      const level = levelOf(key, this.query);
+      const record = this.records[at]!;
+      return level > 0 ? levelEntry(key.subarray(0, level)) : entryOf(this.changes.pairAt(record), record);
+    };
+    return this.fitting(limitBytes, entryAt, weightOf);
   }
 
   /**

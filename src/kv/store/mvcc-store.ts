@@ -194,6 +194,11 @@ export class MvccStore {
     return this.index.valueAt(ref, revision);
   }
 
+  /** The record of a key's last change up to `revision`, also if that is a deletion; 0: none is known. */
+  lastChangeAt({ ref }: LocatedKey, revision: number): number {
+    return Math.abs(this.index.changeAt(ref, revision));
+  }
+
   /** Of a key that was just located; zeros: there is no such key. */
   ageAt({ ref, modRevision }: LocatedKey): Pick<Pair, "createRevision" | "keyVersion"> {
     const { entries } = this.index;

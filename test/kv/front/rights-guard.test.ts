@@ -10,6 +10,7 @@ import {
   KV_MAY_ADMINISTER,
   KV_MAY_READ,
   KV_MAY_WRITE,
+  KV_WITH_LEASE_NAMES,
   KvChangeKind,
   KvConsistency,
   KvField,
@@ -68,7 +69,11 @@ const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
   changeAccess: { granted: [], revoked: [] },
   metrics: undefined,
   journal: undefined,
+  entries: { span: { start: KEY, end: KEY }, flags: KV_WITH_LEASE_NAMES } as unknown as ArgsOf<"entries">,
+  history: { key: KEY, limit: 0, revision: 0, consistency },
+  whoami: { consistency },
 };
+const ANSWERED_AS_THEY_ARE = (Object.keys(PROCEDURES) as KvName[]).filter((name) => name !== "whoami");
 /** These reveal no keys and change nothing. */
 const OPEN: readonly KvName[] = ["null", "status", "replicas", "members", "settings", "metrics", "journal"];
 
@@ -93,6 +98,8 @@ class Bench {
   /** What the server had not heard of yet. */
   news: (access: Access) => void = () => {};
   isCurrent = true;
+  /** What the engine was last called with. */
+  args: unknown;
   private readonly service: ReturnType<typeof kvService>;
 
   constructor(...rights: readonly KvRight[]) {
@@ -101,7 +108,12 @@ class Bench {
       this.news(this.access);
       return this.isCurrent;
     };
-    const handlers = kvService(handlersFrom(() => () => this.answer));
+    const handlers = kvService(
+      handlersFrom(() => (args) => {
+        this.args = args;
+        return this.answer;
+      }),
+    );
     this.service = withRights(handlers, () => ({ access: this.access, catchUp, header: HEADER }));
   }
 
@@ -123,7 +135,7 @@ class Bench {
 
 test("every procedure is denied to a caller without rights, except those that reveal nothing", async () => {
   const bench = new Bench(OF_OPS);
-  for (const name of Object.keys(PROCEDURES) as KvName[])
+  for (const name of ANSWERED_AS_THEY_ARE)
     for (const context of [ANN, NOBODY]) {
       const expected = OPEN.includes(name) ? "answered" : undefined;
       assert.is(await bench.call(name, context), expected, name);
@@ -132,8 +144,7 @@ test("every procedure is denied to a caller without rights, except those that re
 
 test("an administrator may call every procedure, and without any rights everybody may, but not grant without a name", async () => {
   for (const bench of [new Bench(granted("user:ann", KV_MAY_ADMINISTER)), new Bench()])
-    for (const name of Object.keys(PROCEDURES) as KvName[])
-      assert.is(await bench.call(name, ANN), "answered", name);
+    for (const name of ANSWERED_AS_THEY_ARE) assert.is(await bench.call(name, ANN), "answered", name);
   assert.is(await new Bench().call("put", NOBODY), "answered");
   assert.is(await new Bench().call("changeAccess", NOBODY), undefined);
 });
@@ -263,6 +274,27 @@ test("a server that is behind denies nothing that was granted, and lets nobody p
   cutOff.isCurrent = false;
   const { result } = (await cutOff.call("get", ANN)) as KvGetRes;
   assert.is(result.status, KvStatus.KV_UNAVAILABLE);
+});
+
+test("only an administrator is told the names of leases, with which any writer could end them", async () => {
+  const flagsFor = async (...rights: KvRight[]): Promise<number> => {
+    const bench = new Bench(...rights);
+    assert.is(await bench.call("entries", ANN), "answered");
+    return (bench.args as ArgsOf<"entries">).flags;
+  };
+  assert.is(await flagsFor(OF_OPS, granted("user:ann", KV_MAY_READ | KV_MAY_WRITE)), 0);
+  assert.is(await flagsFor(granted("user:ann", KV_MAY_ADMINISTER)), KV_WITH_LEASE_NAMES);
+  assert.is(await flagsFor(), KV_WITH_LEASE_NAMES);
+});
+
+test("whoami shows callers their own rights, and nobody else's", async () => {
+  const own = granted("group:dev", KV_MAY_READ, "app/", "app0");
+  const bench = new Bench(OF_OPS, own);
+  bench.answer = Promise.resolve({ header: HEADER, result: { status: KvStatus.KV_OK } });
+  const okFor = async (context: CallContext) =>
+    ((await bench.call("whoami", context)) as { result: { ok: unknown } }).result.ok;
+  assert.equal(await okFor(ANN), { names: ["user:ann", "group:dev"], unrestricted: false, rights: [own] });
+  assert.equal(await okFor(NOBODY), { names: [], unrestricted: false, rights: [] });
 });
 
 test.run();

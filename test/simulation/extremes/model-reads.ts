@@ -73,6 +73,19 @@ export const IS_RIGHT: {
     return isDeepStrictEqual(keys.map(text), [...new Set(entries)]);
   },
 
+  history(model, { key, revision }, { header, result }) {
+    if (result.status !== KvStatus.KV_OK) return true;
+    const { events, next, cutOff } = result.ok;
+    const all = model.events.filter(
+      (event) => event.key === text(key) && event.revision <= (revision || header.revision),
+    );
+    const expected = all.reverse().slice(0, next === 0 && !cutOff ? undefined : events.length);
+    return isDeepStrictEqual(
+      events.map(({ kind, pair }) => (kind === KvEventKind.KV_EVENT_PUT ? plain(pair) : pair.modRevision)),
+      expected.map(({ revision, pair }) => (pair === undefined ? revision : plain(pair))),
+    );
+  },
+
   watch(model, { from, spans, flags }, { result }) {
     if (result.status !== KvStatus.KV_OK || from === 0) return true;
     const { events, next } = result.ok;

@@ -179,6 +179,9 @@ class Operations {
       case KvOpKind.KV_OP_PUT:
         this.set(key, value, lease);
         return {};
+      case KvOpKind.KV_OP_PUT_KEEP_LEASE:
+        this.set(key, value, pair?.lease);
+        return {};
       case KvOpKind.KV_OP_PUT_NUMBERED: {
         const given = this.state.revision + ++this.numbered;
         const numbered = key + given.toString(16).padStart(16, "0");

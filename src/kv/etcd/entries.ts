@@ -1,0 +1,71 @@
+import {
+  KV_BACKWARDS,
+  KV_KEY_MAX,
+  type KvEntriesArgs,
+  type KvEntriesOk,
+  type KvEntry,
+  type KvListOk,
+} from "../gen/kv.ts";
+import { type EntryLease, levelEntry, listOf, NO_LEASE_NAME, pairEntry, weightOf } from "../model/entries.ts";
+import { levelOf } from "../model/list-query.ts";
+import type { EtcdClient } from "./client.ts";
+import type { EtcdCall } from "./etcd-call.ts";
+import { NO_KEY } from "./keys.ts";
+import { someAtOnce, stateOf } from "./leases.ts";
+import { isOwnLease } from "./own-leases.ts";
+import { type EtcdPair, pairsIn, requireCarriable } from "./pair.ts";
+import { CAUTIOUS_PAIRS, type EtcdReader } from "./reader.ts";
+
+export interface Listed extends Partial<Omit<KvListOk, "revision">> {
+  readonly pairs?: readonly EtcdPair[];
+}
+
+interface Reading {
+  readonly etcd: EtcdClient;
+  readonly reader: EtcdReader;
+  readonly call: EtcdCall;
+}
+
+/** The entries for the pairs, or the keys and levels, of a list. etcd tells the size of a value only by sending it. */
+export async function entriesOf(
+  { etcd, reader, call }: Reading,
+  args: KvEntriesArgs,
+  { pairs, keys = pairs!.map(({ key }) => key), next = NO_KEY }: Listed,
+  limitBytes: number,
+): Promise<KvEntriesOk> {
+  const query = { start: listOf(args).span.start, separator: args.separator };
+  const isLevel = (key: Uint8Array): boolean => pairs === undefined && levelOf(key, query) > 0;
+  const leases = new Map<string, EntryLease>();
+  const entries: KvEntry[] = [];
+  const hurryMs = call.leftMs / 2;
+  let bytes = 0;
+  for (let at = 0; at < keys.length; at += CAUTIOUS_PAIRS) {
+    const some = keys.slice(at, at + CAUTIOUS_PAIRS);
+    const found =
+      pairs?.slice(at, at + CAUTIOUS_PAIRS) ??
+      (await reader.read(some.filter((key) => !isLevel(key)).map((key) => ({ key })))).flatMap(pairsIn);
+    const unknown = new Set(found.map(({ lease }) => lease).filter((id) => id !== "0" && !leases.has(id)));
+    await someAtOnce([...unknown], async (id) => {
+      const state = await stateOf(etcd, call, id, false);
+      if (state.ttlMs > 0) leases.set(id, isOwnLease(id) ? { ...state, lease: NO_LEASE_NAME } : state);
+    });
+    for (const key of some) {
+      const pair = isLevel(key) ? undefined : found.shift()!;
+      const entry =
+        pair === undefined ? levelEntry(key) : pairEntry(args.flags, pair, leases.get(pair.lease));
+      bytes += weightOf(entry);
+      const isFull = bytes > limitBytes || call.leftMs < hurryMs;
+      if (isFull && entries.length > 0)
+        return { entries, next: continuation(args, entry), revision: reader.revision };
+      requireCarriable(entry.pair);
+      entries.push(entry);
+    }
+  }
+  return { entries, next, revision: reader.revision };
+}
+
+/** A level must be in reach from here in either direction. */
+function continuation({ flags }: KvEntriesArgs, { pair: { key, modRevision } }: KvEntry): Uint8Array {
+  const isAtEnd = modRevision === 0 && (flags & KV_BACKWARDS) !== 0;
+  return isAtEnd ? Buffer.concat([key, Buffer.alloc(KV_KEY_MAX - key.length, 0xff)]) : key;
+}

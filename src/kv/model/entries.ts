@@ -1,0 +1,50 @@
+import {
+  KV_BACKWARDS,
+  KV_BY_LEVEL,
+  KV_WITH_LEASE_NAMES,
+  KV_WITH_VALUES,
+  type KvEntriesArgs,
+  type KvEntry,
+  type KvListArgs,
+  KvListWhat,
+} from "../gen/kv.ts";
+import { keyOrSpan } from "../key-prefix.ts";
+import type { Pair } from "./pairs.ts";
+
+/* What the flags of KV_ENTRIES make of a list. */
+
+export type EntryLease = Pick<KvEntry, "lease" | "ttlMs" | "leftMs">;
+
+const NO_VALUE = new Uint8Array(0);
+export const NO_LEASE_NAME: Uint8Array = new Uint8Array(8);
+const LASTING: EntryLease = { lease: NO_LEASE_NAME, ttlMs: 0, leftMs: 0 };
+/** A value that is not sent is read all the same, and counts this much against the size of an answer. */
+const UNSENT_SHARE = 1 / 16;
+
+/** The list that has the same keys. */
+export function listOf({ span, flags, ...rest }: KvEntriesArgs): KvListArgs {
+  const what = flags & KV_BY_LEVEL ? KvListWhat.KV_LIST_LEVELS : KvListWhat.KV_LIST_PAIRS;
+  return { ...rest, span: keyOrSpan(span), what, backwards: (flags & KV_BACKWARDS) !== 0 };
+}
+
+export function pairEntry(
+  flags: number,
+  pair: Pair,
+  { lease, ttlMs, leftMs }: EntryLease = LASTING,
+): KvEntry {
+  return {
+    pair: flags & KV_WITH_VALUES ? pair : { ...pair, value: NO_VALUE },
+    valueSize: pair.value.length,
+    lease: flags & KV_WITH_LEASE_NAMES ? lease : NO_LEASE_NAME,
+    ttlMs,
+    leftMs,
+  };
+}
+
+export function levelEntry(key: Uint8Array): KvEntry {
+  return pairEntry(0, { key, value: NO_VALUE, createRevision: 0, modRevision: 0, keyVersion: 0 });
+}
+
+export function weightOf({ pair, valueSize }: KvEntry): number {
+  return pair.key.length + Math.max(pair.value.length, valueSize * UNSENT_SHARE);
+}
