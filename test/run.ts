@@ -26,6 +26,9 @@ import { TestFile } from "./runner/test-file.ts";
 import { ROOT } from "./support/child-programs.ts";
 import { DAY } from "./support/day.ts";
 
+// The contexts of whoever runs the tests may name a real cluster.
+process.env["SUNDIAL_CONFIG"] = join(ROOT, "test", "no-such-config.json");
+
 const CHANGED = /^--changed(?:=(.+))?$/;
 /** What a build writes near its end. */
 const BUILT = join(ROOT, "dist", "cli", "kv-server", "script.js");

@@ -4,14 +4,16 @@
  * Node takes longer to find and load hundreds of small modules than a command takes to do what it is for, or a server to be ready.
  */
 
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, isAbsolute, join } from "node:path";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { basename, dirname, isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { rollup } from "rollup";
-import { CODE_FILE } from "../src/cli/load-script.ts";
+import { QUICK_COMMANDS } from "../src/cli/kv-client/quick-commands.ts";
+import { codeFile } from "../src/cli/load-script.ts";
+import { manPage } from "./man-page.ts";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 
@@ -58,13 +60,20 @@ function optionsFor(name: string, packages: readonly string[], prologue: string)
   };
 }
 
-/**
- * Bundles a program as a script, since Node 20 can take compiled code for scripts but not for modules.
- * `program.js` becomes a module that loads it (`src/cli/load-script.ts`).
- */
-async function bundleScript(name: string, main: string, options: BuildOptions): Promise<void> {
+/** Leaves out the work of all other commands. */
+const QUICK_ONLY: Plugin = {
+  name: "quick-only",
+  setup({ onResolve }) {
+    onResolve({ filter: /^\.\.\/commands\// }, ({ path }) =>
+      QUICK_COMMANDS.includes(basename(path, ".js")) ? undefined : { path, external: true },
+    );
+  },
+};
+
+/** Bundles a program as a script, since Node 20 can take compiled code for scripts but not for modules. */
+async function bundleScript(name: string, script: string, options: BuildOptions): Promise<void> {
   const directory = join(ROOT, "dist", "cli", name);
-  const outfile = join(directory, "script.js");
+  const outfile = join(directory, `${script}.js`);
   await build({
     ...optionsFor(name, ["commander"], `(function (module, require, scriptUrl) { "use strict";`),
     footer: { js: "})" },
@@ -78,15 +87,29 @@ async function bundleScript(name: string, main: string, options: BuildOptions): 
   });
   // V8 would leave each function to its first call. The flag is put back, as the result records the flags.
   setFlagsFromString("--no-lazy");
-  const script = new Script(readFileSync(outfile, "utf8"), { filename: `sundial/${name}/script.js` });
+  const compiled = new Script(readFileSync(outfile, "utf8"), { filename: `sundial/${name}/${script}.js` });
   setFlagsFromString("--lazy");
-  writeFileSync(join(directory, CODE_FILE), script.createCachedData());
-  const hasSignals = options.plugins?.includes(SHARED_SIGNALS) === true;
-  const contents = `import { loadScript } from "../load-script.js";
-    ${hasSignals ? `import * as signals from "../signals.js";` : ""}
-    export const { ${main} } = loadScript(import.meta.url, { ${hasSignals ? `"../signals.js": signals` : ""} });`;
-  const stdin = { contents, resolveDir: directory };
+  writeFileSync(join(directory, codeFile(script)), compiled.createCachedData());
+}
+
+/** `program.js` becomes a module that loads a script (`src/cli/load-script.ts`). */
+async function replaceProgram(name: string, code: string): Promise<void> {
+  const contents = `import { loadScript } from "../load-script.js"; ${code}`;
+  const stdin = { contents, resolveDir: join(ROOT, "dist", "cli", name) };
   await build({ ...optionsFor(name, [], ""), entryPoints: [], stdin, plugins: [SHARED_SIGNALS] });
+}
+
+async function bundleClient(): Promise<void> {
+  const options = { external: ["debug", "diff", "@peculiar/x509"], minifySyntax: true };
+  await bundleScript("kv-client", "script", { ...options, plugins: [NO_CHILD_PROCESSES] });
+  await bundleScript("kv-client", "quick", { ...options, plugins: [NO_CHILD_PROCESSES, QUICK_ONLY] });
+  await replaceProgram(
+    "kv-client",
+    `import { isQuick } from "./quick-commands.js";
+    export const runClient = (argv) => loadScript(import.meta.url, {}, isQuick(argv) ? "quick" : "script").runClient(argv);`,
+  );
+  mkdirSync(join(ROOT, "man", "man1"), { recursive: true });
+  writeFileSync(join(ROOT, "man", "man1", "kv_client.1"), manPage());
 }
 
 /**
@@ -119,11 +142,16 @@ async function joinModules(name: string): Promise<string> {
 
 async function bundleServer(): Promise<void> {
   const joined = await joinModules("kv-server");
-  await bundleScript("kv-server", "runServer", {
+  await bundleScript("kv-server", "script", {
     entryPoints: [join(joined, "program.cjs")],
     external: ["debug", "lmdb", "prom-client"],
     plugins: [SHARED_SIGNALS],
   });
+  await replaceProgram(
+    "kv-server",
+    `import * as signals from "../signals.js";
+    export const { runServer } = loadScript(import.meta.url, { "../signals.js": signals });`,
+  );
   rmSync(joined, { recursive: true });
 }
 
@@ -134,10 +162,6 @@ await Promise.all([
     external: ["debug"],
     plugins: [SHARED_SIGNALS],
   }),
-  bundleScript("kv-client", "runClient", {
-    external: ["debug", "@peculiar/x509"],
-    plugins: [NO_CHILD_PROCESSES],
-    minifySyntax: true,
-  }),
+  bundleClient(),
   bundleServer(),
 ]);

@@ -4,7 +4,7 @@ import { pathToFileURL } from "node:url";
 import { Script } from "node:vm";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { CODE_FILE, loadScript } from "../../src/cli/load-script.ts";
+import { codeFile, loadScript } from "../../src/cli/load-script.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
 const sourceOf = (word: string) => `(function (module) { module.exports = "${word}" })`;
@@ -17,7 +17,7 @@ function load(code?: Buffer, secondsLater = 1) {
     utimesSync(join(directory, name), time, time);
   };
   put("script.js", sourceOf("text"), 100);
-  if (code !== undefined) put(CODE_FILE, code, 100 + secondsLater);
+  if (code !== undefined) put(codeFile("script"), code, 100 + secondsLater);
   return loadScript(pathToFileURL(join(directory, "program.js")).href, {});
 }
 

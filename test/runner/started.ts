@@ -10,6 +10,8 @@ const TOOLKIT = "src/oncrpc/index.ts";
  * `changed.test.ts` finds out who is missing.
  */
 export const STARTED: Readonly<Record<string, readonly string[]>> = {
+  "test/behaviour/commands.test.ts": [KV_CLIENT],
+  "test/e2e/terminal.test.ts": [KV_CLIENT],
   "test/behaviour/jobs.test.ts": [KV_CLIENT],
   "test/behaviour/site.ts": [KV_CLIENT, "src/kv/index.ts"],
   "test/cli/rpcjson-ts.test.ts": ["src/cli/rpcjson-ts/program.ts"],

@@ -57,8 +57,6 @@ const UNFORMED = unformedKvHandlers(1, "fake");
 
 type Failure = Exclude<KvStatus, typeof KvStatus.KV_OK | typeof KvStatus.KV_CONFLICT>;
 
-const NOT_FAKED = { status: KvStatus.KV_INVALID, message: "this takes a real server" } as const;
-
 /** What a fake server does to a call, instead of carrying it out and answering. */
 export type Fault =
   /** Answers with this status, after `delayMs`; the call is carried out where `isApplied`. */
@@ -90,7 +88,7 @@ export interface SeenWrite {
 }
 
 /** A KV server with a real map behind it, for tests of clients. It is reached in memory, or over TCP by `listen`. */
-export class FakeKvServer implements KvV1Handlers {
+export class FakeKvServer implements Omit<KvV1Handlers, "entries" | "history" | "whoami"> {
   readonly id: number;
   readonly store: FakeKvStore;
   readonly membership: FakeMembers;
@@ -387,9 +385,6 @@ export class FakeKvServer implements KvV1Handlers {
     };
   }
 
-  readonly entries: KvV1Handlers["entries"] = () => ({ header: this.header, result: NOT_FAKED });
-  readonly history: KvV1Handlers["history"] = () => ({ header: this.header, result: NOT_FAKED });
-  readonly whoami: KvV1Handlers["whoami"] = () => ({ header: this.header, result: NOT_FAKED });
   metrics: KvV1Handlers["metrics"] = () => ({ header: this.header, metrics: [] });
   readonly journal: KvV1Handlers["journal"] = () => ({ header: this.header, lines: [] });
 

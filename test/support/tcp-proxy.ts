@@ -24,6 +24,8 @@ export class TcpProxy {
   /** All that went through, in its order. */
   readonly passed: PassedBytes[] = [];
   readonly host: string;
+  /** How many it has accepted. */
+  connections = 0;
   private readonly delayMs: number;
   private readonly server: Server;
   private readonly sockets = new Set<Socket>();
@@ -36,6 +38,7 @@ export class TcpProxy {
     this.delayMs = delayMs;
     this.server = server;
     server.on("connection", (client) => this.join(client, connect(target)));
+    this.server.on("connection", () => this.connections++);
   }
 
   static async listen(targetPort: number, options: TcpProxyOptions = {}): Promise<TcpProxy> {

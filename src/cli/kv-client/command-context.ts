@@ -1,3 +1,4 @@
+import type { Command } from "commander";
 import {
   type ClientWorld,
   realWorld,
@@ -9,7 +10,7 @@ import type { OnOutage } from "../../kv/client/outages.ts";
 import { parseAddress } from "../../oncrpc/address.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
 import type { CommandIo } from "./command-io.ts";
-import { durationText } from "./option-values.ts";
+import { durationText, UNIX_PLACE } from "./option-values.ts";
 import type { OutputFormat } from "./output-format.ts";
 import { SilenceNote } from "./silence-note.ts";
 
@@ -24,7 +25,27 @@ export interface GlobalOptions {
   readonly hex: boolean;
   /** The directory of the certificates; undefined: calls go in plain text. */
   readonly certs?: string;
+  /** The name of the context that has given them. */
+  readonly context?: string;
 }
+
+/** What a program is given instead of the real thing in tests, and in `kv_client shell`. */
+export interface ClientEnvironment {
+  readonly io: CommandIo;
+  readonly transport?: TransportFactory;
+  readonly session?: Session;
+}
+
+/** What the lines of a shell share. */
+export interface Session {
+  /** Its options hold for each line. */
+  readonly program: Command;
+  /** By their options. Commands leave them open. */
+  readonly clients: Map<string, KvClient>;
+}
+
+/** Runs another command line, and resolves with its exit code. */
+export type RunAgain = (words: readonly string[], environment: Partial<ClientEnvironment>) => Promise<number>;
 
 /** What a command works with. */
 export interface CommandContext {
@@ -36,6 +57,7 @@ export interface CommandContext {
   link(address: string): ServerLink;
   /** Tells the user something beside the result, on standard error; with `--output json` as an object. */
   note(text: string): Promise<void>;
+  readonly again: RunAgain;
 }
 
 /**
@@ -49,14 +71,24 @@ export type Runner = <Name extends string>(
 
 /** Runs a command, and closes its clients however it ends. */
 export async function runCommand(
-  io: CommandIo,
+  { io, transport, session }: ClientEnvironment,
   options: GlobalOptions,
-  transport: TransportFactory | undefined,
+  again: RunAgain,
   command: (context: CommandContext) => Promise<void>,
 ): Promise<void> {
   const { certs } = options;
-  // TLS is loaded only where it is wanted.
-  const tls = certs === undefined ? undefined : await import("../../kv/certs/transport.ts");
+  const isRelay = UNIX_PLACE.test(options.server[0]!);
+  // TLS is loaded only where it is wanted. A relay has the certificate itself.
+  const tls = certs === undefined || isRelay ? undefined : await import("../../kv/certs/transport.ts");
+  const toRelay = isRelay
+    ? (await import("../../oncrpc/stream/unix-stream.ts")).unixTransport(
+        options.server[0]!.replace(UNIX_PLACE, ""),
+      )
+    : undefined;
+  const plain: TransportFactory =
+    toRelay === undefined
+      ? tcpTransport
+      : (server) => (server.host === "relay" ? toRelay : tcpTransport(server));
   let world: ClientWorld | undefined;
   const clients: (KvClient | ServerLink)[] = [];
   const note = (text: string): Promise<void> =>
@@ -69,7 +101,7 @@ export async function runCommand(
   const onOutage: OnOutage = (error) =>
     void note(error === undefined ? "the servers answer again" : `${error.message}; waiting for the servers`);
   const sharedWorld = (): ClientWorld => {
-    world ??= silence.in(realWorld(transport ?? tls?.certificates(certs!) ?? tcpTransport));
+    world ??= silence.in(realWorld(transport ?? tls?.certificates(certs!) ?? plain));
     return world;
   };
   const link = (address: string): ServerLink => {
@@ -77,13 +109,17 @@ export async function runCommand(
     clients.push(client);
     return client;
   };
-  const connect = (servers: readonly string[] = options.server): KvClient => {
-    const client = new KvClient({ servers, timeoutMs: options.timeout, onOutage, world: sharedWorld() });
-    clients.push(client);
+  const connect = (servers: readonly string[] = isRelay ? ["relay:1"] : options.server): KvClient => {
+    const name = JSON.stringify([servers, options.server, certs, options.timeout]);
+    const client =
+      session?.clients.get(name) ??
+      new KvClient({ servers, timeoutMs: options.timeout, onOutage, world: sharedWorld() });
+    if (session === undefined) clients.push(client);
+    else session.clients.set(name, client);
     return client;
   };
   try {
-    await command({ io, options, connect, link, note });
+    await command({ io, options, connect, link, note, again });
   } finally {
     silence.end();
     for (const client of clients) client.close();

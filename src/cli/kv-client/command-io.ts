@@ -60,6 +60,13 @@ function interrupts(): CommandIo["orInterrupted"] {
     });
 }
 
+/** Control characters that JSON.stringify leaves as they are. */
+const LEFT_BY_JSON = /[\x7f-\x9f]/g;
+
+function jsonEscape(character: string): string {
+  return `\\u00${character.charCodeAt(0).toString(16)}`;
+}
+
 /** One of the process's streams, which take a good millisecond each to set up, when it is first used. */
 class StreamOutput implements Output {
   private readonly open: () => NodeJS.WriteStream;
@@ -84,7 +91,8 @@ class StreamOutput implements Output {
   }
 
   write(data: string | Uint8Array): Promise<void> {
-    return new Promise((resolve) => this.stream.write(data, () => resolve()));
+    const shown = typeof data === "string" && this.isTerminal ? data.replace(LEFT_BY_JSON, jsonEscape) : data;
+    return new Promise((resolve) => this.stream.write(shown, () => resolve()));
   }
 
   private get stream(): NodeJS.WriteStream {

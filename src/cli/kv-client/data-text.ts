@@ -59,6 +59,12 @@ export function quoteData(bytes: Uint8Array, isHex: boolean): string {
   return `"${text.length > 80 ? `${text.slice(0, 80)}…` : text}"`;
 }
 
+export function keyNotFound(keys: readonly Uint8Array[], isHex: boolean, revision?: number): CommandFailure {
+  const when = revision === undefined ? "" : ` at revision ${revision}`;
+  const names = keys.map((key) => quoteData(key, isHex)).join(", ");
+  return new CommandFailure(ExitCode.NO, `key not found${when}: ${names}`, "NOT_FOUND");
+}
+
 const ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t", "\\": "\\\\" };
 
 function escaped(character: string): string {

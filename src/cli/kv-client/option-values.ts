@@ -25,6 +25,14 @@ export function parseServers(text: string, before: readonly string[] | undefined
   return [...(before ?? []), ...addresses];
 }
 
+/** The socket of a relay. With a number after it, `unix` is a host. */
+export const UNIX_PLACE: RegExp = /^unix:(?!\d+(?:,|$))/;
+
+/** Servers, or `unix:FILE`. */
+export function parsePlaces(text: string, before: readonly string[] | undefined): string[] {
+  return UNIX_PLACE.test(text) ? [text] : parseServers(text, before);
+}
+
 /** One address. */
 export function parseServer(text: string): string {
   const [address, ...more] = parseServers(text, undefined);

@@ -1,5 +1,7 @@
+import type { KvEntry } from "../../kv/client/entries.ts";
 import type { KvPair } from "../../kv/client/results.ts";
 import { formatData, jsonData } from "./data-text.ts";
+import type { Look } from "./listing.ts";
 import type { Table } from "./table.ts";
 
 const WIDEST = 60;
@@ -9,6 +11,28 @@ export function pairJson(pair: KvPair, isHex: boolean): Record<string, unknown> 
   const { createRevision, modRevision, keyVersion } = pair;
   const data = { ...jsonData("key", pair.key, isHex), ...jsonData("value", pair.value, isHex) };
   return { ...data, createRevision, modRevision, keyVersion };
+}
+
+/** Its `lease` is there if it has one. */
+export function entryJson(entry: KvEntry, isHex: boolean): Record<string, unknown> {
+  const { createRevision, modRevision, keyVersion, size, lease } = entry;
+  return { ...jsonData("key", entry.key, isHex), createRevision, modRevision, keyVersion, size, lease };
+}
+
+/** The time until a key expires, in whole seconds. */
+export function leftText({ lease }: Pick<KvEntry, "lease">): string {
+  return lease === undefined ? "none" : `${Math.ceil(lease.leftMs / 1_000)}s`;
+}
+
+/** A line a pair: the key, and the value. */
+export function pairLook(isHex: boolean): Look<KvPair> {
+  return {
+    name: "pairs",
+    titles: ["KEY", "VALUE"],
+    cells: ({ key, value }) => [formatData(key, isHex), formatData(value, isHex)],
+    json: (pair) => pairJson(pair, isHex),
+    table: (pairs) => pairTable(pairs, isHex),
+  };
 }
 
 /** Pairs as a table; long values are shortened. */
@@ -27,4 +51,23 @@ export function pairTable(pairs: readonly KvPair[], isHex: boolean): Table {
 
 function shortened(text: string): string {
   return text.length > WIDEST ? `${text.slice(0, WIDEST - 1)}…` : text;
+}
+
+/**
+ * For a key that does not expire, scripts get the five lines that they rely on.
+ * @param pair  an entry, unless the servers are too old for that
+ */
+export function metadataText(pair: KvPair | KvEntry, hex: boolean, isTerminal: boolean): string {
+  const lease = "lease" in pair ? pair.lease : undefined;
+  return [
+    `key:             ${formatData(pair.key, hex)}`,
+    `value:           ${formatData(pair.value, hex)}`,
+    `mod revision:    ${pair.modRevision}`,
+    `create revision: ${pair.createRevision}`,
+    `version:         ${pair.keyVersion}`,
+    ...(isTerminal || lease !== undefined ? [`size:            ${pair.value.length}`] : []),
+    ...(lease === undefined ? [] : [`expires in:      ${leftText({ lease })}`]),
+    ...(lease?.id === undefined ? [] : [`lease:           ${lease.id}`]),
+    "",
+  ].join("\n");
 }

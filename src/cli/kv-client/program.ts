@@ -1,17 +1,30 @@
-import { Command, CommanderError, Option } from "commander";
+import { Command, CommanderError } from "commander";
 import { SOFTWARE } from "../../base/version.ts";
-import type { TransportFactory } from "../../kv/client/client-world.ts";
 import { CommandEnd, ExitCode } from "../exit-codes.ts";
-import { type GlobalOptions, type Runner, runCommand } from "./command-context.ts";
-import { type CommandIo, processIo } from "./command-io.ts";
+import {
+  type ClientEnvironment,
+  type GlobalOptions,
+  type RunAgain,
+  type Runner,
+  runCommand,
+} from "./command-context.ts";
+import { processIo } from "./command-io.ts";
 import { addAccess } from "./definitions/access.ts";
 import { addBench } from "./definitions/bench.ts";
 import { addCert } from "./definitions/cert.ts";
 import { addCompact } from "./definitions/compact.ts";
+import { addCompletion } from "./definitions/completion.ts";
+import { addContext } from "./definitions/context.ts";
 import { addCount } from "./definitions/count.ts";
+import { addCp } from "./definitions/cp.ts";
 import { addDel } from "./definitions/del.ts";
+import { addDiff } from "./definitions/diff.ts";
+import { addEdit } from "./definitions/edit.ts";
 import { addElect } from "./definitions/elect.ts";
+import { addExport } from "./definitions/export.ts";
 import { addGet } from "./definitions/get.ts";
+import { addHistory } from "./definitions/history.ts";
+import { addImport } from "./definitions/import.ts";
 import { addIncr } from "./definitions/incr.ts";
 import { addLease } from "./definitions/lease.ts";
 import { addLock } from "./definitions/lock.ts";
@@ -21,12 +34,15 @@ import { addPut } from "./definitions/put.ts";
 import { addRange } from "./definitions/range.ts";
 import { addRelay } from "./definitions/relay.ts";
 import { addSettings } from "./definitions/settings.ts";
+import { addShell } from "./definitions/shell.ts";
 import { addSnapshot } from "./definitions/snapshot.ts";
 import { addStatus } from "./definitions/status.ts";
+import { addTtl } from "./definitions/ttl.ts";
 import { addTxn } from "./definitions/txn.ts";
 import { addWatch } from "./definitions/watch.ts";
-import { durationParser, parseServers } from "./option-values.ts";
-import { OUTPUT_FORMATS } from "./output-format.ts";
+import { addWhoami } from "./definitions/whoami.ts";
+import { addGlobalOptions, completeOptions, globalOptionsOf } from "./global-options.ts";
+import { paint } from "./paint.ts";
 import { UsageError } from "./usage-error.ts";
 
 /*
@@ -34,37 +50,61 @@ import { UsageError } from "./usage-error.ts";
  * arguments and the help of a command; `commands/NAME.ts` does the work, and is loaded when the command is run.
  */
 
-/** The servers of `npm start`. */
-const DEFAULT_SERVERS = ["localhost:9001", "localhost:9002", "localhost:9003"];
-const DEFAULT_TIMEOUT_MS = 5_000;
-const TIMEOUT_MAX_MS = 240_000;
-
-/** What a program is given instead of the real thing in tests. */
-export interface ClientEnvironment {
-  readonly io: CommandIo;
-  readonly transport?: TransportFactory;
-}
+/** In the order of the help. */
+const COMMANDS = [
+  addPut,
+  addGet,
+  addDel,
+  addRange,
+  addLs,
+  addCount,
+  addIncr,
+  addTtl,
+  addHistory,
+  addDiff,
+  addEdit,
+  addCp,
+  addTxn,
+  addWatch,
+  addLock,
+  addElect,
+  addLease,
+  addExport,
+  addImport,
+  addShell,
+  addStatus,
+  addMember,
+  addMoveLeader,
+  addSnapshot,
+  addCompact,
+  addSettings,
+  addAccess,
+  addWhoami,
+  addCert,
+  addRelay,
+  addContext,
+  addCompletion,
+  addBench,
+];
 
 /**
  * The command line of `kv_client`. Its `parseAsync` rejects with an error that `failureReport` knows, or with
  * commander's own after `--help` and `--version`.
  */
-export function buildProgram({ io, transport }: ClientEnvironment): Command {
+export function buildProgram(environment: ClientEnvironment): Command {
+  const { io, session } = environment;
   const run: Runner =
     (code, name) =>
     async (...args) => {
       const command = args.at(-1) as Command;
       const action = (await code())[name];
-      const options = command.optsWithGlobals<Partial<GlobalOptions>>();
-      const limit =
-        command.getOptionValueSourceWithGlobals("timeout") === "cli" ? { timeoutMs: options.timeout } : {};
-      const complete = {
-        hex: false,
-        ...options,
-        limit,
-        server: options.server ?? DEFAULT_SERVERS,
-      } as GlobalOptions;
-      return runCommand(io, complete, transport, (context) => action(context, ...(args as never[])));
+      // Contexts can be put right when the current one is wrong.
+      if (command.parent?.name() !== "context") await completeOptions(program, session?.program);
+      const again: RunAgain = (words, others) =>
+        runClient(["node", "kv_client", ...words], { ...environment, ...others });
+      return runCommand(environment, globalOptionsOf(command), again, (context) =>
+        action(context, ...(args as never[])),
+      );
     };
   const program = new Command("kv_client")
     .description("Reads and writes a Sundial cluster, a replicated key-value store.")
@@ -79,28 +119,7 @@ export function buildProgram({ io, transport }: ClientEnvironment): Command {
     })
     .addHelpText("after", HELP);
   addGlobalOptions(program);
-  addPut(program, run);
-  addGet(program, run);
-  addDel(program, run);
-  addRange(program, run);
-  addLs(program, run);
-  addCount(program, run);
-  addIncr(program, run);
-  addTxn(program, run);
-  addWatch(program, run);
-  addLock(program, run);
-  addElect(program, run);
-  addLease(program, run);
-  addStatus(program, run);
-  addMember(program, run);
-  addMoveLeader(program, run);
-  addSnapshot(program, run);
-  addCompact(program, run);
-  addSettings(program, run);
-  addAccess(program, run);
-  addCert(program, run);
-  addRelay(program, run);
-  addBench(program, run);
+  for (const add of COMMANDS) add(program, run);
   program.command("version", { hidden: true }).action(() => io.stdout.write(`${SOFTWARE}\n`));
   for (const command of withSubcommands(program)) {
     command.exitOverride((error) => {
@@ -131,34 +150,13 @@ export async function runClient(
     const { failureReport } = await import("./failure-report.ts");
     const { exitCode, status, message } = failureReport(error, begun);
     const isJson = program.opts<Partial<GlobalOptions>>().output === "json";
-    const text = isJson ? JSON.stringify({ status, message }) : `kv_client: ${message}`;
-    await environment.io.stderr.write(`${text}\n`);
+    const { stderr } = environment.io;
+    const text = isJson
+      ? JSON.stringify({ status, message })
+      : `${paint(stderr, "red", "kv_client:")} ${message}`;
+    await stderr.write(`${text}\n`);
     return exitCode;
   }
-}
-
-function addGlobalOptions(program: Command): void {
-  const servers = new Option(
-    "--server <host:port,...>",
-    `some or all servers of the cluster (default: ${DEFAULT_SERVERS.join(",")})`,
-  ).argParser(parseServers);
-  // Compose files set a variable that they have no value for to nothing, which commander takes for a value.
-  if (process.env["SUNDIAL_SERVERS"] !== "") servers.env("SUNDIAL_SERVERS");
-  const certs = new Option(
-    "--certs <directory>",
-    "certificates to call the servers with, encrypted (made by kv_client cert)",
-  );
-  if (process.env["SUNDIAL_CERTS"] !== "") certs.env("SUNDIAL_CERTS");
-  program
-    .addOption(servers)
-    .addOption(certs)
-    .addOption(
-      new Option("--timeout <time>", "how long to try, such as 500ms or 10s")
-        .argParser(durationParser(1, TIMEOUT_MAX_MS))
-        .default(DEFAULT_TIMEOUT_MS, "5s"),
-    )
-    .addOption(new Option("--output <format>", "format of results").choices(OUTPUT_FORMATS).default("simple"))
-    .option("--hex", "keys and values are hex, on the command line and in results");
 }
 
 function withSubcommands(command: Command): Command[] {
@@ -175,6 +173,9 @@ Examples:
   kv_client txn sale.txt                  several changes at once, or none: kv_client txn --help shows how to write them
   kv_client range --prefix user/ --output json
   kv_client ls user/                      one level of keys, as ls shows files
+  kv_client history mykey                 its changes; diff mykey shows the last one, edit mykey makes another
+  kv_client export --prefix cfg/ > cfg.jsonl
+  kv_client import cfg.jsonl              also what etcdctl get -w json and consul kv export print
   kv_client watch --prefix user/          one line for each change from now on
   kv_client watch mykey -- ./changed.sh   one run of a command for each change
   kv_client lock jobs -- ./work.sh        one at a time, whatever the machine

@@ -1,4 +1,5 @@
-import type { KvSettingChanges, KvSettings } from "../../kv/client/settings.ts";
+import { type KvSettingChanges, type KvSettings, SETTING_NUMBERS } from "../../kv/client/settings.ts";
+import { DEFAULT_LIMITS } from "../../kv/model/default-limits.ts";
 import { CommandFailure, ExitCode } from "../exit-codes.ts";
 
 type Kind = "size" | "time" | "number";
@@ -74,8 +75,9 @@ function pairsIn(text: string): string[] {
 
 const NAMES_TEXT = `there are ${SETTING_NAMES.map(({ name }) => name).join(", ")}`;
 
-function limitOf({ name, kind }: SettingName, text: string): number | null {
+function limitOf({ name, key, kind }: SettingName, text: string): number | null {
   if (text.toLowerCase() === "none") return null;
+  if (text.toLowerCase() === "default") return DEFAULT_LIMITS.get(SETTING_NUMBERS[key]) ?? null;
   const [, digits, unit = ""] = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/i.exec(text) ?? [];
   const limit = Number(digits) * (UNITS[kind][unit.toLowerCase()] ?? Number.NaN);
   const isRight = limit <= Number.MAX_SAFE_INTEGER && (kind !== "number" || Number.isInteger(limit));

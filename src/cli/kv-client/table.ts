@@ -12,12 +12,9 @@ export function renderTable({ titles, rows }: Table): string {
   const widths = names.map((name, column) =>
     rows.reduce((width, row) => Math.max(width, row[column]?.length ?? 0), name.length),
   );
-  const line = (cells: readonly string[]): string =>
-    cells
-      .map((cell, column) =>
-        titles[column]!.startsWith(">") ? cell.padStart(widths[column]!) : cell.padEnd(widths[column]!),
-      )
-      .join(GAP)
-      .trimEnd();
-  return `${[names, ...rows].map(line).join("\n")}\n`;
+  const padded = (cell: string, column: number): string => {
+    if (titles[column]!.startsWith(">")) return cell.padStart(widths[column]!);
+    return column === titles.length - 1 ? cell : cell.padEnd(widths[column]!);
+  };
+  return [names, ...rows].map((cells) => `${cells.map(padded).join(GAP).trimEnd()}\n`).join("");
 }

@@ -2,9 +2,42 @@ import type { Command } from "commander";
 import { usageText, withSuggestion } from "../usage-text.ts";
 import type { UsageError } from "./usage-error.ts";
 
+/** Commands and options of etcdctl, consul and redis-cli, and what does that here. */
+const HABITS: Readonly<Record<string, string>> = {
+  mget: "get KEY KEY…",
+  mset: "txn",
+  multi: "txn",
+  exists: "get KEY, whose exit code is 1 without such a key",
+  expire: "put KEY VALUE --ttl TIME",
+  setex: "put KEY VALUE --ttl TIME",
+  setnx: "put KEY VALUE --if-absent",
+  decr: "incr KEY -1",
+  incrby: "incr KEY NUMBER",
+  rename: "mv",
+  copy: "cp",
+  dbsize: "count",
+  ping: "status",
+  endpoint: "status",
+  timetolive: "ttl KEY, or lease list",
+  "keep-alive": "lease renew --keep",
+  "--endpoints": "--server",
+  "--cacert": "--certs DIRECTORY",
+  "--rev": "--revision; for watch, --from",
+  "--keys-only": "ls --recursive, or range --keys-only",
+  "--print-value-only": "get KEY, which prints only the value",
+  "--from-key": "range KEY",
+  "--count-only": "count",
+  "--ignore-lease": "--keep-ttl",
+  "--consistency": "--serializable",
+  "-recurse": "--prefix",
+};
+
 /** What is wrong with a command line, and what helps. */
 export function usageAdvice({ command, problem }: UsageError): string {
   const name = fullName(command);
+  const [unknown, word = ""] = /unknown (?:command|option) '([^'=]*)[^']*'/.exec(problem.message) ?? [];
+  if (Object.hasOwn(HABITS, word.toLowerCase()))
+    return withAdvice(unknown!, `here that is ${HABITS[word.toLowerCase()]}`, name);
   switch (problem.code) {
     case "commander.help":
       return "name a command, as above";
@@ -15,7 +48,8 @@ export function usageAdvice({ command, problem }: UsageError): string {
     case "commander.unknownOption": {
       const message = withSuggestion(command, problem);
       // If all arguments are there, the word is a mistyped option and not an argument.
-      const isArgument = command.args.length <= command.registeredArguments.length;
+      const isArgument =
+        command.args.length <= command.registeredArguments.filter(({ variadic }) => !variadic).length;
       const isLikely = isArgument || !suggests(message);
       return withAdvice(message, isLikely ? aboutDashes(command) : "", name);
     }

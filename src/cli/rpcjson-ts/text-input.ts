@@ -1,4 +1,5 @@
 import type { Json } from "../../json/index.ts";
+import { encodingOf } from "../utf8-text.ts";
 import { Exit, Failure } from "./failure.ts";
 
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
@@ -26,12 +27,6 @@ async function* textOf(chunks: Chunks): AsyncGenerator<string, void> {
     }
   }
   yield decode(decoder === undefined ? head : new Uint8Array(0), false);
-}
-
-/** JSON, hex and base64 begin with ASCII, so a zero byte tells UTF-16 too. */
-function encodingOf([first, second]: Uint8Array): string {
-  if (first === 0xff || second === 0) return "utf-16le";
-  return first === 0xfe || first === 0 ? "utf-16be" : "utf-8";
 }
 
 const FORMS = {

@@ -41,20 +41,20 @@ export interface KvSettings {
 /** Changes of some limits; the others stay as they are. null removes a limit. */
 export type KvSettingChanges = { readonly [Name in keyof KvSettings]?: number | null };
 
-const NUMBERS: Readonly<Record<keyof KvSettings, number>> = {
+export const SETTING_NUMBERS: Readonly<Record<keyof KvSettings, number>> = {
   historyBytes: KV_HISTORY_BYTES,
   historyMs: KV_HISTORY_MS,
   historyChanges: KV_HISTORY_CHANGES,
   quotaBytes: KV_QUOTA_BYTES,
 };
-const NAMES = Object.keys(NUMBERS) as (keyof KvSettings)[];
+const NAMES = Object.keys(SETTING_NUMBERS) as (keyof KvSettings)[];
 
 export async function readSettings(delivery: Delivery, consistency: KvConsistency): Promise<KvSettings> {
   const { result } = await delivery.carryOut(KV_SETTINGS, { consistency });
   if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
   const found = new Map(result.ok.settings.map((one) => [one.setting.name, one]));
   const limits = NAMES.map((name): [string, KvLimit] => {
-    const { setting, used, isDefault } = found.get(NUMBERS[name])!;
+    const { setting, used, isDefault } = found.get(SETTING_NUMBERS[name])!;
     return [name, { limit: setting.limit === 0 ? null : setting.limit, used, isDefault }];
   });
   return Object.fromEntries(limits) as unknown as KvSettings;
@@ -67,7 +67,7 @@ export function settingsArgs(wanted: KvSettingChanges): KvChangeSettingsArgs {
     const limit = wanted[name]!;
     if (limit !== null && !(Number.isSafeInteger(limit) && limit > 0))
       throw new RangeError(`${name}: ${limit} is not an integer from 1 to 2^53 - 1, or null for no limit`);
-    return { name: NUMBERS[name], limit: limit ?? 0 };
+    return { name: SETTING_NUMBERS[name], limit: limit ?? 0 };
   });
   return { session: NO_SESSION, sequence: 0, changes };
 }

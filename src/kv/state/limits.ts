@@ -1,4 +1,5 @@
-import { KV_HISTORY_BYTES, KV_HISTORY_CHANGES, KV_HISTORY_MS, KV_QUOTA_BYTES } from "../gen/kv.ts";
+import { KV_HISTORY_BYTES, KV_HISTORY_CHANGES, KV_HISTORY_MS } from "../gen/kv.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import type { StateMachine } from "./state-machine.ts";
 
 /**
@@ -8,14 +9,6 @@ import type { StateMachine } from "./state-machine.ts";
  */
 export const BEGINNING_MS = 10_000_000_000_000;
 
-const GIB = 2 ** 30;
-
-/** The limits until somebody sets others. A cluster that release 0.1.0 began has none. */
-const DEFAULTS: ReadonlyMap<number, number> = new Map([
-  [KV_HISTORY_BYTES, GIB],
-  [KV_QUOTA_BYTES, 8 * GIB],
-]);
-
 /** Decides how much history is kept. */
 const OF_HISTORY = [KV_HISTORY_BYTES, KV_HISTORY_MS, KV_HISTORY_CHANGES];
 
@@ -23,7 +16,7 @@ type Limited = Pick<StateMachine, "settings" | "hasTime" | "logTimeMs">;
 
 /** What a setting comes to; infinite: there is no limit. */
 export function limitOf(machine: Limited, name: number): number {
-  const limit = machine.settings.limitOf(name) ?? (isAsBefore(machine) ? 0 : DEFAULTS.get(name)) ?? 0;
+  const limit = machine.settings.limitOf(name) ?? (isAsBefore(machine) ? 0 : DEFAULT_LIMITS.get(name)) ?? 0;
   return limit === 0 ? Number.POSITIVE_INFINITY : limit;
 }
 

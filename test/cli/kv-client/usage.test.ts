@@ -41,7 +41,9 @@ test("keys and values that begin with a dash stand behind --", async () => {
 
 const WRONG: readonly (readonly [args: string[], line: string | RegExp])[] = [
   [["get"], "missing required argument 'key' (see kv_client get --help)"],
-  [["get", "a", "b"], /^too many arguments for 'get'/],
+  [["incr", "a", "1", "2"], /^too many arguments for 'incr'/],
+  [["MGET", "a", "b"], /^unknown command 'MGET'; here that is get KEY KEY/],
+  [["get", "a", "--endpoints=x"], /^unknown option '--endpoints=x'; here that is --server/],
   [["pot", "a"], "unknown command 'pot' (Did you mean put?) (see kv_client --help)"],
   [
     ["get", "k", "--sever=x"],

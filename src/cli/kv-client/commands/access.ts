@@ -3,12 +3,12 @@ import { isRevocation } from "../../../kv/arguments.ts";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../../kv/gen/kv.ts";
 import { endOfPrefix, keyAfter } from "../../../kv/key-prefix.ts";
 import { Access } from "../../../kv/model/access.ts";
-import { isOfCluster, namesOfRights, RIGHTS, rightText } from "../../../kv/right-text.ts";
-import { spanText } from "../../../kv/span-text.ts";
+import { RIGHTS, rightText } from "../../../kv/right-text.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { jsonData, parseData } from "../data-text.ts";
+import { parseData } from "../data-text.ts";
 import { render } from "../output-format.ts";
+import { rightsJson, rightsTable } from "../right-views.ts";
 
 const ALL = KV_MAY_READ | KV_MAY_WRITE | KV_MAY_ADMINISTER;
 const NO_KEY = new Uint8Array(0);
@@ -63,21 +63,8 @@ export async function accessList({ io, options, connect }: CommandContext): Prom
   const { rights } = await connect().access.list();
   const text = await render(options.output === "json" ? "json" : "table", {
     simple: () => "",
-    json: () =>
-      rights.map(({ who, denied, may, start, end }) => ({
-        who,
-        denied,
-        may: namesOfRights(may),
-        ...jsonData("start", Buffer.from(start), options.hex),
-        ...jsonData("end", Buffer.from(end), options.hex),
-      })),
-    table: () => ({
-      titles: ["WHO", "", "RIGHTS", "KEYS"],
-      rows: rights.map((right) => [
-        ...[right.who, right.denied ? "may not" : "may", namesOfRights(right.may).join(",")],
-        isOfCluster(right) ? "" : spanText(right),
-      ]),
-    }),
+    json: () => rightsJson(rights, options.hex),
+    table: () => rightsTable(rights),
   });
   await io.stdout.write(text);
   if (rights.every(isRevocation))

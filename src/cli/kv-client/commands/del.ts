@@ -1,13 +1,16 @@
 import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
+import { keyAfter } from "../../../kv/key-prefix.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { formatData, parseData, quoteData } from "../data-text.ts";
+import { formatData, keyNotFound, parseData } from "../data-text.ts";
 import { render } from "../output-format.ts";
+import { Progress } from "../progress.ts";
 import { withCondition } from "../write-condition.ts";
 
 export interface DelOptions {
   readonly prefix?: string;
   readonly range?: true;
+  readonly dryRun?: true;
   readonly ifRevision?: number;
 }
 
@@ -18,7 +21,7 @@ export async function del(
   options: DelOptions,
 ): Promise<void> {
   if (options.prefix !== undefined || options.range === true) {
-    await delSpan(context, spanOf(words, options, context.options.hex));
+    await (options.dryRun ? showSpan : delSpan)(context, spanOf(words, options, context.options.hex));
     return;
   }
   const [keyText, ...others] = words;
@@ -28,7 +31,17 @@ export async function del(
       ExitCode.USAGE,
       "name one key; to remove all keys from START up to END, write --range START END",
     );
-  await delKey(context, keyText, options);
+  if (options.dryRun !== true) return delKey(context, keyText, options);
+  const start = parseData(keyText, context.options.hex);
+  if (start.length === 0) throw new CommandFailure(ExitCode.USAGE, "name the key to remove");
+  await showSpan(context, { start, end: keyAfter(start) });
+}
+
+async function showSpan(context: CommandContext, span: KvSpanOptions): Promise<void> {
+  const { printKeys } = await import("./ls.ts");
+  const count = await printKeys(context, context.connect(), span);
+  if (count === 0) throw new CommandFailure(ExitCode.NO, "there are no such keys");
+  await context.note(`${count} would be deleted; nothing was`);
 }
 
 async function delKey(context: CommandContext, keyText: string, options: DelOptions): Promise<void> {
@@ -36,8 +49,7 @@ async function delKey(context: CommandContext, keyText: string, options: DelOpti
   const key = Buffer.from(parseData(keyText, hex));
   const kv = context.connect();
   const ok = await withCondition(key, hex, options.ifRevision, (condition) => kv.delete(key, condition));
-  if (ok === undefined)
-    throw new CommandFailure(ExitCode.NO, `key not found: ${quoteData(key, hex)}`, "NOT_FOUND");
+  if (ok === undefined) throw keyNotFound([key], hex);
   context.io.stdout.reportWrite();
   const text = await render(output, {
     simple: () => "OK\n",
@@ -76,11 +88,14 @@ async function delSpan({ io, options, connect }: CommandContext, span: KvSpanOpt
   let transactions = 0;
   let revision = 0;
   try {
-    for await (const step of connect().deletions(span)) {
-      deleted += step.keys;
-      transactions += 1;
-      revision = step.revision;
-    }
+    await Progress.of(io.stderr, "keys deleted", async (progress) => {
+      for await (const step of connect().deletions(span)) {
+        deleted += step.keys;
+        transactions += 1;
+        revision = step.revision;
+        progress.add(step.keys);
+      }
+    });
   } catch (error) {
     if (deleted > 0) await io.stderr.write(`kv_client: ${keysText(deleted)} gone before it failed\n`);
     throw error;

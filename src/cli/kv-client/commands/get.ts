@@ -1,7 +1,11 @@
+import type { KvReadOptions } from "../../../kv/client/call-options.ts";
+import type { KvEntry } from "../../../kv/client/entries.ts";
+import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvPair } from "../../../kv/client/results.ts";
+import { areTooOld } from "../../../kv/client/try-failure.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { formatData, isPrintable, parseData, quoteData } from "../data-text.ts";
+import { formatData, isPrintable, keyNotFound, parseData } from "../data-text.ts";
 import { render } from "../output-format.ts";
 
 export interface GetOptions {
@@ -9,26 +13,45 @@ export interface GetOptions {
   readonly serializable?: boolean;
   readonly metadata?: boolean;
   readonly raw?: boolean;
+  readonly prefix?: boolean;
 }
 
-export async function get(context: CommandContext, keyText: string, options: GetOptions): Promise<void> {
+export async function get(
+  context: CommandContext,
+  keyText: string,
+  others: readonly string[],
+  { metadata = false, raw = false, prefix = false, ...reading }: GetOptions,
+): Promise<void> {
   const { io } = context;
   const { hex, output } = context.options;
-  const key = parseData(keyText, hex);
-  const pair = await context.connect().get(key, options);
-  if (pair === undefined) {
-    const when = options.revision === undefined ? "" : ` at revision ${options.revision}`;
-    throw new CommandFailure(ExitCode.NO, `key not found${when}: ${quoteData(key, hex)}`, "NOT_FOUND");
+  if (prefix || others.length > 0) {
+    if (raw || metadata) throw new CommandFailure(ExitCode.USAGE, "--raw and --metadata are for one key");
+    const { getSeveral } = await import("./get-several.ts");
+    return getSeveral(context, [keyText, ...others], prefix, reading);
   }
-  if (options.raw === true) return io.stdout.write(pair.value);
-  if (output === "simple" && options.metadata !== true && !hex) return writeValue(context, pair.value);
-  const { pairJson, pairTable } = await import("../pair-views.ts");
+  const key = parseData(keyText, hex);
+  const kv = context.connect();
+  const pair = await (metadata || output === "json" ? withLease(kv, key, reading) : kv.get(key, reading));
+  if (pair === undefined) throw keyNotFound([key], hex, reading.revision);
+  if (raw) return io.stdout.write(pair.value);
+  if (output === "simple" && !metadata && !hex) return writeValue(context, pair.value);
+  const { pairJson, pairTable, metadataText } = await import("../pair-views.ts");
+  const { lease } = pair as Partial<KvEntry>;
   const text = await render(output, {
-    simple: () => (options.metadata === true ? metadataText(pair, hex) : `${formatData(pair.value, hex)}\n`),
-    json: () => pairJson(pair, hex),
+    simple: () =>
+      metadata ? metadataText(pair, hex, io.stdout.isTerminal) : `${formatData(pair.value, hex)}\n`,
+    json: () => ({ ...pairJson(pair, hex), ...(metadata && { size: pair.value.length }), lease }),
     table: () => pairTable([pair], hex),
   });
   await io.stdout.write(text);
+}
+
+/** Servers of release 0.2.0 and earlier do not tell it. */
+function withLease(kv: KvClient, key: Uint8Array, reading: KvReadOptions): Promise<KvPair | undefined> {
+  return kv.entry(key, { ...reading, values: true }).catch((error: unknown) => {
+    if (areTooOld(error)) return kv.get(key, reading);
+    throw error;
+  });
 }
 
 /**
@@ -42,15 +65,4 @@ async function writeValue({ io: { stdout }, note }: CommandContext, value: Buffe
   }
   await stdout.write(`${formatData(value, false)}\n`);
   await note("the value is not plain text: shown escaped; --raw writes it as it is");
-}
-
-function metadataText(pair: KvPair, hex: boolean): string {
-  return [
-    `key:             ${formatData(pair.key, hex)}`,
-    `value:           ${formatData(pair.value, hex)}`,
-    `mod revision:    ${pair.modRevision}`,
-    `create revision: ${pair.createRevision}`,
-    `version:         ${pair.keyVersion}`,
-    "",
-  ].join("\n");
 }

@@ -1,11 +1,31 @@
+import { KvRefusedError } from "../../../kv/client/errors.ts";
+import { addExpiring } from "../../../kv/client/leased-put.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { formatData, parseData } from "../data-text.ts";
+import { formatData, parseData, quoteData } from "../data-text.ts";
 import { render } from "../output-format.ts";
 
-export async function incr(context: CommandContext, keyText: string, number: number): Promise<void> {
+export async function incr(
+  context: CommandContext,
+  keyText: string,
+  number: number,
+  { ttl: ttlMs }: { readonly ttl?: number },
+): Promise<void> {
   const { hex, output } = context.options;
   const key = Buffer.from(parseData(keyText, hex));
-  const { revision, results } = await context.connect().txn().add(key, number).commit();
+  const kv = context.connect();
+  const { revision, results } = await addExpiring(
+    kv,
+    key,
+    number,
+    ttlMs === undefined ? {} : { ttlMs },
+  ).catch(async (error: unknown) => {
+    if (!(error instanceof KvRefusedError && error.message.includes("not a whole number"))) throw error;
+    // The cause may be invisible, such as the newline of echo.
+    const pair = await kv.get(key).catch(() => undefined);
+    const value = pair === undefined ? "" : `: it is ${quoteData(pair.value, hex)}`;
+    throw new CommandFailure(ExitCode.REFUSED, `${error.message}${value}`, error.code);
+  });
   const [sum] = results;
   const text = await render(output, {
     simple: () => `${sum}\n`,

@@ -61,7 +61,8 @@ export async function leaseList({ io, options, connect }: CommandContext): Promi
     secondsText(leftMs),
     String(keys),
   ];
-  const text = await render(options.output, {
+  const isForEyes = options.output === "simple" && io.stdout.isTerminal;
+  const text = await render(isForEyes ? "table" : options.output, {
     simple: () => leases.map((lease) => `${rowOf(lease).join("\t")}\n`).join(""),
     json: () => ({ leases }),
     table: () => ({ titles: ["LEASE", ">TIME", ">LEFT", ">KEYS"], rows: leases.map(rowOf) }),

@@ -1,11 +1,18 @@
+import type { Command } from "commander";
+import type { KvListOptions } from "../../../kv/client/call-options.ts";
+import type { KvEntry } from "../../../kv/client/entries.ts";
+import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvKeyEntry } from "../../../kv/client/results.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, jsonData, parseData } from "../data-text.ts";
-import { type Page, pageJson } from "../page-json.ts";
+import { type Look, printList } from "../listing.ts";
+import type { Page } from "../page-json.ts";
+import { entryJson, leftText } from "../pair-views.ts";
 
 export interface LsOptions {
   readonly separator?: string;
+  readonly long?: boolean;
   readonly recursive?: boolean;
   readonly reverse?: boolean;
   readonly limit?: number;
@@ -15,25 +22,100 @@ export interface LsOptions {
 
 export async function ls(
   context: CommandContext,
-  prefix: string | undefined,
-  options: LsOptions,
+  text: string | undefined,
+  { long = false, ...options }: LsOptions,
+  command: Command,
 ): Promise<void> {
-  const { stdout } = context.io;
-  const { hex, output } = context.options;
-  const text = ({ key }: KvKeyEntry): string => formatData(key, hex);
-  const pages = keyPages(context, prefix, options);
-  if (output === "json") {
-    const json = ({ key, isLevel }: KvKeyEntry): Record<string, string> =>
-      jsonData(isLevel ? "level" : "key", key, hex);
-    for await (const piece of pageJson("keys", pages, json)) await stdout.write(piece);
-  } else if (output === "table") {
-    const rows: string[][] = [];
-    for await (const { items } of pages) for (const item of items) rows.push([text(item)]);
-    const { renderTable } = await import("../table.ts");
-    await stdout.write(renderTable({ titles: ["KEY"], rows }));
-  } else {
-    for await (const { items } of pages) await stdout.write(items.map((item) => `${text(item)}\n`).join(""));
+  const { hex } = context.options;
+  const prefix = text === undefined ? undefined : parseData(text, hex);
+  const kv = context.connect();
+  const asked = listOptions(prefix, options, hex);
+  const star = text?.search(/[*?]/) ?? -1;
+  // Keys may have a star in them, and then that is what was meant.
+  const isPattern = star !== -1 && (await kv.count({ ...asked, limit: 1 })) === 0;
+  const isOfRedis = isPattern && command.parent!.args[0] === "keys" && !long;
+  if (long) await printList(context, entryPages(kv, asked), longLook(hex));
+  else if (isOfRedis) await printList(context, matching(context, kv, text!, star, options), keyLook(hex));
+  else await printKeys(context, kv, asked);
+  if (isPattern && !isOfRedis)
+    await context.note(
+      "no key begins so: ls takes the beginning of keys, and keys takes a pattern with * and ?",
+    );
+}
+
+/** @returns how many there were */
+export function printKeys(context: CommandContext, kv: KvClient, asked: KvListOptions): Promise<number> {
+  return printList(context, keyPages(context, kv, asked), keyLook(context.options.hex));
+}
+
+function listOptions(
+  prefix: Uint8Array | undefined,
+  { separator = "/", recursive = false, ...reading }: LsOptions,
+  isHex: boolean,
+): KvListOptions {
+  const byte = separator === "/" ? Buffer.from("/") : parseData(separator, isHex);
+  if (byte.length !== 1) throw new CommandFailure(ExitCode.USAGE, "--separator: must be one byte, such as :");
+  return { ...reading, ...(prefix !== undefined && { prefix }), ...(!recursive && { separator: byte }) };
+}
+
+function keyLook(isHex: boolean): Look<KvKeyEntry> {
+  return {
+    name: "keys",
+    titles: ["KEY"],
+    cells: ({ key }) => [formatData(key, isHex)],
+    json: ({ key, isLevel }) => jsonData(isLevel ? "level" : "key", key, isHex),
+    style: ({ isLevel }) => (isLevel ? "blue" : undefined),
+  };
+}
+
+function longLook(isHex: boolean): Look<KvEntry> {
+  const short = keyLook(isHex);
+  return {
+    ...short,
+    titles: [">SIZE", ">REVISION", ">CREATED", ">VERSION", ">TTL", "KEY"],
+    cells: (entry) => {
+      const { size, modRevision, createRevision, keyVersion, isLevel } = entry;
+      const facts = [size, modRevision, createRevision, keyVersion, leftText(entry)];
+      return [...facts.map((fact) => (isLevel ? "-" : String(fact))), ...short.cells(entry)];
+    },
+    json: (entry) => (entry.isLevel ? short.json(entry) : entryJson(entry, isHex)),
+  };
+}
+
+async function* entryPages(kv: KvClient, asked: KvListOptions): AsyncGenerator<Page<KvEntry>> {
+  for await (const { entries, next, revision } of kv.entries(asked))
+    yield { items: entries, more: next !== undefined, revision };
+}
+
+/** All keys that match a pattern, as in redis-cli. Only those that begin as it does are read. */
+async function* matching(
+  context: CommandContext,
+  kv: KvClient,
+  pattern: string,
+  star: number,
+  { limit = Number.POSITIVE_INFINITY, ...options }: LsOptions,
+): AsyncGenerator<Page<KvKeyEntry>> {
+  const asked = listOptions(Buffer.from(pattern.slice(0, star)), { ...options, recursive: true }, false);
+  let left = limit;
+  for await (const page of keyPages(context, kv, asked)) {
+    const found = page.items.filter(({ key }) => matches([...pattern], [...key.toString()]));
+    yield { ...page, items: found.slice(0, left), more: page.more || found.length > left };
+    left -= found.length;
+    if (left <= 0) return;
   }
+}
+
+/** Goes back to the last star only, where a regular expression could take for ever. */
+function matches(pattern: readonly string[], text: readonly string[]): boolean {
+  let at = 0;
+  let back: { readonly at: number; inText: number } | undefined;
+  for (let inText = 0; inText < text.length; ) {
+    if (pattern[at] === "*") back = { at: ++at, inText };
+    else if (pattern[at] === "?" || pattern[at] === text[inText]) [at, inText] = [at + 1, inText + 1];
+    else if (back === undefined) return false;
+    else [at, inText] = [back.at, ++back.inText];
+  }
+  return pattern.slice(at).every((rest) => rest === "*");
 }
 
 /**
@@ -41,18 +123,10 @@ export async function ls(
  */
 async function* keyPages(
   context: CommandContext,
-  prefix: string | undefined,
-  { separator = "/", recursive = false, ...reading }: LsOptions,
+  kv: KvClient,
+  asked: KvListOptions,
 ): AsyncGenerator<Page<KvKeyEntry>> {
-  const { hex } = context.options;
-  const byte = separator === "/" ? Buffer.from("/") : parseData(separator, hex);
-  if (byte.length !== 1) throw new CommandFailure(ExitCode.USAGE, "--separator: must be one byte, such as :");
-  const pages = context.connect().list({
-    ...reading,
-    ...(prefix !== undefined && { prefix: parseData(prefix, hex) }),
-    ...(!recursive && { separator: byte }),
-    acrossCompaction: reading.revision === undefined,
-  });
+  const pages = kv.list({ ...asked, acrossCompaction: asked.revision === undefined });
   let before: number | undefined;
   for await (const { entries, more, revision } of pages) {
     if (before !== undefined && revision !== before) {

@@ -17,6 +17,7 @@ export interface PutOptions {
   readonly lease?: string;
   /** The key expires after this many milliseconds. */
   readonly ttl?: number;
+  readonly keepTtl?: boolean;
   /** How long to wait until all servers have the write, in milliseconds; false: do not ask. */
   readonly wait: number | false;
 }
@@ -44,14 +45,18 @@ export async function put(
   const value = valueText === "-" ? await readValue(io.stdin(), hex) : parseData(valueText, hex);
   const ifRevision = options.ifAbsent === true ? 0 : options.ifRevision;
   const kv = context.connect();
-  const { lease, ttl: ttlMs } = options;
+  const { lease, ttl: ttlMs, keepTtl: keepLease } = options;
   const putWith = (bound: KvPutOptions): Promise<KvPutOk> =>
     withCondition(key, hex, ifRevision, (condition) => kv.put(key, value, { ...condition, ...bound }));
   if (toRun.length > 0) {
     const { runRegistered } = await import("./put-while.ts");
     return runRegistered(context, kv, ttlMs!, (own) => putWith({ lease: own }), toRun);
   }
-  const ok = await putWith({ ...(lease !== undefined && { lease }), ...(ttlMs !== undefined && { ttlMs }) });
+  const ok = await putWith({
+    ...(lease !== undefined && { lease }),
+    ...(ttlMs !== undefined && { ttlMs }),
+    ...(keepLease && { keepLease }),
+  });
   const replicas = options.wait === false ? NOT_ASKED : await countReplicas(kv, ok, options.wait);
   if (replicas.problem !== undefined) {
     await context.note(`written, but the nodes that have it were not counted: ${replicas.problem}`);

@@ -4,10 +4,10 @@ import type { KvPair } from "../../../kv/client/results.ts";
 import { areTooOld } from "../../../kv/client/try-failure.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, jsonData } from "../data-text.ts";
-import { type Page, pageJson } from "../page-json.ts";
-import { pairJson, pairTable } from "../pair-views.ts";
+import { type Look, printList } from "../listing.ts";
+import type { Page } from "../page-json.ts";
+import { pairLook } from "../pair-views.ts";
 import { parseSpan } from "../span-arguments.ts";
-import { renderTable, type Table } from "../table.ts";
 
 export interface RangeOptions {
   readonly prefix?: string;
@@ -18,26 +18,7 @@ export interface RangeOptions {
   readonly serializable?: boolean;
 }
 
-/** How pairs are shown, or keys alone. */
-interface Look<Item> {
-  readonly line: (item: Item, isHex: boolean) => string;
-  readonly json: (item: Item, isHex: boolean) => Record<string, unknown>;
-  readonly table: (items: readonly Item[], isHex: boolean) => Table;
-}
-
 type Keyed = Pick<KvPair, "key">;
-
-/** A line a pair: the key, a tab, and the value. */
-const PAIRS: Look<KvPair> = {
-  line: ({ key, value }, isHex) => `${formatData(key, isHex)}\t${formatData(value, isHex)}\n`,
-  json: pairJson,
-  table: pairTable,
-};
-const KEYS: Look<Keyed> = {
-  line: ({ key }, isHex) => `${formatData(key, isHex)}\n`,
-  json: ({ key }, isHex) => jsonData("key", key, isHex),
-  table: (items, isHex) => ({ titles: ["KEY"], rows: items.map(({ key }) => [formatData(key, isHex)]) }),
-};
 
 export async function range(
   context: CommandContext,
@@ -47,24 +28,17 @@ export async function range(
 ): Promise<void> {
   const asked: KvRangeOptions = { ...reading, ...(await parseSpan(context, start, end, prefix)) };
   const client = context.connect();
-  if (keysOnly) await print(context, keyPages(client, asked), KEYS);
-  else await print(context, pairPages(client, asked), PAIRS);
-}
-
-async function print<Item>(
-  { io: { stdout }, options: { hex, output } }: CommandContext,
-  pages: AsyncIterable<Page<Item>>,
-  { line, json, table }: Look<Item>,
-): Promise<void> {
-  if (output === "table") {
-    const all: Item[] = [];
-    for await (const { items } of pages) for (const item of items) all.push(item);
-    await stdout.write(renderTable(table(all, hex)));
-  } else if (output === "json") {
-    for await (const piece of pageJson("pairs", pages, (item) => json(item, hex))) await stdout.write(piece);
-  } else {
-    for await (const { items } of pages) await stdout.write(items.map((item) => line(item, hex)).join(""));
-  }
+  const { hex } = context.options;
+  const keys: Look<Keyed> = {
+    name: "pairs",
+    titles: ["KEY"],
+    cells: ({ key }) => [formatData(key, hex)],
+    json: ({ key }) => jsonData("key", key, hex),
+  };
+  if (keysOnly) await printList(context, keyPages(client, asked), keys);
+  else await printList(context, pairPages(client, asked), pairLook(hex));
+  if (start?.endsWith("/") === true && end === undefined && context.io.stdout.isTerminal)
+    await context.note("these are all keys from there on; --prefix prints those that begin so");
 }
 
 async function* pairPages(client: KvClient, asked: KvRangeOptions): AsyncGenerator<Page<KvPair>> {

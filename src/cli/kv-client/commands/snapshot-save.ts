@@ -8,6 +8,7 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { type Fill, replaceFile, type Write } from "../../replace-file.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { Output } from "../command-io.ts";
+import { Progress } from "../progress.ts";
 import { type SnapshotSummary, summaryText } from "../snapshot-summary.ts";
 
 export interface SnapshotSaveOptions {
@@ -19,8 +20,6 @@ export interface SnapshotSaveOptions {
 const NEEDS_FILE =
   "--without-history needs a file: what was replaced is known only when the whole snapshot has come";
 
-/** Time between two progress reports. */
-const PROGRESS_MS = 200;
 const STATUS_MS = 1_000;
 
 export async function snapshotSave(
@@ -85,17 +84,15 @@ async function replaceByLatest(file: string, fill: Fill<SnapshotSummary>): Promi
 async function copy(snapshot: KvSnapshot, write: Write, stderr: Output): Promise<SnapshotSummary> {
   let bytes = 0;
   let last: Uint8Array = new Uint8Array(0);
-  let toldMs = performance.now();
   const { revision, progress } = snapshot;
-  for await (const piece of snapshot) {
-    await write(piece);
-    bytes += piece.length;
-    last = piece;
-    if (!stderr.isTerminal || performance.now() - toldMs < PROGRESS_MS) continue;
-    toldMs = performance.now();
-    await stderr.write(`\r${Math.floor((100 * progress.revision) / Math.max(1, revision))} %`);
-  }
-  if (stderr.isTerminal) await stderr.write("\r     \r");
+  await Progress.of(stderr, "MB saved", async (shown) => {
+    for await (const piece of snapshot) {
+      await write(piece);
+      bytes += piece.length;
+      last = piece;
+      shown.add(piece.length / 1e6, progress.revision / Math.max(1, revision));
+    }
+  });
   // The last piece consists of the hash alone.
   return { revision, keys: progress.keys, bytes, hash: Buffer.from(last).toString("hex") };
 }

@@ -25,11 +25,17 @@ export async function txn(context: CommandContext, file: string | undefined): Pr
   const name = isInput ? "standard input" : file;
   const bytes = isInput ? await readInput(context.io) : await readText(file);
   const { branches } = new TransactionText(name, wordsOf(name, textOfFile(name, bytes), hex));
-  const asked: AnyTransaction = context.connect().txn();
+  const kv = context.connect();
+  // Those that get no key end by themselves.
+  const leases = new Map<number | undefined, string>();
+  for (const { ttlMs } of branches.flatMap(({ operations }) => operations))
+    if (ttlMs !== undefined && !leases.has(ttlMs))
+      leases.set(ttlMs, (await kv.leases.grant(ttlMs, { keepAlive: false, endsWithKeys: true })).id);
+  const asked: AnyTransaction = kv.txn();
   branches.forEach(({ conditions, operations }, at) => {
     if (at > 0) asked.else();
     for (const condition of conditions) condition.addTo(asked);
-    for (const operation of operations) operation.addTo(asked);
+    for (const operation of operations) operation.addTo(asked, leases.get(operation.ttlMs));
   });
   const done = await (asked.commit() as Promise<KvTransactionOutcome<number, unknown[]>>).catch(
     (error: unknown) => {

@@ -18,5 +18,6 @@ export function addDel(program: Command, run: Runner): void {
       ]),
     )
     .addOption(ifRevisionOption())
+    .addOption(new Option("--dry-run", "print the keys instead of deleting them").conflicts("ifRevision"))
     .action(run(() => import("../commands/del.ts"), "del"));
 }

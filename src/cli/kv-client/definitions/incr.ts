@@ -1,6 +1,7 @@
 import { Argument, type Command } from "commander";
 import type { Runner } from "../command-context.ts";
 import { parseNumber } from "../option-values.ts";
+import { parseTtl } from "./shared-options.ts";
 
 export function addIncr(program: Command, run: Runner): void {
   program
@@ -9,5 +10,6 @@ export function addIncr(program: Command, run: Runner): void {
     .addArgument(
       new Argument("[number]", "the amount to add; may be negative").argParser(parseNumber).default(1),
     )
+    .option("--ttl <time>", "if this creates the key, it goes away after that time", parseTtl)
     .action(run(() => import("../commands/incr.ts"), "incr"));
 }

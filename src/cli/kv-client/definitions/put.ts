@@ -32,5 +32,11 @@ export function addPut(program: Command, run: Runner): void {
         .conflicts("ttl"),
     )
     .option("--ttl <time>", "the key goes away after this time", parseTtl)
+    .addOption(
+      new Option("--keep-ttl", "the key expires as it did before; without this, it stays").conflicts([
+        "ttl",
+        "lease",
+      ]),
+    )
     .action(run(() => import("../commands/put.ts"), "put"));
 }

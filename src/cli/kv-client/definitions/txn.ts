@@ -28,7 +28,9 @@ Commands:
   range --prefix PREFIX              del --prefix PREFIX
   range --range START END            del --range START END
   put --numbered KEY VALUE           a new key: KEY followed by an increasing number in 16 hex digits
+  put KEY VALUE --ttl TIME           also --lease ID, --keep-ttl
 
-What has spaces stands in quotes, in which \\n, \\t, \\", \\\\ and \\xff stand for what cannot be written.
+What has spaces or begins with # stands in 'single' or "double" quotes.
+In double quotes, \\n, \\t, \\", \\\\ and \\xff stand for what cannot be written.
 
 Exit code 1: a condition does not hold, and there is no else; nothing was written.`;

@@ -1,4 +1,6 @@
 import type { KvSpanOptions, KvTransaction } from "../../../kv/client/transaction.ts";
+import { parseTtl } from "../definitions/shared-options.ts";
+import { parseLease } from "../option-values.ts";
 import { type Place, TextError, type Word } from "./words.ts";
 
 /** Any transaction. The types of its results are known only when the text is read. */
@@ -15,7 +17,10 @@ export interface Operation {
   readonly kind: "put" | "putNumbered" | "del" | "delSpan" | "add" | "get" | "range";
   /** For a span, its start. */
   readonly key: Uint8Array;
-  readonly addTo: (txn: AnyTransaction) => void;
+  /** Of a put that needs a new lease. */
+  readonly ttlMs?: number | undefined;
+  /** @param granted  that lease */
+  readonly addTo: (txn: AnyTransaction, granted: string | undefined) => void;
 }
 
 /** The conditions of an `if` and what follows them, up to the next `else`. */
@@ -68,12 +73,11 @@ export class TransactionText {
 
   private operation(command: Word, words: readonly Word[]): Operation {
     switch (command.isQuoted ? undefined : command.text) {
-      case "put": {
-        if (isOption(words[0])) return this.numberedPut(command, words);
-        const [key, value] = this.take(command, words, "put KEY VALUE", 2);
-        return { kind: "put", key, addTo: (txn) => txn.put(key, value!) };
-      }
-      case "get": {
+      case "put":
+      case "set":
+        return this.put(command, words);
+      case "get":
+      case "cat": {
         const [key] = this.take(command, words, "get KEY", 1);
         return { kind: "get", key, addTo: (txn) => txn.get(key) };
       }
@@ -85,6 +89,8 @@ export class TransactionText {
         return { kind: "add", key, addTo: (txn) => txn.add(key, number) };
       }
       case "del":
+      case "delete":
+      case "rm":
         if (isOption(words[0])) {
           const [span, key] = this.span(command, words, "del");
           return { kind: "delSpan", key, addTo: (txn) => txn.deleteRange(span) };
@@ -92,7 +98,8 @@ export class TransactionText {
           const [key] = this.take(command, words, "del KEY, del --prefix PREFIX or del --range START END", 1);
           return { kind: "del", key, addTo: (txn) => txn.delete(key) };
         }
-      case "range": {
+      case "range":
+      case "scan": {
         const [span, key] = this.span(command, words, "range");
         return { kind: "range", key, addTo: (txn) => txn.range(span) };
       }
@@ -104,11 +111,51 @@ export class TransactionText {
     }
   }
 
-  private numberedPut(command: Word, [option, ...words]: readonly Word[]): Operation {
-    const usage = "put --numbered KEY VALUE";
-    if (option!.text !== "--numbered") throw this.wrong(option!, `write: put KEY VALUE or ${usage}`);
-    const [key, value] = this.take(command, words, usage, 2);
-    return { kind: "putNumbered", key, addTo: (txn) => txn.putNumbered(key, value!) };
+  /** Options stand before the key, or after the value. */
+  private put(command: Word, all: readonly Word[]): Operation {
+    const words: Word[] = [];
+    const options: { numbered?: boolean; ttlMs?: number; lease?: string; keepLease?: boolean } = {};
+    for (let at = 0; at < all.length; at++) {
+      const word = all[at]!;
+      if (!isOption(word) || words.length === 1) {
+        words.push(word);
+        continue;
+      }
+      const [name, joined] = word.text.split("=");
+      if (name === "--numbered") options.numbered = true;
+      else if ((options.ttlMs ?? options.lease ?? options.keepLease) !== undefined)
+        throw this.wrong(word, "write only one of --ttl, --lease and --keep-ttl");
+      else if (name === "--keep-ttl") options.keepLease = true;
+      else if (name === "--ttl") options.ttlMs = this.parsed(word, parseTtl, joined ?? all[++at]?.text);
+      else if (name === "--lease") options.lease = this.parsed(word, parseLease, joined ?? all[++at]?.text);
+      else
+        throw this.wrong(
+          word,
+          "write: put KEY VALUE or put --numbered KEY VALUE, with --ttl TIME, --lease ID or --keep-ttl",
+        );
+    }
+    const { numbered = false, ttlMs, keepLease = false } = options;
+    if (numbered && keepLease) throw this.wrong(command, "a numbered key is new, and has no time to keep");
+    const [key, value] = this.take(
+      command,
+      words,
+      numbered ? "put --numbered KEY VALUE" : "put KEY VALUE",
+      2,
+    );
+    const addTo: Operation["addTo"] = (txn, lease = options.lease) => {
+      const binding = lease === undefined ? { keepLease } : { lease };
+      if (numbered) txn.putNumbered(key, value!, binding);
+      else txn.put(key, value!, binding);
+    };
+    return { kind: numbered ? "putNumbered" : "put", key, ttlMs, addTo };
+  }
+
+  private parsed<Value>(option: Word, parse: (text: string) => Value, text = ""): Value {
+    try {
+      return parse(text);
+    } catch (error) {
+      throw this.wrong(option, (error as Error).message);
+    }
   }
 
   /** `--prefix PREFIX` or `--range START END`. */
@@ -187,7 +234,12 @@ export class TransactionText {
     usage: string,
     count: number,
   ): readonly [Uint8Array, ...Uint8Array[]] {
-    if (words.length < count) throw this.wrong(command, `write: ${usage}`);
+    if (words.length < count) {
+      const comment = (words.at(-1) ?? command).isBeforeComment
+        ? "; # begins a comment, unless it is in quotes"
+        : "";
+      throw this.wrong(command, `write: ${usage}${comment}`);
+    }
     this.requireEnd(words[count]);
     return words.map((word) => word.bytes()) as [Uint8Array, ...Uint8Array[]];
   }

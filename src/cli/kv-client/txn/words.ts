@@ -11,6 +11,7 @@ export interface Word extends Place {
   /** As it was written, without quotes. */
   readonly text: string;
   readonly isQuoted: boolean;
+  readonly isBeforeComment?: boolean;
   /**
    * What it stands for.
    * @throws TextError
@@ -43,8 +44,8 @@ export function textOfFile(file: string, bytes: Buffer): string {
 }
 
 /**
- * The words of each line that has any. A # begins a comment. In quotes, \", \\, \n, \r, \t and \x with two
- * digits stand for what cannot be written.
+ * The words of each line that has any. A # begins a comment. In double quotes, \", \\, \n, \r, \t and \x with two
+ * digits stand for what cannot be written; in single quotes, everything stands for itself.
  * @throws TextError
  */
 export function wordsOf(file: string, text: string, isHex: boolean): Word[][] {
@@ -56,19 +57,22 @@ export function wordsOf(file: string, text: string, isHex: boolean): Word[][] {
 
 function wordsOfLine(file: string, source: string, line: number, isHex: boolean): Word[] {
   const words: Word[] = [];
-  const pattern = /\s*(?:(#.*)|"((?:[^"\\]|\\.)*)"(?=\s|$)|([^\s"]\S*)|(\S.*))/uy;
+  const pattern = /\s*(?:(#.*)|"((?:[^"\\]|\\.)*)"(?=\s|$)|'([^']*)'(?=\s|$)|([^\s"]\S*)|(\S.*))/uy;
   for (let match = pattern.exec(source); match !== null; match = pattern.exec(source)) {
-    const [all, comment, quoted, plain, wrong] = match;
-    if (comment !== undefined) break;
+    const [all, comment, quoted, literal, plain, wrong] = match;
+    if (comment !== undefined) {
+      if (words.length > 0) words.push({ ...words.pop()!, isBeforeComment: true });
+      break;
+    }
     const start = pattern.lastIndex - all.trimStart().length;
     const place = { line, column: [...source.slice(0, start)].length + 1 };
     if (wrong !== undefined) throw new TextError(file, place, 'a " is missing, or a space after it');
-    const text = quoted ?? plain!;
+    const text = quoted ?? literal ?? plain!;
     const data = quoted === undefined ? text : unescaped(file, quoted, place);
     words.push({
       ...place,
       text,
-      isQuoted: quoted !== undefined,
+      isQuoted: plain === undefined,
       bytes: () => bytesOf(file, place, data, isHex),
     });
   }

@@ -1,0 +1,73 @@
+import { mkdir } from "node:fs/promises";
+import { dirname, resolve } from "node:path";
+import type { Command } from "commander";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { replaceFile } from "../../replace-file.ts";
+import type { CommandContext } from "../command-context.ts";
+import { type Configuration, configurationFile, contextNamed, readConfiguration } from "../contexts.ts";
+import { render } from "../output-format.ts";
+
+export async function contextSet(
+  context: CommandContext,
+  name: string,
+  _options: object,
+  command: Command,
+): Promise<void> {
+  if (!/^[\p{L}\p{N}][\p{L}\p{N}_.@-]*$/u.test(name))
+    throw new CommandFailure(ExitCode.USAGE, "the name of a context has letters, digits and _ . @ -");
+  const { current, contexts } = readConfiguration();
+  const { options } = context;
+  const isTyped = (option: string): boolean => command.getOptionValueSourceWithGlobals(option) === "cli";
+  const before = contexts.get(name);
+  const server = isTyped("server") ? options.server : before?.server;
+  if (server === undefined) throw new CommandFailure(ExitCode.USAGE, "name its servers with --server");
+  const certs = isTyped("certs") ? (options.certs ? resolve(options.certs) : undefined) : before?.certs;
+  const output = isTyped("output") ? options.output : before?.output;
+  await save(context, { current, contexts: new Map(contexts).set(name, { server, certs, output }) });
+  if (current !== name) await context.note(`kv_client context use ${name} makes it the current one`);
+}
+
+export async function contextUse(context: CommandContext, name: string): Promise<void> {
+  const configuration = readConfiguration();
+  contextNamed(configuration, name);
+  await save(context, { ...configuration, current: name });
+  if (process.env["SUNDIAL_SERVERS"]) await context.note("SUNDIAL_SERVERS is set, and goes before it");
+}
+
+export async function contextRemove(context: CommandContext, name: string): Promise<void> {
+  const configuration = readConfiguration();
+  contextNamed(configuration, name);
+  const contexts = new Map([...configuration.contexts].filter(([other]) => other !== name));
+  await save(context, {
+    current: configuration.current === name ? undefined : configuration.current,
+    contexts,
+  });
+}
+
+export async function contextList({ io, options }: CommandContext): Promise<void> {
+  const { current, contexts } = readConfiguration();
+  const text = await render(options.output === "json" ? "json" : "table", {
+    simple: () => "",
+    json: () => ({ current, contexts: Object.fromEntries(contexts) }),
+    table: () => ({
+      titles: ["", "CONTEXT", "SERVERS", "CERTS", "OUTPUT"],
+      rows: [...contexts].map(([name, { server, certs = "", output = "" }]) => [
+        name === current ? "*" : "",
+        name,
+        server.join(","),
+        certs,
+        output,
+      ]),
+    }),
+  });
+  await io.stdout.write(text);
+}
+
+async function save({ io, options }: CommandContext, { current, contexts }: Configuration): Promise<void> {
+  const file = configurationFile();
+  // If that fails, so does the next step, which names the cause.
+  await mkdir(dirname(file), { recursive: true }).catch(() => {});
+  const text = JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2);
+  await replaceFile(file, (write) => write(Buffer.from(`${text}\n`)));
+  await io.stdout.write(options.output === "json" ? '{"status":"OK"}\n' : "OK\n");
+}

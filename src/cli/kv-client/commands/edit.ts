@@ -1,0 +1,82 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { describeSystemError } from "../../../base/system-error.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import type { CommandContext } from "../command-context.ts";
+import { parseData } from "../data-text.ts";
+import { failureReport } from "../failure-report.ts";
+import { render } from "../output-format.ts";
+import type { Table } from "../table.ts";
+import { withCondition } from "../write-condition.ts";
+
+const NEWLINE = 0x0a;
+
+export async function edit(context: CommandContext, keyText: string): Promise<void> {
+  const { hex, output } = context.options;
+  const key = parseData(keyText, hex);
+  const kv = context.connect();
+  const entry = await kv.entry(key, { values: true });
+  const old = entry?.value ?? Buffer.alloc(0);
+  // Editors go by the extension.
+  const name = /\w[\w.-]{0,60}$/.exec(keyText)?.[0] ?? "value";
+  const file = await mkdtemp(join(tmpdir(), "kv_client-"))
+    .then(async (directory) => {
+      await writeFile(join(directory, name), old, { mode: 0o600 });
+      return join(directory, name);
+    })
+    .catch(ofFile("a temporary file could not be written"));
+  let revision: number | undefined;
+  let isTyped = true;
+  try {
+    const failure = await runEditor(file);
+    const value = withoutAddedNewline(await readFile(file).catch(ofFile("the file could not be read")), old);
+    isTyped = !value.equals(old);
+    if (failure !== undefined) throw new CommandFailure(ExitCode.NO, `nothing written: ${failure}`);
+    const keepLease = entry?.lease !== undefined;
+    if (isTyped)
+      ({ revision } = await withCondition(key, hex, entry?.modRevision ?? 0, (condition) =>
+        kv.put(key, value, { ...condition, keepLease }),
+      ));
+    isTyped = false;
+  } catch (error) {
+    if (!isTyped) throw error;
+    const { exitCode, message, status } = failureReport(error, undefined);
+    throw new CommandFailure(exitCode, `${message}; what you typed is in ${file}`, status);
+  } finally {
+    if (!isTyped) await rm(dirname(file), { recursive: true, force: true });
+  }
+  const said = revision === undefined ? "not changed" : "OK";
+  const json = (): unknown => ({ status: "OK", changed: revision !== undefined, revision });
+  const table = (): Table => ({ titles: ["RESULT"], rows: [[said]] });
+  await context.io.stdout.write(await render(output, { simple: () => `${said}\n`, json, table }));
+}
+
+/** @returns what went wrong, if anything did */
+async function runEditor(file: string): Promise<string | undefined> {
+  const editor = process.env["VISUAL"] || process.env["EDITOR"] || "vi";
+  // Ctrl-C is meant for the editor.
+  const ignore = (): void => {};
+  process.on("SIGINT", ignore);
+  try {
+    const child = spawn("sh", ["-c", `${editor} "$1"`, "sh", file], { stdio: "inherit" });
+    const [code, signal] = await once(child, "exit");
+    if (code === 127) return `there is no editor "${editor}": name one in EDITOR`;
+    return code === 0 ? undefined : `the editor ended with ${signal ?? `exit code ${code}`}`;
+  } finally {
+    process.off("SIGINT", ignore);
+  }
+}
+
+function withoutAddedNewline(value: Buffer, old: Buffer): Buffer {
+  const isAdded = value.at(-1) === NEWLINE && old.at(-1) !== NEWLINE;
+  return isAdded ? value.subarray(0, value.at(-2) === 0x0d ? -2 : -1) : value;
+}
+
+function ofFile(problem: string): (error: unknown) => never {
+  return (error) => {
+    throw new CommandFailure(ExitCode.OUTPUT_FAILED, `${problem}: ${describeSystemError(error)}`);
+  };
+}

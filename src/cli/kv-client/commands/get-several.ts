@@ -1,0 +1,30 @@
+import type { KvReadOptions } from "../../../kv/client/call-options.ts";
+import { keyAfter } from "../../../kv/key-prefix.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import type { CommandContext } from "../command-context.ts";
+import { keyNotFound, parseData } from "../data-text.ts";
+import { printList } from "../listing.ts";
+import { pairLook } from "../pair-views.ts";
+import { range } from "./range.ts";
+
+/** Prints the keys that exist, all as of one revision, before it names those that do not. */
+export async function getSeveral(
+  context: CommandContext,
+  words: readonly string[],
+  isPrefix: boolean,
+  reading: KvReadOptions,
+): Promise<void> {
+  if (isPrefix && words.length > 1) throw new CommandFailure(ExitCode.USAGE, "name one prefix");
+  if (isPrefix) return range(context, undefined, undefined, { ...reading, prefix: words[0]! });
+  const { hex } = context.options;
+  const keys = words.map((word) => parseData(word, hex));
+  const kv = context.connect();
+  const { revision } = await kv.range({ ...reading, start: keys[0]!, end: keyAfter(keys[0]!), limit: 1 });
+  // Revision 0 cannot be named, and has no keys.
+  const pairs =
+    revision === 0 ? [] : await Promise.all(keys.map((key) => kv.get(key, { ...reading, revision })));
+  const items = pairs.filter((pair) => pair !== undefined);
+  await printList(context, [{ items, more: false, revision }], pairLook(hex));
+  const missing = keys.filter((_key, at) => pairs[at] === undefined);
+  if (missing.length > 0) throw keyNotFound(missing, hex, reading.revision);
+}

@@ -1,0 +1,38 @@
+import type { KvHistoryOptions, KvVersion } from "../../../kv/client/entries.ts";
+import type { CommandContext } from "../command-context.ts";
+import { formatData, jsonData, keyNotFound, parseData } from "../data-text.ts";
+import { printList } from "../listing.ts";
+import type { Page } from "../page-json.ts";
+import { pairJson } from "../pair-views.ts";
+
+export async function history(
+  context: CommandContext,
+  keyText: string,
+  options: KvHistoryOptions,
+): Promise<void> {
+  const { hex } = context.options;
+  const key = parseData(keyText, hex);
+  let isCutOff = false;
+  async function* pages(): AsyncGenerator<Page<KvVersion>> {
+    for await (const page of context.connect().history(key, options)) {
+      ({ isCutOff } = page);
+      yield {
+        items: page.changes,
+        more: page.next !== undefined,
+        revision: page.changes[0]?.modRevision ?? 0,
+      };
+    }
+  }
+  const count = await printList(context, pages(), {
+    name: "changes",
+    titles: [">REVISION", "CHANGE", "VALUE"],
+    cells: ({ modRevision, kind, value }) => [String(modRevision), kind, formatData(value, hex)],
+    json: ({ kind, ...pair }) =>
+      kind === "put"
+        ? { kind, ...pairJson(pair, hex) }
+        : { kind, ...jsonData("key", pair.key, hex), modRevision: pair.modRevision },
+    style: ({ kind }) => (kind === "delete" ? "red" : undefined),
+  });
+  if (isCutOff) await context.note("if there were older changes, they are not known any more");
+  if (count === 0) throw keyNotFound([key], hex, options.revision);
+}

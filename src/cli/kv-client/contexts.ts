@@ -1,0 +1,74 @@
+import { existsSync, readFileSync } from "node:fs";
+import { describeSystemError, errnoOf } from "../../base/system-error.ts";
+import { CommandFailure, ExitCode } from "../exit-codes.ts";
+import { parsePlaces } from "./option-values.ts";
+import { OUTPUT_FORMATS, type OutputFormat } from "./output-format.ts";
+import { textOfFile } from "./txn/words.ts";
+
+/** Values for the options of the same names. */
+export interface NamedContext {
+  readonly server: readonly string[];
+  readonly certs?: string | undefined;
+  readonly output?: OutputFormat | undefined;
+}
+
+export interface Configuration {
+  /** The one that is taken when no server is named. */
+  readonly current: string | undefined;
+  readonly contexts: ReadonlyMap<string, NamedContext>;
+}
+
+/** A file of this user, where the XDG Base Directory Specification has it. */
+export function userFile(variable: string, inHome: string, name: string): string {
+  const { HOME, USERPROFILE } = process.env;
+  return `${process.env[variable] || `${HOME || USERPROFILE || ""}/${inHome}`}/sundial/${name}`;
+}
+
+export function configurationFile(): string {
+  return process.env["SUNDIAL_CONFIG"] || userFile("XDG_CONFIG_HOME", ".config", "config.json");
+}
+
+/** @throws CommandFailure */
+export function readConfiguration(): Configuration {
+  const file = configurationFile();
+  try {
+    const text = textOfFile(file, readFileSync(file)).trim();
+    const { current, contexts = {}, ...rest } = JSON.parse(text || "{}");
+    refuseOthers(rest, "current and contexts");
+    const all = Object.entries<Record<string, unknown>>(contexts);
+    return { current, contexts: new Map(all.map(([name, fields]) => [name, contextOf(name, fields)])) };
+  } catch (error) {
+    if (error instanceof CommandFailure) throw error;
+    // A service may run with the HOME of another user.
+    const isAbsent = ["ENOENT", "ENOTDIR"].includes(errnoOf(error) ?? "");
+    if (isAbsent || (errnoOf(error) === "EACCES" && !existsSync(file)))
+      return { current: undefined, contexts: new Map() };
+    throw new CommandFailure(ExitCode.USAGE, `${file}: ${describeSystemError(error)}`);
+  }
+}
+
+/** @throws CommandFailure */
+export function contextNamed({ contexts }: Configuration, name: string): NamedContext {
+  const found = contexts.get(name);
+  if (found !== undefined) return found;
+  const others =
+    contexts.size === 0 ? "kv_client context set makes one" : `it has ${[...contexts.keys()].join(", ")}`;
+  throw new CommandFailure(
+    ExitCode.USAGE,
+    `there is no context "${name}" in ${configurationFile()}; ${others}`,
+  );
+}
+
+function contextOf(name: string, { server, certs, output, ...rest }: Record<string, unknown>): NamedContext {
+  refuseOthers(rest, "server, certs and output");
+  const format = OUTPUT_FORMATS.find((one) => one === output);
+  if (server === undefined) throw new RangeError(`the context "${name}" has no server`);
+  if (format !== output)
+    throw new RangeError(`the output of "${name}" is none of ${OUTPUT_FORMATS.join(", ")}`);
+  return { server: parsePlaces(String(server), undefined), certs: certs?.toString(), output: format };
+}
+
+function refuseOthers(rest: object, known: string): void {
+  const [other] = Object.keys(rest);
+  if (other !== undefined) throw new RangeError(`there is no field "${other}"; there are ${known}`);
+}

@@ -1,0 +1,9 @@
+import type { Command } from "commander";
+import type { Runner } from "../command-context.ts";
+
+export function addTtl(program: Command, run: Runner): void {
+  program
+    .command("ttl <key>")
+    .description("Print the time until a key expires, or none.")
+    .action(run(() => import("../commands/ttl.ts"), "ttl"));
+}

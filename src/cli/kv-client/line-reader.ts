@@ -1,0 +1,75 @@
+import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { type AsyncCompleter, createInterface } from "node:readline";
+import { userFile } from "./contexts.ts";
+
+/** @returns texts that may replace the end of the line, and that end */
+export type Completer = (line: string) => Promise<[string[], string]>;
+
+const HISTORY_LINES = 1_000;
+
+/** Lines that somebody types. Between two of them the terminal belongs to the command that runs. */
+export class LineReader {
+  private readonly file = userFile("XDG_STATE_HOME", ".local/state", "history");
+  /** Newest first. */
+  private readonly history: string[];
+  /** Lines that were pasted or typed ahead, and the beginning of the next one. */
+  private readonly waiting: string[] = [];
+  private begun = "";
+
+  constructor() {
+    const lines = tried(() => readFileSync(this.file, "utf8").split("\n").slice(0, -1)) ?? [];
+    const kept = lines.slice(-HISTORY_LINES);
+    if (lines.length > 2 * HISTORY_LINES) tried(() => writeFileSync(this.file, `${kept.join("\n")}\n`));
+    this.history = kept.reverse();
+  }
+
+  /** @returns undefined after Ctrl-D, null after Ctrl-C */
+  async read(prompt: string, completer?: Completer): Promise<string | null | undefined> {
+    if (this.waiting.length > 0) return this.waiting.shift();
+    const reader = createInterface({
+      input: process.stdin,
+      output: process.stdout,
+      prompt,
+      history: [...this.history],
+      historySize: HISTORY_LINES,
+      completer:
+        completer &&
+        ((line: string, done: Parameters<AsyncCompleter>[1]) =>
+          void completer(line).then((found) => done(null, found), done)),
+    });
+    const ended = new Promise<string | null | undefined>((resolve) => {
+      reader.on("line", (line) => {
+        this.waiting.push(line);
+        resolve(line);
+      });
+      reader.on("SIGINT", () => resolve(null)).on("close", () => resolve(undefined));
+    });
+    reader.prompt();
+    reader.write(this.begun);
+    const end = await ended;
+    this.begun = typeof end === "string" ? reader.line : "";
+    reader.close();
+    if (typeof end === "string") return this.waiting.shift();
+    process.stdout.write("\n");
+    return end;
+  }
+
+  remember(line: string): void {
+    if (line === this.history[0] || line.startsWith(" ")) return;
+    this.history.unshift(line);
+    tried(() => {
+      mkdirSync(dirname(this.file), { recursive: true });
+      appendFileSync(this.file, `${line}\n`, { mode: 0o600 });
+    });
+  }
+}
+
+/** A session works without a history file, too. */
+function tried<Result>(work: () => Result): Result | undefined {
+  try {
+    return work();
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,58 @@
+import type { CommandContext } from "./command-context.ts";
+import { type Page, pageJson } from "./page-json.ts";
+import { paint, type Style } from "./paint.ts";
+import { Progress } from "./progress.ts";
+import { renderTable, type Table } from "./table.ts";
+
+/** How the items of a long list are shown. */
+export interface Look<Item> {
+  /** Of the field that has them in JSON. */
+  readonly name: string;
+  readonly titles: Table["titles"];
+  /** In a pipe these are one line, with tabs between them. */
+  readonly cells: (item: Item) => readonly string[];
+  readonly json: (item: Item) => Record<string, unknown>;
+  /** For `--output table`. Default: the same cells. */
+  readonly table?: (items: readonly Item[]) => Table;
+  readonly style?: (item: Item) => Style | undefined;
+}
+
+/**
+ * Prints a list as it arrives. A terminal gets columns under titles.
+ * @returns how many items there were
+ */
+export function printList<Item>(
+  { io: { stdout, stderr }, options: { output } }: CommandContext,
+  pages: AsyncIterable<Page<Item>> | Iterable<Page<Item>>,
+  look: Look<Item>,
+): Promise<number> {
+  const { titles, cells, style } = look;
+  return Progress.of(stderr, look.name, async (progress) => {
+    let count = 0;
+    async function* counted(): AsyncGenerator<Page<Item>> {
+      for await (const page of pages) {
+        yield page;
+        count += page.items.length;
+        if (!stdout.isTerminal) progress.add(page.items.length);
+      }
+    }
+    if (output === "json") {
+      for await (const piece of pageJson(look.name, counted(), look.json)) await stdout.write(piece);
+    } else if (output === "table") {
+      const all: Item[] = [];
+      for await (const { items } of counted()) all.push(...items);
+      await stdout.write(renderTable(look.table?.(all) ?? { titles, rows: all.map(cells) }));
+    } else if (stdout.isTerminal) {
+      for await (const { items } of counted()) {
+        const [head, ...lines] = renderTable({ titles, rows: items.map(cells) }).split("\n");
+        const hasHead = count === 0 && items.length > 0 && titles.length > 1;
+        const shown = items.map((item, at) => `${paint(stdout, style?.(item), lines[at]!)}\n`);
+        await stdout.write((hasHead ? `${paint(stdout, "bold", head!)}\n` : "") + shown.join(""));
+      }
+    } else {
+      for await (const { items } of counted())
+        await stdout.write(items.map((item) => `${cells(item).join("\t")}\n`).join(""));
+    }
+    return count;
+  });
+}

@@ -1,0 +1,36 @@
+/** A command line, cut into words as a shell does, without expanding anything. */
+export interface ShellLine {
+  /** The last one is empty if the line ends with a space. */
+  readonly words: readonly string[];
+  /** Where the last one begins. */
+  readonly lastAt: number;
+  /** The quote that is not closed yet. */
+  readonly open: string | undefined;
+}
+
+export function shellLine(line: string): ShellLine {
+  const words = [""];
+  let open: string | undefined;
+  let lastAt = 0;
+  for (let at = 0; at < line.length; at++) {
+    const character = line[at]!;
+    if (open === undefined && /\s/.test(character)) {
+      if (at > lastAt) words.push("");
+      lastAt = at + 1;
+    } else if (character === open) open = undefined;
+    else if (open === undefined && (character === "'" || character === '"')) open = character;
+    else {
+      const escapes =
+        character === "\\" && (open === undefined || (open === '"' && /["\\$`]/.test(line[at + 1] ?? "")));
+      words[words.length - 1] += escapes ? (line[++at] ?? "") : character;
+    }
+  }
+  return { words, lastAt, open };
+}
+
+/** As it has to be typed after the quote that is open, or outside of quotes. */
+export function shellText(text: string, open: string | undefined): string {
+  if (open === "'") return text.replaceAll("'", "'\\''");
+  if (open === '"') return text.replace(/["\\$`]/g, "\\$&").replaceAll("!", '"\\!"');
+  return text.replace(/[^\p{L}\p{N}_./:=@%+,-]/gu, "\\$&");
+}

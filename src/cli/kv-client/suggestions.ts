@@ -1,0 +1,119 @@
+import type { Command, Option } from "commander";
+import type { RunAgain } from "./command-context.ts";
+import type { CommandIo, Output } from "./command-io.ts";
+
+/** What may stand in the place of the last word; `files`: the shell knows that best. */
+export type Suggestions = readonly string[] | "files";
+
+/** With the start of the program that is within a second. */
+const PATIENCE_MS = 500;
+const KEYS_MAX = 500;
+const KEYS = ["key", "keys", "prefix", "start", "end", "source", "target", "name", "words"];
+const FILES = ["file", "directory", "path", "command"];
+/** These say whom to ask. */
+const PASSED_ON = ["--server", "--certs", "--context"];
+
+/**
+ * Completes the last word of a command line. Keys and members are what other commands print, so they come from the
+ * servers that the line names.
+ */
+export async function suggest(
+  program: Command,
+  words: readonly string[],
+  again: RunAgain,
+): Promise<Suggestions> {
+  const { command, position, awaited, hasDashes, passedOn } = placeOf(program, words.slice(0, -1));
+  const last = words.at(-1) ?? "";
+  const [, head = "", flag = ""] = (!hasDashes && /^((--[^=]+)=)/.exec(last)) || [];
+  const option = awaited ?? optionsOf(command).find(({ long }) => long === flag);
+  const begun = last.slice(head.length);
+  const argument = command.registeredArguments.find(
+    (one, at) => at === position || (one.variadic && at < position),
+  );
+  const what = option === undefined ? argument?.name() : /<(.*)>/.exec(option.flags)?.[1];
+  const ask = (...asked: string[]): Promise<Record<string, unknown>> =>
+    printed(again, [...passedOn, ...asked]);
+  const find = async (): Promise<Suggestions> => {
+    const help = command.createHelp();
+    if (option === undefined && begun.startsWith("-") && !hasDashes)
+      return optionsOf(command).flatMap(({ long, hidden }) => (hidden ? [] : (long ?? [])));
+    if (option === undefined && command.commands.length > 0)
+      return help.visibleCommands(command).map((one) => one.name());
+    const choices = (option ?? argument)?.argChoices;
+    if (choices !== undefined || what === undefined) return choices ?? [];
+    if (FILES.includes(what) || (what === "words" && hasDashes)) return "files";
+    if (what === "context") return Object.keys((await ask("context", "list"))["contexts"] ?? {});
+    if (what === "id" && [option?.name(), command.parent?.name()].includes("lease"))
+      return fields((await ask("lease", "list"))["leases"], "id");
+    if (what === "id") return fields(await ask("member", "list"), "server");
+    if (!KEYS.includes(what) || words.includes("--hex")) return [];
+    const { keys } = await ask("ls", "--serializable", `--limit=${KEYS_MAX}`, "--", begun);
+    const found = [...fields(keys, "key"), ...fields(keys, "level")];
+    // A shell would complete what a part of the keys has in common.
+    return found.length === KEYS_MAX ? [...found, begun] : found;
+  };
+  const found = await find();
+  if (found === "files") return found;
+  return found.filter((text) => text.startsWith(begun) && !/\p{Cc}/u.test(text)).map((text) => head + text);
+}
+
+interface Place {
+  command: Command;
+  /** How many arguments it has. */
+  position: number;
+  /** The option whose value comes next. */
+  awaited: Option | undefined;
+  hasDashes: boolean;
+  readonly passedOn: string[];
+}
+
+function placeOf(program: Command, words: readonly string[]): Place {
+  const place: Place = { command: program, position: 0, awaited: undefined, hasDashes: false, passedOn: [] };
+  for (const word of words) {
+    const { command, awaited, hasDashes } = place;
+    place.awaited = undefined;
+    if (PASSED_ON.includes(awaited?.long ?? word.split("=")[0]!) && !hasDashes)
+      place.passedOn.push(word.replace(/^~(?=\/)/, process.env["HOME"] ?? "~"));
+    if (awaited !== undefined || (word === "help" && command === program)) continue;
+    const inner = command.commands.find((one) => [one.name(), ...one.aliases()].includes(word));
+    if (word === "--") place.hasDashes = true;
+    else if (word.startsWith("-") && !hasDashes)
+      place.awaited = optionsOf(command).find(
+        ({ long, short, required }) => required && (word === long || word === short),
+      );
+    else if (inner !== undefined) place.command = inner;
+    else place.position += 1;
+  }
+  if (PASSED_ON.includes(place.awaited?.long ?? "")) place.passedOn.pop();
+  return place;
+}
+
+function optionsOf(command: Command): Option[] {
+  return [...command.options, ...(command.parent === null ? [] : optionsOf(command.parent))];
+}
+
+function fields(list: unknown, name: string): string[] {
+  return Array.isArray(list) ? list.flatMap((item) => (name in item ? String(item[name]) : [])) : [];
+}
+
+/** What a command prints as JSON; nothing, if it fails or takes too long. */
+async function printed(again: RunAgain, words: readonly string[]): Promise<Record<string, unknown>> {
+  let text = "";
+  const output = (write: (data: string | Uint8Array) => void): Output => ({
+    isTerminal: false,
+    requireReader: () => {},
+    reportWrite: () => {},
+    write: async (data) => write(data),
+  });
+  const io: CommandIo = {
+    stdout: output((data) => {
+      text += data;
+    }),
+    stderr: output(() => {}),
+    stdin: async function* () {},
+    orInterrupted: (wait) => wait,
+  };
+  const running = again([`--timeout=${PATIENCE_MS}ms`, "--output=json", ...words], { io });
+  const late = new Promise((resolve) => setTimeout(resolve, PATIENCE_MS).unref());
+  return (await Promise.race([running, late])) === 0 ? JSON.parse(text) : {};
+}
