@@ -62,6 +62,8 @@ onBothEngines({
     assert.is((await kv.entry("t/t/a"))!.lease!.id, lease!.id);
     assert.match((await outcome(site, "cp", "t/t/a", "t/t/b", "--if-absent")).stderr, /"t\/t\/b" exists/);
     assert.is(await said(site, "ttl", "t/t/b"), "none\n");
+    assert.is((await outcome(site, "txn", file("if t/t/b missing\nput t/t/b x --ttl 1d"))).code, 1);
+    assert.not.match(await said(site, "lease", "list"), "86400s");
     const sums = await Promise.all([1, 2, 3, 4].map(() => kv.add("rate", 1, { ttlMs: 600_000 })));
     assert.equal(sums.sort(), [1, 2, 3, 4]);
     assert.is(await said(site, "incr", "rate", "--ttl", "1d"), "5\n");
@@ -102,6 +104,7 @@ onBothEngines({
     };
     await kv.put("e", "one", { ttlMs: 600_000 });
     assert.is((await edit(`echo >> "$1"`)).stdout, "not changed\n");
+    assert.match((await edit(`echo typed > "$1.swp"; exit 1`)).stderr, /left files in/);
     const written = await edit(`echo ' two' >> "$1"`);
     assert.equal([written.stdout, written.left, await all(kv, "e")], ["OK\n", 0, ["=one two"]]);
     assert.ok((await kv.entry("e"))!.lease);
@@ -178,6 +181,15 @@ onBothEngines({
       /link or a device: "i\/link"/,
     );
     assert.equal(await all(kv, "i/"), ["a/b=a/b", "ok=ok"]);
+    assert.match(
+      await said(site, "import", tree, "--prefix", "d/", "--delete-others"),
+      /^OK 0 written, 2 unchanged, 0 deleted/,
+    );
+    const longest = file(`{"key":"${"k".repeat(4_094)}","value":""}`);
+    assert.is(
+      await said(site, "import", longest, "--add-prefix", "i/", "--delete-others"),
+      "OK 1 written, 0 unchanged, 2 deleted\n",
+    );
   },
 });
 

@@ -128,8 +128,10 @@ testThatNeeds(
       await terminal.shows(/> /);
       terminal.type("put k 'two words'\nget k\n");
       await terminal.shows(/OK.*\ntwo words\r\n.*> /s);
-      terminal.type("txn\nincr n 41\n\n");
+      terminal.type("txn\n\nincr n 41\nend\n");
       await terminal.shows(/n\t41.*> /s);
+      terminal.type("put tab 'a\tb'\nget tab -o json\n");
+      await terminal.shows(/"a\\tb".*> /s);
       terminal.type("nonsense\n");
       await terminal.shows(/unknown command.*> /s);
       assert.is(proxy.connections, 1);

@@ -58,6 +58,7 @@ export interface CommandContext {
   /** Tells the user something beside the result, on standard error; with `--output json` as an object. */
   note(text: string): Promise<void>;
   readonly again: RunAgain;
+  readonly isInShell: boolean;
 }
 
 /**
@@ -109,7 +110,8 @@ export async function runCommand(
     clients.push(client);
     return client;
   };
-  const connect = (servers: readonly string[] = isRelay ? ["relay:1"] : options.server): KvClient => {
+  const connect = (places: readonly string[] = options.server): KvClient => {
+    const servers = places.map((place) => (UNIX_PLACE.test(place) ? "relay:1" : place));
     const name = JSON.stringify([servers, options.server, certs, options.timeout]);
     const client =
       session?.clients.get(name) ??
@@ -119,7 +121,7 @@ export async function runCommand(
     return client;
   };
   try {
-    await command({ io, options, connect, link, note, again });
+    await command({ io, options, connect, link, note, again, isInShell: session !== undefined });
   } finally {
     silence.end();
     for (const client of clients) client.close();

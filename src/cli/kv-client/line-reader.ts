@@ -1,6 +1,7 @@
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { type AsyncCompleter, createInterface } from "node:readline";
+import { PassThrough } from "node:stream";
 import { userFile } from "./contexts.ts";
 
 /** @returns texts that may replace the end of the line, and that end */
@@ -27,8 +28,12 @@ export class LineReader {
   /** @returns undefined after Ctrl-D, null after Ctrl-C */
   async read(prompt: string, completer?: Completer): Promise<string | null | undefined> {
     if (this.waiting.length > 0) return this.waiting.shift();
+    // Readline ties a stream to its first reader, and a later one would take a pasted tab for completion.
+    const input = Object.assign(process.stdin.pipe(new PassThrough()), {
+      setRawMode: (isRaw: boolean) => process.stdin.setRawMode(isRaw),
+    });
     const reader = createInterface({
-      input: process.stdin,
+      input,
       output: process.stdout,
       prompt,
       history: [...this.history],
@@ -49,6 +54,7 @@ export class LineReader {
     reader.write(this.begun);
     const end = await ended;
     this.begun = typeof end === "string" ? reader.line : "";
+    process.stdin.unpipe(input).pause();
     reader.close();
     if (typeof end === "string") return this.waiting.shift();
     process.stdout.write("\n");

@@ -1,5 +1,5 @@
+import { encodingOf } from "../../base/text-encoding.ts";
 import type { Json } from "../../json/index.ts";
-import { encodingOf } from "../utf8-text.ts";
 import { Exit, Failure } from "./failure.ts";
 
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;

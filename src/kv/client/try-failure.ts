@@ -126,6 +126,8 @@ function reasonOf(error: RpcError): string {
       return "internal error of the server; its log says more";
     case "PROG_UNAVAIL":
       return "the RPC server there does not serve the KV program";
+    case "GARBAGE_ARGS":
+      return "the server does not understand this call: it may be too old for it";
     case "PROC_UNAVAIL":
       return "the server is too old for this call: upgrade it";
     case "PROG_MISMATCH":

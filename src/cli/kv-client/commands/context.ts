@@ -5,6 +5,7 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
 import type { CommandContext } from "../command-context.ts";
 import { type Configuration, configurationFile, contextNamed, readConfiguration } from "../contexts.ts";
+import { UNIX_PLACE } from "../option-values.ts";
 import { render } from "../output-format.ts";
 
 export async function contextSet(
@@ -19,7 +20,7 @@ export async function contextSet(
   const { options } = context;
   const isTyped = (option: string): boolean => command.getOptionValueSourceWithGlobals(option) === "cli";
   const before = contexts.get(name);
-  const server = isTyped("server") ? options.server : before?.server;
+  const server = isTyped("server") ? options.server.map(fromAnywhere) : before?.server;
   if (server === undefined) throw new CommandFailure(ExitCode.USAGE, "name its servers with --server");
   const certs = isTyped("certs") ? (options.certs ? resolve(options.certs) : undefined) : before?.certs;
   const output = isTyped("output") ? options.output : before?.output;
@@ -31,7 +32,9 @@ export async function contextUse(context: CommandContext, name: string): Promise
   const configuration = readConfiguration();
   contextNamed(configuration, name);
   await save(context, { ...configuration, current: name });
-  if (process.env["SUNDIAL_SERVERS"]) await context.note("SUNDIAL_SERVERS is set, and goes before it");
+  if (context.isInShell)
+    await context.note(`this shell stays with its servers: --context ${name} names the other ones`);
+  else if (process.env["SUNDIAL_SERVERS"]) await context.note("SUNDIAL_SERVERS is set, and goes before it");
 }
 
 export async function contextRemove(context: CommandContext, name: string): Promise<void> {
@@ -70,4 +73,8 @@ async function save({ io, options }: CommandContext, { current, contexts }: Conf
   const text = JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2);
   await replaceFile(file, (write) => write(Buffer.from(`${text}\n`)));
   await io.stdout.write(options.output === "json" ? '{"status":"OK"}\n' : "OK\n");
+}
+
+function fromAnywhere(place: string): string {
+  return UNIX_PLACE.test(place) ? `unix:${resolve(place.replace(UNIX_PLACE, ""))}` : place;
 }

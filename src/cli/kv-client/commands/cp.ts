@@ -1,10 +1,10 @@
 import type { Command } from "commander";
 import type { KvEntry } from "../../../kv/client/entries.ts";
 import { KvConditionsError } from "../../../kv/client/errors.ts";
+import { keyAfter } from "../../../kv/client/key-value-bytes.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { KV_ITEM_MAX, KV_LEASE_MIN_MS, KV_OPS_MAX } from "../../../kv/gen/kv.ts";
-import { keyAfter } from "../../../kv/key-prefix.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { keyNotFound, parseData, quoteData } from "../data-text.ts";

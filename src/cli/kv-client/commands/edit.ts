@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, rmdir, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describeSystemError } from "../../../base/system-error.ts";
@@ -13,6 +13,8 @@ import type { Table } from "../table.ts";
 import { withCondition } from "../write-condition.ts";
 
 const NEWLINE = 0x0a;
+/** Nobody closes an editor so soon: it has gone into the background. */
+const FORKED_MS = 1_000;
 
 export async function edit(context: CommandContext, keyText: string): Promise<void> {
   const { hex, output } = context.options;
@@ -30,28 +32,49 @@ export async function edit(context: CommandContext, keyText: string): Promise<vo
     .catch(ofFile("a temporary file could not be written"));
   let revision: number | undefined;
   let isTyped = true;
+  let isQuiet = false;
+  const openedMs = performance.now();
   try {
     const failure = await runEditor(file);
     const value = withoutAddedNewline(await readFile(file).catch(ofFile("the file could not be read")), old);
     isTyped = !value.equals(old);
+    isQuiet = !isTyped && failure === undefined;
     if (failure !== undefined) throw new CommandFailure(ExitCode.NO, `nothing written: ${failure}`);
     const keepLease = entry?.lease !== undefined;
-    if (isTyped)
-      ({ revision } = await withCondition(key, hex, entry?.modRevision ?? 0, (condition) =>
+    if (isTyped) {
+      const writing = withCondition(key, hex, entry?.modRevision ?? 0, (condition) =>
         kv.put(key, value, { ...condition, keepLease }),
-      ));
+      );
+      revision = (await context.io.orInterrupted(writing))?.revision;
+      if (revision === undefined)
+        throw new CommandFailure(
+          ExitCode.UNAVAILABLE,
+          "interrupted: it may or may not have been written",
+          "UNCERTAIN",
+        );
+    }
     isTyped = false;
   } catch (error) {
     if (!isTyped) throw error;
     const { exitCode, message, status } = failureReport(error, undefined);
     throw new CommandFailure(exitCode, `${message}; what you typed is in ${file}`, status);
   } finally {
-    if (!isTyped) await rm(dirname(file), { recursive: true, force: true });
+    if (!isTyped) await clear(context, file, isQuiet && performance.now() - openedMs < FORKED_MS);
   }
   const said = revision === undefined ? "not changed" : "OK";
   const json = (): unknown => ({ status: "OK", changed: revision !== undefined, revision });
   const table = (): Table => ({ titles: ["RESULT"], rows: [[said]] });
   await context.io.stdout.write(await render(output, { simple: () => `${said}\n`, json, table }));
+}
+
+/** What else is in the directory, such as a swap file, may hold what was typed. */
+async function clear({ note }: CommandContext, file: string, mayBeOpen: boolean): Promise<void> {
+  if (mayBeOpen)
+    return note(
+      `the editor ended at once, so ${file} stays; some need an option to wait, as in EDITOR="code --wait"`,
+    );
+  await rm(file, { force: true });
+  await rmdir(dirname(file)).catch(() => note(`the editor has left files in ${dirname(file)}`));
 }
 
 /** @returns what went wrong, if anything did */

@@ -3,7 +3,6 @@ import { setImmediate } from "node:timers/promises";
 import { describeSystemError } from "../../../base/system-error.ts";
 import type { KvRangeOptions } from "../../../kv/client/call-options.ts";
 import type { KvEntry } from "../../../kv/client/entries.ts";
-import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { areTooOld } from "../../../kv/client/try-failure.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
@@ -36,7 +35,7 @@ export async function exportPairs(
   const done = { keys: 0, revision: 0 };
   const copy = (take: (pairs: readonly Exported[]) => Promise<void> | void): Promise<void> =>
     Progress.of(io.stderr, "keys exported", async (progress) => {
-      for await (const { pairs, revision } of readAhead(pagesOf(context.connect(), { ...reading, prefix }))) {
+      for await (const { pairs, revision } of readAhead(pagesOf(context, { ...reading, prefix }))) {
         await take(pairs);
         done.keys += pairs.length;
         done.revision = revision;
@@ -81,9 +80,10 @@ export async function exportPairs(
 
 /** Servers of release 0.2.0 and earlier do not tell which keys expire. */
 async function* pagesOf(
-  kv: KvClient,
+  context: CommandContext,
   asked: KvRangeOptions,
 ): AsyncGenerator<{ readonly pairs: readonly Exported[]; readonly revision: number }> {
+  const kv = context.connect();
   let hasBegun = false;
   try {
     for await (const { entries, revision } of kv.entries({ ...asked, values: true })) {
@@ -92,6 +92,9 @@ async function* pagesOf(
     }
   } catch (error) {
     if (hasBegun || !areTooOld(error)) throw error;
+    await context.note(
+      "these servers are too old to tell which keys expire: all are exported as if none did",
+    );
     yield* kv.pages(asked);
   }
 }

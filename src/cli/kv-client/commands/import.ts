@@ -18,6 +18,7 @@ export interface ImportOptions {
   readonly addPrefix?: string;
   readonly deleteOthers?: boolean;
   readonly withExpiring?: boolean;
+  readonly emptyValues?: boolean;
   readonly dryRun?: boolean;
 }
 
@@ -30,7 +31,7 @@ export async function importPairs(
 ): Promise<void> {
   const path = file === "-" ? undefined : file;
   const name = path ?? "standard input";
-  if (options.deleteOthers === true && options.prefix === "")
+  if (options.deleteOthers === true && (options.prefix ?? options.addPrefix) === "")
     throw usage(
       "the prefix is empty, and that would delete keys everywhere; if that is meant, leave --prefix out",
     );
@@ -70,7 +71,7 @@ class Import {
     this.context = context;
     this.source = source;
     this.options = options;
-    this.prefix = Buffer.from(parseData(options.prefix ?? "", context.options.hex));
+    this.prefix = Buffer.from(parseData(options.prefix ?? options.addPrefix ?? "", context.options.hex));
     this.added = parseData(options.addPrefix ?? "", context.options.hex);
   }
 
@@ -103,7 +104,7 @@ class Import {
 
   private async *pairs(): AsyncGenerator<readonly InputPair[]> {
     const { added } = this;
-    for await (const pairs of this.source.read())
+    for await (const pairs of this.source.read(this.options.emptyValues === true))
       yield added.length === 0
         ? pairs
         : pairs.map((pair) => ({ ...pair, key: Buffer.concat([added, pair.key]) }));
@@ -156,8 +157,10 @@ class Import {
       const wishes: Wish[] = [];
       for (const { key, modRevision, lease } of entries) {
         if (this.keys.has(key)) continue;
-        if (lease === undefined) wishes.push({ key, value: undefined, modRevision });
-        else this.leftOut.add("of the deletion what expires, such as locks", key);
+        if (lease !== undefined) this.leftOut.add("of the deletion what expires, such as locks", key);
+        else if (!this.source.canHave(key.subarray(this.prefix.length)))
+          this.leftOut.add("of the deletion what cannot be a file there", key);
+        else wishes.push({ key, value: undefined, modRevision });
       }
       await importer.add(wishes);
       progress.add(entries.length);

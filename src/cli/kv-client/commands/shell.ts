@@ -48,7 +48,11 @@ async function runLine(
   const own: CommandIo = {
     ...io,
     async *stdin() {
-      for (let line = await next(true); line !== undefined && line !== ""; line = await next(true)) {
+      for (
+        let line = await next(true);
+        line !== undefined && line?.trim() !== "end";
+        line = await next(true)
+      ) {
         if (line === null) throw new CommandFailure(ExitCode.NO, "nothing written");
         yield Buffer.from(`${line}\n`);
       }

@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { KvConditionsError } from "../../../kv/client/errors.ts";
+import type { KvLease } from "../../../kv/client/leases.ts";
 import type { KvPair } from "../../../kv/client/results.ts";
 import type { KvTransactionOutcome, KvTransactionRange } from "../../../kv/client/transaction.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
@@ -26,26 +27,29 @@ export async function txn(context: CommandContext, file: string | undefined): Pr
   const bytes = isInput ? await readInput(context.io) : await readText(file);
   const { branches } = new TransactionText(name, wordsOf(name, textOfFile(name, bytes), hex));
   const kv = context.connect();
-  // Those that get no key end by themselves.
-  const leases = new Map<number | undefined, string>();
+  const leases = new Map<number | undefined, KvLease>();
   for (const { ttlMs } of branches.flatMap(({ operations }) => operations))
     if (ttlMs !== undefined && !leases.has(ttlMs))
-      leases.set(ttlMs, (await kv.leases.grant(ttlMs, { keepAlive: false, endsWithKeys: true })).id);
+      leases.set(ttlMs, await kv.leases.grant(ttlMs, { keepAlive: false, endsWithKeys: true }));
+  const endUnused = (ran: readonly Operation[]): Promise<unknown> =>
+    Promise.all([...leases].map(([ttlMs, lease]) => ran.some((one) => one.ttlMs === ttlMs) || lease.end()));
   const asked: AnyTransaction = kv.txn();
   branches.forEach(({ conditions, operations }, at) => {
     if (at > 0) asked.else();
     for (const condition of conditions) condition.addTo(asked);
-    for (const operation of operations) operation.addTo(asked, leases.get(operation.ttlMs));
+    for (const operation of operations) operation.addTo(asked, leases.get(operation.ttlMs)?.id);
   });
   const done = await (asked.commit() as Promise<KvTransactionOutcome<number, unknown[]>>).catch(
-    (error: unknown) => {
+    async (error: unknown) => {
       if (!(error instanceof KvConditionsError)) throw error;
+      await endUnused([]);
       const failed = error.failed.map((condition, at) => branches[at]!.conditions[condition]!);
       const texts = failed.map(({ line, text }) => `line ${line}, ${text}`).join("; ");
       throw new CommandFailure(ExitCode.NO, `nothing written: this does not hold: ${texts}`);
     },
   );
   const { operations } = branches[done.branch]!;
+  await endUnused(operations);
   const told = operations
     .filter(({ kind }) => kind !== "put")
     .map((operation, at): Told => ({ operation, result: done.results[at] }));

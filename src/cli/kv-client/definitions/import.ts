@@ -10,8 +10,12 @@ export function addImport(program: Command, run: Runner): void {
     )
     .option("--prefix <prefix>", "only keys that begin with this; a directory stands for it")
     .option("--add-prefix <prefix>", "put this before each key, ahead of the check of --prefix")
-    .option("--delete-others", "delete keys with the prefix that the input lacks, except those that expire")
+    .option(
+      "--delete-others",
+      "delete keys under --prefix, or else --add-prefix, that the input lacks, except those that expire",
+    )
     .option("--with-expiring", "also put keys that had a lease; they get none")
+    .option("--empty-values", "take a file of etcdctl in which no key has a value")
     .option("--dry-run", "print what would change, and change nothing")
     .action(run(() => import("../commands/import.ts"), "importPairs"));
 }

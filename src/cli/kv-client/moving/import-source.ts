@@ -4,13 +4,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { CommandIo } from "../command-io.ts";
 import { type InputPair, pairsOfFile } from "./pair-file.ts";
-import { pairsOfTree } from "./tree.ts";
+import { canBeFile, pairsOfTree } from "./tree.ts";
 
 /** The input of an import, which can be read twice. Reading throws LineError, and the system's errors. */
 export interface ImportSource {
   /** It came through a pipe, whose writer may have ended early. */
   readonly isPiped: boolean;
-  read(): AsyncIterable<readonly InputPair[]>;
+  /** @param mayBeEmpty  see `pairsOfFile` */
+  read(mayBeEmpty: boolean): AsyncIterable<readonly InputPair[]>;
+  /** Whether it could hold a key that has this after the prefix. */
+  canHave(rest: Buffer): boolean;
   close(): Promise<void>;
 }
 
@@ -34,7 +37,7 @@ export async function openSource(
   async function* read(): AsyncGenerator<InputPair[]> {
     for (const pair of pairsOfTree(Buffer.from(path!), Buffer.from(prefix))) yield [pair];
   }
-  return { isPiped: false, read, close: async () => {} };
+  return { isPiped: false, read, canHave: (rest) => canBeFile(path, rest), close: async () => {} };
 }
 
 function fileSource(file: FileHandle, isPiped: boolean): ImportSource {
@@ -47,7 +50,12 @@ function fileSource(file: FileHandle, isPiped: boolean): ImportSource {
       yield buffer.subarray(0, bytesRead);
     }
   }
-  return { isPiped, read: () => pairsOfFile(chunks()), close: () => file.close() };
+  return {
+    isPiped,
+    read: (mayBeEmpty) => pairsOfFile(chunks(), mayBeEmpty),
+    canHave: () => true,
+    close: () => file.close(),
+  };
 }
 
 /** A temporary file without a name, so nothing is left however the process ends. */

@@ -1,7 +1,7 @@
 import { KvConditionsError, KvError } from "../../../kv/client/errors.ts";
+import { keyAfter } from "../../../kv/client/key-value-bytes.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvPair } from "../../../kv/client/results.ts";
-import { keyAfter } from "../../../kv/key-prefix.ts";
 import type { AnyTransaction } from "../txn/statements.ts";
 
 /** A value of undefined: the key is to be deleted, if it is still at `modRevision`. */

@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
+import { encodingOf } from "../../../base/text-encoding.ts";
 import { KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
-import { encodingOf } from "../../utf8-text.ts";
 import { LineError, type ObjectAt, ObjectCutter } from "./object-cutter.ts";
 
 /* Files of pairs: our own JSON lines, and what etcdctl and consul print. Each object tells by its fields whose it is. */
@@ -22,6 +22,18 @@ export const TOO_LARGE: string = `what has more than ${KV_VALUE_MAX} bytes`;
 
 /** What editors and terminals would hide or change. U+FFFD would look like a byte that is not UTF-8. */
 const ESCAPED = /[\x7f-\x9f\u2028\u2029\ufeff\ufffd\p{Bidi_Control}]/gu;
+/** Those of export, and of range --output json. */
+const OWN_FIELDS = [
+  "key",
+  "value",
+  "keyHex",
+  "valueHex",
+  "ttlMs",
+  "lease",
+  "createRevision",
+  "modRevision",
+  "keyVersion",
+];
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
 export function lineOf(key: Buffer, value: Buffer, ttlMs: number | undefined, isHex: boolean): string {
@@ -37,18 +49,25 @@ function fieldOf(name: string, bytes: Buffer, isHex: boolean): string {
 
 /**
  * @param chunks  UTF-8 or UTF-16; the first has two bytes at least, unless it is all
+ * @param mayBeEmpty  all values of etcd are empty, which looks like a list of keys alone
  * @throws LineError
  */
-export async function* pairsOfFile(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<InputPair[], void> {
+export async function* pairsOfFile(
+  chunks: AsyncIterable<Uint8Array>,
+  mayBeEmpty: boolean = false,
+): AsyncGenerator<InputPair[], void> {
   const cutter = new ObjectCutter();
   let decoder: InstanceType<typeof TextDecoder> | undefined;
   const ofEtcd = { pairs: 0, values: 0 };
   const pairsOf = ({ fields, line, isListed }: ObjectAt): InputPair[] => {
-    if ("header" in fields || "pairs" in fields) {
+    if (("header" in fields || "pairs" in fields) && !("key" in fields)) {
       if (fields["more"] === true)
         throw new LineError(line, "this is only a part of the keys: write it again without --limit");
-      if (ofEtcd.pairs > 1 && ofEtcd.values === 0)
-        throw new LineError(line, "no key has a value: write it again without --keys-only");
+      if (ofEtcd.pairs > 0 && ofEtcd.values === 0 && !mayBeEmpty)
+        throw new LineError(
+          line,
+          "no key has a value: write it again without --keys-only, or add --empty-values if that is meant",
+        );
       return [];
     }
     ofEtcd.pairs += Number("mod_revision" in fields);
@@ -71,6 +90,9 @@ function pairOf(fields: ObjectAt["fields"], line: number, isListed: boolean): In
       line,
       'values may be text or base64 here: write a pair a line without [ ], or add "flags":0 for base64',
     );
+  for (const name in fields)
+    if (!isForeign && !OWN_FIELDS.includes(name))
+      throw new LineError(line, `a pair has no field ${JSON.stringify(name.slice(0, 40))}`);
   const bytesOf = (name: string): Buffer => {
     const [text, hex] = [fields[name], fields[`${name}Hex`]];
     if (isForeign && name === "value" && (text ?? "") === "") return Buffer.alloc(0);

@@ -12,7 +12,35 @@ import { type InputPair, TOO_LARGE } from "./pair-file.ts";
 /** A key must not plant a hook there. */
 const OF_GIT = /^\.git$/i;
 const NO_NAME = sep === "/" ? /^\.{0,2}$|\0/ : /^$|[. ]$|[\0\\:]/;
+const NAME_MAX = 255;
 const NO_PATH = "what is no path of a file";
+
+function isPath(rest: Buffer): boolean {
+  return (
+    isUtf8(rest) &&
+    !rest
+      .toString()
+      .split("/")
+      .some((name) => NO_NAME.test(name) || OF_GIT.test(name))
+  );
+}
+
+/** False for what an export to this directory would have left out. */
+export function canBeFile(root: string, rest: Buffer): boolean {
+  if (
+    !isPath(rest) ||
+    rest
+      .toString("latin1")
+      .split("/")
+      .some(({ length }) => length > NAME_MAX)
+  )
+    return false;
+  try {
+    return !lstatSync(`${root}/${rest}`).isDirectory();
+  } catch (error) {
+    return errnoOf(error) !== "ENAMETOOLONG";
+  }
+}
 
 /** Writes files into a directory that was empty, so no link leads outside. */
 export class TreeWriter {
@@ -38,7 +66,7 @@ export class TreeWriter {
   add(key: Buffer, value: Buffer): void {
     const rest = key.subarray(this.prefix.length);
     const names = rest.toString().split("/");
-    if (!isUtf8(rest) || names.some((name) => NO_NAME.test(name) || OF_GIT.test(name))) {
+    if (!isPath(rest)) {
       this.leftOut.add(
         rest[0] === 0x2f ? "what begins with /, unless that is part of --prefix" : NO_PATH,
         key,
