@@ -1,5 +1,5 @@
 /**
- * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|moving|startup|failover …] [--quick]`.
+ * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|http|moving|startup|failover …] [--quick]`.
  *
  * Each part compares Sundial with peers that run beside it, in turns. The result is one table of ratios, and a
  * JSON file in bench/results/. Exits 1 when a part could not be measured, never because a figure is short.
@@ -17,13 +17,14 @@ import type { Part, PartContext } from "./harness/part.ts";
 import { formatTable } from "./harness/table.ts";
 import { ROOT } from "./harness/workers.ts";
 import { Workspace } from "./harness/workspace.ts";
+import { http } from "./http.ts";
 import { json } from "./json.ts";
 import { moving } from "./moving.ts";
 import { rpc } from "./rpc.ts";
 import { startup } from "./startup.ts";
 import { work } from "./work.ts";
 
-const PARTS: readonly Part[] = [codec, json, rpc, cluster, work, moving, startup, failover];
+const PARTS: readonly Part[] = [codec, json, rpc, cluster, work, http, moving, startup, failover];
 
 interface Report {
   readonly results: Result[];

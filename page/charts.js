@@ -6,11 +6,11 @@ import { nameOf, scale, time } from "./words.js";
 
 /** `top`: the minimum height of the scale. @type {readonly { figure: Figure, title: string, format: (value: number) => string, top: number }[]} */
 const CHARTS = [
-  { figure: "writes", title: "Writes a second", format: scale, top: 10 },
-  { figure: "reads", title: "Reads a second", format: scale, top: 10 },
-  { figure: "writeMs", title: "Writes: 99 of 100 took at most", format: time, top: 10 },
-  { figure: "readMs", title: "Reads: 99 of 100 took at most", format: time, top: 10 },
-  { figure: "syncMs", title: "Disk: 99 of 100 syncs took at most", format: time, top: 10 },
+  { figure: "writes", title: "Writes a second", format: scale, top: 1 },
+  { figure: "reads", title: "Reads a second", format: scale, top: 1 },
+  { figure: "writeMs", title: "Write latency, p99", format: time, top: 10 },
+  { figure: "readMs", title: "Read latency, p99", format: time, top: 10 },
+  { figure: "syncMs", title: "Disk sync latency, p99", format: time, top: 10 },
   {
     figure: "busy",
     title: "How busy the server's thread is",

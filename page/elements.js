@@ -59,3 +59,15 @@ export function bar(used, limit, label) {
   meter.append(fill);
   return meter;
 }
+
+/** @param {string} label @param {() => void} onClick @param {Record<string, string>} attributes */
+export function button(label, onClick, attributes = {}) {
+  const made = element("button", { type: "button", ...attributes }, label);
+  made.addEventListener("click", onClick);
+  return made;
+}
+
+/** The next `show` of it draws. @param {string} id */
+export function forget(id) {
+  shown.delete(id);
+}

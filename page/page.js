@@ -1,6 +1,6 @@
 import { drawAnew, drawCharts, knownMs, resizeCharts } from "./charts.js";
 import { bar, byId, element, show } from "./elements.js";
-import { clock, count, nameOf, size, span, time } from "./words.js";
+import { clock, count, memory, nameOf, size, span, time } from "./words.js";
 
 /** @typedef {import("../src/kv/monitor/page-data.ts").PageData} PageData */
 /** @typedef {import("../src/kv/monitor/page-data.ts").ServerData} ServerData */
@@ -20,7 +20,8 @@ function draw(data) {
   document.title = `${{ well: "✓", worry: "!", bad: "✕" }[state]} Sundial`;
   show("asked", data.self, () => [`as ${data.self === 0 ? "this gateway" : nameOf(data.self)} sees it`]);
   // The first problem is what the sentence says.
-  show("verdict", sentence, () => [sentence]);
+  const verdict = state === "worry" ? `${sentence} The cluster still serves reads and writes.` : sentence;
+  show("verdict", verdict, () => [verdict]);
   show("problems", problems.slice(1), () =>
     problems.slice(1).map(({ text, advice }) => element("li", {}, `${capital(text)}; ${advice}.`)),
   );
@@ -48,9 +49,9 @@ function totalsOf({ charts, servers }) {
     { label: "Writes a second", value: rates === undefined ? "–" : count(rates.writes) },
     { label: "Reads a second", value: rates === undefined ? "–" : count(rates.reads) },
     {
-      label: "Writes take",
+      label: "Write latency",
       value: rates === undefined || rates.writeMs === 0 ? "–" : time(rates.writeMs),
-      note: "99 of 100, at most",
+      note: "p99",
     },
     { label: "Keys", value: count(values["keys"] ?? 0) },
     ...(leader?.role === "gateway"
@@ -84,7 +85,7 @@ function cardKey(server) {
   const { values, revision: _, startedMs: __, ...rest } = server;
   return [
     rest,
-    size(values["memory_bytes"] ?? 0),
+    memory(values["memory_bytes"] ?? 0),
     size(values["disk_free_bytes"] ?? 0),
     values["connections"],
     values["certificate_expiry_seconds"],
@@ -101,13 +102,16 @@ function card(server, { timeMs }) {
     element("span", { class: `role ${role}` }, role),
   );
   const place = element("p", { class: "address" }, address);
-  if (role === "down") return element("li", { class: "down" }, head, place, element("p", {}, reason ?? ""));
+  if (role === "down") {
+    const since = element("p", {}, `Not answering since ${clock(server.downSinceMs ?? timeMs)}`);
+    return element("li", { class: "down" }, head, place, since, element("p", {}, reason ?? ""));
+  }
   const disk = (values["file_bytes"] ?? 0) + (values["disk_free_bytes"] ?? 0);
   const rows = [
     ...(role === "gateway"
       ? []
       : [row("Log", behind === 0 ? "up to date" : `${count(behind)} entries behind`)]),
-    row("Memory", size(values["memory_bytes"] ?? 0)),
+    row("Memory", memory(values["memory_bytes"] ?? 0)),
     ...(disk === 0
       ? []
       : [row("Disk", `${size(values["file_bytes"] ?? 0)}, ${size(values["disk_free_bytes"] ?? 0)} free`)]),

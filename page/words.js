@@ -21,6 +21,11 @@ export function size(bytes) {
   return `${short.format(bytes / 1024 ** power)} ${UNITS[power]}`;
 }
 
+/** As `kv_client status` has it. @param {number} bytes */
+export function memory(bytes) {
+  return `${(bytes / 1e6).toFixed(1)} MB`;
+}
+
 /** @param {number} ms */
 export function time(ms) {
   return ms < 1_000 ? `${short.format(ms)} ms` : `${short.format(ms / 1_000)} s`;

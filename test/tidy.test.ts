@@ -61,6 +61,7 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
     client: ["model", "certs", "snapshot-file", "store/format"],
     monitor: ["certs", "client"],
     front: ["model", "certs", "monitor"],
+    http: ["model", "certs", "client", "monitor", "front"],
     etcd: ["model", "front"],
     state: ["model", "store", "store/format", "store/index"],
     members: ["log", "client"],

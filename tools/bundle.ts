@@ -100,7 +100,7 @@ async function replaceProgram(name: string, code: string): Promise<void> {
 }
 
 async function bundleClient(): Promise<void> {
-  const options = { external: ["debug", "diff", "@peculiar/x509"], minifySyntax: true };
+  const options = { external: ["debug", "diff", "@peculiar/x509", "pkijs", "asn1js"], minifySyntax: true };
   await bundleScript("kv-client", "script", { ...options, plugins: [NO_CHILD_PROCESSES] });
   await bundleScript("kv-client", "quick", { ...options, plugins: [NO_CHILD_PROCESSES, QUICK_ONLY] });
   await replaceProgram(

@@ -41,7 +41,7 @@ function startServer(port: number, index: number): Server {
   const engine = WITH_ETCD
     ? [ENGINE, `--etcd=${LOCAL_ETCD_URL}`, `--port=${port}`]
     : [`--id=${id}`, `--port=${port}`, `--peers=${peers.join(",")}`];
-  const args = [join(BIN, "kv_server"), ...engine, http];
+  const args = [join(BIN, "kv_server"), ...engine, http, "--http-data"];
   const child = spawn(process.execPath, ["--import", END_WITH_PARENT, ...args], {
     stdio: ["ignore", "inherit", "inherit", "ipc"],
   });
@@ -134,8 +134,10 @@ ${what}. In another terminal, try:
   ${client} --server=localhost:9003 get mykey
   ${client} status
   ${client} --help
+  curl localhost:${PORTS[1] + HTTP_PORT_STEP}/v1/keys/mykey
 
 See how they are doing at http://localhost:${PORTS[0] + HTTP_PORT_STEP}/
+Their keys can be read and changed there too, by anybody on this machine (--http-data).
 Ctrl-C stops all three.
 `);
 }

@@ -67,6 +67,13 @@ export function lockOf(place: Uint8Array): Uint8Array {
   return place.subarray(0, -1 - TICKET_DIGITS);
 }
 
+/** Whether the key has the form of a place in the queue of a lock. */
+export function looksLikePlace(key: Uint8Array): boolean {
+  return (
+    key.at(-17) === SLASH && /^\/00[0-9a-f]{14}$/.test(Buffer.from(key.subarray(-17)).toString("latin1"))
+  );
+}
+
 function unfitId(lease: Uint8Array): Problem | undefined {
   if (lease.some((byte) => byte !== 0)) return undefined;
   return refusal(KvStatus.KV_INVALID, "a lease id cannot be all zeros: use eight random bytes");

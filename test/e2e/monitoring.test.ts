@@ -1,17 +1,14 @@
 // test-mostly-waits
 /** What an operator gets from real servers over HTTP. */
-import { existsSync } from "node:fs";
-import { type BrowserContextOptions, chromium, type Page } from "playwright-core";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { PageData } from "../../src/kv/monitor/page-data.ts";
+import { BROWSER_LACK, withPage } from "../support/browser.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePorts } from "../support/free-ports.ts";
-import { lackOf, testThatNeeds } from "../support/needs.ts";
+import { testThatNeeds } from "../support/needs.ts";
 import { type Seat, withCluster } from "../support/real-cluster.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
-
-const BROWSER = "/usr/bin/chromium";
 
 /** Three servers, and where each of them can be looked at. */
 async function observedSeats(): Promise<{ readonly seats: Seat[]; readonly urls: string[] }> {
@@ -28,29 +25,6 @@ async function observedSeats(): Promise<{ readonly seats: Seat[]; readonly urls:
 async function get(url: string): Promise<{ readonly status: number; readonly text: string }> {
   const response = await fetch(url);
   return { status: response.status, text: await response.text() };
-}
-
-/** Opens the page in a browser, and fails when it asks for anything from elsewhere or has an error. */
-async function withPage(
-  url: string,
-  options: BrowserContextOptions,
-  body: (page: Page) => Promise<void>,
-): Promise<void> {
-  const browser = await chromium.launch({ executablePath: BROWSER, args: ["--no-sandbox"] });
-  try {
-    const page = await browser.newPage(options);
-    const complaints: string[] = [];
-    page.on("pageerror", (error) => complaints.push(error.message));
-    page.on("console", (message) => message.type() === "error" && complaints.push(message.text()));
-    page.on("request", (request) => {
-      if (!request.url().startsWith(url)) complaints.push(`asks for ${request.url()}`);
-    });
-    await page.goto(url);
-    await body(page);
-    assert.equal(complaints, []);
-  } finally {
-    await browser.close();
-  }
 }
 
 /** As a server could say it if somebody wanted it to. */
@@ -76,7 +50,7 @@ function poisoned(data: PageData): PageData {
 }
 
 testThatNeeds(
-  existsSync(BROWSER) ? undefined : lackOf(["chromium"]),
+  BROWSER_LACK,
   "the page shows the whole cluster, a server that dies, and texts as they are; on a phone and by keyboard, too",
   async () => {
     const { seats, urls } = await observedSeats();
@@ -103,6 +77,8 @@ testThatNeeds(
         await second!.kill("SIGKILL");
         const card = page.locator("#servers li.down", { hasText: "Server 2" });
         await card.getByText("connection refused").waitFor();
+        await card.getByText(/^Not answering since .*\d\d:\d\d/).waitFor();
+        await page.getByRole("status").getByText("The cluster still serves").waitFor();
         await page
           .getByRole("status")
           .getByText(/^Server 2 .* does not answer/)

@@ -59,6 +59,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   ],
   "test/rpcgen/command-line.test.ts": ["src/cli/rpcgen-ts/program.ts"],
   "test/support/bound-calc.ts": [TOOLKIT],
+  "test/support/http-cluster.ts": [KV_CLIENT],
   "test/support/next-version.ts": [KV_SERVER],
   "test/support/real-cluster.ts": [KV_CLIENT],
   "test/support/real-etcd.ts": [KV_SERVER, KV_CLIENT],

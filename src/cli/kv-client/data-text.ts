@@ -1,6 +1,8 @@
 import { isUtf8 } from "node:buffer";
 import { CommandFailure, ExitCode } from "../exit-codes.ts";
 
+export { jsonData } from "../../base/json-data.ts";
+
 /**
  * Node puts this character in the place of each byte of the command line that is not UTF-8. The byte itself
  * is lost.
@@ -43,14 +45,6 @@ export function formatData(bytes: Buffer, isHex: boolean): string {
  */
 export function isPrintable(bytes: Buffer): boolean {
   return isUtf8(bytes) && !/[^\P{Cc}\t\n]/u.test(bytes.toString());
-}
-
-/**
- * Bytes as a field of a JSON object: `{ key: "a" }` for text, `{ keyHex: "ff" }` for other bytes or with
- * `--hex`.
- */
-export function jsonData(name: string, bytes: Buffer, isHex: boolean): Record<string, string> {
-  return isHex || !isUtf8(bytes) ? { [`${name}Hex`]: bytes.toString("hex") } : { [name]: bytes.toString() };
 }
 
 /** As part of a message: a key in quotes, shortened where it is long. */

@@ -1,7 +1,11 @@
+import { hostname } from "node:os";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { CertificateDirectory } from "../../kv/certs/directory.ts";
 import { KvServerError } from "../../kv/errors.ts";
+import type { PortOptions } from "../../kv/front/client-port.ts";
+import { openFilesLimit } from "../../kv/front/open-files.ts";
 import { realClock } from "../../kv/front/real-ports.ts";
+import type { HttpApi } from "../../kv/http/api.ts";
 import type { Site } from "../../kv/monitor/site.ts";
 import type { ServerEvent } from "../../kv/server/events.ts";
 import { formatAddress, type HostPort, parseAddress, RpcAddressError } from "../../oncrpc/index.ts";
@@ -35,15 +39,41 @@ function placeOf(text: string): HostPort {
 export async function openSite(
   address: HostPort,
   certs: string | undefined,
+  service: HttpApi | undefined,
   onEvent: (event: ServerEvent) => void,
 ): Promise<Site> {
   const { Site } = await import("../../kv/monitor/site.ts");
   const certificates = certs === undefined ? undefined : new CertificateDirectory(certs, "server");
-  const onError = (error: unknown, peer: string): void => onEvent({ kind: "connectionFailed", peer, error });
-  return Site.open({ address, certificates, onError }, realClock);
+  return Site.open({ address, certificates, service, onError: errorsTo(onEvent) }, realClock);
+}
+
+/** As many as the status page alone gets. */
+const CONNECTIONS_MIN = 64;
+
+/** @param names  those of `--http-names` */
+export async function newApi(
+  address: HostPort,
+  names: readonly string[],
+  { connectionsLimit: wanted, advertise }: Pick<PortOptions, "connectionsLimit" | "advertise">,
+  onEvent: (event: ServerEvent) => void,
+): Promise<HttpApi> {
+  const { HttpApi } = await import("../../kv/http/api.ts");
+  const own = isLoopbackHost(address.host) ? [] : [address.host, parseAddress(advertise).host, hostname()];
+  // The clients' port and the server's own work come first.
+  const spareFiles = Math.floor((openFilesLimit() - wanted) / 2);
+  return new HttpApi({
+    connectionsLimit: Math.max(CONNECTIONS_MIN, Math.min(wanted, spareFiles)),
+    names: [...own, ...names].map((name) => name.toLowerCase()),
+    onError: errorsTo(onEvent),
+  });
+}
+
+function errorsTo(onEvent: (event: ServerEvent) => void): (error: unknown, peer: string) => void {
+  return (error, peer) => onEvent({ kind: "connectionFailed", peer, error });
 }
 
 /** For people to open. */
-export function urlOf({ host, port }: HostPort, certs: string | undefined): string {
-  return `${certs === undefined ? "http" : "https"}://${formatAddress(host === "127.0.0.1" ? "localhost" : host, port)}/`;
+export function whereText({ host, port }: HostPort, certs: string | undefined, hasKeys: boolean): string {
+  const url = `${certs === undefined ? "http" : "https"}://${formatAddress(host === "127.0.0.1" ? "localhost" : host, port)}/`;
+  return `${hasKeys ? "keys, " : ""}status page and metrics at ${url}`;
 }

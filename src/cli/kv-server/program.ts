@@ -26,7 +26,7 @@ import { certsOption } from "./certs-option.ts";
 import { addEtcdFlags, requireFlagsOf } from "./etcd-options.ts";
 import { describeEvent, severityOf } from "./event-text.ts";
 import { allowHeapGrowth } from "./heap-growth.ts";
-import { openSite, parseHttp, urlOf } from "./http-option.ts";
+import { newApi, openSite, parseHttp, whereText } from "./http-option.ts";
 import { LOG_FORMATS, type LogFormat, ServerLog } from "./server-log.ts";
 import { gatewayOptions, type ServerFlags, serverOptions } from "./server-options.ts";
 import { tellServiceManager } from "./service-manager.ts";
@@ -61,6 +61,8 @@ export interface ServerRun {
   readonly rpcbind: boolean;
   /** Where it can be looked at. */
   readonly http: HostPort | undefined;
+  /** Keys are served there too, also under these names; undefined: they are not. */
+  readonly httpNames: readonly string[] | undefined;
   readonly logFormat: LogFormat;
   readonly audit: string | undefined;
 }
@@ -145,11 +147,28 @@ export function buildServerProgram(
     });
 }
 
-function runOf({ http, insecure, certs, rpcbind, logFormat, audit }: ServerFlags): ServerRun {
+function runOf({
+  http,
+  httpData,
+  httpNames,
+  insecure,
+  certs,
+  rpcbind,
+  logFormat,
+  audit,
+}: ServerFlags): ServerRun {
+  if (httpData === true && http === undefined)
+    throw new KvServerError("USAGE", "--http-data needs a port: add --http=9101");
+  if (httpNames !== undefined && httpData !== true)
+    throw new KvServerError("USAGE", "--http-names needs --http-data");
   const isOpen = insecure === true || certs !== undefined;
   return {
     rpcbind: rpcbind === true,
     http: http === undefined ? undefined : parseHttp(http, isOpen),
+    httpNames:
+      httpData === true
+        ? (httpNames?.split(",") ?? []).map((name) => name.trim().replace(/:\d+$/, ""))
+        : undefined,
     logFormat,
     audit,
   };
@@ -162,6 +181,11 @@ function addOutlook(program: Command): Command {
       "--http <[host:]port>",
       "show how the cluster is doing: a page for people, /metrics for Prometheus, /livez, /readyz",
     )
+    .option(
+      "--http-data",
+      "also serve the keys there, to read and write: /v1/keys for curl, /keys for people",
+    )
+    .option("--http-names <list>", "further host names under which --http-data answers without --certs")
     .addOption(
       new Option("--log-format <format>", "how lines on standard error look: timed has time and level")
         .choices(LOG_FORMATS)
@@ -265,8 +289,8 @@ function usageError(program: Command, error: CommanderError): KvServerError {
 }
 
 async function serve(options: EngineOptions, run: ServerRun): Promise<void> {
-  const { rpcbind, http, logFormat } = run;
-  const { observation, log } = observationAndLog(options, logFormat);
+  const { rpcbind, http, httpNames } = run;
+  const { observation, log } = observationAndLog(options, run.logFormat);
   const say = (text: string): void => log.say({ text });
   const audit = openAudit(run.audit, log);
   sendLogTo(sayLine);
@@ -286,7 +310,8 @@ async function serve(options: EngineOptions, run: ServerRun): Promise<void> {
     else log.say({ text: describeEvent(event), severity: severityOf(event), event: event.kind });
   };
   const listing = new RpcbindListing(say);
-  const site = http && (await openSite(http, options.certs?.directory, onEvent).catch(fail));
+  const api = http && httpNames && (await newApi(http, httpNames, options, onEvent));
+  const site = http && (await openSite(http, options.certs?.directory, api, onEvent).catch(fail));
   let server: KvServer | EtcdGateway | undefined;
   let news: PeerNews | undefined;
   let isStopping = false;
@@ -294,7 +319,7 @@ async function serve(options: EngineOptions, run: ServerRun): Promise<void> {
     isStopping = true;
     news?.stop();
     site?.leave();
-    await listing.end();
+    await Promise.all([api?.leave(), listing.end()]);
     // A server that is not up yet has nothing to hand over: it is only interrupted while it reads its files.
     await server?.stop().catch(fail);
     await audit?.close();
@@ -319,17 +344,16 @@ async function serve(options: EngineOptions, run: ServerRun): Promise<void> {
   if (audit !== undefined) audit.port = server.port;
   news = new PeerNews(server.port.monitor, realClock, onEvent);
   site?.show(server.port.monitor);
+  api?.open(server.port);
   tellServiceManager("READY=1", say);
   void allowHeapGrowth();
-  if (http !== undefined) say(`status page and metrics at ${urlOf(http, options.certs?.directory)}`);
+  if (http !== undefined) say(whereText(http, options.certs?.directory, api !== undefined));
   if (!rpcbind || isStopping) return;
-  try {
-    await listing.begin(server.port.address!);
-  } catch (error) {
+  await listing.begin(server.port.address!).catch(async (error: unknown) => {
     isStopping = true;
     await server.stop().catch(fail);
     fail(error);
-  }
+  });
 }
 
 function observationAndLog(

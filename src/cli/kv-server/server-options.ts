@@ -45,6 +45,8 @@ export interface ServerFlags extends EtcdFlags {
   readonly acceptNetworkDisk?: true;
   readonly rpcbind?: true;
   readonly http?: string;
+  readonly httpData?: boolean;
+  readonly httpNames?: string;
   readonly logFormat: LogFormat;
 }
 

@@ -468,7 +468,8 @@ export class KvClient {
     }));
   }
 
-  private delivery({ proc }: KvCall, options: KvCallOptions, extraMs = 0): Delivery {
+  /** @internal */
+  delivery({ proc }: KvCall, options: KvCallOptions, extraMs: number = 0): Delivery {
     const timeoutMs = options.timeoutMs === undefined ? this.timeoutMs : checkedTimeout(options.timeoutMs);
     return new Delivery(this.servers, {
       timeoutMs: timeoutMs + extraMs,
@@ -478,15 +479,19 @@ export class KvClient {
     });
   }
 
-  /** @param argsOf  the arguments except the session; may throw, for invalid keys and values */
-  private write<Args extends SessionArgs, Res extends StatusResult, Outcome>(
+  /**
+   * @internal
+   * @param argsOf  the arguments except the session; may throw, for invalid keys and values
+   */
+  write<Args extends SessionArgs, Res extends StatusResult, Outcome>(
     options: KvWriteOptions,
     procedure: Procedure<Args, Res>,
     outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED,
     argsOf: () => Args,
+    sessions: SessionPool = this.sessions,
   ): Promise<Outcome> {
     try {
-      return writeInSession(this.sessions, this.delivery(procedure, options), procedure, argsOf(), outcomeOf);
+      return writeInSession(sessions, this.delivery(procedure, options), procedure, argsOf(), outcomeOf);
     } catch (error) {
       return Promise.reject(error);
     }

@@ -267,11 +267,11 @@ function refuseConditions(options: object | undefined): void {
   if (options?.constructor === Object) OF_STEP.check(options);
 }
 
-function opOf(kind: KvOpKind, key: Uint8Array, value: Uint8Array = EMPTY): KvOp {
+export function opOf(kind: KvOpKind, key: Uint8Array, value: Uint8Array = EMPTY): KvOp {
   return { kind, key, end: EMPTY, value, number: 0, lease: NO_LEASE };
 }
 
-function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, options: Binding): KvOp {
+export function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, options: Binding): KvOp {
   const { lease, keepLease = false } = OF_PUT_IN_TRANSACTION.check(options);
   if (keepLease && (lease !== undefined || kind !== KvOpKind.KV_OP_PUT))
     throw new RangeError("keepLease: not together with another lease, or for a new key");

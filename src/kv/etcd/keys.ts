@@ -2,7 +2,6 @@ import { crc32 } from "node:zlib";
 import type { KeySpan } from "../arguments.ts";
 import { KvStatus } from "../gen/kv.ts";
 import { endOfPrefix } from "../key-prefix.ts";
-import { toLatin1 } from "../model/latin1.ts";
 import { Refused } from "./errors.ts";
 
 /*
@@ -14,7 +13,6 @@ const PREFIX = "__sundial/";
 const RESERVED = { start: Buffer.from(PREFIX), end: endOfPrefix(Buffer.from(PREFIX)) };
 /** As a key it is the first one; as the end of a range it lies after the last one. */
 const ZERO = Buffer.of(0);
-const SLASH = 0x2f;
 
 export const NO_KEY: Uint8Array = new Uint8Array(0);
 export const ACCESS_KEY: Buffer = Buffer.from(`${PREFIX}access`);
@@ -57,11 +55,6 @@ export function rangesOf({ start, end }: KeySpan): EtcdRange[] {
   ]
     .filter((range) => isBefore(range.key, range.rangeEnd))
     .map((range) => (range.rangeEnd.length === 0 ? { ...range, rangeEnd: ZERO } : range));
-}
-
-/** Whether the key has the form of a place in the queue of a lock. */
-export function looksLikePlace(key: Uint8Array): boolean {
-  return key.at(-17) === SLASH && /^\/00[0-9a-f]{14}$/.test(toLatin1(key.subarray(-17)));
 }
 
 /** For a message. */

@@ -12,11 +12,12 @@ import {
   kvDeleteResultCodec,
   kvPutResultCodec,
 } from "../gen/kv.ts";
+import { looksLikePlace } from "../lease.ts";
 import { refusal } from "../refusal.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { isAt, isPresent } from "./compares.ts";
 import { unless } from "./errors.ts";
-import { looksLikePlace, requireOrdinary } from "./keys.ts";
+import { requireOrdinary } from "./keys.ts";
 import { isOwnLease, type OwnLeases } from "./own-leases.ts";
 import { pairsIn } from "./pair.ts";
 import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";

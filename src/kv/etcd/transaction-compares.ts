@@ -10,12 +10,12 @@ import {
   KvStatus,
 } from "../gen/kv.ts";
 import { keyAfter } from "../key-prefix.ts";
+import { looksLikePlace } from "../lease.ts";
 import { compares } from "../model/checks.ts";
 import { type Drafted, TransactionRefusal } from "../model/draft.ts";
 import { toLatin1 } from "../model/latin1.ts";
 import { isAt, isPresent, noneCreatedSince, nonePutSince } from "./compares.ts";
 import type { FetchedStore } from "./fetched-store.ts";
-import { looksLikePlace } from "./keys.ts";
 
 /*
  * What must not change between the revision at which a transaction was decided and the one at which etcd

@@ -12,7 +12,7 @@ import {
   kvTxnResultCodec,
 } from "../gen/kv.ts";
 import { keyAfter } from "../key-prefix.ts";
-import { amongPlaces, queuesMetBy } from "../lease.ts";
+import { amongPlaces, looksLikePlace, queuesMetBy } from "../lease.ts";
 import { failedChecks } from "../model/checks.ts";
 import { Draft, type Drafted, SAME_LEASE, TransactionRefusal } from "../model/draft.ts";
 import { toLatin1 } from "../model/latin1.ts";
@@ -23,7 +23,7 @@ import { type EtcdAnswers, okWith } from "./answer.ts";
 import { Counters } from "./counters.ts";
 import { Refused, unless } from "./errors.ts";
 import { FetchedStore } from "./fetched-store.ts";
-import { counterKey, looksLikePlace, rangesOf, requireOrdinary } from "./keys.ts";
+import { counterKey, rangesOf, requireOrdinary } from "./keys.ts";
 import { leaseIdOf } from "./leases.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { requireCarriable } from "./pair.ts";

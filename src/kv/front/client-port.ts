@@ -80,7 +80,7 @@ export class ClientPort {
   readonly monitor: Monitor;
   /** How many connections may be there for nothing but waiting. */
   readonly watchersLimit: number;
-  private readonly options: PortOptions;
+  readonly options: PortOptions;
   private readonly rpc: RpcServer;
   private engine: KvEngine = { kv: handlersFrom(() => notServed), rights: null };
   private service: RpcService = kvService(this.engine.kv);

@@ -6,7 +6,9 @@ import { type HttpAnswer, plain } from "./http.ts";
 
 /** `page/` lies beside `src/` and `dist/`, and needs no build. */
 const PAGE = fileURLToPath(new URL("../../../page/", import.meta.url));
-const CHARTS = dirname(createRequire(import.meta.url).resolve("uplot"));
+const { resolve } = createRequire(import.meta.url);
+const CHARTS = dirname(resolve("uplot"));
+const DIFFERENCES = join(dirname(resolve("diff")), "..", "dist", "diff.min.js");
 
 interface Asset {
   readonly file: string;
@@ -19,13 +21,28 @@ const CSS = "text/css; charset=utf-8";
 const SCRIPT = "text/javascript; charset=utf-8";
 const LIBRARY_AGE_SECONDS = 86_400;
 
+const SCRIPTS = [
+  "page",
+  "charts",
+  "elements",
+  "words",
+  "keys",
+  "api",
+  "bytes",
+  "key-list",
+  "key-view",
+  "key-editor",
+  "values",
+  "holders",
+].map((name) => `${name}.js`);
+
 const ASSETS: ReadonlyMap<string, Asset> = new Map([
   ["/", { file: join(PAGE, "index.html"), contentType: HTML }],
+  ["/keys", { file: join(PAGE, "keys.html"), contentType: HTML }],
   ["/page.css", { file: join(PAGE, "page.css"), contentType: CSS }],
-  ...["page.js", "charts.js", "elements.js", "words.js"].map((name): [string, Asset] => [
-    `/${name}`,
-    { file: join(PAGE, name), contentType: SCRIPT },
-  ]),
+  ["/keys.css", { file: join(PAGE, "keys.css"), contentType: CSS }],
+  ["/diff.js", { file: DIFFERENCES, contentType: SCRIPT }],
+  ...SCRIPTS.map((name): [string, Asset] => [`/${name}`, { file: join(PAGE, name), contentType: SCRIPT }]),
   ["/icon.svg", { file: join(PAGE, "icon.svg"), contentType: "image/svg+xml" }],
   [
     "/uplot.js",
@@ -43,4 +60,8 @@ export async function assetAt(path: string): Promise<HttpAnswer> {
   if (asset === undefined) return plain(404, "there are /, /metrics, /livez and /readyz");
   const { file, ...rest } = asset;
   return { status: 200, ...rest, body: await readFile(file) };
+}
+
+export function openApi(): Promise<Buffer> {
+  return readFile(join(PAGE, "..", "idl", "openapi.yaml"));
 }

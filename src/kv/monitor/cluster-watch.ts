@@ -20,6 +20,8 @@ export interface ObservedMember extends MemberView {
   readonly metrics: readonly KvMetric[];
   /** The member's latest journal lines, which are kept when it stops answering. */
   readonly lines: readonly KvLine[];
+  /** The first of the polls in a row that it has not answered. */
+  readonly downSinceMs?: number;
 }
 
 /** The servers' figures at one point in time, by server id. */
@@ -115,8 +117,9 @@ export class ClusterWatch {
     } catch (cause) {
       const { reason } = failureOfError(cause);
       const error = new KvUnavailableError(`${address}: ${reason}`, [{ server: address, reason }], undefined);
-      const lines = this.seen.find((member) => member.seat?.server === seat.server)?.lines ?? [];
-      return { seat, report: { up: false, address, reason, error }, metrics: [], lines };
+      const { lines = [], downSinceMs = this.parts.clock.timeOfDayMs() } =
+        this.seen.find((member) => member.seat?.server === seat.server) ?? {};
+      return { seat, report: { up: false, address, reason, error }, metrics: [], lines, downSinceMs };
     }
   }
 

@@ -1,16 +1,22 @@
 import { constants, type X509Certificate } from "node:crypto";
-import type { EventEmitter } from "node:events";
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import {
+  createServer,
+  type IncomingMessage,
+  type Server,
+  type ServerOptions,
+  type ServerResponse,
+} from "node:http";
 import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
-import type { Duplex } from "node:stream";
 import { type SecureContextOptions, TLSSocket } from "node:tls";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { describeSystemError } from "../../base/system-error.ts";
-import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
+import type { HostPort } from "../../oncrpc/address.ts";
 import type { OnConnectionError } from "../../oncrpc/contain.ts";
+import type { TlsSession } from "../../oncrpc/tls-session.ts";
 import type { CertificateDirectory } from "../certs/directory.ts";
 import { CertificateError } from "../certs/errors.ts";
 import { KvServerError } from "../errors.ts";
+import { NewestConnections, peerOf, type Socket } from "./newest-connections.ts";
 
 export interface HttpRequest {
   readonly path: string;
@@ -33,7 +39,37 @@ export interface HttpAnswer {
 
 export type Answerer = (request: HttpRequest) => Promise<HttpAnswer>;
 
+/** The client of one connection. */
+export interface HttpVisitor {
+  /** Its IP address. */
+  readonly address: string;
+  /** The same for all connections from that address with the same certificate. */
+  readonly name: string;
+  /** See `HttpRequest`. */
+  readonly isKnown: boolean;
+  readonly tls: TlsSession | undefined;
+  /** Until the result is called, the connection is not closed to make room for another. */
+  keep(): () => void;
+}
+
+/** Answers all requests under `/v1` by itself. */
+export interface HttpService {
+  readonly connectionsLimit: number;
+  /** @param target  the path and the query, as they came */
+  serve(
+    request: IncomingMessage,
+    response: ServerResponse,
+    target: string,
+    visitor: HttpVisitor,
+  ): Promise<void>;
+}
+
+export const NEEDS_CERTIFICATE =
+  "show a certificate that ca.crt of the servers has signed: kv_client cert client makes one";
+
 export interface HttpOptions {
+  /** Default: nothing can be changed here, and no key is shown. */
+  readonly service?: HttpService | undefined;
   readonly address: HostPort;
   /** Of the server, which then speaks HTTPS. Default: it speaks HTTP. */
   readonly certificates?: CertificateDirectory | undefined;
@@ -50,6 +86,13 @@ const TIMEOUTS = {
   connectionsCheckingInterval: REQUEST_TIMEOUT_MS,
 };
 
+/** A service has bodies, and keys in its paths. */
+const OF_SERVICE = { ...TIMEOUTS, requestTimeout: 30_000, maxHeaderSize: 32 << 10 };
+/** Longer than any request may wait: a client that reads nothing for this long is cut off. */
+const STALLED_MS = 90_000;
+const UNDER_V1 = /^(?:https?:\/\/[^/]*)?(\/v1(?:[/?].*)?)$/s;
+const NO_SERVICE = "keys are served only by a server that is started with --http-data";
+
 /** Our pages run only our own scripts, and cannot be embedded in other pages. */
 const SAFETY: Readonly<Record<string, string>> = {
   "content-security-policy":
@@ -59,15 +102,16 @@ const SAFETY: Readonly<Record<string, string>> = {
   "x-content-type-options": "nosniff",
 };
 
-type Socket = IncomingMessage["socket"];
 type Report = (error: unknown, socket: Socket) => void;
 
-/** A read-only HTTP server. */
+/** An HTTP server that is read-only, but for its service. */
 export class HttpServer {
   private readonly server: Server;
   private readonly isLocal: boolean;
   private readonly answer: Answerer;
   private readonly report: Report;
+  private readonly connections: NewestConnections;
+  private readonly visitors = new WeakMap<Socket, HttpVisitor & { readonly peer: string }>();
 
   /** @throws KvServerError `CANNOT_LISTEN` (the promise) */
   static async listen(options: HttpOptions, answer: Answerer): Promise<HttpServer> {
@@ -81,16 +125,24 @@ export class HttpServer {
     return http;
   }
 
-  private constructor({ address, certificates, onError }: HttpOptions, answer: Answerer) {
+  private constructor({ address, certificates, onError, service }: HttpOptions, answer: Answerer) {
     this.answer = answer;
     this.isLocal = isLoopbackHost(address.host);
-    this.report = (error, { remoteAddress = "unknown", remotePort = 0 }) =>
-      onError(error, formatAddress(remoteAddress, remotePort));
+    this.report = (error, socket) => onError(error, peerOf(socket));
+    const limits = service === undefined ? TIMEOUTS : OF_SERVICE;
     this.server =
-      certificates === undefined ? createServer(TIMEOUTS) : secureServer(certificates, this.report);
-    keepNewestConnections(this.server);
+      certificates === undefined ? createServer(limits) : secureServer(limits, certificates, this.report);
+    this.server.timeout = STALLED_MS;
+    this.connections = new NewestConnections(this.server, service?.connectionsLimit ?? CONNECTIONS_LIMIT);
     this.server.on("request", (request, response) => {
-      this.serve(request, response).catch((error: unknown) => {
+      const visitor = this.visitorOf(request.socket);
+      const target = UNDER_V1.exec(request.url ?? "")?.[1];
+      this.connections.used(visitor.peer);
+      const served =
+        target !== undefined && service !== undefined
+          ? service.serve(request, response, target, visitor)
+          : this.serve(request, response, visitor);
+      served.catch((error: unknown) => {
         this.report(error, request.socket);
         response.destroy();
       });
@@ -105,8 +157,25 @@ export class HttpServer {
     });
   }
 
-  private async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const answer = await this.answerTo(request).catch((error: unknown) => {
+  private visitorOf(socket: Socket): HttpVisitor & { readonly peer: string } {
+    const known = this.visitors.get(socket);
+    if (known !== undefined) return known;
+    const [address, peer] = [socket.remoteAddress ?? "unknown", peerOf(socket)];
+    const tls = socket instanceof TLSSocket ? sessionOf(socket) : undefined;
+    const name = `${address} ${tls?.peerCertificate?.fingerprint256}`;
+    const isKnown = tls === undefined || tls.peerCertificate !== undefined;
+    const visitor = { address, peer, name, isKnown, tls, keep: () => this.connections.keep(peer) };
+    // Each request of a pipeline listens for its end.
+    this.visitors.set(socket.setMaxListeners(0), visitor);
+    return visitor;
+  }
+
+  private async serve(
+    request: IncomingMessage,
+    response: ServerResponse,
+    visitor: HttpVisitor,
+  ): Promise<void> {
+    const answer = await this.answerTo(request, visitor).catch((error: unknown) => {
       this.report(error, request.socket);
       return plain(500, `this did not work: ${String(error)}`);
     });
@@ -121,36 +190,50 @@ export class HttpServer {
     response.end(request.method === "HEAD" ? undefined : body);
   }
 
-  private async answerTo(request: IncomingMessage): Promise<HttpAnswer> {
+  private async answerTo(request: IncomingMessage, { isKnown, tls }: HttpVisitor): Promise<HttpAnswer> {
     const { method, headers, url = "/" } = request;
-    if (method !== "GET" && method !== "HEAD") return plain(405, "this site is read-only");
+    const isOfService = UNDER_V1.test(url);
+    if (method !== "GET" && method !== "HEAD")
+      return plain(405, isOfService ? NO_SERVICE : "this site is read-only");
+    if (isOfService) return plain(404, NO_SERVICE);
     if (this.isLocal && !isLocalName(headers.host ?? ""))
       return plain(403, "this address is for this machine alone: open it as localhost");
     // RFC 9112 §3.2.2: a server must accept a whole URL, too.
     const whole = /^https?:\/\//i.test(url) ? url : `http://here${url}`;
     if (!URL.canParse(whole)) return plain(400, "this is not a path");
     const { pathname: path, searchParams: query } = new URL(whole);
-    const { socket } = request;
-    const certificate = socket instanceof TLSSocket ? certificateOf(socket) : undefined;
-    const isKnown = !(socket instanceof TLSSocket) || certificate !== undefined;
-    return this.answer({ path, query, accept: headers.accept ?? "", isKnown, certificate });
+    return this.answer({
+      path,
+      query,
+      accept: headers.accept ?? "",
+      isKnown,
+      certificate: tls?.peerCertificate,
+    });
   }
 }
 
-/** Node tells the intermediates that came with a certificate only once. */
-const SHOWN = new WeakMap<TLSSocket, X509Certificate | undefined>();
-
-/** In a resumed session Node says `authorized` also of a client that has never shown a certificate. */
-function certificateOf(socket: TLSSocket): X509Certificate | undefined {
-  if (!SHOWN.has(socket)) SHOWN.set(socket, socket.authorized ? socket.getPeerX509Certificate() : undefined);
-  return SHOWN.get(socket);
+/**
+ * To be called once for a connection: Node tells the intermediates that came with a certificate only once. In a resumed
+ * session it says `authorized` also of a client that has never shown a certificate.
+ */
+function sessionOf(socket: TLSSocket): TlsSession {
+  const peerCertificate = socket.authorized ? socket.getPeerX509Certificate() : undefined;
+  return {
+    protocol: socket.getProtocol() ?? "",
+    cipher: socket.getCipher()?.standardName ?? "",
+    peerCertificate,
+  };
 }
 
 /** Clients without a certificate may connect too, since liveness probes rarely have one. */
-function secureServer(certificates: CertificateDirectory, report: Report): SecureServer {
+function secureServer(
+  limits: ServerOptions,
+  certificates: CertificateDirectory,
+  report: Report,
+): SecureServer {
   let { version } = certificates;
   const asking = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: REQUEST_TIMEOUT_MS };
-  const server = createSecureServer({ ...TIMEOUTS, ...asking, ...contextOf(certificates) });
+  const server = createSecureServer({ ...limits, ...asking, ...contextOf(certificates) });
   // Runs before Node's own listener, so that replaced files already serve this connection.
   server.prependListener("connection", (socket: Socket) => {
     const found = certificates.version;
@@ -179,7 +262,7 @@ export function plain(status: number, text: string): HttpAnswer {
  * Guards against DNS rebinding: a foreign page can point its own host name at 127.0.0.1 and read this site as
  * same-origin. The host name in the request reveals that.
  */
-function isLocalName(host: string): boolean {
+export function isLocalName(host: string): boolean {
   return /^(?:localhost|[\d.]+|\[[\da-f:.]+\])(?::\d+)?$/i.test(host);
 }
 
@@ -189,15 +272,4 @@ function cannotListen(error: Error): KvServerError {
     `--http: ${describeSystemError(error)}; choose another port`,
     error,
   );
-}
-
-/** The oldest connection makes room. If new ones were refused, idle ones could fail a probe and get the server restarted. */
-function keepNewestConnections(server: EventEmitter): void {
-  const open = new Set<Duplex>();
-  server.on("connection", (socket: Duplex) => {
-    open.add(socket.once("close", () => open.delete(socket)));
-    if (open.size <= CONNECTIONS_LIMIT) return;
-    const [oldest] = open;
-    open.delete(oldest!.destroy());
-  });
 }

@@ -30,6 +30,8 @@ export interface ServerData {
   readonly role: string;
   /** Why it is down. */
   readonly reason?: string;
+  /** Since when this server knows that it is down. */
+  readonly downSinceMs?: number | undefined;
   readonly version?: string;
   readonly revision?: number;
   /** Entries of the leader's log that are not in its store yet. */
@@ -91,9 +93,9 @@ export function pageData(watch: ClusterWatch, self: number, nowMs: number, since
   };
 }
 
-function serverData({ seat, report, metrics }: ObservedMember, last: number): ServerData {
+function serverData({ seat, report, metrics, downSinceMs }: ObservedMember, last: number): ServerData {
   const { server, address, standing } = seat!;
-  if (!report.up) return { server, address, role: "down", reason: report.reason, values: {} };
+  if (!report.up) return { server, address, role: "down", reason: report.reason, downSinceMs, values: {} };
   const { header, status } = report;
   const started = metrics.find(({ name }) => name === "process_start_time_seconds")?.value;
   const seats = { [KvStanding.KV_VOTER]: isGateway(report) ? "gateway" : ROLES[status.role] } as Readonly<

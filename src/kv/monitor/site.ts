@@ -2,7 +2,14 @@ import type { Clock } from "../ports.ts";
 import { assetAt } from "./assets.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
 import { expose } from "./exposition.ts";
-import { type HttpAnswer, type HttpOptions, type HttpRequest, HttpServer, plain } from "./http.ts";
+import {
+  type HttpAnswer,
+  type HttpOptions,
+  type HttpRequest,
+  HttpServer,
+  NEEDS_CERTIFICATE,
+  plain,
+} from "./http.ts";
 import type { Monitor } from "./monitor.ts";
 import { pageData } from "./page-data.ts";
 
@@ -59,11 +66,7 @@ export class Site {
     // Any answer shows that the server is alive. A restart would not fix any other problem.
     if (path === "/livez") return plain(200, "ok");
     if (path === "/readyz") return this.readiness();
-    if (!isKnown)
-      return plain(
-        403,
-        "show a certificate that ca.crt of the servers has signed: kv_client cert client makes one",
-      );
+    if (!isKnown) return plain(403, NEEDS_CERTIFICATE);
     const lapse = certificate && this.monitor?.lapseOf(certificate);
     if (lapse !== undefined) return plain(403, `this client is not trusted any more: ${lapse}`);
     if (path === "/metrics") return this.metrics(accept.includes(OPEN_METRICS));

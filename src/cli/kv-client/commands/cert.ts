@@ -25,12 +25,14 @@ export interface CertOptions {
 
 export interface CertClientOptions extends CertOptions {
   readonly group?: readonly string[];
+  readonly p12?: boolean;
 }
 
 /** Where the authority lies, and below it a directory for each certificate that it has signed. */
 const DEFAULT_DIRECTORY = "certs";
 /** The authority's key is rarely needed. `makeDirectory` makes everything else. */
 const DIRECTORY_MODE = 0o700;
+const BROWSER_FILE = "client.p12";
 const PUBLIC_MODE = 0o644;
 
 /** Makes an authority, but never a second one in the same place: nobody would trust what that one signs. */
@@ -59,7 +61,7 @@ export async function certServer(
 ): Promise<void> {
   const hosts = words.map(hostOf);
   const name = hosts[0]!;
-  await certify(context, name, "server", { kind: "server", hosts }, days, (directory) => {
+  await certify(context, name, "server", { kind: "server", hosts }, { days, p12: false }, (directory) => {
     const where = name === "localhost" ? "" : `copy ${directory} to ${name}, and `;
     return `${where}start the server there with --certs=${directory}`;
   });
@@ -68,7 +70,7 @@ export async function certServer(
 export async function certClient(
   context: CommandContext,
   name: string,
-  { days, group: groups = [] }: CertClientOptions,
+  { days, group: groups = [], p12 = false }: CertClientOptions,
 ): Promise<void> {
   const user = nameOf(name);
   const subject: Subject = { kind: "client", user, groups: groups.map(nameOf) };
@@ -77,7 +79,7 @@ export async function certClient(
     user,
     "client",
     subject,
-    days,
+    { days, p12 },
     (directory) => `give ${directory} to ${user}, to be used with kv_client --certs=${directory}`,
   );
 }
@@ -91,7 +93,7 @@ async function certify(
   name: string,
   role: CertificateRole,
   subject: Subject,
-  days: number,
+  { days, p12 }: { readonly days: number; readonly p12: boolean },
   adviceFor: (directory: string) => string,
 ): Promise<void> {
   const home = directoryOf(context);
@@ -103,7 +105,13 @@ async function certify(
   await write(directory, keyFile(role), made.key);
   await write(directory, certificateFile(role), made.certificate);
   const files = [AUTHORITY_FILE, certificateFile(role), keyFile(role)];
-  await tell(context, directory, files, made, adviceFor(directory));
+  if (!p12) return tell(context, directory, files, made, adviceFor(directory));
+  const { pkcs12 } = await import("../certs/pkcs12.ts");
+  const password = randomBytes(12).toString("hex");
+  const bytes = await pkcs12(name, certificatesIn(made.certificate, directory)[0]!, made.key, password);
+  await replaceFile(join(directory, BROWSER_FILE), (put) => put(bytes));
+  const advice = `${adviceFor(directory)}\na browser imports ${BROWSER_FILE} with the password ${password}, and ${AUTHORITY_FILE} as an authority`;
+  await tell(context, directory, [...files, BROWSER_FILE], made, advice, password);
 }
 
 function directoryOf({ options }: CommandContext): string {
@@ -163,14 +171,21 @@ async function tell(
   files: readonly string[],
   { certificate }: MadeCertificate,
   advice: string,
+  password?: string,
 ): Promise<void> {
   const until = lastDay(certificatesIn(certificate, directory)[0]!);
   const made = `made ${files.join(", ")} in ${directory}, valid until ${until}`;
-  const text = await render(options.output, {
-    simple: () => `${made}\n${advice}\n`,
-    json: () => ({ directory, files, until }),
-    table: () => ({ titles: ["DIRECTORY", "FILES", "UNTIL"], rows: [[directory, files.join(", "), until]] }),
-  });
+  const text = await render(
+    password !== undefined && options.output === "table" ? "simple" : options.output,
+    {
+      simple: () => `${made}\n${advice}\n`,
+      json: () => ({ directory, files, until, password }),
+      table: () => ({
+        titles: ["DIRECTORY", "FILES", "UNTIL"],
+        rows: [[directory, files.join(", "), until]],
+      }),
+    },
+  );
   await io.stdout.write(text);
 }
 

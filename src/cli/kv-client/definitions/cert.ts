@@ -30,6 +30,7 @@ export function addCert(program: Command, run: Runner): void {
       "Make a directory of certificates for a user, which identify the user to servers. Run it again to renew them.",
     )
     .option("--group <name>", "a group of the user; may be repeated", gathered)
+    .option("--p12", "also make client.p12, for a browser, and print its password")
     .action(run(code, "certClient"));
   cert
     .command("revoke <certificate>")

@@ -1,0 +1,64 @@
+import { createHash, createPrivateKey, type X509Certificate } from "node:crypto";
+import { BmpString, OctetString } from "asn1js";
+import {
+  Attribute,
+  AuthenticatedSafe,
+  CertBag,
+  Certificate,
+  PFX,
+  PKCS8ShroudedKeyBag,
+  PrivateKeyInfo,
+  SafeBag,
+  SafeContents,
+} from "pkijs";
+
+/* RFC 7292 §4.2 and RFC 2985 §5.5. */
+const [KEY_BAG, CERTIFICATE_BAG] = ["1.2.840.113549.1.12.10.1.2", "1.2.840.113549.1.12.10.1.3"];
+const [FRIENDLY_NAME, LOCAL_KEY_ID] = ["1.2.840.113549.1.9.20", "1.2.840.113549.1.9.21"];
+/** The password is random, so guessing need not be made slow. */
+const ITERATIONS = 2_048;
+
+/** A certificate with its key, as browsers import it. */
+export async function pkcs12(
+  name: string,
+  certificate: X509Certificate,
+  keyPem: string,
+  secret: string,
+): Promise<Buffer> {
+  const own = (bytes: Uint8Array): ArrayBuffer => new Uint8Array(bytes).buffer;
+  const password = own(Buffer.from(secret));
+  const id = own(createHash("sha1").update(certificate.raw).digest());
+  const bagAttributes = [
+    new Attribute({ type: FRIENDLY_NAME, values: [new BmpString({ value: name })] }),
+    new Attribute({ type: LOCAL_KEY_ID, values: [new OctetString({ valueHex: id })] }),
+  ];
+  const keyDer = createPrivateKey(keyPem).export({ type: "pkcs8", format: "der" });
+  const key = new PKCS8ShroudedKeyBag({ parsedValue: PrivateKeyInfo.fromBER(own(keyDer)) });
+  const contentEncryptionAlgorithm = { name: "AES-CBC", length: 256, iv: new ArrayBuffer(16) };
+  await key.makeInternalValues({
+    password,
+    contentEncryptionAlgorithm,
+    hmacHashAlgorithm: "SHA-256",
+    iterationCount: ITERATIONS,
+  });
+  const safeBags = [
+    new SafeBag({ bagId: KEY_BAG, bagValue: key, bagAttributes }),
+    new SafeBag({
+      bagId: CERTIFICATE_BAG,
+      bagValue: new CertBag({ parsedValue: Certificate.fromBER(own(certificate.raw)) }),
+      bagAttributes,
+    }),
+  ];
+  const authenticatedSafe = new AuthenticatedSafe({
+    parsedValue: { safeContents: [{ privacyMode: 0, value: new SafeContents({ safeBags }) }] },
+  });
+  await authenticatedSafe.makeInternalValues({ safeContents: [{}] });
+  const file = new PFX({ parsedValue: { integrityMode: 0, authenticatedSafe } });
+  await file.makeInternalValues({
+    password,
+    iterations: ITERATIONS,
+    pbkdf2HashAlgorithm: "SHA-256",
+    hmacHashAlgorithm: "SHA-256",
+  });
+  return Buffer.from(file.toSchema().toBER());
+}

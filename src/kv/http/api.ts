@@ -1,0 +1,218 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { jsonData } from "../../base/json-data.ts";
+import type { ClientPort } from "../front/client-port.ts";
+import { realClock } from "../front/real-ports.ts";
+import { openApi } from "../monitor/assets.ts";
+import { type HttpService, type HttpVisitor, NEEDS_CERTIFICATE } from "../monitor/http.ts";
+import { namesOfRights } from "../right-text.ts";
+import { type Caller, Callers } from "./callers.ts";
+import { refuseForeignPages } from "./foreign-pages.ts";
+import { OF_KEYS } from "./keys.ts";
+import { OF_LEASES } from "./leases.ts";
+import { OF_LOCKS } from "./locks.ts";
+import { invalid, Problem, problemOf } from "./problem.ts";
+import { percentDecoded, Query } from "./query.ts";
+import { problemReply, Replies } from "./replies.ts";
+import { Room } from "./room.ts";
+import type { Asked, Reply, Route } from "./route.ts";
+import { OF_TRANSACTIONS } from "./transactions.ts";
+import { OF_WATCHES } from "./watches.ts";
+import { Writes } from "./writes.ts";
+
+export const ROUTES: readonly Route[] = [
+  ...OF_KEYS,
+  ...OF_TRANSACTIONS,
+  ...OF_WATCHES,
+  ...OF_LEASES,
+  ...OF_LOCKS,
+  { method: "GET", path: "whoami", parameters: [], answer: whoami },
+  {
+    method: "GET",
+    path: "openapi.yaml",
+    parameters: [],
+    answer: async () => ({ headers: { "content-type": "application/yaml" }, bytes: await openApi() }),
+  },
+];
+
+export interface HttpApiOptions {
+  readonly connectionsLimit: number;
+  /** By which the server may be called without TLS, besides localhost and IP addresses. */
+  readonly names: readonly string[];
+  readonly onError: (error: unknown, peer: string) => void;
+}
+
+/** The share of connections that may only wait. They do not make room for others, as idle ones do. */
+const WAITING_SHARE = 7 / 8;
+/** Of those that do not wait. Pipelining makes more of them than there are connections. */
+const REQUESTS_MAX = 4_096;
+const LAST_ANSWERS_MS = 1_000;
+const IDEMPOTENCY_KEY_MAX = 256;
+
+/** The store over HTTP, as `idl/openapi.yaml` describes it. It is a client of the server that it runs in. */
+export class HttpApi implements HttpService {
+  readonly connectionsLimit: number;
+  private readonly options: HttpApiOptions;
+  private readonly room = new Room();
+  private readonly replies = new Replies(this.room);
+  private readonly visitors = new WeakSet<HttpVisitor>();
+  private callers: Callers | undefined;
+  private obstacle: string | undefined = "the server is starting: it is opening its data";
+  private requests = 0;
+  private waiting = 0;
+  private onIdle: (() => void) | undefined;
+
+  constructor(options: HttpApiOptions) {
+    this.options = options;
+    this.connectionsLimit = options.connectionsLimit;
+  }
+
+  open(port: ClientPort): void {
+    this.callers = new Callers(port);
+    this.obstacle = undefined;
+  }
+
+  /** Refuses further requests, ends those that wait, and gives the others a moment. */
+  leave(): Promise<void> {
+    this.obstacle = "the server is stopping";
+    this.callers?.endWaits(new Problem("UNAVAILABLE", this.obstacle));
+    return new Promise((resolve) => {
+      this.onIdle = resolve;
+      realClock.after(this.requests === 0 ? 0 : LAST_ANSWERS_MS, resolve);
+    });
+  }
+
+  async serve(
+    request: IncomingMessage,
+    response: ServerResponse,
+    target: string,
+    visitor: HttpVisitor,
+  ): Promise<void> {
+    const ends: (() => void)[] = [];
+    this.requests += 1;
+    try {
+      const reply = await this.answer(request, response, target, visitor, ends).catch((error: unknown) => {
+        const problem = problemOf(error);
+        if (problem === undefined) this.options.onError(error, visitor.address);
+        const fault =
+          "the server has a fault, and its log says more; a write may or may not have been applied";
+        return problemReply(problem ?? new Problem("UNCERTAIN", fault, { status: 500 }));
+      });
+      await this.replies.send(request, response, reply);
+    } finally {
+      for (const end of ends) end();
+      if (--this.requests === 0) this.onIdle?.();
+    }
+  }
+
+  /** @param ends  gets what is to be done when the reply is sent */
+  private async answer(
+    request: IncomingMessage,
+    response: ServerResponse,
+    target: string,
+    visitor: HttpVisitor,
+    ends: (() => void)[],
+  ): Promise<Reply> {
+    const { headers } = request;
+    const callers = this.admit(request, visitor);
+    const { route, rest, search } = routeTo(request.method!, target);
+    const query = new Query(search, route.parameters);
+    const idempotencyKey = idempotencyKeyOf(request);
+    const body = await this.room.readBody(request, route.bodyBytes ?? 0);
+    ends.push(() => this.room.giveBack(body.length));
+    const caller = callers.take(visitor);
+    ends.push(caller.giveBack);
+    // The client stays for the next request of the connection.
+    if (!this.visitors.has(visitor) && !request.socket.destroyed) {
+      this.visitors.add(visitor);
+      request.socket.once("close", callers.take(visitor).giveBack);
+    }
+    return route.answer({
+      kv: caller.kv,
+      writes: new Writes(caller, idempotencyKey),
+      name: nameOf(route, rest, query),
+      query,
+      headers,
+      body,
+      timeoutMs: callers.timeoutMs,
+      beginWait: () => this.beginWait(response, caller, visitor, ends),
+    });
+  }
+
+  private admit({ headers }: IncomingMessage, { tls, isKnown }: HttpVisitor): Callers {
+    if (!isKnown) throw new Problem("DENIED", NEEDS_CERTIFICATE);
+    refuseForeignPages(headers, tls === undefined ? this.options.names : undefined);
+    if (this.obstacle !== undefined) throw new Problem("UNAVAILABLE", this.obstacle);
+    this.callers!.requireTrusted(tls?.peerCertificate);
+    if (this.requests - this.waiting > REQUESTS_MAX)
+      throw new Problem("BUSY", "too many requests are under way");
+    return this.callers!;
+  }
+
+  private beginWait(
+    { req: { socket } }: ServerResponse,
+    { waits }: Caller,
+    visitor: HttpVisitor,
+    ends: (() => void)[],
+  ): AbortSignal {
+    if (this.waiting >= this.connectionsLimit * WAITING_SHARE)
+      throw new Problem("BUSY", "too many clients wait at this server");
+    const wait = new AbortController();
+    const leave = (): void => wait.abort(LEFT);
+    const release = visitor.keep();
+    this.waiting += 1;
+    waits.add(wait);
+    socket.on("close", leave);
+    if (socket.destroyed) leave();
+    ends.unshift(() => {
+      socket.off("close", leave);
+      leave();
+      waits.delete(wait);
+      this.waiting -= 1;
+      release();
+    });
+    return wait.signal;
+  }
+}
+
+const LEFT = new Problem("UNAVAILABLE", "the client has left");
+
+/** The path is taken as it came: a key may have `..` and `//` in it. */
+function routeTo(method: string, target: string): { route: Route; rest: string; search: string } {
+  const [, resource, slash, rest = "", search = ""] = /^\/v1\/?([^/?]*)(\/)?([^?]*)\??(.*)$/s.exec(target)!;
+  const found = ROUTES.filter(({ path }) =>
+    slash === undefined ? path === resource : path.startsWith(`${resource}/`),
+  );
+  const route = found.find((one) => one.method === (method === "HEAD" ? "GET" : method));
+  if (route !== undefined) return { route, rest, search };
+  if (found.length === 0)
+    throw new Problem("INVALID", "there is no such path; /v1/openapi.yaml has all", { status: 404 });
+  const allow = found.map((one) => (one.method === "GET" ? "GET, HEAD" : one.method)).join(", ");
+  throw new Problem("INVALID", `this path takes ${allow}`, { status: 405, headers: { allow } });
+}
+
+function nameOf({ path }: Route, rest: string, query: Query): Buffer {
+  const given = query.bytes("key");
+  if (given !== undefined && rest !== "") throw invalid("the key is given twice");
+  const name = given ?? percentDecoded(rest);
+  if (name.length === 0 && path.includes("{"))
+    throw invalid(`write /v1/${path}; lists are at paths without a slash at the end`);
+  return name;
+}
+
+function idempotencyKeyOf({ headers }: IncomingMessage): string | undefined {
+  const key = headers["idempotency-key"]?.toString().replace(/^"(.*)"$/, "$1");
+  if (key === undefined || (key !== "" && key.length <= IDEMPOTENCY_KEY_MAX)) return key;
+  throw invalid(`an Idempotency-Key has 1 to ${IDEMPOTENCY_KEY_MAX} characters`);
+}
+
+async function whoami({ kv }: Asked): Promise<Reply> {
+  const { names, unrestricted, rights } = await kv.access.whoami();
+  const json = rights.map(({ who, denied, may, start, end }) => ({
+    who,
+    denied,
+    may: namesOfRights(may),
+    ...jsonData("start", Buffer.from(start)),
+    ...jsonData("end", Buffer.from(end)),
+  }));
+  return { json: { names, unrestricted, rights: json } };
+}

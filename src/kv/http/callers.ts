@@ -1,0 +1,97 @@
+import type { X509Certificate } from "node:crypto";
+import { formatAddress } from "../../oncrpc/address.ts";
+import { holderOf } from "../certs/certificate.ts";
+import { type ClientWorld, realWorld } from "../client/client-world.ts";
+import { KvClient } from "../client/kv-client.ts";
+import type { ClientPort } from "../front/client-port.ts";
+import type { HttpVisitor } from "../monitor/http.ts";
+import { Problem } from "./problem.ts";
+
+/** All connections from one address with one certificate. They share a client, and so its sessions and batches. */
+export interface Caller {
+  readonly kv: KvClient;
+  readonly world: ClientWorld;
+  /** Empty without a certificate. */
+  readonly user: string;
+  /** Of its requests that wait for something to happen. */
+  readonly waits: Set<AbortController>;
+  /** To be called once for each `Callers.take`. */
+  giveBack(): void;
+}
+
+/** Time for the server's own refusal to arrive, which is more certain than a time-out. */
+const GRACE_MS = 500;
+const TIMEOUT_MAX_MS = 240_000;
+
+export class Callers {
+  readonly timeoutMs: number;
+  private readonly port: ClientPort;
+  private readonly known = new Map<string, Caller & { uses: number }>();
+
+  constructor(port: ClientPort) {
+    this.port = port;
+    this.timeoutMs = Math.min(TIMEOUT_MAX_MS, port.options.requestTimeoutMs + GRACE_MS);
+  }
+
+  take(visitor: HttpVisitor): Caller {
+    const caller = this.known.get(visitor.name) ?? this.open(visitor);
+    caller.uses += 1;
+    return caller;
+  }
+
+  /** Ends all requests that wait. */
+  endWaits(problem: Problem): void {
+    for (const { waits } of this.known.values()) for (const wait of waits) wait.abort(problem);
+  }
+
+  /** @throws Problem */
+  requireTrusted(certificate: X509Certificate | undefined): void {
+    const lapse = certificate && this.port.monitor.lapseOf(certificate);
+    if (lapse !== undefined) throw new Problem("DENIED", `this client is not trusted any more: ${lapse}`);
+  }
+
+  private open({ name, address, tls }: HttpVisitor): Caller & { uses: number } {
+    const { port, timeoutMs } = this;
+    const certificate = tls?.peerCertificate;
+    const waits = new Set<AbortController>();
+    const endWaits = (problem: unknown): void => {
+      for (const wait of waits) wait.abort(problem);
+    };
+    const inProcess = port.transportFor({ peer: formatAddress(address, 0), ...(tls && { tls }) });
+    // The port closes a connection whose certificate has lapsed, and no handshake would refuse the next one.
+    const connect: typeof inProcess.connect = async (signal) => {
+      try {
+        this.requireTrusted(certificate);
+      } catch (error) {
+        endWaits(error);
+        throw error;
+      }
+      return inProcess.connect(signal);
+    };
+    // The server is in this process, and cannot hang by itself.
+    const world = { ...realWorld(() => ({ ...inProcess, connect })), every: () => () => {} };
+    const kv = new KvClient({
+      servers: [port.options.advertise],
+      timeoutMs,
+      tryTimeoutMs: timeoutMs,
+      world,
+      // Another server may be able to go on.
+      onOutage: (error) => error && endWaits(new Problem("UNAVAILABLE", error.message)),
+    });
+    const giveBack = (): void => {
+      if (--caller.uses > 0) return;
+      this.known.delete(name);
+      kv.close();
+    };
+    const caller = {
+      kv,
+      world,
+      user: (certificate && holderOf(certificate)?.user) ?? "",
+      waits,
+      uses: 0,
+      giveBack,
+    };
+    this.known.set(name, caller);
+    return caller;
+  }
+}

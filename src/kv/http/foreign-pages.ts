@@ -1,0 +1,30 @@
+import type { IncomingHttpHeaders } from "node:http";
+import { isLocalName } from "../monitor/http.ts";
+import { Problem } from "./problem.ts";
+
+/**
+ * A page from elsewhere can make its visitor's browser send requests here, with the visitor's certificate too. The
+ * browser says so. A page can also point its own name at this address (DNS rebinding), which only the name reveals.
+ *
+ * @param names  in lower case; undefined: TLS makes sure of the name
+ * @throws Problem
+ */
+export function refuseForeignPages(headers: IncomingHttpHeaders, names: readonly string[] | undefined): void {
+  const { host = "", origin, "sec-fetch-site": site = "none" } = headers;
+  if (
+    (site !== "none" && site !== "same-origin") ||
+    (origin !== undefined && origin.replace(/^https?:\/\//, "") !== host)
+  )
+    throw new Problem("DENIED", "a page of another site may not call this server");
+  if (
+    names === undefined ||
+    host === "" ||
+    isLocalName(host) ||
+    names.includes(host.replace(/\.?(:\d+)?$/, "").toLowerCase())
+  )
+    return;
+  throw new Problem(
+    "DENIED",
+    `this server is not known as ${host}: call it by its IP address, or start it with that name in --http-names`,
+  );
+}

@@ -1,0 +1,76 @@
+import { encodingOf } from "../../base/text-encoding.ts";
+import { invalid } from "./problem.ts";
+
+/** An object in the body of a request. Each method throws a `Problem` that names the field. */
+export class JsonFields {
+  private readonly fields: Readonly<Record<string, unknown>>;
+  private readonly path: string;
+  private readonly unread: Set<string>;
+
+  /** No body is an object without fields. */
+  static of(body: Buffer): JsonFields {
+    let parsed: unknown;
+    try {
+      parsed = JSON.parse(new TextDecoder(encodingOf(body), { fatal: true }).decode(body).trim() || "{}");
+    } catch (error) {
+      throw invalid(`the body is not JSON in UTF-8: ${(error as Error).message}`);
+    }
+    return new JsonFields(parsed, "");
+  }
+
+  private constructor(value: unknown, path: string) {
+    if (typeof value !== "object" || value === null || Array.isArray(value))
+      throw invalid(`${path.slice(0, -1) || "the body"} is not an object`);
+    this.fields = value as Record<string, unknown>;
+    this.path = path;
+    this.unread = new Set(Object.keys(value));
+  }
+
+  /** Text, or hex under the name with `Hex` at its end. */
+  bytes(name: string): Buffer | undefined {
+    const text = this.take<string>(
+      name,
+      "Unicode text",
+      (value) => typeof value === "string" && !/\p{Surrogate}/u.test(value),
+    );
+    if (text !== undefined) return Buffer.from(text);
+    const isHex = (value: unknown): boolean =>
+      typeof value === "string" && value.length % 2 === 0 && !/[^0-9a-f]/i.test(value);
+    const hex = this.take<string>(`${name}Hex`, "hex", isHex);
+    return hex === undefined ? undefined : Buffer.from(hex, "hex");
+  }
+
+  text(name: string): string | undefined {
+    return this.take(name, "text", (value) => typeof value === "string");
+  }
+
+  integer(name: string): number | undefined {
+    return this.take(name, "a whole number within 2^53", Number.isSafeInteger);
+  }
+
+  flag(name: string): boolean | undefined {
+    return this.take(name, "true or false", (value) => typeof value === "boolean");
+  }
+
+  objects(name: string): JsonFields[] {
+    const items = this.take<unknown[]>(name, "an array", Array.isArray) ?? [];
+    return items.map((item, at) => new JsonFields(item, `${this.path}${name}[${at}].`));
+  }
+
+  required<Value>(name: string, value: Value | undefined): Value {
+    if (value !== undefined) return value;
+    throw invalid(`${this.path}${name} is missing`);
+  }
+
+  /** Refuses what was not asked for. */
+  end(): void {
+    const [other] = this.unread;
+    if (other !== undefined) throw invalid(`${this.path}${other.slice(0, 100)} has no meaning here`);
+  }
+
+  private take<Value>(name: string, kind: string, isRight: (value: unknown) => boolean): Value | undefined {
+    if (!this.unread.delete(name)) return undefined;
+    if (isRight(this.fields[name])) return this.fields[name] as Value;
+    throw invalid(`${this.path}${name} is not ${kind}`);
+  }
+}

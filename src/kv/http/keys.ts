@@ -1,0 +1,146 @@
+import type { KvReadOptions } from "../client/call-options.ts";
+import { KvConditionsError } from "../client/errors.ts";
+import { keyBytes } from "../client/key-value-bytes.ts";
+import { opOf, putOf } from "../client/transaction.ts";
+import {
+  KV_LEASE_MAX_MS,
+  KV_LEASE_MIN_MS,
+  KV_RANGE_MAX,
+  KV_VALUE_MAX,
+  type KvOp,
+  KvOpKind,
+  type KvTxnOk,
+} from "../gen/kv.ts";
+import { etagOf, Preconditions, preconditionFailed } from "./preconditions.ts";
+import { invalid, Problem } from "./problem.ts";
+import type { Query } from "./query.ts";
+import type { Asked, Reply, Route } from "./route.ts";
+import { changeJson, entryJson } from "./views.ts";
+
+const READING = ["revision", "serializable"];
+
+export const OF_KEYS: readonly Route[] = [
+  { method: "GET", path: "keys/{key}", parameters: ["key", "metadata", ...READING], answer: get },
+  {
+    method: "PUT",
+    path: "keys/{key}",
+    parameters: ["key", "ttlMs", "lease", "keepTtl"],
+    bodyBytes: KV_VALUE_MAX,
+    answer: put,
+  },
+  { method: "DELETE", path: "keys/{key}", parameters: ["key"], answer: remove },
+  {
+    method: "GET",
+    path: "keys",
+    parameters: ["prefix", "separator", "values", "reverse", "limit", "cursor", ...READING],
+    answer: list,
+  },
+  { method: "GET", path: "history/{key}", parameters: ["key", "limit", ...READING], answer: history },
+];
+
+function readingOf(query: Query): KvReadOptions {
+  return { revision: query.integer("revision", 1) ?? 0, serializable: query.flag("serializable") };
+}
+
+function notFound(): Problem {
+  return new Problem("NOT_FOUND", "there is no such key");
+}
+
+async function get({ kv, name, query, headers }: Asked): Promise<Reply> {
+  if (query.flag("metadata")) {
+    const entry = await kv.entry(name, { ...readingOf(query), values: true });
+    if (entry === undefined) throw notFound();
+    return { json: entryJson(entry, true) };
+  }
+  const preconditions = new Preconditions(headers);
+  const pair = await kv.get(name, readingOf(query));
+  if (pair === undefined) throw notFound();
+  const etag = etagOf(pair.modRevision);
+  if (preconditions.isNotModified(pair.modRevision)) return { status: 304, headers: { etag } };
+  return { headers: { etag, "content-disposition": "attachment" }, bytes: pair.value };
+}
+
+async function put(asked: Asked): Promise<Reply> {
+  const { kv, writes, name, query, headers, body } = asked;
+  const preconditions = new Preconditions(headers);
+  const ttlMs = query.integer("ttlMs", KV_LEASE_MIN_MS, KV_LEASE_MAX_MS);
+  const [given, keepLease] = [query.text("lease"), query.flag("keepTtl")];
+  const bindings = Number(ttlMs !== undefined) + Number(given !== undefined) + Number(keepLease);
+  if (bindings > 1) throw invalid("give only one of ttlMs, lease and keepTtl");
+  if (bindings === 0 && preconditions.areNone && !writes.isIdempotent) {
+    const { revision, prevRevision } = await kv.put(name, body);
+    return written(revision, prevRevision === 0);
+  }
+  const get = opOf(KvOpKind.KV_OP_GET, keyBytes(name));
+  const lease = ttlMs === undefined ? given : await writes.grant(ttlMs, true);
+  const set = putOf(KvOpKind.KV_OP_PUT, name, body, lease === undefined ? { keepLease } : { lease });
+  const { revision, results } = await under(preconditions, asked, [get, set]);
+  return written(revision, results[0]?.pairs.length === 0);
+}
+
+function written(revision: number, isNew: boolean): Reply {
+  return { status: isNew ? 201 : 200, headers: { etag: etagOf(revision) }, json: { revision } };
+}
+
+async function remove(asked: Asked): Promise<Reply> {
+  const preconditions = new Preconditions(asked.headers);
+  const { revision, results } = await under(preconditions, asked, [
+    opOf(KvOpKind.KV_OP_DELETE, keyBytes(asked.name)),
+  ]);
+  if (results[0]?.number === 0) throw notFound();
+  return { json: { revision } };
+}
+
+function under(
+  preconditions: Preconditions,
+  { writes, name }: Asked,
+  ops: readonly KvOp[],
+): Promise<KvTxnOk> {
+  return writes
+    .transact(preconditions.checks(name).map((checks) => ({ checks, ops })))
+    .catch((error: unknown) => {
+      throw error instanceof KvConditionsError ? preconditionFailed() : error;
+    });
+}
+
+/** A cursor is the revision of the first page, and the key to continue with. */
+export function cursorOf(query: Query): { readonly revision: number; readonly from: Buffer } | undefined {
+  const cursor = query.text("cursor") || undefined;
+  const [, revision, from] = /^(\d{1,16})\.([\w-]+)$/.exec(cursor ?? "") ?? [];
+  if (cursor !== undefined && from === undefined)
+    throw invalid("the cursor is not one that an answer has given");
+  return from === undefined
+    ? undefined
+    : { revision: Number(revision), from: Buffer.from(from, "base64url") };
+}
+
+export function cursorText(revision: number, from: Buffer | undefined): string | undefined {
+  return from && `${revision}.${from.toString("base64url")}`;
+}
+
+async function list({ kv, query }: Asked): Promise<Reply> {
+  const [separator, values] = [query.bytes("separator"), query.flag("values")];
+  const pages = kv.entries({
+    ...readingOf(query),
+    ...cursorOf(query),
+    ...(separator !== undefined && { separator }),
+    prefix: query.bytes("prefix") ?? "",
+    reverse: query.flag("reverse"),
+    limit: query.integer("limit", 1, KV_RANGE_MAX) ?? KV_RANGE_MAX,
+    values,
+  });
+  const { entries, next, revision } = (await pages.next()).value!;
+  return {
+    json: {
+      revision,
+      entries: entries.map((entry) => entryJson(entry, values)),
+      cursor: cursorText(revision, next),
+    },
+  };
+}
+
+async function history({ kv, name, query }: Asked): Promise<Reply> {
+  const limit = query.integer("limit", 1, KV_RANGE_MAX) ?? KV_RANGE_MAX;
+  const { changes, next, isCutOff } = (await kv.history(name, { ...readingOf(query), limit }).next()).value!;
+  return { json: { changes: changes.map((change) => changeJson(change)), next, cutOff: isCutOff } };
+}

@@ -1,0 +1,78 @@
+import type { IncomingHttpHeaders } from "node:http";
+import { type KvCheck, KvField, KvRelation } from "../gen/kv.ts";
+import { invalid, Problem } from "./problem.ts";
+
+/* If-Match and If-None-Match (RFC 9110 §13.1). The entity tag of a key is the revision of its last change. */
+
+type Tags = "*" | readonly number[] | undefined;
+
+const NONE = new Uint8Array(0);
+
+export function etagOf(revision: number): string {
+  return `"${revision}"`;
+}
+
+export function preconditionFailed(): Problem {
+  return new Problem("CONFLICT", "the key is not as If-Match or If-None-Match asks; nothing was changed", {
+    status: 412,
+  });
+}
+
+export class Preconditions {
+  private readonly match: Tags;
+  private readonly noneMatch: Tags;
+
+  /** @throws Problem */
+  constructor(headers: IncomingHttpHeaders) {
+    this.match = tagsOf(headers["if-match"], false);
+    this.noneMatch = tagsOf(headers["if-none-match"], true);
+  }
+
+  get areNone(): boolean {
+    return this.match === undefined && this.noneMatch === undefined;
+  }
+
+  /** @throws Problem */
+  isNotModified(revision: number): boolean {
+    const has = (tags: NonNullable<Tags>): boolean => tags === "*" || tags.includes(revision);
+    if (this.match !== undefined && !has(this.match)) throw preconditionFailed();
+    return this.noneMatch !== undefined && has(this.noneMatch);
+  }
+
+  /**
+   * The checks of a branch for each way in which they can hold.
+   * @throws Problem
+   */
+  checks(key: Uint8Array): KvCheck[][] {
+    const { match, noneMatch = [] } = this;
+    const check = (relation: KvRelation, number: number): KvCheck => ({
+      field: KvField.KV_MOD_REVISION,
+      relation,
+      key,
+      end: NONE,
+      number,
+      value: NONE,
+    });
+    const { KV_EQUAL, KV_NOT_EQUAL } = KvRelation;
+    const others =
+      noneMatch === "*" ? [check(KV_EQUAL, 0)] : noneMatch.map((tag) => check(KV_NOT_EQUAL, tag));
+    if (match === undefined) return [others];
+    if (match === "*") return [[check(KV_NOT_EQUAL, 0), ...others]];
+    if (match.length === 0) throw preconditionFailed();
+    return match.map((tag) => [check(KV_EQUAL, tag), ...others]);
+  }
+}
+
+/** Tags that no key can have are left out. A number without quotes is taken too, since shells take them off. */
+function tagsOf(header: string | undefined, takesWeak: boolean): Tags {
+  if (header === undefined || header === "*") return header;
+  return header.split(",").flatMap((tag) => {
+    const [, weak, quoted, bare] = /^(W\/)?(?:"([^"]*)"|(\d+))$/.exec(tag.trim()) ?? [];
+    const text = quoted ?? bare;
+    if (text === undefined)
+      throw invalid('If-Match and If-None-Match take * or revisions in quotes, such as "12"');
+    return /^[1-9]\d{0,15}$/.test(text) && Number.isSafeInteger(Number(text)) && (takesWeak || !weak)
+      ? Number(text)
+      : [];
+  });
+}

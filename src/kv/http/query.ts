@@ -1,0 +1,58 @@
+import { invalid } from "./problem.ts";
+
+/** The bytes that a part of a URL stands for. `URLSearchParams` would take them for UTF-8. */
+export function percentDecoded(text: string): Buffer {
+  if (!text.includes("%")) return Buffer.from(text, "latin1");
+  if (/%(?![0-9a-f]{2})/i.test(text))
+    throw invalid("a % in a URL has two hex digits after it; a % itself is %25");
+  const decoded = text.replace(/%(..)/g, (_all, hex: string) =>
+    String.fromCharCode(Number.parseInt(hex, 16)),
+  );
+  return Buffer.from(decoded, "latin1");
+}
+
+export function percentEncoded(bytes: Buffer): string {
+  return bytes
+    .toString("latin1")
+    .replace(/[^\w~-]/g, (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, "0").toUpperCase()}`);
+}
+
+/** The parameters after the `?`. Each method throws a `Problem`. */
+export class Query {
+  private readonly values = new Map<string, Buffer>();
+
+  /** @param known  any other is refused: a misspelled condition must not be ignored */
+  constructor(text: string, known: readonly string[]) {
+    for (const part of text === "" ? [] : text.split("&")) {
+      const [name = "", value = ""] = part.split(/=(.*)/s);
+      if (!known.includes(name) && part !== "")
+        throw invalid(
+          `there is no parameter "${name}" here; there ${known.length === 0 ? "is none" : `are ${known.join(", ")}`}`,
+        );
+      if (this.values.has(name)) throw invalid(`${name} is given twice`);
+      this.values.set(name, percentDecoded(value.replaceAll("+", " ")));
+    }
+  }
+
+  bytes(name: string): Buffer | undefined {
+    return this.values.get(name);
+  }
+
+  text(name: string): string | undefined {
+    return this.values.get(name)?.toString();
+  }
+
+  /** The name alone means true. */
+  flag(name: string, byDefault: boolean = false): boolean {
+    const text = this.text(name) ?? String(byDefault);
+    if (["", "true", "1", "false", "0"].includes(text)) return text !== "false" && text !== "0";
+    throw invalid(`${name} is true or false`);
+  }
+
+  integer(name: string, least: number, most: number = Number.MAX_SAFE_INTEGER): number | undefined {
+    const text = this.text(name);
+    if (text === undefined) return undefined;
+    if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
+    throw invalid(`${name} is a whole number from ${least} to ${most}`);
+  }
+}

@@ -1,0 +1,88 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { realClock } from "../front/real-ports.ts";
+import type { Problem } from "./problem.ts";
+import { full, type Room } from "./room.ts";
+import type { Reply } from "./route.ts";
+
+/** Whatever a value holds, a browser must neither run it nor keep it, nor hand it to another site. */
+const SAFETY: Readonly<Record<string, string>> = {
+  "cache-control": "no-store",
+  "content-security-policy": "default-src 'none'; frame-ancestors 'none'; sandbox",
+  "cross-origin-resource-policy": "same-origin",
+  "x-content-type-options": "nosniff",
+};
+
+/** Proxies close a stream that is silent, and a client that has vanished is noticed only by writing. */
+const KEEP_ALIVE_MS = 15_000;
+
+export function problemReply(problem: Problem): Reply {
+  const { status, headers } = problem;
+  return { status, headers: { ...headers, "content-type": "application/problem+json" }, json: problem };
+}
+
+/** Writes replies, within the room that there is for them. */
+export class Replies {
+  private readonly room: Room;
+
+  constructor(room: Room) {
+    this.room = room;
+  }
+
+  /** Resolves when all is handed to the system, or the connection has ended. */
+  async send(request: IncomingMessage, response: ServerResponse, reply: Reply): Promise<void> {
+    const { status = 200, headers, json, bytes = "", events } = reply;
+    if (events !== undefined) return this.stream(request, response, events);
+    const body = json === undefined ? bytes : `${JSON.stringify(json)}\n`;
+    const length = Buffer.byteLength(body);
+    // The outcome of a write must be told. Its request had to find room.
+    const taken = request.method === "GET" ? length : 0;
+    if (!this.room.take(taken)) return this.send(request, response, problemReply(full()));
+    response.writeHead(status, {
+      ...SAFETY,
+      ...(status !== 304 && {
+        "content-type": json === undefined ? "application/octet-stream" : "application/json",
+        "content-length": length,
+      }),
+      ...headers,
+    });
+    await written(request, (done) => response.end(body, done));
+    this.room.giveBack(taken);
+  }
+
+  /** A client that is cut off for want of room resumes where it was. */
+  private async stream(
+    request: IncomingMessage,
+    response: ServerResponse,
+    events: AsyncIterable<string>,
+  ): Promise<void> {
+    response.writeHead(200, { ...SAFETY, "content-type": "text/event-stream", "x-accel-buffering": "no" });
+    const keepAlive = (): void => {
+      if (response.writableLength === 0) response.write(":\n\n");
+      cancel = realClock.after(KEEP_ALIVE_MS, keepAlive);
+    };
+    let cancel = realClock.after(KEEP_ALIVE_MS, keepAlive);
+    try {
+      for await (const event of events) {
+        if (request.method === "HEAD" || !this.room.take(event.length)) break;
+        await written(request, (done) => response.write(event, done));
+        this.room.giveBack(event.length);
+      }
+    } finally {
+      cancel();
+      response.end();
+    }
+  }
+}
+
+/** Node drops the callbacks of a connection that breaks. */
+function written({ socket }: IncomingMessage, write: (done: () => void) => void): Promise<void> {
+  return new Promise((resolve) => {
+    const done = (): void => {
+      socket.off("close", done);
+      resolve();
+    };
+    socket.on("close", done);
+    if (socket.destroyed) done();
+    else write(done);
+  });
+}

@@ -1,0 +1,70 @@
+import type { IncomingMessage } from "node:http";
+import { Problem } from "./problem.ts";
+
+const BYTES_MAX = 128 << 20;
+/** A request, and a reply of no more than this, count as the connection's own. */
+const FREE_BYTES = 16 << 10;
+const NO_BODY = Buffer.alloc(0);
+
+/** The memory for bodies that are being received, and for replies that their clients have not read. */
+export class Room {
+  private bytes = 0;
+
+  /** Returns false if there is none; else it has to be given back. */
+  take(bytes: number): boolean {
+    if (bytes > FREE_BYTES && this.bytes + bytes > BYTES_MAX) return false;
+    this.bytes += bytes;
+    return true;
+  }
+
+  giveBack(bytes: number): void {
+    this.bytes -= bytes;
+  }
+
+  /**
+   * Takes room for the body as it arrives. The caller gives it back, unless this fails.
+   * @throws Problem (the promise)
+   */
+  readBody(request: IncomingMessage, limitBytes: number): Promise<Buffer> | Buffer {
+    const {
+      "content-length": length = "0",
+      "transfer-encoding": chunked,
+      "content-encoding": coding = "identity",
+    } = request.headers;
+    if (length === "0" && chunked === undefined) return NO_BODY;
+    const tooLarge = (): Problem =>
+      new Problem(
+        "TOO_LARGE",
+        limitBytes === 0 ? "this takes no body" : `the body may have ${limitBytes} bytes`,
+      );
+    return new Promise((resolve, reject) => {
+      if (Number(length) > limitBytes) throw tooLarge();
+      if (coding !== "identity" || "content-range" in request.headers)
+        throw new Problem(
+          "INVALID",
+          "send the whole body as it is, without Content-Encoding or Content-Range",
+        );
+      const chunks: Buffer[] = [];
+      let bytes = 0;
+      const end = (problem?: Problem): void => {
+        request.off("data", add).off("end", end).off("close", cutOff);
+        if (problem === undefined) resolve(Buffer.concat(chunks, bytes));
+        else this.giveBack(bytes);
+        reject(problem);
+      };
+      const cutOff = (): void => end(new Problem("INVALID", "the body was cut off"));
+      const add = (chunk: Buffer): void => {
+        bytes += chunk.length;
+        this.bytes += chunk.length;
+        chunks.push(chunk);
+        if (bytes > limitBytes) end(tooLarge());
+        else if (bytes > FREE_BYTES && this.bytes > BYTES_MAX) end(full());
+      };
+      request.on("data", add).on("end", end).on("close", cutOff);
+    });
+  }
+}
+
+export function full(): Problem {
+  return new Problem("BUSY", "the server has too many large requests and replies under way");
+}

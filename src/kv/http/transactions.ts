@@ -1,0 +1,104 @@
+import { jsonData } from "../../base/json-data.ts";
+import type { KvPair } from "../client/results.ts";
+import { KvTransaction, type KvTransactionOutcome, type KvTransactionRange } from "../client/transaction.ts";
+import { JsonFields } from "./json-fields.ts";
+import { invalid } from "./problem.ts";
+import { type Asked, JSON_BYTES, type Reply, type Route } from "./route.ts";
+import { pairJson } from "./views.ts";
+
+// biome-ignore lint/suspicious/noExplicitAny: its results are known only when the body is read
+type Transaction = KvTransaction<any, any, any>;
+
+/** Makes JSON of the result of an operation; undefined: the library gives none for it. */
+type View = ((result: never) => object) | undefined;
+
+export const OF_TRANSACTIONS: readonly Route[] = [
+  { method: "POST", path: "txn", parameters: [], bodyBytes: JSON_BYTES, answer: transact },
+];
+
+async function transact({ writes, body }: Asked): Promise<Reply> {
+  const txn: Transaction = new KvTransaction((branches) => writes.transact(branches));
+  const fields = JsonFields.of(body);
+  const [conditions, ...lists] = [fields.objects("if"), fields.objects("then"), fields.objects("else")];
+  fields.end();
+  if (lists.flat().length === 0)
+    throw invalid('there is nothing to do: write {"if": […], "then": […], "else": […]}');
+  for (const condition of conditions) addCondition(txn, condition);
+  const views = lists.map((operations, at) => {
+    if (at > 0 && operations.length > 0) txn.else();
+    return operations.map((operation) => addOperation(txn, operation));
+  });
+  const { branch, revision, results }: KvTransactionOutcome<number, never[]> = await txn.commit();
+  const told = views[branch]!.map((view) => (view === undefined ? {} : view(results.shift()!)));
+  return { json: { succeeded: branch === 0, revision, results: told } };
+}
+
+function addCondition(txn: Transaction, fields: JsonFields): void {
+  let count = 0;
+  const when = <Value>(value: Value | undefined, add: (value: Value) => unknown): void => {
+    if (value === undefined) return;
+    count += 1;
+    add(value);
+  };
+  const prefix = fields.bytes("prefix");
+  if (prefix === undefined) {
+    const key = fields.required("key", fields.bytes("key"));
+    when(fields.flag("exists"), (exists) => (exists ? txn.if(key).exists() : txn.if(key).isMissing()));
+    when(fields.integer("revision"), (revision) => txn.if(key).hasRevision(revision));
+    when(fields.bytes("value"), (value) => txn.if(key).is(value));
+    when(fields.bytes("notValue"), (value) => txn.if(key).isNot(value));
+    when(fields.integer("atLeast"), (number) => txn.if(key).isAtLeast(number));
+    when(fields.integer("atMost"), (number) => txn.if(key).isAtMost(number));
+    when(fields.text("lease"), (lease) => txn.if(key).hasLease(lease));
+  } else {
+    when(fields.flag("exists"), (exists) =>
+      exists ? txn.if({ prefix }).hasAtLeast(1) : txn.if({ prefix }).isEmpty(),
+    );
+    when(fields.integer("unchangedSince"), (revision) => txn.if({ prefix }).isUnchangedSince(revision));
+  }
+  fields.end();
+  if (count !== 1)
+    throw invalid("a condition says one thing of its key or prefix, such as exists, revision or value");
+}
+
+function addOperation(txn: Transaction, fields: JsonFields): View {
+  const bytes = (name: string): Buffer => fields.required(name, fields.bytes(name));
+  const binding = (): { lease?: string } => {
+    const lease = fields.text("lease");
+    return lease === undefined ? {} : { lease };
+  };
+  const add = (): View => {
+    switch (fields.text("op")) {
+      case "put":
+        txn.put(bytes("key"), bytes("value"), { ...binding(), keepLease: fields.flag("keepTtl") === true });
+        return undefined;
+      case "putNumbered":
+        txn.putNumbered(bytes("key"), bytes("value"), binding());
+        return (key: Buffer) => jsonData("key", key);
+      case "get":
+        txn.get(bytes("key"));
+        return (pair: KvPair | undefined) => ({ pair: pair === undefined ? null : pairJson(pair) });
+      case "range":
+        txn.range({ prefix: bytes("prefix"), limit: fields.integer("limit") ?? Number.MAX_SAFE_INTEGER });
+        return ({ pairs, more }: KvTransactionRange) => ({
+          pairs: pairs.map((pair) => pairJson(pair)),
+          more,
+        });
+      case "add":
+        txn.add(bytes("key"), fields.integer("number"));
+        return (number: number) => ({ number });
+      case "delete": {
+        const prefix = fields.bytes("prefix");
+        if (prefix?.length === 0) throw invalid("the prefix is empty, and that would delete every key");
+        if (prefix === undefined) txn.delete(bytes("key"));
+        else txn.deleteRange({ prefix });
+        return (deleted: number | boolean) => ({ deleted: Number(deleted) });
+      }
+      default:
+        throw invalid("op is put, putNumbered, get, range, add or delete");
+    }
+  };
+  const view = add();
+  fields.end();
+  return view;
+}

@@ -1,0 +1,91 @@
+import type { KvBatch, KvWatchOptions } from "../client/watch.ts";
+import { realClock } from "../front/real-ports.ts";
+import { KV_EVENTS_MAX, KV_WAIT_MAX_MS } from "../gen/kv.ts";
+import { Problem, problemOf } from "./problem.ts";
+import type { Asked, Reply, Route } from "./route.ts";
+import { changeJson } from "./views.ts";
+
+const WATCHED = ["key", "prefix", "from", "after", "values"];
+
+export const OF_WATCHES: readonly Route[] = [
+  { method: "GET", path: "watch", parameters: [...WATCHED, "waitMs"], answer: poll },
+  { method: "GET", path: "events", parameters: [...WATCHED, "state"], answer: stream },
+];
+
+const DEFAULT_WAIT_MS = 30_000;
+const LATE = Symbol("late");
+
+type Batches = AsyncGenerator<KvBatch, void>;
+
+/** Resolves when the watch stands, so that what is in its way gets a status of its own. */
+async function begin(asked: Asked, more: KvWatchOptions): Promise<{ first: KvBatch; rest: Batches }> {
+  const { kv, query, headers, timeoutMs } = asked;
+  const [key, prefix, from] = [query.bytes("key"), query.bytes("prefix"), query.integer("from", 1)];
+  // A browser comes back with the same URL.
+  const resumed = String(headers["last-event-id"] ?? "") || undefined;
+  const rest = kv.watchBatches({
+    ...(key !== undefined && { key }),
+    ...(prefix !== undefined && { prefix }),
+    ...(from !== undefined && resumed === undefined && { from }),
+    ...more,
+    after: resumed ?? (query.text("after") || undefined),
+    signal: asked.beginWait(),
+  });
+  const first = await within(timeoutMs, rest.next());
+  if (first === LATE) throw new Problem("UNAVAILABLE", "this server cannot watch now; ask another one");
+  return { first: first.value!, rest };
+}
+
+/** The watch ends with the request, by its signal. */
+async function within<Result>(ms: number, wait: Promise<Result>): Promise<Result | typeof LATE> {
+  let cancel = (): void => {};
+  const late = new Promise<typeof LATE>((resolve) => {
+    if (ms <= 0) realClock.endOfTurn(() => resolve(LATE));
+    else cancel = realClock.after(ms, () => resolve(LATE));
+  });
+  return Promise.race([wait, late]).finally(cancel);
+}
+
+/** Answers with the first changes, and with those that are known at once after them. */
+async function poll(asked: Asked): Promise<Reply> {
+  const { query } = asked;
+  const endMs = realClock.nowMs() + (query.integer("waitMs", 0, KV_WAIT_MAX_MS) ?? DEFAULT_WAIT_MS);
+  const hasValues = query.flag("values", true);
+  const { first, rest } = await begin(asked, {});
+  const changes: object[] = [];
+  let { position } = first;
+  while (changes.length < KV_EVENTS_MAX) {
+    const next = await within(changes.length > 0 ? 0 : endMs - realClock.nowMs(), rest.next());
+    if (next === LATE || next.done === true) break;
+    ({ position } = next.value);
+    changes.push(...next.value.changes.map((change) => changeJson(change, hasValues)));
+  }
+  rest.return().catch(() => {});
+  return { json: { changes, position } };
+}
+
+/** Server-sent events: one for each revision, whose id is the position after it. */
+async function stream(asked: Asked): Promise<Reply> {
+  const hasValues = asked.query.flag("values", true);
+  const { first, rest } = await begin(asked, { withState: asked.query.flag("state") });
+  const eventOf = ({ kind, revision, changes, position }: KvBatch): string => {
+    const data = JSON.stringify({
+      revision,
+      changes: changes.map((change) => changeJson(change, hasValues)),
+    });
+    return kind === "progress" ? `id: ${position}\n\n` : `event: ${kind}\nid: ${position}\ndata: ${data}\n\n`;
+  };
+  async function* events(): AsyncGenerator<string> {
+    try {
+      yield `retry: 1000\n${eventOf(first)}`;
+      for await (const batch of rest) yield eventOf(batch);
+    } catch (error) {
+      const problem = problemOf(error);
+      if (problem === undefined) throw error;
+      yield `event: problem\ndata: ${JSON.stringify(problem)}\n\n`;
+    } finally {
+      await rest.return();
+    }
+  }
+  return { events: events() };
+}

@@ -1,0 +1,37 @@
+import { existsSync } from "node:fs";
+import { type BrowserContextOptions, chromium, type Page } from "playwright-core";
+import * as assert from "uvu/assert";
+import { lackOf } from "./needs.ts";
+
+const BROWSER = "/usr/bin/chromium";
+export const BROWSER_LACK: string | undefined = existsSync(BROWSER) ? undefined : lackOf(["chromium"]);
+/** The browser logs these, though the page expects them. */
+const REFUSAL = /responded with a status of (403|404|412)/;
+
+/** Opens the page in a browser, and fails when it asks for anything from elsewhere or has an error. */
+export async function withPage(
+  url: string,
+  options: BrowserContextOptions,
+  body: (page: Page) => Promise<void>,
+): Promise<void> {
+  const browser = await chromium.launch({ executablePath: BROWSER, args: ["--no-sandbox"] });
+  try {
+    const page = await browser.newPage(options);
+    const complaints: string[] = [];
+    page.on("pageerror", (error) => complaints.push(error.message));
+    page.on(
+      "console",
+      (message) =>
+        message.type() === "error" && !REFUSAL.test(message.text()) && complaints.push(message.text()),
+    );
+    page.on("request", (request) => {
+      if (!request.url().startsWith(new URL(url).origin)) complaints.push(`asks for ${request.url()}`);
+    });
+    page.setDefaultTimeout(60_000);
+    await page.goto(url);
+    await body(page);
+    assert.equal(complaints, []);
+  } finally {
+    await browser.close();
+  }
+}
