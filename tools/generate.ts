@@ -50,6 +50,7 @@ const CONTRACTS: Contracts = new Map([
  */
 export function generate(root: string, contracts: Contracts, check: boolean): string[] {
   const problems = readdirSync(join(root, "idl"))
+    .filter((file) => file !== "openapi.yaml")
     .map((file) => `idl/${file}`)
     .filter((idl) => !contracts.has(idl))
     .map((idl) => `${idl} is compiled to nothing: give it a row in tools/generate.ts`);
