@@ -33,8 +33,17 @@ export function resultsIn(output: string): string[] {
   return paragraphs.filter((text, at) => text.startsWith("|") || at === paragraphs.length - 1);
 }
 
+/** Targets are the project's own, and mean nothing to a reader. */
+function withoutTargets(table: string): string {
+  const rows = table.split("\n").map((row) => row.split("|"));
+  const at = rows[0]!.findIndex((title) => title.trim() === "target");
+  return at === -1 ? table : rows.map((cells) => `${cells.slice(0, at).join("|")}|`).join("\n");
+}
+
 function sectionOf({ name, command, date, commit, machine, output }: Recording): string {
-  const results = resultsIn(output).map((text) => (text.startsWith("|") ? text : `\`\`\`\n${text}\n\`\`\``));
+  const results = resultsIn(output).map((text) =>
+    text.startsWith("|") ? withoutTargets(text) : `\`\`\`\n${text}\n\`\`\``,
+  );
   const about = `${date}, commit \`${commit}\`, ${machine.join(", ")}:`;
   return [`## ${name}`, `    ${command}`, about, ...results].join("\n\n");
 }

@@ -66,13 +66,13 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} has other data than another server"
-          action: 'Its log says how; see "STORE DIFFERS" in docs/operations.md.'
+          action: 'Its log says how; see "STORE DIFFERS" in docs/troubleshooting.md.'
       - alert: SundialWorkStalled
         expr: sundial_alarm{alarm="stalled"} == 1
         labels: { severity: look }
         annotations:
           summary: "Background work on {{ $labels.instance }} makes no progress"
-          action: 'Its log says which; see "makes no progress" in docs/operations.md.'
+          action: 'Its log says which; see "makes no progress" in docs/troubleshooting.md.'
       - alert: SundialWriteUndecided
         expr: sundial_alarm{alarm="fault"} == 1
         labels: { severity: look }

@@ -3,7 +3,9 @@ import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { reference } from "../tools/reference.ts";
 import { ROOT } from "./support/child-programs.ts";
+import { filesUnder } from "./support/source-files.ts";
 
 const PAGES: readonly string[] = [
   ...["README.md", "CHANGELOG.md", "bench/README.md", "examples/README.md", "test/support/README.md"],
@@ -48,6 +50,27 @@ test("links in the docs lead to files and headings that are there", () => {
   );
   assert.ok(links.length > 50);
   assert.equal(links.map(({ page, target }) => problemOf(page, target)).filter(Boolean), []);
+});
+
+test("what messages and alerts quote of the troubleshooting page is in one of its headings", () => {
+  const headings = readFileSync(join(ROOT, "docs/troubleshooting.md"), "utf8")
+    .match(/^## .*/gm)!
+    .join("\n")
+    .toLowerCase();
+  const texts = [
+    ...filesUnder("src").map(({ text }) => text),
+    readFileSync(join(ROOT, "ops/prometheus-rules.yaml"), "utf8"),
+  ];
+  const quoted = texts.flatMap((text) => text.match(/[^"]+(?=" in docs\/troubleshooting)/g) ?? []);
+  assert.ok(quoted.length > 5);
+  assert.equal(
+    quoted.filter((words) => !headings.includes(words.toLowerCase())),
+    [],
+  );
+});
+
+test("the reference is what the declarations say: npm run reference", () => {
+  assert.is(readFileSync(join(ROOT, "docs/api.md"), "utf8"), reference(ROOT));
 });
 
 test.run();

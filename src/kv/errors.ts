@@ -1,6 +1,6 @@
 /**
  * Why a server does not start, or stops by itself. Each has an exit code of its own, see
- * `docs/operations.md`.
+ * `docs/kv_server.md`.
  */
 export type KvServerErrorCode =
   /** The flags contradict each other or the data directory. */

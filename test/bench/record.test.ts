@@ -17,6 +17,11 @@ test("of what a command prints, tables and the last paragraph are results", () =
   assert.equal(resultsIn(RUN.output), ["4 faults, 0 broken promises"]);
 });
 
+test("targets and verdicts stay out of the page", () => {
+  const output = "| ratio | target | |\n| - | - | - |\n| 2x | >= 3x | short |";
+  assert.ok(withRecording("", { ...RUN, output }).endsWith("\n| ratio |\n| - |\n| 2x |\n"));
+});
+
 test("a run is a section of the page, and takes the place of the one before", () => {
   const first = withRecording("# Figures\n\nWhat was measured.\n", RUN);
   assert.is(

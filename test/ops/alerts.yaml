@@ -74,14 +74,14 @@ tests:
           - exp_labels: { severity: look, instance: a, alarm: stalled }
             exp_annotations:
               summary: Background work on a makes no progress
-              action: Its log says which; see "makes no progress" in docs/operations.md.
+              action: Its log says which; see "makes no progress" in docs/troubleshooting.md.
       - alertname: SundialStoresDiffer
         eval_time: 1m
         exp_alerts:
           - exp_labels: { severity: page, instance: b, alarm: store_differs }
             exp_annotations:
               summary: b has other data than another server
-              action: Its log says how; see "STORE DIFFERS" in docs/operations.md.
+              action: Its log says how; see "STORE DIFFERS" in docs/troubleshooting.md.
       - alertname: SundialWriteUndecided
         eval_time: 1m
         exp_alerts:

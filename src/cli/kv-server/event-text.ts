@@ -24,7 +24,7 @@ export function describeEvent(
     case "lostTail":
       return describeLostTail(event);
     case "returning":
-      return `asking ${event.addresses.join(" and ")} to be readmitted, which takes a majority without this server; where there is none for good, see --accept-loss in docs/operations.md`;
+      return `asking ${event.addresses.join(" and ")} to be readmitted, which takes a majority without this server; where there is none for good, see --accept-loss in docs/troubleshooting.md`;
     case "notReadmitted":
       return `not readmitted yet: ${event.message}`;
     case "snapshotCompleted":

@@ -31,7 +31,7 @@ import { LOG_FORMATS, type LogFormat, ServerLog } from "./server-log.ts";
 import { gatewayOptions, type ServerFlags, serverOptions } from "./server-options.ts";
 import { tellServiceManager } from "./service-manager.ts";
 
-/** Exit codes of `kv_server`; `docs/operations.md` lists them for operators. */
+/** Exit codes of `kv_server`; `docs/kv_server.md` lists them for operators. */
 export const SERVER_EXIT_CODES: Readonly<Record<KvServerErrorCode, number>> = {
   INTERNAL: 1,
   USAGE: 2,
@@ -124,7 +124,7 @@ export function buildServerProgram(
   return addOutlook(addLimits(addEtcdFlags(program)))
     .option(
       "--accept-loss",
-      "start although the end of the log is lost, and rely on the rest; see docs/operations.md",
+      "start although the end of the log is lost, and rely on the rest; see docs/troubleshooting.md",
     )
     .option("--accept-network-disk", "keep the data on a network file system; see docs/operations.md")
     .addOption(certsOption())

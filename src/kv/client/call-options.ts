@@ -21,7 +21,7 @@ export type KvLeaseId = string | { readonly id: string };
 export interface KvPutOptions extends KvWriteOptions {
   /**
    * The lease with which the key goes away, or its `id`. Default: none, and the key stays, even if it was put
-   * with one before. Servers of release 0.1.0 know no leases.
+   * with one before.
    */
   readonly lease?: KvLeaseId;
   /** The key goes away after this many milliseconds, from 2 seconds to 30 days, unless there is a `lease`. */
@@ -56,7 +56,7 @@ export interface KvRangeOptions extends KvReadOptions {
   readonly prefix?: KvBytes;
   /** The most pairs to return. Default: all. */
   readonly limit?: number;
-  /** True: from the last key to the first. Servers of release 0.1.0 cannot do that. */
+  /** True: from the last key to the first. */
   readonly reverse?: boolean;
 }
 

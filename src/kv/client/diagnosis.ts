@@ -45,7 +45,7 @@ const ALARMS: readonly Alarm[] = [
   {
     alarm: KV_ALARM_DIFFERS,
     text: "has other data than another server",
-    advice: 'see "STORE DIFFERS" in docs/operations.md',
+    advice: 'see "STORE DIFFERS" in docs/troubleshooting.md',
     isSerious: true,
   },
   {
@@ -81,7 +81,7 @@ const ALARMS: readonly Alarm[] = [
   {
     alarm: KV_ALARM_STALLED,
     text: "has background work that makes no progress",
-    advice: 'its log says which; see "makes no progress" in docs/operations.md',
+    advice: 'its log says which; see "makes no progress" in docs/troubleshooting.md',
   },
   {
     alarm: KV_ALARM_FAULT,
@@ -263,7 +263,7 @@ function differing(members: readonly UpReport[]): Problem[] {
     if (first === undefined) firsts.set(`${cluster}/${revision}`, report);
     if (first === undefined || !haveOtherData(first, report)) return [];
     const text = `servers ${first.header.server} and ${server} have different data: one of them is damaged`;
-    return [serious(server, text, 'see "STORE DIFFERS" in docs/operations.md')];
+    return [serious(server, text, 'see "STORE DIFFERS" in docs/troubleshooting.md')];
   });
 }
 

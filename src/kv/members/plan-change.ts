@@ -112,7 +112,7 @@ export function dangerOfReadmitting(server: ServerId, situation: Situation): str
   const others = votersOf(configuration).filter((voter) => voter.server !== server);
   const gone = others.filter((voter) => !isReachable(voter.server));
   if ((others.length - gone.length) * 2 > others.length) return null;
-  return `that takes a majority of the other servers, and ${namesOf(gone)} cannot be reached, or waits for the same; if that lasts, see --accept-loss in docs/operations.md`;
+  return `that takes a majority of the other servers, and ${namesOf(gone)} cannot be reached, or waits for the same; if that lasts, see --accept-loss in docs/troubleshooting.md`;
 }
 
 /** Why a voter must not go; null: nothing speaks against it. */

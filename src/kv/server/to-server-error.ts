@@ -55,7 +55,7 @@ export function toServerError(error: unknown, dataDir: string): KvServerError {
 /** This server may be the only one that has them, so its directory must not be thrown away. */
 function lostCommit({ message }: LostCommitError, dataDir: string): string {
   const what = "the others have lost writes that were acknowledged, and this server has them";
-  return `${message}: ${what}; copy ${dataDir} before anything else, and see "The others have lost" in docs/operations.md`;
+  return `${message}: ${what}; copy ${dataDir} before anything else, and see "The others have lost" in docs/troubleshooting.md`;
 }
 
 /** The system's errors about files name them; those about connections name an address. */

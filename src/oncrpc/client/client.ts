@@ -30,6 +30,7 @@ export interface RpcClientOptions extends RecordReaderOptions {
    * Default: 64 MiB.
    */
   readonly unsentLimitBytes?: number;
+  /** How long it waits after a failure before it connects again. */
   readonly backoff?: BackoffOptions;
   /** The credential for calls that do not set one. Default: AUTH_NONE. */
   readonly credential?: Credential;
@@ -103,6 +104,7 @@ export class RpcClient implements RpcCaller, RpcSender {
   private readonly report = (error: unknown): void =>
     reporter(this.options.onConnectionError)(error, this.target);
 
+  /** The connection is made with the first call, and again after it has ended. */
   constructor(transport: ClientTransport, options: RpcClientOptions = {}) {
     this.target = transport.target;
     this.options = options;
@@ -140,6 +142,7 @@ export class RpcClient implements RpcCaller, RpcSender {
     );
   }
 
+  /** Where the connection stands. */
   get state(): ClientState {
     return this.link.state;
   }
@@ -163,6 +166,7 @@ export class RpcClient implements RpcCaller, RpcSender {
     return this.calls.size;
   }
 
+  /** Counts of what it has done so far. */
   get stats(): RpcClientStats {
     return { repliesDropped: this.calls.repliesDropped };
   }
@@ -179,6 +183,7 @@ export class RpcClient implements RpcCaller, RpcSender {
     return promise;
   }
 
+  /** Makes a call, at most once, and resolves with its result. The generated clients use it. */
   call<Args, Result>(procedure: Procedure<Args, Result>, args: Args, options?: CallOptions): Promise<Result> {
     const signal = options?.signal;
     const refusal = this.refusal(procedure.name, signal);
@@ -203,6 +208,7 @@ export class RpcClient implements RpcCaller, RpcSender {
     return call.promise as Promise<Result>;
   }
 
+  /** Makes a call that gets no reply. Resolves when it is on its way. */
   async send<Args>(procedure: Procedure<Args, unknown>, args: Args, options?: SendOptions): Promise<void> {
     const refusal = this.refusal(procedure.name, undefined);
     if (refusal !== undefined) throw refusal;

@@ -36,6 +36,7 @@ const log = logFor("oncrpc:server");
 export interface RpcServerOptions {
   /** What is served: any number of programs and versions. */
   readonly services: readonly RpcService[];
+  /** Those that are to differ from their defaults. */
   readonly limits?: Partial<ServerLimits>;
   /** How strictly arguments are read. */
   readonly xdr?: XdrReaderOptions;
@@ -162,6 +163,7 @@ export class RpcServer {
     return this.tcpAddress;
   }
 
+  /** Counts of connections and calls. */
   get stats(): RpcServerStats {
     return {
       connections: this.connections.size,
