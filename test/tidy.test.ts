@@ -31,11 +31,12 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   oncrpc: ["base", "xdr"],
   rpcgen: [],
   rpcbind: ["base", "xdr", "oncrpc"],
+  nfs: ["base", "xdr", "oncrpc", "rpcbind"],
   gssapi: ["oncrpc"],
   json: ["xdr", "oncrpc", "rpcgen"],
   raft: [],
   kv: ["base", "xdr", "oncrpc", "raft"],
-  cli: ["base", "xdr", "oncrpc", "rpcgen", "rpcbind", "gssapi", "json", "raft", "kv"],
+  cli: ["base", "xdr", "oncrpc", "rpcgen", "rpcbind", "nfs", "gssapi", "json", "raft", "kv"],
 };
 
 /** Folders each of which may import those before it. */

@@ -16,7 +16,7 @@ function optionsFor(idl: string, output: string): CompileOptions {
   const from = dirname(output);
   return {
     // Our own contracts keep 64-bit numbers below 2^53, because BigInt costs more than all the rest of a decode.
-    hyper: dirname(idl) === "idl" ? "number" : "bigint",
+    hyper: dirname(idl) === "idl" && idl !== "idl/nfs.x" ? "number" : "bigint",
     importXdr: relative(from, "src/xdr/index.ts"),
     importOncrpc: relative(from, "src/oncrpc/procedure.ts"),
   };
@@ -29,6 +29,8 @@ const CONTRACTS: Contracts = new Map([
   ["idl/rpc.x", "src/oncrpc/gen/rpc.ts"],
   ["idl/rpcbind.x", "src/oncrpc/gen/rpcbind.ts"],
   ["idl/gss.x", "src/oncrpc/gen/gss.ts"],
+  ["idl/nfs.x", "src/nfs/gen/nfs.ts"],
+  ["idl/mount.x", "src/nfs/gen/mount.ts"],
   ["idl/kv.x", "src/kv/gen/kv.ts"],
   ["idl/raft.x", "src/kv/gen/raft.ts"],
   ["idl/log.x", "src/kv/gen/log.ts"],

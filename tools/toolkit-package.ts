@@ -23,10 +23,11 @@ import { fileURLToPath } from "node:url";
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 const OLD_NAME = "sundial-kv";
 const NAME = "sundial-rpc";
-const MODULES: readonly string[] = ["xdr", "oncrpc", "gssapi", "rpcgen", "json", "rpcbind"];
+const MODULES: readonly string[] = ["xdr", "oncrpc", "gssapi", "rpcgen", "json", "rpcbind", "nfs"];
 const PROGRAMS: readonly string[] = ["rpcgen-ts", "rpcbind-ts", "rpcinfo-ts", "rpcjson-ts"];
 const COPIED: readonly string[] = [
   "LICENSE",
+  "docs/nfs.md",
   "docs/toolkit.md",
   "docs/wire.md",
   "examples/README.md",
@@ -34,6 +35,9 @@ const COPIED: readonly string[] = [
   "examples/list-programs.ts",
   "examples/mount",
   "examples/tracing.ts",
+  "examples/nfs-memory.ts",
+  "idl/mount.x",
+  "idl/nfs.x",
   "idl/rpc.x",
   "idl/rpcbind.x",
 ];

@@ -1,0 +1,170 @@
+import { constants } from "node:fs";
+import { errnoOf } from "../../base/system-error.ts";
+import {
+  type DirectoryEntry,
+  type FileChanges,
+  type FileSystem,
+  type FileWriter,
+  fileError,
+  type NewFile,
+  type Space,
+} from "../file-system.ts";
+import { refuseOptions } from "../server.ts";
+import { Inodes, ifGone, type PathFile, pathIn } from "./inodes.ts";
+import { Listings } from "./listings.ts";
+import { BIGINT, nativeOf, type PromisesFile, type PromisesFs, textOf } from "./promises-fs.ts";
+
+const { O_RDONLY, O_WRONLY, O_CREAT, O_EXCL, O_NOFOLLOW, O_NONBLOCK } = constants;
+
+/**
+ * A directory of anything that is shaped like `fs.promises`, as a file system for `serveNfs` and `mountNfs`.
+ * Symbolic links in it are shown to clients, and never followed.
+ * @throws Error of `fs`, if `path` is no directory
+ */
+export async function fromPromises(
+  fs: PromisesFs,
+  path: string,
+  options: { readonly readOnly?: boolean } = {},
+): Promise<FileSystem> {
+  const { readOnly = false, ...unknown } = options;
+  refuseOptions(unknown);
+  const top = textOf(await fs.realpath(path));
+  const inodes = new Inodes(fs, top, await fs.lstat(top, BIGINT));
+  if ((await inodes.root()).type !== "directory")
+    throw Object.assign(fileError("ENOTDIR"), { message: `ENOTDIR: not a directory, '${path}'` });
+  const listings = new Listings(fs);
+  const opener = new Opener(fs, inodes);
+  const files: FileSystem<PathFile> = {
+    root: () => inodes.root(),
+    find: (handle) => inodes.find(handle),
+    lookup: (directory, name) => inodes.lookup(directory, name),
+    parent: (directory) => inodes.parent(directory),
+    async *list(directory, after, expected): AsyncGenerator<DirectoryEntry<PathFile>> {
+      for (let last = Number(after), count = expected; ; count = Math.ceil(expected / 8)) {
+        const names = await listings.after(directory, last, count);
+        if (names.length === 0) return;
+        const found = await Promise.all(
+          names.map(({ name }) => inodes.lookup(directory, name).catch(ifGone)),
+        );
+        for (const [at, { name, cookie }] of names.entries()) {
+          if (found[at] !== undefined) yield { name, cookie: BigInt(cookie), file: found[at] };
+          last = cookie;
+        }
+      }
+    },
+    read: (file, offset, count) =>
+      opener.using(file, O_RDONLY, async (open) => {
+        const data = Buffer.allocUnsafe(count);
+        for (let done = 0; done < count; ) {
+          const { bytesRead } = await open.read(data, done, count - done, offset + done);
+          if (bytesRead === 0) return data.subarray(0, done);
+          done += bytesRead;
+        }
+        return data;
+      }),
+    readlink: async (link) => textOf(await fs.readlink(nativeOf(link.path), { encoding: "buffer" })),
+    ...(fs.statfs && { space: () => spaceOf(fs, top) }),
+    writer: readOnly ? undefined : writerOf(fs, inodes, opener),
+  };
+  return files;
+}
+
+async function spaceOf(fs: PromisesFs, path: string): Promise<Space> {
+  const { bsize, blocks, bavail, files, ffree } = await fs.statfs!(path);
+  const bytesOf = (count: number | bigint): number => Number(count) * Number(bsize);
+  return {
+    bytes: bytesOf(blocks),
+    freeBytes: bytesOf(bavail),
+    files: Number(files),
+    freeFiles: Number(ffree),
+  };
+}
+
+function writerOf(fs: PromisesFs, inodes: Inodes, opener: Opener): FileWriter<PathFile> {
+  const at = (directory: PathFile, name: string): string | Buffer => nativeOf(pathIn(directory, name));
+  const link = async (file: PathFile, directory: PathFile, name: string): Promise<void> => {
+    await fs.link!(nativeOf(file.path), at(directory, name));
+    await inodes.lookup(directory, name);
+  };
+  return {
+    async create(directory, name, what: NewFile) {
+      const path = at(directory, name);
+      if (what.type === "symlink") await fs.symlink(nativeOf(what.target), path);
+      else if (what.type === "directory") await fs.mkdir(path, what.mode);
+      else await (await fs.open(path, O_WRONLY | O_CREAT | O_EXCL, what.mode)).close();
+      return inodes.lookup(directory, name);
+    },
+    write: (file, offset, data, isDurable) =>
+      opener.using(file, O_WRONLY, async (open) => {
+        for (let done = 0; done < data.length; )
+          done += (await open.write(data, done, data.length - done, offset + done)).bytesWritten;
+        if (isDurable) await open.sync?.();
+      }),
+    sync: (file) => opener.using(file, O_WRONLY, async (open) => open.sync?.()),
+    async change(file, { size, uid, gid, mode, atimeNs, mtimeNs }: FileChanges) {
+      const path = nativeOf(file.path);
+      if (size !== undefined) await opener.using(file, O_WRONLY, (open) => open.truncate(size));
+      if ((uid ?? gid) !== undefined) await fs.lchown(path, uid ?? file.uid, gid ?? file.gid);
+      // chmod would follow a link, whose own mode means nothing.
+      if (mode !== undefined && file.type !== "symlink") await fs.chmod(path, mode);
+      if ((atimeNs ?? mtimeNs) === undefined) return;
+      const now = size === undefined ? file : await inodes.find(file.handle);
+      await fs.lutimes(path, secondsOf(atimeNs ?? now.atimeNs), secondsOf(mtimeNs ?? now.mtimeNs));
+    },
+    async remove(directory, name, file) {
+      await (file.type === "directory" ? fs.rmdir(at(directory, name)) : fs.unlink(at(directory, name)));
+      inodes.unlinked(file);
+    },
+    async rename(from, name, to, newName) {
+      const replaced = await inodes.lookup(to, newName).catch(ifGone);
+      await fs.rename(at(from, name), at(to, newName));
+      if (replaced !== undefined) inodes.unlinked(replaced);
+      await inodes.lookup(to, newName).catch(ifGone);
+    },
+    ...(fs.link && { link }),
+  };
+}
+
+/** Node cuts times to microseconds: without the half, rounding would take one away. */
+function secondsOf(ns: bigint): number {
+  return (Number(ns / 1000n) + (ns % 1_000_000_000n === 0n ? 0 : 0.5)) / 1e6;
+}
+
+/** Opens a file for one call, and makes sure that nobody has put another in its place. */
+class Opener {
+  private readonly fs: PromisesFs;
+  private readonly inodes: Inodes;
+
+  constructor(fs: PromisesFs, inodes: Inodes) {
+    this.fs = fs;
+    this.inodes = inodes;
+  }
+
+  async using<Result>(
+    file: PathFile,
+    flags: number,
+    use: (open: PromisesFile) => Promise<Result>,
+  ): Promise<Result> {
+    const open = await this.open(file, flags).catch(ifGone);
+    try {
+      if (open === undefined || !this.inodes.isSame(file.inode, await open.stat(BIGINT)))
+        throw fileError("ESTALE");
+      return await use(open);
+    } finally {
+      await open?.close();
+    }
+  }
+
+  private async open({ path: text, mode }: PathFile, flags: number): Promise<PromisesFile> {
+    const path = nativeOf(text);
+    const open = (): Promise<PromisesFile> => this.fs.open(path, flags | O_NOFOLLOW | O_NONBLOCK);
+    try {
+      return await open();
+    } catch (error) {
+      // git and cp make files without the right to write, and then write them.
+      if (errnoOf(error) !== "EACCES" || flags !== O_WRONLY || mode & 0o200) throw error;
+      await this.fs.chmod(path, mode | 0o200).catch(() => Promise.reject(error));
+      return open().finally(() => this.fs.chmod(path, mode));
+    }
+  }
+}

@@ -1,0 +1,65 @@
+import { hash } from "node:crypto";
+import { Recent } from "../../base/recent.ts";
+import type { PathFile } from "./inodes.ts";
+import { namesIn, nativeOf, type PromisesFs } from "./promises-fs.ts";
+
+/** A cookie is the hash of its name, and names come in that order: so it needs no memory, and outlasts any change. */
+interface Name {
+  readonly name: string;
+  cookie: number;
+}
+
+interface Listing {
+  readonly names: readonly Name[];
+  /** Of the directory when it was read. */
+  readonly ctimeNs: bigint;
+  /** So long it is used although the directory has changed: reading it for each page would take quadratic time. */
+  readonly goodUntilMs: number;
+}
+
+const NAMES_KEPT = 200_000;
+/** How many times as long as it took to read a listing. */
+const PATIENCE = 20;
+
+/** The names in directories that clients are listing. */
+export class Listings {
+  private readonly fs: PromisesFs;
+  private readonly kept = new Recent<bigint, Listing>(NAMES_KEPT, ({ names }) => names.length + 1);
+
+  constructor(fs: PromisesFs) {
+    this.fs = fs;
+  }
+
+  /** The next names after a cookie; none: that was all. */
+  async after(directory: PathFile, cookie: number, count: number): Promise<readonly Name[]> {
+    let listing = cookie === 0 ? undefined : this.kept.get(directory.id);
+    if (
+      listing === undefined ||
+      (listing.ctimeNs !== directory.ctimeNs && performance.now() > listing.goodUntilMs)
+    )
+      listing = await this.read(directory);
+    const { names } = listing;
+    let [low, high] = [0, names.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (names[middle]!.cookie <= cookie) low = middle + 1;
+      else high = middle;
+    }
+    return names.slice(low, low + count);
+  }
+
+  private async read({ id, path, ctimeNs }: PathFile): Promise<Listing> {
+    const beganMs = performance.now();
+    const names = (await namesIn(this.fs, nativeOf(path)))
+      .map(
+        (name): Name => ({ name, cookie: Number.parseInt(hash("sha256", nativeOf(name)).slice(0, 13), 16) }),
+      )
+      .sort((a, b) => a.cookie - b.cookie);
+    names.forEach((one, at) => {
+      one.cookie = Math.max(one.cookie, (names[at - 1]?.cookie ?? 0) + 1);
+    });
+    const listing = { names, ctimeNs, goodUntilMs: beganMs + PATIENCE * (performance.now() - beganMs) };
+    this.kept.set(id, listing);
+    return listing;
+  }
+}

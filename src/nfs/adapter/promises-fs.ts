@@ -1,0 +1,68 @@
+import { stringFromBytes, stringToBytes } from "../../xdr/index.ts";
+
+type Path = string | Buffer;
+type Numeric = number | bigint;
+
+/** As `fs.Stats`, of numbers or of bigints. */
+export interface PromisesStats
+  extends Readonly<Record<"dev" | "ino" | "mode" | "nlink" | "uid" | "gid" | "size", Numeric>>,
+    Readonly<Record<`${"a" | "m" | "c" | "birth"}timeMs`, Numeric>>,
+    Partial<Readonly<Record<`${"a" | "m" | "c" | "birth"}timeNs`, Numeric | undefined>>> {}
+
+/** As `fs.promises.FileHandle`. */
+export interface PromisesFile {
+  stat(options: { bigint: true }): Promise<PromisesStats>;
+  read(buffer: Buffer, offset: number, length: number, position: number): Promise<{ bytesRead: number }>;
+  write(
+    buffer: Uint8Array,
+    offset: number,
+    length: number,
+    position: number,
+  ): Promise<{ bytesWritten: number }>;
+  truncate(length: number): Promise<void>;
+  sync?(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** What is used of `fs.promises`. Inode numbers must tell files apart. */
+export interface PromisesFs {
+  realpath(path: string): Promise<Path>;
+  lstat(path: Path, options: { bigint: true }): Promise<PromisesStats>;
+  readdir(path: Path, options: { encoding: "utf8" | "buffer" }): Promise<readonly unknown[]>;
+  readlink(path: Path, options: { encoding: "buffer" }): Promise<Path>;
+  open(path: Path, flags: number, mode?: number): Promise<PromisesFile>;
+  mkdir(path: Path, mode: number): Promise<unknown>;
+  symlink(target: Path, path: Path): Promise<void>;
+  unlink(path: Path): Promise<void>;
+  rmdir(path: Path): Promise<void>;
+  rename(from: Path, to: Path): Promise<void>;
+  chmod(path: Path, mode: number): Promise<void>;
+  lchown(path: Path, uid: number, gid: number): Promise<void>;
+  lutimes(path: Path, atime: number, mtime: number): Promise<void>;
+  link?(from: Path, to: Path): Promise<void>;
+  statfs?(path: Path): Promise<Readonly<Record<"bsize" | "blocks" | "bavail" | "files" | "ffree", Numeric>>>;
+}
+
+export const BIGINT = { bigint: true } as const;
+
+/** In a string Node would replace the bytes that are not UTF-8. */
+export function nativeOf(path: string): Path {
+  return /\p{Surrogate}/u.test(path) ? Buffer.from(stringToBytes(path)) : path;
+}
+
+export function textOf(name: unknown): string {
+  return typeof name === "string" ? name : stringFromBytes(name as Uint8Array);
+}
+
+export async function namesIn(fs: PromisesFs, path: Path): Promise<string[]> {
+  const names = (await fs.readdir(path, { encoding: "utf8" })).map(textOf);
+  // A buffer for each name takes ten times the memory.
+  if (!names.some((name) => name.includes("\ufffd"))) return names;
+  return (await fs.readdir(path, { encoding: "buffer" })).map(textOf);
+}
+
+export function nsOf(stats: PromisesStats, time: "a" | "m" | "c" | "birth"): bigint {
+  return BigInt(
+    stats[`${time}timeNs`] ?? BigInt(Math.round(Number(stats[`${time}timeMs`] ?? 0) * 1e3)) * 1000n,
+  );
+}

@@ -1,0 +1,223 @@
+import { randomBytes } from "node:crypto";
+import type { CallContext } from "../oncrpc/index.ts";
+import { attributesOf, changesOf, nsOf, timeOf, wccOf } from "./attributes.ts";
+import {
+  EXECUTE,
+  may,
+  modeAfterWrite,
+  modeFor,
+  requireChangeable,
+  requireData,
+  requireDirectory,
+  requireName,
+  requireRemovable,
+  SET_GID,
+  type User,
+  userOf,
+  WRITE,
+} from "./checks.ts";
+import {
+  type FileChanges,
+  type FileInfo,
+  type FileSystem,
+  type FileWriter,
+  fileError,
+  type NewFile,
+} from "./file-system.ts";
+import * as nfs from "./gen/nfs.ts";
+import { ok } from "./reading.ts";
+import { ignoring } from "./status.ts";
+
+const status = nfs.Nfsstat3.NFS3_OK;
+const PATH_MAX = 4096;
+
+/** The procedures that change something (RFC 1813 §3.3). They throw what `statusOf` makes a status of. */
+export class Changing {
+  private readonly files: FileSystem;
+  private readonly writer: FileWriter;
+  /** Another one tells clients to send again what they have not committed. */
+  private readonly verf = randomBytes(nfs.NFS3_VERFSIZE);
+
+  constructor(files: FileSystem, writer: FileWriter) {
+    this.files = files;
+    this.writer = writer;
+  }
+
+  async setattr(
+    { object, newAttributes, guard }: nfs.Setattr3args,
+    context: CallContext,
+  ): Promise<nfs.Wcc3res> {
+    const [user, file] = [userOf(context), await this.files.find(object)];
+    if (guard !== null && nsOf(guard) !== nsOf(timeOf(file.ctimeNs))) throw fileError("ENOT_SYNC");
+    const changes = changesOf(newAttributes);
+    requireChangeable(user, file, changes, "time" in newAttributes.atime || "time" in newAttributes.mtime);
+    let { mode } = changes;
+    if (mode !== undefined) mode = modeFor(user, mode, changes.gid ?? file.gid);
+    else if (changes.size !== undefined) mode = modeAfterWrite(user, file);
+    await this.writer.change(file, { ...changes, mode });
+    return { status, wcc: await this.changed(file) };
+  }
+
+  async write(
+    { file: handle, offset, count, stable, data }: nfs.Write3args,
+    context: CallContext,
+  ): Promise<nfs.Write3res> {
+    const [user, file] = [userOf(context), await this.files.find(handle)];
+    requireData(user, file, WRITE);
+    if (count > data.length) throw fileError("EINVAL");
+    if (!Number.isSafeInteger(Number(offset) + count)) throw fileError("EFBIG");
+    const mode = modeAfterWrite(user, file);
+    if (mode !== undefined) await this.writer.change(file, { mode }).catch(ignoring("EPERM"));
+    const isDurable = stable !== nfs.StableHow.UNSTABLE;
+    await this.writer.write(file, Number(offset), data.subarray(0, count), isDurable);
+    const committed = isDurable ? nfs.StableHow.FILE_SYNC : stable;
+    return ok({ wcc: await this.changed(file), count, committed, verf: this.verf });
+  }
+
+  async commit({ file: handle }: nfs.Range3args, context: CallContext): Promise<nfs.Commit3res> {
+    const file = await this.files.find(handle);
+    requireData(userOf(context), file, WRITE);
+    await this.writer.sync(file);
+    return ok({ wcc: wccOf(file, file), verf: this.verf });
+  }
+
+  async create({ where, how }: nfs.Create3args, context: CallContext): Promise<nfs.Create3res> {
+    const [user, directory] = await this.directoryAt(where, context, "EEXIST");
+    const changes = "verf" in how ? markOf(how.verf) : changesOf(how.attributes);
+    const what = { type: "file", mode: changes.mode ?? 0o600 } as const;
+    const file = await this.make(user, directory, where.name, what, changes).catch(ignoring("EEXIST"));
+    if (file !== undefined) return this.made(directory, file);
+    const there = await this.files.lookup(directory, where.name);
+    const isOwn = "verf" in how && there.mtimeNs === changes.mtimeNs && there.atimeNs === changes.atimeNs;
+    if (there.type !== "file" || !(isOwn || how.mode === nfs.Createmode3.UNCHECKED))
+      throw fileError("EEXIST");
+    if (changes.size === undefined) return this.made(directory, there);
+    const cut = { size: changes.size, mode: modeAfterWrite(user, there) };
+    requireChangeable(user, there, { size: cut.size }, false);
+    await this.writer.change(there, cut);
+    return this.made(directory, await this.files.find(there.handle));
+  }
+
+  async mkdir({ where, attributes }: nfs.Mkdir3args, context: CallContext): Promise<nfs.Create3res> {
+    const [user, directory] = await this.directoryAt(where, context, "EEXIST");
+    const changes = { ...changesOf(attributes), size: undefined };
+    const what = { type: "directory", mode: changes.mode ?? 0o700 } as const;
+    return this.made(directory, await this.make(user, directory, where.name, what, changes));
+  }
+
+  async symlink({ where, data: target }: nfs.Symlink3args, context: CallContext): Promise<nfs.Create3res> {
+    const [user, directory] = await this.directoryAt(where, context, "EEXIST");
+    if (target.length >= PATH_MAX) throw fileError("ENAMETOOLONG");
+    if (target === "" || target.includes("\0")) throw fileError("EINVAL");
+    return this.made(
+      directory,
+      await this.make(user, directory, where.name, { type: "symlink", target }, {}),
+    );
+  }
+
+  /** Linux would print NOTSUPP as "Unknown error 524". */
+  mknod(): never {
+    throw fileError("EPERM");
+  }
+
+  remove(where: nfs.Diropargs3, context: CallContext): Promise<nfs.Wcc3res> {
+    return this.unlink(where, context, false);
+  }
+
+  rmdir(where: nfs.Diropargs3, context: CallContext): Promise<nfs.Wcc3res> {
+    return this.unlink(where, context, true);
+  }
+
+  async rename({ from, to }: nfs.Rename3args, context: CallContext): Promise<nfs.Rename3res> {
+    const [user, source] = await this.directoryAt(from, context, "EINVAL");
+    const [, target] = await this.directoryAt(to, context, "EINVAL");
+    const file = await this.files.lookup(source, from.name);
+    const replaced = await this.files.lookup(target, to.name).catch(ignoring("ENOENT"));
+    requireRemovable(user, source, file);
+    if (replaced !== undefined) requireRemovable(user, target, replaced);
+    const isDirectory = file.type === "directory";
+    if (isDirectory && source.id !== target.id && !may(user, file, WRITE)) throw fileError("EACCES");
+    if (replaced !== undefined && isDirectory !== (replaced.type === "directory"))
+      throw fileError(isDirectory ? "ENOTDIR" : "EISDIR");
+    if (replaced?.id !== file.id) await this.writer.rename(source, from.name, target, to.name);
+    return { status, wcc: await this.changed(source), toWcc: await this.changed(target) };
+  }
+
+  async link({ file: handle, where }: nfs.Link3args, context: CallContext): Promise<nfs.Link3res> {
+    const [, directory] = await this.directoryAt(where, context, "EEXIST");
+    const file = await this.files.find(handle);
+    if (file.type === "directory" || this.writer.link === undefined) throw fileError("EPERM");
+    await this.writer.link(file, directory, where.name);
+    return { status, attributes: (await this.changed(file)).after, wcc: await this.changed(directory) };
+  }
+
+  /** The directory in which the caller is about to make or remove a name. */
+  private async directoryAt(
+    { dir, name }: nfs.Diropargs3,
+    context: CallContext,
+    ofDots: string,
+  ): Promise<[User, FileInfo]> {
+    const [user, directory] = [userOf(context), await this.files.find(dir)];
+    requireDirectory(user, directory, WRITE | EXECUTE);
+    requireName(name, ofDots);
+    return [user, directory];
+  }
+
+  /** Makes a file that belongs to the caller, if the server may give it away, and whose mode no umask has narrowed. */
+  private async make(
+    user: User,
+    directory: FileInfo,
+    name: string,
+    what: NewFile,
+    changes: FileChanges,
+  ): Promise<FileInfo> {
+    const inherited = directory.mode & SET_GID;
+    const owner = { uid: user.uid, gid: inherited ? directory.gid : user.gid };
+    if (!Number.isSafeInteger(changes.size ?? 0)) throw fileError("EFBIG");
+    // Until it is the caller's, it has no privileges.
+    const file = await this.writer.create(
+      directory,
+      name,
+      "mode" in what ? { ...what, mode: what.mode & 0o777 } : what,
+    );
+    const isOthers = file.uid !== owner.uid || file.gid !== owner.gid;
+    const isKept =
+      isOthers && !(await this.writer.change(file, owner).then(() => true, ignoring("EPERM", "EINVAL")));
+    let mode = "mode" in what ? modeFor(user, what.mode & (isKept ? 0o1777 : 0o7777), owner.gid) : file.mode;
+    if (what.type === "directory") mode |= inherited;
+    const { size, atimeNs, mtimeNs } = changes;
+    const rest = { size: size || undefined, mode: mode === file.mode ? undefined : mode, atimeNs, mtimeNs };
+    if (Object.values(rest).some((value) => value !== undefined)) await this.writer.change(file, rest);
+    else if (!isOthers) return file;
+    return this.files.find(file.handle);
+  }
+
+  private async made(directory: FileInfo, file: FileInfo): Promise<nfs.Create3res> {
+    return ok({ object: file.handle, attributes: attributesOf(file), wcc: await this.changed(directory) });
+  }
+
+  private async unlink(
+    where: nfs.Diropargs3,
+    context: CallContext,
+    isDirectory: boolean,
+  ): Promise<nfs.Wcc3res> {
+    const [user, directory] = await this.directoryAt(where, context, "EINVAL");
+    const file = await this.files.lookup(directory, where.name);
+    if (isDirectory !== (file.type === "directory")) throw fileError(isDirectory ? "ENOTDIR" : "EISDIR");
+    requireRemovable(user, directory, file);
+    await this.writer.remove(directory, where.name, file);
+    return { status, wcc: await this.changed(directory) };
+  }
+
+  /** The change was made, so nothing may fail the call any more. */
+  private async changed(before: FileInfo): Promise<nfs.WccData> {
+    return wccOf(before, await this.files.find(before.handle).catch(() => undefined));
+  }
+}
+
+/** An exclusive CREATE is known again, also after a restart, by its verifier in the file's times. The client then sets them. */
+function markOf(verf: Uint8Array): FileChanges {
+  const view = new DataView(verf.buffer, verf.byteOffset);
+  const timeAt = (at: number): bigint => nsOf({ seconds: view.getUint32(at) & 0x7fff_ffff, nseconds: 0 });
+  return { atimeNs: timeAt(0), mtimeNs: timeAt(4) };
+}

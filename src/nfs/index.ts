@@ -1,0 +1,12 @@
+/**
+ * Serves a file system by NFS version 3 (RFC 1813), and mounts it: see docs/nfs.md.
+ *
+ * ```ts
+ * const mount = await mountNfs(await fromPromises(fs.promises, "/srv/data"), "/mnt/data");
+ * ```
+ */
+export { fromPromises } from "./adapter/adapter.ts";
+export type { PromisesFile, PromisesFs, PromisesStats } from "./adapter/promises-fs.ts";
+export * from "./file-system.ts";
+export { mountNfs, type NfsMount, type NfsMountOptions } from "./mount.ts";
+export { type NfsServer, type NfsServerOptions, serveNfs } from "./server.ts";

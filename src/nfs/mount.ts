@@ -1,0 +1,129 @@
+import { execFile } from "node:child_process";
+import { createHash } from "node:crypto";
+import { opendir, readFile, readlink, realpath } from "node:fs/promises";
+import { basename, dirname, join, resolve } from "node:path";
+import { errnoOf } from "../base/system-error.ts";
+import type { FileSystem } from "./file-system.ts";
+import { type NfsServer, type NfsServerOptions, serveNfs } from "./server.ts";
+import { ignoring } from "./status.ts";
+
+export interface NfsMountOptions extends Pick<NfsServerOptions, "onError"> {
+  /** Default: one from 20000 to 29999 that follows from the directory's path, or else a free one. */
+  readonly port?: number | undefined;
+}
+
+export interface NfsMount {
+  /** Absolute, and without links. */
+  readonly directory: string;
+  readonly port: number;
+  /** What mounts the directory, for a shell of root. */
+  readonly command: string;
+  /** What `mount` said if it failed. The file system is served all the same, so that root can run `command`. */
+  readonly failure: string | undefined;
+  /**
+   * Unmounts, and ends the server.
+   * @returns if the directory is still mounted, what unmounts it, for a shell of root
+   */
+  close(): Promise<string | undefined>;
+}
+
+const HOST = "127.0.0.1";
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+const LINKS_MAX = 40;
+
+/**
+ * Serves a file system on loopback and mounts it, on Linux. A mount that an earlier process has left there is taken
+ * up. SIGINT, SIGTERM and SIGHUP unmount it, and then end the process unless it listens for them itself.
+ *
+ * This process must not use the mount by synchronous calls, which would wait for the process itself.
+ * @throws Error of the system, if there is no such directory
+ * @throws RpcTransportError `LISTEN_FAILED`: the port is taken, as when the mount is served already
+ */
+export async function mountNfs(
+  files: FileSystem,
+  path: string,
+  options: NfsMountOptions = {},
+): Promise<NfsMount> {
+  const directory = await mountPointOf(path);
+  const oldPort = await portMountedAt(directory);
+  const given = oldPort ?? options.port;
+  // The same port each time revives what is still open of an earlier mount, and lets fstab name it.
+  const usual = 20_000 + (createHash("sha256").update(directory).digest().readUInt32BE() % 10_000);
+  const serve = (port: number): Promise<NfsServer> => serveNfs(files, { ...options, port });
+  const server = await serve(given ?? usual).catch((error) => {
+    if (given !== undefined || errnoOf(error) !== "LISTEN_FAILED") throw error;
+    return serve(0);
+  });
+  const { port } = server;
+  const flags = `vers=3,tcp,addr=${HOST},port=${port},mountport=${port},nolock,lookupcache=positive,actimeo=1,nosuid,nodev`;
+  const mount = [
+    "mount",
+    "-t",
+    "nfs",
+    "-o",
+    files.writer === undefined ? `${flags},ro` : flags,
+    `${HOST}:/`,
+    directory,
+  ];
+  const mounted = oldPort === undefined ? failureOf(mount) : undefined;
+  const end = async (): Promise<string | undefined> => {
+    await mounted;
+    // Lazily, so that a shell in the directory does not keep a mount whose server has gone.
+    const unmount = ["umount", "-l", directory];
+    const isLeft = (await portMountedAt(directory)) === port && (await failureOf(unmount)) !== undefined;
+    await server.close();
+    for (const signal of SIGNALS) process.off(signal, onSignal);
+    return isLeft ? shellLine(unmount) : undefined;
+  };
+  let ended: Promise<string | undefined> | undefined;
+  const close = (): Promise<string | undefined> => {
+    ended ??= end();
+    return ended;
+  };
+  const onSignal = async (signal: NodeJS.Signals): Promise<void> => {
+    await close();
+    if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
+  };
+  for (const signal of SIGNALS) process.on(signal, onSignal);
+  return { directory, port, command: shellLine(mount), failure: await mounted, close };
+}
+
+/** As `realpath`, but without a look at a mount that nobody serves, which would never return. */
+async function mountPointOf(given: string): Promise<string> {
+  let path = resolve(given);
+  for (let links = 0; links < LINKS_MAX; links++) {
+    path = join(await realpath(dirname(path)), basename(path));
+    if ((await portMountedAt(path)) !== undefined) return path;
+    const target = await readlink(path).catch(ignoring("EINVAL"));
+    if (target === undefined) break;
+    path = resolve(dirname(path), target);
+  }
+  await (await opendir(path)).close();
+  return path;
+}
+
+async function portMountedAt(directory: string): Promise<number | undefined> {
+  const table = (await readFile("/proc/self/mounts", "utf8").catch(ignoring("ENOENT"))) ?? "";
+  const escaped = directory.replace(
+    /[ \t\n\\]/g,
+    (blank) => `\\${blank.charCodeAt(0).toString(8).padStart(3, "0")}`,
+  );
+  const line = table.split("\n").findLast((one) => one.startsWith(`${HOST}:/ ${escaped} nfs `));
+  const port = /,port=(\d+)/.exec(line ?? "")?.[1];
+  return port === undefined ? undefined : Number(port);
+}
+
+/** Runs a command. Undefined: it has succeeded. */
+function failureOf([program, ...args]: readonly string[]): Promise<string | undefined> {
+  return new Promise((done) =>
+    execFile(program!, args, (error, _stdout, stderr) =>
+      done(error === null ? undefined : stderr.split("\n")[0] || error.message),
+    ),
+  );
+}
+
+function shellLine(words: readonly string[]): string {
+  return words
+    .map((word) => (/^[\w/.,:=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
+    .join(" ");
+}

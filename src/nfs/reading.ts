@@ -1,0 +1,124 @@
+/** The procedures that change nothing (RFC 1813 §3.3). They throw what `statusOf` makes a status of. */
+import { attributesOf } from "./attributes.ts";
+import {
+  EXECUTE,
+  may,
+  NAME_MAX_BYTES,
+  READ,
+  requireData,
+  requireDirectory,
+  requireName,
+  type User,
+  userOf,
+  WRITE,
+} from "./checks.ts";
+import { type FileInfo, type FileSystem, fileError } from "./file-system.ts";
+import * as nfs from "./gen/nfs.ts";
+
+/** The most bytes in a READ or a WRITE. */
+export const TRANSFER_BYTES: number = 1024 * 1024;
+/** The most bytes in a page of a listing. */
+export const LISTING_BYTES: number = 64 * 1024;
+const UNKNOWN_SPACE = { bytes: 0, freeBytes: 0, files: 0, freeFiles: 0 };
+
+export function ok<Resok>(resok: Resok): { status: typeof nfs.Nfsstat3.NFS3_OK; resok: Resok } {
+  return { status: nfs.Nfsstat3.NFS3_OK, resok };
+}
+
+export async function lookUp(
+  files: FileSystem,
+  user: User,
+  directory: FileInfo,
+  name: string,
+): Promise<FileInfo> {
+  requireDirectory(user, directory, EXECUTE);
+  if (name === ".") return directory;
+  if (name === "..") return files.parent(directory);
+  requireName(name, "EINVAL");
+  return files.lookup(directory, name);
+}
+
+export function readingHandlers(files: FileSystem): Partial<nfs.NfsV3Handlers> {
+  return {
+    getattr: async (handle) => ({
+      status: nfs.Nfsstat3.NFS3_OK,
+      attributes: attributesOf(await files.find(handle)),
+    }),
+    lookup: async ({ dir, name }, context) => {
+      const directory = await files.find(dir);
+      const file = await lookUp(files, userOf(context), directory, name);
+      return ok({
+        object: file.handle,
+        objAttributes: attributesOf(file),
+        dirAttributes: attributesOf(directory),
+      });
+    },
+    access: async ({ object, access }, context) => {
+      const file = await files.find(object);
+      return ok({ attributes: attributesOf(file), access: access & accessOf(userOf(context), file) });
+    },
+    readlink: async (handle) => {
+      const link = await files.find(handle);
+      if (link.type !== "symlink" || files.readlink === undefined) throw fileError("EINVAL");
+      return ok({ attributes: attributesOf(link), data: await files.readlink(link) });
+    },
+    read: async ({ file: handle, offset, count }, context) => {
+      const file = await files.find(handle);
+      requireData(userOf(context), file, READ);
+      const left = Math.max(0, file.size - Number(offset));
+      const wanted = Math.min(count, left, TRANSFER_BYTES);
+      const data = wanted === 0 ? new Uint8Array(0) : await files.read(file, Number(offset), wanted);
+      const eof = data.length === left || data.length < wanted;
+      return ok({ attributes: attributesOf(file), count: data.length, eof, data });
+    },
+    fsstat: async (handle) => {
+      const attributes = attributesOf(await files.find(handle));
+      const space = (await files.space?.()) ?? UNKNOWN_SPACE;
+      const [fbytes, ffiles] = [BigInt(space.freeBytes), BigInt(space.freeFiles)];
+      const [tbytes, tfiles] = [BigInt(space.bytes), BigInt(space.files)];
+      return ok({ attributes, tbytes, fbytes, abytes: fbytes, tfiles, ffiles, afiles: ffiles, invarsec: 0 });
+    },
+    fsinfo: async (handle) => ok(infoOf(files, await files.find(handle))),
+    pathconf: async (handle) =>
+      ok({
+        attributes: attributesOf(await files.find(handle)),
+        linkmax: files.writer?.link === undefined ? 1 : 32_000,
+        nameMax: NAME_MAX_BYTES,
+        noTrunc: true,
+        chownRestricted: true,
+        caseInsensitive: false,
+        casePreserving: true,
+      }),
+  };
+}
+
+/** By the modes alone: a write that a client then tries is told EROFS, where it would say EACCES by itself. */
+function accessOf(user: User, file: FileInfo): number {
+  const granted = (rights: number, bits: number): number => (may(user, file, rights) ? bits : 0);
+  const changes = nfs.ACCESS3_MODIFY | nfs.ACCESS3_EXTEND;
+  const others =
+    file.type === "directory"
+      ? granted(EXECUTE, nfs.ACCESS3_LOOKUP) | granted(WRITE | EXECUTE, changes | nfs.ACCESS3_DELETE)
+      : granted(EXECUTE, nfs.ACCESS3_EXECUTE) | granted(WRITE, changes);
+  return granted(READ, nfs.ACCESS3_READ) | others;
+}
+
+function infoOf({ readlink, writer }: FileSystem, file: FileInfo): nfs.Fsinfo3resok {
+  return {
+    attributes: attributesOf(file),
+    rtmax: TRANSFER_BYTES,
+    rtpref: TRANSFER_BYTES,
+    rtmult: 4096,
+    wtmax: TRANSFER_BYTES,
+    wtpref: TRANSFER_BYTES,
+    wtmult: 4096,
+    dtpref: LISTING_BYTES,
+    maxfilesize: BigInt(Number.MAX_SAFE_INTEGER),
+    timeDelta: { seconds: 0, nseconds: 1000 },
+    properties:
+      nfs.FSF3_HOMOGENEOUS |
+      nfs.FSF3_CANSETTIME |
+      (readlink ? nfs.FSF3_SYMLINK : 0) |
+      (writer?.link ? nfs.FSF3_LINK : 0),
+  };
+}

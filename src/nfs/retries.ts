@@ -1,0 +1,51 @@
+import { createHash } from "node:crypto";
+import { Recent } from "../base/recent.ts";
+import { type CallContext, type InterceptedCall, parseAddress } from "../oncrpc/index.ts";
+import { decodeXdr, XdrWriter } from "../xdr/index.ts";
+import { userOf } from "./checks.ts";
+
+const REPLIES_KEPT = 32_768;
+/** Holds the arguments of all calls but the data of a large WRITE. */
+const COMPARED_BYTES = 1024;
+
+/**
+ * A client that has lost its connection sends its calls again on a new one, from whatever port. A change that was
+ * made, or is being made, gets its first answer.
+ */
+export class Retries {
+  private readonly running = new Map<string, Promise<unknown>>();
+  /** Encoded, as text: that takes a fifth of the memory of the objects. */
+  private readonly replies = new Recent<string, string>(REPLIES_KEPT);
+  private readonly writer = new XdrWriter();
+
+  once({ procedure, context }: InterceptedCall, carryOut: () => Promise<unknown>): Promise<unknown> {
+    const key = keyOf(procedure.proc, context!);
+    const reply = this.replies.get(key);
+    if (reply !== undefined)
+      return Promise.resolve(decodeXdr(procedure.result, Buffer.from(reply, "latin1")));
+    const keep = (result: unknown): unknown => {
+      this.writer.truncate(0);
+      procedure.result.encode(this.writer, result);
+      this.replies.set(key, Buffer.from(this.writer.view()).toString("latin1"));
+      return result;
+    };
+    const result =
+      this.running.get(key) ??
+      carryOut()
+        .then(keep)
+        .finally(() => this.running.delete(key));
+    this.running.set(key, result);
+    return result;
+  }
+}
+
+function keyOf(proc: number, context: CallContext): string {
+  const { peer, xid, credential, argBytes } = context;
+  const machine = credential.flavor === "sys" ? credential.machineName : "";
+  return createHash("sha256")
+    .update(
+      [parseAddress(peer).host, machine, userOf(context).uid, xid, proc, argBytes.length, ""].join("\0"),
+    )
+    .update(argBytes.subarray(0, COMPARED_BYTES))
+    .digest("base64");
+}

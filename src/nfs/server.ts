@@ -1,0 +1,89 @@
+import { isLoopbackHost } from "../base/loopback-host.ts";
+import {
+  AuthStat,
+  type CallContext,
+  CallRefusal,
+  type HostPort,
+  type Interceptor,
+  interceptService,
+  parseAddress,
+  RpcServer,
+} from "../oncrpc/index.ts";
+import { CallerIdentity } from "../rpcbind/caller-identity.ts";
+import { ownerOfUid } from "../rpcbind/owner.ts";
+import type { FileSystem } from "./file-system.ts";
+import { TRANSFER_BYTES } from "./reading.ts";
+import { servicesFor } from "./services.ts";
+
+export interface NfsServerOptions {
+  /** Default: 127.0.0.1. Any that others can reach needs `admit`. */
+  readonly host?: string | undefined;
+  /** Of both programs. Default: a free one. */
+  readonly port?: number | undefined;
+  /**
+   * Lets in further connections, beside those of root and of this process's user on this machine. Whoever is let in
+   * is believed when it says for which user it calls, root too.
+   */
+  readonly admit?: ((client: HostPort) => boolean) | undefined;
+  /** Told what the file system has thrown that NFS has no word for; the client sees EIO. Default: a warning of the process. */
+  readonly onError?: ((error: unknown) => void) | undefined;
+}
+
+export interface NfsServer extends HostPort {
+  /** Answers what is under way, and ends. Mounts wait until the port is served again. */
+  close(): Promise<void>;
+}
+
+const LIMITS = { recordLimitBytes: TRANSFER_BYTES + 4096, callsInFlightLimit: 32, connectionsLimit: 256 };
+
+/**
+ * Serves a file system by NFS version 3 and MOUNT (RFC 1813), on one TCP port.
+ * @throws RpcTransportError `LISTEN_FAILED`
+ * @throws TypeError for options that make no sense
+ */
+export async function serveNfs(files: FileSystem, options: NfsServerOptions = {}): Promise<NfsServer> {
+  const { host = "127.0.0.1", port = 0, admit, onError = warn, ...unknown } = options;
+  refuseOptions(unknown);
+  if (admit === undefined && !isLoopbackHost(host))
+    throw new TypeError(`host ${host}: say by admit who may connect`);
+  const admitted = new WeakMap<object, Promise<boolean>>();
+  // Handles can be guessed, so each connection is judged, and not only those that call MOUNT.
+  const guard: Interceptor = async (call, next) => {
+    const context = call.context!;
+    if (!admitted.has(context.caller!))
+      admitted.set(context.caller!, isAdmitted(context, server.address!.port, admit));
+    if (await admitted.get(context.caller!)) return next(call);
+    throw new CallRefusal(`${context.peer} is not admitted`, { authStat: AuthStat.AUTH_TOOWEAK });
+  };
+  const server: RpcServer = new RpcServer({
+    services: servicesFor(files, onError).map((service) => interceptService(service, guard)),
+    limits: LIMITS,
+    xdr: { allowNonZeroPadding: true, allowTrailingBytes: true },
+    onHandlerError: onError,
+  });
+  // A file system that has no root fails here, and not at each client.
+  await files.root();
+  return { ...(await server.listen({ host, port })), close: () => server.close() };
+}
+
+async function isAdmitted(
+  context: CallContext,
+  port: number,
+  admit: NfsServerOptions["admit"],
+): Promise<boolean> {
+  const client = parseAddress(context.peer);
+  if (admit?.(client) === true) return true;
+  if (!isLoopbackHost(client.host)) return false;
+  const { name, isProven } = await new CallerIdentity(port).ownerOf(context, "");
+  return isProven && [0, process.getuid?.() ?? 0].some((uid) => ownerOfUid(uid, true).name === name);
+}
+
+function warn(error: unknown): void {
+  process.emitWarning(error instanceof Error ? error : String(error));
+}
+
+/** @param unknown  what is left of options when the known ones are taken out */
+export function refuseOptions(unknown: object): void {
+  const [name] = Object.keys(unknown);
+  if (name !== undefined) throw new TypeError(`there is no option ${name}`);
+}

@@ -1,0 +1,88 @@
+/** The programs NFS and MOUNT for a file system. */
+import { AuthFlavor, type Interceptor, interceptService, type RpcService } from "../oncrpc/index.ts";
+import { Changing } from "./changing.ts";
+import { requireDirectory, userOf } from "./checks.ts";
+import type { FileSystem } from "./file-system.ts";
+import { Mountstat3, mountV3Service } from "./gen/mount.ts";
+import * as nfs from "./gen/nfs.ts";
+import { listingHandlers } from "./listing.ts";
+import { lookUp, readingHandlers } from "./reading.ts";
+import { Retries } from "./retries.ts";
+import { statusOf } from "./status.ts";
+import { Turns } from "./turns.ts";
+
+/** The handle of what each procedure changes. Those that take a name away run alone, so that what others have found stays where it is. */
+const CHANGES = new Map<unknown, ((args: never) => Uint8Array) | "alone">([
+  [nfs.NFSPROC3_SETATTR, ({ object }: nfs.Setattr3args) => object],
+  ...[nfs.NFSPROC3_WRITE, nfs.NFSPROC3_COMMIT].map(
+    (call) => [call, ({ file }: nfs.Range3args) => file] as const,
+  ),
+  ...[
+    nfs.NFSPROC3_CREATE,
+    nfs.NFSPROC3_MKDIR,
+    nfs.NFSPROC3_SYMLINK,
+    nfs.NFSPROC3_MKNOD,
+    nfs.NFSPROC3_LINK,
+  ].map((call) => [call, ({ where }: nfs.Link3args) => where.dir] as const),
+  ...[nfs.NFSPROC3_REMOVE, nfs.NFSPROC3_RMDIR, nfs.NFSPROC3_RENAME].map((call) => [call, "alone"] as const),
+]);
+
+const NO_WCC: nfs.WccData = { before: null, after: null };
+
+/** Has the fields of each procedure's failure. */
+const failure = (status: nfs.Nfsstat3): object => ({ status, attributes: null, wcc: NO_WCC, toWcc: NO_WCC });
+
+/** @param onError  is told what a file system has thrown that has no status; the client is told IO */
+export function servicesFor(files: FileSystem, onError: (error: unknown) => void): RpcService[] {
+  const [turns, retries] = [new Turns(), new Retries()];
+  const { writer } = files;
+  const failed = (error: unknown): nfs.Nfsstat3 => {
+    const status = statusOf(error);
+    if (status === undefined) onError(error);
+    return status ?? nfs.Nfsstat3.NFS3ERR_IO;
+  };
+  const inTurn: Interceptor = (call, next) => {
+    const work = (): Promise<unknown> => next(call).catch((error) => failure(failed(error)));
+    const subject = CHANGES.get(call.procedure);
+    if (subject === undefined) return turns.beside(work);
+    if (writer === undefined) return Promise.resolve(failure(nfs.Nfsstat3.NFS3ERR_ROFS));
+    return retries.once(call, () =>
+      subject === "alone"
+        ? turns.alone(work)
+        : turns.beside(work, Buffer.from(subject(call.args as never)).toString("latin1")),
+    );
+  };
+  // Without a writer no call gets as far as `Changing`.
+  const handlers = Object.assign(
+    new Changing(files, writer!),
+    readingHandlers(files),
+    listingHandlers(files),
+    { null: () => {} },
+  );
+  const mount = mountV3Service({
+    null: () => {},
+    mnt: (path, context) =>
+      turns.beside(async () => {
+        try {
+          let directory = await files.root();
+          for (const name of path.split("/").filter(Boolean))
+            directory = await lookUp(files, userOf(context), directory, name);
+          requireDirectory(userOf(context), directory, 0);
+          return {
+            fhsStatus: Mountstat3.MNT3_OK,
+            mountinfo: { fhandle: directory.handle, authFlavors: [AuthFlavor.AUTH_SYS] },
+          };
+        } catch (error) {
+          const status = failed(error);
+          const same = Object.values(Mountstat3).find((one) => one === status);
+          return { fhsStatus: same || Mountstat3.MNT3ERR_IO };
+        }
+      }),
+    // Who has mounted what is only ever a guess (RFC 1813 §5.0), and is not kept.
+    dump: () => null,
+    umnt: () => {},
+    umntall: () => {},
+    export: () => ({ exDir: "/", exGroups: null, exNext: null }),
+  });
+  return [interceptService(nfs.nfsV3Service(handlers), inTurn), mount];
+}
