@@ -91,7 +91,7 @@ function writerOf(fs: PromisesFs, inodes: Inodes, opener: Opener): FileWriter<Pa
       const path = at(directory, name);
       if (what.type === "symlink") await fs.symlink(nativeOf(what.target), path);
       else if (what.type === "directory") await fs.mkdir(path, what.mode);
-      else await (await fs.open(path, O_WRONLY | O_CREAT | O_EXCL, what.mode)).close();
+      else await (await fs.open(path, O_WRONLY | O_CREAT | O_EXCL, what.mode | 0o200)).close();
       return inodes.lookup(directory, name);
     },
     write: (file, offset, data, isDurable) =>
@@ -104,7 +104,7 @@ function writerOf(fs: PromisesFs, inodes: Inodes, opener: Opener): FileWriter<Pa
     async change(file, { size, uid, gid, mode, atimeNs, mtimeNs }: FileChanges) {
       const path = nativeOf(file.path);
       if (size !== undefined) await opener.using(file, O_WRONLY, (open) => open.truncate(size));
-      if ((uid ?? gid) !== undefined) await fs.lchown(path, uid ?? file.uid, gid ?? file.gid);
+      if ((uid ?? gid) !== undefined) await inodes.giveTo(file, uid ?? file.uid, gid ?? file.gid);
       // chmod would follow a link, whose own mode means nothing.
       if (mode !== undefined && file.type !== "symlink") await fs.chmod(path, mode);
       if ((atimeNs ?? mtimeNs) === undefined) return;

@@ -16,6 +16,8 @@ interface Inode {
   name: string;
   /** The other names that were seen of a file with several. */
   links: readonly Place[] | undefined;
+  /** Takes the place of what the file system says. */
+  owner?: { readonly uid: number; readonly gid: number };
 }
 
 type Place = Pick<Inode, "parent" | "name">;
@@ -119,6 +121,12 @@ export class Inodes {
     return this.fileOf(inode, path, stats);
   }
 
+  /** A file system on no device, such as memfs, knows no superuser: it would refuse us what we gave away. */
+  async giveTo({ inode, path }: PathFile, uid: number, gid: number): Promise<void> {
+    if (this.device === 0n) inode.owner = { uid, gid };
+    else await this.fs.lchown(nativeOf(path), uid, gid);
+  }
+
   /** A name of the file was removed. */
   unlinked({ inode, type, links }: PathFile): void {
     if (type !== "directory" && links > 1) return;
@@ -200,8 +208,8 @@ export class Inodes {
       type: typeOf(stats),
       mode: Number(stats.mode) & 0o7777,
       links: Number(stats.nlink),
-      uid: Number(stats.uid),
-      gid: Number(stats.gid),
+      uid: inode.owner?.uid ?? Number(stats.uid),
+      gid: inode.owner?.gid ?? Number(stats.gid),
       size: Number(stats.size),
       atimeNs: nsOf(stats, "a"),
       mtimeNs: nsOf(stats, "m"),
