@@ -39,6 +39,14 @@ const SHARED_SIGNALS: Plugin = {
   },
 };
 
+/** The NFS server would make the script of `kv_client` a quarter larger, so it lies beside it until `mount` asks for it. */
+const NFS_APART: Plugin = {
+  name: "nfs-apart",
+  setup({ onResolve }) {
+    onResolve({ filter: /\/nfs\/index\.js$/ }, () => ({ path: "./nfs.cjs", external: true }));
+  },
+};
+
 function licenceOf(name: string): string {
   const text = readFileSync(join(ROOT, "node_modules", name, "LICENSE"), "utf8");
   return `/*! Contains ${name}:\n\n${text.trim()}\n*/`;
@@ -101,7 +109,15 @@ async function replaceProgram(name: string, code: string): Promise<void> {
 
 async function bundleClient(): Promise<void> {
   const options = { external: ["debug", "diff", "@peculiar/x509", "pkijs", "asn1js"], minifySyntax: true };
-  await bundleScript("kv-client", "script", { ...options, plugins: [NO_CHILD_PROCESSES] });
+  await bundleScript("kv-client", "script", { ...options, plugins: [NO_CHILD_PROCESSES, NFS_APART] });
+  await build({
+    ...optionsFor("kv-client", [], ""),
+    entryPoints: [join(ROOT, "dist", "nfs", "index.js")],
+    outfile: join(ROOT, "dist", "cli", "kv-client", "nfs.cjs"),
+    format: "cjs",
+    define: { "import.meta.url": "__filename" },
+    external: ["debug"],
+  });
   await bundleScript("kv-client", "quick", { ...options, plugins: [NO_CHILD_PROCESSES, QUICK_ONLY] });
   await replaceProgram(
     "kv-client",

@@ -30,6 +30,7 @@ import { addLease } from "./definitions/lease.ts";
 import { addLock } from "./definitions/lock.ts";
 import { addLs } from "./definitions/ls.ts";
 import { addMember, addMoveLeader } from "./definitions/member.ts";
+import { addMount } from "./definitions/mount.ts";
 import { addPut } from "./definitions/put.ts";
 import { addRange } from "./definitions/range.ts";
 import { addRelay } from "./definitions/relay.ts";
@@ -71,6 +72,7 @@ const COMMANDS = [
   addLease,
   addExport,
   addImport,
+  addMount,
   addShell,
   addStatus,
   addMember,

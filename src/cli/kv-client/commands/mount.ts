@@ -1,0 +1,66 @@
+import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
+import type { KvClient } from "../../../kv/client/kv-client.ts";
+import { parsePosition } from "../../../kv/client/watch-position.ts";
+import { mountNfs } from "../../../nfs/index.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import type { CommandContext } from "../command-context.ts";
+import { parseData } from "../data-text.ts";
+import { Keys } from "../mount/keys.ts";
+import { StoreFiles } from "../mount/store-files.ts";
+
+export interface MountOptions {
+  readonly prefix?: string;
+  readonly revision?: number;
+  readonly port?: number;
+}
+
+/** Each call that fails has the same to say. */
+const REPEAT_MS = 60_000;
+
+/** Shows the keys as files, until the user stops the command. */
+export async function mount(
+  { io, options, connect, note }: CommandContext,
+  path: string,
+  { prefix: text = "", revision = 0, port }: MountOptions,
+): Promise<void> {
+  const [kv, prefix] = [connect(), parseData(text, options.hex)];
+  // What would fail each read fails the command.
+  await kv.entries({ prefix, revision, limit: 1 }).next();
+  const identity = [await clusterOf(kv, prefix, options.timeout), revision, prefix].join();
+  let quietUntilMs = 0;
+  const tell = (problem: string): void => {
+    if (performance.now() < quietUntilMs) return;
+    quietUntilMs = performance.now() + REPEAT_MS;
+    void note(problem);
+  };
+  const keys = new Keys(kv, prefix, ({ message }) => tell(`${message}; readers wait`));
+  const owner = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0, umask: process.umask() };
+  const files = new StoreFiles(keys, { revision, identity, ...owner });
+  const stopped = io.orInterrupted(new Promise<never>(() => {}));
+  const mounted = await mountNfs(files, path, {
+    port,
+    onError: (error) => tell(describeSystemError(error)),
+  }).catch((error) => {
+    const code = errnoOf(error);
+    if (code === undefined || code === "EAGAIN") throw error;
+    const advice = code === "LISTEN_FAILED" ? "; is another kv_client mount running?" : "";
+    throw new CommandFailure(ExitCode.USAGE, `${path}: ${describeSystemError(error)}${advice}`);
+  });
+  const { directory, command, failure } = mounted;
+  if (failure !== undefined) await note(`not mounted: ${failure}`);
+  const line =
+    failure === undefined ? `mounted on ${directory}` : `serving; to mount, run as root:\n  ${command}`;
+  const json = { directory, port: mounted.port, mounted: failure === undefined, command };
+  await io.stdout.write(`${options.output === "json" ? JSON.stringify(json) : line}\n`);
+  await stopped;
+  const unmount = await mounted.close();
+  if (unmount !== undefined)
+    await note(`still mounted, so readers wait: start this command again, or run as root: ${unmount}`);
+}
+
+async function clusterOf(kv: KvClient, prefix: Uint8Array, timeoutMs: number): Promise<number> {
+  const batches = kv.watchBatches({ prefix, timeoutMs });
+  const { value } = await batches.next();
+  await batches.return();
+  return parsePosition(value!.position).cluster;
+}

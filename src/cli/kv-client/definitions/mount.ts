@@ -1,0 +1,21 @@
+import type { Command } from "commander";
+import type { Runner } from "../command-context.ts";
+import { integerParser } from "../option-values.ts";
+import { revisionOption } from "./shared-options.ts";
+
+export function addMount(program: Command, run: Runner): void {
+  program
+    .command("mount <directory>")
+    .summary("Show the keys as files that can be read.")
+    .description(
+      "Show the keys as files in DIRECTORY, read only, until the command is stopped. The past is in .at/REVISION. Users of this machine read with the rights of --certs, as far as your umask lets them. Mounting takes root and Linux: otherwise the command for root is printed.",
+    )
+    .option("--prefix <text>", "show only keys that begin with this, such as app/, and without it")
+    .addOption(revisionOption())
+    .option(
+      "--port <number>",
+      "of the NFS server on 127.0.0.1 (default: always the same for a directory)",
+      integerParser(1, 65_535),
+    )
+    .action(run(() => import("../commands/mount.ts"), "mount"));
+}

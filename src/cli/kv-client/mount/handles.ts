@@ -1,0 +1,78 @@
+import { fileError } from "../../../nfs/index.ts";
+
+export const Kind = { LEVEL: 0, VALUE: 1, PAST: 2 } as const;
+export type Kind = (typeof Kind)[keyof typeof Kind];
+
+/** What a handle names. Each value that a key has had is a file of its own, so nobody reads parts of two. */
+export interface Place {
+  readonly kind: Kind;
+  /** Of a place below `.at/REVISION`; else 0. */
+  readonly at: number;
+  /** The key without the mount's prefix, a character for each byte. That of a level ends with `/`, or is empty. */
+  readonly path: string;
+  /** Of a value. */
+  readonly modRevision: number;
+  readonly size: number;
+}
+
+export const ROOT: Place = { kind: Kind.LEVEL, at: 0, path: "", modRevision: 0, size: 0 };
+
+/** kind 1, tag 4, at 8, modRevision 8, size 3, length of the path 2. Then the path, or its beginning and its hash. */
+const HEAD_BYTES = 26;
+const HANDLE_BYTES = 64;
+const BEGINNING_BYTES = 22;
+
+/**
+ * @param tag  tells cluster, prefix and revision of the mount from others. The root has none, so that the mount can be
+ *   taken up with others
+ * @param hashOf  32 hex digits
+ */
+export function handleOf(
+  { kind, at, path, modRevision, size }: Place,
+  tag: number,
+  hashOf: (path: string) => string,
+): Buffer {
+  const handle = Buffer.allocUnsafe(Math.min(HANDLE_BYTES, HEAD_BYTES + path.length));
+  handle.writeUInt8(kind, 0);
+  handle.writeUInt32BE(isRoot({ kind, at, path }) ? 0 : tag, 1);
+  handle.writeDoubleBE(at, 5);
+  handle.writeDoubleBE(modRevision, 13);
+  handle.writeUIntBE(size, 21, 3);
+  handle.writeUInt16BE(path.length, 24);
+  handle.write(path, HEAD_BYTES, "latin1");
+  if (HEAD_BYTES + path.length > HANDLE_BYTES)
+    handle.write(hashOf(path), HEAD_BYTES + BEGINNING_BYTES, "hex");
+  return handle;
+}
+
+/** With a `hash`, `path` is only the beginning of `length` bytes. */
+export function placeOf(
+  bytes: Uint8Array,
+  tag: number,
+): Place & { readonly length: number; readonly hash: string | undefined } {
+  const handle = Buffer.from(bytes);
+  if (handle.length < HEAD_BYTES) throw fileError("EBADHANDLE");
+  const length = handle.readUInt16BE(24);
+  const end = HEAD_BYTES + (HEAD_BYTES + length > HANDLE_BYTES ? BEGINNING_BYTES : length);
+  const place = {
+    kind: handle.readUInt8(0) as Kind,
+    at: handle.readDoubleBE(5),
+    modRevision: handle.readDoubleBE(13),
+    size: handle.readUIntBE(21, 3),
+    path: handle.toString("latin1", HEAD_BYTES, end),
+    length,
+    hash: end < handle.length ? handle.toString("hex", end) : undefined,
+  };
+  const isWhole = handle.length === Math.min(HANDLE_BYTES, HEAD_BYTES + length) && place.kind <= Kind.PAST;
+  if (
+    !isWhole ||
+    ![place.at, place.modRevision].every((revision) => Number.isSafeInteger(revision) && revision >= 0)
+  )
+    throw fileError("EBADHANDLE");
+  if (!isRoot(place) && handle.readUInt32BE(1) !== tag) throw fileError("ESTALE");
+  return place;
+}
+
+export function isRoot({ kind, at, path }: Pick<Place, "kind" | "at" | "path">): boolean {
+  return kind === Kind.LEVEL && at === 0 && path === "";
+}

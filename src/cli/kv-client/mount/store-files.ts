@@ -1,0 +1,232 @@
+import { hash } from "node:crypto";
+import { Recent } from "../../../base/recent.ts";
+import { errnoOf } from "../../../base/system-error.ts";
+import type { KvEntry } from "../../../kv/client/entries.ts";
+import { type DirectoryEntry, type FileInfo, type FileSystem, fileError } from "../../../nfs/index.ts";
+import { handleOf, isRoot, Kind, type Place, placeOf, ROOT } from "./handles.ts";
+import { ENTRY_BYTES, type Keys, MIB } from "./keys.ts";
+import { nameOf, PAST_NAME, partOf, VALUE_NAME } from "./names.ts";
+
+interface StoreFile extends FileInfo {
+  readonly place: Place;
+  /** At which a directory is read; of a value, its `modRevision`. */
+  readonly revision: number;
+}
+
+export interface StoreView {
+  /** What is shown, but for `.at`; 0: the latest. */
+  readonly revision: number;
+  /** The same for mounts whose handles mean the same. */
+  readonly identity: string;
+  readonly uid: number;
+  readonly gid: number;
+  readonly umask: number;
+}
+
+/** The store has no dates: a revision is as many microseconds after 2000. That of a restored cluster is a date itself. */
+const EPOCH_US = Date.UTC(2000, 0) * 1000;
+/** A cookie is the low bits of the revision that is listed, and a position in that listing. */
+const POSITIONS = 2n ** 28n;
+const REVISIONS = 2 ** 34;
+const SLASH = "/";
+
+/** The keys as files that can only be read (docs/nfs.md#mounting-the-store). */
+export class StoreFiles implements FileSystem<StoreFile> {
+  private readonly keys: Keys;
+  private readonly view: StoreView;
+  private readonly tag: number;
+  private readonly values = new Recent<bigint, Buffer>(16 * MIB, ({ length }) => length + ENTRY_BYTES);
+  /** When a file last was its key's value. Its `modRevision` may be long compacted. */
+  private readonly seenAt = new Recent<bigint, number>(10_000);
+  /** Where a listing goes on after a cookie. */
+  private readonly marks = new Recent<string, Buffer>(MIB, ({ length }) => length + ENTRY_BYTES);
+
+  constructor(keys: Keys, view: StoreView) {
+    this.keys = keys;
+    this.view = view;
+    this.tag = hash("sha256", view.identity, "buffer").readUInt32BE();
+  }
+
+  root(): Promise<StoreFile> {
+    return this.directoryAt(ROOT);
+  }
+
+  async find(handle: Uint8Array): Promise<StoreFile> {
+    const { hash: digits, length, ...place } = placeOf(handle, this.tag);
+    const revision = place.at || this.view.revision;
+    if (digits !== undefined) {
+      const path = await this.keys.recall(digits, place.path, { revision }, (key) => [
+        key,
+        key.slice(0, length),
+      ]);
+      if (path === undefined) throw fileError("ESTALE");
+      place.path = path;
+    }
+    if (place.kind !== Kind.VALUE) return this.directoryAt(place);
+    const page = await this.keys.page(place.path, { revision, limit: 1 });
+    const [first] = page.entries;
+    const isCurrent = first?.modRevision === place.modRevision && this.keys.pathOf(first) === place.path;
+    // Without links it is as a file that was replaced: who has it open reads on, and Linux looks up the name again.
+    const file = this.fileOf(place, place.modRevision, Number(isCurrent));
+    if (isCurrent) this.seenAt.set(file.id, page.revision);
+    return file;
+  }
+
+  async lookup({ place, revision }: StoreFile, name: string): Promise<StoreFile> {
+    const file = await (place.kind === Kind.PAST ? this.pastAt(name) : this.named(place, revision, name));
+    if (file === undefined) throw fileError("ENOENT");
+    return file;
+  }
+
+  async parent({ place, revision }: StoreFile): Promise<StoreFile> {
+    if (place.path !== "")
+      return this.fileOf({ ...place, path: place.path.replace(/[^/]*\/$/, "") }, revision);
+    return this.directoryAt(place.at === 0 ? ROOT : { ...ROOT, kind: Kind.PAST });
+  }
+
+  async *list(
+    directory: StoreFile,
+    after: bigint,
+    expected: number,
+  ): AsyncGenerator<DirectoryEntry<StoreFile>> {
+    // Whoever walks the mount would walk all history.
+    if (directory.place.kind === Kind.PAST) return;
+    const age = after === 0n ? 0 : (directory.revision + REVISIONS - Number(after / POSITIONS)) % REVISIONS;
+    if (age !== 0 && (age < 0 || age >= directory.revision)) throw fileError("EBADCOOKIE");
+    try {
+      yield* this.listAt(directory, directory.revision - age, after % POSITIONS, expected);
+    } catch (error) {
+      throw age > 0 && errnoOf(error) === "ESTALE" ? fileError("EBADCOOKIE") : error;
+    }
+  }
+
+  async read({ id, place }: StoreFile, offset: number, count: number): Promise<Uint8Array> {
+    let value = this.values.get(id);
+    if (value === undefined) {
+      const entry = await this.keys.entry(place.path, this.seenAt.get(id) ?? place.modRevision, true);
+      if (entry?.modRevision !== place.modRevision) throw fileError("ESTALE");
+      // A copy, since small buffers share their memory with others.
+      value = Buffer.from(new Uint8Array(entry.value).buffer);
+      this.values.set(id, value);
+    }
+    return value.subarray(offset, offset + count);
+  }
+
+  private async named(level: Place, revision: number, name: string): Promise<StoreFile | undefined> {
+    if (name === PAST_NAME && isRoot(level)) return this.fileOf({ ...ROOT, kind: Kind.PAST }, revision);
+    if (name === VALUE_NAME) return this.ownValueOf(level, revision);
+    const { text, hash: digits } = partOf(name);
+    const partsOf = (path: string): string[] => [path.slice(level.path.length).replace(/\/$/, "")];
+    const part =
+      digits === undefined
+        ? text
+        : await this.keys.recall(digits, level.path + text, { revision, separator: SLASH }, partsOf);
+    if (part === undefined || part.includes(SLASH) || nameOf(part, this.keys.hashOf) !== name)
+      return undefined;
+    const path = level.path + part;
+    const [isLevel, entry] = await Promise.all([
+      this.keys.hasLevel(path + SLASH, revision),
+      this.keys.entry(path, revision),
+    ]);
+    return isLevel
+      ? this.fileOf({ ...level, path: path + SLASH }, revision)
+      : entry && this.childOf(level, entry, revision);
+  }
+
+  private async pastAt(name: string): Promise<StoreFile | undefined> {
+    if (!/^[1-9]\d*$/.test(name) || !Number.isSafeInteger(Number(name))) return undefined;
+    return this.directoryAt({ ...ROOT, at: Number(name) }).catch((error) =>
+      errnoOf(error) === "ESTALE" ? undefined : Promise.reject(error),
+    );
+  }
+
+  /** Of the level `a/`, the key `a`. */
+  private async ownValueOf(level: Place, revision: number): Promise<StoreFile | undefined> {
+    const entry = level.path === "" ? undefined : await this.keys.entry(level.path.slice(0, -1), revision);
+    return entry && this.childOf(level, entry, revision);
+  }
+
+  /** Position 1 is that of the level's own value; each key or level in it has one of those that follow. */
+  private async *listAt(
+    { id, place }: StoreFile,
+    revision: number,
+    after: bigint,
+    limit: number,
+  ): AsyncGenerator<DirectoryEntry<StoreFile>> {
+    const cookieAt = (position: bigint): bigint => BigInt(revision % REVISIONS) * POSITIONS + position;
+    const own = after === 0n ? await this.ownValueOf(place, revision) : undefined;
+    if (own !== undefined) yield { name: VALUE_NAME, cookie: cookieAt(1n), file: own };
+    const mark = this.marks.get(`${id} ${cookieAt(after)}`);
+    let position = mark === undefined ? 1n : after - 1n;
+    for (let from: Buffer | undefined = mark ?? Buffer.alloc(0); from !== undefined; ) {
+      // Without a mark, as after a restart, the position is counted out in answers as large as they come.
+      const most = after - position > limit ? {} : { limit: limit + 2 };
+      const { entries, next } = await this.keys.page(place.path, {
+        revision,
+        separator: SLASH,
+        from,
+        ...most,
+      });
+      const paths = new Set(entries.map((entry) => this.keys.pathOf(entry)));
+      const last = [...paths].at(-1)!;
+      for (const entry of entries) {
+        if (++position <= after) continue;
+        const [path, cookie] = [this.keys.pathOf(entry), cookieAt(position)];
+        // A level takes the name of a key, and may come in a later answer.
+        const level = path + SLASH;
+        if (
+          !entry.isLevel &&
+          (level > last && next ? await this.keys.hasLevel(level, revision) : paths.has(level))
+        )
+          continue;
+        this.marks.set(`${id} ${cookie}`, entry.key);
+        const name = nameOf(path.slice(place.path.length, entry.isLevel ? -1 : undefined), this.keys.hashOf);
+        yield { name, cookie, file: this.childOf(place, entry, revision) };
+      }
+      from = next;
+    }
+  }
+
+  /** Its time is the store's revision: what clients have cached of names lasts until any key changes. */
+  private async directoryAt(place: Place): Promise<StoreFile> {
+    const { revision } = await this.keys.page(place.path, {
+      revision: place.at || this.view.revision,
+      limit: 1,
+    });
+    return this.fileOf(place, revision);
+  }
+
+  private childOf({ at }: Place, entry: KvEntry, revision: number): StoreFile {
+    const { isLevel, modRevision, size } = entry;
+    const place = {
+      kind: isLevel ? Kind.LEVEL : Kind.VALUE,
+      at,
+      path: this.keys.pathOf(entry),
+      modRevision,
+      size,
+    };
+    return this.fileOf(place, isLevel ? revision : modRevision);
+  }
+
+  private fileOf(place: Place, revision: number, links: number = 1): StoreFile {
+    const handle = handleOf(place, this.tag, this.keys.hashOf);
+    const { uid, gid, umask } = this.view;
+    const timeNs = BigInt(revision < EPOCH_US ? EPOCH_US + revision : revision) * 1000n;
+    const isValue = place.kind === Kind.VALUE;
+    return {
+      handle,
+      id: BigInt(`0x${hash("sha256", handle).slice(0, 16)}`),
+      type: isValue ? "file" : "directory",
+      mode: (isValue ? 0o444 : 0o555) & ~umask,
+      links,
+      uid,
+      gid,
+      size: place.size,
+      atimeNs: timeNs,
+      mtimeNs: timeNs,
+      ctimeNs: timeNs,
+      place,
+      revision,
+    };
+  }
+}

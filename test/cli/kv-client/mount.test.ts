@@ -1,0 +1,225 @@
+/** `kv_client mount` call by call, where it cannot mount and only serves. Linux mounts it in nfs/kernel/kernel.test.ts. */
+import { hash } from "node:crypto";
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import fc from "fast-check";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { nameOf, partOf } from "../../../src/cli/kv-client/mount/names.ts";
+import type { KvClient } from "../../../src/kv/index.ts";
+import { Ftype3 } from "../../../src/nfs/gen/nfs.ts";
+import { stringToBytes } from "../../../src/xdr/index.ts";
+import { cookieverf, NfsCaller, resok, statusOf } from "../../nfs/support.ts";
+import { KV_CLIENT, type RunningProgram, start } from "../../support/child-programs.ts";
+import { eventually, HopelessError } from "../../support/eventually.ts";
+import { RealCluster } from "../../support/real-cluster.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { seededRandom } from "../../support/seeded-random.ts";
+
+let cluster: RealCluster;
+let kv: KvClient;
+let mounts: { readonly program: RunningProgram; readonly nfs: NfsCaller }[] = [];
+
+test.before(async () => {
+  cluster = await RealCluster.start({ size: 1 });
+  kv = cluster.client();
+});
+test.after.each(() => {
+  for (const { program, nfs } of mounts) {
+    nfs.connection.close();
+    program.process.kill("SIGKILL");
+  }
+  mounts = [];
+});
+test.after(async () => void (await cluster.stop()));
+
+/** Without a PATH it finds no mount(8). */
+function startMount(...args: string[]): RunningProgram {
+  return start([
+    "env",
+    "PATH=",
+    process.execPath,
+    KV_CLIENT,
+    `--server=${cluster.addresses}`,
+    "--timeout=60s",
+    "mount",
+    ...args,
+  ]);
+}
+
+async function mount(...flags: string[]): Promise<NfsCaller> {
+  const program = startMount(scratchDirectory(), "--output=json", ...flags);
+  const { port } = await eventually("it serves", () => {
+    if (program.process.exitCode !== null) throw new HopelessError(program.stderr());
+    return JSON.parse(program.stdout());
+  });
+  mounts.push({ program, nfs: new NfsCaller(port) });
+  return mounts.at(-1)!.nfs;
+}
+
+async function put(pairs: Iterable<readonly [string, string]>): Promise<number> {
+  const txn = kv.txn();
+  for (const [key, value] of pairs) txn.put(Buffer.from(key, "latin1"), value);
+  return (await txn.commit()).revision;
+}
+
+/** The handles of all files by their paths. Each name that is listed is looked up too. */
+async function walk(nfs: NfsCaller, dir: Uint8Array, path: string = ""): Promise<[string, Uint8Array][]> {
+  const files: [string, Uint8Array][] = [];
+  for await (const { name, nameHandle, nameAttributes } of nfs.entries(dir)) {
+    assert.equal((await resok(nfs.lookup({ dir, name }))).object, nameHandle, path + name);
+    if (nameAttributes!.type === Ftype3.NF3REG) files.push([path + name, nameHandle!]);
+    else {
+      assert.equal((await resok(nfs.lookup({ dir: nameHandle!, name: ".." }))).object, dir);
+      files.push(...(await walk(nfs, nameHandle!, `${path}${name}/`)));
+    }
+  }
+  return files;
+}
+
+const PIECES = [
+  "a",
+  "/",
+  "/",
+  ".",
+  ".at",
+  "%",
+  "%25",
+  "value",
+  "%~",
+  "\0",
+  "-",
+  "\xff",
+  "\xc3\xa4",
+  "x".repeat(130),
+];
+
+test("each part of a key has a name that a file may have, and that leads back to it", () => {
+  const hashOf = (part: string): string => hash("md5", part);
+  const parts = fc
+    .array(fc.constantFrom(...PIECES.filter((piece) => piece !== "/")))
+    .map((all) => all.join(""));
+  const property = fc.property(parts, (part) => {
+    const name = nameOf(part, hashOf);
+    assert.ok(stringToBytes(name).length <= 255 && !/^(|\.|\.\.|\.at|%value)$|\0/.test(name));
+    const { text, hash: digits } = partOf(name);
+    assert.ok(digits === undefined ? text === part : digits === hashOf(part) && part.startsWith(text));
+  });
+  fc.assert(property, { seed: 45, numRuns: 2_000 });
+});
+
+test("the names are those of the manual", async () => {
+  const names = {
+    "db/host": "db/host",
+    "/lead": "%/lead",
+    "dir/": "dir/%",
+    "a/../b": "a/%../b",
+    ".at": "%.at",
+    "50%": "50%",
+    "%x\0": "%%25x%00",
+    both: "both/%value",
+    "both/in": "both/in",
+  };
+  await put(Object.keys(names).map((key) => [`names/${key}`, key]));
+  const nfs = await mount("--prefix=names/");
+  const found = await Promise.all(
+    (await walk(nfs, await nfs.root())).map(async ([path, file]) => [await nfs.text(file), path]),
+  );
+  assert.equal(Object.fromEntries(found), names);
+  for (const name of ["%db", "%value", "nothing"])
+    assert.is(await statusOf(nfs.lookup({ dir: await nfs.root(), name })), "NOENT");
+});
+
+test("every key is exactly one file, whose handle another process understands", async () => {
+  const random = seededRandom(45);
+  const piece = (): string => PIECES[Math.floor(random() * PIECES.length)]!;
+  const drawn = Array.from({ length: 200 }, () => Array.from({ length: random() * 7 }, piece).join(""));
+  // The level a/ comes pages after the key a.
+  const between = Array.from({ length: 40 }, (_, i) => `a-${i}`);
+  const keys = [...new Set([...drawn, ...between, "a", "a/a", "y".repeat(4092), `${"z".repeat(4091)}/`])];
+  await put(keys.map((key, i) => [`all/${key}`, String(i)]));
+  const [nfs, other] = [await mount("--prefix=all/"), await mount("--prefix=all/")];
+  const files = await walk(nfs, await nfs.root());
+  const values = await Promise.all(files.map(async ([, file]) => Number(await other.text(file))));
+  assert.equal(
+    values.sort((a, b) => a - b),
+    [...keys.keys()],
+  );
+  const third = await mount("--prefix=all/");
+  for (const [path, file] of files.filter(([name]) => name.includes("%~")))
+    assert.equal(await third.at(path), file);
+  assert.is(await statusOf((await mount("--prefix=al")).getattr(files[0]![1])), "STALE");
+});
+
+test("an open file keeps its value, through a put, a deletion and a compaction; the past has it too", async () => {
+  const revision = await put([
+    ["past/key", "old"],
+    ["past/unread", "old"],
+  ]);
+  const [nfs, pinned] = [
+    await mount("--prefix=past/"),
+    await mount("--prefix=past/", `--revision=${revision}`),
+  ];
+  const [file, unread] = [await nfs.at("key"), await nfs.at("unread")];
+  await put([["past/key", "newer"]]);
+  assert.equal([await nfs.text(file), await nfs.text(await nfs.at("key"))], ["old", "newer"]);
+  assert.is(await nfs.text(await nfs.at(`.at/${revision}/key`)), "old");
+  assert.is(await pinned.text(await pinned.at("key")), "old");
+  const past = await nfs.at(".at");
+  assert.equal([await nfs.names(await nfs.root()), await nfs.names(past)], [["key", "unread"], []]);
+
+  await kv.compact(await put([["elsewhere", ""]]));
+  await nfs.getattr(unread);
+  await kv.delete("past/unread");
+  assert.is(await nfs.text(unread), "old");
+  for (const name of [String(revision), "99999999", "01", "x"])
+    assert.is(await statusOf(nfs.lookup({ dir: past, name })), "NOENT");
+  assert.is(await statusOf(pinned.getattr(await nfs.root())), "STALE");
+  assert.is(await statusOf(nfs.put(file, "x")), "ROFS");
+});
+
+test("a listing goes on as it began, in another process too, until its revision is compacted", async () => {
+  const names = Array.from({ length: 100 }, (_, i) => String(1000 + i));
+  await put(names.map((name) => [`list/${name}`, ""]));
+  const [nfs, other] = [await mount("--prefix=list/"), await mount("--prefix=list/")];
+  const dir = await nfs.root();
+  const { cookie, name } = (await nfs.page(dir, 0n, 8_000)).entries.at(-1)!;
+  await kv.deleteRange({ prefix: "list/" });
+  for (const server of [nfs, other])
+    assert.equal(await server.names(dir, cookie), names.slice(names.indexOf(name) + 1));
+  assert.equal(await nfs.names(dir), []);
+  await kv.compact(await put([["elsewhere", ""]]));
+  for (const wrong of [cookie, 2n ** 64n - 1n])
+    assert.is(await statusOf(nfs.readdir({ dir, cookie: wrong, cookieverf, count: 999 })), "BAD_COOKIE");
+  const random = seededRandom(45);
+  for (let length = 0; length <= 64; length++)
+    assert.match(
+      await statusOf(nfs.getattr(Uint8Array.from({ length }, () => random() * 256))),
+      /BADHANDLE|STALE/,
+    );
+});
+
+test("where it cannot mount it prints the command for root; what cannot work ends it", async () => {
+  const directory = join(scratchDirectory(), "it's here");
+  const missing = await startMount(directory).ended;
+  assert.equal(
+    [missing.code, missing.stderr],
+    [2, `kv_client: ${directory}: no such file or directory (ENOENT)\n`],
+  );
+  mkdirSync(directory);
+  assert.is((await startMount(directory, "--revision=99999999").ended).code, 4);
+  const program = startMount(directory);
+  const [, port] = await eventually("it serves", () => /port=(\d+).*\n/.exec(program.stdout()) ?? undefined);
+  assert.match(
+    program.stdout(),
+    /^serving; to mount, run as root:\n {2}mount -t nfs -o \S+,ro 127.0.0.1:\/ '.*it'\\''s here'\n$/,
+  );
+  assert.match(
+    (await startMount(directory, `--port=${port}`).ended).stderr,
+    "is another kv_client mount running?",
+  );
+  program.process.kill("SIGTERM");
+  assert.is((await program.ended).code, 0);
+});
+
+test.run();
