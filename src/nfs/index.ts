@@ -6,6 +6,7 @@
  * ```
  */
 export { fromPromises } from "./adapter/adapter.ts";
+export { blockingFs } from "./adapter/blocking-fs.ts";
 export type { PromisesFile, PromisesFs, PromisesStats } from "./adapter/promises-fs.ts";
 export * from "./file-system.ts";
 export { mountNfs, type NfsMount, type NfsMountOptions } from "./mount.ts";

@@ -30,6 +30,11 @@ export interface NfsMount {
 const HOST = "127.0.0.1";
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const LINKS_MAX = 40;
+/** `mount` waits for a file system that says EAGAIN. */
+const PATIENCE = { timeout: 120_000, killSignal: "SIGKILL" } as const;
+
+/** Of the mounts of this process. */
+const closers = new Set<() => Promise<unknown>>();
 
 /**
  * Serves a file system on loopback and mounts it, on Linux. A mount that an earlier process has left there is taken
@@ -68,11 +73,13 @@ export async function mountNfs(
   const mounted = oldPort === undefined ? failureOf(mount) : undefined;
   const end = async (): Promise<string | undefined> => {
     await mounted;
-    // Lazily, so that a shell in the directory does not keep a mount whose server has gone.
-    const unmount = ["umount", "-l", directory];
+    // Lazily, so that a shell in the directory does not keep a mount whose server has gone; and without a look
+    // at the mount, which may not answer.
+    const unmount = ["umount", "-lci", directory];
     const isLeft = (await portMountedAt(directory)) === port && (await failureOf(unmount)) !== undefined;
     await server.close();
-    for (const signal of SIGNALS) process.off(signal, onSignal);
+    closers.delete(close);
+    if (closers.size === 0) for (const signal of SIGNALS) process.off(signal, onSignal);
     return isLeft ? shellLine(unmount) : undefined;
   };
   let ended: Promise<string | undefined> | undefined;
@@ -80,12 +87,15 @@ export async function mountNfs(
     ended ??= end();
     return ended;
   };
-  const onSignal = async (signal: NodeJS.Signals): Promise<void> => {
-    await close();
-    if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
-  };
-  for (const signal of SIGNALS) process.on(signal, onSignal);
+  if (closers.size === 0) for (const signal of SIGNALS) process.prependListener(signal, onSignal);
+  closers.add(close);
   return { directory, port, command: shellLine(mount), failure: await mounted, close };
+}
+
+async function onSignal(signal: NodeJS.Signals): Promise<void> {
+  const wouldEnd = process.listenerCount(signal) === 1;
+  await Promise.allSettled([...closers].map((close) => close()));
+  if (wouldEnd) process.kill(process.pid, signal);
 }
 
 /** As `realpath`, but without a look at a mount that nobody serves, which would never return. */
@@ -116,7 +126,7 @@ async function portMountedAt(directory: string): Promise<number | undefined> {
 /** Runs a command. Undefined: it has succeeded. */
 function failureOf([program, ...args]: readonly string[]): Promise<string | undefined> {
   return new Promise((done) =>
-    execFile(program!, args, (error, _stdout, stderr) =>
+    execFile(program!, args, PATIENCE, (error, _stdout, stderr) =>
       done(error === null ? undefined : stderr.split("\n")[0] || error.message),
     ),
   );

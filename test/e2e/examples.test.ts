@@ -9,6 +9,7 @@ import { mountV3Service } from "../../examples/mount/mount.ts";
 import { KvClient } from "../../src/kv/index.ts";
 import { connectRpcbind, RpcServer } from "../../src/oncrpc/index.ts";
 import { RpcbindServer } from "../../src/rpcbind/rpcbind-server.ts";
+import { NfsCaller } from "../nfs/support.ts";
 import { Bundles } from "../support/bundle.ts";
 import { type Outcome, ROOT, run, start } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
@@ -94,6 +95,19 @@ testThatNeeds(lackOf(missingCPackages()), "calculator: the client in C gets the 
     assert.is((await run([program, "7", "/", "0", port])).stdout, "cannot divide by zero\n");
   }),
 );
+
+test("nfs-memory: where it cannot mount, it serves until a signal ends it", async () => {
+  const program = start(["env", "PATH=", ...example("nfs-memory.ts", scratchDirectory())], { cwd: ROOT });
+  const [, port] = await eventually(
+    "it serves",
+    () => /^as root, run: mount .*port=(\d+),/.exec(program.stdout()) ?? undefined,
+  );
+  const nfs = new NfsCaller(Number(port));
+  assert.is(await nfs.text(await nfs.at("hello.txt")), "Hello World\n");
+  nfs.connection.close();
+  program.process.kill("SIGINT");
+  assert.is((await program.ended).signal, "SIGINT");
+});
 
 test("list-programs and mount: what an rpcbind has, and what a MOUNT that it knows exports", async () => {
   const [port] = (await freePorts(1)) as [number];

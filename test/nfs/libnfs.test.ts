@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { memfs } from "memfs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { fromPromises, serveNfs } from "../../src/nfs/index.ts";
+import { blockingFs, fromPromises, serveNfs } from "../../src/nfs/index.ts";
 import { RecordReader } from "../../src/oncrpc/index.ts";
 import { ROOT, run } from "../support/child-programs.ts";
 import { lackOf, testThatNeeds } from "../support/needs.ts";
@@ -27,7 +27,7 @@ testThatNeeds(
   async () => {
     const [program, directory] = [join(scratchDirectory(), "libnfs"), scratchDirectory()];
     execFileSync("gcc", ["-Wall", "-Werror", join(ROOT, "test/nfs/libnfs.c"), "-lnfs", "-o", program]);
-    const server = await serveNfs(await fromPromises(promises, directory));
+    const server = await serveNfs(await fromPromises(blockingFs, directory));
     const proxy = await TcpProxy.listen(server.port);
     const { code, stdout } = await run([program, String(proxy.port)]);
     await Promise.all([proxy.close(), server.close()]);

@@ -11,7 +11,7 @@ import {
   StableHow,
   TimeHow,
 } from "../../src/nfs/gen/nfs.ts";
-import { fromPromises, type NfsServer, serveNfs } from "../../src/nfs/index.ts";
+import { blockingFs, fromPromises, type NfsServer, serveNfs } from "../../src/nfs/index.ts";
 import { AcceptStat, type RpcAcceptedError } from "../../src/oncrpc/index.ts";
 import { encodeXdr } from "../../src/xdr/index.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
@@ -32,7 +32,7 @@ interface Served {
 function onBoth(
   name: string,
   body: (served: Served) => Promise<void>,
-  kinds = ["a directory", "memfs"],
+  kinds = ["a directory", "blockingFs", "memfs"],
 ): void {
   for (const kind of kinds)
     test(`${name} (${kind})`, async () => {
@@ -45,7 +45,9 @@ function onBoth(
         callers[callers.push(new NfsCaller(servers.at(-1)!.port, uid)) - 1]!;
       const restart: Served["restart"] = async (options) => {
         servers.push(
-          await serveNfs(await fromPromises(fs, path, options), { onError: (error) => errors.push(error) }),
+          await serveNfs(await fromPromises(kind === "blockingFs" ? blockingFs : fs, path, options), {
+            onError: (error) => errors.push(error),
+          }),
         );
         return as(0);
       };
@@ -292,6 +294,14 @@ onBoth(
     assert.is(await change(user, own, { uid: 0 }), "PERM");
     assert.is(await change(user, own, { mode: 0o4777 }), "OK");
     assert.is((await resok(other.put(own, "x"))).wcc.after!.mode, 0o777);
+  },
+  ["memfs"],
+);
+
+onBoth(
+  "a file that does not fit is FBIG",
+  async ({ nfs, root }) => {
+    assert.is(await statusOf(nfs.put(await nfs.file(root, "f"), "x", 2n ** 52n)), "FBIG");
   },
   ["memfs"],
 );

@@ -26,6 +26,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
     "examples/calculator/client.ts",
     "examples/mount/exports.ts",
     "examples/list-programs.ts",
+    "examples/nfs-memory.ts",
     "examples/store/notes.ts",
     "examples/store/counter.ts",
     "examples/store/seats.ts",

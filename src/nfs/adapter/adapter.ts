@@ -150,6 +150,9 @@ class Opener {
       if (open === undefined || !this.inodes.isSame(file.inode, await open.stat(BIGINT)))
         throw fileError("ESTALE");
       return await use(open);
+    } catch (error) {
+      // So memfs refuses a file that no buffer can hold.
+      throw errnoOf(error) === "ERR_OUT_OF_RANGE" ? fileError("EFBIG") : error;
     } finally {
       await open?.close();
     }

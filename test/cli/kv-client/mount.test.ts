@@ -1,3 +1,4 @@
+// test-limit-ms: 300000
 /** `kv_client mount` call by call, where it cannot mount and only serves. Linux mounts it in nfs/kernel/kernel.test.ts. */
 import { hash } from "node:crypto";
 import { mkdirSync } from "node:fs";
@@ -5,14 +6,24 @@ import { join } from "node:path";
 import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { errnoOf } from "../../../src/base/system-error.ts";
+import { Keys } from "../../../src/cli/kv-client/mount/keys.ts";
 import { nameOf, partOf } from "../../../src/cli/kv-client/mount/names.ts";
-import type { KvClient } from "../../../src/kv/index.ts";
+import { KvClient } from "../../../src/kv/index.ts";
 import { Ftype3 } from "../../../src/nfs/gen/nfs.ts";
 import { stringToBytes } from "../../../src/xdr/index.ts";
 import { cookieverf, NfsCaller, resok, statusOf } from "../../nfs/support.ts";
+import {
+  Authority,
+  CERTIFICATE_TOOLS_MISSING,
+  certificateFolder,
+  type Wish,
+} from "../../support/certificates.ts";
 import { KV_CLIENT, type RunningProgram, start } from "../../support/child-programs.ts";
 import { eventually, HopelessError } from "../../support/eventually.ts";
-import { RealCluster } from "../../support/real-cluster.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { lackOf, testThatNeeds } from "../../support/needs.ts";
+import { RealCluster, withServers } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 
@@ -40,7 +51,7 @@ function startMount(...args: string[]): RunningProgram {
     "PATH=",
     process.execPath,
     KV_CLIENT,
-    `--server=${cluster.addresses}`,
+    ...(args.some((arg) => arg.startsWith("--server")) ? [] : [`--server=${cluster.addresses}`]),
     "--timeout=60s",
     "mount",
     ...args,
@@ -198,6 +209,52 @@ test("a listing goes on as it began, in another process too, until its revision 
       /BADHANDLE|STALE/,
     );
 });
+
+test("while no server answers, readers are told to wait", async () => {
+  const outages: unknown[] = [];
+  const absent = new KvClient({ servers: [`127.0.0.1:${await freePorts(1)}`], timeoutMs: 50 });
+  const keys = new Keys(absent, Buffer.alloc(0), ({ code }) => outages.push(code));
+  assert.equal([await keys.entry("key", 0).catch(errnoOf), outages], ["EAGAIN", ["UNAVAILABLE"]]);
+  absent.close();
+});
+
+testThatNeeds(
+  lackOf(CERTIFICATE_TOOLS_MISSING),
+  "it reads with the rights of its certificate, for as long as it has them",
+  () =>
+    withServers({ size: 1 }, async (secure) => {
+      const [authority, server] = [new Authority("Root"), secure.servers[0]!];
+      const certs = (role: "server" | "client", wish: Wish): string =>
+        certificateFolder(role, authority.issue(wish), authority.cert);
+      const own = certs("server", {
+        altNames: "DNS:localhost,IP:127.0.0.1",
+        keyUsages: "serverAuth,clientAuth",
+      });
+      server.flags = [...server.flags, `--certs=${own}`];
+      server.certs = certs("client", { commonName: "ann" });
+      server.start();
+      await secure.leader();
+      const asAnn = async (line: string): Promise<void> =>
+        assert.is(
+          (await secure.kvClient(`--certs=${server.certs}`, "--timeout=60s", ...line.split(" "))).code,
+          0,
+          line,
+        );
+      for (const line of [
+        "put app/key text",
+        "access grant user:ann admin",
+        "access grant user:bob read app/",
+      ])
+        await asAnn(line);
+      const asBob = [`--server=${server.address}`, `--certs=${certs("client", { commonName: "bob" })}`];
+      assert.match((await startMount(scratchDirectory(), ...asBob).ended).stderr, "denied");
+      const nfs = await mount(...asBob, "--prefix=app/");
+      const file = await nfs.at("key");
+      assert.is(await nfs.text(file), "text");
+      await asAnn("access revoke user:bob read app/");
+      assert.is(await statusOf(nfs.read({ file, offset: 0n, count: 4 })), "ACCES");
+    }),
+);
 
 test("where it cannot mount it prints the command for root; what cannot work ends it", async () => {
   const directory = join(scratchDirectory(), "it's here");

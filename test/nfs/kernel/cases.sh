@@ -63,9 +63,9 @@ case_killed_server() {
 }
 
 case_cut_connections() {
-  nfs_mount /mnt/m "$CUT_PORT"; cd /mnt/m
+  nfs_mount /mnt/m "$CUT_PORT"; cd /mnt/m; is "$(cat busy)" later
   mkdir cut-mkdir; (set -C; echo text >cut-create); mv cut-create cut-rename; ln cut-rename cut-rm; rm cut-rm
-  is "$(ls | xargs) $(cat cut-rename)" "cut-mkdir cut-rename text"
+  is "$(ls | xargs) $(cat cut-rename)" "busy cut-mkdir cut-rename text"
 }
 
 # Starts kv_client mount, as $mounter.
@@ -97,7 +97,7 @@ case_store() {
   # bash looks at its directory when it searches a program, and would wait too.
   cd /; host lose-majority; cat /tmp/kv/db/port >/tmp/waited &
   sleep 2; kill -0 $!; host regain-majority; wait $!; is "$(cat /tmp/waited)" 5432
-  cd /tmp/kv; kill $mounter; wait $mounter; is "$(grep -c /tmp/kv /proc/mounts || true)" 0
+  exec 4</tmp/kv/db/port; host lose-majority; sleep 2; kill $mounter; wait $mounter; is "$(grep -c /tmp/kv /proc/mounts || true)" 0
 }
 
 for name in $(compgen -A function case_); do

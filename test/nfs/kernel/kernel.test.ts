@@ -4,13 +4,13 @@
 import { once } from "node:events";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { memfs } from "memfs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { fromPromises, serveNfs } from "../../../src/nfs/index.ts";
-import { ROOT, type RunningProgram, start } from "../../support/child-programs.ts";
+import { fileError, fromPromises, serveNfs } from "../../../src/nfs/index.ts";
+import { KV_CLIENT, ROOT, type RunningProgram, start } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { loaderFlags } from "../../support/loader-flags.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
@@ -39,9 +39,9 @@ async function serveDirectory(directory: string): Promise<RunningProgram> {
   return eventually("the directory is served", () => (server.stdout() === "" ? undefined : server));
 }
 
-/** memfs. When a change of a name with `cut-` is done, its reply is lost with the connection. */
+/** memfs. The file `busy` is not found at the first try. When a change of a name with `cut-` is done, its reply is lost with the connection. */
 async function serveCutting(cuts: string[]): Promise<{ port: number; close(): Promise<unknown> }> {
-  const files = await fromPromises(memfs().fs.promises, "/");
+  const files = await fromPromises(memfs({ "/busy": "later" }).fs.promises, "/");
   const cutting =
     <Args extends unknown[], Result>(change: (...args: Args) => Promise<Result>) =>
     async (...args: Args): Promise<Result> => {
@@ -57,7 +57,10 @@ async function serveCutting(cuts: string[]): Promise<{ port: number; close(): Pr
     rename: cutting(rename),
     remove: cutting(remove),
   };
-  const server = await serveNfs({ ...files, writer });
+  const busy = new Set(["busy"]);
+  const lookup: typeof files.lookup = (directory, name) =>
+    busy.delete(name) ? Promise.reject(fileError("EAGAIN")) : files.lookup(directory, name);
+  const server = await serveNfs({ ...files, lookup, writer });
   const proxy: TcpProxy = await TcpProxy.listen(server.port);
   return { port: proxy.port, close: () => Promise.all([proxy.close(), server.close()]) };
 }
@@ -78,7 +81,7 @@ function storeActions(cluster: RealCluster): Actions {
     delete: (key) => kv.delete(key!),
     "replace-large": () => kv.put("app/large", "b".repeat(LARGE_BYTES)),
     "kill-leader": async () => (await cluster.leader()).kill("SIGKILL"),
-    "lose-majority": async () => (await cluster.follower()).kill("SIGKILL"),
+    "lose-majority": () => Promise.all(cluster.running.slice(1).map((server) => server.kill("SIGKILL"))),
     "regain-majority": () => {
       for (const server of cluster.servers) if (!server.isRunning) server.start();
     },
@@ -89,7 +92,7 @@ function storeActions(cluster: RealCluster): Actions {
 function guestFiles(settings: Readonly<Record<string, unknown>>): string {
   const files = scratchDirectory();
   const client = ["program.js", "script.js", "nfs.cjs"].map((name) => `dist/cli/kv-client/${name}`);
-  for (const path of ["package.json", "bin/kv_client", ...client])
+  for (const path of ["package.json", relative(ROOT, KV_CLIENT), ...client])
     cpSync(join(ROOT, path), join(files, path));
   writeFileSync(
     join(files, "settings"),
@@ -132,7 +135,7 @@ testThatNeeds(
       const script = join(KERNEL, "cases.sh");
       const { stdout, stderr } = await boot(PORT, script, {
         PATH: `${dirname(process.execPath)}:${process.env["PATH"]}`,
-        KC_PROGRAMS: "bash cp sed git node",
+        KC_PROGRAMS: "bash cp sed git mount umount node",
         KC_TIMEOUT: "800",
         KC_FILES: guestFiles({
           CONTROL_PORT: (control.address() as AddressInfo).port,
