@@ -1,5 +1,5 @@
 /**
- * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|http|moving|startup|failover …] [--quick]`.
+ * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|http|moving|startup|failover|nfs …] [--quick]`.
  *
  * Each part compares Sundial with peers that run beside it, in turns. The result is one table of ratios, and a
  * JSON file in bench/results/. Exits 1 when a part could not be measured, never because a figure is short.
@@ -20,11 +20,12 @@ import { Workspace } from "./harness/workspace.ts";
 import { http } from "./http.ts";
 import { json } from "./json.ts";
 import { moving } from "./moving.ts";
+import { nfs } from "./nfs.ts";
 import { rpc } from "./rpc.ts";
 import { startup } from "./startup.ts";
 import { work } from "./work.ts";
 
-const PARTS: readonly Part[] = [codec, json, rpc, cluster, work, http, moving, startup, failover];
+const PARTS: readonly Part[] = [codec, json, rpc, cluster, work, http, moving, startup, failover, nfs];
 
 interface Report {
   readonly results: Result[];
