@@ -140,11 +140,12 @@ export function packToolkit(destination: string): string {
     edit(join(directory, "examples/README.md"), (text) =>
       text.replace(/## With the store\n[\s\S]*?(?=## )/, ""),
     );
+    edit(join(directory, "docs/nfs.md"), (text) => text.replace(/## Mounting the store\n[\s\S]*/, ""));
     const manual = readFileSync(join(directory, "docs/toolkit.md"), "utf8");
     const readme = manual
       .replace(/## The toolkit without the store\n[\s\S]*?(?=## )/, "")
       .replace("npm ci && npm pack`", "npm ci && npm run pack:toolkit`")
-      .replaceAll("](wire.md)", "](docs/wire.md)")
+      .replace(/\]\((wire|nfs)\.md\)/g, "](docs/$1.md)")
       .replaceAll("](../", "](");
     writeFileSync(join(directory, "README.md"), readme);
     rmSync(join(directory, "docs/toolkit.md"));
