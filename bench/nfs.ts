@@ -117,7 +117,7 @@ async function rates(
   tmpfs: string,
   hasPeer: boolean,
 ): Promise<Comparison[]> {
-  const [files, mib] = quick ? [50, 4] : [2_000, 256];
+  const [files, mib] = quick ? [50, 4] : [1_500, 128];
   const works = [
     { work: "create", count: files, benchmark: "create, write and close files of 4 KiB", unit: "1/s" },
     { work: "cat", count: files, benchmark: "open and read them", unit: "1/s" },
@@ -142,7 +142,7 @@ async function rates(
         (sum, name) => sum + statSync(join(directory, name)).size,
         0,
       );
-      if (bytes !== files * 4096 + mib * 2 ** 20)
+      if (bytes !== 2 * (files * 4096 + mib * 2 ** 20))
         throw new Error(`${running.name} has written ${bytes} bytes`);
       rmSync(directory, { recursive: true });
     }

@@ -1,6 +1,6 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { Recent } from "../base/recent.ts";
-import { type CallContext, type InterceptedCall, parseAddress } from "../oncrpc/index.ts";
+import type { CallContext, InterceptedCall } from "../oncrpc/index.ts";
 import { decodeXdr, XdrWriter } from "../xdr/index.ts";
 import { userOf } from "./checks.ts";
 
@@ -42,10 +42,7 @@ export class Retries {
 function keyOf(proc: number, context: CallContext): string {
   const { peer, xid, credential, argBytes } = context;
   const machine = credential.flavor === "sys" ? credential.machineName : "";
-  return createHash("sha256")
-    .update(
-      [parseAddress(peer).host, machine, userOf(context).uid, xid, proc, argBytes.length, ""].join("\0"),
-    )
-    .update(argBytes.subarray(0, COMPARED_BYTES))
-    .digest("base64");
+  const caller = [peer.slice(0, peer.lastIndexOf(":")), machine, userOf(context).uid];
+  const head = Buffer.from(JSON.stringify([caller, xid, proc, argBytes.length]));
+  return hash("sha256", Buffer.concat([head, argBytes.subarray(0, COMPARED_BYTES)]), "base64");
 }

@@ -4,6 +4,8 @@
  *   create  makes COUNT files of 4 KiB       cat   reads them, and checks each byte
  *   write   makes a file of COUNT MiB        read  reads it, and checks each page
  *   list    lists the directory with attributes, which must have COUNT files
+ *
+ * All but the listing are done once before, with other files, to warm the server up.
  */
 #include <fcntl.h>
 #include <stdio.h>
@@ -40,6 +42,17 @@ static void transfer(int writes, const char *path, int pieces, int bytes, int st
     CHECK(nfs_close(nfs, file) == 0);
 }
 
+static void use_files(const char *work, int count, const char *name) {
+    char path[32];
+    int large = !strcmp(work, "write") || !strcmp(work, "read");
+    int writes = !strcmp(work, "write") || !strcmp(work, "create");
+    for (int i = 0; i < (large ? 1 : count); i++) {
+        snprintf(path, sizeof path, "/%s-%s-%d", name, large ? "large" : "small", i);
+        if (large) transfer(writes, path, count, MIB, 1024, 1);
+        else transfer(writes, path, 1, SMALL, 1, i);
+    }
+}
+
 static void list(int count) {
     struct nfsdir *directory;
     struct nfsdirent *entry;
@@ -52,19 +65,17 @@ int main(int argc, char **argv) {
     if (argc != 4) return 2;
     const char *work = argv[2];
     int count = atoi(argv[3]);
-    char path[32];
     nfs = nfs_init_context();
     struct nfs_url *url = nfs_parse_url_dir(nfs, argv[1]);
     CHECK(url && nfs_mount(nfs, url->server, url->path) == 0);
     CHECK(!strcmp(work, "list") || (nfs_get_readmax(nfs) >= MIB && nfs_get_writemax(nfs) >= MIB));
     double began = now();
     if (!strcmp(work, "list")) list(count);
-    else if (!strcmp(work, "write") || !strcmp(work, "read")) transfer(*work == 'w', "/large", count, MIB, 1024, 1);
-    else
-        for (int i = 0; i < count; i++) {
-            snprintf(path, sizeof path, "/%d", i);
-            transfer(!strcmp(work, "create"), path, 1, SMALL, 1, i);
-        }
+    else {
+        use_files(work, count, "warm");
+        began = now();
+        use_files(work, count, "timed");
+    }
     printf("%f\n", now() - began);
     return 0;
 }
