@@ -74,7 +74,10 @@ async function isAdmitted(
   const client = parseAddress(context.peer);
   if (admit?.(client) === true) return true;
   if (!isLoopbackHost(client.host)) return false;
-  const { name, isProven } = await new CallerIdentity(port).ownerOf(context, "");
+  const identity = new CallerIdentity(port);
+  const first = await identity.ownerOf(context, "");
+  // The system's table of sockets can miss one while others come and go.
+  const { name, isProven } = first.isProven ? first : await identity.ownerOf(context, "");
   return isProven && [0, process.getuid?.() ?? 0].some((uid) => ownerOfUid(uid, true).name === name);
 }
 

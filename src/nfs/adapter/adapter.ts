@@ -15,6 +15,8 @@ import { Listings } from "./listings.ts";
 import { BIGINT, nativeOf, type PromisesFile, type PromisesFs, textOf } from "./promises-fs.ts";
 
 const { O_RDONLY, O_WRONLY, O_CREAT, O_EXCL, O_NOFOLLOW, O_NONBLOCK } = constants;
+/** See statfs(2). */
+const OVERLAYFS_MAGIC = 0x794c_7630;
 
 /**
  * A directory of anything that is shaped like `fs.promises`, as a file system for `serveNfs` and `mountNfs`.
@@ -29,7 +31,8 @@ export async function fromPromises(
   const { readOnly = false, ...unknown } = options;
   refuseOptions(unknown);
   const top = textOf(await fs.realpath(path));
-  const inodes = new Inodes(fs, top, await fs.lstat(top, BIGINT));
+  const isOverlay = Number((await fs.statfs?.(top).catch(() => undefined))?.type) === OVERLAYFS_MAGIC;
+  const inodes = new Inodes(fs, top, await fs.lstat(top, BIGINT), isOverlay);
   if ((await inodes.root()).type !== "directory")
     throw Object.assign(fileError("ENOTDIR"), { message: `ENOTDIR: not a directory, '${path}'` });
   const listings = new Listings(fs);

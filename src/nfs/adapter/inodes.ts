@@ -54,14 +54,19 @@ export class Inodes {
   private readonly top: Inode;
   private readonly topPath: string;
   private readonly device: bigint;
+  private readonly birthOf: (stats: PromisesStats) => bigint;
   private readonly known = new Recent<bigint, Inode>(INODES_KEPT);
   private readonly removed = new Recent<bigint, Inode>(REMOVED_KEPT);
   private searched: Promise<void> | undefined;
   /** Where the system tells no time of birth, Node gives that of the last change. */
   private hasBirthTimes = false;
 
-  /** @param stats  of `path`, which is the root */
-  constructor(fs: PromisesFs, path: string, stats: PromisesStats) {
+  /**
+   * @param stats  of `path`, which is the root
+   * @param isOverlay  overlayfs gives a file of a lower layer a new time of birth with its first change
+   */
+  constructor(fs: PromisesFs, path: string, stats: PromisesStats, isOverlay: boolean) {
+    this.birthOf = (of) => (isOverlay ? 0n : nsOf(of, "birth"));
     this.fs = fs;
     this.topPath = path;
     this.device = BigInt(stats.dev);
@@ -110,7 +115,7 @@ export class Inodes {
     if (inode === undefined || !this.isSame(inode, stats)) {
       const earlier = this.removed.get(id);
       const generation = earlier !== undefined && this.isSame(earlier, stats) ? earlier.generation + 1 : 0;
-      inode = { id, birthNs: nsOf(stats, "birth"), generation, parent, name, links: undefined };
+      inode = { id, birthNs: this.birthOf(stats), generation, parent, name, links: undefined };
       this.known.set(id, inode);
     } else if ((inode.parent !== parent || inode.name !== name) && !isWithin(parent, inode)) {
       const others = placesOf(inode).filter((place) => place.parent !== parent || place.name !== name);
@@ -135,7 +140,7 @@ export class Inodes {
   }
 
   isSame(inode: Inode, stats: PromisesStats): boolean {
-    const birthNs = nsOf(stats, "birth");
+    const birthNs = this.birthOf(stats);
     this.hasBirthTimes ||= birthNs !== nsOf(stats, "c");
     return (
       inode.id === this.idOf(stats) &&
@@ -178,7 +183,7 @@ export class Inodes {
     let left = limit;
     for (const inode of open) {
       const directory = left > 0 ? await this.atItsPlace(inode).catch(passing) : undefined;
-      if (directory === undefined) continue;
+      if (directory?.type !== "directory") continue;
       for (const name of ((await namesIn(this.fs, nativeOf(directory.path)).catch(passing)) ?? []).slice(
         0,
         left,

@@ -40,7 +40,9 @@ export interface PromisesFs {
   lchown(path: Path, uid: number, gid: number): Promise<void>;
   lutimes(path: Path, atime: number, mtime: number): Promise<void>;
   link?(from: Path, to: Path): Promise<void>;
-  statfs?(path: Path): Promise<Readonly<Record<"bsize" | "blocks" | "bavail" | "files" | "ffree", Numeric>>>;
+  statfs?(
+    path: Path,
+  ): Promise<Readonly<Record<"type" | "bsize" | "blocks" | "bavail" | "files" | "ffree", Numeric>>>;
 }
 
 export const BIGINT = { bigint: true } as const;

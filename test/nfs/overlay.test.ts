@@ -1,0 +1,31 @@
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { blockingFs, fromPromises } from "../../src/nfs/index.ts";
+import { enterNamespaces } from "../support/namespaces.ts";
+import { testThatNeeds } from "../support/needs.ts";
+import { scratchDirectory } from "../support/scratch-directory.ts";
+
+const MOUNT = `mount -t tmpfs tmpfs "$0" && cd "$0" && mkdir -p lower/d upper work both && echo old >lower/d/f && sleep 0.05 &&
+  mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay both`;
+const NO_NAMESPACES = enterNamespaces();
+const TOP = scratchDirectory();
+const LACK =
+  NO_NAMESPACES ??
+  (spawnSync("sh", ["-c", MOUNT, TOP]).status === 0 ? undefined : "overlayfs cannot be mounted");
+
+testThatNeeds(
+  LACK,
+  "in a container, a file of the image keeps its handle when it is first written",
+  async () => {
+    const files = await fromPromises(blockingFs, join(TOP, "both"));
+    const directory = await files.lookup(await files.root(), "d");
+    const file = await files.lookup(directory, "f");
+    await files.writer!.write(file, 0, Buffer.from("new"), false);
+    for (const { handle } of [directory, file]) assert.equal((await files.find(handle)).handle, handle);
+  },
+);
+
+test.after(() => void spawnSync("umount", ["-Rl", TOP]));
+test.run();
