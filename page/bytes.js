@@ -46,7 +46,7 @@ export function decoded(text) {
 
 /** On one line: what cannot be seen, or would turn the text round, is written as `\xff`. @param {string} bytes */
 export function shown(bytes) {
-  const hidden = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|\\(?=x[0-9a-f]{2})/gu;
+  const hidden = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|\\(?=x[0-9a-fA-F]{2})/gu;
   const text = textOf(bytes);
   return (
     text?.replace(hidden, (one) => hexOf(bytesOfText(one), "\\x")) ??
@@ -56,5 +56,5 @@ export function shown(bytes) {
 
 /** The reverse of `shown`. @param {string} text */
 export function typed(text) {
-  return bytesOfText(text).replace(/\\x([0-9a-f]{2})/g, (_all, digits) => bytesOfHex(digits));
+  return bytesOfText(text).replace(/\\x([0-9a-fA-F]{2})/g, (_all, digits) => bytesOfHex(digits));
 }

@@ -20,18 +20,17 @@ export function editor({ key, value, modRevision, expires }, done) {
   text.value = isHex ? inForm(value, "Hex") : (textOf(value) ?? "");
   const failure = element("p", { class: "failure", role: "alert" });
   const save = element("button", { class: "main" }, "Save");
+  const cancel = button("Cancel", () => done(undefined));
+  const lock = (/** @type {boolean} */ isSaving) => {
+    save.disabled = cancel.disabled = name.readOnly = text.readOnly = isSaving;
+  };
   const form = element(
     "form",
     {},
     modRevision === 0 ? element("label", {}, "Key", name) : element("h2", { class: "data" }, shown(key)),
     element("label", {}, isHex ? "Value, in hex" : "Value", text),
     failure,
-    element(
-      "div",
-      { class: "row" },
-      save,
-      button("Cancel", () => done(undefined)),
-    ),
+    element("div", { class: "row" }, save, cancel),
   );
   let seen = { key, modRevision, expires };
   const write = async () => {
@@ -59,9 +58,9 @@ export function editor({ key, value, modRevision, expires }, done) {
   };
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
-    save.disabled = true;
+    lock(true);
     await write().catch((error) => failure.replaceChildren(sentenceOf(error)));
-    save.disabled = false;
+    lock(false);
   });
   return form;
 }

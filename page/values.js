@@ -5,6 +5,8 @@ import { element } from "./elements.js";
 
 /** Beyond so many lines that differ, both values are shown whole. */
 const EDITS_MAX = 1_000;
+/** JSON that would have so many lines is shown as it is: a browser takes seconds to draw them. */
+const LINES_MAX = 20_000;
 
 /** The forms in which a value can be shown, the best first. @param {string} bytes @returns {Form[]} */
 export function formsOf(bytes) {
@@ -27,6 +29,7 @@ export function inForm(bytes, form) {
 
 /** Only spaces change: `JSON.stringify` would round large numbers, and drop fields that are there twice. @param {string} text */
 function formattedJson(text) {
+  if (text.split(/[,[\]{}]/, LINES_MAX).length === LINES_MAX) return undefined;
   try {
     JSON.parse(text);
   } catch {

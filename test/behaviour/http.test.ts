@@ -147,6 +147,50 @@ const BEHAVIOURS: Record<string, (a: HttpCaller, b: HttpCaller) => Promise<void>
     assert.is(await a.outcome(`POST ${first.url.slice(4)}`), "410 GONE");
   },
 
+  async "a copy of a request that times out takes no lock from the copy that got it"(a, b) {
+    for (let round = 0; round < 5; round++) {
+      const path = `POST locks/copies/${round}`;
+      const holder = (await a.ask(path, { body: { ttlMs: 600_000 } })).json;
+      const sent = {
+        body: { ttlMs: 600_000, waitMs: 80 },
+        headers: { "idempotency-key": `copies ${round}` },
+      };
+      const first = a.ask(path, sent);
+      await a.ask(`GET locks/copies/${round}`);
+      const copies = [first, b.ask(path, sent)];
+      await b.ask(path, { body: { waitMs: 20 * round } });
+      await a.ask(`DELETE ${holder.url.slice(4)}`);
+      copies.push(b.ask(path, sent));
+      for (const { status, json } of await Promise.all(copies))
+        if (status === 201) assert.ok((await a.ask(`POST ${json.url.slice(4)}`)).json.held);
+        else assert.ok([409, 410].includes(status));
+    }
+  },
+
+  async "a put that is refused leaves no lease, and its repetition takes none away"(a) {
+    const leases = async () =>
+      (await a.ask("GET leases")).json.leases.filter(({ ttlMs }: Json) => ttlMs === 777_000);
+    const once = { "idempotency-key": "refused" };
+    assert.is(
+      await a.outcome("PUT keys/refused?ttlMs=777000", { headers: { "if-match": "*" } }),
+      "412 CONFLICT",
+    );
+    assert.equal(await leases(), []);
+    assert.is(await a.outcome("PUT keys/refused?ttlMs=777000", { headers: once }), "201");
+    assert.is(
+      await a.outcome("PUT keys/refused?ttlMs=777000", { body: "other", headers: once }),
+      "422 INVALID",
+    );
+    assert.is(await a.outcome("GET keys/refused"), "200");
+  },
+
+  async "too many tags and operations are refused"(a) {
+    const headers = { "if-match": Array(17).fill(1).join() };
+    assert.is(await a.outcome("PUT keys/a", { headers }), "400 INVALID");
+    const { json } = await a.ask("POST txn", { body: { else: Array(1_001).fill({}) } });
+    assert.is(json.detail, "else has more than 1000 items");
+  },
+
   async "a stream resumes on another server without a gap, and so does a long poll"(a, b) {
     const keys = ({ changes }: Json) => changes.map(({ kind, key }: Json) => `${kind} ${key}`);
     await a.ask("PUT keys/w/old");

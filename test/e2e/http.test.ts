@@ -4,7 +4,7 @@
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "uvu";
@@ -138,6 +138,41 @@ test("foreign pages, large bodies and too many waiters are refused, and a stoppi
     await cluster.servers[0]!.kill("SIGTERM");
     assert.is((await streams[0]!.next()).data.detail, "the server is stopping");
   } finally {
+    await cluster.stop();
+  }
+});
+
+test("unread answers to transactions and pipelined requests are bounded, and a body may come byte by byte", async () => {
+  const { cluster, ports } = await startHttpCluster(1);
+  const http = new HttpCaller(ports[0]!);
+  const sockets: Socket[] = [];
+  const send = (request: string) => {
+    sockets.push(connect(http.port, "127.0.0.1").on("error", () => {}));
+    sockets.at(-1)!.write(request);
+    return sockets.at(-1)!;
+  };
+  const head = (line: string, more = "") => `${line} HTTP/1.1\r\nhost: localhost\r\n${more}\r\n`;
+  const statusOf = async (socket: Socket) =>
+    (await once(socket, "readable")) && String(socket.read(12)).slice(9);
+  try {
+    const bytewise = `${head("PUT /v1/keys/a", "transfer-encoding: chunked\r\n")}${"1\r\nx\r\n".repeat(999)}0\r\n\r\n`;
+    assert.is(await statusOf(send(bytewise)), "201");
+    assert.is(String((await http.ask("GET keys/a")).bytes), "x".repeat(999));
+
+    const behindStream = send(head("GET /v1/events") + head("GET /v1/keys/a")).resume();
+    await eventually("it is closed", () => behindStream.destroyed || undefined);
+
+    // As JSON it has 6 MiB.
+    await http.ask("PUT keys/big", { body: Buffer.alloc(1 << 20, 1) });
+    const txn = '{"then": [{"op": "get", "key": "big"}]}';
+    const unread = head("POST /v1/txn", `content-length: ${txn.length}\r\n`) + txn;
+    await eventually(
+      "there is no room",
+      async () => (await statusOf(send(unread.repeat(4)))) === "504" || undefined,
+    );
+    assert.is(await http.outcome("PUT keys/a"), "200");
+  } finally {
+    for (const socket of sockets) socket.destroy();
     await cluster.stop();
   }
 });

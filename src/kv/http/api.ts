@@ -43,8 +43,10 @@ export interface HttpApiOptions {
 
 /** The share of connections that may only wait. They do not make room for others, as idle ones do. */
 const WAITING_SHARE = 7 / 8;
-/** Of those that do not wait. Pipelining makes more of them than there are connections. */
+/** Of those that are being carried out, and do not wait. Pipelining makes more of them than there are connections. */
 const REQUESTS_MAX = 4_096;
+/** Requests of one connection whose replies are not sent yet. A stream counts as all: nothing gets past it. */
+const PIPELINE_MAX = 64;
 const LAST_ANSWERS_MS = 1_000;
 const IDEMPOTENCY_KEY_MAX = 256;
 
@@ -57,7 +59,9 @@ export class HttpApi implements HttpService {
   private readonly visitors = new WeakSet<HttpVisitor>();
   private callers: Callers | undefined;
   private obstacle: string | undefined = "the server is starting: it is opening its data";
+  private readonly pipelines = new WeakMap<object, { length: number }>();
   private requests = 0;
+  private answering = 0;
   private waiting = 0;
   private onIdle: (() => void) | undefined;
 
@@ -87,8 +91,14 @@ export class HttpApi implements HttpService {
     target: string,
     visitor: HttpVisitor,
   ): Promise<void> {
+    const pipeline = this.pipelines.get(request.socket) ?? { length: 0 };
+    if (pipeline.length >= PIPELINE_MAX) return void request.socket.destroy();
+    this.pipelines.set(request.socket, pipeline);
+    const weight = target.startsWith("/v1/events") ? PIPELINE_MAX : 1;
     const ends: (() => void)[] = [];
+    pipeline.length += weight;
     this.requests += 1;
+    this.answering += 1;
     try {
       const reply = await this.answer(request, response, target, visitor, ends).catch((error: unknown) => {
         const problem = problemOf(error);
@@ -97,8 +107,10 @@ export class HttpApi implements HttpService {
           "the server has a fault, and its log says more; a write may or may not have been applied";
         return problemReply(problem ?? new Problem("UNCERTAIN", fault, { status: 500 }));
       });
+      this.answering -= 1;
       await this.replies.send(request, response, reply);
     } finally {
+      pipeline.length -= weight;
       for (const end of ends) end();
       if (--this.requests === 0) this.onIdle?.();
     }
@@ -143,7 +155,7 @@ export class HttpApi implements HttpService {
     refuseForeignPages(headers, tls === undefined ? this.options.names : undefined);
     if (this.obstacle !== undefined) throw new Problem("UNAVAILABLE", this.obstacle);
     this.callers!.requireTrusted(tls?.peerCertificate);
-    if (this.requests - this.waiting > REQUESTS_MAX)
+    if (this.answering - this.waiting > REQUESTS_MAX)
       throw new Problem("BUSY", "too many requests are under way");
     return this.callers!;
   }

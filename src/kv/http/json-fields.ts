@@ -1,4 +1,5 @@
 import { encodingOf } from "../../base/text-encoding.ts";
+import { KV_OPS_MAX } from "../gen/kv.ts";
 import { invalid } from "./problem.ts";
 
 /** An object in the body of a request. Each method throws a `Problem` that names the field. */
@@ -54,6 +55,7 @@ export class JsonFields {
 
   objects(name: string): JsonFields[] {
     const items = this.take<unknown[]>(name, "an array", Array.isArray) ?? [];
+    if (items.length > KV_OPS_MAX) throw invalid(`${this.path}${name} has more than ${KV_OPS_MAX} items`);
     return items.map((item, at) => new JsonFields(item, `${this.path}${name}[${at}].`));
   }
 

@@ -12,7 +12,7 @@ import {
   type KvTxnOk,
 } from "../gen/kv.ts";
 import { etagOf, Preconditions, preconditionFailed } from "./preconditions.ts";
-import { invalid, Problem } from "./problem.ts";
+import { invalid, Problem, problemOf } from "./problem.ts";
 import type { Query } from "./query.ts";
 import type { Asked, Reply, Route } from "./route.ts";
 import { changeJson, entryJson } from "./views.ts";
@@ -74,7 +74,15 @@ async function put(asked: Asked): Promise<Reply> {
   const get = opOf(KvOpKind.KV_OP_GET, keyBytes(name));
   const lease = ttlMs === undefined ? given : await writes.grant(ttlMs, true);
   const set = putOf(KvOpKind.KV_OP_PUT, name, body, lease === undefined ? { keepLease } : { lease });
-  const { revision, results } = await under(preconditions, asked, [get, set]);
+  const { revision, results } = await under(preconditions, asked, [get, set]).catch(
+    async (error: unknown) => {
+      const status = problemOf(error)?.status ?? 500;
+      // Any other refusal of a repeated request may follow a put that was applied, with this very lease.
+      const isUnused = writes.isIdempotent ? status === 412 : status < 500;
+      if (ttlMs !== undefined && isUnused) await kv.leases.revoke(lease!).catch(() => {});
+      throw error;
+    },
+  );
   return written(revision, results[0]?.pairs.length === 0);
 }
 

@@ -67,8 +67,9 @@ async function take(asked: Asked): Promise<Reply> {
     // After a wait it is renewed once more, so that the holder has most of its time.
     while (!ok.held || realClock.nowMs() - askedMs > ttlMs / 4) {
       const leftMs = Math.ceil(endMs - realClock.nowMs());
-      if (!ok.held && leftMs <= 0) throw taken;
-      const wasHeld: boolean = ok.held;
+      const isOver = !ok.held && leftMs <= 0;
+      if (isOver && (!writes.isIdempotent || (await leaveUnlessFirst(kv, place)))) throw taken;
+      const wasHeld: boolean = ok.held || isOver;
       askedMs = realClock.nowMs();
       ok = await renewed(kv, place, wasHeld ? 0 : leftMs, signal);
       if (wasHeld) break;
@@ -77,11 +78,17 @@ async function take(asked: Asked): Promise<Reply> {
     }
   } catch (error) {
     // The same request may come again, and then finds its place.
-    if (error === taken || !writes.isIdempotent) await kv.delete(place).catch(() => {});
+    if (!writes.isIdempotent) await kv.delete(place).catch(() => {});
     throw error;
   }
   const validMs = Math.max(0, Math.floor(ok.validMs - (realClock.nowMs() - askedMs)));
   return { status: 201, headers: { location: urlOf(place) }, json: heldJson({ ...ok, validMs }) };
+}
+
+/** A copy of the request has the same place, and may have been told that it holds the lock. */
+async function leaveUnlessFirst(kv: KvClient, place: Buffer): Promise<boolean> {
+  const ahead = { start: queueOf(lockOf(place)).start, end: place };
+  return (await kv.txn().if(ahead).hasAtLeast(1).delete(place).else().commit()).branch === 0;
 }
 
 function lost(): Problem {

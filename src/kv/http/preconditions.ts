@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from "node:http";
-import { type KvCheck, KvField, KvRelation } from "../gen/kv.ts";
+import { KV_BRANCHES_MAX, type KvCheck, KvField, KvRelation } from "../gen/kv.ts";
 import { invalid, Problem } from "./problem.ts";
 
 /* If-Match and If-None-Match (RFC 9110 §13.1). The entity tag of a key is the revision of its last change. */
@@ -66,7 +66,10 @@ export class Preconditions {
 /** Tags that no key can have are left out. A number without quotes is taken too, since shells take them off. */
 function tagsOf(header: string | undefined, takesWeak: boolean): Tags {
   if (header === undefined || header === "*") return header;
-  return header.split(",").flatMap((tag) => {
+  const tags = header.split(",");
+  if (tags.length > KV_BRANCHES_MAX)
+    throw invalid(`If-Match and If-None-Match take ${KV_BRANCHES_MAX} revisions at most`);
+  return tags.flatMap((tag) => {
     const [, weak, quoted, bare] = /^(W\/)?(?:"([^"]*)"|(\d+))$/.exec(tag.trim()) ?? [];
     const text = quoted ?? bare;
     if (text === undefined)

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { realClock } from "../front/real-ports.ts";
-import type { Problem } from "./problem.ts";
+import { Problem } from "./problem.ts";
 import { full, type Room } from "./room.ts";
 import type { Reply } from "./route.ts";
 
@@ -14,6 +14,11 @@ const SAFETY: Readonly<Record<string, string>> = {
 
 /** Proxies close a stream that is silent, and a client that has vanished is noticed only by writing. */
 const KEEP_ALIVE_MS = 15_000;
+
+const UNTOLD = new Problem(
+  "UNCERTAIN",
+  "the request was carried out, but the server has too many large replies under way to send its answer",
+);
 
 export function problemReply(problem: Problem): Reply {
   const { status, headers } = problem;
@@ -34,9 +39,9 @@ export class Replies {
     if (events !== undefined) return this.stream(request, response, events);
     const body = json === undefined ? bytes : `${JSON.stringify(json)}\n`;
     const length = Buffer.byteLength(body);
-    // The outcome of a write must be told. Its request had to find room.
-    const taken = request.method === "GET" ? length : 0;
-    if (!this.room.take(taken)) return this.send(request, response, problemReply(full()));
+    const taken = request.method === "HEAD" ? 0 : length;
+    if (!this.room.take(taken))
+      return this.send(request, response, problemReply(request.method === "GET" ? full() : UNTOLD));
     response.writeHead(status, {
       ...SAFETY,
       ...(status !== 304 && {

@@ -44,19 +44,23 @@ export class Room {
           "INVALID",
           "send the whole body as it is, without Content-Encoding or Content-Range",
         );
-      const chunks: Buffer[] = [];
+      // One buffer: a chunk of one byte takes a hundred.
+      let body: Buffer = NO_BODY;
       let bytes = 0;
       const end = (problem?: Problem): void => {
         request.off("data", add).off("end", end).off("close", cutOff);
-        if (problem === undefined) resolve(Buffer.concat(chunks, bytes));
+        if (problem === undefined) resolve(body.subarray(0, bytes));
         else this.giveBack(bytes);
         reject(problem);
       };
       const cutOff = (): void => end(new Problem("INVALID", "the body was cut off"));
       const add = (chunk: Buffer): void => {
-        bytes += chunk.length;
+        const needed = bytes + chunk.length;
+        if (needed > body.length)
+          body = Buffer.concat([body], Math.max(needed, Math.min(2 * bytes, Number(length) || limitBytes)));
+        chunk.copy(body, bytes);
+        bytes = needed;
         this.bytes += chunk.length;
-        chunks.push(chunk);
         if (bytes > limitBytes) end(tooLarge());
         else if (bytes > FREE_BYTES && this.bytes > BYTES_MAX) end(full());
       };
