@@ -2,7 +2,7 @@
  * kv.x: the Sundial key-value service.
  *
  * A cluster of servers holds one map of keys to values. Every server answers every procedure, so a client need not know
- * which one is the leader. A stub generated from this file by any rpcgen is a complete client:
+ * which one is the leader. A stub generated from this file by rpcgen is enough to call them:
  *
  *     kv_get_args args = { .key = { strlen("mykey"), "mykey" } };
  *     kv_get_res *res = kv_get_1(&args, clnt);
@@ -929,7 +929,7 @@ struct kv_txn_res {
  * leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
  */
 const KV_LEASE_MIN_MS = 2000;
-const KV_LEASE_MAX_MS = 2592000000;     /* 30 days */
+const KV_LEASE_MAX_MS = 0x9A7EC800;     /* 30 days; in decimal, Java would not take it for an int */
 const KV_LEASES_MAX = 10000;            /* in one call */
 
 struct kv_lease_grant_args {

@@ -49,7 +49,7 @@ const MEMBER = ["model", ...STORE, "log", "state", "members", "node", "snapshots
 /** Which folders of its module a folder may import, besides the files at the top and generated ones. */
 const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   oncrpc: tower("message", "stream", "tls", "client", "gss", "dispatch", "udp", "server", "rpcbind"),
-  rpcgen: tower("syntax", "preprocess", "parse", "resolve", "emit", "project"),
+  rpcgen: tower("syntax", "preprocess", "parse", "resolve", "emit", "targets", "project"),
   kv: {
     model: [],
     certs: [],

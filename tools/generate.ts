@@ -11,6 +11,7 @@ import { type CompileOptions, compile, RpcgenError, Source } from "../src/rpcgen
 import { protoTypes } from "./etcd-types.ts";
 
 function optionsFor(idl: string, output: string): CompileOptions {
+  if (output.startsWith("clients/")) return { target: output.endsWith(".go") ? "go" : "python" };
   // Examples are what a user of the package would write.
   if (output.startsWith("examples/")) return {};
   const from = dirname(output);
@@ -22,16 +23,16 @@ function optionsFor(idl: string, output: string): CompileOptions {
   };
 }
 
-/** Which file each contract is compiled to. */
-export type Contracts = ReadonlyMap<string, string>;
+/** Which files each contract is compiled to. */
+export type Contracts = ReadonlyMap<string, string | readonly string[]>;
 
-const CONTRACTS: Contracts = new Map([
+const CONTRACTS: Contracts = new Map<string, string | string[]>([
   ["idl/rpc.x", "src/oncrpc/gen/rpc.ts"],
   ["idl/rpcbind.x", "src/oncrpc/gen/rpcbind.ts"],
   ["idl/gss.x", "src/oncrpc/gen/gss.ts"],
   ["idl/nfs.x", "src/nfs/gen/nfs.ts"],
   ["idl/mount.x", "src/nfs/gen/mount.ts"],
-  ["idl/kv.x", "src/kv/gen/kv.ts"],
+  ["idl/kv.x", ["src/kv/gen/kv.ts", "clients/python/sundial/gen/kv.py", "clients/go/gen/kv/kv.go"]],
   ["idl/raft.x", "src/kv/gen/raft.ts"],
   ["idl/log.x", "src/kv/gen/log.ts"],
   ["idl/store.x", "src/kv/gen/store.ts"],
@@ -56,7 +57,10 @@ export function generate(root: string, contracts: Contracts, check: boolean): st
     .map((file) => `idl/${file}`)
     .filter((idl) => !contracts.has(idl))
     .map((idl) => `${idl} is compiled to nothing: give it a row in tools/generate.ts`);
-  for (const [idl, output] of contracts) {
+  const jobs = [...contracts].flatMap(([idl, outputs]) =>
+    [outputs].flat().map((output) => ({ idl, output })),
+  );
+  for (const { idl, output } of jobs) {
     try {
       const options = {
         ...optionsFor(idl, output),

@@ -1,5 +1,5 @@
 /**
- * The compiler from ONC RPC's `.x` files to TypeScript, as a library.
+ * The compiler from ONC RPC's `.x` files to TypeScript, Python and Go, as a library.
  *
  *     compile(new Source(readFileSync("idl/kv.x", "utf8"), "idl/kv.x"))
  *     compile("const KEY_MAX = 1024;")

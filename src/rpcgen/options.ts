@@ -1,5 +1,10 @@
 /** What `compile` takes and makes, and what the code that it makes relies on. */
 export interface CompileOptions {
+  /**
+   * The language of the code. Python and Go get types, codecs and clients, in a module that has its own copy of the
+   * types of other `.x` files; `hyper` and `server` mean nothing to them. Default: "typescript".
+   */
+  readonly target?: "typescript" | "python" | "go";
   /** The type of a 64-bit integer. Numbers are checked to be exact: up to 2^53 − 1. Default: "bigint". */
   readonly hyper?: "bigint" | "number";
   /**
@@ -12,9 +17,9 @@ export interface CompileOptions {
   readonly client?: boolean;
   /** Procedure constants, handler interfaces and dispatch tables. Default: true. */
   readonly server?: boolean;
-  /** The module from which the code imports the XDR runtime. Default: "sundial-kv/xdr". */
+  /** The module from which the code imports the XDR runtime. Default: "sundial-kv/xdr", or that of the target. */
   readonly importXdr?: string;
-  /** The module from which the code imports the types of the RPC runtime. Default: "sundial-kv/oncrpc". */
+  /** The module from which the code imports the types of the RPC runtime. Default: "sundial-kv/oncrpc", likewise. */
   readonly importOncrpc?: string;
   /**
    * Accept only the languages of RFC 4506 and RFC 5531; an extension is an error that suggests a replacement.
@@ -56,12 +61,16 @@ export type ResolvedOptions = Required<
   Pick<CompileOptions, "hyper" | "client" | "server" | "importXdr" | "importOncrpc">
 >;
 
+/** What the names of the runtime's modules begin with. */
+const RUNTIMES = { typescript: "sundial-kv/", python: "sundial.", go: "sundial.example/kv/" } as const;
+
 export function withDefaults(options: CompileOptions): ResolvedOptions {
+  const runtime = RUNTIMES[options.target ?? "typescript"];
   return {
     hyper: options.hyper ?? "bigint",
     client: options.client ?? true,
     server: options.server ?? true,
-    importXdr: options.importXdr ?? "sundial-kv/xdr",
-    importOncrpc: options.importOncrpc ?? "sundial-kv/oncrpc",
+    importXdr: options.importXdr ?? `${runtime}xdr`,
+    importOncrpc: options.importOncrpc ?? `${runtime}oncrpc`,
   };
 }

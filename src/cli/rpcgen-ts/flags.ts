@@ -5,6 +5,7 @@ type Strings = Readonly<Record<string, "text" | "bytes">>;
 
 /** What the command line of `rpcgen-ts` says. */
 export interface RpcgenFlags {
+  readonly target: NonNullable<CompileOptions["target"]>;
   readonly output?: string;
   readonly outDir?: string;
   readonly typesOnly?: true;
@@ -13,8 +14,8 @@ export interface RpcgenFlags {
   readonly hyper: "bigint" | "number";
   readonly string?: Strings;
   readonly check?: true;
-  readonly importXdr: string;
-  readonly importOncrpc: string;
+  readonly importXdr?: string;
+  readonly importOncrpc?: string;
   readonly include?: readonly string[];
   readonly define?: Readonly<Record<string, string>>;
   readonly strict?: true;
@@ -58,11 +59,12 @@ export function toStrings(value: string, before: Strings = {}): Strings {
 /** What the compiler is told. */
 export function compileOptions(flags: RpcgenFlags): CompileOptions {
   const all = flags.typesOnly !== true && flags.client === undefined && flags.server === undefined;
-  const { hyper, importXdr, importOncrpc } = flags;
+  const { target, hyper, importXdr, importOncrpc } = flags;
   return {
+    target,
     hyper,
-    importXdr,
-    importOncrpc,
+    ...(importXdr === undefined ? {} : { importXdr }),
+    ...(importOncrpc === undefined ? {} : { importOncrpc }),
     strict: flags.strict === true,
     defines: flags.define ?? {},
     includeDirectories: flags.include ?? [],

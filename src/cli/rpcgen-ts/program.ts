@@ -60,16 +60,31 @@ A type or constant that only C knows is said with -D: -D count_t=u_int, -D 'big=
 entry.name=bytes that field, if it is declared as a string itself. As text, a string that is not UTF-8 keeps its
 bytes, too.
 
+--target python and --target go make types, codecs and clients for the runtimes in clients/. Each FILE becomes a module
+that has its own copy of the types that it uses of other files.
+
 Exit status: 0 done, 1 a FILE has errors or --check found a difference, 2 wrong usage, or something cannot be read or
 written.
 
 Examples:
   rpcgen-ts nfs.x -o src/nfs.ts
+  rpcgen-ts nfs.x --target python -o nfs.py
   rpcgen-ts idl/*.x --out-dir src/gen --hyper number
   rpcgen-ts idl/*.x --out-dir src/gen --hyper number --check
   rpcgen-ts idl/*.x --out-dir src/gen --import '*.x=./*.js'
   rpcgen-ts -I include -D WITH_LOCKS mount.x --import nfs.x=./nfs.ts -o src/mount.ts
 `;
+
+/** Where the code of NAME.x goes in `--out-dir`. */
+const PLACES: Readonly<Record<RpcgenFlags["target"], (name: string) => string>> = {
+  typescript: (name) => `${name}.ts`,
+  python: (name) => `${name.replace(/\W/g, "_")}.py`,
+  go: (name) => join(name, `${name}.go`),
+};
+
+const TARGET = new Option("--target <language>", "the language of the code")
+  .choices(Object.keys(PLACES))
+  .default("typescript");
 
 const STRING = new Option(
   "--string <type>",
@@ -85,10 +100,14 @@ const processStreams: RpcgenStreams = {
 /** The command line of `rpcgen-ts`. Errors are thrown as CommanderError, when they have been printed. */
 export function buildProgram(streams: RpcgenStreams = processStreams): Command {
   return new Command("rpcgen-ts")
-    .description("Compiles ONC RPC interface files (.x: RFC 4506, RFC 5531) to TypeScript.")
+    .description("Compiles ONC RPC interface files (.x: RFC 4506, RFC 5531) to TypeScript, Python or Go.")
     .argument("<files...>", "the .x files; - is standard input")
+    .addOption(TARGET)
     .option("-o, --output <file>", "write the code of one FILE there; - is standard output")
-    .option("--out-dir <dir>", "write the code of each NAME.x to DIR/NAME.ts")
+    .option(
+      "--out-dir <dir>",
+      "write the code of each NAME.x to DIR/NAME.ts, DIR/NAME.py or DIR/NAME/NAME.go",
+    )
     .addOption(
       new Option("--types-only", "types and codecs only: nothing of programs").conflicts([
         "client",
@@ -122,8 +141,14 @@ export function buildProgram(streams: RpcgenStreams = processStreams): Command {
       ).argParser(toImports),
     )
     .option("--check", "write nothing, fail if a file on the disk is not what would be written")
-    .option("--import-xdr <module>", "where the code imports the XDR runtime from", "sundial-kv/xdr")
-    .option("--import-oncrpc <module>", "where it imports the RPC runtime from", "sundial-kv/oncrpc")
+    .option(
+      "--import-xdr <module>",
+      "where the code imports the XDR runtime from (TypeScript: sundial-kv/xdr)",
+    )
+    .option(
+      "--import-oncrpc <module>",
+      "where it imports the RPC runtime from (TypeScript: sundial-kv/oncrpc)",
+    )
     .version(packageVersion(), "-V, --version")
     .addHelpText("after", HELP)
     .configureOutput({
@@ -206,11 +231,15 @@ function endOnOutputErrors(): void {
 }
 
 function jobsOf(files: readonly string[], flags: RpcgenFlags, command: Command): Job[] {
-  const { output, outDir, check } = flags;
+  const { output, outDir, check, target } = flags;
   const [first, ...others] = files;
   for (const [option, flag] of Object.entries(NAMES)) {
     if (flags[option as keyof typeof NAMES] === "") command.error(`error: ${flag} is empty`);
   }
+  if (target !== "typescript" && (flags.server === true || flags.hyper === "number"))
+    command.error(
+      `error: ${flags.server ? "--server" : "--hyper"} is for TypeScript, not for --target ${target}`,
+    );
   if (output !== undefined && outDir !== undefined) command.error("error: --output or --out-dir, not both");
   if (check === true && (output ?? STANDARD_OUTPUT) === STANDARD_OUTPUT && outDir === undefined) {
     command.error("error: --check needs --output or --out-dir, to know what to compare with");
@@ -218,7 +247,10 @@ function jobsOf(files: readonly string[], flags: RpcgenFlags, command: Command):
   if (outDir !== undefined) {
     if (files.includes(STANDARD_INPUT))
       command.error("error: standard input has no name for --out-dir: use -o");
-    const jobs = files.map((input) => ({ input, output: join(outDir, `${basename(input, ".x")}.ts`) }));
+    const jobs = files.map((input) => ({
+      input,
+      output: join(outDir, PLACES[target](basename(input, ".x"))),
+    }));
     const twice = jobs.find((job, index) => jobs.findIndex((other) => other.output === job.output) !== index);
     if (twice !== undefined) command.error(`error: two files would be written to ${twice.output}`);
     return jobs;
@@ -302,7 +334,7 @@ function requireDirectory(output: string, streams: RpcgenStreams): void {
 /** Replaces only generated files, never what a person has written. */
 function write(output: string, code: string, streams: RpcgenStreams): void {
   const before = fileAt(output) === undefined ? undefined : readIfThere(output);
-  if (before !== undefined && before !== "" && !before.includes("Generated by rpcgen-ts"))
+  if (before !== undefined && before !== "" && !/(Generated|Code generated) by rpcgen-ts/.test(before))
     stop(
       streams,
       `${output} is there, and was not made by rpcgen-ts: remove it, or name another file with -o`,

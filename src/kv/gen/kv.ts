@@ -4,7 +4,7 @@
  *
  * A cluster of servers holds one map of keys to values. Every server answers every procedure, so a client
  * need not know
- * which one is the leader. A stub generated from this file by any rpcgen is a complete client:
+ * which one is the leader. A stub generated from this file by rpcgen is enough to call them:
  *
  *     kv_get_args args = { .key = { strlen("mykey"), "mykey" } };
  *     kv_get_res *res = kv_get_1(&args, clnt);
@@ -2988,8 +2988,8 @@ export const kvTxnResCodec: Codec<KvTxnRes> = {
  * leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
  */
 export const KV_LEASE_MIN_MS = 2000;
-/** 30 days */
-export const KV_LEASE_MAX_MS = 2592000000;
+/** 30 days; in decimal, Java would not take it for an int */
+export const KV_LEASE_MAX_MS = 0x9a7ec800;
 /** in one call */
 export const KV_LEASES_MAX = 10000;
 

@@ -321,7 +321,7 @@ function repeated<Item extends { readonly name: string }>(items: readonly Item[]
 }
 
 /** The common name prefix of each version's procedures; a single procedure is compared with its program. */
-function methodPrefixes(program: ProgramModel): (version: VersionModel) => string {
+export function methodPrefixes(program: ProgramModel): (version: VersionModel) => string {
   const all = program.versions.flatMap((version) => version.procedures.map((procedure) => procedure.name));
   // With an underscore after it, program CALC shares CALC_ with its procedure CALC_ADD.
   const ofProgram = commonPrefix([...all, `${program.name}_PROGRAM`]);

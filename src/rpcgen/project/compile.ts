@@ -2,8 +2,11 @@ import { emitFile } from "../emit/emit-file.ts";
 import type { Names } from "../emit/names.ts";
 import { RpcgenError } from "../errors.ts";
 import { type CompileOptions, withDefaults } from "../options.ts";
+import { lastName } from "../preprocess/file-names.ts";
 import type { Model } from "../resolve/model.ts";
 import { Source } from "../source.ts";
+import { emitGo } from "../targets/go.ts";
+import { emitPython } from "../targets/python.ts";
 import { Project, withUsed } from "./project.ts";
 import type { Unit } from "./unit.ts";
 
@@ -19,8 +22,8 @@ export interface Compilation {
 }
 
 /**
- * Compiles a `.x` file to one TypeScript module: source → (preprocess) → tokens → syntax tree → model →
- * TypeScript.
+ * Compiles a `.x` file to one module: source → (preprocess) → tokens → syntax tree → model → TypeScript,
+ * Python or Go.
  *
  * The language is that of RFC 4506 §6 and RFC 5531 §12 with all that stock rpcgen takes besides, and some
  * more that is found in `.x` files; with the option `strict` that of the RFCs alone. Nothing is read or
@@ -58,9 +61,15 @@ export function compileModules(
   return project.analyze().map((unit) => {
     const error = errorOf(unit);
     if (error !== undefined) return error;
-    const code = emitFile(unit.model, unit.source.name, withDefaults(options), names);
+    const code = emit(unit, options, names);
     return { code, importsUsed: project.importsUsed(unit) };
   });
+}
+
+function emit({ model, source }: Unit, options: CompileOptions, names: Map<Model, Names>): string {
+  const { target = "typescript" } = options;
+  if (target === "typescript") return emitFile(model, source.name, withDefaults(options), names);
+  return { python: emitPython, go: emitGo }[target](model, lastName(source.name), withDefaults(options));
 }
 
 /**

@@ -1,0 +1,3 @@
+module sundial.example/kv
+
+go 1.23

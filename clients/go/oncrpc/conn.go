@@ -1,0 +1,154 @@
+// Package oncrpc is ONC RPC (RFC 5531) for the clients that rpcgen-ts --target go generates.
+//
+//	conn, err := oncrpc.Dial(ctx, "localhost:7000", calc.CALC, calc.CALC_V1, oncrpc.Options{})
+//	defer conn.Close()
+//	sum, err := calc.CalcV1Client{RPC: conn}.Add(ctx, calc.CalcArgs{Left: 40, Right: 2})
+package oncrpc
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"math/rand/v2"
+	"net"
+	"runtime"
+	"sync"
+
+	"sundial.example/kv/xdr"
+)
+
+// Conn is one connection. Goroutines may share it, and their calls do not wait for each other.
+// Once it has ended, all calls fail with ErrConnectionLost.
+type Conn struct {
+	socket      net.Conn
+	credential  []byte
+	recordLimit int
+	calls       chan []byte
+	ended       context.Context
+	end         context.CancelCauseFunc
+
+	mu      sync.Mutex
+	xid     uint32
+	waiting map[uint32]chan []byte
+}
+
+func newConn(socket net.Conn, credential []byte, recordLimit int) *Conn {
+	c := &Conn{socket: socket, credential: credential, recordLimit: recordLimit, xid: rand.Uint32()}
+	c.calls, c.waiting = make(chan []byte, 256), map[uint32]chan []byte{}
+	c.ended, c.end = context.WithCancelCause(context.Background())
+	context.AfterFunc(c.ended, func() { socket.Close() })
+	go c.send()
+	go c.receive()
+	return c
+}
+
+// Close ends the connection and its calls.
+func (c *Conn) Close() error {
+	c.end(net.ErrClosed)
+	return nil
+}
+
+// IsOpen reports whether neither side has closed the connection, as far as is known.
+func (c *Conn) IsOpen() bool { return c.ended.Err() == nil }
+
+// Call calls a procedure, once. Its error is an *Error, or one of the package xdr for arguments that do not fit
+// their types.
+func Call[T any](
+	ctx context.Context, c *Conn, prog, vers, proc uint32, write func(*xdr.Writer), read func(*xdr.Reader) T,
+) (result T, err error) {
+	w := beginCall(prog, vers, proc, c.credential)
+	if write(w); w.Err() != nil {
+		return result, w.Err()
+	}
+	if len(w.Data)-4 > c.recordLimit {
+		return result, &Error{Code: ErrTooLarge}
+	}
+	reply, err := c.exchange(ctx, w.Data)
+	if err != nil {
+		return result, err
+	}
+	r := xdr.NewReader(reply)
+	if _, err = readHeader(r); err != nil {
+		return result, err
+	}
+	if result, err = xdr.ReadLast(r, read); err != nil {
+		return result, &Error{ErrBadReply, true, err}
+	}
+	return result, nil
+}
+
+func (c *Conn) exchange(ctx context.Context, call []byte) ([]byte, error) {
+	reply := make(chan []byte, 1)
+	c.mu.Lock()
+	c.xid++
+	xid := c.xid
+	c.waiting[xid] = reply
+	c.mu.Unlock()
+	finishCall(call, xid)
+	calls, isSent := c.calls, false
+	for ctx.Err() == nil && c.IsOpen() {
+		select {
+		case calls <- call:
+			calls, isSent = nil, true
+		case record := <-reply:
+			return record, nil
+		case <-ctx.Done():
+		case <-c.ended.Done():
+		}
+	}
+	if c.forget(xid) == nil {
+		return <-reply, nil
+	}
+	if ctx.Err() != nil {
+		return nil, &Error{ErrCanceled, isSent, ctx.Err()}
+	}
+	return nil, failure(ErrConnectionLost, isSent, context.Cause(c.ended))
+}
+
+// forget returns where the reply to a call goes; nil if it has gone there, or nobody waits for it.
+func (c *Conn) forget(xid uint32) chan []byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	reply := c.waiting[xid]
+	delete(c.waiting, xid)
+	return reply
+}
+
+func (c *Conn) send() {
+	out := bufio.NewWriterSize(c.socket, 64<<10)
+	for {
+		select {
+		case call := <-c.calls:
+			_, err := out.Write(call)
+			// Goroutines that are about to call get their turn, so that their calls leave in the same write.
+			if len(c.calls) == 0 {
+				runtime.Gosched()
+			}
+			if err == nil && len(c.calls) == 0 {
+				err = out.Flush()
+			}
+			if err != nil {
+				c.end(err)
+			}
+		case <-c.ended.Done():
+			return
+		}
+	}
+}
+
+func (c *Conn) receive() {
+	in := bufio.NewReaderSize(c.socket, 64<<10)
+	for {
+		record, err := readRecord(in, c.recordLimit)
+		if err != nil {
+			c.end(err)
+			return
+		}
+		if len(record) < 8 || binary.BigEndian.Uint32(record[4:]) != msgReply {
+			continue
+		}
+		if reply := c.forget(binary.BigEndian.Uint32(record)); reply != nil {
+			reply <- record
+		}
+	}
+}

@@ -1,0 +1,143 @@
+package oncrpc
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"sundial.example/kv/xdr"
+)
+
+const rpcbind, rpcbindPort, alpn = 100000, "111", "sunrpc"
+
+var (
+	hostAndPort = regexp.MustCompile(`^(?:\[(.+)\]|([^:\s\[\],]+))(?::(\d+))?$`)
+	portAtEnd   = regexp.MustCompile(`\.\d+\.\d+$`)
+)
+
+// Options are those of a connection. The zero value is plain text without a credential.
+type Options struct {
+	// TLS requires RPC-with-TLS (RFC 9289). Its ServerName is the host, unless it has one.
+	TLS        *tls.Config
+	Credential *AuthSys
+	// RecordLimit bounds the bytes of a call and of a reply. Default: 4 MiB.
+	RecordLimit int
+}
+
+// Dial connects to "host:port", to "unix:PATH", or to the port that rpcbind on "host" has for the program.
+// The context bounds connecting, not the connection.
+func Dial(ctx context.Context, address string, prog, vers uint32, options Options) (*Conn, error) {
+	credential, err := xdr.Marshal(writeCredential, options.Credential)
+	if err != nil {
+		return nil, err
+	}
+	host, port, err := SplitAddress(address)
+	if err != nil {
+		return nil, err
+	}
+	network := "unix"
+	target, isUnix := strings.CutPrefix(address, "unix:")
+	if !isUnix {
+		if port == "" {
+			if port, err = findPort(ctx, host, prog, vers); err != nil {
+				return nil, failure(ErrConnectFailed, false, err)
+			}
+		}
+		network, target = "tcp", net.JoinHostPort(host, port)
+	}
+	socket, err := new(net.Dialer).DialContext(ctx, network, target)
+	if err == nil && options.TLS != nil {
+		socket, err = startTLS(ctx, socket, host, prog, vers, options.TLS.Clone())
+	}
+	if err != nil {
+		return nil, failure(ErrConnectFailed, false, err)
+	}
+	return newConn(socket, credential, cmp.Or(options.RecordLimit, 4<<20)), nil
+}
+
+// SplitAddress returns the host of an address that Dial takes, and its port if it has one.
+func SplitAddress(address string) (host, port string, err error) {
+	if strings.HasPrefix(address, "unix:") {
+		return "localhost", "", nil
+	}
+	if match := hostAndPort.FindStringSubmatch(address); match != nil {
+		if number, err := strconv.ParseUint(cmp.Or(match[3], "1"), 10, 16); err == nil && number > 0 {
+			return match[1] + match[2], match[3], nil
+		}
+	}
+	return "", "", fmt.Errorf("%q is not host:port, [IPv6]:port, host or unix:PATH", address)
+}
+
+// startTLS follows RFC 9289 §4.1. It closes the socket if it fails.
+func startTLS(
+	ctx context.Context, socket net.Conn, host string, prog, vers uint32, config *tls.Config,
+) (_ net.Conn, err error) {
+	stop := context.AfterFunc(ctx, func() { socket.Close() })
+	defer func() {
+		if !stop() {
+			err = &Error{ErrCanceled, false, ctx.Err()}
+		} else if err != nil {
+			socket.Close()
+		}
+	}()
+	probe := beginCall(prog, vers, 0, authTLS).Data
+	finishCall(probe, 1)
+	if _, err = socket.Write(probe); err != nil {
+		return nil, err
+	}
+	reply, err := readRecord(socket, 1024)
+	if err != nil {
+		return nil, err
+	}
+	if verifier, _ := readHeader(xdr.NewReader(reply)); verifier != "STARTTLS" {
+		return nil, &Error{ErrTLSFailed, false, errors.New("the server does not offer TLS")}
+	}
+	config.ServerName = cmp.Or(config.ServerName, host)
+	config.MinVersion, config.NextProtos = tls.VersionTLS13, []string{alpn}
+	secured := tls.Client(socket, config)
+	if err = secured.Handshake(); err == nil && secured.ConnectionState().NegotiatedProtocol != alpn {
+		err = errors.New("the server does not name the ALPN sunrpc")
+	}
+	if err != nil && !errors.Is(err, io.EOF) && !errors.As(err, new(*net.OpError)) {
+		return nil, &Error{ErrTLSFailed, false, err}
+	}
+	return secured, err
+}
+
+// findPort asks by GETPORT over IPv4, which every port mapper has, and by GETADDR over IPv6 (RFC 1833).
+func findPort(ctx context.Context, host string, prog, vers uint32) (string, error) {
+	conn, err := Dial(ctx, net.JoinHostPort(host, rpcbindPort), rpcbind, 2, Options{})
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	// The protocol and a port; or the netid, an address and an owner.
+	version, rest, read := uint32(2), "\x00\x00\x00\x06\x00\x00\x00\x00", (*xdr.Reader).Uint32
+	if conn.socket.RemoteAddr().(*net.TCPAddr).IP.To4() == nil {
+		version, rest, read = 3, "\x00\x00\x00\x04tcp6\x00\x00\x00\x00\x00\x00\x00\x00", readPortOfAddress
+	}
+	port, err := Call(ctx, conn, rpcbind, version, 3, func(w *xdr.Writer) {
+		w.Uint32(prog)
+		w.Uint32(vers)
+		w.FixedOpaque([]byte(rest))
+	}, read)
+	if err == nil && port == 0 {
+		err = &Error{ErrNotRegistered, false, fmt.Errorf("rpcbind on %s has no program %d with version %d", host, prog, vers)}
+	}
+	return strconv.Itoa(int(port)), err
+}
+
+func readPortOfAddress(r *xdr.Reader) uint32 {
+	var high, low uint8
+	if _, err := fmt.Sscanf(portAtEnd.FindString(r.Text(128, "address")), ".%d.%d", &high, &low); err != nil {
+		return 0
+	}
+	return uint32(high)<<8 | uint32(low)
+}

@@ -1,0 +1,64 @@
+package oncrpc
+
+import (
+	"errors"
+	"net"
+)
+
+// Code says why a call or a connection has failed, for errors.Is.
+type Code string
+
+func (c Code) Error() string { return string(c) }
+
+const (
+	ErrConnectFailed  Code = "CONNECT_FAILED"
+	ErrNotRegistered  Code = "NOT_REGISTERED"
+	ErrTLSFailed      Code = "TLS_FAILED"
+	ErrConnectionLost Code = "CONNECTION_LOST"
+	ErrCanceled       Code = "CANCELED" // the context has ended, whose error is wrapped too
+	ErrBadReply       Code = "BAD_REPLY"
+	ErrTooLarge       Code = "TOO_LARGE"
+
+	// What a server says, in the words of RFC 5531 §9.
+
+	ErrProgUnavail  Code = "PROG_UNAVAIL"
+	ErrProgMismatch Code = "PROG_MISMATCH"
+	ErrProcUnavail  Code = "PROC_UNAVAIL"
+	ErrGarbageArgs  Code = "GARBAGE_ARGS"
+	ErrSystem       Code = "SYSTEM_ERR"
+	ErrRPCMismatch  Code = "RPC_MISMATCH"
+	ErrAuthBadCred  Code = "AUTH_BADCRED"
+	ErrAuthTooWeak  Code = "AUTH_TOOWEAK"
+	ErrAuthFailed   Code = "AUTH_FAILED"
+)
+
+// Error is the failure of a call or a connection.
+type Error struct {
+	Code Code
+	// MayHaveRun is false if the procedure was certainly not carried out.
+	MayHaveRun bool
+	// Err is the cause, or nil.
+	Err error
+}
+
+func (e *Error) Error() string {
+	if e.Err == nil {
+		return string(e.Code)
+	}
+	return string(e.Code) + ": " + e.Err.Error()
+}
+
+func (e *Error) Is(target error) bool { return target == e.Code }
+func (e *Error) Unwrap() error        { return e.Err }
+
+// failure has the code that its cause calls for, and otherwise the one given.
+func failure(code Code, mayHaveRun bool, cause error) error {
+	var own *Error
+	var alert *net.OpError
+	if errors.As(cause, &own) {
+		code, cause = own.Code, own.Err
+	} else if errors.As(cause, &alert) && alert.Op == "remote error" {
+		code = ErrTLSFailed
+	}
+	return &Error{code, mayHaveRun, cause}
+}

@@ -1,0 +1,125 @@
+package oncrpc
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"sundial.example/kv/xdr"
+)
+
+const (
+	lastFragment = 1 << 31
+	msgReply     = 1
+	authBytesMax = 400
+)
+
+var (
+	authNone = make([]byte, 8)
+	authTLS  = []byte{0, 0, 0, 7, 0, 0, 0, 0}
+
+	acceptStats = map[uint32]Code{
+		1: ErrProgUnavail, 2: ErrProgMismatch, 3: ErrProcUnavail, 4: ErrGarbageArgs, 5: ErrSystem,
+	}
+	authStats = map[uint32]Code{1: ErrAuthBadCred, 5: ErrAuthTooWeak}
+)
+
+// AuthSys is the credential AUTH_SYS (RFC 5531, appendix A).
+type AuthSys struct {
+	Machine  string
+	UID, GID uint32
+	GIDs     []uint32
+}
+
+// AuthSysOfProcess says who this process is.
+func AuthSysOfProcess() *AuthSys {
+	auth := &AuthSys{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
+	// A system that does not tell these has none.
+	auth.Machine, _ = os.Hostname()
+	groups, _ := os.Getgroups()
+	for _, gid := range groups[:min(len(groups), 16)] {
+		auth.GIDs = append(auth.GIDs, uint32(gid))
+	}
+	return auth
+}
+
+func writeCredential(w *xdr.Writer, auth *AuthSys) {
+	if auth == nil {
+		w.FixedOpaque(authNone)
+		return
+	}
+	w.Uint32(1)
+	w.Uint32(0) // the length of the rest
+	w.Uint32(0)
+	w.Text(auth.Machine, 255, "Machine")
+	w.Uint32(auth.UID)
+	w.Uint32(auth.GID)
+	xdr.WriteArray(w, auth.GIDs, 16, (*xdr.Writer).Uint32, "GIDs")
+	binary.BigEndian.PutUint32(w.Data[4:], uint32(len(w.Data)-8))
+}
+
+// beginCall writes all before the arguments, with room for what finishCall fills in.
+func beginCall(prog, vers, proc uint32, credential []byte) *xdr.Writer {
+	w := &xdr.Writer{Data: make([]byte, 12, 512)}
+	for _, word := range [...]uint32{2, prog, vers, proc} {
+		w.Uint32(word)
+	}
+	w.FixedOpaque(credential)
+	w.FixedOpaque(authNone)
+	return w
+}
+
+func finishCall(call []byte, xid uint32) {
+	binary.BigEndian.PutUint32(call, lastFragment|uint32(len(call)-4))
+	binary.BigEndian.PutUint32(call[4:], xid)
+}
+
+// readRecord joins fragments (RFC 5531 §11). Their marks count towards the limit, since they may be empty.
+func readRecord(in io.Reader, limit int) (record []byte, err error) {
+	for room, mark := limit, make([]byte, 4); ; room -= 4 {
+		if _, err = io.ReadFull(in, mark); err != nil {
+			return nil, err
+		}
+		word := binary.BigEndian.Uint32(mark)
+		start, length := len(record), int(word&^lastFragment)
+		if length > room-start {
+			return nil, &Error{ErrBadReply, true, fmt.Errorf("a record of more than %d bytes", limit)}
+		}
+		record = slices.Grow(record, length)[:start+length]
+		if _, err = io.ReadFull(in, record[start:]); err != nil || word&lastFragment != 0 {
+			return record, err
+		}
+	}
+}
+
+// readHeader reads a reply up to its result.
+func readHeader(r *xdr.Reader) (verifier string, err error) {
+	r.Uint64()
+	code, detail := ErrBadReply, error(nil)
+	if isDenied := r.Bool(); !isDenied {
+		r.Uint32()
+		verifier = r.Text(authBytesMax, "verifier")
+		stat := r.Uint32()
+		if stat == 0 && r.Err() == nil {
+			return verifier, nil
+		}
+		if known, ok := acceptStats[stat]; ok {
+			code = known
+		}
+		if code == ErrProgMismatch {
+			detail = fmt.Errorf("it has versions %d to %d", r.Uint32(), r.Uint32())
+		}
+	} else if isOfAuth := r.Bool(); !isOfAuth {
+		code = ErrRPCMismatch
+	} else if stat := r.Uint32(); authStats[stat] != "" {
+		code = authStats[stat]
+	} else {
+		code, detail = ErrAuthFailed, fmt.Errorf("auth_stat %d", stat)
+	}
+	if r.Err() != nil {
+		code, detail = ErrBadReply, r.Err()
+	}
+	return verifier, &Error{code, code == ErrBadReply || code == ErrSystem, detail}
+}

@@ -1,0 +1,149 @@
+package xdr
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+)
+
+const (
+	depthLimit = 128
+	// Four bytes can claim 2^32 - 1 elements that take no bytes. So many may be in one message.
+	emptyElementsLimit = 4096
+)
+
+var zeros [8]byte
+
+// Reader reads bytes that may be wrong or hostile: each length is checked before anything is allocated.
+// After an error it returns zero values.
+type Reader struct {
+	checks
+	rest          []byte
+	depth         int
+	emptyElements uint64
+}
+
+func NewReader(data []byte) *Reader { return &Reader{rest: data} }
+
+// Has reports whether so many bytes are left, and fails if not.
+func (r *Reader) Has(count uint64, field string) bool {
+	if count > uint64(len(r.rest)) {
+		r.fail(ErrTruncated, "%s: the bytes end before the value does", field)
+	}
+	return r.err == nil
+}
+
+func (r *Reader) number(size uint64) []byte {
+	if !r.Has(size, "number") {
+		return zeros[:]
+	}
+	taken := r.rest
+	r.rest = taken[size:]
+	return taken
+}
+
+func (r *Reader) padded(length uint64, field string) []byte {
+	end := (length + 3) &^ 3
+	if !r.Has(end, field) {
+		return nil
+	}
+	taken := r.rest
+	r.rest = taken[end:]
+	if !bytes.Equal(taken[length:end], zeros[:end-length]) {
+		r.fail(ErrBadPadding, "%s: the padding is not zero", field)
+	}
+	return taken[:length]
+}
+
+func (r *Reader) counted(limit uint32, field string) []byte {
+	length := uint64(r.Uint32())
+	r.bounded(length, uint64(limit), field)
+	return r.padded(length, field)
+}
+
+func (r *Reader) Void() struct{}   { return struct{}{} }
+func (r *Reader) Uint32() uint32   { return binary.BigEndian.Uint32(r.number(4)) }
+func (r *Reader) Uint64() uint64   { return binary.BigEndian.Uint64(r.number(8)) }
+func (r *Reader) Int32() int32     { return int32(r.Uint32()) }
+func (r *Reader) Int64() int64     { return int64(r.Uint64()) }
+func (r *Reader) Float32() float32 { return math.Float32frombits(r.Uint32()) }
+func (r *Reader) Float64() float64 { return math.Float64frombits(r.Uint64()) }
+
+func (r *Reader) Bool() bool {
+	value := r.Uint32()
+	if value > 1 {
+		r.fail(ErrBadBool, "a bool is %d", value)
+	}
+	return value == 1
+}
+
+func (r *Reader) Quadruple() (value [16]byte) {
+	r.FixedOpaque(value[:], "quadruple")
+	return value
+}
+
+func (r *Reader) FixedOpaque(into []byte, field string) {
+	copy(into, r.padded(uint64(len(into)), field))
+}
+
+func (r *Reader) Opaque(limit uint32, field string) []byte {
+	return bytes.Clone(r.counted(limit, field))
+}
+
+func (r *Reader) Text(limit uint32, field string) string { return string(r.counted(limit, field)) }
+
+// Enter begins a value that may contain itself. If it reports true, Leave must follow.
+func (r *Reader) Enter() bool {
+	if r.depth++; r.depth > depthLimit {
+		r.fail(ErrTooDeep, "nested deeper than %d", depthLimit)
+	}
+	return r.err == nil
+}
+
+func (r *Reader) Leave() { r.depth-- }
+
+// ReadOptional reads a value of at least size bytes, or none.
+func ReadOptional[T any](r *Reader, size uint64, read func(*Reader) T, field string) *T {
+	if !r.Bool() || !r.Has(size, field) {
+		return nil
+	}
+	value := read(r)
+	return &value
+}
+
+// ReadArray reads up to limit elements of at least size bytes each.
+func ReadArray[T any](r *Reader, limit uint32, size uint64, read func(*Reader) T, field string) []T {
+	length := r.Uint32()
+	r.bounded(uint64(length), uint64(limit), field)
+	if size == 0 {
+		r.emptyElements += uint64(length)
+		r.bounded(r.emptyElements, emptyElementsLimit, field)
+	}
+	return ReadFixedArray(r, length, size, read, field)
+}
+
+// ReadFixedArray reads length elements of at least size bytes each.
+func ReadFixedArray[T any](r *Reader, length uint32, size uint64, read func(*Reader) T, field string) []T {
+	if length == 0 || !r.Has(uint64(length)*min(size, math.MaxUint32), field) {
+		return nil
+	}
+	// It grows as elements arrive: arrays within arrays could each claim all the bytes that are left.
+	items := make([]T, 0, min(length, 1024))
+	for ; length > 0 && r.err == nil; length-- {
+		items = append(items, read(r))
+	}
+	return items
+}
+
+// ReadLast reads a value that must take all bytes that are left.
+func ReadLast[T any](r *Reader, read func(*Reader) T) (T, error) {
+	value := read(r)
+	if len(r.rest) > 0 {
+		r.fail(ErrTrailing, "%d bytes are left over", len(r.rest))
+	}
+	if r.err != nil {
+		var zero T
+		return zero, r.err
+	}
+	return value, nil
+}

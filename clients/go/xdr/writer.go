@@ -1,0 +1,84 @@
+package xdr
+
+import (
+	"encoding/binary"
+	"math"
+)
+
+// Writer appends to Data, which means nothing after an error.
+type Writer struct {
+	checks
+	Data []byte
+}
+
+func (w *Writer) Uint32(value uint32)      { w.Data = binary.BigEndian.AppendUint32(w.Data, value) }
+func (w *Writer) Uint64(value uint64)      { w.Data = binary.BigEndian.AppendUint64(w.Data, value) }
+func (w *Writer) Int32(value int32)        { w.Uint32(uint32(value)) }
+func (w *Writer) Int64(value int64)        { w.Uint64(uint64(value)) }
+func (w *Writer) Float32(value float32)    { w.Uint32(math.Float32bits(value)) }
+func (w *Writer) Float64(value float64)    { w.Uint64(math.Float64bits(value)) }
+func (w *Writer) Quadruple(value [16]byte) { w.FixedOpaque(value[:]) }
+
+func (w *Writer) Bool(value bool) {
+	if value {
+		w.Uint32(1)
+	} else {
+		w.Uint32(0)
+	}
+}
+
+func (w *Writer) FixedOpaque(value []byte) {
+	w.Data = append(append(w.Data, value...), zeros[:-len(value)&3]...)
+}
+
+func (w *Writer) Opaque(value []byte, limit uint32, field string) {
+	if w.bounded(uint64(len(value)), uint64(limit), field) {
+		w.Uint32(uint32(len(value)))
+		w.FixedOpaque(value)
+	}
+}
+
+func (w *Writer) Text(value string, limit uint32, field string) {
+	w.Opaque([]byte(value), limit, field)
+}
+
+// Chosen reports whether the arm of a union that its discriminant selects is there, and fails if not.
+func (w *Writer) Chosen(isThere bool, field string) bool {
+	if !isThere {
+		w.fail(ErrBadUnion, "%s is selected, and is nil", field)
+	}
+	return isThere
+}
+
+// Within writes an int that C keeps in a narrower type.
+func Within[T int32 | uint32](low, high T) func(*Writer, T) {
+	return func(w *Writer, value T) {
+		if value < low || value > high {
+			w.fail(ErrOutOfRange, "%d is not within %d to %d", value, low, high)
+		}
+		w.Uint32(uint32(value))
+	}
+}
+
+func WriteOptional[T any](w *Writer, value *T, write func(*Writer, T)) {
+	w.Bool(value != nil)
+	if value != nil {
+		write(w, *value)
+	}
+}
+
+func WriteArray[T any](w *Writer, items []T, limit uint32, write func(*Writer, T), field string) {
+	if w.bounded(uint64(len(items)), uint64(limit), field) {
+		w.Uint32(uint32(len(items)))
+		WriteFixedArray(w, items, uint32(len(items)), write, field)
+	}
+}
+
+func WriteFixedArray[T any](w *Writer, items []T, length uint32, write func(*Writer, T), field string) {
+	if uint64(len(items)) != uint64(length) {
+		w.fail(ErrBadLength, "%s: a length of %d instead of %d", field, len(items), length)
+	}
+	for _, item := range items {
+		write(w, item)
+	}
+}

@@ -1,0 +1,250 @@
+"""XDR (RFC 4506) for the code that `rpcgen-ts --target python` generates.
+
+data = xdr.encode(write_point, Point(1, 2))
+point = xdr.decode(read_point, data)
+"""
+
+from __future__ import annotations
+
+import functools
+import struct
+from collections.abc import Callable
+from enum import IntEnum
+from typing import TypeVar
+
+T = TypeVar("T")
+E = TypeVar("E", bound=IntEnum)
+
+DEPTH_LIMIT = 128
+# Four bytes can claim 2^32 - 1 elements that take no bytes. So many may be in one message.
+_EMPTY_ELEMENTS_LIMIT = 4096
+_PADDING = (b"", b"\0\0\0", b"\0\0", b"\0")
+
+
+class XdrError(ValueError):
+    """Bytes that are no value of their type, or a value that its type does not allow."""
+
+    def __init__(self, code: str, message: str) -> None:
+        super().__init__(code, message)
+        #: Such as "XDR_TRUNCATED" or "XDR_TOO_LONG".
+        self.code = code
+
+    def __str__(self) -> str:
+        return str(self.args[1])
+
+
+def _truncated(field: str) -> XdrError:
+    return XdrError("XDR_TRUNCATED", f"{field}: the bytes end before the value does")
+
+
+def _too_long(length: int, limit: int, field: str) -> XdrError:
+    return XdrError("XDR_TOO_LONG", f"{field}: a length of {length}, and {limit} is the most")
+
+
+def _reads(kind: type[T], layout: str) -> Callable[[Reader], T]:
+    unpack, size = struct.Struct(layout).unpack_from, struct.calcsize(layout)
+
+    def read(r: Reader) -> T:
+        at = r.at
+        r.at = at + size
+        try:
+            value: T = unpack(r.data, at)[0]
+        except struct.error:
+            raise _truncated(kind.__name__) from None
+        return value
+
+    return read
+
+
+def _writes(kind: type[T], layout: str) -> Callable[[Writer, T], None]:
+    pack = struct.Struct(layout).pack
+
+    def write(w: Writer, value: T) -> None:
+        try:
+            w.data += pack(value)
+        except (struct.error, OverflowError) as error:
+            raise XdrError("XDR_OUT_OF_RANGE", f"{value!r} is no such {kind.__name__}: {error}") from None
+
+    return write
+
+
+class Reader:
+    """Reads bytes that may be wrong or hostile: each length is checked before anything is allocated."""
+
+    __slots__ = ("at", "data", "depth", "empty_elements")
+
+    def __init__(self, data: bytes) -> None:
+        self.data = bytes(data)
+        self.at = self.depth = self.empty_elements = 0
+
+    int32 = _reads(int, ">i")
+    uint32 = _reads(int, ">I")
+    int64 = _reads(int, ">q")
+    uint64 = _reads(int, ">Q")
+    float32 = _reads(float, ">f")
+    float64 = _reads(float, ">d")
+
+    def void(self) -> None:
+        pass
+
+    def boolean(self) -> bool:
+        value = self.uint32()
+        if value > 1:
+            raise XdrError("XDR_BAD_BOOL", f"a bool is {value}")
+        return value == 1
+
+    def quadruple(self) -> bytes:
+        return self.fixed_opaque(16, "quadruple")
+
+    def fixed_opaque(self, length: int, field: str) -> bytes:
+        data, start = self.data, self.at
+        end = start + length
+        self.at = padded = (end + 3) & -4
+        if padded > len(data):
+            raise _truncated(field)
+        if end != padded and data[end:padded] != _PADDING[end & 3]:
+            raise XdrError("XDR_BAD_PADDING", f"{field}: the padding is not zero")
+        return data[start:end]
+
+    def opaque(self, limit: int, field: str) -> bytes:
+        length = self.uint32()
+        if length > limit:
+            raise _too_long(length, limit, field)
+        return self.fixed_opaque(length, field)
+
+    def string(self, limit: int, field: str) -> str:
+        """Bytes that are not UTF-8 are kept, as in the names of files."""
+        return self.opaque(limit, field).decode("utf-8", "surrogateescape")
+
+    def count(self, limit: int, element_bytes_min: int, field: str) -> int:
+        """The length of an array."""
+        length = self.uint32()
+        if length > limit:
+            raise _too_long(length, limit, field)
+        if element_bytes_min == 0:
+            self.empty_elements += length
+            if self.empty_elements > _EMPTY_ELEMENTS_LIMIT:
+                raise _too_long(self.empty_elements, _EMPTY_ELEMENTS_LIMIT, field)
+        elif length * element_bytes_min > len(self.data) - self.at:
+            raise _truncated(field)
+        return length
+
+    def finish(self) -> None:
+        if self.at != len(self.data):
+            raise XdrError("XDR_TRAILING", f"{len(self.data) - self.at} bytes are left over")
+
+
+class Writer:
+    """Appends to `data`."""
+
+    __slots__ = ("data",)
+
+    def __init__(self) -> None:
+        self.data = bytearray()
+
+    int32 = _writes(int, ">i")
+    uint32 = _writes(int, ">I")
+    int64 = _writes(int, ">q")
+    uint64 = _writes(int, ">Q")
+    float32 = _writes(float, ">f")
+    float64 = _writes(float, ">d")
+
+    def boolean(self, value: bool) -> None:
+        if value not in (False, True):
+            raise XdrError("XDR_BAD_BOOL", f"a bool is {value!r}")
+        self.uint32(value)
+
+    def quadruple(self, value: bytes) -> None:
+        self.fixed_opaque(value, 16, "quadruple")
+
+    def fixed_opaque(self, value: bytes, length: int, field: str) -> None:
+        start = len(self.data)
+        self.data += value
+        # Not len(value), which counts the items of a memoryview or an array.
+        _require_length(len(self.data) - start, length, field)
+        self.data += _PADDING[length & 3]
+
+    def opaque(self, value: bytes, limit: int, field: str) -> None:
+        length = len(value)
+        if length > limit:
+            raise _too_long(length, limit, field)
+        self.uint32(length)
+        self.fixed_opaque(value, length, field)
+
+    def string(self, value: str, limit: int, field: str) -> None:
+        self.opaque(value.encode("utf-8", "surrogateescape"), limit, field)
+
+    def fixed_array(self, items: list[T], length: int, field: str) -> list[T]:
+        """Returns the items, for the caller to write."""
+        _require_length(len(items), length, field)
+        return items
+
+    def array(self, items: list[T], limit: int, field: str) -> list[T]:
+        """Writes the length, and returns the items for the caller to write."""
+        if len(items) > limit:
+            raise _too_long(len(items), limit, field)
+        self.uint32(len(items))
+        return items
+
+
+def _require_length(length: int, wanted: int, field: str) -> None:
+    if length != wanted:
+        raise XdrError("XDR_BAD_LENGTH", f"{field}: a length of {length} instead of {wanted}")
+
+
+class Members(dict[int, E]):
+    """The members of an enum by their numbers; any other number is an error (RFC 4506 §4.3)."""
+
+    def __init__(self, enum: type[E]) -> None:
+        super().__init__((member.value, member) for member in enum)
+        self._name = enum.__name__
+
+    def __missing__(self, value: int) -> E:
+        raise XdrError("XDR_BAD_ENUM", f"{value!r} is not a member of {self._name}")
+
+
+def nested(read: Callable[[Reader], T]) -> Callable[[Reader], T]:
+    """For a type that may contain itself: bounds how deep."""
+
+    @functools.wraps(read)
+    def bounded(r: Reader) -> T:
+        r.depth += 1
+        if r.depth > DEPTH_LIMIT:
+            raise XdrError("XDR_TOO_DEEP", f"nested deeper than {DEPTH_LIMIT}")
+        value = read(r)
+        r.depth -= 1
+        return value
+
+    return bounded
+
+
+def chosen(arm: T | None, field: str) -> T:
+    """The arm of a union that its discriminant selects."""
+    if arm is None:
+        raise XdrError("XDR_BAD_UNION", f"{field} is selected, and is None")
+    return arm
+
+
+def no_arm(tag: int, union: str) -> XdrError:
+    return XdrError("XDR_BAD_UNION", f"{union} has no arm for {tag!r}")
+
+
+def within(value: int, low: int, high: int, field: str) -> int:
+    """For an int that C keeps in a narrower type."""
+    if not low <= value <= high:
+        raise XdrError("XDR_OUT_OF_RANGE", f"{field}: {value} is not within {low} to {high}")
+    return value
+
+
+def encode(write: Callable[[Writer, T], None], value: T) -> bytes:
+    w = Writer()
+    write(w, value)
+    return bytes(w.data)
+
+
+def decode(read: Callable[[Reader], T], data: bytes) -> T:
+    """Reads one value, which must take all of `data`."""
+    r = Reader(data)
+    value = read(r)
+    r.finish()
+    return value

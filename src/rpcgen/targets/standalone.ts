@@ -1,0 +1,167 @@
+import { pascalCase } from "../emit/case.ts";
+import { methodPrefixes } from "../emit/names.ts";
+import { NameSpace } from "../resolve/distinct-names.ts";
+import { EncodedSizes } from "../resolve/encoded-size.ts";
+import {
+  type Bound,
+  type DefinitionModel,
+  type ExternalType,
+  type FieldModel,
+  type LabelModel,
+  type Model,
+  type NamedType,
+  namedTypes,
+  type ProcedureModel,
+  type ProgramModel,
+  reachableDefault,
+  type Type,
+  type UnionModel,
+  type VersionModel,
+} from "../resolve/model.ts";
+import { Recursion } from "../resolve/recursion.ts";
+
+/** How a language spells names. */
+export interface Spelling {
+  /** What nothing in a module may be called: keywords, and what generated code uses. */
+  readonly reserved: readonly string[];
+  readonly constant: (name: string) => string;
+  /** Of fields, methods and parameters. */
+  readonly member: (name: string) => string;
+  /** The functions that read and write a type. */
+  readonly codec: (verb: "read" | "write", type: string) => string;
+}
+
+export interface Arm {
+  /** Empty: the default arm. */
+  readonly labels: readonly LabelModel[];
+  readonly field: FieldModel | undefined;
+  readonly doc: readonly string[];
+}
+
+const UNBOUNDED = "0xFFFFFFFF";
+
+/**
+ * A `.x` file as a module that stands alone: it has a copy of each type that it uses of other files. Files may use each
+ * other in a circle, which packages of Go may not.
+ */
+export class Standalone {
+  readonly definitions: readonly DefinitionModel[];
+  readonly externals: readonly ExternalType[];
+  readonly recursion: Recursion;
+  readonly sizes: EncodedSizes;
+  private readonly spelling: Spelling;
+  private readonly scope: NameSpace;
+  private readonly names = new Map<object, string>();
+  private readonly codecs = new Map<object, { readonly read: string; readonly write: string }>();
+
+  constructor(model: Model, spelling: Spelling, hasClients: boolean) {
+    const own = model.definitions.filter(({ kind }) => hasClients || kind !== "program");
+    const all = new Set<DefinitionModel | Type>(own);
+    for (const one of all) for (const part of partsOf(one)) all.add(part);
+    const borrowed = [...all].slice(own.length);
+    this.externals = borrowed.filter((type) => type.kind === "external");
+    this.definitions = [...own, ...borrowed.filter((type): type is NamedType => "doc" in type)];
+    const whole = { ...model, definitions: this.definitions };
+    this.recursion = new Recursion(whole);
+    this.sizes = new EncodedSizes(namedTypes(whole));
+    this.spelling = spelling;
+    this.scope = new NameSpace(spelling.reserved);
+    const types = [...namedTypes(whole), ...this.externals];
+    // Constants keep their names, so they come first; then the types, and last what is made for them.
+    for (const definition of this.definitions) this.nameConstants(definition);
+    for (const type of types) this.names.set(type, this.scope.claim(typeName(type.name)));
+    for (const type of types) {
+      const claim = (verb: "read" | "write"): string =>
+        this.scope.claim(spelling.codec(verb, this.name(type)));
+      this.codecs.set(type, { read: claim("read"), write: claim("write") });
+      if (type.kind === "struct" || type.kind === "union") this.nameFields(fieldsOf(type));
+    }
+  }
+
+  /** Of a constant, a member of an enum, a type, a field, a program or a version. */
+  name(named: object): string {
+    return this.names.get(named)!;
+  }
+
+  codec(verb: "read" | "write", type: NamedType | ExternalType): string {
+    return this.codecs.get(type)![verb];
+  }
+
+  /** By its name, if it is a constant of this module. */
+  bound(bound: Bound | undefined): string {
+    if (bound === undefined) return UNBOUNDED;
+    return (bound.constant?.kind === "const" && this.names.get(bound.constant)) || String(bound.value);
+  }
+
+  /** Names the client of a version, and its methods. Once for each version. */
+  client(program: ProgramModel, version: VersionModel): { name: string; methods: Method[] } {
+    const { reserved, member } = this.spelling;
+    const prefix = methodPrefixes(program)(version);
+    const taken = new NameSpace(reserved);
+    const methods = version.procedures.map((procedure) => {
+      const local = this.scope.inner();
+      const parameters = procedure.args.map((type, at, { length }) => {
+        const name = procedure.argNames[at] ?? (length === 1 ? "args" : `arg${at + 1}`);
+        return { name: local.claim(snakeCase(name)), type };
+      });
+      return { name: taken.claim(member(procedure.name.slice(prefix.length))), procedure, parameters };
+    });
+    return { name: this.scope.claim(`${typeName(version.name)}Client`), methods };
+  }
+
+  private nameConstants(definition: DefinitionModel): void {
+    const { kind } = definition;
+    const constants = kind === "enum" ? definition.members : kind === "const" ? [definition] : [];
+    for (const one of kind === "program" ? [definition, ...definition.versions] : constants)
+      this.names.set(one, this.scope.claim(this.spelling.constant(one.name)));
+  }
+
+  private nameFields(fields: readonly FieldModel[]): void {
+    const taken = new NameSpace(this.spelling.reserved);
+    for (const field of fields) this.names.set(field, taken.claim(this.spelling.member(field.name)));
+  }
+}
+
+export interface Method {
+  readonly name: string;
+  readonly procedure: ProcedureModel;
+  readonly parameters: readonly { readonly name: string; readonly type: Type }[];
+}
+
+export function armsOf(union: UnionModel): Arm[] {
+  const otherwise = reachableDefault(union);
+  return otherwise === undefined ? union.arms : [...union.arms, { ...otherwise, labels: [] }];
+}
+
+/** `kv_put_args` → `KvPutArgs`; it begins with a capital whatever the name begins with. */
+export function typeName(name: string): string {
+  return pascalCase(name).replace(/^_/, "X");
+}
+
+/** `KvPutArgs` → `kv_put_args`; it begins with a letter. */
+export function snakeCase(name: string): string {
+  const words = name.replace(/([a-z0-9])([A-Z])/g, "$1_$2").replace(/\W+/g, "_");
+  return words.toLowerCase().replace(/^(?![a-z])/, "x");
+}
+
+function fieldsOf(type: Extract<NamedType, { kind: "struct" | "union" }>): FieldModel[] {
+  return type.kind === "struct"
+    ? type.fields
+    : [type.discriminant, ...armsOf(type).flatMap(({ field }) => field ?? [])];
+}
+
+function partsOf(whole: DefinitionModel | Type): Type[] {
+  switch (whole.kind) {
+    case "struct":
+    case "union":
+      return fieldsOf(whole).map(({ type }) => type);
+    case "typedef":
+      return [whole.target];
+    case "program":
+      return whole.versions.flatMap(({ procedures }) =>
+        procedures.flatMap((one) => [...one.args, one.result]),
+      );
+    default:
+      return "element" in whole ? [whole.element] : [];
+  }
+}
