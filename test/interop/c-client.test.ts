@@ -1,7 +1,4 @@
-/**
- * A client in C, made of idl/kv.x by stock rpcgen: what the promise "any program with a stock rpcgen is a full
- * client" means.
- */
+/** The examples in C and Java, made of idl/kv.x by stock rpcgen and by Remote Tea. */
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";
@@ -12,6 +9,7 @@ import { answering, FakeKvServer } from "../support/fake-kv-server.ts";
 import { lackOf, testThatNeeds } from "../support/needs.ts";
 import { type ProgramResult, runProgram } from "../support/program.ts";
 import { withCluster } from "../support/real-cluster.ts";
+import { buildJava, missingJavaPackages } from "../support/remote-tea.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { compileGenerated, compileProgram, missingCPackages, rpcgen } from "../support/stock-rpcgen.ts";
 import { TcpProxy } from "../support/tcp-proxy.ts";
@@ -31,7 +29,7 @@ function build(): string {
   return compileProgram(join(HERE, "../../examples/store/kv-client.c"), objects, directory);
 }
 
-function clientOf(host: string, port: number): KvClientInC {
+function clientOf(host: string, port: number | string): KvClientInC {
   program ??= build();
   const path = program;
   return (...args) => runProgram(path, [host, String(port), ...args]);
@@ -138,5 +136,47 @@ testThatNeeds(lackOf(MISSING), "the C client shows keys by level, also in severa
     assert.equal(await client("ls", "user/", "user0"), done("user/1\nuser/1/\nuser/2\n"));
   });
 });
+
+function clientInJava(host: string, ports: string): KvClientInC {
+  const root = join(HERE, "..", "..");
+  const [java, ...flags] = buildJava(
+    join(root, "idl/kv.x"),
+    join(root, "examples/java"),
+    "KvExample",
+    scratchDirectory(),
+  );
+  const servers = ports.split(",").map((port) => `${host}:${port}`);
+  return (...args) => runProgram(java!, [...flags, servers.join(), ...args]);
+}
+
+for (const [language, missing, clientIn] of [
+  ["C", MISSING, clientOf],
+  ["Java", missingJavaPackages(), clientInJava],
+] as const) {
+  testThatNeeds(
+    lackOf(missing),
+    `the example in ${language} goes from server to server, and tells a denial from an uncertain write`,
+    () =>
+      withFakeServer(async (server, _, proxy) => {
+        const broken = await TcpProxy.listen(proxy.port);
+        const client = clientIn(proxy.host, [broken.port, proxy.port].join());
+        broken.loseNextReply();
+        assert.equal((await client("put", "k", "once")).stdout, "revision 1\n");
+        assert.equal([server.store.revision, server.writes.length > 1], [1, true]);
+        broken.redirect(undefined);
+        assert.equal((await client("get", "k")).stdout, "once\n");
+        broken.redirect(proxy.port);
+        server.standingFault = { kind: "deny", isApplied: false };
+        const denied = await client("put", "k", "no");
+        assert.equal(
+          [denied.exitCode, /denied/.test(denied.stderr), / may /.test(denied.stderr)],
+          [3, true, false],
+        );
+        server.faults.push({ kind: "throw", isApplied: true });
+        assert.match((await client("put", "k", "perhaps")).stderr, "may have been carried out");
+        await broken.close();
+      }),
+  );
+}
 
 test.run();

@@ -30,15 +30,20 @@ export class TcpProxy {
   private readonly server: Server;
   private readonly sockets = new Set<Socket>();
   private losesReply = false;
+  private targetPort: number | undefined;
 
   private constructor(server: Server, targetPort: number, options: TcpProxyOptions) {
     const { host = "127.0.0.1", targetHost = "127.0.0.1", localAddress, delayMs = 0 } = options;
-    const target = { host: targetHost, port: targetPort, ...(localAddress && { localAddress }) };
+    const target = { host: targetHost, ...(localAddress && { localAddress }) };
+    this.targetPort = targetPort;
     this.host = host;
     this.delayMs = delayMs;
     this.server = server;
-    server.on("connection", (client) => this.join(client, connect(target)));
     this.server.on("connection", () => this.connections++);
+    server.on("connection", (client) => {
+      if (this.targetPort === undefined) client.destroy();
+      else this.join(client, connect({ ...target, port: this.targetPort }));
+    });
   }
 
   static async listen(targetPort: number, options: TcpProxyOptions = {}): Promise<TcpProxy> {
@@ -56,6 +61,12 @@ export class TcpProxy {
   /** The next bytes of the server do not arrive; instead, all connections end. New ones can be made. */
   loseNextReply(): void {
     this.losesReply = true;
+  }
+
+  /** All connections end; new ones go to another port, or without one end at once. */
+  redirect(targetPort: number | undefined): void {
+    this.targetPort = targetPort;
+    this.cut();
   }
 
   async close(): Promise<void> {
