@@ -1,0 +1,184 @@
+// Package kv is the client of the Sundial key-value store.
+//
+//	client, err := kv.New(kv.Config{Servers: []string{"localhost:9001", "localhost:9002", "localhost:9003"}})
+//	defer client.Close()
+//	revision, err := client.Put(ctx, "mykey", []byte("Hello World"))
+//	pair, err := client.Get(ctx, "mykey")
+//
+// A call goes from server to server until one answers, its context ends, or Config.Timeout is over.
+// A write that arrives twice is applied once, so there is no need to retry.
+package kv
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	wire "sundial.example/kv/gen/kv"
+	"sundial.example/kv/oncrpc"
+)
+
+// Config is what New takes. Only Servers is required.
+type Config struct {
+	// Servers are "host:port" each, or "unix:PATH" for a relay.
+	Servers []string
+	// Certs is a directory with ca.crt, client.crt and client.key, which are read for each new connection.
+	Certs string
+	// Timeout is for a call with all its tries. Default: 10 s; at most 4 minutes.
+	Timeout time.Duration
+	// TryTimeout is for one server, before the next is asked. Default: 3.5 s.
+	TryTimeout time.Duration
+}
+
+// Client is a client of one cluster. Goroutines may share it, and their calls share one connection;
+// those that wait, for a change or a lock, share another.
+type Client struct {
+	config Config
+	open   context.Context
+	close  context.CancelCauseFunc
+	// That of the first answer. An address can come to belong to another one.
+	cluster atomic.Uint64
+	main    *line
+
+	mu       sync.Mutex
+	patient  []*line
+	sessions []session
+}
+
+// Pair is a key, its value, and the revisions that created and last changed it.
+type Pair = wire.KvPair
+
+// New returns a client, which connects at its first call.
+func New(config Config) (*Client, error) {
+	config.Servers = slices.Clone(config.Servers)
+	config.Timeout = cmp.Or(config.Timeout, 10*time.Second)
+	config.TryTimeout = cmp.Or(config.TryTimeout, 3500*time.Millisecond)
+	if len(config.Servers) == 0 || config.TryTimeout < 0 || config.Timeout < 0 || config.Timeout > 4*time.Minute {
+		return nil, fmt.Errorf("%w: it takes at least one server, and time-outs of up to 4 minutes", ErrInvalid)
+	}
+	for _, address := range config.Servers {
+		if _, port, _ := oncrpc.SplitAddress(address); port == "" && !strings.HasPrefix(address, "unix:") {
+			return nil, fmt.Errorf("%w: %q is not host:port", ErrInvalid, address)
+		}
+	}
+	if _, err := tlsConfig(config.Certs); err != nil {
+		return nil, err
+	}
+	c := &Client{config: config, main: newLine(config.Servers)}
+	c.open, c.close = context.WithCancelCause(context.Background())
+	return c, nil
+}
+
+// Close ends all calls and watches. Locks and leases are lost, and end with their time.
+func (c *Client) Close() error {
+	c.close(ErrClosed)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.main.close()
+	for _, line := range c.patient {
+		line.close()
+	}
+	return nil
+}
+
+// Get returns a pair, or ErrNotFound.
+func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (Pair, error) {
+	var read wire.KvListArgs
+	for _, option := range options {
+		option(&read)
+	}
+	args := wire.KvGetArgs{Key: []byte(key), Revision: read.Revision, Consistency: read.Consistency}
+	res, err := call(ctx, c, wire.KvV1Client.Get, args, limits{})
+	if err != nil {
+		return Pair{}, err
+	}
+	return *res.Result.Pair, nil
+}
+
+// PutOption is an IfRevision, a TTL, or a *Lease with which the key goes away.
+type PutOption interface{ applyTo(*putOptions) }
+
+// IfRevision makes a write fail with a ConflictError unless this is the key's ModRevision;
+// 0: unless there is no such key.
+type IfRevision uint64
+
+// TTL makes a key go away after this time: 2 seconds to 30 days.
+type TTL time.Duration
+
+type putOptions struct {
+	condition wire.KvCondition
+	lease     *Lease
+	ttl       *TTL
+}
+
+func (r IfRevision) applyTo(o *putOptions) {
+	o.condition = wire.KvCondition{When: wire.KV_IF_REVISION, ModRevision: uint64(r)}
+}
+func (t TTL) applyTo(o *putOptions)    { o.ttl = &t }
+func (l *Lease) applyTo(o *putOptions) { o.lease = l }
+
+// Put returns the revision of the write.
+func (c *Client) Put(ctx context.Context, key string, value []byte, options ...PutOption) (uint64, error) {
+	var o putOptions
+	for _, option := range options {
+		option.applyTo(&o)
+	}
+	if o.lease != nil || o.ttl != nil {
+		return c.putLeased(ctx, key, value, o)
+	}
+	args := wire.KvPutArgs{Key: []byte(key), Value: value, Condition: o.condition}
+	res, err := write(ctx, c, wire.KvV1Client.Put, &args, &args.Session, &args.Sequence)
+	if errors.Is(err, ErrConflict) {
+		return 0, &ConflictError{ModRevision: res.Result.ModRevision}
+	} else if err != nil {
+		return 0, err
+	}
+	return res.Result.Ok.Revision, nil
+}
+
+// putLeased is a transaction, since KV_PUT takes no lease.
+func (c *Client) putLeased(ctx context.Context, key string, value []byte, o putOptions) (_ uint64, err error) {
+	put := Put(key, value)
+	if o.ttl == nil {
+		put.Lease = o.lease.ID
+	} else if o.lease != nil {
+		return 0, fmt.Errorf("%w: a lease or a TTL, not both", ErrInvalid)
+	} else if put.Lease, err = c.grant(ctx, time.Duration(*o.ttl), true); err != nil {
+		return 0, err
+	}
+	var checks []Check
+	if o.condition.When == wire.KV_IF_REVISION {
+		checks = append(checks, HasRevision(key, o.condition.ModRevision))
+	}
+	done, err := c.Txn(ctx, If(checks...).Then(put), Do(Get(key)))
+	if err != nil || done.Branch == 0 {
+		return done.Revision, err
+	}
+	conflict := &ConflictError{}
+	for _, pair := range done.Results[0].Pairs {
+		conflict.ModRevision = pair.ModRevision
+	}
+	return 0, conflict
+}
+
+// Delete reports whether there was such a key.
+func (c *Client) Delete(ctx context.Context, key string, condition ...IfRevision) (bool, error) {
+	var o putOptions
+	for _, option := range condition {
+		option.applyTo(&o)
+	}
+	args := wire.KvDeleteArgs{Key: []byte(key), Condition: o.condition}
+	res, err := write(ctx, c, wire.KvV1Client.Delete, &args, &args.Session, &args.Sequence)
+	if errors.Is(err, ErrConflict) {
+		return false, &ConflictError{ModRevision: res.Result.ModRevision}
+	} else if errors.Is(err, ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}

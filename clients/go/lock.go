@@ -1,0 +1,133 @@
+package kv
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"time"
+
+	wire "sundial.example/kv/gen/kv"
+)
+
+// LockOptions are those of Client.Lock.
+type LockOptions struct {
+	// TTL is how long the holder may be silent. Default: 10 s; at least 2 s.
+	TTL time.Duration
+	// Value is what Holders shows to others.
+	Value []byte
+	// NoWait fails with ErrConflict if somebody else holds the lock.
+	NoWait bool
+}
+
+// Lock is a lock that is held, and renewed until it is released.
+//
+// A process that was paused may go on without knowing that it has lost the lock. So what the lock protects must
+// reject any Ticket lower than the highest it has seen. Within the store, have each transaction check that the key
+// Place exists.
+type Lock struct {
+	*kept
+	Place  string
+	Ticket uint64
+}
+
+// Lock waits for a lock until ctx ends, through outages of any length. Once it is held, ctx means nothing to it.
+func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*Lock, error) {
+	ttl := cmp.Or(options.TTL, 10*time.Second)
+	args := wire.KvLockArgs{Name: []byte(name), Value: options.Value, TtlMs: milliseconds(ttl), OnlyIfFree: options.NoWait}
+	var place []byte
+	var since time.Duration
+	// It asks for the turn; or joins the queue, also after being away for so long that the place is lost.
+	step := func() (wire.KvLockRes, error) {
+		if since = now(); place != nil {
+			return c.askTurn(ctx, place, limits{wait: min(20*time.Second, ttl/5*2), try: ttl / 5})
+		}
+		late, cancel := withLastWord(ctx)
+		defer cancel()
+		return write(late, c, wire.KvV1Client.Lock, &args, &args.Session, &args.Sequence)
+	}
+	var err error
+	for err == nil && ctx.Err() == nil {
+		var res wire.KvLockRes
+		if options.NoWait {
+			res, err = step()
+		} else {
+			res, err = outlast(ctx, c, step)
+		}
+		switch ok := res.Result.Ok; {
+		case errors.Is(err, ErrLost):
+			place, err = nil, nil
+		case err != nil:
+		// An answer that took long would give a lock that is about to be lost.
+		case ok.Held && now()-since < duration(ok.ValidMs)/2:
+			return c.hold(ok, since), nil
+		case place == nil:
+			place = ok.Place
+		// A server with too many waiters answers at once.
+		case now()-since < pause:
+			sleep(ctx, pause)
+		}
+	}
+	if place != nil {
+		late, cancel := withLastWord(ctx)
+		defer cancel()
+		// If this fails, the place ends with its time.
+		_, _ = c.Delete(late, string(place))
+	}
+	return nil, cmp.Or(err, ctx.Err())
+}
+
+// askTurn renews a place, and says whether it is first.
+func (c *Client) askTurn(ctx context.Context, place []byte, l limits) (wire.KvLockRes, error) {
+	return call(ctx, c, wire.KvV1Client.LockWait, wire.KvLockWaitArgs{Place: place, WaitMs: milliseconds(l.wait)}, l)
+}
+
+func (c *Client) hold(ok *wire.KvLockOk, since time.Duration) *Lock {
+	renew := func(ctx context.Context, l limits) (time.Duration, error) {
+		res, err := c.askTurn(ctx, ok.Place, l)
+		if err != nil {
+			return 0, err
+		}
+		return duration(res.Result.Ok.ValidMs), nil
+	}
+	leave := func(ctx context.Context) error {
+		_, err := c.Delete(ctx, string(ok.Place))
+		return err
+	}
+	what := fmt.Sprintf("the lock at %q", ok.Place)
+	return &Lock{c.keep(what, since, duration(ok.ValidMs), renew, leave), string(ok.Place), ok.Ticket}
+}
+
+// Holders is the holder of a lock, as the leader of an election, and then each successor; nil: nobody.
+// Its Value is that of the LockOptions, and its CreateRevision the Ticket.
+func (c *Client) Holders(ctx context.Context, name string) iter.Seq2[*Pair, error] {
+	queue := Prefix(name + "/00")
+	return func(yield func(*Pair, error) bool) {
+		for last := ^uint64(0); ; {
+			var page Page
+			var err error
+			for page, err = range c.pages(ctx, listArgs(queue, wire.KV_LIST_PAIRS, []ReadOption{Limit(1)}), true) {
+			}
+			if err == nil {
+				holder, watched, revision := (*Pair)(nil), queue, uint64(0)
+				if len(page.Pairs) > 0 {
+					holder = &page.Pairs[0]
+					watched, revision = Key(string(holder.Key)), holder.ModRevision
+				}
+				if revision != last && !yield(holder, nil) {
+					return
+				}
+				last = revision
+				for _, err = range c.Watch(ctx, watched, WatchOptions{From: page.Revision + 1}) {
+					break
+				}
+			}
+			// It needs no history: the next read says who holds the lock.
+			if err != nil && !errors.Is(err, ErrCompacted) {
+				yield(nil, err)
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,140 @@
+package kv
+
+import (
+	"context"
+	"iter"
+
+	wire "sundial.example/kv/gen/kv"
+)
+
+// Span is the keys with Start <= key < End, in the order of their bytes. An empty bound is none.
+type Span struct{ Start, End string }
+
+// Prefix is the keys that begin so.
+func Prefix(prefix string) Span {
+	end := []byte(prefix)
+	for len(end) > 0 && end[len(end)-1] == 0xff {
+		end = end[:len(end)-1]
+	}
+	if len(end) > 0 {
+		end[len(end)-1]++
+	}
+	return Span{prefix, string(end)}
+}
+
+// Key is one key.
+func Key(key string) Span {
+	if len(key) >= wire.KV_KEY_MAX {
+		return Prefix(key)
+	}
+	return Span{key, key + "\x00"}
+}
+
+// ReadOption changes what a read sees. Without any, that is all that was acknowledged before it.
+type ReadOption func(*wire.KvListArgs)
+
+// AtRevision reads the store as it was then.
+func AtRevision(revision uint64) ReadOption {
+	return func(args *wire.KvListArgs) { args.Revision = revision }
+}
+
+// Serializable reads what the server that answers has, which works without a majority.
+func Serializable() ReadOption {
+	return func(args *wire.KvListArgs) { args.Consistency = wire.KV_SERIALIZABLE }
+}
+
+// Reverse begins with the last key.
+func Reverse() ReadOption { return func(args *wire.KvListArgs) { args.Backwards = true } }
+
+// Limit ends after so many keys; 0: no limit.
+func Limit(keys uint32) ReadOption { return func(args *wire.KvListArgs) { args.Limit = keys } }
+
+// Levels makes Keys list by level, as ls shows files.
+func Levels(separator byte) ReadOption {
+	return func(args *wire.KvListArgs) { args.What, args.Separator = wire.KV_LIST_LEVELS, uint32(separator) }
+}
+
+// Page has up to 1000 Pairs, and the Revision that was read.
+type Page = wire.KvListOk
+
+// Pages reads a span, all at one revision. Like each sequence of this package, it ends with its first error.
+func (c *Client) Pages(ctx context.Context, span Span, options ...ReadOption) iter.Seq2[Page, error] {
+	return c.pages(ctx, listArgs(span, wire.KV_LIST_PAIRS, options), false)
+}
+
+// Scan is the pairs of Pages, one by one.
+func (c *Client) Scan(ctx context.Context, span Span, options ...ReadOption) iter.Seq2[Pair, error] {
+	return flatten(c.Pages(ctx, span, options...), func(page Page) []Pair { return page.Pairs })
+}
+
+// Keys is Scan without values.
+func (c *Client) Keys(ctx context.Context, span Span, options ...ReadOption) iter.Seq2[[]byte, error] {
+	pages := c.pages(ctx, listArgs(span, wire.KV_LIST_KEYS, options), false)
+	return flatten(pages, func(page Page) [][]byte { return page.Keys })
+}
+
+// Count says how many keys a span has.
+func (c *Client) Count(ctx context.Context, span Span, options ...ReadOption) (count uint64, _ error) {
+	for page, err := range c.pages(ctx, listArgs(span, wire.KV_LIST_COUNT, options), false) {
+		if err != nil {
+			return 0, err
+		}
+		count += page.Count
+	}
+	return count, nil
+}
+
+func listArgs(span Span, what wire.KvListWhat, options []ReadOption) wire.KvListArgs {
+	args := wire.KvListArgs{Span: wire.KvSpan{Start: []byte(span.Start), End: []byte(span.End)}, What: what}
+	for _, option := range options {
+		option(&args)
+	}
+	if what != wire.KV_LIST_KEYS {
+		args.What = what
+	}
+	return args
+}
+
+func (c *Client) pages(ctx context.Context, first wire.KvListArgs, outlasts bool) iter.Seq2[Page, error] {
+	return func(yield func(Page, error) bool) {
+		args, left := first, first.Limit
+		ask := func() (wire.KvListRes, error) { return call(ctx, c, wire.KvV1Client.List, args, limits{}) }
+		for {
+			args.Limit = min(left, wire.KV_RANGE_MAX)
+			var res wire.KvListRes
+			var err error
+			if outlasts {
+				res, err = outlast(ctx, c, ask)
+			} else {
+				res, err = ask()
+			}
+			if err != nil {
+				yield(Page{}, err)
+				return
+			}
+			page := *res.Result.Ok
+			left -= min(left, uint32(page.Count))
+			if !yield(page, nil) || len(page.Next) == 0 || first.Limit > 0 && left == 0 {
+				return
+			}
+			args.From, args.Revision = page.Next, page.Revision
+		}
+	}
+}
+
+func flatten[Whole, Part any](wholes iter.Seq2[Whole, error], parts func(Whole) []Part) iter.Seq2[Part, error] {
+	return func(yield func(Part, error) bool) {
+		for whole, err := range wholes {
+			if err != nil {
+				var none Part
+				yield(none, err)
+				return
+			}
+			for _, part := range parts(whole) {
+				if !yield(part, nil) {
+					return
+				}
+			}
+		}
+	}
+}

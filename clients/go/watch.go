@@ -1,0 +1,209 @@
+package kv
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	wire "sundial.example/kv/gen/kv"
+)
+
+// Short, because a server that hangs looks like one that waits.
+const watchWait = 2 * time.Second
+
+// Cluster, revision, and how many pairs of its state or of its changes were seen, unless all were.
+var positionText = regexp.MustCompile(`^([0-9a-f]{1,14}):(\d{1,16})(?::([sc])(\d{1,9}))?$`)
+
+// WatchOptions say where a watch begins. Default: when the loop over it does.
+type WatchOptions struct {
+	// From is the first revision.
+	From uint64
+	// After is a Position of an earlier watch of the same span.
+	After string
+	// WithState begins with the current pairs, unless there is an After.
+	WithState bool
+}
+
+// Kind is that of a Change or a Batch.
+type Kind string
+
+const (
+	KindState    Kind = "state" // pairs that were there at the start
+	KindPut      Kind = "put"
+	KindDelete   Kind = "delete"   // it has only a Key and a ModRevision
+	KindReady    Kind = "ready"    // once: the state is complete, and no later change is missed
+	KindChanges  Kind = "changes"  // all that one revision has changed
+	KindProgress Kind = "progress" // every few seconds: nothing has changed up to here
+)
+
+// Change is of KindState, KindPut or KindDelete.
+type Change struct {
+	Pair
+	Kind Kind
+	// Position is to be kept once the change is dealt with, for WatchOptions.After.
+	Position string
+}
+
+// Batch is of KindState, KindReady, KindChanges or KindProgress.
+type Batch struct {
+	Kind     Kind
+	Revision uint64
+	Changes  []Change
+	Position string
+}
+
+// Watch is the changes of WatchBatches, one by one.
+func (c *Client) Watch(ctx context.Context, span Span, options WatchOptions) iter.Seq2[Change, error] {
+	return flatten(c.WatchBatches(ctx, span, options), func(batch Batch) []Change { return batch.Changes })
+}
+
+// WatchBatches is each change once and in order, a revision at a time, through outages of any length.
+func (c *Client) WatchBatches(ctx context.Context, span Span, options WatchOptions) iter.Seq2[Batch, error] {
+	return func(yield func(Batch, error) bool) {
+		w := watch{client: c, span: span, yield: yield}
+		err := w.begin(options)
+		if err == nil {
+			err = w.run(ctx)
+		}
+		if err != nil {
+			yield(Batch{}, err)
+		}
+	}
+}
+
+type watch struct {
+	client        *Client
+	span          Span
+	yield         func(Batch, error) bool
+	cluster, next uint64
+	// Where an earlier watch has stopped.
+	revision uint64
+	part     string
+	count    int
+}
+
+func (w *watch) begin(o WatchOptions) error {
+	match := positionText.FindStringSubmatch(strings.TrimSpace(o.After))
+	switch {
+	case w.span.End != "" && w.span.Start >= w.span.End:
+		return fmt.Errorf("%w: the end of the span must come after its start", ErrInvalid)
+	case o.From != 0 && (o.After != "" || o.WithState):
+		return fmt.Errorf("%w: From does not go with After or WithState", ErrInvalid)
+	case match != nil:
+		// The pattern lets only numbers pass that fit.
+		w.cluster, _ = strconv.ParseUint(match[1], 16, 64)
+		w.revision, _ = strconv.ParseUint(match[2], 10, 64)
+		w.count, _ = strconv.Atoi(match[4])
+		if w.part, w.next = match[3], w.revision; w.part != "c" {
+			w.next++
+		}
+	case o.After != "":
+		return fmt.Errorf("%w: %q is not a position that a watch has given", ErrInvalid, o.After)
+	case o.WithState:
+		w.part = "s"
+	default:
+		w.next = o.From
+	}
+	return nil
+}
+
+// run returns nil when the loop over the watch was left.
+func (w *watch) run(ctx context.Context) error {
+	// It says which cluster answers, where "now" is, and whether the position is known.
+	answer, err := w.ask(ctx, 0)
+	if err != nil {
+		return err
+	}
+	if w.part == "s" {
+		if goesOn, err := w.state(ctx); !goesOn {
+			return err
+		}
+		answer = &wire.KvWatchOk{Next: w.next}
+	}
+	goesOn := w.empty(KindReady, cmp.Or(w.next, answer.Next)-1)
+	for goesOn && w.changes(answer.Events) {
+		w.next = answer.Next
+		if answer, err = w.ask(ctx, watchWait); err != nil {
+			return err
+		}
+		goesOn = len(answer.Events) > 0 || w.empty(KindProgress, answer.Next-1)
+	}
+	return nil
+}
+
+func (w *watch) ask(ctx context.Context, wait time.Duration) (*wire.KvWatchOk, error) {
+	span := wire.KvSpan{Start: []byte(w.span.Start), End: []byte(w.span.End)}
+	if w.span.Start != "" && w.span.End == w.span.Start+"\x00" {
+		span.End = span.Start
+	}
+	args := wire.KvWatchArgs{Cluster: w.cluster, From: w.next, Spans: []wire.KvSpan{span}, WaitMs: milliseconds(wait)}
+	res, err := outlast(ctx, w.client, func() (wire.KvWatchRes, error) {
+		return call(ctx, w.client, wire.KvV1Client.Watch, args, limits{wait: wait})
+	})
+	w.cluster = res.Header.Cluster
+	return res.Result.Ok, err
+}
+
+func (w *watch) state(ctx context.Context) (goesOn bool, _ error) {
+	seen := 0
+	args := listArgs(w.span, wire.KV_LIST_PAIRS, []ReadOption{AtRevision(w.revision)})
+	for page, err := range w.client.pages(ctx, args, true) {
+		if err != nil {
+			return false, err
+		}
+		batch := Batch{Kind: KindState, Revision: page.Revision}
+		for _, pair := range page.Pairs {
+			if seen++; seen > w.count {
+				batch.Position = fmt.Sprintf("%s:s%d", w.position(page.Revision), seen)
+				batch.Changes = append(batch.Changes, Change{pair, KindState, batch.Position})
+			}
+		}
+		w.next = page.Revision + 1
+		if batch.Changes != nil && !w.yield(batch, nil) {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// changes hands over an answer, which has whole revisions.
+func (w *watch) changes(events []wire.KvEvent) (goesOn bool) {
+	var changes []Change
+	seen := 0
+	for i, event := range events {
+		revision := event.Pair.ModRevision
+		change := Change{event.Pair, KindPut, w.position(revision)}
+		if event.Kind == wire.KV_EVENT_DELETE {
+			change.Kind = KindDelete
+		}
+		isLast := i+1 == len(events) || events[i+1].Pair.ModRevision != revision
+		if seen++; !isLast {
+			change.Position += ":c" + strconv.Itoa(seen)
+		}
+		if revision != w.revision || seen > w.count {
+			changes = append(changes, change)
+		}
+		if isLast {
+			if !w.yield(Batch{KindChanges, revision, changes, change.Position}, nil) {
+				return false
+			}
+			changes, seen = nil, 0
+		}
+	}
+	return true
+}
+
+func (w *watch) empty(kind Kind, revision uint64) (goesOn bool) {
+	position := w.position(revision)
+	if revision < w.revision {
+		position = fmt.Sprintf("%s:c%d", w.position(w.revision), w.count)
+	}
+	return w.yield(Batch{kind, revision, nil, position}, nil)
+}
+
+func (w *watch) position(revision uint64) string { return fmt.Sprintf("%x:%d", w.cluster, revision) }

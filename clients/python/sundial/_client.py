@@ -1,0 +1,215 @@
+from __future__ import annotations
+
+import contextlib
+import math
+import os
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import TYPE_CHECKING, TypedDict
+
+from . import _lists, check, op
+from ._errors import CompactedError, ConflictError, UncertainError, conflict, refusal
+from ._keys import EVERYTHING, Bytes, Span, to_bytes
+from ._leases import Lease, Lock, grant, take_lease, take_lock
+from ._servers import Servers
+from ._watch import Batch, Change, Watch
+from .gen import kv
+from .gen.kv import KvListWhat, KvStatus, KvV1Client
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+_ALWAYS = kv.KvCondition(kv.KvWhen.KV_ALWAYS)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Branch:
+    """If all of `when` hold (see `sundial.check`), do all of `then` (see `sundial.op`)."""
+
+    when: Sequence[kv.KvCheck] = ()
+    then: Sequence[kv.KvOp] = ()
+
+
+class ReadOptions(TypedDict, total=False):
+    revision: int
+    serializable: bool
+    timeout: float | None
+
+
+class Client:
+    """A client of one cluster, for any number of threads. It connects at the first call.
+
+    A call goes from server to server until one answers or `timeout` is over; one server has `try_timeout`. A write
+    that arrives twice is applied once. All times are in seconds. `certs` is a directory with ca.crt, client.crt and
+    client.key, which are read for each new connection.
+
+    A read sees all that was acknowledged before it; with `serializable`, what the server that answers has; with
+    `revision`, the store as it was then.
+    """
+
+    def __init__(
+        self,
+        servers: Sequence[str],
+        *,
+        certs: str | os.PathLike[str] | None = None,
+        timeout: float = 10,
+        try_timeout: float = 3.5,
+    ) -> None:
+        self._servers = Servers(servers, None if certs is None else Path(certs).absolute(), timeout, try_timeout)
+
+    def __enter__(self) -> Client:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Ends the calls and watches of all threads. Locks and leases are lost, and end with their time."""
+        self._servers.close()
+
+    def get(
+        self, key: Bytes, *, revision: int = 0, serializable: bool = False, timeout: float | None = None
+    ) -> kv.KvPair | None:
+        args = kv.KvGetArgs(to_bytes(key), revision, _lists.consistency(serializable))
+        result = self._servers.call(KvV1Client.get, args, timeout).result
+        if result.pair is None and result.status != KvStatus.KV_NOT_FOUND:
+            raise refusal(result)
+        return result.pair
+
+    def put(
+        self,
+        key: Bytes,
+        value: Bytes,
+        *,
+        if_revision: int | None = None,
+        lease: Lease | None = None,
+        ttl: float | None = None,
+        timeout: float | None = None,
+    ) -> int:
+        """Returns the revision of the write. The key goes away with `lease`, or after `ttl`.
+
+        Raises ConflictError unless the key's `mod_revision` is `if_revision`; 0: unless there is no such key.
+        """
+        if lease is not None or ttl is not None:
+            if lease is not None and ttl is not None:
+                raise ValueError("lease or ttl, not both")
+            put = op.put(key, value, lease=lease)
+            if ttl is not None:
+                put = replace(put, lease=grant(self._servers, ttl, True, timeout))
+            checks = [] if if_revision is None else [check.has_revision(key, if_revision)]
+            done = self.txn(Branch(when=checks, then=[put]), Branch(then=[op.get(key)]), timeout=timeout)
+            if done.branch == 1:
+                raise conflict(sum(pair.mod_revision for pair in done.results[0].pairs))
+            return done.revision
+        args = kv.KvPutArgs(b"", 0, to_bytes(key), to_bytes(value), _condition(if_revision))
+        result = self._servers.write(KvV1Client.put, args, timeout).result
+        if result.ok is None:
+            raise refusal(result) if result.mod_revision is None else conflict(result.mod_revision)
+        return result.ok.revision
+
+    def delete(self, key: Bytes, *, if_revision: int | None = None, timeout: float | None = None) -> bool:
+        """Returns whether there was such a key."""
+        args = kv.KvDeleteArgs(b"", 0, to_bytes(key), _condition(if_revision))
+        result = self._servers.write(KvV1Client.delete, args, timeout).result
+        if result.ok is None and result.status != KvStatus.KV_NOT_FOUND:
+            raise refusal(result) if result.mod_revision is None else conflict(result.mod_revision)
+        return result.ok is not None
+
+    def txn(self, *branches: Branch, timeout: float | None = None) -> kv.KvTxnOk:
+        """Carries out the first branch whose checks hold, atomically. Raises ConflictError if there is none.
+
+        Returns the index of that `branch`, the `revision`, and `results`: one for each of its operations.
+        """
+        args = kv.KvTxnArgs(b"", 0, [kv.KvBranch(list(one.when), list(one.then)) for one in branches])
+        result = self._servers.write(KvV1Client.txn, args, timeout).result
+        if result.failed is not None:
+            raise ConflictError("the checks of no branch hold", failed=result.failed)
+        if (done := result.ok) is None:
+            raise refusal(result)
+        ops = args.branches[done.branch].ops
+        if len(done.results) < len(ops):
+            if any(one.kind != kv.KvOpKind.KV_OP_PUT for one in ops):
+                raise UncertainError(f"it was carried out at revision {done.revision}, but its results are lost")
+            done.results = [kv.KvOpResult([], False, 0) for _ in ops]
+        return done
+
+    def add(self, key: Bytes, number: int, *, timeout: float | None = None) -> int:
+        """Adds to a decimal number, atomically, and returns the sum. A missing key counts as 0."""
+        return self.txn(Branch(then=[op.add(key, number)]), timeout=timeout).results[0].number
+
+    def delete_span(self, span: Span, *, timeout: float | None = None) -> int:
+        """Deletes any number of keys, a thousand at a time, and returns how many. An error may leave the rest."""
+        deleted, some = 0, Branch(then=[op.delete_span(span, limit=kv.KV_OPS_MAX)])
+        while True:
+            result = self.txn(some, timeout=timeout).results[0]
+            deleted += result.number
+            if not result.more:
+                return deleted
+
+    def pages(
+        self, span: Span = EVERYTHING, *, reverse: bool = False, limit: int | None = None, **read: Unpack[ReadOptions]
+    ) -> Iterator[kv.KvListOk]:
+        """Up to 1000 `pairs` at a time, all of one `revision`. `timeout` is for each page."""
+        return _lists.pages(self._servers, span, reverse=reverse, limit=limit, **read)
+
+    def scan(
+        self, span: Span = EVERYTHING, *, reverse: bool = False, limit: int | None = None, **read: Unpack[ReadOptions]
+    ) -> Iterator[kv.KvPair]:
+        """The pairs of `pages`, one by one."""
+        return (pair for page in self.pages(span, reverse=reverse, limit=limit, **read) for pair in page.pairs)
+
+    def keys(self, span: Span = EVERYTHING, *, separator: Bytes = b"", **read: Unpack[ReadOptions]) -> Iterator[bytes]:
+        """Keys without values. With a `separator` of one byte they come by level, as ls shows files."""
+        what = KvListWhat.KV_LIST_LEVELS if separator else KvListWhat.KV_LIST_KEYS
+        pages = _lists.pages(self._servers, span, what, separator=ord(to_bytes(separator) or b"\0"), **read)
+        return (key for page in pages for key in page.keys)
+
+    def count(self, span: Span = EVERYTHING, **read: Unpack[ReadOptions]) -> int:
+        return sum(page.count for page in _lists.pages(self._servers, span, KvListWhat.KV_LIST_COUNT, **read))
+
+    def watch_batches(
+        self, span: Span = EVERYTHING, *, from_revision: int = 0, after: str | None = None, with_state: bool = False
+    ) -> Iterator[Batch]:
+        """Each change once and in order, a revision at a time, through outages of any length.
+
+        It begins now, at `from_revision`, or `after` a position of an earlier watch of the same span. `with_state`
+        begins with the current pairs, unless there is a position.
+        """
+        return iter(Watch(self._servers, span, from_revision, after, with_state))
+
+    def watch(
+        self, span: Span = EVERYTHING, *, from_revision: int = 0, after: str | None = None, with_state: bool = False
+    ) -> Iterator[Change]:
+        """The changes of `watch_batches`, one by one."""
+        batches = self.watch_batches(span, from_revision=from_revision, after=after, with_state=with_state)
+        return (change for batch in batches for change in batch.changes)
+
+    def lease(self, ttl: float = 10, *, timeout: float | None = None) -> Lease:
+        """Makes a lease, for `with`. It ends when its owner is silent for `ttl`: 2 seconds to 30 days."""
+        return take_lease(self._servers, ttl, timeout)
+
+    def lock(self, name: Bytes, *, ttl: float = 10, wait: float = math.inf, value: Bytes = b"") -> Lock:
+        """Waits for a lock, for `with`. Raises TakenError after `wait`. `holders` shows the `value` to others."""
+        return take_lock(self._servers, to_bytes(name), to_bytes(value), ttl, wait)
+
+    def holders(self, name: Bytes) -> Iterator[kv.KvPair | None]:
+        """The holder of a lock, as the leader of an election, and then each successor. None: nobody.
+
+        Its `value` is that of `lock`, and its `create_revision` the ticket.
+        """
+        queue = Span.prefix(to_bytes(name) + b"/00")
+        last: list[kv.KvPair] | None = None
+        while True:
+            # It needs no history: the next read says who holds the lock.
+            with contextlib.suppress(CompactedError):
+                pages = list(_lists.pages(self._servers, queue, limit=1, outlasts=True))
+                first = pages[-1].pairs
+                if first != last:
+                    yield first[0] if first else None
+                last = first
+                next(self.watch(Span.key(first[0].key) if first else queue, from_revision=pages[-1].revision + 1))
+
+
+def _condition(if_revision: int | None) -> kv.KvCondition:
+    return _ALWAYS if if_revision is None else kv.KvCondition(kv.KvWhen.KV_IF_REVISION, if_revision)

@@ -1,0 +1,47 @@
+from __future__ import annotations
+
+from .gen.kv import KV_KEY_MAX
+
+#: A key or a value. Text is sent as UTF-8.
+Bytes = str | bytes | bytearray | memoryview
+
+
+def to_bytes(value: Bytes) -> bytes:
+    if isinstance(value, str):
+        return value.encode()
+    if isinstance(value, (bytes, bytearray, memoryview)):
+        return bytes(value)
+    raise TypeError(f"keys and values are str or bytes, not {type(value).__name__}")
+
+
+class Span:
+    """The keys with start <= key < end, in the order of their bytes. An empty bound is none."""
+
+    __slots__ = ("end", "start")
+
+    def __init__(self, start: Bytes = b"", end: Bytes = b"") -> None:
+        self.start, self.end = to_bytes(start), to_bytes(end)
+
+    def __repr__(self) -> str:
+        return f"Span({self.start!r}, {self.end!r})"
+
+    @staticmethod
+    def prefix(prefix: Bytes) -> Span:
+        stem = to_bytes(prefix).rstrip(b"\xff")
+        return Span(prefix, stem and stem[:-1] + bytes([stem[-1] + 1]))
+
+    @staticmethod
+    def key(key: Bytes) -> Span:
+        start = to_bytes(key)
+        if not start:
+            raise ValueError("a key has at least 1 byte")
+        return Span(start, start + b"\0") if len(start) < KV_KEY_MAX else Span.prefix(start)
+
+
+EVERYTHING = Span()
+
+
+def bounds(span: Span) -> tuple[bytes, bytes]:
+    if not isinstance(span, Span):
+        raise TypeError(f"expected a Span, such as Span.prefix({span!r}) or Span.key({span!r})")
+    return span.start, span.end

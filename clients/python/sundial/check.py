@@ -1,0 +1,57 @@
+"""The conditions of a transaction's `Branch`."""
+
+from ._keys import Bytes, Span, bounds, to_bytes
+from ._leases import Lease
+from .gen.kv import KvCheck, KvField, KvRelation
+
+
+def _of_key(field: KvField, relation: KvRelation, key: Bytes, number: int = 0, value: Bytes = b"") -> KvCheck:
+    return KvCheck(field, relation, to_bytes(key), b"", number, to_bytes(value))
+
+
+def equals(key: Bytes, value: Bytes) -> KvCheck:
+    return _of_key(KvField.KV_VALUE, KvRelation.KV_EQUAL, key, value=value)
+
+
+def differs(key: Bytes, value: Bytes) -> KvCheck:
+    """The key has another value, or there is no such key."""
+    return _of_key(KvField.KV_VALUE, KvRelation.KV_NOT_EQUAL, key, value=value)
+
+
+def exists(key: Bytes) -> KvCheck:
+    return _of_key(KvField.KV_MOD_REVISION, KvRelation.KV_NOT_EQUAL, key)
+
+
+def missing(key: Bytes) -> KvCheck:
+    return has_revision(key, 0)
+
+
+def has_revision(key: Bytes, mod_revision: int) -> KvCheck:
+    """The key is as it was read; 0: there was none."""
+    return _of_key(KvField.KV_MOD_REVISION, KvRelation.KV_EQUAL, key, mod_revision)
+
+
+def at_least(key: Bytes, number: int) -> KvCheck:
+    """Of a decimal number, as `add` makes it. A missing key counts as 0."""
+    return _of_key(KvField.KV_NUMBER, KvRelation.KV_AT_LEAST, key, number)
+
+
+def at_most(key: Bytes, number: int) -> KvCheck:
+    return _of_key(KvField.KV_NUMBER, KvRelation.KV_AT_MOST, key, number)
+
+
+def has_lease(key: Bytes, lease: Lease | None) -> KvCheck:
+    return _of_key(KvField.KV_KEY_LEASE, KvRelation.KV_EQUAL, key, value=lease.id if lease else b"")
+
+
+def count_at_least(span: Span, keys: int) -> KvCheck:
+    return KvCheck(KvField.KV_SPAN_COUNT, KvRelation.KV_AT_LEAST, *bounds(span), keys, b"")
+
+
+def count_at_most(span: Span, keys: int) -> KvCheck:
+    return KvCheck(KvField.KV_SPAN_COUNT, KvRelation.KV_AT_MOST, *bounds(span), keys, b"")
+
+
+def unchanged_since(span: Span, revision: int) -> KvCheck:
+    """No key of the span was put or deleted since the `revision` of a page."""
+    return KvCheck(KvField.KV_SPAN_CHANGE, KvRelation.KV_AT_MOST, *bounds(span), revision, b"")
