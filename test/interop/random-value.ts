@@ -62,9 +62,9 @@ export class RandomValues {
       case "bool":
         return this.below(2) === 1;
       case "int":
-        return this.integer(-(2 ** 31), 2 ** 31 - 1);
+        return this.integer(...(type.range ?? [-(2 ** 31), 2 ** 31 - 1]));
       case "uint":
-        return this.integer(0, 2 ** 32 - 1);
+        return this.integer(...(type.range ?? [0, 2 ** 32 - 1]));
       case "hyper":
         return this.hyperOf(-(2n ** 63n), 2n ** 63n - 1n);
       case "uhyper":
@@ -117,11 +117,13 @@ export class RandomValues {
   }
 
   private union(union: UnionModel): Record<string, unknown> {
-    const discriminant = this.pick(discriminants(union));
-    const arm = union.arms.find(({ labels }) => labels.some(({ value }) => value === discriminant));
+    const type = withoutTypedefs(union.discriminant.type);
+    const [least, most] = ("range" in type && type.range) || [-Infinity, Infinity];
+    const discriminant = this.pick(discriminants(union).filter((value) => least <= value && value <= most));
+    const arm = union.arms.find(({ labels }) => labels.some(({ value }) => Number(value) === discriminant));
     const { field } = arm ?? union.otherwise ?? {};
-    const isBool = discriminantType(union).kind === "bool";
-    const value = { [this.names.field(union.discriminant)]: isBool ? discriminant === 1 : discriminant };
+    const number = type.kind.endsWith("hyper") ? BigInt(discriminant) : discriminant;
+    const value = { [this.names.field(union.discriminant)]: type.kind === "bool" ? number === 1 : number };
     return field === undefined ? value : { ...value, ...this.fields([field]) };
   }
 
@@ -129,7 +131,7 @@ export class RandomValues {
     if (this.below(EDGE_ODDS) === 0) return this.pick([least, least + 1, 0, 1, most - 1, most]);
     // Numbers of every size, most of which would never come up were all numbers as likely.
     const magnitude = Math.floor(2 ** (this.random() * Math.log2(most)));
-    return least < 0 && this.below(2) === 0 ? -magnitude : magnitude;
+    return least < 0 && this.below(2) === 0 ? Math.max(least, -magnitude) : magnitude;
   }
 
   private hyperOf(least: bigint, most: bigint): bigint | number {
@@ -207,9 +209,7 @@ function someOf(type: ReturnType<typeof discriminantType>): number[] {
       return [0, 1];
     case "int":
       return [-(2 ** 31), -1, 12345, 2 ** 31 - 1];
-    case "uint":
-      return [0, 12345, 2 ** 31, 2 ** 32 - 1];
     default:
-      throw new Error(`no contract that is tested so switches on a ${type.kind}`);
+      return [0, 12345, 2 ** 31, 2 ** 32 - 1];
   }
 }

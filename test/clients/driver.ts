@@ -1,0 +1,56 @@
+import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { createInterface } from "node:readline";
+import * as assert from "uvu/assert";
+
+export interface DriverOptions {
+  /** For one call, with all its tries. Default: longer than any machine needs. */
+  readonly timeoutMs?: number;
+  /** Default: the same. */
+  readonly tryTimeoutMs?: number;
+  readonly certs?: string;
+}
+
+/**
+ * A program that uses the client of one language: `PROGRAM SERVERS TIMEOUT_MS TRY_TIMEOUT_MS [CERTS]`. It answers each
+ * line of its input with one line, which is `error CODE` where the client fails; `-` is "none". `drivers/driver.ts` has the commands.
+ */
+export class Driver {
+  private readonly child: ChildProcessWithoutNullStreams;
+  private readonly lines: AsyncIterator<string>;
+  private errors = "";
+
+  constructor(command: readonly string[], servers: readonly string[], options: DriverOptions) {
+    const { timeoutMs = 60_000, tryTimeoutMs = timeoutMs, certs = "" } = options;
+    const args = [...command.slice(1), servers.join(), String(timeoutMs), String(tryTimeoutMs), certs];
+    this.child = spawn(command[0]!, args);
+    this.child.stdin.on("error", () => {});
+    this.child.stderr.on("data", (chunk) => {
+      this.errors += chunk;
+    });
+    this.lines = createInterface(this.child.stdout)[Symbol.asyncIterator]();
+  }
+
+  async ask(line: string): Promise<string> {
+    this.child.stdin.write(`${line}\n`);
+    const { done, value } = await this.lines.next();
+    if (done) throw new Error(`the driver has ended at "${line}":\n${this.errors}`);
+    return value;
+  }
+
+  /** @param dialogue  each line is `command → answer`; a `#` in the answer is any number */
+  async says(...dialogue: readonly string[]): Promise<void> {
+    for (const step of dialogue) {
+      const [line = "", wanted = ""] = step.split(" → ");
+      const answer = await this.ask(line);
+      assert.is(
+        wanted.includes("#") ? answer.replace(/\d+/g, "#") : answer,
+        wanted,
+        `${line}\n${this.errors}`,
+      );
+    }
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.child.kill(signal);
+  }
+}

@@ -1,0 +1,112 @@
+// What only the client in Go has. SUNDIAL_SERVERS is the address of a server.
+package idioms
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sundial.example/kv"
+)
+
+var ctx = context.Background()
+
+func connect(t *testing.T, address string) *kv.Client {
+	client, err := kv.New(kv.Config{Servers: []string{address}, Timeout: time.Minute, TryTimeout: time.Minute})
+	is(t, err, nil)
+	t.Cleanup(func() { client.Close() })
+	return client
+}
+
+func is(t *testing.T, err, wanted error) {
+	t.Helper()
+	if !errors.Is(err, wanted) {
+		t.Fatalf("%v is not %v", err, wanted)
+	}
+}
+
+func TestAWriteThatIsCancelledOnItsWayIsUncertain(t *testing.T) {
+	cancelled, cancel := context.WithCancel(ctx)
+	proxy, err := net.Listen("tcp", "127.0.0.1:0")
+	is(t, err, nil)
+	defer proxy.Close()
+	go func() {
+		client, _ := proxy.Accept()
+		server, _ := net.Dial("tcp", os.Getenv("SUNDIAL_SERVERS"))
+		go server.(*net.TCPConn).WriteTo(client)
+		for call := make([]byte, 4096); ; {
+			length, _ := client.Read(call)
+			if strings.Contains(string(call[:length]), "cancelled") {
+				cancel()
+				return
+			}
+			server.Write(call[:length])
+		}
+	}()
+	client := connect(t, proxy.Addr().String())
+	_, err = client.Put(cancelled, "cancelled", nil)
+	is(t, err, context.Canceled)
+	is(t, err, kv.ErrUncertain)
+	if _, err = client.Put(cancelled, "never sent", nil); err != context.Canceled {
+		t.Fatal(err)
+	}
+}
+
+func TestAWaiterThatGivesUpLeavesTheQueue(t *testing.T) {
+	client := connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	lock, err := client.Lock(ctx, "wanted", kv.LockOptions{TTL: time.Hour})
+	is(t, err, nil)
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		_, err := client.Lock(waiting, "wanted", kv.LockOptions{TTL: time.Hour})
+		if !errors.Is(err, context.Canceled) {
+			panic(err)
+		}
+	}()
+	for change, err := range client.Watch(ctx, kv.Prefix("wanted/"), kv.WatchOptions{From: lock.Ticket + 1}) {
+		is(t, err, nil)
+		if cancel(); change.Kind == kv.KindDelete {
+			break
+		}
+	}
+	client.Close()
+	<-lock.Context().Done()
+	is(t, context.Cause(lock.Context()), kv.ErrLost)
+}
+
+func TestEachCheckHoldsWhereItShould(t *testing.T) {
+	client := connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	lease, err := client.Lease(ctx, time.Hour)
+	is(t, err, nil)
+	revision, err := client.Put(ctx, "n", []byte("5"), lease)
+	is(t, err, nil)
+	span := kv.Key("n")
+	for _, checks := range [][]kv.Check{
+		{kv.Equals("n", []byte("5")), kv.Differs("n", []byte("5"))},
+		{kv.AtLeast("n", 4), kv.AtMost("n", 4)},
+		{kv.CountAtMost(span, 2), kv.CountAtLeast(span, 2)},
+		{kv.UnchangedSince(span, revision), kv.UnchangedSince(span, revision-1)},
+		{kv.HasLease("n", lease), kv.HasRevision("n", revision+1)},
+	} {
+		var conflict *kv.ConflictError
+		if _, err := client.Txn(ctx, kv.If(checks...)); !errors.As(err, &conflict) || !slices.Equal(conflict.Failed, []uint32{1}) {
+			t.Error(checks, err)
+		}
+	}
+}
+
+func TestMistakesAreRefused(t *testing.T) {
+	client := connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	_, err := client.Put(ctx, strings.Repeat("k", 4097), nil)
+	is(t, err, kv.ErrInvalid)
+	_, err = client.DeleteSpan(ctx, kv.Prefix(""))
+	is(t, err, kv.ErrInvalid)
+	_, err = kv.New(kv.Config{Servers: []string{"localhost"}})
+	is(t, err, kv.ErrInvalid)
+}

@@ -1,0 +1,44 @@
+/** Python and Go, with the code of `clients/`. `SUNDIAL_PYTHON` names another interpreter. */
+import { join } from "node:path";
+import { type ProgramOptions, ROOT, run } from "./child-programs.ts";
+import { isInstalled } from "./program.ts";
+import { scratchDirectory } from "./scratch-directory.ts";
+
+export const PYTHON: string = process.env["SUNDIAL_PYTHON"] ?? "python3";
+export const PYTHON_CLIENT: string = join(ROOT, "clients", "python");
+export const GO_CLIENT: string = join(ROOT, "clients", "go");
+
+export function lackOfPython(): string | undefined {
+  return isInstalled(PYTHON, ["-c", "import sys; assert sys.version_info >= (3, 10)"])
+    ? undefined
+    : "Python 3.10 or later is missing";
+}
+
+export function lackOfPythonTools(): string | undefined {
+  return isInstalled(PYTHON, ["-c", "import flit_core, mypy, pip"])
+    ? undefined
+    : "tools for Python are missing: pip install -r .ci/requirements.txt";
+}
+
+export function lackOfGo(): string | undefined {
+  return isInstalled("go", ["list", "iter"]) ? undefined : "Go 1.23 or later is missing";
+}
+
+/** Runs a program that must succeed. @returns what it printed */
+export async function succeed(command: readonly string[], options?: ProgramOptions): Promise<string> {
+  const { code, stdout, stderr } = await run(command, options);
+  if (code !== 0) throw new Error(`${command.join(" ")} ended with ${code}:\n${stdout}${stderr}`);
+  return stdout;
+}
+
+/** The command that runs a script, which may import `sundial`. */
+export function pythonCommand(script: string): string[] {
+  return ["env", `PYTHONPATH=${PYTHON_CLIENT}`, PYTHON, "-B", script];
+}
+
+/** @param source  a file or a package, in the module of the directory `cwd` */
+export async function goCommand(source: string, cwd: string = GO_CLIENT): Promise<string[]> {
+  const program = join(scratchDirectory(), "program");
+  await succeed(["go", "build", "-buildvcs=false", "-ldflags=-s", "-o", program, source], { cwd });
+  return [program];
+}
