@@ -1,5 +1,5 @@
 /**
- * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|http|moving|startup|failover|nfs …] [--quick]`.
+ * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|http|moving|clients|startup|failover|nfs …] [--quick]`.
  *
  * Each part compares Sundial with peers that run beside it, in turns. The result is one table of ratios, and a
  * JSON file in bench/results/. Exits 1 when a part could not be measured, never because a figure is short.
@@ -8,6 +8,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { clients } from "./clients.ts";
 import { cluster } from "./cluster.ts";
 import { codec } from "./codec.ts";
 import { failover } from "./failover.ts";
@@ -25,7 +26,7 @@ import { rpc } from "./rpc.ts";
 import { startup } from "./startup.ts";
 import { work } from "./work.ts";
 
-const PARTS: readonly Part[] = [codec, json, rpc, cluster, work, http, moving, startup, failover, nfs];
+const PARTS: readonly Part[] = [codec, json, rpc, cluster, work, http, moving, clients, startup, failover, nfs];
 
 interface Report {
   readonly results: Result[];
