@@ -2323,6 +2323,256 @@ func WriteKvWatchRes(w *xdr.Writer, v KvWatchRes) {
 	WriteKvWatchResult(w, v.Result)
 }
 
+// KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it expires.
+//
+// Whoever may read a key learns the time that its lease has left. The name of the lease is told to administrators
+// alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is read may
+// come without its lease.
+//
+// Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
+const KV_WITH_VALUES = 1
+
+// has no effect for a caller who may not administer
+const KV_WITH_LEASE_NAMES = 2
+
+// as KV_LIST_LEVELS
+const KV_BY_LEVEL = 4
+
+const KV_BACKWARDS = 8
+
+type KvEntriesArgs struct {
+	// as in KV_RANGE; if end equals start and is not empty: that key only
+	Span KvSpan
+	// bitwise OR of the four flags above
+	Flags uint32
+	// for KV_BY_LEVEL: a byte, such as '/'
+	Separator uint32
+	// maximum number of entries; 0: KV_RANGE_MAX
+	Limit uint32
+	// the revision to read at; 0: the current one
+	Revision    KvRevision
+	Consistency KvConsistency
+	// empty at first; to continue, the previous answer's next
+	From KvKey
+}
+
+func ReadKvEntriesArgs(r *xdr.Reader) (v KvEntriesArgs) {
+	v.Span = ReadKvSpan(r)
+	v.Flags = r.Uint32()
+	v.Separator = r.Uint32()
+	v.Limit = r.Uint32()
+	v.Revision = ReadKvRevision(r)
+	v.Consistency = ReadKvConsistency(r)
+	v.From = ReadKvKey(r)
+	return v
+}
+
+func WriteKvEntriesArgs(w *xdr.Writer, v KvEntriesArgs) {
+	WriteKvSpan(w, v.Span)
+	w.Uint32(v.Flags)
+	w.Uint32(v.Separator)
+	w.Uint32(v.Limit)
+	WriteKvRevision(w, v.Revision)
+	WriteKvConsistency(w, v.Consistency)
+	WriteKvKey(w, v.From)
+}
+
+type KvEntry struct {
+	// the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0
+	Pair      KvPair
+	ValueSize uint32
+	// zeros: none, not told, or the key is a place in the queue of a lock
+	Lease KvLease
+	// of the lease; 0: the key does not expire
+	TtlMs uint32
+	// until it expires, unless it is renewed
+	LeftMs uint32
+}
+
+func ReadKvEntry(r *xdr.Reader) (v KvEntry) {
+	v.Pair = ReadKvPair(r)
+	v.ValueSize = r.Uint32()
+	v.Lease = ReadKvLease(r)
+	v.TtlMs = r.Uint32()
+	v.LeftMs = r.Uint32()
+	return v
+}
+
+func WriteKvEntry(w *xdr.Writer, v KvEntry) {
+	WriteKvPair(w, v.Pair)
+	w.Uint32(v.ValueSize)
+	WriteKvLease(w, v.Lease)
+	w.Uint32(v.TtlMs)
+	w.Uint32(v.LeftMs)
+}
+
+// If next is not empty, there is more: continue as with KV_LIST.
+type KvEntriesOk struct {
+	Entries []KvEntry
+	Next    KvKey
+	// the revision that was read
+	Revision KvRevision
+}
+
+func ReadKvEntriesOk(r *xdr.Reader) (v KvEntriesOk) {
+	v.Entries = xdr.ReadArray(r, KV_RANGE_MAX, 52, ReadKvEntry, "kv_entries_ok.entries")
+	v.Next = ReadKvKey(r)
+	v.Revision = ReadKvRevision(r)
+	return v
+}
+
+func WriteKvEntriesOk(w *xdr.Writer, v KvEntriesOk) {
+	xdr.WriteArray(w, v.Entries, KV_RANGE_MAX, WriteKvEntry, "kv_entries_ok.entries")
+	WriteKvKey(w, v.Next)
+	WriteKvRevision(w, v.Revision)
+}
+
+type KvEntriesResult struct {
+	Status  KvStatus
+	Ok      *KvEntriesOk
+	Message string
+}
+
+func ReadKvEntriesResult(r *xdr.Reader) (v KvEntriesResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(16, "kv_entries_result.ok") {
+			v.Ok = new(KvEntriesOk)
+			*v.Ok = ReadKvEntriesOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_entries_result.message")
+	}
+	return v
+}
+
+func WriteKvEntriesResult(w *xdr.Writer, v KvEntriesResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_entries_result.ok") {
+			WriteKvEntriesOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_entries_result.message")
+	}
+}
+
+type KvEntriesRes struct {
+	Header KvHeader
+	Result KvEntriesResult
+}
+
+func ReadKvEntriesRes(r *xdr.Reader) (v KvEntriesRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvEntriesResult(r)
+	return v
+}
+
+func WriteKvEntriesRes(w *xdr.Writer, v KvEntriesRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvEntriesResult(w, v.Result)
+}
+
+// KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is proportional to the
+// size of its answer.
+//
+// Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
+type KvHistoryArgs struct {
+	Key KvKey
+	// maximum number of changes; 0: KV_EVENTS_MAX
+	Limit uint32
+	// the latest one to report; 0: the current one. To continue, the answer's next
+	Revision    KvRevision
+	Consistency KvConsistency
+}
+
+func ReadKvHistoryArgs(r *xdr.Reader) (v KvHistoryArgs) {
+	v.Key = ReadKvKey(r)
+	v.Limit = r.Uint32()
+	v.Revision = ReadKvRevision(r)
+	v.Consistency = ReadKvConsistency(r)
+	return v
+}
+
+func WriteKvHistoryArgs(w *xdr.Writer, v KvHistoryArgs) {
+	WriteKvKey(w, v.Key)
+	w.Uint32(v.Limit)
+	WriteKvRevision(w, v.Revision)
+	WriteKvConsistency(w, v.Consistency)
+}
+
+type KvHistoryOk struct {
+	// without previous pairs
+	Events []KvEvent
+	// 0: there are no more
+	Next KvRevision
+	// with next = 0: there may have been older changes, which were compacted
+	CutOff bool
+}
+
+func ReadKvHistoryOk(r *xdr.Reader) (v KvHistoryOk) {
+	v.Events = xdr.ReadArray(r, KV_EVENTS_MAX, 40, ReadKvEvent, "kv_history_ok.events")
+	v.Next = ReadKvRevision(r)
+	v.CutOff = r.Bool()
+	return v
+}
+
+func WriteKvHistoryOk(w *xdr.Writer, v KvHistoryOk) {
+	xdr.WriteArray(w, v.Events, KV_EVENTS_MAX, WriteKvEvent, "kv_history_ok.events")
+	WriteKvRevision(w, v.Next)
+	w.Bool(v.CutOff)
+}
+
+type KvHistoryResult struct {
+	Status  KvStatus
+	Ok      *KvHistoryOk
+	Message string
+}
+
+func ReadKvHistoryResult(r *xdr.Reader) (v KvHistoryResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(16, "kv_history_result.ok") {
+			v.Ok = new(KvHistoryOk)
+			*v.Ok = ReadKvHistoryOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_history_result.message")
+	}
+	return v
+}
+
+func WriteKvHistoryResult(w *xdr.Writer, v KvHistoryResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_history_result.ok") {
+			WriteKvHistoryOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_history_result.message")
+	}
+}
+
+type KvHistoryRes struct {
+	Header KvHeader
+	Result KvHistoryResult
+}
+
+func ReadKvHistoryRes(r *xdr.Reader) (v KvHistoryRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvHistoryResult(r)
+	return v
+}
+
+func WriteKvHistoryRes(w *xdr.Writer, v KvHistoryRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvHistoryResult(w, v.Result)
+}
+
 // KV_TXN changes several keys atomically. A transaction is a list of branches, and only the first branch whose checks
 // all hold is executed. Each branch says "if this holds, do that"; a final branch without checks is the "else".
 //
@@ -2516,6 +2766,9 @@ const (
 	// lets many callers append to one queue without conflicts. KV_INVALID where the
 	// key would be among the places of a lock (KV_LOCK)
 	KV_OP_PUT_NUMBERED KvOpKind = 7
+	// a put after which the key expires as it did before. Servers of release 0.2.0
+	// and earlier do not know it: GARBAGE_ARGS
+	KV_OP_PUT_KEEP_LEASE KvOpKind = 8
 )
 
 func (v KvOpKind) name() string {
@@ -2536,6 +2789,8 @@ func (v KvOpKind) name() string {
 		return "KV_OP_ADD"
 	case KV_OP_PUT_NUMBERED:
 		return "KV_OP_PUT_NUMBERED"
+	case KV_OP_PUT_KEEP_LEASE:
+		return "KV_OP_PUT_KEEP_LEASE"
 	}
 	return ""
 }
@@ -2560,6 +2815,10 @@ func WriteKvOpKind(w *xdr.Writer, v KvOpKind) {
 //
 // KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum is not
 // within 2^53. Always use it with a session: otherwise a resent call adds twice.
+//
+// KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the check that
+// the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does not exist,
+// put "0" with the lease and add; else add.
 type KvOp struct {
 	Kind   KvOpKind
 	Key    KvKey
@@ -3410,6 +3669,87 @@ func WriteKvChangeAccessRes(w *xdr.Writer, v KvChangeAccessRes) {
 	WriteKvChangeAccessResult(w, v.Result)
 }
 
+// KV_WHOAMI says who the caller is, and which rights and denials apply. It needs no right.
+type KvCallerName = string
+
+func ReadKvCallerName(r *xdr.Reader) (v KvCallerName) {
+	v = r.Text(KV_WHO_MAX, "kv_caller_name")
+	return v
+}
+
+func WriteKvCallerName(w *xdr.Writer, v KvCallerName) {
+	w.Text(v, KV_WHO_MAX, "kv_caller_name")
+}
+
+type KvWhoamiOk struct {
+	// user:NAME, then group:NAME; none without a certificate
+	Names []KvCallerName
+	// the cluster has no rights yet, so everybody may do everything
+	Unrestricted bool
+	Rights       []KvRight
+}
+
+func ReadKvWhoamiOk(r *xdr.Reader) (v KvWhoamiOk) {
+	v.Names = xdr.ReadArray(r, KV_RIGHTS_MAX, 4, ReadKvCallerName, "kv_whoami_ok.names")
+	v.Unrestricted = r.Bool()
+	v.Rights = xdr.ReadArray(r, KV_RIGHTS_MAX, 20, ReadKvRight, "kv_whoami_ok.rights")
+	return v
+}
+
+func WriteKvWhoamiOk(w *xdr.Writer, v KvWhoamiOk) {
+	xdr.WriteArray(w, v.Names, KV_RIGHTS_MAX, WriteKvCallerName, "kv_whoami_ok.names")
+	w.Bool(v.Unrestricted)
+	xdr.WriteArray(w, v.Rights, KV_RIGHTS_MAX, WriteKvRight, "kv_whoami_ok.rights")
+}
+
+type KvWhoamiResult struct {
+	Status  KvStatus
+	Ok      *KvWhoamiOk
+	Message string
+}
+
+func ReadKvWhoamiResult(r *xdr.Reader) (v KvWhoamiResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(12, "kv_whoami_result.ok") {
+			v.Ok = new(KvWhoamiOk)
+			*v.Ok = ReadKvWhoamiOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_whoami_result.message")
+	}
+	return v
+}
+
+func WriteKvWhoamiResult(w *xdr.Writer, v KvWhoamiResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_whoami_result.ok") {
+			WriteKvWhoamiOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_whoami_result.message")
+	}
+}
+
+type KvWhoamiRes struct {
+	Header KvHeader
+	Result KvWhoamiResult
+}
+
+func ReadKvWhoamiRes(r *xdr.Reader) (v KvWhoamiRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvWhoamiResult(r)
+	return v
+}
+
+func WriteKvWhoamiRes(w *xdr.Writer, v KvWhoamiRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvWhoamiResult(w, v.Result)
+}
+
 // KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains. Counters start
 // at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
 const KV_METRICS_MAX = 4096
@@ -3705,4 +4045,22 @@ func (c KvV1Client) LockWait(ctx context.Context, args KvLockWaitArgs) (KvLockRe
 	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 33, func(w *xdr.Writer) {
 		WriteKvLockWaitArgs(w, args)
 	}, ReadKvLockRes)
+}
+
+func (c KvV1Client) Entries(ctx context.Context, args KvEntriesArgs) (KvEntriesRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 34, func(w *xdr.Writer) {
+		WriteKvEntriesArgs(w, args)
+	}, ReadKvEntriesRes)
+}
+
+func (c KvV1Client) History(ctx context.Context, args KvHistoryArgs) (KvHistoryRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 35, func(w *xdr.Writer) {
+		WriteKvHistoryArgs(w, args)
+	}, ReadKvHistoryRes)
+}
+
+func (c KvV1Client) Whoami(ctx context.Context, args KvAccessArgs) (KvWhoamiRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 36, func(w *xdr.Writer) {
+		WriteKvAccessArgs(w, args)
+	}, ReadKvWhoamiRes)
 }

@@ -1992,6 +1992,247 @@ def write_kv_watch_res(w: xdr.Writer, v: KvWatchRes) -> None:
     write_kv_watch_result(w, v.result)
 
 
+# KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it expires.
+#
+# Whoever may read a key learns the time that its lease has left. The name of the lease is told to administrators
+# alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is read may
+# come without its lease.
+#
+# Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
+KV_WITH_VALUES: Final = 1
+# has no effect for a caller who may not administer
+KV_WITH_LEASE_NAMES: Final = 2
+# as KV_LIST_LEVELS
+KV_BY_LEVEL: Final = 4
+KV_BACKWARDS: Final = 8
+
+
+@dataclass(slots=True)
+class KvEntriesArgs:
+    # as in KV_RANGE; if end equals start and is not empty: that key only
+    span: KvSpan
+    # bitwise OR of the four flags above
+    flags: int
+    # for KV_BY_LEVEL: a byte, such as '/'
+    separator: int
+    # maximum number of entries; 0: KV_RANGE_MAX
+    limit: int
+    # the revision to read at; 0: the current one
+    revision: KvRevision
+    consistency: KvConsistency
+    # empty at first; to continue, the previous answer's next
+    from_: KvKey
+
+
+def read_kv_entries_args(r: xdr.Reader) -> KvEntriesArgs:
+    return KvEntriesArgs(
+        read_kv_span(r),
+        r.uint32(),
+        r.uint32(),
+        r.uint32(),
+        r.uint64(),
+        read_kv_consistency(r),
+        r.opaque(KV_KEY_MAX, "kv_entries_args.from"),
+    )
+
+
+def write_kv_entries_args(w: xdr.Writer, v: KvEntriesArgs) -> None:
+    write_kv_span(w, v.span)
+    w.uint32(v.flags)
+    w.uint32(v.separator)
+    w.uint32(v.limit)
+    w.uint64(v.revision)
+    write_kv_consistency(w, v.consistency)
+    w.opaque(v.from_, KV_KEY_MAX, "kv_entries_args.from")
+
+
+@dataclass(slots=True)
+class KvEntry:
+    # the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0
+    pair: KvPair
+    value_size: int
+    # zeros: none, not told, or the key is a place in the queue of a lock
+    lease: KvLease
+    # of the lease; 0: the key does not expire
+    ttl_ms: int
+    # until it expires, unless it is renewed
+    left_ms: int
+
+
+def read_kv_entry(r: xdr.Reader) -> KvEntry:
+    return KvEntry(
+        read_kv_pair(r),
+        r.uint32(),
+        r.fixed_opaque(8, "kv_entry.lease"),
+        r.uint32(),
+        r.uint32(),
+    )
+
+
+def write_kv_entry(w: xdr.Writer, v: KvEntry) -> None:
+    write_kv_pair(w, v.pair)
+    w.uint32(v.value_size)
+    w.fixed_opaque(v.lease, 8, "kv_entry.lease")
+    w.uint32(v.ttl_ms)
+    w.uint32(v.left_ms)
+
+
+@dataclass(slots=True)
+class KvEntriesOk:
+    """If next is not empty, there is more: continue as with KV_LIST."""
+    entries: list[KvEntry]
+    next: KvKey
+    # the revision that was read
+    revision: KvRevision
+
+
+def read_kv_entries_ok(r: xdr.Reader) -> KvEntriesOk:
+    return KvEntriesOk(
+        [read_kv_entry(r) for _ in range(r.count(KV_RANGE_MAX, 52, "kv_entries_ok.entries"))],
+        r.opaque(KV_KEY_MAX, "kv_entries_ok.next"),
+        r.uint64(),
+    )
+
+
+def write_kv_entries_ok(w: xdr.Writer, v: KvEntriesOk) -> None:
+    for item_entries in w.array(v.entries, KV_RANGE_MAX, "kv_entries_ok.entries"):
+        write_kv_entry(w, item_entries)
+    w.opaque(v.next, KV_KEY_MAX, "kv_entries_ok.next")
+    w.uint64(v.revision)
+
+
+@dataclass(slots=True)
+class KvEntriesResult:
+    status: KvStatus
+    ok: KvEntriesOk | None = None
+    message: str | None = None
+
+
+def read_kv_entries_result(r: xdr.Reader) -> KvEntriesResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvEntriesResult(tag, ok=read_kv_entries_ok(r))
+    return KvEntriesResult(tag, message=r.string(KV_TEXT_MAX, "kv_entries_result.message"))
+
+
+def write_kv_entries_result(w: xdr.Writer, v: KvEntriesResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_entries_ok(w, xdr.chosen(v.ok, "kv_entries_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_entries_result.message"), KV_TEXT_MAX, "kv_entries_result.message")
+
+
+@dataclass(slots=True)
+class KvEntriesRes:
+    header: KvHeader
+    result: KvEntriesResult
+
+
+def read_kv_entries_res(r: xdr.Reader) -> KvEntriesRes:
+    return KvEntriesRes(read_kv_header(r), read_kv_entries_result(r))
+
+
+def write_kv_entries_res(w: xdr.Writer, v: KvEntriesRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_entries_result(w, v.result)
+
+
+@dataclass(slots=True)
+class KvHistoryArgs:
+    """KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is proportional to the
+    size of its answer.
+
+    Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
+    """
+    key: KvKey
+    # maximum number of changes; 0: KV_EVENTS_MAX
+    limit: int
+    # the latest one to report; 0: the current one. To continue, the answer's next
+    revision: KvRevision
+    consistency: KvConsistency
+
+
+def read_kv_history_args(r: xdr.Reader) -> KvHistoryArgs:
+    return KvHistoryArgs(
+        r.opaque(KV_KEY_MAX, "kv_history_args.key"),
+        r.uint32(),
+        r.uint64(),
+        read_kv_consistency(r),
+    )
+
+
+def write_kv_history_args(w: xdr.Writer, v: KvHistoryArgs) -> None:
+    w.opaque(v.key, KV_KEY_MAX, "kv_history_args.key")
+    w.uint32(v.limit)
+    w.uint64(v.revision)
+    write_kv_consistency(w, v.consistency)
+
+
+@dataclass(slots=True)
+class KvHistoryOk:
+    # without previous pairs
+    events: list[KvEvent]
+    # 0: there are no more
+    next: KvRevision
+    # with next = 0: there may have been older changes, which were compacted
+    cut_off: bool
+
+
+def read_kv_history_ok(r: xdr.Reader) -> KvHistoryOk:
+    return KvHistoryOk(
+        [read_kv_event(r) for _ in range(r.count(KV_EVENTS_MAX, 40, "kv_history_ok.events"))],
+        r.uint64(),
+        r.boolean(),
+    )
+
+
+def write_kv_history_ok(w: xdr.Writer, v: KvHistoryOk) -> None:
+    for item_events in w.array(v.events, KV_EVENTS_MAX, "kv_history_ok.events"):
+        write_kv_event(w, item_events)
+    w.uint64(v.next)
+    w.boolean(v.cut_off)
+
+
+@dataclass(slots=True)
+class KvHistoryResult:
+    status: KvStatus
+    ok: KvHistoryOk | None = None
+    message: str | None = None
+
+
+def read_kv_history_result(r: xdr.Reader) -> KvHistoryResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvHistoryResult(tag, ok=read_kv_history_ok(r))
+    return KvHistoryResult(tag, message=r.string(KV_TEXT_MAX, "kv_history_result.message"))
+
+
+def write_kv_history_result(w: xdr.Writer, v: KvHistoryResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_history_ok(w, xdr.chosen(v.ok, "kv_history_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_history_result.message"), KV_TEXT_MAX, "kv_history_result.message")
+
+
+@dataclass(slots=True)
+class KvHistoryRes:
+    header: KvHeader
+    result: KvHistoryResult
+
+
+def read_kv_history_res(r: xdr.Reader) -> KvHistoryRes:
+    return KvHistoryRes(read_kv_header(r), read_kv_history_result(r))
+
+
+def write_kv_history_res(w: xdr.Writer, v: KvHistoryRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_history_result(w, v.result)
+
+
 # KV_TXN changes several keys atomically. A transaction is a list of branches, and only the first branch whose checks
 # all hold is executed. Each branch says "if this holds, do that"; a final branch without checks is the "else".
 #
@@ -2133,6 +2374,9 @@ class KvOpKind(IntEnum):
     # lets many callers append to one queue without conflicts. KV_INVALID where the
     # key would be among the places of a lock (KV_LOCK)
     KV_OP_PUT_NUMBERED = 7
+    # a put after which the key expires as it did before. Servers of release 0.2.0
+    # and earlier do not know it: GARBAGE_ARGS
+    KV_OP_PUT_KEEP_LEASE = 8
 
 
 _KvOpKind_members = xdr.Members(KvOpKind)
@@ -2153,6 +2397,10 @@ class KvOp:
 
     KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum is not
     within 2^53. Always use it with a session: otherwise a resent call adds twice.
+
+    KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the check that
+    the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does not exist,
+    put "0" with the lease and add; else add.
     """
     kind: KvOpKind
     key: KvKey
@@ -2966,6 +3214,81 @@ def write_kv_change_access_res(w: xdr.Writer, v: KvChangeAccessRes) -> None:
     write_kv_change_access_result(w, v.result)
 
 
+# KV_WHOAMI says who the caller is, and which rights and denials apply. It needs no right.
+KvCallerName: TypeAlias = "str"
+
+
+def read_kv_caller_name(r: xdr.Reader) -> KvCallerName:
+    return r.string(KV_WHO_MAX, "kv_caller_name")
+
+
+def write_kv_caller_name(w: xdr.Writer, v: KvCallerName) -> None:
+    w.string(v, KV_WHO_MAX, "kv_caller_name")
+
+
+@dataclass(slots=True)
+class KvWhoamiOk:
+    # user:NAME, then group:NAME; none without a certificate
+    names: list[KvCallerName]
+    # the cluster has no rights yet, so everybody may do everything
+    unrestricted: bool
+    rights: list[KvRight]
+
+
+def read_kv_whoami_ok(r: xdr.Reader) -> KvWhoamiOk:
+    return KvWhoamiOk(
+        [r.string(KV_WHO_MAX, "kv_whoami_ok.names") for _ in range(r.count(KV_RIGHTS_MAX, 4, "kv_whoami_ok.names"))],
+        r.boolean(),
+        [read_kv_right(r) for _ in range(r.count(KV_RIGHTS_MAX, 20, "kv_whoami_ok.rights"))],
+    )
+
+
+def write_kv_whoami_ok(w: xdr.Writer, v: KvWhoamiOk) -> None:
+    for item_names in w.array(v.names, KV_RIGHTS_MAX, "kv_whoami_ok.names"):
+        w.string(item_names, KV_WHO_MAX, "kv_whoami_ok.names")
+    w.boolean(v.unrestricted)
+    for item_rights in w.array(v.rights, KV_RIGHTS_MAX, "kv_whoami_ok.rights"):
+        write_kv_right(w, item_rights)
+
+
+@dataclass(slots=True)
+class KvWhoamiResult:
+    status: KvStatus
+    ok: KvWhoamiOk | None = None
+    message: str | None = None
+
+
+def read_kv_whoami_result(r: xdr.Reader) -> KvWhoamiResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvWhoamiResult(tag, ok=read_kv_whoami_ok(r))
+    return KvWhoamiResult(tag, message=r.string(KV_TEXT_MAX, "kv_whoami_result.message"))
+
+
+def write_kv_whoami_result(w: xdr.Writer, v: KvWhoamiResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_whoami_ok(w, xdr.chosen(v.ok, "kv_whoami_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_whoami_result.message"), KV_TEXT_MAX, "kv_whoami_result.message")
+
+
+@dataclass(slots=True)
+class KvWhoamiRes:
+    header: KvHeader
+    result: KvWhoamiResult
+
+
+def read_kv_whoami_res(r: xdr.Reader) -> KvWhoamiRes:
+    return KvWhoamiRes(read_kv_header(r), read_kv_whoami_result(r))
+
+
+def write_kv_whoami_res(w: xdr.Writer, v: KvWhoamiRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_whoami_result(w, v.result)
+
+
 # KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains. Counters start
 # at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
 KV_METRICS_MAX: Final = 4096
@@ -3224,3 +3547,18 @@ class KvV1Client:
         w = xdr.Writer()
         write_kv_lock_wait_args(w, args)
         return self._rpc.call(KV_PROGRAM, KV_V1, 33, w, read_kv_lock_res, timeout)
+
+    def entries(self, args: KvEntriesArgs, timeout: float | None = None) -> KvEntriesRes:
+        w = xdr.Writer()
+        write_kv_entries_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 34, w, read_kv_entries_res, timeout)
+
+    def history(self, args: KvHistoryArgs, timeout: float | None = None) -> KvHistoryRes:
+        w = xdr.Writer()
+        write_kv_history_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 35, w, read_kv_history_res, timeout)
+
+    def whoami(self, args: KvAccessArgs, timeout: float | None = None) -> KvWhoamiRes:
+        w = xdr.Writer()
+        write_kv_access_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 36, w, read_kv_whoami_res, timeout)
