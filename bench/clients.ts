@@ -117,14 +117,14 @@ async function run(context: PartContext): Promise<PartReport> {
     [ours, [inGo]],
     [ours, inNode],
   ] as const;
-  comparisons.push(...(await race(context, ["Go, 64 goroutines", "KvClient"], many, quick ? 1_000 : 50_000)));
+  comparisons.push(...(await race(context, ["Go, 64 goroutines", "KvClient"], many, quick ? 1_000 : 30_000)));
   if (typeof etcd !== "string") {
     const theirs = await etcd.start();
     const one = [
       [ours, [...PYTHON, "sundial"]],
       [theirs, [...PYTHON, "etcd"]],
     ] as const;
-    comparisons.push(...(await race(context, ["Python, 1 thread", `pyetcd, ${etcd.name}`], one, 1_000)));
+    comparisons.push(...(await race(context, ["Python, 1 thread", `pyetcd, ${etcd.name}`], one, 500)));
     await theirs.stop();
   }
   context.progress("scans");

@@ -13,6 +13,7 @@ import (
 	"net"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"sundial.example/kv/xdr"
 )
@@ -26,6 +27,9 @@ type Conn struct {
 	calls       chan []byte
 	ended       context.Context
 	end         context.CancelCauseFunc
+	// Replies that have come and whose callers have not run yet. These are likely to call again at once,
+	// and a server does much less for calls that come in one write.
+	unclaimed atomic.Int32
 
 	mu      sync.Mutex
 	xid     uint32
@@ -91,12 +95,14 @@ func (c *Conn) exchange(ctx context.Context, call []byte) ([]byte, error) {
 		case calls <- call:
 			calls, isSent = nil, true
 		case record := <-reply:
+			c.claim()
 			return record, nil
 		case <-ctx.Done():
 		case <-c.ended.Done():
 		}
 	}
 	if c.forget(xid) == nil {
+		defer c.claim()
 		return <-reply, nil
 	}
 	if ctx.Err() != nil {
@@ -114,18 +120,27 @@ func (c *Conn) forget(xid uint32) chan []byte {
 	return reply
 }
 
+// claim has what was held back sent, once all replies are with their callers.
+func (c *Conn) claim() {
+	if c.unclaimed.Add(-1) == 0 {
+		select {
+		case c.calls <- nil:
+		default:
+		}
+	}
+}
+
 func (c *Conn) send() {
 	out := bufio.NewWriterSize(c.socket, 64<<10)
 	for {
 		select {
 		case call := <-c.calls:
 			_, err := out.Write(call)
-			// Goroutines that are about to call get their turn, so that their calls leave in the same write.
-			if len(c.calls) == 0 {
-				runtime.Gosched()
-			}
-			if err == nil && len(c.calls) == 0 {
-				err = out.Flush()
+			if err == nil && out.Buffered() > 0 && len(c.calls) == 0 && c.unclaimed.Load() == 0 {
+				// The last of the callers gets its turn, too.
+				if runtime.Gosched(); len(c.calls) == 0 {
+					err = out.Flush()
+				}
 			}
 			if err != nil {
 				c.end(err)
@@ -138,17 +153,33 @@ func (c *Conn) send() {
 
 func (c *Conn) receive() {
 	in := bufio.NewReaderSize(c.socket, 64<<10)
-	for {
+	for hasMore := false; ; {
 		record, err := readRecord(in, c.recordLimit)
 		if err != nil {
 			c.end(err)
 			return
 		}
-		if len(record) < 8 || binary.BigEndian.Uint32(record[4:]) != msgReply {
-			continue
+		// A record counts as unclaimed from when it is known to be there.
+		if !hasMore {
+			c.unclaimed.Add(1)
 		}
-		if reply := c.forget(binary.BigEndian.Uint32(record)); reply != nil {
+		if hasMore = hasRecord(in); hasMore {
+			c.unclaimed.Add(1)
+		}
+		var reply chan []byte
+		if len(record) >= 8 && binary.BigEndian.Uint32(record[4:]) == msgReply {
+			reply = c.forget(binary.BigEndian.Uint32(record))
+		}
+		if reply == nil {
+			c.claim()
+		} else {
 			reply <- record
 		}
 	}
+}
+
+// hasRecord reports whether a record can be read without waiting.
+func hasRecord(in *bufio.Reader) bool {
+	there, _ := in.Peek(in.Buffered())
+	return len(there) >= 4 && uint64(binary.BigEndian.Uint32(there)^lastFragment) <= uint64(len(there)-4)
 }
