@@ -57,6 +57,7 @@ const FILES = [
   ...["comments", "rfc5531", "importing", "circle-two"].map(golden),
   join(ROOT, "examples/calculator/calc.x"),
   join(ROOT, "test/rpcgen/rfc/rfc1813.x"),
+  join(ROOT, "test/clients/stubs/awkward.x"),
 ];
 
 /** Bytes for the type with this index in a file, and what a peer must answer, or begin with. */

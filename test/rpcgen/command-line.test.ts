@@ -163,6 +163,20 @@ test("--import-xdr and --import-oncrpc say where the runtime is", async () => {
   assert.equal(output.match(/from ".*"/g), ['from "./o.ts"', 'from "./x.ts"']);
 });
 
+test("--target says the language, and where --out-dir puts the code; what is TypeScript's is refused", () =>
+  inDirectory(async () => {
+    writeFileSync("my-calc.x", "struct pair { int left; };\n");
+    for (const [target, file, code] of [
+      ["python", "gen/my_calc.py", "import sundial.xdr as xdr"],
+      ["go", "gen/my-calc/my-calc.go", "package mycalc"],
+    ] as const) {
+      const args = ["my-calc.x", "--target", target, "--out-dir", "gen"];
+      for (const more of [[], [], ["--check"]]) assert.is((await rpcgen([...args, ...more])).status, 0);
+      assert.match(readFileSync(file, "utf8"), code);
+      assert.match((await rpcgen([...args, "--server"])).error, "--server is for TypeScript");
+    }
+  }));
+
 test("-I says where included files are, besides the directory of the file; both may be said again", () =>
   inDirectory(async () => {
     for (const directory of ["sub", "lib", "lib2"]) mkdirSync(directory);

@@ -1,4 +1,5 @@
 import type { ResolvedOptions } from "../options.ts";
+import { NameSpace } from "../resolve/distinct-names.ts";
 import {
   type BytesType,
   coversAll,
@@ -23,11 +24,15 @@ const KEYWORDS =
 const USED =
   "annotations bool bytes dataclass float int list range str tuple Final IntEnum TypeAlias oncrpc xdr " +
   "head link r self tag timeout v w";
+/** What each member of an IntEnum has. */
+const OF_ENUMS =
+  "as_integer_ratio bit_count bit_length conjugate denominator from_bytes imag is_integer mro name numerator real " +
+  "to_bytes value";
 
 const SPELLING: Spelling = {
   reserved: `${KEYWORDS} ${USED}`.split(" "),
-  // Names that begin with an underscore are private, and mean more than that in an enum, as `name` and `real` do.
-  constant: (name) => name.replace(/\W+/g, "_").replace(/^(_|(name|value|mro|real|imag)$)/, "x$1"),
+  // Names that begin with an underscore are private, and mean more than that in an enum.
+  constant: (name) => name.replace(/\W+/g, "_").replace(/^_/, "x_"),
   member: snakeCase,
   codec: (verb, type) => `${verb}_${snakeCase(type)}`,
 };
@@ -146,11 +151,11 @@ class PythonEmitter {
   private enum(type: EnumModel): string[] {
     const name = this.module.name(type);
     // A member lives in its enum, so it need not give way to one of another enum.
-    const members = type.members.flatMap((member) => {
-      const own = SPELLING.constant(member.name);
-      const spelled = SPELLING.reserved.includes(own) ? this.module.name(member) : own;
-      return [...comment(member.doc), `${spelled} = ${member.value}`];
-    });
+    const taken = new NameSpace([...SPELLING.reserved, ...OF_ENUMS.split(" ")]);
+    const members = type.members.flatMap((member) => [
+      ...comment(member.doc),
+      `${taken.claim(SPELLING.constant(member.name))} = ${member.value}`,
+    ]);
     const table = `_${name}_members`;
     return [
       ...suite(`class ${name}(IntEnum)`, [...docstring(type.doc), ...members]),

@@ -5,14 +5,15 @@
 // A cluster of servers holds one map of keys to values. Every server answers every procedure, so a client need not know
 // which one is the leader. A stub generated from this file by rpcgen is enough to call them:
 //
-//	kv_get_args args = { .key = { strlen("mykey"), "mykey" } };
-//	kv_get_res *res = kv_get_1(&args, clnt);
-//	if (res && res->result.status == KV_OK) ...
+//     kv_get_args args = { .key = { strlen("mykey"), "mykey" } };
+//     kv_get_res *res = kv_get_1(&args, clnt);
+//     if (res && res->result.status == KV_OK) ...
 //
 // Each write gives the whole store a new revision, greater than all earlier ones. A pair records the revision that
 // created it and the one that last changed it, and the store can be read as it was at an older revision.
 //
 // 64-bit numbers, including revisions and sequences, must be below 2^53. Larger ones get GARBAGE_ARGS.
+
 package kv
 
 import (
