@@ -60,8 +60,8 @@ A type or constant that only C knows is said with -D: -D count_t=u_int, -D 'big=
 entry.name=bytes that field, if it is declared as a string itself. As text, a string that is not UTF-8 keeps its
 bytes, too.
 
---target python and --target go make types, codecs and clients for the runtimes in clients/. Each FILE becomes a module
-that has its own copy of the types that it uses of other files.
+--target python and --target go make types, codecs and clients for the runtimes in clients/, which they import as
+sundial.xdr and sundial.example/kv/xdr. Each FILE becomes a module that has its own copy of the types that it uses of other files.
 
 Exit status: 0 done, 1 a FILE has errors or --check found a difference, 2 wrong usage, or something cannot be read or
 written.
@@ -86,6 +86,10 @@ const TARGET = new Option("--target <language>", "the language of the code")
   .choices(Object.keys(PLACES))
   .default("typescript");
 
+const HYPER = new Option("--hyper <type>", "what a 64-bit integer is; numbers are checked to be exact")
+  .choices(["bigint", "number"])
+  .default("bigint");
+
 const STRING = new Option(
   "--string <type>",
   "what a string is: text, or bytes; NAME=bytes for those of one type; may be said again",
@@ -104,10 +108,7 @@ export function buildProgram(streams: RpcgenStreams = processStreams): Command {
     .argument("<files...>", "the .x files; - is standard input")
     .addOption(TARGET)
     .option("-o, --output <file>", "write the code of one FILE there; - is standard output")
-    .option(
-      "--out-dir <dir>",
-      "write the code of each NAME.x to DIR/NAME.ts, DIR/NAME.py or DIR/NAME/NAME.go",
-    )
+    .option("--out-dir <dir>", "write each NAME.x to DIR/NAME.ts, DIR/NAME.py or DIR/NAME/NAME.go")
     .addOption(
       new Option("--types-only", "types and codecs only: nothing of programs").conflicts([
         "client",
@@ -116,11 +117,7 @@ export function buildProgram(streams: RpcgenStreams = processStreams): Command {
     )
     .option("--client", "procedures and client classes only")
     .option("--server", "procedures, handler interfaces and dispatch tables only")
-    .addOption(
-      new Option("--hyper <type>", "what a 64-bit integer is; numbers are checked to be exact")
-        .choices(["bigint", "number"])
-        .default("bigint"),
-    )
+    .addOption(HYPER)
     .addOption(STRING)
     .addOption(
       new Option("-I, --include <dir>", "look for included files in DIR, too; may be said again").argParser(
@@ -141,14 +138,8 @@ export function buildProgram(streams: RpcgenStreams = processStreams): Command {
       ).argParser(toImports),
     )
     .option("--check", "write nothing, fail if a file on the disk is not what would be written")
-    .option(
-      "--import-xdr <module>",
-      "where the code imports the XDR runtime from (TypeScript: sundial-kv/xdr)",
-    )
-    .option(
-      "--import-oncrpc <module>",
-      "where it imports the RPC runtime from (TypeScript: sundial-kv/oncrpc)",
-    )
+    .option("--import-xdr <module>", "where the code imports the XDR runtime from (sundial-kv/xdr)")
+    .option("--import-oncrpc <module>", "where it imports the RPC runtime from (sundial-kv/oncrpc)")
     .version(packageVersion(), "-V, --version")
     .addHelpText("after", HELP)
     .configureOutput({
