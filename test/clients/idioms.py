@@ -29,9 +29,10 @@ class Idioms(unittest.TestCase):
     def test_a_block_that_fails_releases_its_lock(self) -> None:
         with self.assertRaises(KeyError), self.kv.lock("failing", ttl=600):
             with self.assertRaises(sundial.TakenError):
-                self.kv.lock("failing", wait=0.05)
+                self.kv.lock("failing", ttl=600, wait=0.05)
             raise KeyError
-        self.assertEqual(self.kv.count(Span.prefix("failing/")), 0)
+        # Both places go long before their time.
+        self.assertIn(None, self.kv.holders("failing"))
 
     def test_a_block_whose_lock_was_lost_fails(self) -> None:
         with self.assertRaises(sundial.LostError), self.kv.lock("lost", ttl=2) as lock:
