@@ -26,7 +26,19 @@ import { rpc } from "./rpc.ts";
 import { startup } from "./startup.ts";
 import { work } from "./work.ts";
 
-const PARTS: readonly Part[] = [codec, json, rpc, cluster, work, http, moving, clients, startup, failover, nfs];
+const PARTS: readonly Part[] = [
+  codec,
+  json,
+  rpc,
+  cluster,
+  work,
+  http,
+  moving,
+  clients,
+  startup,
+  failover,
+  nfs,
+];
 
 interface Report {
   readonly results: Result[];
