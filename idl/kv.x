@@ -12,6 +12,21 @@
  * created it and the one that last changed it, and the store can be read as it was at an older revision.
  *
  * 64-bit numbers, including revisions and sequences, must be below 2^53. Larger ones get GARBAGE_ARGS.
+ *
+ * The procedures, in the order of this file; their numbers are at its end. An older server answers PROC_UNAVAIL to those
+ * that it does not know (docs/upgrading.md).
+ *
+ *     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
+ *     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key)
+ *     Transactions       KV_TXN
+ *     Watches            KV_WATCH
+ *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
+ *     Locks              KV_LOCK, KV_LOCK_WAIT
+ *     Servers            KV_STATUS, KV_REPLICAS (who has a write), KV_METRICS, KV_JOURNAL (the log), KV_MEMBERS,
+ *                        KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+ *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
+ *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
+ *     Rights             KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
  */
 
 const KV_KEY_MAX = 4096;            /* bytes in a key; a key has at least 1 */
@@ -75,6 +90,8 @@ struct kv_header {
     unsigned hyper term;        /* of the consensus protocol: grows with each change of leader */
     kv_revision revision;       /* of the whole store */
 };
+
+/* --- Pairs -------------------------------------------------------------------------------------------------------- */
 
 struct kv_pair {
     kv_key key;
@@ -210,6 +227,524 @@ struct kv_range_res {
     kv_range_result result;
 };
 
+/* --- Lists and history -------------------------------------------------------------------------------------------- */
+
+struct kv_span { kv_key start; kv_key end; };
+
+/*
+ * KV_LIST reads a span, with start and end as in KV_RANGE: forwards or backwards, with or without values, by level, or
+ * as a count of keys. The cost of a call is proportional to the size of its answer.
+ *
+ * Listing by level shows keys as ls shows files. Keys that are equal up to and including a separator collapse into one
+ * entry, which ends with that separator. Separators in the prefix that a key shares with the start of the span are
+ * ignored. With the keys a, dir/b, dir/c and dir/sub/d, and the separator '/':
+ *
+ *     the whole store             a, dir/
+ *     from "dir/" to "dir0"       dir/b, dir/c, dir/sub/
+ *
+ * So an entry with a separator at its end is a level, unless it is the start of the span itself.
+ */
+enum kv_list_what {
+    KV_LIST_PAIRS = 0,          /* keys with their values */
+    KV_LIST_KEYS = 1,           /* keys only */
+    KV_LIST_LEVELS = 2,         /* keys only, by level */
+    KV_LIST_COUNT = 3           /* only the number of keys */
+};
+
+struct kv_list_args {
+    kv_span span;
+    kv_list_what what;
+    bool backwards;                 /* the last key comes first */
+    unsigned int separator;         /* for KV_LIST_LEVELS: a byte, such as '/' */
+    unsigned int limit;             /* maximum number of pairs or keys; 0: KV_RANGE_MAX, or no limit for a count */
+    kv_revision revision;           /* the revision to read at; 0: the current one */
+    kv_consistency consistency;
+    kv_key from;                    /* empty at first; to continue, the previous answer's next */
+};
+
+/*
+ * An answer that grows large or takes long may stop before the limit, and may even have no entries. If next is not
+ * empty, there is more: call again with from = next, the revision of this answer, and the other arguments unchanged.
+ */
+struct kv_list_ok {
+    kv_pair pairs<KV_RANGE_MAX>;    /* for KV_LIST_PAIRS */
+    kv_key keys<KV_RANGE_MAX>;      /* for KV_LIST_KEYS and KV_LIST_LEVELS */
+    unsigned hyper count;           /* of pairs or keys, in this answer */
+    kv_key next;
+    kv_revision revision;           /* the revision that was read */
+};
+
+union kv_list_result switch (kv_status status) {
+case KV_OK:
+    kv_list_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_list_res {
+    kv_header header;
+    kv_list_result result;
+};
+
+/*
+ * KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it expires.
+ *
+ * Whoever may read a key learns the time that its lease has left. The name of the lease is told to administrators
+ * alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is read may
+ * come without its lease.
+ */
+const KV_WITH_VALUES = 1;
+const KV_WITH_LEASE_NAMES = 2;      /* has no effect for a caller who may not administer */
+const KV_BY_LEVEL = 4;              /* as KV_LIST_LEVELS */
+const KV_BACKWARDS = 8;
+
+struct kv_entries_args {
+    kv_span span;                   /* as in KV_RANGE; if end equals start and is not empty: that key only */
+    unsigned int flags;             /* bitwise OR of the four flags above */
+    unsigned int separator;         /* for KV_BY_LEVEL: a byte, such as '/' */
+    unsigned int limit;             /* maximum number of entries; 0: KV_RANGE_MAX */
+    kv_revision revision;           /* the revision to read at; 0: the current one */
+    kv_consistency consistency;
+    kv_key from;                    /* empty at first; to continue, the previous answer's next */
+};
+
+struct kv_entry {
+    kv_pair pair;                   /* the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0 */
+    unsigned int value_size;
+    kv_lease lease;                 /* zeros: none, not told, or the key is a place in the queue of a lock */
+    unsigned int ttl_ms;            /* of the lease; 0: the key does not expire */
+    unsigned int left_ms;           /* until it expires, unless it is renewed */
+};
+
+/* If next is not empty, there is more: continue as with KV_LIST. */
+struct kv_entries_ok {
+    kv_entry entries<KV_RANGE_MAX>;
+    kv_key next;
+    kv_revision revision;           /* the revision that was read */
+};
+
+union kv_entries_result switch (kv_status status) {
+case KV_OK:
+    kv_entries_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_entries_res {
+    kv_header header;
+    kv_entries_result result;
+};
+
+enum kv_event_kind {
+    KV_EVENT_PUT = 0,
+    KV_EVENT_DELETE = 1
+};
+
+struct kv_event {
+    kv_event_kind kind;
+    kv_pair pair;                   /* mod_revision is that of the change; a delete sets only mod_revision and key */
+    kv_pair *previous;              /* NULL if there was none, or it is no longer known, too large or not requested */
+};
+
+/*
+ * KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is proportional to the
+ * size of its answer.
+ */
+struct kv_history_args {
+    kv_key key;
+    unsigned int limit;             /* maximum number of changes; 0: KV_EVENTS_MAX */
+    kv_revision revision;           /* the latest one to report; 0: the current one. To continue, the answer's next */
+    kv_consistency consistency;
+};
+
+struct kv_history_ok {
+    kv_event events<KV_EVENTS_MAX>; /* without previous pairs */
+    kv_revision next;               /* 0: there are no more */
+    bool cut_off;                   /* with next = 0: there may have been older changes, which were compacted */
+};
+
+union kv_history_result switch (kv_status status) {
+case KV_OK:
+    kv_history_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_history_res {
+    kv_header header;
+    kv_history_result result;
+};
+
+/* --- Transactions ------------------------------------------------------------------------------------------------- */
+
+/*
+ * KV_TXN changes several keys atomically. A transaction is a list of branches, and only the first branch whose checks
+ * all hold is executed. Each branch says "if this holds, do that"; a final branch without checks is the "else".
+ *
+ * This moves a job from one queue to another, unless another client was faster or the target key exists:
+ *
+ *     kv_check checks[] = {
+ *         { .key = from, .number = job->mod_revision },
+ *         { .key = to },
+ *     };
+ *     kv_op ops[] = {
+ *         { .kind = KV_OP_DELETE, .key = from },
+ *         { .kind = KV_OP_PUT, .key = to, .value = job->value },
+ *         { .kind = KV_OP_ADD, .key = { 5, "moved" }, .number = 1 },
+ *     };
+ *     kv_branch branch = { .checks = { 2, checks }, .ops = { 3, ops } };
+ *     kv_txn_args args = { .sequence = ++sequence, .branches = { 1, &branch } };
+ *     memcpy(args.session, session, sizeof args.session);
+ *
+ * Fields that a check or an operation does not use must be empty or 0. Otherwise the call returns KV_INVALID, with a
+ * message that names the field. KV_INVALID, KV_TOO_LARGE and KV_CONFLICT change nothing. A transaction costs as much as
+ * a write, even if it only reads.
+ */
+const KV_BRANCHES_MAX = 16;         /* in one call; at least one is required */
+const KV_OPS_MAX = 1000;            /* operations in one call, checks in one call, and keys that one call changes */
+const KV_LOOKS_MAX = 10000;         /* in one call, see KV_SPAN_CHANGE */
+
+/*
+ * What a check compares. For a missing key, all numbers are 0 and no value compares equal. However, KV_LESS and
+ * KV_AT_MOST never hold for the revisions of a missing key; otherwise "not changed since" would hold for a key that has
+ * been deleted.
+ */
+enum kv_field {
+    KV_MOD_REVISION = 0,            /* so a check that sets only key means "this key does not exist" */
+    KV_CREATE_REVISION = 1,
+    KV_KEY_VERSION = 2,
+    KV_VALUE = 3,                   /* compared byte by byte; more than 16 MiB in one call is KV_TOO_LARGE */
+    KV_NUMBER = 4,                  /* the value as a decimal number, as written by KV_OP_ADD */
+    KV_SPAN_COUNT = 5,              /* how many keys there are from key to end, as in KV_RANGE */
+    KV_SPAN_CHANGE = 6,             /* the revision of the last change in that span, deletions included. KV_COMPACTED if
+                                       that is no longer known. KV_TOO_LARGE if both the keys in the span and the changes
+                                       since the given revision exceed KV_LOOKS_MAX */
+    KV_KEY_LEASE = 7                /* the lease that the key is bound to: value holds its eight bytes, or is empty for "no
+                                       lease". KV_EQUAL and KV_NOT_EQUAL only */
+};
+
+enum kv_relation {
+    KV_EQUAL = 0,
+    KV_NOT_EQUAL = 1,
+    KV_LESS = 2,                    /* the field is less than the check's number or value */
+    KV_GREATER = 3,
+    KV_AT_MOST = 4,                 /* with KV_SPAN_CHANGE and the revision of a read: "unchanged since I read it" */
+    KV_AT_LEAST = 5
+};
+
+struct kv_check {
+    kv_field field;
+    kv_relation relation;
+    kv_key key;
+    kv_key end;                     /* for KV_SPAN_COUNT and KV_SPAN_CHANGE */
+    hyper number;                   /* for all fields except KV_VALUE and KV_KEY_LEASE */
+    kv_value value;                 /* for KV_VALUE and KV_KEY_LEASE */
+};
+
+/* The first four have the numbers of KV_PUT, KV_GET, KV_DELETE and KV_RANGE. */
+enum kv_op_kind {
+    KV_OP_NONE = 0,                 /* kind was left unset: KV_INVALID */
+    KV_OP_PUT = 1,
+    KV_OP_GET = 2,                  /* a call can get one value, or up to KV_VALUE_MAX bytes; more is KV_TOO_LARGE */
+    KV_OP_DELETE = 3,               /* deletes a key; a missing key is not an error */
+    KV_OP_RANGE = 4,                /* reads from key to end, as in KV_RANGE; at most `number` pairs, 0: KV_RANGE_MAX */
+    KV_OP_DELETE_SPAN = 5,          /* deletes from key to end (end must not be empty); at most `number` keys, 0: all */
+    KV_OP_ADD = 6,                  /* adds `number` to the key's decimal value; a missing key counts as 0 */
+    KV_OP_PUT_NUMBERED = 7,         /* puts a new key: key followed by an ever-increasing number in 16 hex digits. This
+                                       lets many callers append to one queue without conflicts. KV_INVALID where the
+                                       key would be among the places of a lock (KV_LOCK) */
+    KV_OP_PUT_KEEP_LEASE = 8        /* a put after which the key expires as it did before. An older server answers
+                                       GARBAGE_ARGS */
+};
+
+/*
+ * Operations run in order, and each sees the effects of the earlier ones. Only the net effect is recorded: a call makes
+ * at most one change to each key.
+ *
+ * KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum is not
+ * within 2^53. Always use it with a session: otherwise a resent call adds twice.
+ *
+ * KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the check that
+ * the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does not exist,
+ * put "0" with the lease and add; else add.
+ */
+struct kv_op {
+    kv_op_kind kind;
+    kv_key key;
+    kv_key end;
+    kv_value value;
+    hyper number;
+    kv_lease lease;                 /* for puts: the key is deleted when this lease ends; zeros: no lease. KV_GONE if the
+                                       lease does not exist */
+};
+
+struct kv_branch {
+    kv_check checks<KV_OPS_MAX>;
+    kv_op ops<KV_OPS_MAX>;
+};
+
+struct kv_txn_args {
+    kv_session session;
+    unsigned hyper sequence;
+    kv_branch branches<KV_BRANCHES_MAX>;
+};
+
+struct kv_op_result {
+    kv_pair pairs<KV_RANGE_MAX>;    /* KV_OP_GET: one or none; KV_OP_RANGE: KV_VALUE_MAX bytes in one call, or one pair */
+    bool more;                      /* KV_OP_RANGE, KV_OP_DELETE_SPAN: the span has more keys than were read or deleted */
+    hyper number;                   /* KV_OP_ADD: the sum; KV_OP_DELETE, KV_OP_DELETE_SPAN: how many keys are gone;
+                                       KV_OP_PUT_NUMBERED: the number */
+};
+
+/*
+ * All changes of a call share one revision. The next revision is greater, but not always by 1.
+ *
+ * A resent call gets the same answer, except that results is empty if history was compacted in the meantime, or if
+ * the spans that it reads have got so many new keys since that the server cannot pass over them in time.
+ */
+struct kv_txn_ok {
+    unsigned int branch;            /* index of the branch that was executed; check it if there is an "else" */
+    kv_revision revision;           /* the revision created; if nothing changed, the revision that was read */
+    kv_op_result results<KV_OPS_MAX>;   /* one for each operation */
+};
+
+union kv_txn_result switch (kv_status status) {
+case KV_OK:
+    kv_txn_ok ok;
+case KV_CONFLICT:
+    unsigned int failed<KV_BRANCHES_MAX>;   /* for each branch, the index of the first check that failed */
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_txn_res {
+    kv_header header;
+    kv_txn_result result;
+};
+
+/* --- Watches ------------------------------------------------------------------------------------------------------ */
+
+/*
+ * KV_WATCH reports changes. It returns as soon as there is a change, or with no events after wait_ms. Call again from
+ * `next`, on any server, and you receive each change exactly once, in order:
+ *
+ *     kv_span users = { .start = { 6, "users/" }, .end = { 6, "users0" } };
+ *     kv_watch_args args = { .spans = { 1, &users }, .wait_ms = 20000 };
+ *     kv_watch_res *res;
+ *
+ *     while ((res = kv_watch_1(&args, clnt)) != NULL && res->result.status == KV_OK) {
+ *         kv_watch_ok *ok = &res->result.kv_watch_result_u.ok;
+ *         for (u_int i = 0; i < ok->events.events_len; i++) ...
+ *         args.from = ok->next;
+ *         clnt_freeres(clnt, (xdrproc_t)xdr_kv_watch_res, (caddr_t)res);
+ *     }
+ *
+ * A first call with from = 0 returns at once, with a `next` that is later than all previous writes. To start with the
+ * current state, read it with KV_RANGE, and watch from the revision of that answer plus one.
+ *
+ * By default a stub times out after 25 seconds. libtirpc makes one call at a time on each CLIENT, and blocks signals
+ * during the call: see examples/watch/watch.c.
+ */
+const KV_WATCH_NO_PUTS = 1;
+const KV_WATCH_NO_DELETES = 2;
+const KV_WATCH_NO_VALUES = 4;       /* return empty values */
+const KV_WATCH_PREVIOUS = 8;        /* also return the pair as it was before the change */
+
+struct kv_watch_args {
+    unsigned hyper cluster;         /* the cluster that `from` refers to, as in kv_header; 0: any */
+    kv_revision from;               /* the first revision to report; 0: the next one to be created */
+    kv_span spans<KV_SPANS_MAX>;    /* as in KV_RANGE; if end equals start and is not empty: that key only */
+    unsigned int flags;             /* bitwise OR of KV_WATCH_ flags; 0: all changes, with their values */
+    unsigned int wait_ms;           /* at most KV_WAIT_MAX_MS; the server may wait up to 1/16 less */
+    unsigned int gather_ms;         /* wait this long for more after the first change, within wait_ms; 0: answer at once */
+};
+
+struct kv_watch_ok {
+    kv_event events<KV_EVENTS_MAX>; /* in revision order; a revision is never split across answers */
+    kv_revision next;               /* `from` for the next call; advances even if there were no events */
+};
+
+union kv_watch_result switch (kv_status status) {
+case KV_OK:
+    kv_watch_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_watch_res {
+    kv_header header;
+    kv_watch_result result;
+};
+
+/* --- Leases ------------------------------------------------------------------------------------------------------- */
+
+/*
+ * A lease is for keys that should disappear with their owner, such as the address of a service. KV_LEASE_GRANT creates
+ * a lease, a put in KV_TXN binds a key to it, and KV_LEASE_RENEW restarts its timer. The lease ends when it is not
+ * renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
+ *
+ * A lease never expires early. It may expire up to a second late, plus any time during which there was no leader, or
+ * that it takes to end tens of thousands of others that are due before it. Renew
+ * it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a change of
+ * leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
+ */
+const KV_LEASE_MIN_MS = 2000;
+const KV_LEASE_MAX_MS = 0x9A7EC800;     /* 30 days; in decimal, Java would not take it for an int */
+const KV_LEASES_MAX = 10000;            /* in one call */
+
+struct kv_lease_grant_args {
+    kv_lease lease;                 /* if the lease exists, its timer restarts with the new ttl_ms */
+    unsigned int ttl_ms;
+    bool ends_with_keys;            /* end the lease when its last key is deleted or bound to another lease */
+};
+
+union kv_lease_grant_result switch (kv_status status) {
+case KV_OK:
+    void;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_lease_grant_res {
+    kv_header header;
+    kv_lease_grant_result result;
+};
+
+struct kv_lease_renew_args {
+    kv_lease leases<KV_LEASES_MAX>;
+};
+
+struct kv_lease_renew_ok {
+    unsigned int ttl_ms<KV_LEASES_MAX>;     /* for each lease, its time to live from now; 0: it had already ended */
+};
+
+union kv_lease_renew_result switch (kv_status status) {
+case KV_OK:
+    kv_lease_renew_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_lease_renew_res {
+    kv_header header;
+    kv_lease_renew_result result;
+};
+
+struct kv_lease_revoke_args {
+    kv_lease leases<KV_LEASES_MAX>;
+    bool only_late;                 /* revoke only leases that were not renewed in time */
+};
+
+struct kv_lease_revoke_ok {
+    unsigned int ended;             /* leases ended by this call, not counting those that had already ended */
+    unsigned int deleted;           /* keys */
+};
+
+union kv_lease_revoke_result switch (kv_status status) {
+case KV_OK:
+    kv_lease_revoke_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_lease_revoke_res {
+    kv_header header;
+    kv_lease_revoke_result result;
+};
+
+struct kv_leases_args {
+    kv_lease from;                  /* zeros at first; to continue, the previous answer's next */
+    kv_consistency consistency;
+};
+
+struct kv_lease_state {
+    kv_lease lease;
+    unsigned int ttl_ms;
+    unsigned int left_ms;           /* 0: it is about to end */
+    unsigned int keys;
+};
+
+/* Sorted by name. Places in the queues of locks are not listed. */
+struct kv_leases_ok {
+    kv_lease_state leases<KV_LEASES_MAX>;
+    kv_lease next;                  /* zeros: there are no more */
+};
+
+union kv_leases_result switch (kv_status status) {
+case KV_OK:
+    kv_leases_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_leases_res {
+    kv_header header;
+    kv_leases_result result;
+};
+
+/* --- Locks -------------------------------------------------------------------------------------------------------- */
+
+/*
+ * A lock is a queue: the first client in it holds the lock, and the others wait their turn. It takes three calls:
+ *
+ *     kv_lock_args args = { .sequence = ++sequence, .name = { 4, "jobs" }, .ttl_ms = 10000 };
+ *     kv_lock_res *res = kv_lock_1(&args, clnt);                      returns a place in the queue
+ *
+ *     kv_lock_wait_args wait = { .place = place, .wait_ms = 20000 };
+ *     res = kv_lock_wait_1(&wait, clnt);                              repeat until ok.held is true; then, to keep the lock,
+ *                                                                     repeat with wait_ms 0 every third of ttl_ms
+ *     kv_delete_args free = { .key = place };
+ *     kv_delete_1(&free, clnt);
+ *
+ * A LOCK ALONE PROTECTS NOTHING. A program that was paused for a while does not know that it has lost the lock. So the
+ * holder must stop by itself once valid_ms have passed, counted from before it sent the call. It must also pass its
+ * ticket to every resource that it changes, and the resource must reject tickets lower than the highest it has seen.
+ * Within this store the place serves that purpose: have each transaction check that the key of the place exists (a
+ * kv_check for create_revision = ticket), and a late write changes nothing.
+ *
+ * The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16 hex digits;
+ * you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the leader,
+ * its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs" begin with
+ * "jobs/00", so keep no other keys under that prefix.
+ */
+struct kv_lock_args {
+    kv_session session;
+    unsigned hyper sequence;
+    kv_key name;
+    kv_value value;                 /* stored under the key of the place */
+    unsigned int ttl_ms;            /* as for a lease: a holder or waiter that is silent this long loses its place */
+    bool only_if_free;              /* if the lock is held, return KV_CONFLICT instead of joining the queue */
+};
+
+struct kv_lock_wait_args {
+    kv_key place;
+    unsigned int wait_ms;           /* at most KV_WAIT_MAX_MS; returns sooner when the place is first, or after ttl_ms / 2 */
+};
+
+struct kv_lock_ok {
+    kv_key place;
+    kv_revision ticket;             /* create_revision of the place: greater than the ticket of every earlier holder */
+    bool held;
+    unsigned int valid_ms;          /* the place lasts at least this long, counted from before the call was sent */
+    kv_key behind;                  /* the place just ahead in the queue; empty if this one is first */
+    kv_revision revision;           /* of the store: KV_WATCH from revision + 1 reports when the place ahead is freed */
+};
+
+/* KV_GONE: the place was lost, because it was not renewed in time or its key was deleted. */
+union kv_lock_result switch (kv_status status) {
+case KV_OK:
+    kv_lock_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_lock_res {
+    kv_header header;
+    kv_lock_result result;
+};
+
+/* --- Servers ------------------------------------------------------------------------------------------------------ */
+
 enum kv_role {
     KV_FOLLOWER = 0,
     KV_CANDIDATE = 1,
@@ -282,67 +817,40 @@ struct kv_replicas_res {
 };
 
 /*
- * A snapshot is the whole store as of one revision: every change of every key, and the sessions. kv_client saves it as
- * a file (snapshot.x), from which a new cluster can be started.
- *
- * KV_SNAPSHOT_OPEN fixes the revision. KV_SNAPSHOT_READ then returns the sessions and the records in pieces; each call
- * says where to continue. KV_NOT_FOUND means that this server has no such snapshot, or closed it after half a minute
- * without a call. In that case open another snapshot, on any server, with the revision of the first. All servers have
- * the same records, so continue with the next record, unless history was compacted (KV_SNAPSHOT_HISTORY). Sessions are
- * specific to one snapshot, so read them again from the start.
+ * KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains. Counters start
+ * at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
  */
-struct kv_snapshot_open_args {
-    kv_revision revision;           /* the minimum revision to include; 0: all earlier writes, as in KV_GET */
-    kv_consistency consistency;
+const KV_METRICS_MAX = 4096;
+
+struct kv_metric {
+    string name<KV_TEXT_MAX>;       /* such as sundial_calls_total */
+    string labels<KV_TEXT_MAX>;     /* such as procedure="put",status="OK"; later versions may have more */
+    double value;
 };
 
-struct kv_snapshot_open_ok {
-    unsigned hyper id;              /* for KV_SNAPSHOT_READ */
-    kv_revision revision;           /* of the last record */
-    unsigned hyper store_hash;      /* over the records 1 to revision */
-    unsigned int sessions;          /* how many there are */
-    unsigned hyper sessions_sum;    /* of their CRC-32s */
-    unsigned hyper applied_index;   /* of the replicated log: the entry that the snapshot ends with ... */
-    unsigned hyper applied_term;    /* ... and its term */
-    unsigned hyper log_time_ms;     /* the clock that the age of sessions is measured against */
-};
-
-union kv_snapshot_open_result switch (kv_status status) {
-case KV_OK:
-    kv_snapshot_open_ok ok;
-default:
-    string message<KV_TEXT_MAX>;
-};
-
-struct kv_snapshot_open_res {
+struct kv_metrics_res {
     kv_header header;
-    kv_snapshot_open_result result;
+    kv_metric metrics<KV_METRICS_MAX>;
 };
 
-struct kv_snapshot_read_args {
-    unsigned hyper id;
-    unsigned int from_session;      /* the first session to return, from 0; past the last session: return records */
-    kv_revision from_revision;      /* the first record to return */
+/* KV_JOURNAL returns a server's recent events: elections, membership changes, snapshots and problems. */
+const KV_LINES_MAX = 256;
+
+enum kv_severity {
+    KV_INFO = 0,
+    KV_WARNING = 1,                 /* somebody should look at it */
+    KV_ERROR = 2                    /* something does not work */
 };
 
-/* The CRC-32 of the rest, and then a store_session or a store_record (store.x). */
-typedef opaque kv_snapshot_item<KV_ITEM_MAX>;
-
-struct kv_snapshot_read_ok {
-    kv_snapshot_item sessions<KV_ITEMS_MAX>;
-    kv_snapshot_item records<KV_ITEMS_MAX>;     /* empty until all sessions have been read */
+struct kv_line {
+    unsigned hyper time_ms;         /* since 1970, by the clock of the server */
+    kv_severity severity;
+    string text<KV_TEXT_MAX>;
 };
 
-union kv_snapshot_read_result switch (kv_status status) {
-case KV_OK:
-    kv_snapshot_read_ok ok;
-default:
-    string message<KV_TEXT_MAX>;
-};
-
-struct kv_snapshot_read_res {
+struct kv_journal_res {
     kv_header header;
-    kv_snapshot_read_result result;
+    kv_line lines<KV_LINES_MAX>;    /* the latest ones, oldest first */
 };
 
 /* Whether a member votes. */
@@ -451,6 +959,8 @@ struct kv_move_leader_res {
     kv_move_leader_result result;
 };
 
+/* --- Limits ------------------------------------------------------------------------------------------------------- */
+
 /*
  * The store keeps past changes so that it can be read at older revisions. After KV_COMPACT it can be read only at the
  * given revision and later ones. Reads at older revisions return KV_INVALID, and the space of changes that are no
@@ -539,6 +1049,72 @@ struct kv_change_settings_res {
     kv_change_settings_result result;
 };
 
+/* --- Snapshots ---------------------------------------------------------------------------------------------------- */
+
+/*
+ * A snapshot is the whole store as of one revision: every change of every key, and the sessions. kv_client saves it as
+ * a file (snapshot.x), from which a new cluster can be started.
+ *
+ * KV_SNAPSHOT_OPEN fixes the revision. KV_SNAPSHOT_READ then returns the sessions and the records in pieces; each call
+ * says where to continue. KV_NOT_FOUND means that this server has no such snapshot, or closed it after half a minute
+ * without a call. In that case open another snapshot, on any server, with the revision of the first. All servers have
+ * the same records, so continue with the next record, unless history was compacted (KV_SNAPSHOT_HISTORY). Sessions are
+ * specific to one snapshot, so read them again from the start.
+ */
+struct kv_snapshot_open_args {
+    kv_revision revision;           /* the minimum revision to include; 0: all earlier writes, as in KV_GET */
+    kv_consistency consistency;
+};
+
+struct kv_snapshot_open_ok {
+    unsigned hyper id;              /* for KV_SNAPSHOT_READ */
+    kv_revision revision;           /* of the last record */
+    unsigned hyper store_hash;      /* over the records 1 to revision */
+    unsigned int sessions;          /* how many there are */
+    unsigned hyper sessions_sum;    /* of their CRC-32s */
+    unsigned hyper applied_index;   /* of the replicated log: the entry that the snapshot ends with ... */
+    unsigned hyper applied_term;    /* ... and its term */
+    unsigned hyper log_time_ms;     /* the clock that the age of sessions is measured against */
+};
+
+union kv_snapshot_open_result switch (kv_status status) {
+case KV_OK:
+    kv_snapshot_open_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_snapshot_open_res {
+    kv_header header;
+    kv_snapshot_open_result result;
+};
+
+struct kv_snapshot_read_args {
+    unsigned hyper id;
+    unsigned int from_session;      /* the first session to return, from 0; past the last session: return records */
+    kv_revision from_revision;      /* the first record to return */
+};
+
+/* The CRC-32 of the rest, and then a store_session or a store_record (store.x). */
+typedef opaque kv_snapshot_item<KV_ITEM_MAX>;
+
+struct kv_snapshot_read_ok {
+    kv_snapshot_item sessions<KV_ITEMS_MAX>;
+    kv_snapshot_item records<KV_ITEMS_MAX>;     /* empty until all sessions have been read */
+};
+
+union kv_snapshot_read_result switch (kv_status status) {
+case KV_OK:
+    kv_snapshot_read_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_snapshot_read_res {
+    kv_header header;
+    kv_snapshot_read_result result;
+};
+
 /*
  * Describes what compaction has removed from a snapshot; see store_history in store.x. The server returns no records of
  * a compacted snapshot until the client has made this call, because the client would mistake the gaps for damage.
@@ -567,519 +1143,7 @@ struct kv_snapshot_history_res {
     kv_snapshot_history_result result;
 };
 
-struct kv_span { kv_key start; kv_key end; };
-
-/*
- * KV_LIST reads a span, with start and end as in KV_RANGE: forwards or backwards, with or without values, by level, or
- * as a count of keys. The cost of a call is proportional to the size of its answer.
- *
- * Listing by level shows keys as ls shows files. Keys that are equal up to and including a separator collapse into one
- * entry, which ends with that separator. Separators in the prefix that a key shares with the start of the span are
- * ignored. With the keys a, dir/b, dir/c and dir/sub/d, and the separator '/':
- *
- *     the whole store             a, dir/
- *     from "dir/" to "dir0"       dir/b, dir/c, dir/sub/
- *
- * So an entry with a separator at its end is a level, unless it is the start of the span itself.
- *
- * Servers of release 0.1.0 do not know this procedure: PROC_UNAVAIL.
- */
-enum kv_list_what {
-    KV_LIST_PAIRS = 0,          /* keys with their values */
-    KV_LIST_KEYS = 1,           /* keys only */
-    KV_LIST_LEVELS = 2,         /* keys only, by level */
-    KV_LIST_COUNT = 3           /* only the number of keys */
-};
-
-struct kv_list_args {
-    kv_span span;
-    kv_list_what what;
-    bool backwards;                 /* the last key comes first */
-    unsigned int separator;         /* for KV_LIST_LEVELS: a byte, such as '/' */
-    unsigned int limit;             /* maximum number of pairs or keys; 0: KV_RANGE_MAX, or no limit for a count */
-    kv_revision revision;           /* the revision to read at; 0: the current one */
-    kv_consistency consistency;
-    kv_key from;                    /* empty at first; to continue, the previous answer's next */
-};
-
-/*
- * An answer that grows large or takes long may stop before the limit, and may even have no entries. If next is not
- * empty, there is more: call again with from = next, the revision of this answer, and the other arguments unchanged.
- */
-struct kv_list_ok {
-    kv_pair pairs<KV_RANGE_MAX>;    /* for KV_LIST_PAIRS */
-    kv_key keys<KV_RANGE_MAX>;      /* for KV_LIST_KEYS and KV_LIST_LEVELS */
-    unsigned hyper count;           /* of pairs or keys, in this answer */
-    kv_key next;
-    kv_revision revision;           /* the revision that was read */
-};
-
-union kv_list_result switch (kv_status status) {
-case KV_OK:
-    kv_list_ok ok;
-default:
-    string message<KV_TEXT_MAX>;
-};
-
-struct kv_list_res {
-    kv_header header;
-    kv_list_result result;
-};
-
-/*
- * KV_WATCH reports changes. It returns as soon as there is a change, or with no events after wait_ms. Call again from
- * `next`, on any server, and you receive each change exactly once, in order:
- *
- *     kv_span users = { .start = { 6, "users/" }, .end = { 6, "users0" } };
- *     kv_watch_args args = { .spans = { 1, &users }, .wait_ms = 20000 };
- *     kv_watch_res *res;
- *
- *     while ((res = kv_watch_1(&args, clnt)) != NULL && res->result.status == KV_OK) {
- *         kv_watch_ok *ok = &res->result.kv_watch_result_u.ok;
- *         for (u_int i = 0; i < ok->events.events_len; i++) ...
- *         args.from = ok->next;
- *         clnt_freeres(clnt, (xdrproc_t)xdr_kv_watch_res, (caddr_t)res);
- *     }
- *
- * A first call with from = 0 returns at once, with a `next` that is later than all previous writes. To start with the
- * current state, read it with KV_RANGE, and watch from the revision of that answer plus one.
- *
- * By default a stub times out after 25 seconds. libtirpc makes one call at a time on each CLIENT, and blocks signals
- * during the call: see examples/watch/watch.c.
- */
-const KV_WATCH_NO_PUTS = 1;
-const KV_WATCH_NO_DELETES = 2;
-const KV_WATCH_NO_VALUES = 4;       /* return empty values */
-const KV_WATCH_PREVIOUS = 8;        /* also return the pair as it was before the change */
-
-struct kv_watch_args {
-    unsigned hyper cluster;         /* the cluster that `from` refers to, as in kv_header; 0: any */
-    kv_revision from;               /* the first revision to report; 0: the next one to be created */
-    kv_span spans<KV_SPANS_MAX>;    /* as in KV_RANGE; if end equals start and is not empty: that key only */
-    unsigned int flags;             /* bitwise OR of KV_WATCH_ flags; 0: all changes, with their values */
-    unsigned int wait_ms;           /* at most KV_WAIT_MAX_MS; the server may wait up to 1/16 less */
-    unsigned int gather_ms;         /* wait this long for more after the first change, within wait_ms; 0: answer at once */
-};
-
-enum kv_event_kind {
-    KV_EVENT_PUT = 0,
-    KV_EVENT_DELETE = 1
-};
-
-struct kv_event {
-    kv_event_kind kind;
-    kv_pair pair;                   /* mod_revision is that of the change; a delete sets only mod_revision and key */
-    kv_pair *previous;              /* NULL if there was none, or it is no longer known, too large or not requested */
-};
-
-struct kv_watch_ok {
-    kv_event events<KV_EVENTS_MAX>; /* in revision order; a revision is never split across answers */
-    kv_revision next;               /* `from` for the next call; advances even if there were no events */
-};
-
-union kv_watch_result switch (kv_status status) {
-case KV_OK:
-    kv_watch_ok ok;
-default:
-    string message<KV_TEXT_MAX>;
-};
-
-struct kv_watch_res {
-    kv_header header;
-    kv_watch_result result;
-};
-
-/*
- * KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it expires.
- *
- * Whoever may read a key learns the time that its lease has left. The name of the lease is told to administrators
- * alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is read may
- * come without its lease.
- *
- * Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
- */
-const KV_WITH_VALUES = 1;
-const KV_WITH_LEASE_NAMES = 2;      /* has no effect for a caller who may not administer */
-const KV_BY_LEVEL = 4;              /* as KV_LIST_LEVELS */
-const KV_BACKWARDS = 8;
-
-struct kv_entries_args {
-    kv_span span;                   /* as in KV_RANGE; if end equals start and is not empty: that key only */
-    unsigned int flags;             /* bitwise OR of the four flags above */
-    unsigned int separator;         /* for KV_BY_LEVEL: a byte, such as '/' */
-    unsigned int limit;             /* maximum number of entries; 0: KV_RANGE_MAX */
-    kv_revision revision;           /* the revision to read at; 0: the current one */
-    kv_consistency consistency;
-    kv_key from;                    /* empty at first; to continue, the previous answer's next */
-};
-
-struct kv_entry {
-    kv_pair pair;                   /* the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0 */
-    unsigned int value_size;
-    kv_lease lease;                 /* zeros: none, not told, or the key is a place in the queue of a lock */
-    unsigned int ttl_ms;            /* of the lease; 0: the key does not expire */
-    unsigned int left_ms;           /* until it expires, unless it is renewed */
-};
-
-/* If next is not empty, there is more: continue as with KV_LIST. */
-struct kv_entries_ok {
-    kv_entry entries<KV_RANGE_MAX>;
-    kv_key next;
-    kv_revision revision;           /* the revision that was read */
-};
-
-union kv_entries_result switch (kv_status status) {
-case KV_OK:
-    kv_entries_ok ok;
-default:
-    string message<KV_TEXT_MAX>;
-};
-
-struct kv_entries_res {
-    kv_header header;
-    kv_entries_result result;
-};
-
-/*
- * KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is proportional to the
- * size of its answer.
- *
- * Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
- */
-struct kv_history_args {
-    kv_key key;
-    unsigned int limit;             /* maximum number of changes; 0: KV_EVENTS_MAX */
-    kv_revision revision;           /* the latest one to report; 0: the current one. To continue, the answer's next */
-    kv_consistency consistency;
-};
-
-struct kv_history_ok {
-    kv_event events<KV_EVENTS_MAX>; /* without previous pairs */
-    kv_revision next;               /* 0: there are no more */
-    bool cut_off;                   /* with next = 0: there may have been older changes, which were compacted */
-};
-
-union kv_history_result switch (kv_status status) {
-case KV_OK:
-    kv_history_ok ok;
-default:
-    string message<KV_TEXT_MAX>;
-};
-
-struct kv_history_res {
-    kv_header header;
-    kv_history_result result;
-};
-
-/*
- * KV_TXN changes several keys atomically. A transaction is a list of branches, and only the first branch whose checks
- * all hold is executed. Each branch says "if this holds, do that"; a final branch without checks is the "else".
- *
- * This moves a job from one queue to another, unless another client was faster or the target key exists:
- *
- *     kv_check checks[] = {
- *         { .key = from, .number = job->mod_revision },
- *         { .key = to },
- *     };
- *     kv_op ops[] = {
- *         { .kind = KV_OP_DELETE, .key = from },
- *         { .kind = KV_OP_PUT, .key = to, .value = job->value },
- *         { .kind = KV_OP_ADD, .key = { 5, "moved" }, .number = 1 },
- *     };
- *     kv_branch branch = { .checks = { 2, checks }, .ops = { 3, ops } };
- *     kv_txn_args args = { .sequence = ++sequence, .branches = { 1, &branch } };
- *     memcpy(args.session, session, sizeof args.session);
- *
- * Fields that a check or an operation does not use must be empty or 0. Otherwise the call returns KV_INVALID, with a
- * message that names the field. KV_INVALID, KV_TOO_LARGE and KV_CONFLICT change nothing. A transaction costs as much as
- * a write, even if it only reads.
- *
- * Servers of release 0.1.0 do not know this procedure: PROC_UNAVAIL.
- */
-const KV_BRANCHES_MAX = 16;         /* in one call; at least one is required */
-const KV_OPS_MAX = 1000;            /* operations in one call, checks in one call, and keys that one call changes */
-const KV_LOOKS_MAX = 10000;         /* in one call, see KV_SPAN_CHANGE */
-
-/*
- * What a check compares. For a missing key, all numbers are 0 and no value compares equal. However, KV_LESS and
- * KV_AT_MOST never hold for the revisions of a missing key; otherwise "not changed since" would hold for a key that has
- * been deleted.
- */
-enum kv_field {
-    KV_MOD_REVISION = 0,            /* so a check that sets only key means "this key does not exist" */
-    KV_CREATE_REVISION = 1,
-    KV_KEY_VERSION = 2,
-    KV_VALUE = 3,                   /* compared byte by byte; more than 16 MiB in one call is KV_TOO_LARGE */
-    KV_NUMBER = 4,                  /* the value as a decimal number, as written by KV_OP_ADD */
-    KV_SPAN_COUNT = 5,              /* how many keys there are from key to end, as in KV_RANGE */
-    KV_SPAN_CHANGE = 6,             /* the revision of the last change in that span, deletions included. KV_COMPACTED if
-                                       that is no longer known. KV_TOO_LARGE if both the keys in the span and the changes
-                                       since the given revision exceed KV_LOOKS_MAX */
-    KV_KEY_LEASE = 7                /* the lease that the key is bound to: value holds its eight bytes, or is empty for "no
-                                       lease". KV_EQUAL and KV_NOT_EQUAL only */
-};
-
-enum kv_relation {
-    KV_EQUAL = 0,
-    KV_NOT_EQUAL = 1,
-    KV_LESS = 2,                    /* the field is less than the check's number or value */
-    KV_GREATER = 3,
-    KV_AT_MOST = 4,                 /* with KV_SPAN_CHANGE and the revision of a read: "unchanged since I read it" */
-    KV_AT_LEAST = 5
-};
-
-struct kv_check {
-    kv_field field;
-    kv_relation relation;
-    kv_key key;
-    kv_key end;                     /* for KV_SPAN_COUNT and KV_SPAN_CHANGE */
-    hyper number;                   /* for all fields except KV_VALUE and KV_KEY_LEASE */
-    kv_value value;                 /* for KV_VALUE and KV_KEY_LEASE */
-};
-
-/* The first four have the numbers of KV_PUT, KV_GET, KV_DELETE and KV_RANGE. */
-enum kv_op_kind {
-    KV_OP_NONE = 0,                 /* kind was left unset: KV_INVALID */
-    KV_OP_PUT = 1,
-    KV_OP_GET = 2,                  /* a call can get one value, or up to KV_VALUE_MAX bytes; more is KV_TOO_LARGE */
-    KV_OP_DELETE = 3,               /* deletes a key; a missing key is not an error */
-    KV_OP_RANGE = 4,                /* reads from key to end, as in KV_RANGE; at most `number` pairs, 0: KV_RANGE_MAX */
-    KV_OP_DELETE_SPAN = 5,          /* deletes from key to end (end must not be empty); at most `number` keys, 0: all */
-    KV_OP_ADD = 6,                  /* adds `number` to the key's decimal value; a missing key counts as 0 */
-    KV_OP_PUT_NUMBERED = 7,         /* puts a new key: key followed by an ever-increasing number in 16 hex digits. This
-                                       lets many callers append to one queue without conflicts. KV_INVALID where the
-                                       key would be among the places of a lock (KV_LOCK) */
-    KV_OP_PUT_KEEP_LEASE = 8        /* a put after which the key expires as it did before. Servers of release 0.2.0
-                                       and earlier do not know it: GARBAGE_ARGS */
-};
-
-/*
- * Operations run in order, and each sees the effects of the earlier ones. Only the net effect is recorded: a call makes
- * at most one change to each key.
- *
- * KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum is not
- * within 2^53. Always use it with a session: otherwise a resent call adds twice.
- *
- * KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the check that
- * the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does not exist,
- * put "0" with the lease and add; else add.
- */
-struct kv_op {
-    kv_op_kind kind;
-    kv_key key;
-    kv_key end;
-    kv_value value;
-    hyper number;
-    kv_lease lease;                 /* for puts: the key is deleted when this lease ends; zeros: no lease. KV_GONE if the
-                                       lease does not exist */
-};
-
-struct kv_branch {
-    kv_check checks<KV_OPS_MAX>;
-    kv_op ops<KV_OPS_MAX>;
-};
-
-struct kv_txn_args {
-    kv_session session;
-    unsigned hyper sequence;
-    kv_branch branches<KV_BRANCHES_MAX>;
-};
-
-struct kv_op_result {
-    kv_pair pairs<KV_RANGE_MAX>;    /* KV_OP_GET: one or none; KV_OP_RANGE: KV_VALUE_MAX bytes in one call, or one pair */
-    bool more;                      /* KV_OP_RANGE, KV_OP_DELETE_SPAN: the span has more keys than were read or deleted */
-    hyper number;                   /* KV_OP_ADD: the sum; KV_OP_DELETE, KV_OP_DELETE_SPAN: how many keys are gone;
-                                       KV_OP_PUT_NUMBERED: the number */
-};
-
-/*
- * All changes of a call share one revision. The next revision is greater, but not always by 1.
- *
- * A resent call gets the same answer, except that results is empty if history was compacted in the meantime, or if
- * the spans that it reads have got so many new keys since that the server cannot pass over them in time.
- */
-struct kv_txn_ok {
-    unsigned int branch;            /* index of the branch that was executed; check it if there is an "else" */
-    kv_revision revision;           /* the revision created; if nothing changed, the revision that was read */
-    kv_op_result results<KV_OPS_MAX>;   /* one for each operation */
-};
-
-union kv_txn_result switch (kv_status status) {
-case KV_OK:
-    kv_txn_ok ok;
-case KV_CONFLICT:
-    unsigned int failed<KV_BRANCHES_MAX>;   /* for each branch, the index of the first check that failed */
-default:
-    string message<KV_TEXT_MAX>;
-};
-
-struct kv_txn_res {
-    kv_header header;
-    kv_txn_result result;
-};
-
-/*
- * A lease is for keys that should disappear with their owner, such as the address of a service. KV_LEASE_GRANT creates
- * a lease, a put in KV_TXN binds a key to it, and KV_LEASE_RENEW restarts its timer. The lease ends when it is not
- * renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
- *
- * A lease never expires early. It may expire up to a second late, plus any time during which there was no leader, or
- * that it takes to end tens of thousands of others that are due before it. Renew
- * it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a change of
- * leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
- */
-const KV_LEASE_MIN_MS = 2000;
-const KV_LEASE_MAX_MS = 0x9A7EC800;     /* 30 days; in decimal, Java would not take it for an int */
-const KV_LEASES_MAX = 10000;            /* in one call */
-
-struct kv_lease_grant_args {
-    kv_lease lease;                 /* if the lease exists, its timer restarts with the new ttl_ms */
-    unsigned int ttl_ms;
-    bool ends_with_keys;            /* end the lease when its last key is deleted or bound to another lease */
-};
-
-union kv_lease_grant_result switch (kv_status status) {
-case KV_OK:
-    void;
-default:
-    string message<KV_TEXT_MAX>;
-};
-
-struct kv_lease_grant_res {
-    kv_header header;
-    kv_lease_grant_result result;
-};
-
-struct kv_lease_renew_args {
-    kv_lease leases<KV_LEASES_MAX>;
-};
-
-struct kv_lease_renew_ok {
-    unsigned int ttl_ms<KV_LEASES_MAX>;     /* for each lease, its time to live from now; 0: it had already ended */
-};
-
-union kv_lease_renew_result switch (kv_status status) {
-case KV_OK:
-    kv_lease_renew_ok ok;
-default:
-    string message<KV_TEXT_MAX>;
-};
-
-struct kv_lease_renew_res {
-    kv_header header;
-    kv_lease_renew_result result;
-};
-
-struct kv_lease_revoke_args {
-    kv_lease leases<KV_LEASES_MAX>;
-    bool only_late;                 /* revoke only leases that were not renewed in time */
-};
-
-struct kv_lease_revoke_ok {
-    unsigned int ended;             /* leases ended by this call, not counting those that had already ended */
-    unsigned int deleted;           /* keys */
-};
-
-union kv_lease_revoke_result switch (kv_status status) {
-case KV_OK:
-    kv_lease_revoke_ok ok;
-default:
-    string message<KV_TEXT_MAX>;
-};
-
-struct kv_lease_revoke_res {
-    kv_header header;
-    kv_lease_revoke_result result;
-};
-
-struct kv_leases_args {
-    kv_lease from;                  /* zeros at first; to continue, the previous answer's next */
-    kv_consistency consistency;
-};
-
-struct kv_lease_state {
-    kv_lease lease;
-    unsigned int ttl_ms;
-    unsigned int left_ms;           /* 0: it is about to end */
-    unsigned int keys;
-};
-
-/* Sorted by name. Places in the queues of locks are not listed. */
-struct kv_leases_ok {
-    kv_lease_state leases<KV_LEASES_MAX>;
-    kv_lease next;                  /* zeros: there are no more */
-};
-
-union kv_leases_result switch (kv_status status) {
-case KV_OK:
-    kv_leases_ok ok;
-default:
-    string message<KV_TEXT_MAX>;
-};
-
-struct kv_leases_res {
-    kv_header header;
-    kv_leases_result result;
-};
-
-/*
- * A lock is a queue: the first client in it holds the lock, and the others wait their turn. It takes three calls:
- *
- *     kv_lock_args args = { .sequence = ++sequence, .name = { 4, "jobs" }, .ttl_ms = 10000 };
- *     kv_lock_res *res = kv_lock_1(&args, clnt);                      returns a place in the queue
- *
- *     kv_lock_wait_args wait = { .place = place, .wait_ms = 20000 };
- *     res = kv_lock_wait_1(&wait, clnt);                              repeat until ok.held is true; then, to keep the lock,
- *                                                                     repeat with wait_ms 0 every third of ttl_ms
- *     kv_delete_args free = { .key = place };
- *     kv_delete_1(&free, clnt);
- *
- * A LOCK ALONE PROTECTS NOTHING. A program that was paused for a while does not know that it has lost the lock. So the
- * holder must stop by itself once valid_ms have passed, counted from before it sent the call. It must also pass its
- * ticket to every resource that it changes, and the resource must reject tickets lower than the highest it has seen.
- * Within this store the place serves that purpose: have each transaction check that the key of the place exists (a
- * kv_check for create_revision = ticket), and a late write changes nothing.
- *
- * The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16 hex digits;
- * you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the leader,
- * its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs" begin with
- * "jobs/00", so keep no other keys under that prefix.
- */
-struct kv_lock_args {
-    kv_session session;
-    unsigned hyper sequence;
-    kv_key name;
-    kv_value value;                 /* stored under the key of the place */
-    unsigned int ttl_ms;            /* as for a lease: a holder or waiter that is silent this long loses its place */
-    bool only_if_free;              /* if the lock is held, return KV_CONFLICT instead of joining the queue */
-};
-
-struct kv_lock_wait_args {
-    kv_key place;
-    unsigned int wait_ms;           /* at most KV_WAIT_MAX_MS; returns sooner when the place is first, or after ttl_ms / 2 */
-};
-
-struct kv_lock_ok {
-    kv_key place;
-    kv_revision ticket;             /* create_revision of the place: greater than the ticket of every earlier holder */
-    bool held;
-    unsigned int valid_ms;          /* the place lasts at least this long, counted from before the call was sent */
-    kv_key behind;                  /* the place just ahead in the queue; empty if this one is first */
-    kv_revision revision;           /* of the store: KV_WATCH from revision + 1 reports when the place ahead is freed */
-};
-
-/* KV_GONE: the place was lost, because it was not renewed in time or its key was deleted. */
-union kv_lock_result switch (kv_status status) {
-case KV_OK:
-    kv_lock_ok ok;
-default:
-    string message<KV_TEXT_MAX>;
-};
-
-struct kv_lock_res {
-    kv_header header;
-    kv_lock_result result;
-};
+/* --- Rights ------------------------------------------------------------------------------------------------------- */
 
 /*
  * Access control, for a cluster whose servers require certificates (TLS, RFC 9289). The common name of a certificate is
@@ -1173,43 +1237,9 @@ struct kv_whoami_res {
     kv_whoami_result result;
 };
 
-/*
- * KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains. Counters start
- * at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
- */
-const KV_METRICS_MAX = 4096;
+/* --- The program -------------------------------------------------------------------------------------------------- */
 
-struct kv_metric {
-    string name<KV_TEXT_MAX>;       /* such as sundial_calls_total */
-    string labels<KV_TEXT_MAX>;     /* such as procedure="put",status="OK"; later versions may have more */
-    double value;
-};
-
-struct kv_metrics_res {
-    kv_header header;
-    kv_metric metrics<KV_METRICS_MAX>;
-};
-
-/* KV_JOURNAL returns a server's recent events: elections, membership changes, snapshots and problems. */
-const KV_LINES_MAX = 256;
-
-enum kv_severity {
-    KV_INFO = 0,
-    KV_WARNING = 1,                 /* somebody should look at it */
-    KV_ERROR = 2                    /* something does not work */
-};
-
-struct kv_line {
-    unsigned hyper time_ms;         /* since 1970, by the clock of the server */
-    kv_severity severity;
-    string text<KV_TEXT_MAX>;
-};
-
-struct kv_journal_res {
-    kv_header header;
-    kv_line lines<KV_LINES_MAX>;    /* the latest ones, oldest first */
-};
-
+/* Program 536890198, version 1, over TCP. KV_NULL does nothing, and shows that a server answers. */
 program KV_PROGRAM {
     version KV_V1 {
         void KV_NULL(void) = 0;

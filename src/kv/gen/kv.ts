@@ -15,6 +15,24 @@
  * created it and the one that last changed it, and the store can be read as it was at an older revision.
  *
  * 64-bit numbers, including revisions and sequences, must be below 2^53. Larger ones get GARBAGE_ARGS.
+ *
+ * The procedures, in the order of this file; their numbers are at its end. An older server answers
+ * PROC_UNAVAIL to those
+ * that it does not know (docs/upgrading.md).
+ *
+ *     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
+ *     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of
+ *     a key)
+ *     Transactions       KV_TXN
+ *     Watches            KV_WATCH
+ *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
+ *     Locks              KV_LOCK, KV_LOCK_WAIT
+ *     Servers            KV_STATUS, KV_REPLICAS (who has a write), KV_METRICS, KV_JOURNAL (the log),
+ *     KV_MEMBERS,
+ *                        KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+ *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
+ *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
+ *     Rights             KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
  */
 
 import type {
@@ -703,6 +721,1569 @@ export const kvRangeResCodec: Codec<KvRangeRes> = {
   },
 };
 
+/** struct kv_span */
+export interface KvSpan {
+  readonly start: KvKey;
+  readonly end: KvKey;
+}
+export const kvSpanCodec: Codec<KvSpan> = {
+  encode(writer, value) {
+    writer.varOpaque(value.start, KV_KEY_MAX, "kv_span.start");
+    writer.varOpaque(value.end, KV_KEY_MAX, "kv_span.end");
+  },
+  decode(reader) {
+    return {
+      start: reader.varOpaque(KV_KEY_MAX, "kv_span.start"),
+      end: reader.varOpaque(KV_KEY_MAX, "kv_span.end"),
+    };
+  },
+};
+
+/**
+ * KV_LIST reads a span, with start and end as in KV_RANGE: forwards or backwards, with or without values, by
+ * level, or
+ * as a count of keys. The cost of a call is proportional to the size of its answer.
+ *
+ * Listing by level shows keys as ls shows files. Keys that are equal up to and including a separator collapse
+ * into one
+ * entry, which ends with that separator. Separators in the prefix that a key shares with the start of the
+ * span are
+ * ignored. With the keys a, dir/b, dir/c and dir/sub/d, and the separator '/':
+ *
+ *     the whole store             a, dir/
+ *     from "dir/" to "dir0"       dir/b, dir/c, dir/sub/
+ *
+ * So an entry with a separator at its end is a level, unless it is the start of the span itself.
+ */
+export const KvListWhat = {
+  /** keys with their values */
+  KV_LIST_PAIRS: 0,
+  /** keys only */
+  KV_LIST_KEYS: 1,
+  /** keys only, by level */
+  KV_LIST_LEVELS: 2,
+  /** only the number of keys */
+  KV_LIST_COUNT: 3,
+} as const;
+export type KvListWhat = (typeof KvListWhat)[keyof typeof KvListWhat];
+export const kvListWhatCodec: Codec<KvListWhat> = {
+  encode(writer, value) {
+    writer.int32(checkKvListWhat(value), "kv_list_what");
+  },
+  decode(reader) {
+    return reader.enumValue(checkKvListWhat, "kv_list_what");
+  },
+};
+
+function checkKvListWhat(value: number): KvListWhat {
+  switch (value) {
+    case KvListWhat.KV_LIST_PAIRS:
+    case KvListWhat.KV_LIST_KEYS:
+    case KvListWhat.KV_LIST_LEVELS:
+    case KvListWhat.KV_LIST_COUNT:
+      return value;
+    default:
+      throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "kv_list_what");
+  }
+}
+
+/** struct kv_list_args */
+export interface KvListArgs {
+  readonly span: KvSpan;
+  readonly what: KvListWhat;
+  /** the last key comes first */
+  readonly backwards: boolean;
+  /** for KV_LIST_LEVELS: a byte, such as '/' */
+  readonly separator: number;
+  /** maximum number of pairs or keys; 0: KV_RANGE_MAX, or no limit for a count */
+  readonly limit: number;
+  /** the revision to read at; 0: the current one */
+  readonly revision: KvRevision;
+  readonly consistency: KvConsistency;
+  /** empty at first; to continue, the previous answer's next */
+  readonly from: KvKey;
+}
+export const kvListArgsCodec: Codec<KvListArgs> = {
+  encode(writer, value) {
+    kvSpanCodec.encode(writer, value.span);
+    kvListWhatCodec.encode(writer, value.what);
+    writer.bool(value.backwards, "kv_list_args.backwards");
+    writer.uint32(value.separator, "kv_list_args.separator");
+    writer.uint32(value.limit, "kv_list_args.limit");
+    writer.uhyperNumber(value.revision, "kv_list_args.revision");
+    kvConsistencyCodec.encode(writer, value.consistency);
+    writer.varOpaque(value.from, KV_KEY_MAX, "kv_list_args.from");
+  },
+  decode(reader) {
+    return {
+      span: kvSpanCodec.decode(reader),
+      what: kvListWhatCodec.decode(reader),
+      backwards: reader.bool("kv_list_args.backwards"),
+      separator: reader.uint32("kv_list_args.separator"),
+      limit: reader.uint32("kv_list_args.limit"),
+      revision: reader.uhyperNumber("kv_list_args.revision"),
+      consistency: kvConsistencyCodec.decode(reader),
+      from: reader.varOpaque(KV_KEY_MAX, "kv_list_args.from"),
+    };
+  },
+};
+
+/**
+ * An answer that grows large or takes long may stop before the limit, and may even have no entries. If next
+ * is not
+ * empty, there is more: call again with from = next, the revision of this answer, and the other arguments
+ * unchanged.
+ */
+export interface KvListOk {
+  /** for KV_LIST_PAIRS */
+  readonly pairs: readonly KvPair[];
+  /** for KV_LIST_KEYS and KV_LIST_LEVELS */
+  readonly keys: readonly KvKey[];
+  /** of pairs or keys, in this answer */
+  readonly count: number;
+  readonly next: KvKey;
+  /** the revision that was read */
+  readonly revision: KvRevision;
+}
+export const kvListOkCodec: Codec<KvListOk> = {
+  encode(writer, value) {
+    writer.arrayLength(value.pairs, KV_RANGE_MAX, "kv_list_ok.pairs");
+    for (const item of value.pairs) kvPairCodec.encode(writer, item);
+    writer.arrayLength(value.keys, KV_RANGE_MAX, "kv_list_ok.keys");
+    for (const item of value.keys) writer.varOpaque(item, KV_KEY_MAX, "kv_list_ok.keys");
+    writer.uhyperNumber(value.count, "kv_list_ok.count");
+    writer.varOpaque(value.next, KV_KEY_MAX, "kv_list_ok.next");
+    writer.uhyperNumber(value.revision, "kv_list_ok.revision");
+  },
+  decode(reader) {
+    const pairs: KvPair[] = [];
+    for (let left = reader.arrayLength(KV_RANGE_MAX, 32, "kv_list_ok.pairs"); left > 0; left--)
+      pairs.push(kvPairCodec.decode(reader));
+    const keys: KvKey[] = [];
+    for (let left = reader.arrayLength(KV_RANGE_MAX, 4, "kv_list_ok.keys"); left > 0; left--)
+      keys.push(reader.varOpaque(KV_KEY_MAX, "kv_list_ok.keys"));
+    return {
+      pairs,
+      keys,
+      count: reader.uhyperNumber("kv_list_ok.count"),
+      next: reader.varOpaque(KV_KEY_MAX, "kv_list_ok.next"),
+      revision: reader.uhyperNumber("kv_list_ok.revision"),
+    };
+  },
+};
+
+/** union kv_list_result */
+export type KvListResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvListOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvListResultCodec: Codec<KvListResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvListOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_list_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvListOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_list_result.message") };
+    }
+  },
+};
+
+/** struct kv_list_res */
+export interface KvListRes {
+  readonly header: KvHeader;
+  readonly result: KvListResult;
+}
+export const kvListResCodec: Codec<KvListRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvListResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvListResultCodec.decode(reader) };
+  },
+};
+
+/**
+ * KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it
+ * expires.
+ *
+ * Whoever may read a key learns the time that its lease has left. The name of the lease is told to
+ * administrators
+ * alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is
+ * read may
+ * come without its lease.
+ */
+export const KV_WITH_VALUES = 1;
+/** has no effect for a caller who may not administer */
+export const KV_WITH_LEASE_NAMES = 2;
+/** as KV_LIST_LEVELS */
+export const KV_BY_LEVEL = 4;
+export const KV_BACKWARDS = 8;
+
+/** struct kv_entries_args */
+export interface KvEntriesArgs {
+  /** as in KV_RANGE; if end equals start and is not empty: that key only */
+  readonly span: KvSpan;
+  /** bitwise OR of the four flags above */
+  readonly flags: number;
+  /** for KV_BY_LEVEL: a byte, such as '/' */
+  readonly separator: number;
+  /** maximum number of entries; 0: KV_RANGE_MAX */
+  readonly limit: number;
+  /** the revision to read at; 0: the current one */
+  readonly revision: KvRevision;
+  readonly consistency: KvConsistency;
+  /** empty at first; to continue, the previous answer's next */
+  readonly from: KvKey;
+}
+export const kvEntriesArgsCodec: Codec<KvEntriesArgs> = {
+  encode(writer, value) {
+    kvSpanCodec.encode(writer, value.span);
+    writer.uint32(value.flags, "kv_entries_args.flags");
+    writer.uint32(value.separator, "kv_entries_args.separator");
+    writer.uint32(value.limit, "kv_entries_args.limit");
+    writer.uhyperNumber(value.revision, "kv_entries_args.revision");
+    kvConsistencyCodec.encode(writer, value.consistency);
+    writer.varOpaque(value.from, KV_KEY_MAX, "kv_entries_args.from");
+  },
+  decode(reader) {
+    return {
+      span: kvSpanCodec.decode(reader),
+      flags: reader.uint32("kv_entries_args.flags"),
+      separator: reader.uint32("kv_entries_args.separator"),
+      limit: reader.uint32("kv_entries_args.limit"),
+      revision: reader.uhyperNumber("kv_entries_args.revision"),
+      consistency: kvConsistencyCodec.decode(reader),
+      from: reader.varOpaque(KV_KEY_MAX, "kv_entries_args.from"),
+    };
+  },
+};
+
+/** struct kv_entry */
+export interface KvEntry {
+  /** the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0 */
+  readonly pair: KvPair;
+  readonly valueSize: number;
+  /** zeros: none, not told, or the key is a place in the queue of a lock */
+  readonly lease: KvLease;
+  /** of the lease; 0: the key does not expire */
+  readonly ttlMs: number;
+  /** until it expires, unless it is renewed */
+  readonly leftMs: number;
+}
+export const kvEntryCodec: Codec<KvEntry> = {
+  encode(writer, value) {
+    kvPairCodec.encode(writer, value.pair);
+    writer.uint32(value.valueSize, "kv_entry.value_size");
+    writer.fixedOpaque(value.lease, 8, "kv_entry.lease");
+    writer.uint32(value.ttlMs, "kv_entry.ttl_ms");
+    writer.uint32(value.leftMs, "kv_entry.left_ms");
+  },
+  decode(reader) {
+    return {
+      pair: kvPairCodec.decode(reader),
+      valueSize: reader.uint32("kv_entry.value_size"),
+      lease: reader.fixedOpaque(8, "kv_entry.lease"),
+      ttlMs: reader.uint32("kv_entry.ttl_ms"),
+      leftMs: reader.uint32("kv_entry.left_ms"),
+    };
+  },
+};
+
+/** If next is not empty, there is more: continue as with KV_LIST. */
+export interface KvEntriesOk {
+  readonly entries: readonly KvEntry[];
+  readonly next: KvKey;
+  /** the revision that was read */
+  readonly revision: KvRevision;
+}
+export const kvEntriesOkCodec: Codec<KvEntriesOk> = {
+  encode(writer, value) {
+    writer.arrayLength(value.entries, KV_RANGE_MAX, "kv_entries_ok.entries");
+    for (const item of value.entries) kvEntryCodec.encode(writer, item);
+    writer.varOpaque(value.next, KV_KEY_MAX, "kv_entries_ok.next");
+    writer.uhyperNumber(value.revision, "kv_entries_ok.revision");
+  },
+  decode(reader) {
+    const entries: KvEntry[] = [];
+    for (let left = reader.arrayLength(KV_RANGE_MAX, 52, "kv_entries_ok.entries"); left > 0; left--)
+      entries.push(kvEntryCodec.decode(reader));
+    return {
+      entries,
+      next: reader.varOpaque(KV_KEY_MAX, "kv_entries_ok.next"),
+      revision: reader.uhyperNumber("kv_entries_ok.revision"),
+    };
+  },
+};
+
+/** union kv_entries_result */
+export type KvEntriesResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvEntriesOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvEntriesResultCodec: Codec<KvEntriesResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvEntriesOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_entries_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvEntriesOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_entries_result.message") };
+    }
+  },
+};
+
+/** struct kv_entries_res */
+export interface KvEntriesRes {
+  readonly header: KvHeader;
+  readonly result: KvEntriesResult;
+}
+export const kvEntriesResCodec: Codec<KvEntriesRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvEntriesResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvEntriesResultCodec.decode(reader) };
+  },
+};
+
+/** enum kv_event_kind */
+export const KvEventKind = { KV_EVENT_PUT: 0, KV_EVENT_DELETE: 1 } as const;
+export type KvEventKind = (typeof KvEventKind)[keyof typeof KvEventKind];
+export const kvEventKindCodec: Codec<KvEventKind> = {
+  encode(writer, value) {
+    writer.int32(checkKvEventKind(value), "kv_event_kind");
+  },
+  decode(reader) {
+    return reader.enumValue(checkKvEventKind, "kv_event_kind");
+  },
+};
+
+function checkKvEventKind(value: number): KvEventKind {
+  switch (value) {
+    case KvEventKind.KV_EVENT_PUT:
+    case KvEventKind.KV_EVENT_DELETE:
+      return value;
+    default:
+      throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "kv_event_kind");
+  }
+}
+
+/** struct kv_event */
+export interface KvEvent {
+  readonly kind: KvEventKind;
+  /** mod_revision is that of the change; a delete sets only mod_revision and key */
+  readonly pair: KvPair;
+  /** NULL if there was none, or it is no longer known, too large or not requested */
+  readonly previous: KvPair | null;
+}
+export const kvEventCodec: Codec<KvEvent> = {
+  encode(writer, value) {
+    kvEventKindCodec.encode(writer, value.kind);
+    kvPairCodec.encode(writer, value.pair);
+    writer.bool(value.previous !== null, "kv_event.previous");
+    if (value.previous !== null) kvPairCodec.encode(writer, value.previous);
+  },
+  decode(reader) {
+    return {
+      kind: kvEventKindCodec.decode(reader),
+      pair: kvPairCodec.decode(reader),
+      previous: reader.bool("kv_event.previous") ? kvPairCodec.decode(reader) : null,
+    };
+  },
+};
+
+/**
+ * KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is
+ * proportional to the
+ * size of its answer.
+ */
+export interface KvHistoryArgs {
+  readonly key: KvKey;
+  /** maximum number of changes; 0: KV_EVENTS_MAX */
+  readonly limit: number;
+  /** the latest one to report; 0: the current one. To continue, the answer's next */
+  readonly revision: KvRevision;
+  readonly consistency: KvConsistency;
+}
+export const kvHistoryArgsCodec: Codec<KvHistoryArgs> = {
+  encode(writer, value) {
+    writer.varOpaque(value.key, KV_KEY_MAX, "kv_history_args.key");
+    writer.uint32(value.limit, "kv_history_args.limit");
+    writer.uhyperNumber(value.revision, "kv_history_args.revision");
+    kvConsistencyCodec.encode(writer, value.consistency);
+  },
+  decode(reader) {
+    return {
+      key: reader.varOpaque(KV_KEY_MAX, "kv_history_args.key"),
+      limit: reader.uint32("kv_history_args.limit"),
+      revision: reader.uhyperNumber("kv_history_args.revision"),
+      consistency: kvConsistencyCodec.decode(reader),
+    };
+  },
+};
+
+/** struct kv_history_ok */
+export interface KvHistoryOk {
+  /** without previous pairs */
+  readonly events: readonly KvEvent[];
+  /** 0: there are no more */
+  readonly next: KvRevision;
+  /** with next = 0: there may have been older changes, which were compacted */
+  readonly cutOff: boolean;
+}
+export const kvHistoryOkCodec: Codec<KvHistoryOk> = {
+  encode(writer, value) {
+    writer.arrayLength(value.events, KV_EVENTS_MAX, "kv_history_ok.events");
+    for (const item of value.events) kvEventCodec.encode(writer, item);
+    writer.uhyperNumber(value.next, "kv_history_ok.next");
+    writer.bool(value.cutOff, "kv_history_ok.cut_off");
+  },
+  decode(reader) {
+    const events: KvEvent[] = [];
+    for (let left = reader.arrayLength(KV_EVENTS_MAX, 40, "kv_history_ok.events"); left > 0; left--)
+      events.push(kvEventCodec.decode(reader));
+    return {
+      events,
+      next: reader.uhyperNumber("kv_history_ok.next"),
+      cutOff: reader.bool("kv_history_ok.cut_off"),
+    };
+  },
+};
+
+/** union kv_history_result */
+export type KvHistoryResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvHistoryOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvHistoryResultCodec: Codec<KvHistoryResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvHistoryOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_history_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvHistoryOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_history_result.message") };
+    }
+  },
+};
+
+/** struct kv_history_res */
+export interface KvHistoryRes {
+  readonly header: KvHeader;
+  readonly result: KvHistoryResult;
+}
+export const kvHistoryResCodec: Codec<KvHistoryRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvHistoryResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvHistoryResultCodec.decode(reader) };
+  },
+};
+
+/**
+ * KV_TXN changes several keys atomically. A transaction is a list of branches, and only the first branch
+ * whose checks
+ * all hold is executed. Each branch says "if this holds, do that"; a final branch without checks is the
+ * "else".
+ *
+ * This moves a job from one queue to another, unless another client was faster or the target key exists:
+ *
+ *     kv_check checks[] = {
+ *         { .key = from, .number = job->mod_revision },
+ *         { .key = to },
+ *     };
+ *     kv_op ops[] = {
+ *         { .kind = KV_OP_DELETE, .key = from },
+ *         { .kind = KV_OP_PUT, .key = to, .value = job->value },
+ *         { .kind = KV_OP_ADD, .key = { 5, "moved" }, .number = 1 },
+ *     };
+ *     kv_branch branch = { .checks = { 2, checks }, .ops = { 3, ops } };
+ *     kv_txn_args args = { .sequence = ++sequence, .branches = { 1, &branch } };
+ *     memcpy(args.session, session, sizeof args.session);
+ *
+ * Fields that a check or an operation does not use must be empty or 0. Otherwise the call returns KV_INVALID,
+ * with a
+ * message that names the field. KV_INVALID, KV_TOO_LARGE and KV_CONFLICT change nothing. A transaction costs
+ * as much as
+ * a write, even if it only reads.
+ *
+ * in one call; at least one is required
+ */
+export const KV_BRANCHES_MAX = 16;
+/** operations in one call, checks in one call, and keys that one call changes */
+export const KV_OPS_MAX = 1000;
+/** in one call, see KV_SPAN_CHANGE */
+export const KV_LOOKS_MAX = 10000;
+
+/**
+ * What a check compares. For a missing key, all numbers are 0 and no value compares equal. However, KV_LESS
+ * and
+ * KV_AT_MOST never hold for the revisions of a missing key; otherwise "not changed since" would hold for a
+ * key that has
+ * been deleted.
+ */
+export const KvField = {
+  /** so a check that sets only key means "this key does not exist" */
+  KV_MOD_REVISION: 0,
+  KV_CREATE_REVISION: 1,
+  KV_KEY_VERSION: 2,
+  /** compared byte by byte; more than 16 MiB in one call is KV_TOO_LARGE */
+  KV_VALUE: 3,
+  /** the value as a decimal number, as written by KV_OP_ADD */
+  KV_NUMBER: 4,
+  /** how many keys there are from key to end, as in KV_RANGE */
+  KV_SPAN_COUNT: 5,
+  /**
+   * the revision of the last change in that span, deletions included. KV_COMPACTED if
+   * that is no longer known. KV_TOO_LARGE if both the keys in the span and the changes
+   * since the given revision exceed KV_LOOKS_MAX
+   */
+  KV_SPAN_CHANGE: 6,
+  /**
+   * the lease that the key is bound to: value holds its eight bytes, or is empty for "no
+   * lease". KV_EQUAL and KV_NOT_EQUAL only
+   */
+  KV_KEY_LEASE: 7,
+} as const;
+export type KvField = (typeof KvField)[keyof typeof KvField];
+export const kvFieldCodec: Codec<KvField> = {
+  encode(writer, value) {
+    writer.int32(checkKvField(value), "kv_field");
+  },
+  decode(reader) {
+    return reader.enumValue(checkKvField, "kv_field");
+  },
+};
+
+function checkKvField(value: number): KvField {
+  switch (value) {
+    case KvField.KV_MOD_REVISION:
+    case KvField.KV_CREATE_REVISION:
+    case KvField.KV_KEY_VERSION:
+    case KvField.KV_VALUE:
+    case KvField.KV_NUMBER:
+    case KvField.KV_SPAN_COUNT:
+    case KvField.KV_SPAN_CHANGE:
+    case KvField.KV_KEY_LEASE:
+      return value;
+    default:
+      throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "kv_field");
+  }
+}
+
+/** enum kv_relation */
+export const KvRelation = {
+  KV_EQUAL: 0,
+  KV_NOT_EQUAL: 1,
+  /** the field is less than the check's number or value */
+  KV_LESS: 2,
+  KV_GREATER: 3,
+  /** with KV_SPAN_CHANGE and the revision of a read: "unchanged since I read it" */
+  KV_AT_MOST: 4,
+  KV_AT_LEAST: 5,
+} as const;
+export type KvRelation = (typeof KvRelation)[keyof typeof KvRelation];
+export const kvRelationCodec: Codec<KvRelation> = {
+  encode(writer, value) {
+    writer.int32(checkKvRelation(value), "kv_relation");
+  },
+  decode(reader) {
+    return reader.enumValue(checkKvRelation, "kv_relation");
+  },
+};
+
+function checkKvRelation(value: number): KvRelation {
+  switch (value) {
+    case KvRelation.KV_EQUAL:
+    case KvRelation.KV_NOT_EQUAL:
+    case KvRelation.KV_LESS:
+    case KvRelation.KV_GREATER:
+    case KvRelation.KV_AT_MOST:
+    case KvRelation.KV_AT_LEAST:
+      return value;
+    default:
+      throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "kv_relation");
+  }
+}
+
+/** struct kv_check */
+export interface KvCheck {
+  readonly field: KvField;
+  readonly relation: KvRelation;
+  readonly key: KvKey;
+  /** for KV_SPAN_COUNT and KV_SPAN_CHANGE */
+  readonly end: KvKey;
+  /** for all fields except KV_VALUE and KV_KEY_LEASE */
+  readonly number: number;
+  /** for KV_VALUE and KV_KEY_LEASE */
+  readonly value: KvValue;
+}
+export const kvCheckCodec: Codec<KvCheck> = {
+  encode(writer, value) {
+    kvFieldCodec.encode(writer, value.field);
+    kvRelationCodec.encode(writer, value.relation);
+    writer.varOpaque(value.key, KV_KEY_MAX, "kv_check.key");
+    writer.varOpaque(value.end, KV_KEY_MAX, "kv_check.end");
+    writer.hyperNumber(value.number, "kv_check.number");
+    writer.varOpaque(value.value, KV_VALUE_MAX, "kv_check.value");
+  },
+  decode(reader) {
+    return {
+      field: kvFieldCodec.decode(reader),
+      relation: kvRelationCodec.decode(reader),
+      key: reader.varOpaque(KV_KEY_MAX, "kv_check.key"),
+      end: reader.varOpaque(KV_KEY_MAX, "kv_check.end"),
+      number: reader.hyperNumber("kv_check.number"),
+      value: reader.varOpaque(KV_VALUE_MAX, "kv_check.value"),
+    };
+  },
+};
+
+/** The first four have the numbers of KV_PUT, KV_GET, KV_DELETE and KV_RANGE. */
+export const KvOpKind = {
+  /** kind was left unset: KV_INVALID */
+  KV_OP_NONE: 0,
+  KV_OP_PUT: 1,
+  /** a call can get one value, or up to KV_VALUE_MAX bytes; more is KV_TOO_LARGE */
+  KV_OP_GET: 2,
+  /** deletes a key; a missing key is not an error */
+  KV_OP_DELETE: 3,
+  /** reads from key to end, as in KV_RANGE; at most `number` pairs, 0: KV_RANGE_MAX */
+  KV_OP_RANGE: 4,
+  /** deletes from key to end (end must not be empty); at most `number` keys, 0: all */
+  KV_OP_DELETE_SPAN: 5,
+  /** adds `number` to the key's decimal value; a missing key counts as 0 */
+  KV_OP_ADD: 6,
+  /**
+   * puts a new key: key followed by an ever-increasing number in 16 hex digits. This
+   * lets many callers append to one queue without conflicts. KV_INVALID where the
+   * key would be among the places of a lock (KV_LOCK)
+   */
+  KV_OP_PUT_NUMBERED: 7,
+  /**
+   * a put after which the key expires as it did before. An older server answers
+   * GARBAGE_ARGS
+   */
+  KV_OP_PUT_KEEP_LEASE: 8,
+} as const;
+export type KvOpKind = (typeof KvOpKind)[keyof typeof KvOpKind];
+export const kvOpKindCodec: Codec<KvOpKind> = {
+  encode(writer, value) {
+    writer.int32(checkKvOpKind(value), "kv_op_kind");
+  },
+  decode(reader) {
+    return reader.enumValue(checkKvOpKind, "kv_op_kind");
+  },
+};
+
+function checkKvOpKind(value: number): KvOpKind {
+  switch (value) {
+    case KvOpKind.KV_OP_NONE:
+    case KvOpKind.KV_OP_PUT:
+    case KvOpKind.KV_OP_GET:
+    case KvOpKind.KV_OP_DELETE:
+    case KvOpKind.KV_OP_RANGE:
+    case KvOpKind.KV_OP_DELETE_SPAN:
+    case KvOpKind.KV_OP_ADD:
+    case KvOpKind.KV_OP_PUT_NUMBERED:
+    case KvOpKind.KV_OP_PUT_KEEP_LEASE:
+      return value;
+    default:
+      throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "kv_op_kind");
+  }
+}
+
+/**
+ * Operations run in order, and each sees the effects of the earlier ones. Only the net effect is recorded: a
+ * call makes
+ * at most one change to each key.
+ *
+ * KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum
+ * is not
+ * within 2^53. Always use it with a session: otherwise a resent call adds twice.
+ *
+ * KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the
+ * check that
+ * the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does
+ * not exist,
+ * put "0" with the lease and add; else add.
+ */
+export interface KvOp {
+  readonly kind: KvOpKind;
+  readonly key: KvKey;
+  readonly end: KvKey;
+  readonly value: KvValue;
+  readonly number: number;
+  /**
+   * for puts: the key is deleted when this lease ends; zeros: no lease. KV_GONE if the
+   * lease does not exist
+   */
+  readonly lease: KvLease;
+}
+export const kvOpCodec: Codec<KvOp> = {
+  encode(writer, value) {
+    kvOpKindCodec.encode(writer, value.kind);
+    writer.varOpaque(value.key, KV_KEY_MAX, "kv_op.key");
+    writer.varOpaque(value.end, KV_KEY_MAX, "kv_op.end");
+    writer.varOpaque(value.value, KV_VALUE_MAX, "kv_op.value");
+    writer.hyperNumber(value.number, "kv_op.number");
+    writer.fixedOpaque(value.lease, 8, "kv_op.lease");
+  },
+  decode(reader) {
+    return {
+      kind: kvOpKindCodec.decode(reader),
+      key: reader.varOpaque(KV_KEY_MAX, "kv_op.key"),
+      end: reader.varOpaque(KV_KEY_MAX, "kv_op.end"),
+      value: reader.varOpaque(KV_VALUE_MAX, "kv_op.value"),
+      number: reader.hyperNumber("kv_op.number"),
+      lease: reader.fixedOpaque(8, "kv_op.lease"),
+    };
+  },
+};
+
+/** struct kv_branch */
+export interface KvBranch {
+  readonly checks: readonly KvCheck[];
+  readonly ops: readonly KvOp[];
+}
+export const kvBranchCodec: Codec<KvBranch> = {
+  encode(writer, value) {
+    writer.arrayLength(value.checks, KV_OPS_MAX, "kv_branch.checks");
+    for (const item of value.checks) kvCheckCodec.encode(writer, item);
+    writer.arrayLength(value.ops, KV_OPS_MAX, "kv_branch.ops");
+    for (const item of value.ops) kvOpCodec.encode(writer, item);
+  },
+  decode(reader) {
+    const checks: KvCheck[] = [];
+    for (let left = reader.arrayLength(KV_OPS_MAX, 28, "kv_branch.checks"); left > 0; left--)
+      checks.push(kvCheckCodec.decode(reader));
+    const ops: KvOp[] = [];
+    for (let left = reader.arrayLength(KV_OPS_MAX, 32, "kv_branch.ops"); left > 0; left--)
+      ops.push(kvOpCodec.decode(reader));
+    return { checks, ops };
+  },
+};
+
+/** struct kv_txn_args */
+export interface KvTxnArgs {
+  readonly session: KvSession;
+  readonly sequence: number;
+  readonly branches: readonly KvBranch[];
+}
+export const kvTxnArgsCodec: Codec<KvTxnArgs> = {
+  encode(writer, value) {
+    writer.fixedOpaque(value.session, KV_SESSION_SIZE, "kv_txn_args.session");
+    writer.uhyperNumber(value.sequence, "kv_txn_args.sequence");
+    writer.arrayLength(value.branches, KV_BRANCHES_MAX, "kv_txn_args.branches");
+    for (const item of value.branches) kvBranchCodec.encode(writer, item);
+  },
+  decode(reader) {
+    const session = reader.fixedOpaque(KV_SESSION_SIZE, "kv_txn_args.session");
+    const sequence = reader.uhyperNumber("kv_txn_args.sequence");
+    const branches: KvBranch[] = [];
+    for (let left = reader.arrayLength(KV_BRANCHES_MAX, 8, "kv_txn_args.branches"); left > 0; left--)
+      branches.push(kvBranchCodec.decode(reader));
+    return { session, sequence, branches };
+  },
+};
+
+/** struct kv_op_result */
+export interface KvOpResult {
+  /** KV_OP_GET: one or none; KV_OP_RANGE: KV_VALUE_MAX bytes in one call, or one pair */
+  readonly pairs: readonly KvPair[];
+  /** KV_OP_RANGE, KV_OP_DELETE_SPAN: the span has more keys than were read or deleted */
+  readonly more: boolean;
+  /**
+   * KV_OP_ADD: the sum; KV_OP_DELETE, KV_OP_DELETE_SPAN: how many keys are gone;
+   * KV_OP_PUT_NUMBERED: the number
+   */
+  readonly number: number;
+}
+export const kvOpResultCodec: Codec<KvOpResult> = {
+  encode(writer, value) {
+    writer.arrayLength(value.pairs, KV_RANGE_MAX, "kv_op_result.pairs");
+    for (const item of value.pairs) kvPairCodec.encode(writer, item);
+    writer.bool(value.more, "kv_op_result.more");
+    writer.hyperNumber(value.number, "kv_op_result.number");
+  },
+  decode(reader) {
+    const pairs: KvPair[] = [];
+    for (let left = reader.arrayLength(KV_RANGE_MAX, 32, "kv_op_result.pairs"); left > 0; left--)
+      pairs.push(kvPairCodec.decode(reader));
+    return {
+      pairs,
+      more: reader.bool("kv_op_result.more"),
+      number: reader.hyperNumber("kv_op_result.number"),
+    };
+  },
+};
+
+/**
+ * All changes of a call share one revision. The next revision is greater, but not always by 1.
+ *
+ * A resent call gets the same answer, except that results is empty if history was compacted in the meantime,
+ * or if
+ * the spans that it reads have got so many new keys since that the server cannot pass over them in time.
+ */
+export interface KvTxnOk {
+  /** index of the branch that was executed; check it if there is an "else" */
+  readonly branch: number;
+  /** the revision created; if nothing changed, the revision that was read */
+  readonly revision: KvRevision;
+  /** one for each operation */
+  readonly results: readonly KvOpResult[];
+}
+export const kvTxnOkCodec: Codec<KvTxnOk> = {
+  encode(writer, value) {
+    writer.uint32(value.branch, "kv_txn_ok.branch");
+    writer.uhyperNumber(value.revision, "kv_txn_ok.revision");
+    writer.arrayLength(value.results, KV_OPS_MAX, "kv_txn_ok.results");
+    for (const item of value.results) kvOpResultCodec.encode(writer, item);
+  },
+  decode(reader) {
+    const branch = reader.uint32("kv_txn_ok.branch");
+    const revision = reader.uhyperNumber("kv_txn_ok.revision");
+    const results: KvOpResult[] = [];
+    for (let left = reader.arrayLength(KV_OPS_MAX, 16, "kv_txn_ok.results"); left > 0; left--)
+      results.push(kvOpResultCodec.decode(reader));
+    return { branch, revision, results };
+  },
+};
+
+/** union kv_txn_result */
+export type KvTxnResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvTxnOk }
+  | {
+      readonly status: typeof KvStatus.KV_CONFLICT;
+      /** for each branch, the index of the first check that failed */
+      readonly failed: readonly number[];
+    }
+  | {
+      readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK | typeof KvStatus.KV_CONFLICT>;
+      readonly message: string;
+    };
+export const kvTxnResultCodec: Codec<KvTxnResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvTxnOkCodec.encode(writer, value.ok);
+        break;
+      case KvStatus.KV_CONFLICT:
+        writer.arrayLength(value.failed, KV_BRANCHES_MAX, "kv_txn_result.failed");
+        writer.uint32Array(value.failed, "kv_txn_result.failed");
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_txn_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvTxnOkCodec.decode(reader) };
+      case KvStatus.KV_CONFLICT:
+        return {
+          status,
+          failed: reader.uint32Array(
+            reader.arrayLength(KV_BRANCHES_MAX, 4, "kv_txn_result.failed"),
+            "kv_txn_result.failed",
+          ),
+        };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_txn_result.message") };
+    }
+  },
+};
+
+/** struct kv_txn_res */
+export interface KvTxnRes {
+  readonly header: KvHeader;
+  readonly result: KvTxnResult;
+}
+export const kvTxnResCodec: Codec<KvTxnRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvTxnResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvTxnResultCodec.decode(reader) };
+  },
+};
+
+/**
+ * KV_WATCH reports changes. It returns as soon as there is a change, or with no events after wait_ms. Call
+ * again from
+ * `next`, on any server, and you receive each change exactly once, in order:
+ *
+ *     kv_span users = { .start = { 6, "users/" }, .end = { 6, "users0" } };
+ *     kv_watch_args args = { .spans = { 1, &users }, .wait_ms = 20000 };
+ *     kv_watch_res *res;
+ *
+ *     while ((res = kv_watch_1(&args, clnt)) != NULL && res->result.status == KV_OK) {
+ *         kv_watch_ok *ok = &res->result.kv_watch_result_u.ok;
+ *         for (u_int i = 0; i < ok->events.events_len; i++) ...
+ *         args.from = ok->next;
+ *         clnt_freeres(clnt, (xdrproc_t)xdr_kv_watch_res, (caddr_t)res);
+ *     }
+ *
+ * A first call with from = 0 returns at once, with a `next` that is later than all previous writes. To start
+ * with the
+ * current state, read it with KV_RANGE, and watch from the revision of that answer plus one.
+ *
+ * By default a stub times out after 25 seconds. libtirpc makes one call at a time on each CLIENT, and blocks
+ * signals
+ * during the call: see examples/watch/watch.c.
+ */
+export const KV_WATCH_NO_PUTS = 1;
+export const KV_WATCH_NO_DELETES = 2;
+/** return empty values */
+export const KV_WATCH_NO_VALUES = 4;
+/** also return the pair as it was before the change */
+export const KV_WATCH_PREVIOUS = 8;
+
+/** struct kv_watch_args */
+export interface KvWatchArgs {
+  /** the cluster that `from` refers to, as in kv_header; 0: any */
+  readonly cluster: number;
+  /** the first revision to report; 0: the next one to be created */
+  readonly from: KvRevision;
+  /** as in KV_RANGE; if end equals start and is not empty: that key only */
+  readonly spans: readonly KvSpan[];
+  /** bitwise OR of KV_WATCH_ flags; 0: all changes, with their values */
+  readonly flags: number;
+  /** at most KV_WAIT_MAX_MS; the server may wait up to 1/16 less */
+  readonly waitMs: number;
+  /** wait this long for more after the first change, within wait_ms; 0: answer at once */
+  readonly gatherMs: number;
+}
+export const kvWatchArgsCodec: Codec<KvWatchArgs> = {
+  encode(writer, value) {
+    writer.uhyperNumber(value.cluster, "kv_watch_args.cluster");
+    writer.uhyperNumber(value.from, "kv_watch_args.from");
+    writer.arrayLength(value.spans, KV_SPANS_MAX, "kv_watch_args.spans");
+    for (const item of value.spans) kvSpanCodec.encode(writer, item);
+    writer.uint32(value.flags, "kv_watch_args.flags");
+    writer.uint32(value.waitMs, "kv_watch_args.wait_ms");
+    writer.uint32(value.gatherMs, "kv_watch_args.gather_ms");
+  },
+  decode(reader) {
+    const cluster = reader.uhyperNumber("kv_watch_args.cluster");
+    const from = reader.uhyperNumber("kv_watch_args.from");
+    const spans: KvSpan[] = [];
+    for (let left = reader.arrayLength(KV_SPANS_MAX, 8, "kv_watch_args.spans"); left > 0; left--)
+      spans.push(kvSpanCodec.decode(reader));
+    return {
+      cluster,
+      from,
+      spans,
+      flags: reader.uint32("kv_watch_args.flags"),
+      waitMs: reader.uint32("kv_watch_args.wait_ms"),
+      gatherMs: reader.uint32("kv_watch_args.gather_ms"),
+    };
+  },
+};
+
+/** struct kv_watch_ok */
+export interface KvWatchOk {
+  /** in revision order; a revision is never split across answers */
+  readonly events: readonly KvEvent[];
+  /** `from` for the next call; advances even if there were no events */
+  readonly next: KvRevision;
+}
+export const kvWatchOkCodec: Codec<KvWatchOk> = {
+  encode(writer, value) {
+    writer.arrayLength(value.events, KV_EVENTS_MAX, "kv_watch_ok.events");
+    for (const item of value.events) kvEventCodec.encode(writer, item);
+    writer.uhyperNumber(value.next, "kv_watch_ok.next");
+  },
+  decode(reader) {
+    const events: KvEvent[] = [];
+    for (let left = reader.arrayLength(KV_EVENTS_MAX, 40, "kv_watch_ok.events"); left > 0; left--)
+      events.push(kvEventCodec.decode(reader));
+    return { events, next: reader.uhyperNumber("kv_watch_ok.next") };
+  },
+};
+
+/** union kv_watch_result */
+export type KvWatchResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvWatchOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvWatchResultCodec: Codec<KvWatchResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvWatchOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_watch_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvWatchOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_watch_result.message") };
+    }
+  },
+};
+
+/** struct kv_watch_res */
+export interface KvWatchRes {
+  readonly header: KvHeader;
+  readonly result: KvWatchResult;
+}
+export const kvWatchResCodec: Codec<KvWatchRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvWatchResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvWatchResultCodec.decode(reader) };
+  },
+};
+
+/**
+ * A lease is for keys that should disappear with their owner, such as the address of a service.
+ * KV_LEASE_GRANT creates
+ * a lease, a put in KV_TXN binds a key to it, and KV_LEASE_RENEW restarts its timer. The lease ends when it
+ * is not
+ * renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
+ *
+ * A lease never expires early. It may expire up to a second late, plus any time during which there was no
+ * leader, or
+ * that it takes to end tens of thousands of others that are due before it. Renew
+ * it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a
+ * change of
+ * leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
+ */
+export const KV_LEASE_MIN_MS = 2000;
+/** 30 days; in decimal, Java would not take it for an int */
+export const KV_LEASE_MAX_MS = 0x9a7ec800;
+/** in one call */
+export const KV_LEASES_MAX = 10000;
+
+/** struct kv_lease_grant_args */
+export interface KvLeaseGrantArgs {
+  /** if the lease exists, its timer restarts with the new ttl_ms */
+  readonly lease: KvLease;
+  readonly ttlMs: number;
+  /** end the lease when its last key is deleted or bound to another lease */
+  readonly endsWithKeys: boolean;
+}
+export const kvLeaseGrantArgsCodec: Codec<KvLeaseGrantArgs> = {
+  encode(writer, value) {
+    writer.fixedOpaque(value.lease, 8, "kv_lease_grant_args.lease");
+    writer.uint32(value.ttlMs, "kv_lease_grant_args.ttl_ms");
+    writer.bool(value.endsWithKeys, "kv_lease_grant_args.ends_with_keys");
+  },
+  decode(reader) {
+    return {
+      lease: reader.fixedOpaque(8, "kv_lease_grant_args.lease"),
+      ttlMs: reader.uint32("kv_lease_grant_args.ttl_ms"),
+      endsWithKeys: reader.bool("kv_lease_grant_args.ends_with_keys"),
+    };
+  },
+};
+
+/** union kv_lease_grant_result */
+export type KvLeaseGrantResult =
+  | { readonly status: typeof KvStatus.KV_OK }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvLeaseGrantResultCodec: Codec<KvLeaseGrantResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_lease_grant_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_lease_grant_result.message") };
+    }
+  },
+};
+
+/** struct kv_lease_grant_res */
+export interface KvLeaseGrantRes {
+  readonly header: KvHeader;
+  readonly result: KvLeaseGrantResult;
+}
+export const kvLeaseGrantResCodec: Codec<KvLeaseGrantRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvLeaseGrantResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvLeaseGrantResultCodec.decode(reader) };
+  },
+};
+
+/** struct kv_lease_renew_args */
+export interface KvLeaseRenewArgs {
+  readonly leases: readonly KvLease[];
+}
+export const kvLeaseRenewArgsCodec: Codec<KvLeaseRenewArgs> = {
+  encode(writer, value) {
+    writer.arrayLength(value.leases, KV_LEASES_MAX, "kv_lease_renew_args.leases");
+    for (const item of value.leases) writer.fixedOpaque(item, 8, "kv_lease_renew_args.leases");
+  },
+  decode(reader) {
+    const leases: KvLease[] = [];
+    for (let left = reader.arrayLength(KV_LEASES_MAX, 8, "kv_lease_renew_args.leases"); left > 0; left--)
+      leases.push(reader.fixedOpaque(8, "kv_lease_renew_args.leases"));
+    return { leases };
+  },
+};
+
+/** struct kv_lease_renew_ok */
+export interface KvLeaseRenewOk {
+  /** for each lease, its time to live from now; 0: it had already ended */
+  readonly ttlMs: readonly number[];
+}
+export const kvLeaseRenewOkCodec: Codec<KvLeaseRenewOk> = {
+  encode(writer, value) {
+    writer.arrayLength(value.ttlMs, KV_LEASES_MAX, "kv_lease_renew_ok.ttl_ms");
+    writer.uint32Array(value.ttlMs, "kv_lease_renew_ok.ttl_ms");
+  },
+  decode(reader) {
+    return {
+      ttlMs: reader.uint32Array(
+        reader.arrayLength(KV_LEASES_MAX, 4, "kv_lease_renew_ok.ttl_ms"),
+        "kv_lease_renew_ok.ttl_ms",
+      ),
+    };
+  },
+};
+
+/** union kv_lease_renew_result */
+export type KvLeaseRenewResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvLeaseRenewOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvLeaseRenewResultCodec: Codec<KvLeaseRenewResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvLeaseRenewOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_lease_renew_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvLeaseRenewOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_lease_renew_result.message") };
+    }
+  },
+};
+
+/** struct kv_lease_renew_res */
+export interface KvLeaseRenewRes {
+  readonly header: KvHeader;
+  readonly result: KvLeaseRenewResult;
+}
+export const kvLeaseRenewResCodec: Codec<KvLeaseRenewRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvLeaseRenewResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvLeaseRenewResultCodec.decode(reader) };
+  },
+};
+
+/** struct kv_lease_revoke_args */
+export interface KvLeaseRevokeArgs {
+  readonly leases: readonly KvLease[];
+  /** revoke only leases that were not renewed in time */
+  readonly onlyLate: boolean;
+}
+export const kvLeaseRevokeArgsCodec: Codec<KvLeaseRevokeArgs> = {
+  encode(writer, value) {
+    writer.arrayLength(value.leases, KV_LEASES_MAX, "kv_lease_revoke_args.leases");
+    for (const item of value.leases) writer.fixedOpaque(item, 8, "kv_lease_revoke_args.leases");
+    writer.bool(value.onlyLate, "kv_lease_revoke_args.only_late");
+  },
+  decode(reader) {
+    const leases: KvLease[] = [];
+    for (let left = reader.arrayLength(KV_LEASES_MAX, 8, "kv_lease_revoke_args.leases"); left > 0; left--)
+      leases.push(reader.fixedOpaque(8, "kv_lease_revoke_args.leases"));
+    return { leases, onlyLate: reader.bool("kv_lease_revoke_args.only_late") };
+  },
+};
+
+/** struct kv_lease_revoke_ok */
+export interface KvLeaseRevokeOk {
+  /** leases ended by this call, not counting those that had already ended */
+  readonly ended: number;
+  /** keys */
+  readonly deleted: number;
+}
+export const kvLeaseRevokeOkCodec: Codec<KvLeaseRevokeOk> = {
+  encode(writer, value) {
+    writer.uint32(value.ended, "kv_lease_revoke_ok.ended");
+    writer.uint32(value.deleted, "kv_lease_revoke_ok.deleted");
+  },
+  decode(reader) {
+    return {
+      ended: reader.uint32("kv_lease_revoke_ok.ended"),
+      deleted: reader.uint32("kv_lease_revoke_ok.deleted"),
+    };
+  },
+};
+
+/** union kv_lease_revoke_result */
+export type KvLeaseRevokeResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvLeaseRevokeOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvLeaseRevokeResultCodec: Codec<KvLeaseRevokeResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvLeaseRevokeOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_lease_revoke_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvLeaseRevokeOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_lease_revoke_result.message") };
+    }
+  },
+};
+
+/** struct kv_lease_revoke_res */
+export interface KvLeaseRevokeRes {
+  readonly header: KvHeader;
+  readonly result: KvLeaseRevokeResult;
+}
+export const kvLeaseRevokeResCodec: Codec<KvLeaseRevokeRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvLeaseRevokeResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvLeaseRevokeResultCodec.decode(reader) };
+  },
+};
+
+/** struct kv_leases_args */
+export interface KvLeasesArgs {
+  /** zeros at first; to continue, the previous answer's next */
+  readonly from: KvLease;
+  readonly consistency: KvConsistency;
+}
+export const kvLeasesArgsCodec: Codec<KvLeasesArgs> = {
+  encode(writer, value) {
+    writer.fixedOpaque(value.from, 8, "kv_leases_args.from");
+    kvConsistencyCodec.encode(writer, value.consistency);
+  },
+  decode(reader) {
+    return {
+      from: reader.fixedOpaque(8, "kv_leases_args.from"),
+      consistency: kvConsistencyCodec.decode(reader),
+    };
+  },
+};
+
+/** struct kv_lease_state */
+export interface KvLeaseState {
+  readonly lease: KvLease;
+  readonly ttlMs: number;
+  /** 0: it is about to end */
+  readonly leftMs: number;
+  readonly keys: number;
+}
+export const kvLeaseStateCodec: Codec<KvLeaseState> = {
+  encode(writer, value) {
+    writer.fixedOpaque(value.lease, 8, "kv_lease_state.lease");
+    writer.uint32(value.ttlMs, "kv_lease_state.ttl_ms");
+    writer.uint32(value.leftMs, "kv_lease_state.left_ms");
+    writer.uint32(value.keys, "kv_lease_state.keys");
+  },
+  decode(reader) {
+    return {
+      lease: reader.fixedOpaque(8, "kv_lease_state.lease"),
+      ttlMs: reader.uint32("kv_lease_state.ttl_ms"),
+      leftMs: reader.uint32("kv_lease_state.left_ms"),
+      keys: reader.uint32("kv_lease_state.keys"),
+    };
+  },
+};
+
+/** Sorted by name. Places in the queues of locks are not listed. */
+export interface KvLeasesOk {
+  readonly leases: readonly KvLeaseState[];
+  /** zeros: there are no more */
+  readonly next: KvLease;
+}
+export const kvLeasesOkCodec: Codec<KvLeasesOk> = {
+  encode(writer, value) {
+    writer.arrayLength(value.leases, KV_LEASES_MAX, "kv_leases_ok.leases");
+    for (const item of value.leases) kvLeaseStateCodec.encode(writer, item);
+    writer.fixedOpaque(value.next, 8, "kv_leases_ok.next");
+  },
+  decode(reader) {
+    const leases: KvLeaseState[] = [];
+    for (let left = reader.arrayLength(KV_LEASES_MAX, 20, "kv_leases_ok.leases"); left > 0; left--)
+      leases.push(kvLeaseStateCodec.decode(reader));
+    return { leases, next: reader.fixedOpaque(8, "kv_leases_ok.next") };
+  },
+};
+
+/** union kv_leases_result */
+export type KvLeasesResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvLeasesOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvLeasesResultCodec: Codec<KvLeasesResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvLeasesOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_leases_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvLeasesOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_leases_result.message") };
+    }
+  },
+};
+
+/** struct kv_leases_res */
+export interface KvLeasesRes {
+  readonly header: KvHeader;
+  readonly result: KvLeasesResult;
+}
+export const kvLeasesResCodec: Codec<KvLeasesRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvLeasesResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvLeasesResultCodec.decode(reader) };
+  },
+};
+
+/**
+ * A lock is a queue: the first client in it holds the lock, and the others wait their turn. It takes three
+ * calls:
+ *
+ *     kv_lock_args args = { .sequence = ++sequence, .name = { 4, "jobs" }, .ttl_ms = 10000 };
+ *     kv_lock_res *res = kv_lock_1(&args, clnt);                      returns a place in the queue
+ *
+ *     kv_lock_wait_args wait = { .place = place, .wait_ms = 20000 };
+ *     res = kv_lock_wait_1(&wait, clnt);                              repeat until ok.held is true; then, to
+ *     keep the lock,
+ *                                                                     repeat with wait_ms 0 every third of
+ *                                                                     ttl_ms
+ *     kv_delete_args free = { .key = place };
+ *     kv_delete_1(&free, clnt);
+ *
+ * A LOCK ALONE PROTECTS NOTHING. A program that was paused for a while does not know that it has lost the
+ * lock. So the
+ * holder must stop by itself once valid_ms have passed, counted from before it sent the call. It must also
+ * pass its
+ * ticket to every resource that it changes, and the resource must reject tickets lower than the highest it
+ * has seen.
+ * Within this store the place serves that purpose: have each transaction check that the key of the place
+ * exists (a
+ * kv_check for create_revision = ticket), and a late write changes nothing.
+ *
+ * The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16
+ * hex digits;
+ * you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the
+ * leader,
+ * its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs"
+ * begin with
+ * "jobs/00", so keep no other keys under that prefix.
+ */
+export interface KvLockArgs {
+  readonly session: KvSession;
+  readonly sequence: number;
+  readonly name: KvKey;
+  /** stored under the key of the place */
+  readonly value: KvValue;
+  /** as for a lease: a holder or waiter that is silent this long loses its place */
+  readonly ttlMs: number;
+  /** if the lock is held, return KV_CONFLICT instead of joining the queue */
+  readonly onlyIfFree: boolean;
+}
+export const kvLockArgsCodec: Codec<KvLockArgs> = {
+  encode(writer, value) {
+    writer.fixedOpaque(value.session, KV_SESSION_SIZE, "kv_lock_args.session");
+    writer.uhyperNumber(value.sequence, "kv_lock_args.sequence");
+    writer.varOpaque(value.name, KV_KEY_MAX, "kv_lock_args.name");
+    writer.varOpaque(value.value, KV_VALUE_MAX, "kv_lock_args.value");
+    writer.uint32(value.ttlMs, "kv_lock_args.ttl_ms");
+    writer.bool(value.onlyIfFree, "kv_lock_args.only_if_free");
+  },
+  decode(reader) {
+    return {
+      session: reader.fixedOpaque(KV_SESSION_SIZE, "kv_lock_args.session"),
+      sequence: reader.uhyperNumber("kv_lock_args.sequence"),
+      name: reader.varOpaque(KV_KEY_MAX, "kv_lock_args.name"),
+      value: reader.varOpaque(KV_VALUE_MAX, "kv_lock_args.value"),
+      ttlMs: reader.uint32("kv_lock_args.ttl_ms"),
+      onlyIfFree: reader.bool("kv_lock_args.only_if_free"),
+    };
+  },
+};
+
+/** struct kv_lock_wait_args */
+export interface KvLockWaitArgs {
+  readonly place: KvKey;
+  /** at most KV_WAIT_MAX_MS; returns sooner when the place is first, or after ttl_ms / 2 */
+  readonly waitMs: number;
+}
+export const kvLockWaitArgsCodec: Codec<KvLockWaitArgs> = {
+  encode(writer, value) {
+    writer.varOpaque(value.place, KV_KEY_MAX, "kv_lock_wait_args.place");
+    writer.uint32(value.waitMs, "kv_lock_wait_args.wait_ms");
+  },
+  decode(reader) {
+    return {
+      place: reader.varOpaque(KV_KEY_MAX, "kv_lock_wait_args.place"),
+      waitMs: reader.uint32("kv_lock_wait_args.wait_ms"),
+    };
+  },
+};
+
+/** struct kv_lock_ok */
+export interface KvLockOk {
+  readonly place: KvKey;
+  /** create_revision of the place: greater than the ticket of every earlier holder */
+  readonly ticket: KvRevision;
+  readonly held: boolean;
+  /** the place lasts at least this long, counted from before the call was sent */
+  readonly validMs: number;
+  /** the place just ahead in the queue; empty if this one is first */
+  readonly behind: KvKey;
+  /** of the store: KV_WATCH from revision + 1 reports when the place ahead is freed */
+  readonly revision: KvRevision;
+}
+export const kvLockOkCodec: Codec<KvLockOk> = {
+  encode(writer, value) {
+    writer.varOpaque(value.place, KV_KEY_MAX, "kv_lock_ok.place");
+    writer.uhyperNumber(value.ticket, "kv_lock_ok.ticket");
+    writer.bool(value.held, "kv_lock_ok.held");
+    writer.uint32(value.validMs, "kv_lock_ok.valid_ms");
+    writer.varOpaque(value.behind, KV_KEY_MAX, "kv_lock_ok.behind");
+    writer.uhyperNumber(value.revision, "kv_lock_ok.revision");
+  },
+  decode(reader) {
+    return {
+      place: reader.varOpaque(KV_KEY_MAX, "kv_lock_ok.place"),
+      ticket: reader.uhyperNumber("kv_lock_ok.ticket"),
+      held: reader.bool("kv_lock_ok.held"),
+      validMs: reader.uint32("kv_lock_ok.valid_ms"),
+      behind: reader.varOpaque(KV_KEY_MAX, "kv_lock_ok.behind"),
+      revision: reader.uhyperNumber("kv_lock_ok.revision"),
+    };
+  },
+};
+
+/** KV_GONE: the place was lost, because it was not renewed in time or its key was deleted. */
+export type KvLockResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvLockOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvLockResultCodec: Codec<KvLockResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvLockOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_lock_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvLockOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_lock_result.message") };
+    }
+  },
+};
+
+/** struct kv_lock_res */
+export interface KvLockRes {
+  readonly header: KvHeader;
+  readonly result: KvLockResult;
+}
+export const kvLockResCodec: Codec<KvLockRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvLockResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvLockResultCodec.decode(reader) };
+  },
+};
+
 /** enum kv_role */
 export const KvRole = { KV_FOLLOWER: 0, KV_CANDIDATE: 1, KV_LEADER: 2 } as const;
 export type KvRole = (typeof KvRole)[keyof typeof KvRole];
@@ -943,223 +2524,127 @@ export const kvReplicasResCodec: Codec<KvReplicasRes> = {
 };
 
 /**
- * A snapshot is the whole store as of one revision: every change of every key, and the sessions. kv_client
- * saves it as
- * a file (snapshot.x), from which a new cluster can be started.
- *
- * KV_SNAPSHOT_OPEN fixes the revision. KV_SNAPSHOT_READ then returns the sessions and the records in pieces;
- * each call
- * says where to continue. KV_NOT_FOUND means that this server has no such snapshot, or closed it after half a
- * minute
- * without a call. In that case open another snapshot, on any server, with the revision of the first. All
- * servers have
- * the same records, so continue with the next record, unless history was compacted (KV_SNAPSHOT_HISTORY).
- * Sessions are
- * specific to one snapshot, so read them again from the start.
+ * KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains.
+ * Counters start
+ * at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
  */
-export interface KvSnapshotOpenArgs {
-  /** the minimum revision to include; 0: all earlier writes, as in KV_GET */
-  readonly revision: KvRevision;
-  readonly consistency: KvConsistency;
+export const KV_METRICS_MAX = 4096;
+
+/** struct kv_metric */
+export interface KvMetric {
+  /** such as sundial_calls_total */
+  readonly name: string;
+  /** such as procedure="put",status="OK"; later versions may have more */
+  readonly labels: string;
+  readonly value: number;
 }
-export const kvSnapshotOpenArgsCodec: Codec<KvSnapshotOpenArgs> = {
+export const kvMetricCodec: Codec<KvMetric> = {
   encode(writer, value) {
-    writer.uhyperNumber(value.revision, "kv_snapshot_open_args.revision");
-    kvConsistencyCodec.encode(writer, value.consistency);
+    writer.string(value.name, KV_TEXT_MAX, "kv_metric.name");
+    writer.string(value.labels, KV_TEXT_MAX, "kv_metric.labels");
+    writer.double(value.value, "kv_metric.value");
   },
   decode(reader) {
     return {
-      revision: reader.uhyperNumber("kv_snapshot_open_args.revision"),
-      consistency: kvConsistencyCodec.decode(reader),
+      name: reader.string(KV_TEXT_MAX, "kv_metric.name"),
+      labels: reader.string(KV_TEXT_MAX, "kv_metric.labels"),
+      value: reader.double("kv_metric.value"),
     };
   },
 };
 
-/** struct kv_snapshot_open_ok */
-export interface KvSnapshotOpenOk {
-  /** for KV_SNAPSHOT_READ */
-  readonly id: number;
-  /** of the last record */
-  readonly revision: KvRevision;
-  /** over the records 1 to revision */
-  readonly storeHash: number;
-  /** how many there are */
-  readonly sessions: number;
-  /** of their CRC-32s */
-  readonly sessionsSum: number;
-  /** of the replicated log: the entry that the snapshot ends with ... */
-  readonly appliedIndex: number;
-  /** ... and its term */
-  readonly appliedTerm: number;
-  /** the clock that the age of sessions is measured against */
-  readonly logTimeMs: number;
-}
-export const kvSnapshotOpenOkCodec: Codec<KvSnapshotOpenOk> = {
-  encode(writer, value) {
-    writer.uhyperNumber(value.id, "kv_snapshot_open_ok.id");
-    writer.uhyperNumber(value.revision, "kv_snapshot_open_ok.revision");
-    writer.uhyperNumber(value.storeHash, "kv_snapshot_open_ok.store_hash");
-    writer.uint32(value.sessions, "kv_snapshot_open_ok.sessions");
-    writer.uhyperNumber(value.sessionsSum, "kv_snapshot_open_ok.sessions_sum");
-    writer.uhyperNumber(value.appliedIndex, "kv_snapshot_open_ok.applied_index");
-    writer.uhyperNumber(value.appliedTerm, "kv_snapshot_open_ok.applied_term");
-    writer.uhyperNumber(value.logTimeMs, "kv_snapshot_open_ok.log_time_ms");
-  },
-  decode(reader) {
-    return {
-      id: reader.uhyperNumber("kv_snapshot_open_ok.id"),
-      revision: reader.uhyperNumber("kv_snapshot_open_ok.revision"),
-      storeHash: reader.uhyperNumber("kv_snapshot_open_ok.store_hash"),
-      sessions: reader.uint32("kv_snapshot_open_ok.sessions"),
-      sessionsSum: reader.uhyperNumber("kv_snapshot_open_ok.sessions_sum"),
-      appliedIndex: reader.uhyperNumber("kv_snapshot_open_ok.applied_index"),
-      appliedTerm: reader.uhyperNumber("kv_snapshot_open_ok.applied_term"),
-      logTimeMs: reader.uhyperNumber("kv_snapshot_open_ok.log_time_ms"),
-    };
-  },
-};
-
-/** union kv_snapshot_open_result */
-export type KvSnapshotOpenResult =
-  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvSnapshotOpenOk }
-  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
-export const kvSnapshotOpenResultCodec: Codec<KvSnapshotOpenResult> = {
-  encode(writer, value) {
-    kvStatusCodec.encode(writer, value.status);
-    switch (value.status) {
-      case KvStatus.KV_OK:
-        kvSnapshotOpenOkCodec.encode(writer, value.ok);
-        break;
-      default:
-        writer.string(value.message, KV_TEXT_MAX, "kv_snapshot_open_result.message");
-    }
-  },
-  decode(reader) {
-    const status = kvStatusCodec.decode(reader);
-    switch (status) {
-      case KvStatus.KV_OK:
-        return { status, ok: kvSnapshotOpenOkCodec.decode(reader) };
-      default:
-        return { status, message: reader.string(KV_TEXT_MAX, "kv_snapshot_open_result.message") };
-    }
-  },
-};
-
-/** struct kv_snapshot_open_res */
-export interface KvSnapshotOpenRes {
+/** struct kv_metrics_res */
+export interface KvMetricsRes {
   readonly header: KvHeader;
-  readonly result: KvSnapshotOpenResult;
+  readonly metrics: readonly KvMetric[];
 }
-export const kvSnapshotOpenResCodec: Codec<KvSnapshotOpenRes> = {
+export const kvMetricsResCodec: Codec<KvMetricsRes> = {
   encode(writer, value) {
     kvHeaderCodec.encode(writer, value.header);
-    kvSnapshotOpenResultCodec.encode(writer, value.result);
+    writer.arrayLength(value.metrics, KV_METRICS_MAX, "kv_metrics_res.metrics");
+    for (const item of value.metrics) kvMetricCodec.encode(writer, item);
   },
   decode(reader) {
-    return { header: kvHeaderCodec.decode(reader), result: kvSnapshotOpenResultCodec.decode(reader) };
+    const header = kvHeaderCodec.decode(reader);
+    const metrics: KvMetric[] = [];
+    for (let left = reader.arrayLength(KV_METRICS_MAX, 16, "kv_metrics_res.metrics"); left > 0; left--)
+      metrics.push(kvMetricCodec.decode(reader));
+    return { header, metrics };
   },
 };
 
-/** struct kv_snapshot_read_args */
-export interface KvSnapshotReadArgs {
-  readonly id: number;
-  /** the first session to return, from 0; past the last session: return records */
-  readonly fromSession: number;
-  /** the first record to return */
-  readonly fromRevision: KvRevision;
-}
-export const kvSnapshotReadArgsCodec: Codec<KvSnapshotReadArgs> = {
+/** KV_JOURNAL returns a server's recent events: elections, membership changes, snapshots and problems. */
+export const KV_LINES_MAX = 256;
+
+/** enum kv_severity */
+export const KvSeverity = {
+  KV_INFO: 0,
+  /** somebody should look at it */
+  KV_WARNING: 1,
+  /** something does not work */
+  KV_ERROR: 2,
+} as const;
+export type KvSeverity = (typeof KvSeverity)[keyof typeof KvSeverity];
+export const kvSeverityCodec: Codec<KvSeverity> = {
   encode(writer, value) {
-    writer.uhyperNumber(value.id, "kv_snapshot_read_args.id");
-    writer.uint32(value.fromSession, "kv_snapshot_read_args.from_session");
-    writer.uhyperNumber(value.fromRevision, "kv_snapshot_read_args.from_revision");
+    writer.int32(checkKvSeverity(value), "kv_severity");
+  },
+  decode(reader) {
+    return reader.enumValue(checkKvSeverity, "kv_severity");
+  },
+};
+
+function checkKvSeverity(value: number): KvSeverity {
+  switch (value) {
+    case KvSeverity.KV_INFO:
+    case KvSeverity.KV_WARNING:
+    case KvSeverity.KV_ERROR:
+      return value;
+    default:
+      throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "kv_severity");
+  }
+}
+
+/** struct kv_line */
+export interface KvLine {
+  /** since 1970, by the clock of the server */
+  readonly timeMs: number;
+  readonly severity: KvSeverity;
+  readonly text: string;
+}
+export const kvLineCodec: Codec<KvLine> = {
+  encode(writer, value) {
+    writer.uhyperNumber(value.timeMs, "kv_line.time_ms");
+    kvSeverityCodec.encode(writer, value.severity);
+    writer.string(value.text, KV_TEXT_MAX, "kv_line.text");
   },
   decode(reader) {
     return {
-      id: reader.uhyperNumber("kv_snapshot_read_args.id"),
-      fromSession: reader.uint32("kv_snapshot_read_args.from_session"),
-      fromRevision: reader.uhyperNumber("kv_snapshot_read_args.from_revision"),
+      timeMs: reader.uhyperNumber("kv_line.time_ms"),
+      severity: kvSeverityCodec.decode(reader),
+      text: reader.string(KV_TEXT_MAX, "kv_line.text"),
     };
   },
 };
 
-/**
- * The CRC-32 of the rest, and then a store_session or a store_record (store.x).
- *
- * `typedef opaque kv_snapshot_item<KV_ITEM_MAX>`
- */
-export type KvSnapshotItem = Uint8Array;
-export const kvSnapshotItemCodec: Codec<KvSnapshotItem> = {
-  encode(writer, value) {
-    writer.varOpaque(value, KV_ITEM_MAX, "kv_snapshot_item");
-  },
-  decode(reader) {
-    return reader.varOpaque(KV_ITEM_MAX, "kv_snapshot_item");
-  },
-};
-
-/** struct kv_snapshot_read_ok */
-export interface KvSnapshotReadOk {
-  readonly sessions: readonly KvSnapshotItem[];
-  /** empty until all sessions have been read */
-  readonly records: readonly KvSnapshotItem[];
-}
-export const kvSnapshotReadOkCodec: Codec<KvSnapshotReadOk> = {
-  encode(writer, value) {
-    writer.arrayLength(value.sessions, KV_ITEMS_MAX, "kv_snapshot_read_ok.sessions");
-    for (const item of value.sessions) writer.varOpaque(item, KV_ITEM_MAX, "kv_snapshot_read_ok.sessions");
-    writer.arrayLength(value.records, KV_ITEMS_MAX, "kv_snapshot_read_ok.records");
-    for (const item of value.records) writer.varOpaque(item, KV_ITEM_MAX, "kv_snapshot_read_ok.records");
-  },
-  decode(reader) {
-    const sessions: KvSnapshotItem[] = [];
-    for (let left = reader.arrayLength(KV_ITEMS_MAX, 4, "kv_snapshot_read_ok.sessions"); left > 0; left--)
-      sessions.push(reader.varOpaque(KV_ITEM_MAX, "kv_snapshot_read_ok.sessions"));
-    const records: KvSnapshotItem[] = [];
-    for (let left = reader.arrayLength(KV_ITEMS_MAX, 4, "kv_snapshot_read_ok.records"); left > 0; left--)
-      records.push(reader.varOpaque(KV_ITEM_MAX, "kv_snapshot_read_ok.records"));
-    return { sessions, records };
-  },
-};
-
-/** union kv_snapshot_read_result */
-export type KvSnapshotReadResult =
-  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvSnapshotReadOk }
-  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
-export const kvSnapshotReadResultCodec: Codec<KvSnapshotReadResult> = {
-  encode(writer, value) {
-    kvStatusCodec.encode(writer, value.status);
-    switch (value.status) {
-      case KvStatus.KV_OK:
-        kvSnapshotReadOkCodec.encode(writer, value.ok);
-        break;
-      default:
-        writer.string(value.message, KV_TEXT_MAX, "kv_snapshot_read_result.message");
-    }
-  },
-  decode(reader) {
-    const status = kvStatusCodec.decode(reader);
-    switch (status) {
-      case KvStatus.KV_OK:
-        return { status, ok: kvSnapshotReadOkCodec.decode(reader) };
-      default:
-        return { status, message: reader.string(KV_TEXT_MAX, "kv_snapshot_read_result.message") };
-    }
-  },
-};
-
-/** struct kv_snapshot_read_res */
-export interface KvSnapshotReadRes {
+/** struct kv_journal_res */
+export interface KvJournalRes {
   readonly header: KvHeader;
-  readonly result: KvSnapshotReadResult;
+  /** the latest ones, oldest first */
+  readonly lines: readonly KvLine[];
 }
-export const kvSnapshotReadResCodec: Codec<KvSnapshotReadRes> = {
+export const kvJournalResCodec: Codec<KvJournalRes> = {
   encode(writer, value) {
     kvHeaderCodec.encode(writer, value.header);
-    kvSnapshotReadResultCodec.encode(writer, value.result);
+    writer.arrayLength(value.lines, KV_LINES_MAX, "kv_journal_res.lines");
+    for (const item of value.lines) kvLineCodec.encode(writer, item);
   },
   decode(reader) {
-    return { header: kvHeaderCodec.decode(reader), result: kvSnapshotReadResultCodec.decode(reader) };
+    const header = kvHeaderCodec.decode(reader);
+    const lines: KvLine[] = [];
+    for (let left = reader.arrayLength(KV_LINES_MAX, 16, "kv_journal_res.lines"); left > 0; left--)
+      lines.push(kvLineCodec.decode(reader));
+    return { header, lines };
   },
 };
 
@@ -1822,6 +3307,227 @@ export const kvChangeSettingsResCodec: Codec<KvChangeSettingsRes> = {
 };
 
 /**
+ * A snapshot is the whole store as of one revision: every change of every key, and the sessions. kv_client
+ * saves it as
+ * a file (snapshot.x), from which a new cluster can be started.
+ *
+ * KV_SNAPSHOT_OPEN fixes the revision. KV_SNAPSHOT_READ then returns the sessions and the records in pieces;
+ * each call
+ * says where to continue. KV_NOT_FOUND means that this server has no such snapshot, or closed it after half a
+ * minute
+ * without a call. In that case open another snapshot, on any server, with the revision of the first. All
+ * servers have
+ * the same records, so continue with the next record, unless history was compacted (KV_SNAPSHOT_HISTORY).
+ * Sessions are
+ * specific to one snapshot, so read them again from the start.
+ */
+export interface KvSnapshotOpenArgs {
+  /** the minimum revision to include; 0: all earlier writes, as in KV_GET */
+  readonly revision: KvRevision;
+  readonly consistency: KvConsistency;
+}
+export const kvSnapshotOpenArgsCodec: Codec<KvSnapshotOpenArgs> = {
+  encode(writer, value) {
+    writer.uhyperNumber(value.revision, "kv_snapshot_open_args.revision");
+    kvConsistencyCodec.encode(writer, value.consistency);
+  },
+  decode(reader) {
+    return {
+      revision: reader.uhyperNumber("kv_snapshot_open_args.revision"),
+      consistency: kvConsistencyCodec.decode(reader),
+    };
+  },
+};
+
+/** struct kv_snapshot_open_ok */
+export interface KvSnapshotOpenOk {
+  /** for KV_SNAPSHOT_READ */
+  readonly id: number;
+  /** of the last record */
+  readonly revision: KvRevision;
+  /** over the records 1 to revision */
+  readonly storeHash: number;
+  /** how many there are */
+  readonly sessions: number;
+  /** of their CRC-32s */
+  readonly sessionsSum: number;
+  /** of the replicated log: the entry that the snapshot ends with ... */
+  readonly appliedIndex: number;
+  /** ... and its term */
+  readonly appliedTerm: number;
+  /** the clock that the age of sessions is measured against */
+  readonly logTimeMs: number;
+}
+export const kvSnapshotOpenOkCodec: Codec<KvSnapshotOpenOk> = {
+  encode(writer, value) {
+    writer.uhyperNumber(value.id, "kv_snapshot_open_ok.id");
+    writer.uhyperNumber(value.revision, "kv_snapshot_open_ok.revision");
+    writer.uhyperNumber(value.storeHash, "kv_snapshot_open_ok.store_hash");
+    writer.uint32(value.sessions, "kv_snapshot_open_ok.sessions");
+    writer.uhyperNumber(value.sessionsSum, "kv_snapshot_open_ok.sessions_sum");
+    writer.uhyperNumber(value.appliedIndex, "kv_snapshot_open_ok.applied_index");
+    writer.uhyperNumber(value.appliedTerm, "kv_snapshot_open_ok.applied_term");
+    writer.uhyperNumber(value.logTimeMs, "kv_snapshot_open_ok.log_time_ms");
+  },
+  decode(reader) {
+    return {
+      id: reader.uhyperNumber("kv_snapshot_open_ok.id"),
+      revision: reader.uhyperNumber("kv_snapshot_open_ok.revision"),
+      storeHash: reader.uhyperNumber("kv_snapshot_open_ok.store_hash"),
+      sessions: reader.uint32("kv_snapshot_open_ok.sessions"),
+      sessionsSum: reader.uhyperNumber("kv_snapshot_open_ok.sessions_sum"),
+      appliedIndex: reader.uhyperNumber("kv_snapshot_open_ok.applied_index"),
+      appliedTerm: reader.uhyperNumber("kv_snapshot_open_ok.applied_term"),
+      logTimeMs: reader.uhyperNumber("kv_snapshot_open_ok.log_time_ms"),
+    };
+  },
+};
+
+/** union kv_snapshot_open_result */
+export type KvSnapshotOpenResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvSnapshotOpenOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvSnapshotOpenResultCodec: Codec<KvSnapshotOpenResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvSnapshotOpenOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_snapshot_open_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvSnapshotOpenOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_snapshot_open_result.message") };
+    }
+  },
+};
+
+/** struct kv_snapshot_open_res */
+export interface KvSnapshotOpenRes {
+  readonly header: KvHeader;
+  readonly result: KvSnapshotOpenResult;
+}
+export const kvSnapshotOpenResCodec: Codec<KvSnapshotOpenRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvSnapshotOpenResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvSnapshotOpenResultCodec.decode(reader) };
+  },
+};
+
+/** struct kv_snapshot_read_args */
+export interface KvSnapshotReadArgs {
+  readonly id: number;
+  /** the first session to return, from 0; past the last session: return records */
+  readonly fromSession: number;
+  /** the first record to return */
+  readonly fromRevision: KvRevision;
+}
+export const kvSnapshotReadArgsCodec: Codec<KvSnapshotReadArgs> = {
+  encode(writer, value) {
+    writer.uhyperNumber(value.id, "kv_snapshot_read_args.id");
+    writer.uint32(value.fromSession, "kv_snapshot_read_args.from_session");
+    writer.uhyperNumber(value.fromRevision, "kv_snapshot_read_args.from_revision");
+  },
+  decode(reader) {
+    return {
+      id: reader.uhyperNumber("kv_snapshot_read_args.id"),
+      fromSession: reader.uint32("kv_snapshot_read_args.from_session"),
+      fromRevision: reader.uhyperNumber("kv_snapshot_read_args.from_revision"),
+    };
+  },
+};
+
+/**
+ * The CRC-32 of the rest, and then a store_session or a store_record (store.x).
+ *
+ * `typedef opaque kv_snapshot_item<KV_ITEM_MAX>`
+ */
+export type KvSnapshotItem = Uint8Array;
+export const kvSnapshotItemCodec: Codec<KvSnapshotItem> = {
+  encode(writer, value) {
+    writer.varOpaque(value, KV_ITEM_MAX, "kv_snapshot_item");
+  },
+  decode(reader) {
+    return reader.varOpaque(KV_ITEM_MAX, "kv_snapshot_item");
+  },
+};
+
+/** struct kv_snapshot_read_ok */
+export interface KvSnapshotReadOk {
+  readonly sessions: readonly KvSnapshotItem[];
+  /** empty until all sessions have been read */
+  readonly records: readonly KvSnapshotItem[];
+}
+export const kvSnapshotReadOkCodec: Codec<KvSnapshotReadOk> = {
+  encode(writer, value) {
+    writer.arrayLength(value.sessions, KV_ITEMS_MAX, "kv_snapshot_read_ok.sessions");
+    for (const item of value.sessions) writer.varOpaque(item, KV_ITEM_MAX, "kv_snapshot_read_ok.sessions");
+    writer.arrayLength(value.records, KV_ITEMS_MAX, "kv_snapshot_read_ok.records");
+    for (const item of value.records) writer.varOpaque(item, KV_ITEM_MAX, "kv_snapshot_read_ok.records");
+  },
+  decode(reader) {
+    const sessions: KvSnapshotItem[] = [];
+    for (let left = reader.arrayLength(KV_ITEMS_MAX, 4, "kv_snapshot_read_ok.sessions"); left > 0; left--)
+      sessions.push(reader.varOpaque(KV_ITEM_MAX, "kv_snapshot_read_ok.sessions"));
+    const records: KvSnapshotItem[] = [];
+    for (let left = reader.arrayLength(KV_ITEMS_MAX, 4, "kv_snapshot_read_ok.records"); left > 0; left--)
+      records.push(reader.varOpaque(KV_ITEM_MAX, "kv_snapshot_read_ok.records"));
+    return { sessions, records };
+  },
+};
+
+/** union kv_snapshot_read_result */
+export type KvSnapshotReadResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvSnapshotReadOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvSnapshotReadResultCodec: Codec<KvSnapshotReadResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvSnapshotReadOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_snapshot_read_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvSnapshotReadOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_snapshot_read_result.message") };
+    }
+  },
+};
+
+/** struct kv_snapshot_read_res */
+export interface KvSnapshotReadRes {
+  readonly header: KvHeader;
+  readonly result: KvSnapshotReadResult;
+}
+export const kvSnapshotReadResCodec: Codec<KvSnapshotReadRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvSnapshotReadResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvSnapshotReadResultCodec.decode(reader) };
+  },
+};
+
+/**
  * Describes what compaction has removed from a snapshot; see store_history in store.x. The server returns no
  * records of
  * a compacted snapshot until the client has made this call, because the client would mistake the gaps for
@@ -1905,1577 +3611,6 @@ export const kvSnapshotHistoryResCodec: Codec<KvSnapshotHistoryRes> = {
   },
   decode(reader) {
     return { header: kvHeaderCodec.decode(reader), result: kvSnapshotHistoryResultCodec.decode(reader) };
-  },
-};
-
-/** struct kv_span */
-export interface KvSpan {
-  readonly start: KvKey;
-  readonly end: KvKey;
-}
-export const kvSpanCodec: Codec<KvSpan> = {
-  encode(writer, value) {
-    writer.varOpaque(value.start, KV_KEY_MAX, "kv_span.start");
-    writer.varOpaque(value.end, KV_KEY_MAX, "kv_span.end");
-  },
-  decode(reader) {
-    return {
-      start: reader.varOpaque(KV_KEY_MAX, "kv_span.start"),
-      end: reader.varOpaque(KV_KEY_MAX, "kv_span.end"),
-    };
-  },
-};
-
-/**
- * KV_LIST reads a span, with start and end as in KV_RANGE: forwards or backwards, with or without values, by
- * level, or
- * as a count of keys. The cost of a call is proportional to the size of its answer.
- *
- * Listing by level shows keys as ls shows files. Keys that are equal up to and including a separator collapse
- * into one
- * entry, which ends with that separator. Separators in the prefix that a key shares with the start of the
- * span are
- * ignored. With the keys a, dir/b, dir/c and dir/sub/d, and the separator '/':
- *
- *     the whole store             a, dir/
- *     from "dir/" to "dir0"       dir/b, dir/c, dir/sub/
- *
- * So an entry with a separator at its end is a level, unless it is the start of the span itself.
- *
- * Servers of release 0.1.0 do not know this procedure: PROC_UNAVAIL.
- */
-export const KvListWhat = {
-  /** keys with their values */
-  KV_LIST_PAIRS: 0,
-  /** keys only */
-  KV_LIST_KEYS: 1,
-  /** keys only, by level */
-  KV_LIST_LEVELS: 2,
-  /** only the number of keys */
-  KV_LIST_COUNT: 3,
-} as const;
-export type KvListWhat = (typeof KvListWhat)[keyof typeof KvListWhat];
-export const kvListWhatCodec: Codec<KvListWhat> = {
-  encode(writer, value) {
-    writer.int32(checkKvListWhat(value), "kv_list_what");
-  },
-  decode(reader) {
-    return reader.enumValue(checkKvListWhat, "kv_list_what");
-  },
-};
-
-function checkKvListWhat(value: number): KvListWhat {
-  switch (value) {
-    case KvListWhat.KV_LIST_PAIRS:
-    case KvListWhat.KV_LIST_KEYS:
-    case KvListWhat.KV_LIST_LEVELS:
-    case KvListWhat.KV_LIST_COUNT:
-      return value;
-    default:
-      throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "kv_list_what");
-  }
-}
-
-/** struct kv_list_args */
-export interface KvListArgs {
-  readonly span: KvSpan;
-  readonly what: KvListWhat;
-  /** the last key comes first */
-  readonly backwards: boolean;
-  /** for KV_LIST_LEVELS: a byte, such as '/' */
-  readonly separator: number;
-  /** maximum number of pairs or keys; 0: KV_RANGE_MAX, or no limit for a count */
-  readonly limit: number;
-  /** the revision to read at; 0: the current one */
-  readonly revision: KvRevision;
-  readonly consistency: KvConsistency;
-  /** empty at first; to continue, the previous answer's next */
-  readonly from: KvKey;
-}
-export const kvListArgsCodec: Codec<KvListArgs> = {
-  encode(writer, value) {
-    kvSpanCodec.encode(writer, value.span);
-    kvListWhatCodec.encode(writer, value.what);
-    writer.bool(value.backwards, "kv_list_args.backwards");
-    writer.uint32(value.separator, "kv_list_args.separator");
-    writer.uint32(value.limit, "kv_list_args.limit");
-    writer.uhyperNumber(value.revision, "kv_list_args.revision");
-    kvConsistencyCodec.encode(writer, value.consistency);
-    writer.varOpaque(value.from, KV_KEY_MAX, "kv_list_args.from");
-  },
-  decode(reader) {
-    return {
-      span: kvSpanCodec.decode(reader),
-      what: kvListWhatCodec.decode(reader),
-      backwards: reader.bool("kv_list_args.backwards"),
-      separator: reader.uint32("kv_list_args.separator"),
-      limit: reader.uint32("kv_list_args.limit"),
-      revision: reader.uhyperNumber("kv_list_args.revision"),
-      consistency: kvConsistencyCodec.decode(reader),
-      from: reader.varOpaque(KV_KEY_MAX, "kv_list_args.from"),
-    };
-  },
-};
-
-/**
- * An answer that grows large or takes long may stop before the limit, and may even have no entries. If next
- * is not
- * empty, there is more: call again with from = next, the revision of this answer, and the other arguments
- * unchanged.
- */
-export interface KvListOk {
-  /** for KV_LIST_PAIRS */
-  readonly pairs: readonly KvPair[];
-  /** for KV_LIST_KEYS and KV_LIST_LEVELS */
-  readonly keys: readonly KvKey[];
-  /** of pairs or keys, in this answer */
-  readonly count: number;
-  readonly next: KvKey;
-  /** the revision that was read */
-  readonly revision: KvRevision;
-}
-export const kvListOkCodec: Codec<KvListOk> = {
-  encode(writer, value) {
-    writer.arrayLength(value.pairs, KV_RANGE_MAX, "kv_list_ok.pairs");
-    for (const item of value.pairs) kvPairCodec.encode(writer, item);
-    writer.arrayLength(value.keys, KV_RANGE_MAX, "kv_list_ok.keys");
-    for (const item of value.keys) writer.varOpaque(item, KV_KEY_MAX, "kv_list_ok.keys");
-    writer.uhyperNumber(value.count, "kv_list_ok.count");
-    writer.varOpaque(value.next, KV_KEY_MAX, "kv_list_ok.next");
-    writer.uhyperNumber(value.revision, "kv_list_ok.revision");
-  },
-  decode(reader) {
-    const pairs: KvPair[] = [];
-    for (let left = reader.arrayLength(KV_RANGE_MAX, 32, "kv_list_ok.pairs"); left > 0; left--)
-      pairs.push(kvPairCodec.decode(reader));
-    const keys: KvKey[] = [];
-    for (let left = reader.arrayLength(KV_RANGE_MAX, 4, "kv_list_ok.keys"); left > 0; left--)
-      keys.push(reader.varOpaque(KV_KEY_MAX, "kv_list_ok.keys"));
-    return {
-      pairs,
-      keys,
-      count: reader.uhyperNumber("kv_list_ok.count"),
-      next: reader.varOpaque(KV_KEY_MAX, "kv_list_ok.next"),
-      revision: reader.uhyperNumber("kv_list_ok.revision"),
-    };
-  },
-};
-
-/** union kv_list_result */
-export type KvListResult =
-  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvListOk }
-  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
-export const kvListResultCodec: Codec<KvListResult> = {
-  encode(writer, value) {
-    kvStatusCodec.encode(writer, value.status);
-    switch (value.status) {
-      case KvStatus.KV_OK:
-        kvListOkCodec.encode(writer, value.ok);
-        break;
-      default:
-        writer.string(value.message, KV_TEXT_MAX, "kv_list_result.message");
-    }
-  },
-  decode(reader) {
-    const status = kvStatusCodec.decode(reader);
-    switch (status) {
-      case KvStatus.KV_OK:
-        return { status, ok: kvListOkCodec.decode(reader) };
-      default:
-        return { status, message: reader.string(KV_TEXT_MAX, "kv_list_result.message") };
-    }
-  },
-};
-
-/** struct kv_list_res */
-export interface KvListRes {
-  readonly header: KvHeader;
-  readonly result: KvListResult;
-}
-export const kvListResCodec: Codec<KvListRes> = {
-  encode(writer, value) {
-    kvHeaderCodec.encode(writer, value.header);
-    kvListResultCodec.encode(writer, value.result);
-  },
-  decode(reader) {
-    return { header: kvHeaderCodec.decode(reader), result: kvListResultCodec.decode(reader) };
-  },
-};
-
-/**
- * KV_WATCH reports changes. It returns as soon as there is a change, or with no events after wait_ms. Call
- * again from
- * `next`, on any server, and you receive each change exactly once, in order:
- *
- *     kv_span users = { .start = { 6, "users/" }, .end = { 6, "users0" } };
- *     kv_watch_args args = { .spans = { 1, &users }, .wait_ms = 20000 };
- *     kv_watch_res *res;
- *
- *     while ((res = kv_watch_1(&args, clnt)) != NULL && res->result.status == KV_OK) {
- *         kv_watch_ok *ok = &res->result.kv_watch_result_u.ok;
- *         for (u_int i = 0; i < ok->events.events_len; i++) ...
- *         args.from = ok->next;
- *         clnt_freeres(clnt, (xdrproc_t)xdr_kv_watch_res, (caddr_t)res);
- *     }
- *
- * A first call with from = 0 returns at once, with a `next` that is later than all previous writes. To start
- * with the
- * current state, read it with KV_RANGE, and watch from the revision of that answer plus one.
- *
- * By default a stub times out after 25 seconds. libtirpc makes one call at a time on each CLIENT, and blocks
- * signals
- * during the call: see examples/watch/watch.c.
- */
-export const KV_WATCH_NO_PUTS = 1;
-export const KV_WATCH_NO_DELETES = 2;
-/** return empty values */
-export const KV_WATCH_NO_VALUES = 4;
-/** also return the pair as it was before the change */
-export const KV_WATCH_PREVIOUS = 8;
-
-/** struct kv_watch_args */
-export interface KvWatchArgs {
-  /** the cluster that `from` refers to, as in kv_header; 0: any */
-  readonly cluster: number;
-  /** the first revision to report; 0: the next one to be created */
-  readonly from: KvRevision;
-  /** as in KV_RANGE; if end equals start and is not empty: that key only */
-  readonly spans: readonly KvSpan[];
-  /** bitwise OR of KV_WATCH_ flags; 0: all changes, with their values */
-  readonly flags: number;
-  /** at most KV_WAIT_MAX_MS; the server may wait up to 1/16 less */
-  readonly waitMs: number;
-  /** wait this long for more after the first change, within wait_ms; 0: answer at once */
-  readonly gatherMs: number;
-}
-export const kvWatchArgsCodec: Codec<KvWatchArgs> = {
-  encode(writer, value) {
-    writer.uhyperNumber(value.cluster, "kv_watch_args.cluster");
-    writer.uhyperNumber(value.from, "kv_watch_args.from");
-    writer.arrayLength(value.spans, KV_SPANS_MAX, "kv_watch_args.spans");
-    for (const item of value.spans) kvSpanCodec.encode(writer, item);
-    writer.uint32(value.flags, "kv_watch_args.flags");
-    writer.uint32(value.waitMs, "kv_watch_args.wait_ms");
-    writer.uint32(value.gatherMs, "kv_watch_args.gather_ms");
-  },
-  decode(reader) {
-    const cluster = reader.uhyperNumber("kv_watch_args.cluster");
-    const from = reader.uhyperNumber("kv_watch_args.from");
-    const spans: KvSpan[] = [];
-    for (let left = reader.arrayLength(KV_SPANS_MAX, 8, "kv_watch_args.spans"); left > 0; left--)
-      spans.push(kvSpanCodec.decode(reader));
-    return {
-      cluster,
-      from,
-      spans,
-      flags: reader.uint32("kv_watch_args.flags"),
-      waitMs: reader.uint32("kv_watch_args.wait_ms"),
-      gatherMs: reader.uint32("kv_watch_args.gather_ms"),
-    };
-  },
-};
-
-/** enum kv_event_kind */
-export const KvEventKind = { KV_EVENT_PUT: 0, KV_EVENT_DELETE: 1 } as const;
-export type KvEventKind = (typeof KvEventKind)[keyof typeof KvEventKind];
-export const kvEventKindCodec: Codec<KvEventKind> = {
-  encode(writer, value) {
-    writer.int32(checkKvEventKind(value), "kv_event_kind");
-  },
-  decode(reader) {
-    return reader.enumValue(checkKvEventKind, "kv_event_kind");
-  },
-};
-
-function checkKvEventKind(value: number): KvEventKind {
-  switch (value) {
-    case KvEventKind.KV_EVENT_PUT:
-    case KvEventKind.KV_EVENT_DELETE:
-      return value;
-    default:
-      throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "kv_event_kind");
-  }
-}
-
-/** struct kv_event */
-export interface KvEvent {
-  readonly kind: KvEventKind;
-  /** mod_revision is that of the change; a delete sets only mod_revision and key */
-  readonly pair: KvPair;
-  /** NULL if there was none, or it is no longer known, too large or not requested */
-  readonly previous: KvPair | null;
-}
-export const kvEventCodec: Codec<KvEvent> = {
-  encode(writer, value) {
-    kvEventKindCodec.encode(writer, value.kind);
-    kvPairCodec.encode(writer, value.pair);
-    writer.bool(value.previous !== null, "kv_event.previous");
-    if (value.previous !== null) kvPairCodec.encode(writer, value.previous);
-  },
-  decode(reader) {
-    return {
-      kind: kvEventKindCodec.decode(reader),
-      pair: kvPairCodec.decode(reader),
-      previous: reader.bool("kv_event.previous") ? kvPairCodec.decode(reader) : null,
-    };
-  },
-};
-
-/** struct kv_watch_ok */
-export interface KvWatchOk {
-  /** in revision order; a revision is never split across answers */
-  readonly events: readonly KvEvent[];
-  /** `from` for the next call; advances even if there were no events */
-  readonly next: KvRevision;
-}
-export const kvWatchOkCodec: Codec<KvWatchOk> = {
-  encode(writer, value) {
-    writer.arrayLength(value.events, KV_EVENTS_MAX, "kv_watch_ok.events");
-    for (const item of value.events) kvEventCodec.encode(writer, item);
-    writer.uhyperNumber(value.next, "kv_watch_ok.next");
-  },
-  decode(reader) {
-    const events: KvEvent[] = [];
-    for (let left = reader.arrayLength(KV_EVENTS_MAX, 40, "kv_watch_ok.events"); left > 0; left--)
-      events.push(kvEventCodec.decode(reader));
-    return { events, next: reader.uhyperNumber("kv_watch_ok.next") };
-  },
-};
-
-/** union kv_watch_result */
-export type KvWatchResult =
-  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvWatchOk }
-  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
-export const kvWatchResultCodec: Codec<KvWatchResult> = {
-  encode(writer, value) {
-    kvStatusCodec.encode(writer, value.status);
-    switch (value.status) {
-      case KvStatus.KV_OK:
-        kvWatchOkCodec.encode(writer, value.ok);
-        break;
-      default:
-        writer.string(value.message, KV_TEXT_MAX, "kv_watch_result.message");
-    }
-  },
-  decode(reader) {
-    const status = kvStatusCodec.decode(reader);
-    switch (status) {
-      case KvStatus.KV_OK:
-        return { status, ok: kvWatchOkCodec.decode(reader) };
-      default:
-        return { status, message: reader.string(KV_TEXT_MAX, "kv_watch_result.message") };
-    }
-  },
-};
-
-/** struct kv_watch_res */
-export interface KvWatchRes {
-  readonly header: KvHeader;
-  readonly result: KvWatchResult;
-}
-export const kvWatchResCodec: Codec<KvWatchRes> = {
-  encode(writer, value) {
-    kvHeaderCodec.encode(writer, value.header);
-    kvWatchResultCodec.encode(writer, value.result);
-  },
-  decode(reader) {
-    return { header: kvHeaderCodec.decode(reader), result: kvWatchResultCodec.decode(reader) };
-  },
-};
-
-/**
- * KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it
- * expires.
- *
- * Whoever may read a key learns the time that its lease has left. The name of the lease is told to
- * administrators
- * alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is
- * read may
- * come without its lease.
- *
- * Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
- */
-export const KV_WITH_VALUES = 1;
-/** has no effect for a caller who may not administer */
-export const KV_WITH_LEASE_NAMES = 2;
-/** as KV_LIST_LEVELS */
-export const KV_BY_LEVEL = 4;
-export const KV_BACKWARDS = 8;
-
-/** struct kv_entries_args */
-export interface KvEntriesArgs {
-  /** as in KV_RANGE; if end equals start and is not empty: that key only */
-  readonly span: KvSpan;
-  /** bitwise OR of the four flags above */
-  readonly flags: number;
-  /** for KV_BY_LEVEL: a byte, such as '/' */
-  readonly separator: number;
-  /** maximum number of entries; 0: KV_RANGE_MAX */
-  readonly limit: number;
-  /** the revision to read at; 0: the current one */
-  readonly revision: KvRevision;
-  readonly consistency: KvConsistency;
-  /** empty at first; to continue, the previous answer's next */
-  readonly from: KvKey;
-}
-export const kvEntriesArgsCodec: Codec<KvEntriesArgs> = {
-  encode(writer, value) {
-    kvSpanCodec.encode(writer, value.span);
-    writer.uint32(value.flags, "kv_entries_args.flags");
-    writer.uint32(value.separator, "kv_entries_args.separator");
-    writer.uint32(value.limit, "kv_entries_args.limit");
-    writer.uhyperNumber(value.revision, "kv_entries_args.revision");
-    kvConsistencyCodec.encode(writer, value.consistency);
-    writer.varOpaque(value.from, KV_KEY_MAX, "kv_entries_args.from");
-  },
-  decode(reader) {
-    return {
-      span: kvSpanCodec.decode(reader),
-      flags: reader.uint32("kv_entries_args.flags"),
-      separator: reader.uint32("kv_entries_args.separator"),
-      limit: reader.uint32("kv_entries_args.limit"),
-      revision: reader.uhyperNumber("kv_entries_args.revision"),
-      consistency: kvConsistencyCodec.decode(reader),
-      from: reader.varOpaque(KV_KEY_MAX, "kv_entries_args.from"),
-    };
-  },
-};
-
-/** struct kv_entry */
-export interface KvEntry {
-  /** the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0 */
-  readonly pair: KvPair;
-  readonly valueSize: number;
-  /** zeros: none, not told, or the key is a place in the queue of a lock */
-  readonly lease: KvLease;
-  /** of the lease; 0: the key does not expire */
-  readonly ttlMs: number;
-  /** until it expires, unless it is renewed */
-  readonly leftMs: number;
-}
-export const kvEntryCodec: Codec<KvEntry> = {
-  encode(writer, value) {
-    kvPairCodec.encode(writer, value.pair);
-    writer.uint32(value.valueSize, "kv_entry.value_size");
-    writer.fixedOpaque(value.lease, 8, "kv_entry.lease");
-    writer.uint32(value.ttlMs, "kv_entry.ttl_ms");
-    writer.uint32(value.leftMs, "kv_entry.left_ms");
-  },
-  decode(reader) {
-    return {
-      pair: kvPairCodec.decode(reader),
-      valueSize: reader.uint32("kv_entry.value_size"),
-      lease: reader.fixedOpaque(8, "kv_entry.lease"),
-      ttlMs: reader.uint32("kv_entry.ttl_ms"),
-      leftMs: reader.uint32("kv_entry.left_ms"),
-    };
-  },
-};
-
-/** If next is not empty, there is more: continue as with KV_LIST. */
-export interface KvEntriesOk {
-  readonly entries: readonly KvEntry[];
-  readonly next: KvKey;
-  /** the revision that was read */
-  readonly revision: KvRevision;
-}
-export const kvEntriesOkCodec: Codec<KvEntriesOk> = {
-  encode(writer, value) {
-    writer.arrayLength(value.entries, KV_RANGE_MAX, "kv_entries_ok.entries");
-    for (const item of value.entries) kvEntryCodec.encode(writer, item);
-    writer.varOpaque(value.next, KV_KEY_MAX, "kv_entries_ok.next");
-    writer.uhyperNumber(value.revision, "kv_entries_ok.revision");
-  },
-  decode(reader) {
-    const entries: KvEntry[] = [];
-    for (let left = reader.arrayLength(KV_RANGE_MAX, 52, "kv_entries_ok.entries"); left > 0; left--)
-      entries.push(kvEntryCodec.decode(reader));
-    return {
-      entries,
-      next: reader.varOpaque(KV_KEY_MAX, "kv_entries_ok.next"),
-      revision: reader.uhyperNumber("kv_entries_ok.revision"),
-    };
-  },
-};
-
-/** union kv_entries_result */
-export type KvEntriesResult =
-  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvEntriesOk }
-  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
-export const kvEntriesResultCodec: Codec<KvEntriesResult> = {
-  encode(writer, value) {
-    kvStatusCodec.encode(writer, value.status);
-    switch (value.status) {
-      case KvStatus.KV_OK:
-        kvEntriesOkCodec.encode(writer, value.ok);
-        break;
-      default:
-        writer.string(value.message, KV_TEXT_MAX, "kv_entries_result.message");
-    }
-  },
-  decode(reader) {
-    const status = kvStatusCodec.decode(reader);
-    switch (status) {
-      case KvStatus.KV_OK:
-        return { status, ok: kvEntriesOkCodec.decode(reader) };
-      default:
-        return { status, message: reader.string(KV_TEXT_MAX, "kv_entries_result.message") };
-    }
-  },
-};
-
-/** struct kv_entries_res */
-export interface KvEntriesRes {
-  readonly header: KvHeader;
-  readonly result: KvEntriesResult;
-}
-export const kvEntriesResCodec: Codec<KvEntriesRes> = {
-  encode(writer, value) {
-    kvHeaderCodec.encode(writer, value.header);
-    kvEntriesResultCodec.encode(writer, value.result);
-  },
-  decode(reader) {
-    return { header: kvHeaderCodec.decode(reader), result: kvEntriesResultCodec.decode(reader) };
-  },
-};
-
-/**
- * KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is
- * proportional to the
- * size of its answer.
- *
- * Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
- */
-export interface KvHistoryArgs {
-  readonly key: KvKey;
-  /** maximum number of changes; 0: KV_EVENTS_MAX */
-  readonly limit: number;
-  /** the latest one to report; 0: the current one. To continue, the answer's next */
-  readonly revision: KvRevision;
-  readonly consistency: KvConsistency;
-}
-export const kvHistoryArgsCodec: Codec<KvHistoryArgs> = {
-  encode(writer, value) {
-    writer.varOpaque(value.key, KV_KEY_MAX, "kv_history_args.key");
-    writer.uint32(value.limit, "kv_history_args.limit");
-    writer.uhyperNumber(value.revision, "kv_history_args.revision");
-    kvConsistencyCodec.encode(writer, value.consistency);
-  },
-  decode(reader) {
-    return {
-      key: reader.varOpaque(KV_KEY_MAX, "kv_history_args.key"),
-      limit: reader.uint32("kv_history_args.limit"),
-      revision: reader.uhyperNumber("kv_history_args.revision"),
-      consistency: kvConsistencyCodec.decode(reader),
-    };
-  },
-};
-
-/** struct kv_history_ok */
-export interface KvHistoryOk {
-  /** without previous pairs */
-  readonly events: readonly KvEvent[];
-  /** 0: there are no more */
-  readonly next: KvRevision;
-  /** with next = 0: there may have been older changes, which were compacted */
-  readonly cutOff: boolean;
-}
-export const kvHistoryOkCodec: Codec<KvHistoryOk> = {
-  encode(writer, value) {
-    writer.arrayLength(value.events, KV_EVENTS_MAX, "kv_history_ok.events");
-    for (const item of value.events) kvEventCodec.encode(writer, item);
-    writer.uhyperNumber(value.next, "kv_history_ok.next");
-    writer.bool(value.cutOff, "kv_history_ok.cut_off");
-  },
-  decode(reader) {
-    const events: KvEvent[] = [];
-    for (let left = reader.arrayLength(KV_EVENTS_MAX, 40, "kv_history_ok.events"); left > 0; left--)
-      events.push(kvEventCodec.decode(reader));
-    return {
-      events,
-      next: reader.uhyperNumber("kv_history_ok.next"),
-      cutOff: reader.bool("kv_history_ok.cut_off"),
-    };
-  },
-};
-
-/** union kv_history_result */
-export type KvHistoryResult =
-  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvHistoryOk }
-  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
-export const kvHistoryResultCodec: Codec<KvHistoryResult> = {
-  encode(writer, value) {
-    kvStatusCodec.encode(writer, value.status);
-    switch (value.status) {
-      case KvStatus.KV_OK:
-        kvHistoryOkCodec.encode(writer, value.ok);
-        break;
-      default:
-        writer.string(value.message, KV_TEXT_MAX, "kv_history_result.message");
-    }
-  },
-  decode(reader) {
-    const status = kvStatusCodec.decode(reader);
-    switch (status) {
-      case KvStatus.KV_OK:
-        return { status, ok: kvHistoryOkCodec.decode(reader) };
-      default:
-        return { status, message: reader.string(KV_TEXT_MAX, "kv_history_result.message") };
-    }
-  },
-};
-
-/** struct kv_history_res */
-export interface KvHistoryRes {
-  readonly header: KvHeader;
-  readonly result: KvHistoryResult;
-}
-export const kvHistoryResCodec: Codec<KvHistoryRes> = {
-  encode(writer, value) {
-    kvHeaderCodec.encode(writer, value.header);
-    kvHistoryResultCodec.encode(writer, value.result);
-  },
-  decode(reader) {
-    return { header: kvHeaderCodec.decode(reader), result: kvHistoryResultCodec.decode(reader) };
-  },
-};
-
-/**
- * KV_TXN changes several keys atomically. A transaction is a list of branches, and only the first branch
- * whose checks
- * all hold is executed. Each branch says "if this holds, do that"; a final branch without checks is the
- * "else".
- *
- * This moves a job from one queue to another, unless another client was faster or the target key exists:
- *
- *     kv_check checks[] = {
- *         { .key = from, .number = job->mod_revision },
- *         { .key = to },
- *     };
- *     kv_op ops[] = {
- *         { .kind = KV_OP_DELETE, .key = from },
- *         { .kind = KV_OP_PUT, .key = to, .value = job->value },
- *         { .kind = KV_OP_ADD, .key = { 5, "moved" }, .number = 1 },
- *     };
- *     kv_branch branch = { .checks = { 2, checks }, .ops = { 3, ops } };
- *     kv_txn_args args = { .sequence = ++sequence, .branches = { 1, &branch } };
- *     memcpy(args.session, session, sizeof args.session);
- *
- * Fields that a check or an operation does not use must be empty or 0. Otherwise the call returns KV_INVALID,
- * with a
- * message that names the field. KV_INVALID, KV_TOO_LARGE and KV_CONFLICT change nothing. A transaction costs
- * as much as
- * a write, even if it only reads.
- *
- * Servers of release 0.1.0 do not know this procedure: PROC_UNAVAIL.
- *
- * in one call; at least one is required
- */
-export const KV_BRANCHES_MAX = 16;
-/** operations in one call, checks in one call, and keys that one call changes */
-export const KV_OPS_MAX = 1000;
-/** in one call, see KV_SPAN_CHANGE */
-export const KV_LOOKS_MAX = 10000;
-
-/**
- * What a check compares. For a missing key, all numbers are 0 and no value compares equal. However, KV_LESS
- * and
- * KV_AT_MOST never hold for the revisions of a missing key; otherwise "not changed since" would hold for a
- * key that has
- * been deleted.
- */
-export const KvField = {
-  /** so a check that sets only key means "this key does not exist" */
-  KV_MOD_REVISION: 0,
-  KV_CREATE_REVISION: 1,
-  KV_KEY_VERSION: 2,
-  /** compared byte by byte; more than 16 MiB in one call is KV_TOO_LARGE */
-  KV_VALUE: 3,
-  /** the value as a decimal number, as written by KV_OP_ADD */
-  KV_NUMBER: 4,
-  /** how many keys there are from key to end, as in KV_RANGE */
-  KV_SPAN_COUNT: 5,
-  /**
-   * the revision of the last change in that span, deletions included. KV_COMPACTED if
-   * that is no longer known. KV_TOO_LARGE if both the keys in the span and the changes
-   * since the given revision exceed KV_LOOKS_MAX
-   */
-  KV_SPAN_CHANGE: 6,
-  /**
-   * the lease that the key is bound to: value holds its eight bytes, or is empty for "no
-   * lease". KV_EQUAL and KV_NOT_EQUAL only
-   */
-  KV_KEY_LEASE: 7,
-} as const;
-export type KvField = (typeof KvField)[keyof typeof KvField];
-export const kvFieldCodec: Codec<KvField> = {
-  encode(writer, value) {
-    writer.int32(checkKvField(value), "kv_field");
-  },
-  decode(reader) {
-    return reader.enumValue(checkKvField, "kv_field");
-  },
-};
-
-function checkKvField(value: number): KvField {
-  switch (value) {
-    case KvField.KV_MOD_REVISION:
-    case KvField.KV_CREATE_REVISION:
-    case KvField.KV_KEY_VERSION:
-    case KvField.KV_VALUE:
-    case KvField.KV_NUMBER:
-    case KvField.KV_SPAN_COUNT:
-    case KvField.KV_SPAN_CHANGE:
-    case KvField.KV_KEY_LEASE:
-      return value;
-    default:
-      throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "kv_field");
-  }
-}
-
-/** enum kv_relation */
-export const KvRelation = {
-  KV_EQUAL: 0,
-  KV_NOT_EQUAL: 1,
-  /** the field is less than the check's number or value */
-  KV_LESS: 2,
-  KV_GREATER: 3,
-  /** with KV_SPAN_CHANGE and the revision of a read: "unchanged since I read it" */
-  KV_AT_MOST: 4,
-  KV_AT_LEAST: 5,
-} as const;
-export type KvRelation = (typeof KvRelation)[keyof typeof KvRelation];
-export const kvRelationCodec: Codec<KvRelation> = {
-  encode(writer, value) {
-    writer.int32(checkKvRelation(value), "kv_relation");
-  },
-  decode(reader) {
-    return reader.enumValue(checkKvRelation, "kv_relation");
-  },
-};
-
-function checkKvRelation(value: number): KvRelation {
-  switch (value) {
-    case KvRelation.KV_EQUAL:
-    case KvRelation.KV_NOT_EQUAL:
-    case KvRelation.KV_LESS:
-    case KvRelation.KV_GREATER:
-    case KvRelation.KV_AT_MOST:
-    case KvRelation.KV_AT_LEAST:
-      return value;
-    default:
-      throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "kv_relation");
-  }
-}
-
-/** struct kv_check */
-export interface KvCheck {
-  readonly field: KvField;
-  readonly relation: KvRelation;
-  readonly key: KvKey;
-  /** for KV_SPAN_COUNT and KV_SPAN_CHANGE */
-  readonly end: KvKey;
-  /** for all fields except KV_VALUE and KV_KEY_LEASE */
-  readonly number: number;
-  /** for KV_VALUE and KV_KEY_LEASE */
-  readonly value: KvValue;
-}
-export const kvCheckCodec: Codec<KvCheck> = {
-  encode(writer, value) {
-    kvFieldCodec.encode(writer, value.field);
-    kvRelationCodec.encode(writer, value.relation);
-    writer.varOpaque(value.key, KV_KEY_MAX, "kv_check.key");
-    writer.varOpaque(value.end, KV_KEY_MAX, "kv_check.end");
-    writer.hyperNumber(value.number, "kv_check.number");
-    writer.varOpaque(value.value, KV_VALUE_MAX, "kv_check.value");
-  },
-  decode(reader) {
-    return {
-      field: kvFieldCodec.decode(reader),
-      relation: kvRelationCodec.decode(reader),
-      key: reader.varOpaque(KV_KEY_MAX, "kv_check.key"),
-      end: reader.varOpaque(KV_KEY_MAX, "kv_check.end"),
-      number: reader.hyperNumber("kv_check.number"),
-      value: reader.varOpaque(KV_VALUE_MAX, "kv_check.value"),
-    };
-  },
-};
-
-/** The first four have the numbers of KV_PUT, KV_GET, KV_DELETE and KV_RANGE. */
-export const KvOpKind = {
-  /** kind was left unset: KV_INVALID */
-  KV_OP_NONE: 0,
-  KV_OP_PUT: 1,
-  /** a call can get one value, or up to KV_VALUE_MAX bytes; more is KV_TOO_LARGE */
-  KV_OP_GET: 2,
-  /** deletes a key; a missing key is not an error */
-  KV_OP_DELETE: 3,
-  /** reads from key to end, as in KV_RANGE; at most `number` pairs, 0: KV_RANGE_MAX */
-  KV_OP_RANGE: 4,
-  /** deletes from key to end (end must not be empty); at most `number` keys, 0: all */
-  KV_OP_DELETE_SPAN: 5,
-  /** adds `number` to the key's decimal value; a missing key counts as 0 */
-  KV_OP_ADD: 6,
-  /**
-   * puts a new key: key followed by an ever-increasing number in 16 hex digits. This
-   * lets many callers append to one queue without conflicts. KV_INVALID where the
-   * key would be among the places of a lock (KV_LOCK)
-   */
-  KV_OP_PUT_NUMBERED: 7,
-  /**
-   * a put after which the key expires as it did before. Servers of release 0.2.0
-   * and earlier do not know it: GARBAGE_ARGS
-   */
-  KV_OP_PUT_KEEP_LEASE: 8,
-} as const;
-export type KvOpKind = (typeof KvOpKind)[keyof typeof KvOpKind];
-export const kvOpKindCodec: Codec<KvOpKind> = {
-  encode(writer, value) {
-    writer.int32(checkKvOpKind(value), "kv_op_kind");
-  },
-  decode(reader) {
-    return reader.enumValue(checkKvOpKind, "kv_op_kind");
-  },
-};
-
-function checkKvOpKind(value: number): KvOpKind {
-  switch (value) {
-    case KvOpKind.KV_OP_NONE:
-    case KvOpKind.KV_OP_PUT:
-    case KvOpKind.KV_OP_GET:
-    case KvOpKind.KV_OP_DELETE:
-    case KvOpKind.KV_OP_RANGE:
-    case KvOpKind.KV_OP_DELETE_SPAN:
-    case KvOpKind.KV_OP_ADD:
-    case KvOpKind.KV_OP_PUT_NUMBERED:
-    case KvOpKind.KV_OP_PUT_KEEP_LEASE:
-      return value;
-    default:
-      throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "kv_op_kind");
-  }
-}
-
-/**
- * Operations run in order, and each sees the effects of the earlier ones. Only the net effect is recorded: a
- * call makes
- * at most one change to each key.
- *
- * KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum
- * is not
- * within 2^53. Always use it with a session: otherwise a resent call adds twice.
- *
- * KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the
- * check that
- * the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does
- * not exist,
- * put "0" with the lease and add; else add.
- */
-export interface KvOp {
-  readonly kind: KvOpKind;
-  readonly key: KvKey;
-  readonly end: KvKey;
-  readonly value: KvValue;
-  readonly number: number;
-  /**
-   * for puts: the key is deleted when this lease ends; zeros: no lease. KV_GONE if the
-   * lease does not exist
-   */
-  readonly lease: KvLease;
-}
-export const kvOpCodec: Codec<KvOp> = {
-  encode(writer, value) {
-    kvOpKindCodec.encode(writer, value.kind);
-    writer.varOpaque(value.key, KV_KEY_MAX, "kv_op.key");
-    writer.varOpaque(value.end, KV_KEY_MAX, "kv_op.end");
-    writer.varOpaque(value.value, KV_VALUE_MAX, "kv_op.value");
-    writer.hyperNumber(value.number, "kv_op.number");
-    writer.fixedOpaque(value.lease, 8, "kv_op.lease");
-  },
-  decode(reader) {
-    return {
-      kind: kvOpKindCodec.decode(reader),
-      key: reader.varOpaque(KV_KEY_MAX, "kv_op.key"),
-      end: reader.varOpaque(KV_KEY_MAX, "kv_op.end"),
-      value: reader.varOpaque(KV_VALUE_MAX, "kv_op.value"),
-      number: reader.hyperNumber("kv_op.number"),
-      lease: reader.fixedOpaque(8, "kv_op.lease"),
-    };
-  },
-};
-
-/** struct kv_branch */
-export interface KvBranch {
-  readonly checks: readonly KvCheck[];
-  readonly ops: readonly KvOp[];
-}
-export const kvBranchCodec: Codec<KvBranch> = {
-  encode(writer, value) {
-    writer.arrayLength(value.checks, KV_OPS_MAX, "kv_branch.checks");
-    for (const item of value.checks) kvCheckCodec.encode(writer, item);
-    writer.arrayLength(value.ops, KV_OPS_MAX, "kv_branch.ops");
-    for (const item of value.ops) kvOpCodec.encode(writer, item);
-  },
-  decode(reader) {
-    const checks: KvCheck[] = [];
-    for (let left = reader.arrayLength(KV_OPS_MAX, 28, "kv_branch.checks"); left > 0; left--)
-      checks.push(kvCheckCodec.decode(reader));
-    const ops: KvOp[] = [];
-    for (let left = reader.arrayLength(KV_OPS_MAX, 32, "kv_branch.ops"); left > 0; left--)
-      ops.push(kvOpCodec.decode(reader));
-    return { checks, ops };
-  },
-};
-
-/** struct kv_txn_args */
-export interface KvTxnArgs {
-  readonly session: KvSession;
-  readonly sequence: number;
-  readonly branches: readonly KvBranch[];
-}
-export const kvTxnArgsCodec: Codec<KvTxnArgs> = {
-  encode(writer, value) {
-    writer.fixedOpaque(value.session, KV_SESSION_SIZE, "kv_txn_args.session");
-    writer.uhyperNumber(value.sequence, "kv_txn_args.sequence");
-    writer.arrayLength(value.branches, KV_BRANCHES_MAX, "kv_txn_args.branches");
-    for (const item of value.branches) kvBranchCodec.encode(writer, item);
-  },
-  decode(reader) {
-    const session = reader.fixedOpaque(KV_SESSION_SIZE, "kv_txn_args.session");
-    const sequence = reader.uhyperNumber("kv_txn_args.sequence");
-    const branches: KvBranch[] = [];
-    for (let left = reader.arrayLength(KV_BRANCHES_MAX, 8, "kv_txn_args.branches"); left > 0; left--)
-      branches.push(kvBranchCodec.decode(reader));
-    return { session, sequence, branches };
-  },
-};
-
-/** struct kv_op_result */
-export interface KvOpResult {
-  /** KV_OP_GET: one or none; KV_OP_RANGE: KV_VALUE_MAX bytes in one call, or one pair */
-  readonly pairs: readonly KvPair[];
-  /** KV_OP_RANGE, KV_OP_DELETE_SPAN: the span has more keys than were read or deleted */
-  readonly more: boolean;
-  /**
-   * KV_OP_ADD: the sum; KV_OP_DELETE, KV_OP_DELETE_SPAN: how many keys are gone;
-   * KV_OP_PUT_NUMBERED: the number
-   */
-  readonly number: number;
-}
-export const kvOpResultCodec: Codec<KvOpResult> = {
-  encode(writer, value) {
-    writer.arrayLength(value.pairs, KV_RANGE_MAX, "kv_op_result.pairs");
-    for (const item of value.pairs) kvPairCodec.encode(writer, item);
-    writer.bool(value.more, "kv_op_result.more");
-    writer.hyperNumber(value.number, "kv_op_result.number");
-  },
-  decode(reader) {
-    const pairs: KvPair[] = [];
-    for (let left = reader.arrayLength(KV_RANGE_MAX, 32, "kv_op_result.pairs"); left > 0; left--)
-      pairs.push(kvPairCodec.decode(reader));
-    return {
-      pairs,
-      more: reader.bool("kv_op_result.more"),
-      number: reader.hyperNumber("kv_op_result.number"),
-    };
-  },
-};
-
-/**
- * All changes of a call share one revision. The next revision is greater, but not always by 1.
- *
- * A resent call gets the same answer, except that results is empty if history was compacted in the meantime,
- * or if
- * the spans that it reads have got so many new keys since that the server cannot pass over them in time.
- */
-export interface KvTxnOk {
-  /** index of the branch that was executed; check it if there is an "else" */
-  readonly branch: number;
-  /** the revision created; if nothing changed, the revision that was read */
-  readonly revision: KvRevision;
-  /** one for each operation */
-  readonly results: readonly KvOpResult[];
-}
-export const kvTxnOkCodec: Codec<KvTxnOk> = {
-  encode(writer, value) {
-    writer.uint32(value.branch, "kv_txn_ok.branch");
-    writer.uhyperNumber(value.revision, "kv_txn_ok.revision");
-    writer.arrayLength(value.results, KV_OPS_MAX, "kv_txn_ok.results");
-    for (const item of value.results) kvOpResultCodec.encode(writer, item);
-  },
-  decode(reader) {
-    const branch = reader.uint32("kv_txn_ok.branch");
-    const revision = reader.uhyperNumber("kv_txn_ok.revision");
-    const results: KvOpResult[] = [];
-    for (let left = reader.arrayLength(KV_OPS_MAX, 16, "kv_txn_ok.results"); left > 0; left--)
-      results.push(kvOpResultCodec.decode(reader));
-    return { branch, revision, results };
-  },
-};
-
-/** union kv_txn_result */
-export type KvTxnResult =
-  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvTxnOk }
-  | {
-      readonly status: typeof KvStatus.KV_CONFLICT;
-      /** for each branch, the index of the first check that failed */
-      readonly failed: readonly number[];
-    }
-  | {
-      readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK | typeof KvStatus.KV_CONFLICT>;
-      readonly message: string;
-    };
-export const kvTxnResultCodec: Codec<KvTxnResult> = {
-  encode(writer, value) {
-    kvStatusCodec.encode(writer, value.status);
-    switch (value.status) {
-      case KvStatus.KV_OK:
-        kvTxnOkCodec.encode(writer, value.ok);
-        break;
-      case KvStatus.KV_CONFLICT:
-        writer.arrayLength(value.failed, KV_BRANCHES_MAX, "kv_txn_result.failed");
-        writer.uint32Array(value.failed, "kv_txn_result.failed");
-        break;
-      default:
-        writer.string(value.message, KV_TEXT_MAX, "kv_txn_result.message");
-    }
-  },
-  decode(reader) {
-    const status = kvStatusCodec.decode(reader);
-    switch (status) {
-      case KvStatus.KV_OK:
-        return { status, ok: kvTxnOkCodec.decode(reader) };
-      case KvStatus.KV_CONFLICT:
-        return {
-          status,
-          failed: reader.uint32Array(
-            reader.arrayLength(KV_BRANCHES_MAX, 4, "kv_txn_result.failed"),
-            "kv_txn_result.failed",
-          ),
-        };
-      default:
-        return { status, message: reader.string(KV_TEXT_MAX, "kv_txn_result.message") };
-    }
-  },
-};
-
-/** struct kv_txn_res */
-export interface KvTxnRes {
-  readonly header: KvHeader;
-  readonly result: KvTxnResult;
-}
-export const kvTxnResCodec: Codec<KvTxnRes> = {
-  encode(writer, value) {
-    kvHeaderCodec.encode(writer, value.header);
-    kvTxnResultCodec.encode(writer, value.result);
-  },
-  decode(reader) {
-    return { header: kvHeaderCodec.decode(reader), result: kvTxnResultCodec.decode(reader) };
-  },
-};
-
-/**
- * A lease is for keys that should disappear with their owner, such as the address of a service.
- * KV_LEASE_GRANT creates
- * a lease, a put in KV_TXN binds a key to it, and KV_LEASE_RENEW restarts its timer. The lease ends when it
- * is not
- * renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
- *
- * A lease never expires early. It may expire up to a second late, plus any time during which there was no
- * leader, or
- * that it takes to end tens of thousands of others that are due before it. Renew
- * it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a
- * change of
- * leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
- */
-export const KV_LEASE_MIN_MS = 2000;
-/** 30 days; in decimal, Java would not take it for an int */
-export const KV_LEASE_MAX_MS = 0x9a7ec800;
-/** in one call */
-export const KV_LEASES_MAX = 10000;
-
-/** struct kv_lease_grant_args */
-export interface KvLeaseGrantArgs {
-  /** if the lease exists, its timer restarts with the new ttl_ms */
-  readonly lease: KvLease;
-  readonly ttlMs: number;
-  /** end the lease when its last key is deleted or bound to another lease */
-  readonly endsWithKeys: boolean;
-}
-export const kvLeaseGrantArgsCodec: Codec<KvLeaseGrantArgs> = {
-  encode(writer, value) {
-    writer.fixedOpaque(value.lease, 8, "kv_lease_grant_args.lease");
-    writer.uint32(value.ttlMs, "kv_lease_grant_args.ttl_ms");
-    writer.bool(value.endsWithKeys, "kv_lease_grant_args.ends_with_keys");
-  },
-  decode(reader) {
-    return {
-      lease: reader.fixedOpaque(8, "kv_lease_grant_args.lease"),
-      ttlMs: reader.uint32("kv_lease_grant_args.ttl_ms"),
-      endsWithKeys: reader.bool("kv_lease_grant_args.ends_with_keys"),
-    };
-  },
-};
-
-/** union kv_lease_grant_result */
-export type KvLeaseGrantResult =
-  | { readonly status: typeof KvStatus.KV_OK }
-  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
-export const kvLeaseGrantResultCodec: Codec<KvLeaseGrantResult> = {
-  encode(writer, value) {
-    kvStatusCodec.encode(writer, value.status);
-    switch (value.status) {
-      case KvStatus.KV_OK:
-        break;
-      default:
-        writer.string(value.message, KV_TEXT_MAX, "kv_lease_grant_result.message");
-    }
-  },
-  decode(reader) {
-    const status = kvStatusCodec.decode(reader);
-    switch (status) {
-      case KvStatus.KV_OK:
-        return { status };
-      default:
-        return { status, message: reader.string(KV_TEXT_MAX, "kv_lease_grant_result.message") };
-    }
-  },
-};
-
-/** struct kv_lease_grant_res */
-export interface KvLeaseGrantRes {
-  readonly header: KvHeader;
-  readonly result: KvLeaseGrantResult;
-}
-export const kvLeaseGrantResCodec: Codec<KvLeaseGrantRes> = {
-  encode(writer, value) {
-    kvHeaderCodec.encode(writer, value.header);
-    kvLeaseGrantResultCodec.encode(writer, value.result);
-  },
-  decode(reader) {
-    return { header: kvHeaderCodec.decode(reader), result: kvLeaseGrantResultCodec.decode(reader) };
-  },
-};
-
-/** struct kv_lease_renew_args */
-export interface KvLeaseRenewArgs {
-  readonly leases: readonly KvLease[];
-}
-export const kvLeaseRenewArgsCodec: Codec<KvLeaseRenewArgs> = {
-  encode(writer, value) {
-    writer.arrayLength(value.leases, KV_LEASES_MAX, "kv_lease_renew_args.leases");
-    for (const item of value.leases) writer.fixedOpaque(item, 8, "kv_lease_renew_args.leases");
-  },
-  decode(reader) {
-    const leases: KvLease[] = [];
-    for (let left = reader.arrayLength(KV_LEASES_MAX, 8, "kv_lease_renew_args.leases"); left > 0; left--)
-      leases.push(reader.fixedOpaque(8, "kv_lease_renew_args.leases"));
-    return { leases };
-  },
-};
-
-/** struct kv_lease_renew_ok */
-export interface KvLeaseRenewOk {
-  /** for each lease, its time to live from now; 0: it had already ended */
-  readonly ttlMs: readonly number[];
-}
-export const kvLeaseRenewOkCodec: Codec<KvLeaseRenewOk> = {
-  encode(writer, value) {
-    writer.arrayLength(value.ttlMs, KV_LEASES_MAX, "kv_lease_renew_ok.ttl_ms");
-    writer.uint32Array(value.ttlMs, "kv_lease_renew_ok.ttl_ms");
-  },
-  decode(reader) {
-    return {
-      ttlMs: reader.uint32Array(
-        reader.arrayLength(KV_LEASES_MAX, 4, "kv_lease_renew_ok.ttl_ms"),
-        "kv_lease_renew_ok.ttl_ms",
-      ),
-    };
-  },
-};
-
-/** union kv_lease_renew_result */
-export type KvLeaseRenewResult =
-  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvLeaseRenewOk }
-  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
-export const kvLeaseRenewResultCodec: Codec<KvLeaseRenewResult> = {
-  encode(writer, value) {
-    kvStatusCodec.encode(writer, value.status);
-    switch (value.status) {
-      case KvStatus.KV_OK:
-        kvLeaseRenewOkCodec.encode(writer, value.ok);
-        break;
-      default:
-        writer.string(value.message, KV_TEXT_MAX, "kv_lease_renew_result.message");
-    }
-  },
-  decode(reader) {
-    const status = kvStatusCodec.decode(reader);
-    switch (status) {
-      case KvStatus.KV_OK:
-        return { status, ok: kvLeaseRenewOkCodec.decode(reader) };
-      default:
-        return { status, message: reader.string(KV_TEXT_MAX, "kv_lease_renew_result.message") };
-    }
-  },
-};
-
-/** struct kv_lease_renew_res */
-export interface KvLeaseRenewRes {
-  readonly header: KvHeader;
-  readonly result: KvLeaseRenewResult;
-}
-export const kvLeaseRenewResCodec: Codec<KvLeaseRenewRes> = {
-  encode(writer, value) {
-    kvHeaderCodec.encode(writer, value.header);
-    kvLeaseRenewResultCodec.encode(writer, value.result);
-  },
-  decode(reader) {
-    return { header: kvHeaderCodec.decode(reader), result: kvLeaseRenewResultCodec.decode(reader) };
-  },
-};
-
-/** struct kv_lease_revoke_args */
-export interface KvLeaseRevokeArgs {
-  readonly leases: readonly KvLease[];
-  /** revoke only leases that were not renewed in time */
-  readonly onlyLate: boolean;
-}
-export const kvLeaseRevokeArgsCodec: Codec<KvLeaseRevokeArgs> = {
-  encode(writer, value) {
-    writer.arrayLength(value.leases, KV_LEASES_MAX, "kv_lease_revoke_args.leases");
-    for (const item of value.leases) writer.fixedOpaque(item, 8, "kv_lease_revoke_args.leases");
-    writer.bool(value.onlyLate, "kv_lease_revoke_args.only_late");
-  },
-  decode(reader) {
-    const leases: KvLease[] = [];
-    for (let left = reader.arrayLength(KV_LEASES_MAX, 8, "kv_lease_revoke_args.leases"); left > 0; left--)
-      leases.push(reader.fixedOpaque(8, "kv_lease_revoke_args.leases"));
-    return { leases, onlyLate: reader.bool("kv_lease_revoke_args.only_late") };
-  },
-};
-
-/** struct kv_lease_revoke_ok */
-export interface KvLeaseRevokeOk {
-  /** leases ended by this call, not counting those that had already ended */
-  readonly ended: number;
-  /** keys */
-  readonly deleted: number;
-}
-export const kvLeaseRevokeOkCodec: Codec<KvLeaseRevokeOk> = {
-  encode(writer, value) {
-    writer.uint32(value.ended, "kv_lease_revoke_ok.ended");
-    writer.uint32(value.deleted, "kv_lease_revoke_ok.deleted");
-  },
-  decode(reader) {
-    return {
-      ended: reader.uint32("kv_lease_revoke_ok.ended"),
-      deleted: reader.uint32("kv_lease_revoke_ok.deleted"),
-    };
-  },
-};
-
-/** union kv_lease_revoke_result */
-export type KvLeaseRevokeResult =
-  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvLeaseRevokeOk }
-  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
-export const kvLeaseRevokeResultCodec: Codec<KvLeaseRevokeResult> = {
-  encode(writer, value) {
-    kvStatusCodec.encode(writer, value.status);
-    switch (value.status) {
-      case KvStatus.KV_OK:
-        kvLeaseRevokeOkCodec.encode(writer, value.ok);
-        break;
-      default:
-        writer.string(value.message, KV_TEXT_MAX, "kv_lease_revoke_result.message");
-    }
-  },
-  decode(reader) {
-    const status = kvStatusCodec.decode(reader);
-    switch (status) {
-      case KvStatus.KV_OK:
-        return { status, ok: kvLeaseRevokeOkCodec.decode(reader) };
-      default:
-        return { status, message: reader.string(KV_TEXT_MAX, "kv_lease_revoke_result.message") };
-    }
-  },
-};
-
-/** struct kv_lease_revoke_res */
-export interface KvLeaseRevokeRes {
-  readonly header: KvHeader;
-  readonly result: KvLeaseRevokeResult;
-}
-export const kvLeaseRevokeResCodec: Codec<KvLeaseRevokeRes> = {
-  encode(writer, value) {
-    kvHeaderCodec.encode(writer, value.header);
-    kvLeaseRevokeResultCodec.encode(writer, value.result);
-  },
-  decode(reader) {
-    return { header: kvHeaderCodec.decode(reader), result: kvLeaseRevokeResultCodec.decode(reader) };
-  },
-};
-
-/** struct kv_leases_args */
-export interface KvLeasesArgs {
-  /** zeros at first; to continue, the previous answer's next */
-  readonly from: KvLease;
-  readonly consistency: KvConsistency;
-}
-export const kvLeasesArgsCodec: Codec<KvLeasesArgs> = {
-  encode(writer, value) {
-    writer.fixedOpaque(value.from, 8, "kv_leases_args.from");
-    kvConsistencyCodec.encode(writer, value.consistency);
-  },
-  decode(reader) {
-    return {
-      from: reader.fixedOpaque(8, "kv_leases_args.from"),
-      consistency: kvConsistencyCodec.decode(reader),
-    };
-  },
-};
-
-/** struct kv_lease_state */
-export interface KvLeaseState {
-  readonly lease: KvLease;
-  readonly ttlMs: number;
-  /** 0: it is about to end */
-  readonly leftMs: number;
-  readonly keys: number;
-}
-export const kvLeaseStateCodec: Codec<KvLeaseState> = {
-  encode(writer, value) {
-    writer.fixedOpaque(value.lease, 8, "kv_lease_state.lease");
-    writer.uint32(value.ttlMs, "kv_lease_state.ttl_ms");
-    writer.uint32(value.leftMs, "kv_lease_state.left_ms");
-    writer.uint32(value.keys, "kv_lease_state.keys");
-  },
-  decode(reader) {
-    return {
-      lease: reader.fixedOpaque(8, "kv_lease_state.lease"),
-      ttlMs: reader.uint32("kv_lease_state.ttl_ms"),
-      leftMs: reader.uint32("kv_lease_state.left_ms"),
-      keys: reader.uint32("kv_lease_state.keys"),
-    };
-  },
-};
-
-/** Sorted by name. Places in the queues of locks are not listed. */
-export interface KvLeasesOk {
-  readonly leases: readonly KvLeaseState[];
-  /** zeros: there are no more */
-  readonly next: KvLease;
-}
-export const kvLeasesOkCodec: Codec<KvLeasesOk> = {
-  encode(writer, value) {
-    writer.arrayLength(value.leases, KV_LEASES_MAX, "kv_leases_ok.leases");
-    for (const item of value.leases) kvLeaseStateCodec.encode(writer, item);
-    writer.fixedOpaque(value.next, 8, "kv_leases_ok.next");
-  },
-  decode(reader) {
-    const leases: KvLeaseState[] = [];
-    for (let left = reader.arrayLength(KV_LEASES_MAX, 20, "kv_leases_ok.leases"); left > 0; left--)
-      leases.push(kvLeaseStateCodec.decode(reader));
-    return { leases, next: reader.fixedOpaque(8, "kv_leases_ok.next") };
-  },
-};
-
-/** union kv_leases_result */
-export type KvLeasesResult =
-  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvLeasesOk }
-  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
-export const kvLeasesResultCodec: Codec<KvLeasesResult> = {
-  encode(writer, value) {
-    kvStatusCodec.encode(writer, value.status);
-    switch (value.status) {
-      case KvStatus.KV_OK:
-        kvLeasesOkCodec.encode(writer, value.ok);
-        break;
-      default:
-        writer.string(value.message, KV_TEXT_MAX, "kv_leases_result.message");
-    }
-  },
-  decode(reader) {
-    const status = kvStatusCodec.decode(reader);
-    switch (status) {
-      case KvStatus.KV_OK:
-        return { status, ok: kvLeasesOkCodec.decode(reader) };
-      default:
-        return { status, message: reader.string(KV_TEXT_MAX, "kv_leases_result.message") };
-    }
-  },
-};
-
-/** struct kv_leases_res */
-export interface KvLeasesRes {
-  readonly header: KvHeader;
-  readonly result: KvLeasesResult;
-}
-export const kvLeasesResCodec: Codec<KvLeasesRes> = {
-  encode(writer, value) {
-    kvHeaderCodec.encode(writer, value.header);
-    kvLeasesResultCodec.encode(writer, value.result);
-  },
-  decode(reader) {
-    return { header: kvHeaderCodec.decode(reader), result: kvLeasesResultCodec.decode(reader) };
-  },
-};
-
-/**
- * A lock is a queue: the first client in it holds the lock, and the others wait their turn. It takes three
- * calls:
- *
- *     kv_lock_args args = { .sequence = ++sequence, .name = { 4, "jobs" }, .ttl_ms = 10000 };
- *     kv_lock_res *res = kv_lock_1(&args, clnt);                      returns a place in the queue
- *
- *     kv_lock_wait_args wait = { .place = place, .wait_ms = 20000 };
- *     res = kv_lock_wait_1(&wait, clnt);                              repeat until ok.held is true; then, to
- *     keep the lock,
- *                                                                     repeat with wait_ms 0 every third of
- *                                                                     ttl_ms
- *     kv_delete_args free = { .key = place };
- *     kv_delete_1(&free, clnt);
- *
- * A LOCK ALONE PROTECTS NOTHING. A program that was paused for a while does not know that it has lost the
- * lock. So the
- * holder must stop by itself once valid_ms have passed, counted from before it sent the call. It must also
- * pass its
- * ticket to every resource that it changes, and the resource must reject tickets lower than the highest it
- * has seen.
- * Within this store the place serves that purpose: have each transaction check that the key of the place
- * exists (a
- * kv_check for create_revision = ticket), and a late write changes nothing.
- *
- * The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16
- * hex digits;
- * you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the
- * leader,
- * its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs"
- * begin with
- * "jobs/00", so keep no other keys under that prefix.
- */
-export interface KvLockArgs {
-  readonly session: KvSession;
-  readonly sequence: number;
-  readonly name: KvKey;
-  /** stored under the key of the place */
-  readonly value: KvValue;
-  /** as for a lease: a holder or waiter that is silent this long loses its place */
-  readonly ttlMs: number;
-  /** if the lock is held, return KV_CONFLICT instead of joining the queue */
-  readonly onlyIfFree: boolean;
-}
-export const kvLockArgsCodec: Codec<KvLockArgs> = {
-  encode(writer, value) {
-    writer.fixedOpaque(value.session, KV_SESSION_SIZE, "kv_lock_args.session");
-    writer.uhyperNumber(value.sequence, "kv_lock_args.sequence");
-    writer.varOpaque(value.name, KV_KEY_MAX, "kv_lock_args.name");
-    writer.varOpaque(value.value, KV_VALUE_MAX, "kv_lock_args.value");
-    writer.uint32(value.ttlMs, "kv_lock_args.ttl_ms");
-    writer.bool(value.onlyIfFree, "kv_lock_args.only_if_free");
-  },
-  decode(reader) {
-    return {
-      session: reader.fixedOpaque(KV_SESSION_SIZE, "kv_lock_args.session"),
-      sequence: reader.uhyperNumber("kv_lock_args.sequence"),
-      name: reader.varOpaque(KV_KEY_MAX, "kv_lock_args.name"),
-      value: reader.varOpaque(KV_VALUE_MAX, "kv_lock_args.value"),
-      ttlMs: reader.uint32("kv_lock_args.ttl_ms"),
-      onlyIfFree: reader.bool("kv_lock_args.only_if_free"),
-    };
-  },
-};
-
-/** struct kv_lock_wait_args */
-export interface KvLockWaitArgs {
-  readonly place: KvKey;
-  /** at most KV_WAIT_MAX_MS; returns sooner when the place is first, or after ttl_ms / 2 */
-  readonly waitMs: number;
-}
-export const kvLockWaitArgsCodec: Codec<KvLockWaitArgs> = {
-  encode(writer, value) {
-    writer.varOpaque(value.place, KV_KEY_MAX, "kv_lock_wait_args.place");
-    writer.uint32(value.waitMs, "kv_lock_wait_args.wait_ms");
-  },
-  decode(reader) {
-    return {
-      place: reader.varOpaque(KV_KEY_MAX, "kv_lock_wait_args.place"),
-      waitMs: reader.uint32("kv_lock_wait_args.wait_ms"),
-    };
-  },
-};
-
-/** struct kv_lock_ok */
-export interface KvLockOk {
-  readonly place: KvKey;
-  /** create_revision of the place: greater than the ticket of every earlier holder */
-  readonly ticket: KvRevision;
-  readonly held: boolean;
-  /** the place lasts at least this long, counted from before the call was sent */
-  readonly validMs: number;
-  /** the place just ahead in the queue; empty if this one is first */
-  readonly behind: KvKey;
-  /** of the store: KV_WATCH from revision + 1 reports when the place ahead is freed */
-  readonly revision: KvRevision;
-}
-export const kvLockOkCodec: Codec<KvLockOk> = {
-  encode(writer, value) {
-    writer.varOpaque(value.place, KV_KEY_MAX, "kv_lock_ok.place");
-    writer.uhyperNumber(value.ticket, "kv_lock_ok.ticket");
-    writer.bool(value.held, "kv_lock_ok.held");
-    writer.uint32(value.validMs, "kv_lock_ok.valid_ms");
-    writer.varOpaque(value.behind, KV_KEY_MAX, "kv_lock_ok.behind");
-    writer.uhyperNumber(value.revision, "kv_lock_ok.revision");
-  },
-  decode(reader) {
-    return {
-      place: reader.varOpaque(KV_KEY_MAX, "kv_lock_ok.place"),
-      ticket: reader.uhyperNumber("kv_lock_ok.ticket"),
-      held: reader.bool("kv_lock_ok.held"),
-      validMs: reader.uint32("kv_lock_ok.valid_ms"),
-      behind: reader.varOpaque(KV_KEY_MAX, "kv_lock_ok.behind"),
-      revision: reader.uhyperNumber("kv_lock_ok.revision"),
-    };
-  },
-};
-
-/** KV_GONE: the place was lost, because it was not renewed in time or its key was deleted. */
-export type KvLockResult =
-  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvLockOk }
-  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
-export const kvLockResultCodec: Codec<KvLockResult> = {
-  encode(writer, value) {
-    kvStatusCodec.encode(writer, value.status);
-    switch (value.status) {
-      case KvStatus.KV_OK:
-        kvLockOkCodec.encode(writer, value.ok);
-        break;
-      default:
-        writer.string(value.message, KV_TEXT_MAX, "kv_lock_result.message");
-    }
-  },
-  decode(reader) {
-    const status = kvStatusCodec.decode(reader);
-    switch (status) {
-      case KvStatus.KV_OK:
-        return { status, ok: kvLockOkCodec.decode(reader) };
-      default:
-        return { status, message: reader.string(KV_TEXT_MAX, "kv_lock_result.message") };
-    }
-  },
-};
-
-/** struct kv_lock_res */
-export interface KvLockRes {
-  readonly header: KvHeader;
-  readonly result: KvLockResult;
-}
-export const kvLockResCodec: Codec<KvLockRes> = {
-  encode(writer, value) {
-    kvHeaderCodec.encode(writer, value.header);
-    kvLockResultCodec.encode(writer, value.result);
-  },
-  decode(reader) {
-    return { header: kvHeaderCodec.decode(reader), result: kvLockResultCodec.decode(reader) };
   },
 };
 
@@ -3762,131 +3897,7 @@ export const kvWhoamiResCodec: Codec<KvWhoamiRes> = {
   },
 };
 
-/**
- * KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains.
- * Counters start
- * at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
- */
-export const KV_METRICS_MAX = 4096;
-
-/** struct kv_metric */
-export interface KvMetric {
-  /** such as sundial_calls_total */
-  readonly name: string;
-  /** such as procedure="put",status="OK"; later versions may have more */
-  readonly labels: string;
-  readonly value: number;
-}
-export const kvMetricCodec: Codec<KvMetric> = {
-  encode(writer, value) {
-    writer.string(value.name, KV_TEXT_MAX, "kv_metric.name");
-    writer.string(value.labels, KV_TEXT_MAX, "kv_metric.labels");
-    writer.double(value.value, "kv_metric.value");
-  },
-  decode(reader) {
-    return {
-      name: reader.string(KV_TEXT_MAX, "kv_metric.name"),
-      labels: reader.string(KV_TEXT_MAX, "kv_metric.labels"),
-      value: reader.double("kv_metric.value"),
-    };
-  },
-};
-
-/** struct kv_metrics_res */
-export interface KvMetricsRes {
-  readonly header: KvHeader;
-  readonly metrics: readonly KvMetric[];
-}
-export const kvMetricsResCodec: Codec<KvMetricsRes> = {
-  encode(writer, value) {
-    kvHeaderCodec.encode(writer, value.header);
-    writer.arrayLength(value.metrics, KV_METRICS_MAX, "kv_metrics_res.metrics");
-    for (const item of value.metrics) kvMetricCodec.encode(writer, item);
-  },
-  decode(reader) {
-    const header = kvHeaderCodec.decode(reader);
-    const metrics: KvMetric[] = [];
-    for (let left = reader.arrayLength(KV_METRICS_MAX, 16, "kv_metrics_res.metrics"); left > 0; left--)
-      metrics.push(kvMetricCodec.decode(reader));
-    return { header, metrics };
-  },
-};
-
-/** KV_JOURNAL returns a server's recent events: elections, membership changes, snapshots and problems. */
-export const KV_LINES_MAX = 256;
-
-/** enum kv_severity */
-export const KvSeverity = {
-  KV_INFO: 0,
-  /** somebody should look at it */
-  KV_WARNING: 1,
-  /** something does not work */
-  KV_ERROR: 2,
-} as const;
-export type KvSeverity = (typeof KvSeverity)[keyof typeof KvSeverity];
-export const kvSeverityCodec: Codec<KvSeverity> = {
-  encode(writer, value) {
-    writer.int32(checkKvSeverity(value), "kv_severity");
-  },
-  decode(reader) {
-    return reader.enumValue(checkKvSeverity, "kv_severity");
-  },
-};
-
-function checkKvSeverity(value: number): KvSeverity {
-  switch (value) {
-    case KvSeverity.KV_INFO:
-    case KvSeverity.KV_WARNING:
-    case KvSeverity.KV_ERROR:
-      return value;
-    default:
-      throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "kv_severity");
-  }
-}
-
-/** struct kv_line */
-export interface KvLine {
-  /** since 1970, by the clock of the server */
-  readonly timeMs: number;
-  readonly severity: KvSeverity;
-  readonly text: string;
-}
-export const kvLineCodec: Codec<KvLine> = {
-  encode(writer, value) {
-    writer.uhyperNumber(value.timeMs, "kv_line.time_ms");
-    kvSeverityCodec.encode(writer, value.severity);
-    writer.string(value.text, KV_TEXT_MAX, "kv_line.text");
-  },
-  decode(reader) {
-    return {
-      timeMs: reader.uhyperNumber("kv_line.time_ms"),
-      severity: kvSeverityCodec.decode(reader),
-      text: reader.string(KV_TEXT_MAX, "kv_line.text"),
-    };
-  },
-};
-
-/** struct kv_journal_res */
-export interface KvJournalRes {
-  readonly header: KvHeader;
-  /** the latest ones, oldest first */
-  readonly lines: readonly KvLine[];
-}
-export const kvJournalResCodec: Codec<KvJournalRes> = {
-  encode(writer, value) {
-    kvHeaderCodec.encode(writer, value.header);
-    writer.arrayLength(value.lines, KV_LINES_MAX, "kv_journal_res.lines");
-    for (const item of value.lines) kvLineCodec.encode(writer, item);
-  },
-  decode(reader) {
-    const header = kvHeaderCodec.decode(reader);
-    const lines: KvLine[] = [];
-    for (let left = reader.arrayLength(KV_LINES_MAX, 16, "kv_journal_res.lines"); left > 0; left--)
-      lines.push(kvLineCodec.decode(reader));
-    return { header, lines };
-  },
-};
-
+/** Program 536890198, version 1, over TCP. KV_NULL does nothing, and shows that a server answers. */
 export const KV_PROGRAM = 0x20004b56;
 export const KV_V1 = 1;
 

@@ -13,6 +13,21 @@
 // created it and the one that last changed it, and the store can be read as it was at an older revision.
 //
 // 64-bit numbers, including revisions and sequences, must be below 2^53. Larger ones get GARBAGE_ARGS.
+//
+// The procedures, in the order of this file; their numbers are at its end. An older server answers PROC_UNAVAIL to those
+// that it does not know (docs/upgrading.md).
+//
+//     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
+//     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key)
+//     Transactions       KV_TXN
+//     Watches            KV_WATCH
+//     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
+//     Locks              KV_LOCK, KV_LOCK_WAIT
+//     Servers            KV_STATUS, KV_REPLICAS (who has a write), KV_METRICS, KV_JOURNAL (the log), KV_MEMBERS,
+//                        KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+//     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
+//     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
+//     Rights             KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
 
 package kv
 
@@ -720,6 +735,1524 @@ func WriteKvRangeRes(w *xdr.Writer, v KvRangeRes) {
 	WriteKvRangeResult(w, v.Result)
 }
 
+type KvSpan struct {
+	Start KvKey
+	End   KvKey
+}
+
+func ReadKvSpan(r *xdr.Reader) (v KvSpan) {
+	v.Start = ReadKvKey(r)
+	v.End = ReadKvKey(r)
+	return v
+}
+
+func WriteKvSpan(w *xdr.Writer, v KvSpan) {
+	WriteKvKey(w, v.Start)
+	WriteKvKey(w, v.End)
+}
+
+// KV_LIST reads a span, with start and end as in KV_RANGE: forwards or backwards, with or without values, by level, or
+// as a count of keys. The cost of a call is proportional to the size of its answer.
+//
+// Listing by level shows keys as ls shows files. Keys that are equal up to and including a separator collapse into one
+// entry, which ends with that separator. Separators in the prefix that a key shares with the start of the span are
+// ignored. With the keys a, dir/b, dir/c and dir/sub/d, and the separator '/':
+//
+//	the whole store             a, dir/
+//	from "dir/" to "dir0"       dir/b, dir/c, dir/sub/
+//
+// So an entry with a separator at its end is a level, unless it is the start of the span itself.
+type KvListWhat int32
+
+const (
+	// keys with their values
+	KV_LIST_PAIRS KvListWhat = 0
+	// keys only
+	KV_LIST_KEYS KvListWhat = 1
+	// keys only, by level
+	KV_LIST_LEVELS KvListWhat = 2
+	// only the number of keys
+	KV_LIST_COUNT KvListWhat = 3
+)
+
+func (v KvListWhat) name() string {
+	switch v {
+	case KV_LIST_PAIRS:
+		return "KV_LIST_PAIRS"
+	case KV_LIST_KEYS:
+		return "KV_LIST_KEYS"
+	case KV_LIST_LEVELS:
+		return "KV_LIST_LEVELS"
+	case KV_LIST_COUNT:
+		return "KV_LIST_COUNT"
+	}
+	return ""
+}
+
+func (v KvListWhat) String() string {
+	return xdr.EnumText(v.name(), int32(v))
+}
+
+func ReadKvListWhat(r *xdr.Reader) (v KvListWhat) {
+	v = KvListWhat(r.Int32())
+	r.Member(v.name() != "", int32(v), "kv_list_what")
+	return v
+}
+
+func WriteKvListWhat(w *xdr.Writer, v KvListWhat) {
+	w.Member(v.name() != "", int32(v), "kv_list_what")
+	w.Int32(int32(v))
+}
+
+type KvListArgs struct {
+	Span KvSpan
+	What KvListWhat
+	// the last key comes first
+	Backwards bool
+	// for KV_LIST_LEVELS: a byte, such as '/'
+	Separator uint32
+	// maximum number of pairs or keys; 0: KV_RANGE_MAX, or no limit for a count
+	Limit uint32
+	// the revision to read at; 0: the current one
+	Revision    KvRevision
+	Consistency KvConsistency
+	// empty at first; to continue, the previous answer's next
+	From KvKey
+}
+
+func ReadKvListArgs(r *xdr.Reader) (v KvListArgs) {
+	v.Span = ReadKvSpan(r)
+	v.What = ReadKvListWhat(r)
+	v.Backwards = r.Bool()
+	v.Separator = r.Uint32()
+	v.Limit = r.Uint32()
+	v.Revision = ReadKvRevision(r)
+	v.Consistency = ReadKvConsistency(r)
+	v.From = ReadKvKey(r)
+	return v
+}
+
+func WriteKvListArgs(w *xdr.Writer, v KvListArgs) {
+	WriteKvSpan(w, v.Span)
+	WriteKvListWhat(w, v.What)
+	w.Bool(v.Backwards)
+	w.Uint32(v.Separator)
+	w.Uint32(v.Limit)
+	WriteKvRevision(w, v.Revision)
+	WriteKvConsistency(w, v.Consistency)
+	WriteKvKey(w, v.From)
+}
+
+// An answer that grows large or takes long may stop before the limit, and may even have no entries. If next is not
+// empty, there is more: call again with from = next, the revision of this answer, and the other arguments unchanged.
+type KvListOk struct {
+	// for KV_LIST_PAIRS
+	Pairs []KvPair
+	// for KV_LIST_KEYS and KV_LIST_LEVELS
+	Keys []KvKey
+	// of pairs or keys, in this answer
+	Count uint64
+	Next  KvKey
+	// the revision that was read
+	Revision KvRevision
+}
+
+func ReadKvListOk(r *xdr.Reader) (v KvListOk) {
+	v.Pairs = xdr.ReadArray(r, KV_RANGE_MAX, 32, ReadKvPair, "kv_list_ok.pairs")
+	v.Keys = xdr.ReadArray(r, KV_RANGE_MAX, 4, ReadKvKey, "kv_list_ok.keys")
+	v.Count = r.Uint64()
+	v.Next = ReadKvKey(r)
+	v.Revision = ReadKvRevision(r)
+	return v
+}
+
+func WriteKvListOk(w *xdr.Writer, v KvListOk) {
+	xdr.WriteArray(w, v.Pairs, KV_RANGE_MAX, WriteKvPair, "kv_list_ok.pairs")
+	xdr.WriteArray(w, v.Keys, KV_RANGE_MAX, WriteKvKey, "kv_list_ok.keys")
+	w.Uint64(v.Count)
+	WriteKvKey(w, v.Next)
+	WriteKvRevision(w, v.Revision)
+}
+
+type KvListResult struct {
+	Status  KvStatus
+	Ok      *KvListOk
+	Message string
+}
+
+func ReadKvListResult(r *xdr.Reader) (v KvListResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(28, "kv_list_result.ok") {
+			v.Ok = new(KvListOk)
+			*v.Ok = ReadKvListOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_list_result.message")
+	}
+	return v
+}
+
+func WriteKvListResult(w *xdr.Writer, v KvListResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_list_result.ok") {
+			WriteKvListOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_list_result.message")
+	}
+}
+
+type KvListRes struct {
+	Header KvHeader
+	Result KvListResult
+}
+
+func ReadKvListRes(r *xdr.Reader) (v KvListRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvListResult(r)
+	return v
+}
+
+func WriteKvListRes(w *xdr.Writer, v KvListRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvListResult(w, v.Result)
+}
+
+// KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it expires.
+//
+// Whoever may read a key learns the time that its lease has left. The name of the lease is told to administrators
+// alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is read may
+// come without its lease.
+const KV_WITH_VALUES = 1
+
+// has no effect for a caller who may not administer
+const KV_WITH_LEASE_NAMES = 2
+
+// as KV_LIST_LEVELS
+const KV_BY_LEVEL = 4
+
+const KV_BACKWARDS = 8
+
+type KvEntriesArgs struct {
+	// as in KV_RANGE; if end equals start and is not empty: that key only
+	Span KvSpan
+	// bitwise OR of the four flags above
+	Flags uint32
+	// for KV_BY_LEVEL: a byte, such as '/'
+	Separator uint32
+	// maximum number of entries; 0: KV_RANGE_MAX
+	Limit uint32
+	// the revision to read at; 0: the current one
+	Revision    KvRevision
+	Consistency KvConsistency
+	// empty at first; to continue, the previous answer's next
+	From KvKey
+}
+
+func ReadKvEntriesArgs(r *xdr.Reader) (v KvEntriesArgs) {
+	v.Span = ReadKvSpan(r)
+	v.Flags = r.Uint32()
+	v.Separator = r.Uint32()
+	v.Limit = r.Uint32()
+	v.Revision = ReadKvRevision(r)
+	v.Consistency = ReadKvConsistency(r)
+	v.From = ReadKvKey(r)
+	return v
+}
+
+func WriteKvEntriesArgs(w *xdr.Writer, v KvEntriesArgs) {
+	WriteKvSpan(w, v.Span)
+	w.Uint32(v.Flags)
+	w.Uint32(v.Separator)
+	w.Uint32(v.Limit)
+	WriteKvRevision(w, v.Revision)
+	WriteKvConsistency(w, v.Consistency)
+	WriteKvKey(w, v.From)
+}
+
+type KvEntry struct {
+	// the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0
+	Pair      KvPair
+	ValueSize uint32
+	// zeros: none, not told, or the key is a place in the queue of a lock
+	Lease KvLease
+	// of the lease; 0: the key does not expire
+	TtlMs uint32
+	// until it expires, unless it is renewed
+	LeftMs uint32
+}
+
+func ReadKvEntry(r *xdr.Reader) (v KvEntry) {
+	v.Pair = ReadKvPair(r)
+	v.ValueSize = r.Uint32()
+	v.Lease = ReadKvLease(r)
+	v.TtlMs = r.Uint32()
+	v.LeftMs = r.Uint32()
+	return v
+}
+
+func WriteKvEntry(w *xdr.Writer, v KvEntry) {
+	WriteKvPair(w, v.Pair)
+	w.Uint32(v.ValueSize)
+	WriteKvLease(w, v.Lease)
+	w.Uint32(v.TtlMs)
+	w.Uint32(v.LeftMs)
+}
+
+// If next is not empty, there is more: continue as with KV_LIST.
+type KvEntriesOk struct {
+	Entries []KvEntry
+	Next    KvKey
+	// the revision that was read
+	Revision KvRevision
+}
+
+func ReadKvEntriesOk(r *xdr.Reader) (v KvEntriesOk) {
+	v.Entries = xdr.ReadArray(r, KV_RANGE_MAX, 52, ReadKvEntry, "kv_entries_ok.entries")
+	v.Next = ReadKvKey(r)
+	v.Revision = ReadKvRevision(r)
+	return v
+}
+
+func WriteKvEntriesOk(w *xdr.Writer, v KvEntriesOk) {
+	xdr.WriteArray(w, v.Entries, KV_RANGE_MAX, WriteKvEntry, "kv_entries_ok.entries")
+	WriteKvKey(w, v.Next)
+	WriteKvRevision(w, v.Revision)
+}
+
+type KvEntriesResult struct {
+	Status  KvStatus
+	Ok      *KvEntriesOk
+	Message string
+}
+
+func ReadKvEntriesResult(r *xdr.Reader) (v KvEntriesResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(16, "kv_entries_result.ok") {
+			v.Ok = new(KvEntriesOk)
+			*v.Ok = ReadKvEntriesOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_entries_result.message")
+	}
+	return v
+}
+
+func WriteKvEntriesResult(w *xdr.Writer, v KvEntriesResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_entries_result.ok") {
+			WriteKvEntriesOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_entries_result.message")
+	}
+}
+
+type KvEntriesRes struct {
+	Header KvHeader
+	Result KvEntriesResult
+}
+
+func ReadKvEntriesRes(r *xdr.Reader) (v KvEntriesRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvEntriesResult(r)
+	return v
+}
+
+func WriteKvEntriesRes(w *xdr.Writer, v KvEntriesRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvEntriesResult(w, v.Result)
+}
+
+type KvEventKind int32
+
+const (
+	KV_EVENT_PUT    KvEventKind = 0
+	KV_EVENT_DELETE KvEventKind = 1
+)
+
+func (v KvEventKind) name() string {
+	switch v {
+	case KV_EVENT_PUT:
+		return "KV_EVENT_PUT"
+	case KV_EVENT_DELETE:
+		return "KV_EVENT_DELETE"
+	}
+	return ""
+}
+
+func (v KvEventKind) String() string {
+	return xdr.EnumText(v.name(), int32(v))
+}
+
+func ReadKvEventKind(r *xdr.Reader) (v KvEventKind) {
+	v = KvEventKind(r.Int32())
+	r.Member(v.name() != "", int32(v), "kv_event_kind")
+	return v
+}
+
+func WriteKvEventKind(w *xdr.Writer, v KvEventKind) {
+	w.Member(v.name() != "", int32(v), "kv_event_kind")
+	w.Int32(int32(v))
+}
+
+type KvEvent struct {
+	Kind KvEventKind
+	// mod_revision is that of the change; a delete sets only mod_revision and key
+	Pair KvPair
+	// NULL if there was none, or it is no longer known, too large or not requested
+	Previous *KvPair
+}
+
+func ReadKvEvent(r *xdr.Reader) (v KvEvent) {
+	v.Kind = ReadKvEventKind(r)
+	v.Pair = ReadKvPair(r)
+	v.Previous = xdr.ReadOptional(r, 32, ReadKvPair, "kv_event.previous")
+	return v
+}
+
+func WriteKvEvent(w *xdr.Writer, v KvEvent) {
+	WriteKvEventKind(w, v.Kind)
+	WriteKvPair(w, v.Pair)
+	xdr.WriteOptional(w, v.Previous, WriteKvPair)
+}
+
+// KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is proportional to the
+// size of its answer.
+type KvHistoryArgs struct {
+	Key KvKey
+	// maximum number of changes; 0: KV_EVENTS_MAX
+	Limit uint32
+	// the latest one to report; 0: the current one. To continue, the answer's next
+	Revision    KvRevision
+	Consistency KvConsistency
+}
+
+func ReadKvHistoryArgs(r *xdr.Reader) (v KvHistoryArgs) {
+	v.Key = ReadKvKey(r)
+	v.Limit = r.Uint32()
+	v.Revision = ReadKvRevision(r)
+	v.Consistency = ReadKvConsistency(r)
+	return v
+}
+
+func WriteKvHistoryArgs(w *xdr.Writer, v KvHistoryArgs) {
+	WriteKvKey(w, v.Key)
+	w.Uint32(v.Limit)
+	WriteKvRevision(w, v.Revision)
+	WriteKvConsistency(w, v.Consistency)
+}
+
+type KvHistoryOk struct {
+	// without previous pairs
+	Events []KvEvent
+	// 0: there are no more
+	Next KvRevision
+	// with next = 0: there may have been older changes, which were compacted
+	CutOff bool
+}
+
+func ReadKvHistoryOk(r *xdr.Reader) (v KvHistoryOk) {
+	v.Events = xdr.ReadArray(r, KV_EVENTS_MAX, 40, ReadKvEvent, "kv_history_ok.events")
+	v.Next = ReadKvRevision(r)
+	v.CutOff = r.Bool()
+	return v
+}
+
+func WriteKvHistoryOk(w *xdr.Writer, v KvHistoryOk) {
+	xdr.WriteArray(w, v.Events, KV_EVENTS_MAX, WriteKvEvent, "kv_history_ok.events")
+	WriteKvRevision(w, v.Next)
+	w.Bool(v.CutOff)
+}
+
+type KvHistoryResult struct {
+	Status  KvStatus
+	Ok      *KvHistoryOk
+	Message string
+}
+
+func ReadKvHistoryResult(r *xdr.Reader) (v KvHistoryResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(16, "kv_history_result.ok") {
+			v.Ok = new(KvHistoryOk)
+			*v.Ok = ReadKvHistoryOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_history_result.message")
+	}
+	return v
+}
+
+func WriteKvHistoryResult(w *xdr.Writer, v KvHistoryResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_history_result.ok") {
+			WriteKvHistoryOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_history_result.message")
+	}
+}
+
+type KvHistoryRes struct {
+	Header KvHeader
+	Result KvHistoryResult
+}
+
+func ReadKvHistoryRes(r *xdr.Reader) (v KvHistoryRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvHistoryResult(r)
+	return v
+}
+
+func WriteKvHistoryRes(w *xdr.Writer, v KvHistoryRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvHistoryResult(w, v.Result)
+}
+
+// KV_TXN changes several keys atomically. A transaction is a list of branches, and only the first branch whose checks
+// all hold is executed. Each branch says "if this holds, do that"; a final branch without checks is the "else".
+//
+// This moves a job from one queue to another, unless another client was faster or the target key exists:
+//
+//	kv_check checks[] = {
+//	    { .key = from, .number = job->mod_revision },
+//	    { .key = to },
+//	};
+//	kv_op ops[] = {
+//	    { .kind = KV_OP_DELETE, .key = from },
+//	    { .kind = KV_OP_PUT, .key = to, .value = job->value },
+//	    { .kind = KV_OP_ADD, .key = { 5, "moved" }, .number = 1 },
+//	};
+//	kv_branch branch = { .checks = { 2, checks }, .ops = { 3, ops } };
+//	kv_txn_args args = { .sequence = ++sequence, .branches = { 1, &branch } };
+//	memcpy(args.session, session, sizeof args.session);
+//
+// Fields that a check or an operation does not use must be empty or 0. Otherwise the call returns KV_INVALID, with a
+// message that names the field. KV_INVALID, KV_TOO_LARGE and KV_CONFLICT change nothing. A transaction costs as much as
+// a write, even if it only reads.
+//
+// in one call; at least one is required
+const KV_BRANCHES_MAX = 16
+
+// operations in one call, checks in one call, and keys that one call changes
+const KV_OPS_MAX = 1000
+
+// in one call, see KV_SPAN_CHANGE
+const KV_LOOKS_MAX = 10000
+
+// What a check compares. For a missing key, all numbers are 0 and no value compares equal. However, KV_LESS and
+// KV_AT_MOST never hold for the revisions of a missing key; otherwise "not changed since" would hold for a key that has
+// been deleted.
+type KvField int32
+
+const (
+	// so a check that sets only key means "this key does not exist"
+	KV_MOD_REVISION    KvField = 0
+	KV_CREATE_REVISION KvField = 1
+	KV_KEY_VERSION     KvField = 2
+	// compared byte by byte; more than 16 MiB in one call is KV_TOO_LARGE
+	KV_VALUE KvField = 3
+	// the value as a decimal number, as written by KV_OP_ADD
+	KV_NUMBER KvField = 4
+	// how many keys there are from key to end, as in KV_RANGE
+	KV_SPAN_COUNT KvField = 5
+	// the revision of the last change in that span, deletions included. KV_COMPACTED if
+	// that is no longer known. KV_TOO_LARGE if both the keys in the span and the changes
+	// since the given revision exceed KV_LOOKS_MAX
+	KV_SPAN_CHANGE KvField = 6
+	// the lease that the key is bound to: value holds its eight bytes, or is empty for "no
+	// lease". KV_EQUAL and KV_NOT_EQUAL only
+	KV_KEY_LEASE KvField = 7
+)
+
+func (v KvField) name() string {
+	switch v {
+	case KV_MOD_REVISION:
+		return "KV_MOD_REVISION"
+	case KV_CREATE_REVISION:
+		return "KV_CREATE_REVISION"
+	case KV_KEY_VERSION:
+		return "KV_KEY_VERSION"
+	case KV_VALUE:
+		return "KV_VALUE"
+	case KV_NUMBER:
+		return "KV_NUMBER"
+	case KV_SPAN_COUNT:
+		return "KV_SPAN_COUNT"
+	case KV_SPAN_CHANGE:
+		return "KV_SPAN_CHANGE"
+	case KV_KEY_LEASE:
+		return "KV_KEY_LEASE"
+	}
+	return ""
+}
+
+func (v KvField) String() string {
+	return xdr.EnumText(v.name(), int32(v))
+}
+
+func ReadKvField(r *xdr.Reader) (v KvField) {
+	v = KvField(r.Int32())
+	r.Member(v.name() != "", int32(v), "kv_field")
+	return v
+}
+
+func WriteKvField(w *xdr.Writer, v KvField) {
+	w.Member(v.name() != "", int32(v), "kv_field")
+	w.Int32(int32(v))
+}
+
+type KvRelation int32
+
+const (
+	KV_EQUAL     KvRelation = 0
+	KV_NOT_EQUAL KvRelation = 1
+	// the field is less than the check's number or value
+	KV_LESS    KvRelation = 2
+	KV_GREATER KvRelation = 3
+	// with KV_SPAN_CHANGE and the revision of a read: "unchanged since I read it"
+	KV_AT_MOST  KvRelation = 4
+	KV_AT_LEAST KvRelation = 5
+)
+
+func (v KvRelation) name() string {
+	switch v {
+	case KV_EQUAL:
+		return "KV_EQUAL"
+	case KV_NOT_EQUAL:
+		return "KV_NOT_EQUAL"
+	case KV_LESS:
+		return "KV_LESS"
+	case KV_GREATER:
+		return "KV_GREATER"
+	case KV_AT_MOST:
+		return "KV_AT_MOST"
+	case KV_AT_LEAST:
+		return "KV_AT_LEAST"
+	}
+	return ""
+}
+
+func (v KvRelation) String() string {
+	return xdr.EnumText(v.name(), int32(v))
+}
+
+func ReadKvRelation(r *xdr.Reader) (v KvRelation) {
+	v = KvRelation(r.Int32())
+	r.Member(v.name() != "", int32(v), "kv_relation")
+	return v
+}
+
+func WriteKvRelation(w *xdr.Writer, v KvRelation) {
+	w.Member(v.name() != "", int32(v), "kv_relation")
+	w.Int32(int32(v))
+}
+
+type KvCheck struct {
+	Field    KvField
+	Relation KvRelation
+	Key      KvKey
+	// for KV_SPAN_COUNT and KV_SPAN_CHANGE
+	End KvKey
+	// for all fields except KV_VALUE and KV_KEY_LEASE
+	Number int64
+	// for KV_VALUE and KV_KEY_LEASE
+	Value KvValue
+}
+
+func ReadKvCheck(r *xdr.Reader) (v KvCheck) {
+	v.Field = ReadKvField(r)
+	v.Relation = ReadKvRelation(r)
+	v.Key = ReadKvKey(r)
+	v.End = ReadKvKey(r)
+	v.Number = r.Int64()
+	v.Value = ReadKvValue(r)
+	return v
+}
+
+func WriteKvCheck(w *xdr.Writer, v KvCheck) {
+	WriteKvField(w, v.Field)
+	WriteKvRelation(w, v.Relation)
+	WriteKvKey(w, v.Key)
+	WriteKvKey(w, v.End)
+	w.Int64(v.Number)
+	WriteKvValue(w, v.Value)
+}
+
+// The first four have the numbers of KV_PUT, KV_GET, KV_DELETE and KV_RANGE.
+type KvOpKind int32
+
+const (
+	// kind was left unset: KV_INVALID
+	KV_OP_NONE KvOpKind = 0
+	KV_OP_PUT  KvOpKind = 1
+	// a call can get one value, or up to KV_VALUE_MAX bytes; more is KV_TOO_LARGE
+	KV_OP_GET KvOpKind = 2
+	// deletes a key; a missing key is not an error
+	KV_OP_DELETE KvOpKind = 3
+	// reads from key to end, as in KV_RANGE; at most `number` pairs, 0: KV_RANGE_MAX
+	KV_OP_RANGE KvOpKind = 4
+	// deletes from key to end (end must not be empty); at most `number` keys, 0: all
+	KV_OP_DELETE_SPAN KvOpKind = 5
+	// adds `number` to the key's decimal value; a missing key counts as 0
+	KV_OP_ADD KvOpKind = 6
+	// puts a new key: key followed by an ever-increasing number in 16 hex digits. This
+	// lets many callers append to one queue without conflicts. KV_INVALID where the
+	// key would be among the places of a lock (KV_LOCK)
+	KV_OP_PUT_NUMBERED KvOpKind = 7
+	// a put after which the key expires as it did before. An older server answers
+	// GARBAGE_ARGS
+	KV_OP_PUT_KEEP_LEASE KvOpKind = 8
+)
+
+func (v KvOpKind) name() string {
+	switch v {
+	case KV_OP_NONE:
+		return "KV_OP_NONE"
+	case KV_OP_PUT:
+		return "KV_OP_PUT"
+	case KV_OP_GET:
+		return "KV_OP_GET"
+	case KV_OP_DELETE:
+		return "KV_OP_DELETE"
+	case KV_OP_RANGE:
+		return "KV_OP_RANGE"
+	case KV_OP_DELETE_SPAN:
+		return "KV_OP_DELETE_SPAN"
+	case KV_OP_ADD:
+		return "KV_OP_ADD"
+	case KV_OP_PUT_NUMBERED:
+		return "KV_OP_PUT_NUMBERED"
+	case KV_OP_PUT_KEEP_LEASE:
+		return "KV_OP_PUT_KEEP_LEASE"
+	}
+	return ""
+}
+
+func (v KvOpKind) String() string {
+	return xdr.EnumText(v.name(), int32(v))
+}
+
+func ReadKvOpKind(r *xdr.Reader) (v KvOpKind) {
+	v = KvOpKind(r.Int32())
+	r.Member(v.name() != "", int32(v), "kv_op_kind")
+	return v
+}
+
+func WriteKvOpKind(w *xdr.Writer, v KvOpKind) {
+	w.Member(v.name() != "", int32(v), "kv_op_kind")
+	w.Int32(int32(v))
+}
+
+// Operations run in order, and each sees the effects of the earlier ones. Only the net effect is recorded: a call makes
+// at most one change to each key.
+//
+// KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum is not
+// within 2^53. Always use it with a session: otherwise a resent call adds twice.
+//
+// KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the check that
+// the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does not exist,
+// put "0" with the lease and add; else add.
+type KvOp struct {
+	Kind   KvOpKind
+	Key    KvKey
+	End    KvKey
+	Value  KvValue
+	Number int64
+	// for puts: the key is deleted when this lease ends; zeros: no lease. KV_GONE if the
+	// lease does not exist
+	Lease KvLease
+}
+
+func ReadKvOp(r *xdr.Reader) (v KvOp) {
+	v.Kind = ReadKvOpKind(r)
+	v.Key = ReadKvKey(r)
+	v.End = ReadKvKey(r)
+	v.Value = ReadKvValue(r)
+	v.Number = r.Int64()
+	v.Lease = ReadKvLease(r)
+	return v
+}
+
+func WriteKvOp(w *xdr.Writer, v KvOp) {
+	WriteKvOpKind(w, v.Kind)
+	WriteKvKey(w, v.Key)
+	WriteKvKey(w, v.End)
+	WriteKvValue(w, v.Value)
+	w.Int64(v.Number)
+	WriteKvLease(w, v.Lease)
+}
+
+type KvBranch struct {
+	Checks []KvCheck
+	Ops    []KvOp
+}
+
+func ReadKvBranch(r *xdr.Reader) (v KvBranch) {
+	v.Checks = xdr.ReadArray(r, KV_OPS_MAX, 28, ReadKvCheck, "kv_branch.checks")
+	v.Ops = xdr.ReadArray(r, KV_OPS_MAX, 32, ReadKvOp, "kv_branch.ops")
+	return v
+}
+
+func WriteKvBranch(w *xdr.Writer, v KvBranch) {
+	xdr.WriteArray(w, v.Checks, KV_OPS_MAX, WriteKvCheck, "kv_branch.checks")
+	xdr.WriteArray(w, v.Ops, KV_OPS_MAX, WriteKvOp, "kv_branch.ops")
+}
+
+type KvTxnArgs struct {
+	Session  KvSession
+	Sequence uint64
+	Branches []KvBranch
+}
+
+func ReadKvTxnArgs(r *xdr.Reader) (v KvTxnArgs) {
+	v.Session = ReadKvSession(r)
+	v.Sequence = r.Uint64()
+	v.Branches = xdr.ReadArray(r, KV_BRANCHES_MAX, 8, ReadKvBranch, "kv_txn_args.branches")
+	return v
+}
+
+func WriteKvTxnArgs(w *xdr.Writer, v KvTxnArgs) {
+	WriteKvSession(w, v.Session)
+	w.Uint64(v.Sequence)
+	xdr.WriteArray(w, v.Branches, KV_BRANCHES_MAX, WriteKvBranch, "kv_txn_args.branches")
+}
+
+type KvOpResult struct {
+	// KV_OP_GET: one or none; KV_OP_RANGE: KV_VALUE_MAX bytes in one call, or one pair
+	Pairs []KvPair
+	// KV_OP_RANGE, KV_OP_DELETE_SPAN: the span has more keys than were read or deleted
+	More bool
+	// KV_OP_ADD: the sum; KV_OP_DELETE, KV_OP_DELETE_SPAN: how many keys are gone;
+	// KV_OP_PUT_NUMBERED: the number
+	Number int64
+}
+
+func ReadKvOpResult(r *xdr.Reader) (v KvOpResult) {
+	v.Pairs = xdr.ReadArray(r, KV_RANGE_MAX, 32, ReadKvPair, "kv_op_result.pairs")
+	v.More = r.Bool()
+	v.Number = r.Int64()
+	return v
+}
+
+func WriteKvOpResult(w *xdr.Writer, v KvOpResult) {
+	xdr.WriteArray(w, v.Pairs, KV_RANGE_MAX, WriteKvPair, "kv_op_result.pairs")
+	w.Bool(v.More)
+	w.Int64(v.Number)
+}
+
+// All changes of a call share one revision. The next revision is greater, but not always by 1.
+//
+// A resent call gets the same answer, except that results is empty if history was compacted in the meantime, or if
+// the spans that it reads have got so many new keys since that the server cannot pass over them in time.
+type KvTxnOk struct {
+	// index of the branch that was executed; check it if there is an "else"
+	Branch uint32
+	// the revision created; if nothing changed, the revision that was read
+	Revision KvRevision
+	// one for each operation
+	Results []KvOpResult
+}
+
+func ReadKvTxnOk(r *xdr.Reader) (v KvTxnOk) {
+	v.Branch = r.Uint32()
+	v.Revision = ReadKvRevision(r)
+	v.Results = xdr.ReadArray(r, KV_OPS_MAX, 16, ReadKvOpResult, "kv_txn_ok.results")
+	return v
+}
+
+func WriteKvTxnOk(w *xdr.Writer, v KvTxnOk) {
+	w.Uint32(v.Branch)
+	WriteKvRevision(w, v.Revision)
+	xdr.WriteArray(w, v.Results, KV_OPS_MAX, WriteKvOpResult, "kv_txn_ok.results")
+}
+
+type KvTxnResult struct {
+	Status KvStatus
+	Ok     *KvTxnOk
+	// for each branch, the index of the first check that failed
+	Failed  []uint32
+	Message string
+}
+
+func ReadKvTxnResult(r *xdr.Reader) (v KvTxnResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(16, "kv_txn_result.ok") {
+			v.Ok = new(KvTxnOk)
+			*v.Ok = ReadKvTxnOk(r)
+		}
+	case KV_CONFLICT:
+		v.Failed = xdr.ReadArray(r, KV_BRANCHES_MAX, 4, (*xdr.Reader).Uint32, "kv_txn_result.failed")
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_txn_result.message")
+	}
+	return v
+}
+
+func WriteKvTxnResult(w *xdr.Writer, v KvTxnResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_txn_result.ok") {
+			WriteKvTxnOk(w, *v.Ok)
+		}
+	case KV_CONFLICT:
+		xdr.WriteArray(w, v.Failed, KV_BRANCHES_MAX, (*xdr.Writer).Uint32, "kv_txn_result.failed")
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_txn_result.message")
+	}
+}
+
+type KvTxnRes struct {
+	Header KvHeader
+	Result KvTxnResult
+}
+
+func ReadKvTxnRes(r *xdr.Reader) (v KvTxnRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvTxnResult(r)
+	return v
+}
+
+func WriteKvTxnRes(w *xdr.Writer, v KvTxnRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvTxnResult(w, v.Result)
+}
+
+// KV_WATCH reports changes. It returns as soon as there is a change, or with no events after wait_ms. Call again from
+// `next`, on any server, and you receive each change exactly once, in order:
+//
+//	kv_span users = { .start = { 6, "users/" }, .end = { 6, "users0" } };
+//	kv_watch_args args = { .spans = { 1, &users }, .wait_ms = 20000 };
+//	kv_watch_res *res;
+//
+//	while ((res = kv_watch_1(&args, clnt)) != NULL && res->result.status == KV_OK) {
+//	    kv_watch_ok *ok = &res->result.kv_watch_result_u.ok;
+//	    for (u_int i = 0; i < ok->events.events_len; i++) ...
+//	    args.from = ok->next;
+//	    clnt_freeres(clnt, (xdrproc_t)xdr_kv_watch_res, (caddr_t)res);
+//	}
+//
+// A first call with from = 0 returns at once, with a `next` that is later than all previous writes. To start with the
+// current state, read it with KV_RANGE, and watch from the revision of that answer plus one.
+//
+// By default a stub times out after 25 seconds. libtirpc makes one call at a time on each CLIENT, and blocks signals
+// during the call: see examples/watch/watch.c.
+const KV_WATCH_NO_PUTS = 1
+
+const KV_WATCH_NO_DELETES = 2
+
+// return empty values
+const KV_WATCH_NO_VALUES = 4
+
+// also return the pair as it was before the change
+const KV_WATCH_PREVIOUS = 8
+
+type KvWatchArgs struct {
+	// the cluster that `from` refers to, as in kv_header; 0: any
+	Cluster uint64
+	// the first revision to report; 0: the next one to be created
+	From KvRevision
+	// as in KV_RANGE; if end equals start and is not empty: that key only
+	Spans []KvSpan
+	// bitwise OR of KV_WATCH_ flags; 0: all changes, with their values
+	Flags uint32
+	// at most KV_WAIT_MAX_MS; the server may wait up to 1/16 less
+	WaitMs uint32
+	// wait this long for more after the first change, within wait_ms; 0: answer at once
+	GatherMs uint32
+}
+
+func ReadKvWatchArgs(r *xdr.Reader) (v KvWatchArgs) {
+	v.Cluster = r.Uint64()
+	v.From = ReadKvRevision(r)
+	v.Spans = xdr.ReadArray(r, KV_SPANS_MAX, 8, ReadKvSpan, "kv_watch_args.spans")
+	v.Flags = r.Uint32()
+	v.WaitMs = r.Uint32()
+	v.GatherMs = r.Uint32()
+	return v
+}
+
+func WriteKvWatchArgs(w *xdr.Writer, v KvWatchArgs) {
+	w.Uint64(v.Cluster)
+	WriteKvRevision(w, v.From)
+	xdr.WriteArray(w, v.Spans, KV_SPANS_MAX, WriteKvSpan, "kv_watch_args.spans")
+	w.Uint32(v.Flags)
+	w.Uint32(v.WaitMs)
+	w.Uint32(v.GatherMs)
+}
+
+type KvWatchOk struct {
+	// in revision order; a revision is never split across answers
+	Events []KvEvent
+	// `from` for the next call; advances even if there were no events
+	Next KvRevision
+}
+
+func ReadKvWatchOk(r *xdr.Reader) (v KvWatchOk) {
+	v.Events = xdr.ReadArray(r, KV_EVENTS_MAX, 40, ReadKvEvent, "kv_watch_ok.events")
+	v.Next = ReadKvRevision(r)
+	return v
+}
+
+func WriteKvWatchOk(w *xdr.Writer, v KvWatchOk) {
+	xdr.WriteArray(w, v.Events, KV_EVENTS_MAX, WriteKvEvent, "kv_watch_ok.events")
+	WriteKvRevision(w, v.Next)
+}
+
+type KvWatchResult struct {
+	Status  KvStatus
+	Ok      *KvWatchOk
+	Message string
+}
+
+func ReadKvWatchResult(r *xdr.Reader) (v KvWatchResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(12, "kv_watch_result.ok") {
+			v.Ok = new(KvWatchOk)
+			*v.Ok = ReadKvWatchOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_watch_result.message")
+	}
+	return v
+}
+
+func WriteKvWatchResult(w *xdr.Writer, v KvWatchResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_watch_result.ok") {
+			WriteKvWatchOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_watch_result.message")
+	}
+}
+
+type KvWatchRes struct {
+	Header KvHeader
+	Result KvWatchResult
+}
+
+func ReadKvWatchRes(r *xdr.Reader) (v KvWatchRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvWatchResult(r)
+	return v
+}
+
+func WriteKvWatchRes(w *xdr.Writer, v KvWatchRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvWatchResult(w, v.Result)
+}
+
+// A lease is for keys that should disappear with their owner, such as the address of a service. KV_LEASE_GRANT creates
+// a lease, a put in KV_TXN binds a key to it, and KV_LEASE_RENEW restarts its timer. The lease ends when it is not
+// renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
+//
+// A lease never expires early. It may expire up to a second late, plus any time during which there was no leader, or
+// that it takes to end tens of thousands of others that are due before it. Renew
+// it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a change of
+// leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
+const KV_LEASE_MIN_MS = 2000
+
+// 30 days; in decimal, Java would not take it for an int
+const KV_LEASE_MAX_MS = 2592000000
+
+// in one call
+const KV_LEASES_MAX = 10000
+
+type KvLeaseGrantArgs struct {
+	// if the lease exists, its timer restarts with the new ttl_ms
+	Lease KvLease
+	TtlMs uint32
+	// end the lease when its last key is deleted or bound to another lease
+	EndsWithKeys bool
+}
+
+func ReadKvLeaseGrantArgs(r *xdr.Reader) (v KvLeaseGrantArgs) {
+	v.Lease = ReadKvLease(r)
+	v.TtlMs = r.Uint32()
+	v.EndsWithKeys = r.Bool()
+	return v
+}
+
+func WriteKvLeaseGrantArgs(w *xdr.Writer, v KvLeaseGrantArgs) {
+	WriteKvLease(w, v.Lease)
+	w.Uint32(v.TtlMs)
+	w.Bool(v.EndsWithKeys)
+}
+
+type KvLeaseGrantResult struct {
+	Status  KvStatus
+	Message string
+}
+
+func ReadKvLeaseGrantResult(r *xdr.Reader) (v KvLeaseGrantResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_lease_grant_result.message")
+	}
+	return v
+}
+
+func WriteKvLeaseGrantResult(w *xdr.Writer, v KvLeaseGrantResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_lease_grant_result.message")
+	}
+}
+
+type KvLeaseGrantRes struct {
+	Header KvHeader
+	Result KvLeaseGrantResult
+}
+
+func ReadKvLeaseGrantRes(r *xdr.Reader) (v KvLeaseGrantRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvLeaseGrantResult(r)
+	return v
+}
+
+func WriteKvLeaseGrantRes(w *xdr.Writer, v KvLeaseGrantRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvLeaseGrantResult(w, v.Result)
+}
+
+type KvLeaseRenewArgs struct {
+	Leases []KvLease
+}
+
+func ReadKvLeaseRenewArgs(r *xdr.Reader) (v KvLeaseRenewArgs) {
+	v.Leases = xdr.ReadArray(r, KV_LEASES_MAX, 8, ReadKvLease, "kv_lease_renew_args.leases")
+	return v
+}
+
+func WriteKvLeaseRenewArgs(w *xdr.Writer, v KvLeaseRenewArgs) {
+	xdr.WriteArray(w, v.Leases, KV_LEASES_MAX, WriteKvLease, "kv_lease_renew_args.leases")
+}
+
+type KvLeaseRenewOk struct {
+	// for each lease, its time to live from now; 0: it had already ended
+	TtlMs []uint32
+}
+
+func ReadKvLeaseRenewOk(r *xdr.Reader) (v KvLeaseRenewOk) {
+	v.TtlMs = xdr.ReadArray(r, KV_LEASES_MAX, 4, (*xdr.Reader).Uint32, "kv_lease_renew_ok.ttl_ms")
+	return v
+}
+
+func WriteKvLeaseRenewOk(w *xdr.Writer, v KvLeaseRenewOk) {
+	xdr.WriteArray(w, v.TtlMs, KV_LEASES_MAX, (*xdr.Writer).Uint32, "kv_lease_renew_ok.ttl_ms")
+}
+
+type KvLeaseRenewResult struct {
+	Status  KvStatus
+	Ok      *KvLeaseRenewOk
+	Message string
+}
+
+func ReadKvLeaseRenewResult(r *xdr.Reader) (v KvLeaseRenewResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(4, "kv_lease_renew_result.ok") {
+			v.Ok = new(KvLeaseRenewOk)
+			*v.Ok = ReadKvLeaseRenewOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_lease_renew_result.message")
+	}
+	return v
+}
+
+func WriteKvLeaseRenewResult(w *xdr.Writer, v KvLeaseRenewResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_lease_renew_result.ok") {
+			WriteKvLeaseRenewOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_lease_renew_result.message")
+	}
+}
+
+type KvLeaseRenewRes struct {
+	Header KvHeader
+	Result KvLeaseRenewResult
+}
+
+func ReadKvLeaseRenewRes(r *xdr.Reader) (v KvLeaseRenewRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvLeaseRenewResult(r)
+	return v
+}
+
+func WriteKvLeaseRenewRes(w *xdr.Writer, v KvLeaseRenewRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvLeaseRenewResult(w, v.Result)
+}
+
+type KvLeaseRevokeArgs struct {
+	Leases []KvLease
+	// revoke only leases that were not renewed in time
+	OnlyLate bool
+}
+
+func ReadKvLeaseRevokeArgs(r *xdr.Reader) (v KvLeaseRevokeArgs) {
+	v.Leases = xdr.ReadArray(r, KV_LEASES_MAX, 8, ReadKvLease, "kv_lease_revoke_args.leases")
+	v.OnlyLate = r.Bool()
+	return v
+}
+
+func WriteKvLeaseRevokeArgs(w *xdr.Writer, v KvLeaseRevokeArgs) {
+	xdr.WriteArray(w, v.Leases, KV_LEASES_MAX, WriteKvLease, "kv_lease_revoke_args.leases")
+	w.Bool(v.OnlyLate)
+}
+
+type KvLeaseRevokeOk struct {
+	// leases ended by this call, not counting those that had already ended
+	Ended uint32
+	// keys
+	Deleted uint32
+}
+
+func ReadKvLeaseRevokeOk(r *xdr.Reader) (v KvLeaseRevokeOk) {
+	v.Ended = r.Uint32()
+	v.Deleted = r.Uint32()
+	return v
+}
+
+func WriteKvLeaseRevokeOk(w *xdr.Writer, v KvLeaseRevokeOk) {
+	w.Uint32(v.Ended)
+	w.Uint32(v.Deleted)
+}
+
+type KvLeaseRevokeResult struct {
+	Status  KvStatus
+	Ok      *KvLeaseRevokeOk
+	Message string
+}
+
+func ReadKvLeaseRevokeResult(r *xdr.Reader) (v KvLeaseRevokeResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(8, "kv_lease_revoke_result.ok") {
+			v.Ok = new(KvLeaseRevokeOk)
+			*v.Ok = ReadKvLeaseRevokeOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_lease_revoke_result.message")
+	}
+	return v
+}
+
+func WriteKvLeaseRevokeResult(w *xdr.Writer, v KvLeaseRevokeResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_lease_revoke_result.ok") {
+			WriteKvLeaseRevokeOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_lease_revoke_result.message")
+	}
+}
+
+type KvLeaseRevokeRes struct {
+	Header KvHeader
+	Result KvLeaseRevokeResult
+}
+
+func ReadKvLeaseRevokeRes(r *xdr.Reader) (v KvLeaseRevokeRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvLeaseRevokeResult(r)
+	return v
+}
+
+func WriteKvLeaseRevokeRes(w *xdr.Writer, v KvLeaseRevokeRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvLeaseRevokeResult(w, v.Result)
+}
+
+type KvLeasesArgs struct {
+	// zeros at first; to continue, the previous answer's next
+	From        KvLease
+	Consistency KvConsistency
+}
+
+func ReadKvLeasesArgs(r *xdr.Reader) (v KvLeasesArgs) {
+	v.From = ReadKvLease(r)
+	v.Consistency = ReadKvConsistency(r)
+	return v
+}
+
+func WriteKvLeasesArgs(w *xdr.Writer, v KvLeasesArgs) {
+	WriteKvLease(w, v.From)
+	WriteKvConsistency(w, v.Consistency)
+}
+
+type KvLeaseState struct {
+	Lease KvLease
+	TtlMs uint32
+	// 0: it is about to end
+	LeftMs uint32
+	Keys   uint32
+}
+
+func ReadKvLeaseState(r *xdr.Reader) (v KvLeaseState) {
+	v.Lease = ReadKvLease(r)
+	v.TtlMs = r.Uint32()
+	v.LeftMs = r.Uint32()
+	v.Keys = r.Uint32()
+	return v
+}
+
+func WriteKvLeaseState(w *xdr.Writer, v KvLeaseState) {
+	WriteKvLease(w, v.Lease)
+	w.Uint32(v.TtlMs)
+	w.Uint32(v.LeftMs)
+	w.Uint32(v.Keys)
+}
+
+// Sorted by name. Places in the queues of locks are not listed.
+type KvLeasesOk struct {
+	Leases []KvLeaseState
+	// zeros: there are no more
+	Next KvLease
+}
+
+func ReadKvLeasesOk(r *xdr.Reader) (v KvLeasesOk) {
+	v.Leases = xdr.ReadArray(r, KV_LEASES_MAX, 20, ReadKvLeaseState, "kv_leases_ok.leases")
+	v.Next = ReadKvLease(r)
+	return v
+}
+
+func WriteKvLeasesOk(w *xdr.Writer, v KvLeasesOk) {
+	xdr.WriteArray(w, v.Leases, KV_LEASES_MAX, WriteKvLeaseState, "kv_leases_ok.leases")
+	WriteKvLease(w, v.Next)
+}
+
+type KvLeasesResult struct {
+	Status  KvStatus
+	Ok      *KvLeasesOk
+	Message string
+}
+
+func ReadKvLeasesResult(r *xdr.Reader) (v KvLeasesResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(12, "kv_leases_result.ok") {
+			v.Ok = new(KvLeasesOk)
+			*v.Ok = ReadKvLeasesOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_leases_result.message")
+	}
+	return v
+}
+
+func WriteKvLeasesResult(w *xdr.Writer, v KvLeasesResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_leases_result.ok") {
+			WriteKvLeasesOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_leases_result.message")
+	}
+}
+
+type KvLeasesRes struct {
+	Header KvHeader
+	Result KvLeasesResult
+}
+
+func ReadKvLeasesRes(r *xdr.Reader) (v KvLeasesRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvLeasesResult(r)
+	return v
+}
+
+func WriteKvLeasesRes(w *xdr.Writer, v KvLeasesRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvLeasesResult(w, v.Result)
+}
+
+// A lock is a queue: the first client in it holds the lock, and the others wait their turn. It takes three calls:
+//
+//	kv_lock_args args = { .sequence = ++sequence, .name = { 4, "jobs" }, .ttl_ms = 10000 };
+//	kv_lock_res *res = kv_lock_1(&args, clnt);                      returns a place in the queue
+//
+//	kv_lock_wait_args wait = { .place = place, .wait_ms = 20000 };
+//	res = kv_lock_wait_1(&wait, clnt);                              repeat until ok.held is true; then, to keep the lock,
+//	                                                                repeat with wait_ms 0 every third of ttl_ms
+//	kv_delete_args free = { .key = place };
+//	kv_delete_1(&free, clnt);
+//
+// A LOCK ALONE PROTECTS NOTHING. A program that was paused for a while does not know that it has lost the lock. So the
+// holder must stop by itself once valid_ms have passed, counted from before it sent the call. It must also pass its
+// ticket to every resource that it changes, and the resource must reject tickets lower than the highest it has seen.
+// Within this store the place serves that purpose: have each transaction check that the key of the place exists (a
+// kv_check for create_revision = ticket), and a late write changes nothing.
+//
+// The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16 hex digits;
+// you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the leader,
+// its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs" begin with
+// "jobs/00", so keep no other keys under that prefix.
+type KvLockArgs struct {
+	Session  KvSession
+	Sequence uint64
+	Name     KvKey
+	// stored under the key of the place
+	Value KvValue
+	// as for a lease: a holder or waiter that is silent this long loses its place
+	TtlMs uint32
+	// if the lock is held, return KV_CONFLICT instead of joining the queue
+	OnlyIfFree bool
+}
+
+func ReadKvLockArgs(r *xdr.Reader) (v KvLockArgs) {
+	v.Session = ReadKvSession(r)
+	v.Sequence = r.Uint64()
+	v.Name = ReadKvKey(r)
+	v.Value = ReadKvValue(r)
+	v.TtlMs = r.Uint32()
+	v.OnlyIfFree = r.Bool()
+	return v
+}
+
+func WriteKvLockArgs(w *xdr.Writer, v KvLockArgs) {
+	WriteKvSession(w, v.Session)
+	w.Uint64(v.Sequence)
+	WriteKvKey(w, v.Name)
+	WriteKvValue(w, v.Value)
+	w.Uint32(v.TtlMs)
+	w.Bool(v.OnlyIfFree)
+}
+
+type KvLockWaitArgs struct {
+	Place KvKey
+	// at most KV_WAIT_MAX_MS; returns sooner when the place is first, or after ttl_ms / 2
+	WaitMs uint32
+}
+
+func ReadKvLockWaitArgs(r *xdr.Reader) (v KvLockWaitArgs) {
+	v.Place = ReadKvKey(r)
+	v.WaitMs = r.Uint32()
+	return v
+}
+
+func WriteKvLockWaitArgs(w *xdr.Writer, v KvLockWaitArgs) {
+	WriteKvKey(w, v.Place)
+	w.Uint32(v.WaitMs)
+}
+
+type KvLockOk struct {
+	Place KvKey
+	// create_revision of the place: greater than the ticket of every earlier holder
+	Ticket KvRevision
+	Held   bool
+	// the place lasts at least this long, counted from before the call was sent
+	ValidMs uint32
+	// the place just ahead in the queue; empty if this one is first
+	Behind KvKey
+	// of the store: KV_WATCH from revision + 1 reports when the place ahead is freed
+	Revision KvRevision
+}
+
+func ReadKvLockOk(r *xdr.Reader) (v KvLockOk) {
+	v.Place = ReadKvKey(r)
+	v.Ticket = ReadKvRevision(r)
+	v.Held = r.Bool()
+	v.ValidMs = r.Uint32()
+	v.Behind = ReadKvKey(r)
+	v.Revision = ReadKvRevision(r)
+	return v
+}
+
+func WriteKvLockOk(w *xdr.Writer, v KvLockOk) {
+	WriteKvKey(w, v.Place)
+	WriteKvRevision(w, v.Ticket)
+	w.Bool(v.Held)
+	w.Uint32(v.ValidMs)
+	WriteKvKey(w, v.Behind)
+	WriteKvRevision(w, v.Revision)
+}
+
+// KV_GONE: the place was lost, because it was not renewed in time or its key was deleted.
+type KvLockResult struct {
+	Status  KvStatus
+	Ok      *KvLockOk
+	Message string
+}
+
+func ReadKvLockResult(r *xdr.Reader) (v KvLockResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(32, "kv_lock_result.ok") {
+			v.Ok = new(KvLockOk)
+			*v.Ok = ReadKvLockOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_lock_result.message")
+	}
+	return v
+}
+
+func WriteKvLockResult(w *xdr.Writer, v KvLockResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_lock_result.ok") {
+			WriteKvLockOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_lock_result.message")
+	}
+}
+
+type KvLockRes struct {
+	Header KvHeader
+	Result KvLockResult
+}
+
+func ReadKvLockRes(r *xdr.Reader) (v KvLockRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvLockResult(r)
+	return v
+}
+
+func WriteKvLockRes(w *xdr.Writer, v KvLockRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvLockResult(w, v.Result)
+}
+
 type KvRole int32
 
 const (
@@ -969,217 +2502,122 @@ func WriteKvReplicasRes(w *xdr.Writer, v KvReplicasRes) {
 	WriteKvReplicasResult(w, v.Result)
 }
 
-// A snapshot is the whole store as of one revision: every change of every key, and the sessions. kv_client saves it as
-// a file (snapshot.x), from which a new cluster can be started.
-//
-// KV_SNAPSHOT_OPEN fixes the revision. KV_SNAPSHOT_READ then returns the sessions and the records in pieces; each call
-// says where to continue. KV_NOT_FOUND means that this server has no such snapshot, or closed it after half a minute
-// without a call. In that case open another snapshot, on any server, with the revision of the first. All servers have
-// the same records, so continue with the next record, unless history was compacted (KV_SNAPSHOT_HISTORY). Sessions are
-// specific to one snapshot, so read them again from the start.
-type KvSnapshotOpenArgs struct {
-	// the minimum revision to include; 0: all earlier writes, as in KV_GET
-	Revision    KvRevision
-	Consistency KvConsistency
+// KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains. Counters start
+// at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
+const KV_METRICS_MAX = 4096
+
+type KvMetric struct {
+	// such as sundial_calls_total
+	Name string
+	// such as procedure="put",status="OK"; later versions may have more
+	Labels string
+	Value  float64
 }
 
-func ReadKvSnapshotOpenArgs(r *xdr.Reader) (v KvSnapshotOpenArgs) {
-	v.Revision = ReadKvRevision(r)
-	v.Consistency = ReadKvConsistency(r)
+func ReadKvMetric(r *xdr.Reader) (v KvMetric) {
+	v.Name = r.Text(KV_TEXT_MAX, "kv_metric.name")
+	v.Labels = r.Text(KV_TEXT_MAX, "kv_metric.labels")
+	v.Value = r.Float64()
 	return v
 }
 
-func WriteKvSnapshotOpenArgs(w *xdr.Writer, v KvSnapshotOpenArgs) {
-	WriteKvRevision(w, v.Revision)
-	WriteKvConsistency(w, v.Consistency)
+func WriteKvMetric(w *xdr.Writer, v KvMetric) {
+	w.Text(v.Name, KV_TEXT_MAX, "kv_metric.name")
+	w.Text(v.Labels, KV_TEXT_MAX, "kv_metric.labels")
+	w.Float64(v.Value)
 }
 
-type KvSnapshotOpenOk struct {
-	// for KV_SNAPSHOT_READ
-	Id uint64
-	// of the last record
-	Revision KvRevision
-	// over the records 1 to revision
-	StoreHash uint64
-	// how many there are
-	Sessions uint32
-	// of their CRC-32s
-	SessionsSum uint64
-	// of the replicated log: the entry that the snapshot ends with ...
-	AppliedIndex uint64
-	// ... and its term
-	AppliedTerm uint64
-	// the clock that the age of sessions is measured against
-	LogTimeMs uint64
+type KvMetricsRes struct {
+	Header  KvHeader
+	Metrics []KvMetric
 }
 
-func ReadKvSnapshotOpenOk(r *xdr.Reader) (v KvSnapshotOpenOk) {
-	v.Id = r.Uint64()
-	v.Revision = ReadKvRevision(r)
-	v.StoreHash = r.Uint64()
-	v.Sessions = r.Uint32()
-	v.SessionsSum = r.Uint64()
-	v.AppliedIndex = r.Uint64()
-	v.AppliedTerm = r.Uint64()
-	v.LogTimeMs = r.Uint64()
-	return v
-}
-
-func WriteKvSnapshotOpenOk(w *xdr.Writer, v KvSnapshotOpenOk) {
-	w.Uint64(v.Id)
-	WriteKvRevision(w, v.Revision)
-	w.Uint64(v.StoreHash)
-	w.Uint32(v.Sessions)
-	w.Uint64(v.SessionsSum)
-	w.Uint64(v.AppliedIndex)
-	w.Uint64(v.AppliedTerm)
-	w.Uint64(v.LogTimeMs)
-}
-
-type KvSnapshotOpenResult struct {
-	Status  KvStatus
-	Ok      *KvSnapshotOpenOk
-	Message string
-}
-
-func ReadKvSnapshotOpenResult(r *xdr.Reader) (v KvSnapshotOpenResult) {
-	v.Status = ReadKvStatus(r)
-	switch v.Status {
-	case KV_OK:
-		if r.Has(60, "kv_snapshot_open_result.ok") {
-			v.Ok = new(KvSnapshotOpenOk)
-			*v.Ok = ReadKvSnapshotOpenOk(r)
-		}
-	default:
-		v.Message = r.Text(KV_TEXT_MAX, "kv_snapshot_open_result.message")
-	}
-	return v
-}
-
-func WriteKvSnapshotOpenResult(w *xdr.Writer, v KvSnapshotOpenResult) {
-	WriteKvStatus(w, v.Status)
-	switch v.Status {
-	case KV_OK:
-		if w.Chosen(v.Ok != nil, "kv_snapshot_open_result.ok") {
-			WriteKvSnapshotOpenOk(w, *v.Ok)
-		}
-	default:
-		w.Text(v.Message, KV_TEXT_MAX, "kv_snapshot_open_result.message")
-	}
-}
-
-type KvSnapshotOpenRes struct {
-	Header KvHeader
-	Result KvSnapshotOpenResult
-}
-
-func ReadKvSnapshotOpenRes(r *xdr.Reader) (v KvSnapshotOpenRes) {
+func ReadKvMetricsRes(r *xdr.Reader) (v KvMetricsRes) {
 	v.Header = ReadKvHeader(r)
-	v.Result = ReadKvSnapshotOpenResult(r)
+	v.Metrics = xdr.ReadArray(r, KV_METRICS_MAX, 16, ReadKvMetric, "kv_metrics_res.metrics")
 	return v
 }
 
-func WriteKvSnapshotOpenRes(w *xdr.Writer, v KvSnapshotOpenRes) {
+func WriteKvMetricsRes(w *xdr.Writer, v KvMetricsRes) {
 	WriteKvHeader(w, v.Header)
-	WriteKvSnapshotOpenResult(w, v.Result)
+	xdr.WriteArray(w, v.Metrics, KV_METRICS_MAX, WriteKvMetric, "kv_metrics_res.metrics")
 }
 
-type KvSnapshotReadArgs struct {
-	Id uint64
-	// the first session to return, from 0; past the last session: return records
-	FromSession uint32
-	// the first record to return
-	FromRevision KvRevision
-}
+// KV_JOURNAL returns a server's recent events: elections, membership changes, snapshots and problems.
+const KV_LINES_MAX = 256
 
-func ReadKvSnapshotReadArgs(r *xdr.Reader) (v KvSnapshotReadArgs) {
-	v.Id = r.Uint64()
-	v.FromSession = r.Uint32()
-	v.FromRevision = ReadKvRevision(r)
-	return v
-}
+type KvSeverity int32
 
-func WriteKvSnapshotReadArgs(w *xdr.Writer, v KvSnapshotReadArgs) {
-	w.Uint64(v.Id)
-	w.Uint32(v.FromSession)
-	WriteKvRevision(w, v.FromRevision)
-}
+const (
+	KV_INFO KvSeverity = 0
+	// somebody should look at it
+	KV_WARNING KvSeverity = 1
+	// something does not work
+	KV_ERROR KvSeverity = 2
+)
 
-// The CRC-32 of the rest, and then a store_session or a store_record (store.x).
-type KvSnapshotItem = []byte
-
-func ReadKvSnapshotItem(r *xdr.Reader) (v KvSnapshotItem) {
-	v = r.Opaque(KV_ITEM_MAX, "kv_snapshot_item")
-	return v
-}
-
-func WriteKvSnapshotItem(w *xdr.Writer, v KvSnapshotItem) {
-	w.Opaque(v, KV_ITEM_MAX, "kv_snapshot_item")
-}
-
-type KvSnapshotReadOk struct {
-	Sessions []KvSnapshotItem
-	// empty until all sessions have been read
-	Records []KvSnapshotItem
-}
-
-func ReadKvSnapshotReadOk(r *xdr.Reader) (v KvSnapshotReadOk) {
-	v.Sessions = xdr.ReadArray(r, KV_ITEMS_MAX, 4, ReadKvSnapshotItem, "kv_snapshot_read_ok.sessions")
-	v.Records = xdr.ReadArray(r, KV_ITEMS_MAX, 4, ReadKvSnapshotItem, "kv_snapshot_read_ok.records")
-	return v
-}
-
-func WriteKvSnapshotReadOk(w *xdr.Writer, v KvSnapshotReadOk) {
-	xdr.WriteArray(w, v.Sessions, KV_ITEMS_MAX, WriteKvSnapshotItem, "kv_snapshot_read_ok.sessions")
-	xdr.WriteArray(w, v.Records, KV_ITEMS_MAX, WriteKvSnapshotItem, "kv_snapshot_read_ok.records")
-}
-
-type KvSnapshotReadResult struct {
-	Status  KvStatus
-	Ok      *KvSnapshotReadOk
-	Message string
-}
-
-func ReadKvSnapshotReadResult(r *xdr.Reader) (v KvSnapshotReadResult) {
-	v.Status = ReadKvStatus(r)
-	switch v.Status {
-	case KV_OK:
-		if r.Has(8, "kv_snapshot_read_result.ok") {
-			v.Ok = new(KvSnapshotReadOk)
-			*v.Ok = ReadKvSnapshotReadOk(r)
-		}
-	default:
-		v.Message = r.Text(KV_TEXT_MAX, "kv_snapshot_read_result.message")
+func (v KvSeverity) name() string {
+	switch v {
+	case KV_INFO:
+		return "KV_INFO"
+	case KV_WARNING:
+		return "KV_WARNING"
+	case KV_ERROR:
+		return "KV_ERROR"
 	}
+	return ""
+}
+
+func (v KvSeverity) String() string {
+	return xdr.EnumText(v.name(), int32(v))
+}
+
+func ReadKvSeverity(r *xdr.Reader) (v KvSeverity) {
+	v = KvSeverity(r.Int32())
+	r.Member(v.name() != "", int32(v), "kv_severity")
 	return v
 }
 
-func WriteKvSnapshotReadResult(w *xdr.Writer, v KvSnapshotReadResult) {
-	WriteKvStatus(w, v.Status)
-	switch v.Status {
-	case KV_OK:
-		if w.Chosen(v.Ok != nil, "kv_snapshot_read_result.ok") {
-			WriteKvSnapshotReadOk(w, *v.Ok)
-		}
-	default:
-		w.Text(v.Message, KV_TEXT_MAX, "kv_snapshot_read_result.message")
-	}
+func WriteKvSeverity(w *xdr.Writer, v KvSeverity) {
+	w.Member(v.name() != "", int32(v), "kv_severity")
+	w.Int32(int32(v))
 }
 
-type KvSnapshotReadRes struct {
+type KvLine struct {
+	// since 1970, by the clock of the server
+	TimeMs   uint64
+	Severity KvSeverity
+	Text     string
+}
+
+func ReadKvLine(r *xdr.Reader) (v KvLine) {
+	v.TimeMs = r.Uint64()
+	v.Severity = ReadKvSeverity(r)
+	v.Text = r.Text(KV_TEXT_MAX, "kv_line.text")
+	return v
+}
+
+func WriteKvLine(w *xdr.Writer, v KvLine) {
+	w.Uint64(v.TimeMs)
+	WriteKvSeverity(w, v.Severity)
+	w.Text(v.Text, KV_TEXT_MAX, "kv_line.text")
+}
+
+type KvJournalRes struct {
 	Header KvHeader
-	Result KvSnapshotReadResult
+	// the latest ones, oldest first
+	Lines []KvLine
 }
 
-func ReadKvSnapshotReadRes(r *xdr.Reader) (v KvSnapshotReadRes) {
+func ReadKvJournalRes(r *xdr.Reader) (v KvJournalRes) {
 	v.Header = ReadKvHeader(r)
-	v.Result = ReadKvSnapshotReadResult(r)
+	v.Lines = xdr.ReadArray(r, KV_LINES_MAX, 16, ReadKvLine, "kv_journal_res.lines")
 	return v
 }
 
-func WriteKvSnapshotReadRes(w *xdr.Writer, v KvSnapshotReadRes) {
+func WriteKvJournalRes(w *xdr.Writer, v KvJournalRes) {
 	WriteKvHeader(w, v.Header)
-	WriteKvSnapshotReadResult(w, v.Result)
+	xdr.WriteArray(w, v.Lines, KV_LINES_MAX, WriteKvLine, "kv_journal_res.lines")
 }
 
 // Whether a member votes.
@@ -1864,6 +3302,219 @@ func WriteKvChangeSettingsRes(w *xdr.Writer, v KvChangeSettingsRes) {
 	WriteKvChangeSettingsResult(w, v.Result)
 }
 
+// A snapshot is the whole store as of one revision: every change of every key, and the sessions. kv_client saves it as
+// a file (snapshot.x), from which a new cluster can be started.
+//
+// KV_SNAPSHOT_OPEN fixes the revision. KV_SNAPSHOT_READ then returns the sessions and the records in pieces; each call
+// says where to continue. KV_NOT_FOUND means that this server has no such snapshot, or closed it after half a minute
+// without a call. In that case open another snapshot, on any server, with the revision of the first. All servers have
+// the same records, so continue with the next record, unless history was compacted (KV_SNAPSHOT_HISTORY). Sessions are
+// specific to one snapshot, so read them again from the start.
+type KvSnapshotOpenArgs struct {
+	// the minimum revision to include; 0: all earlier writes, as in KV_GET
+	Revision    KvRevision
+	Consistency KvConsistency
+}
+
+func ReadKvSnapshotOpenArgs(r *xdr.Reader) (v KvSnapshotOpenArgs) {
+	v.Revision = ReadKvRevision(r)
+	v.Consistency = ReadKvConsistency(r)
+	return v
+}
+
+func WriteKvSnapshotOpenArgs(w *xdr.Writer, v KvSnapshotOpenArgs) {
+	WriteKvRevision(w, v.Revision)
+	WriteKvConsistency(w, v.Consistency)
+}
+
+type KvSnapshotOpenOk struct {
+	// for KV_SNAPSHOT_READ
+	Id uint64
+	// of the last record
+	Revision KvRevision
+	// over the records 1 to revision
+	StoreHash uint64
+	// how many there are
+	Sessions uint32
+	// of their CRC-32s
+	SessionsSum uint64
+	// of the replicated log: the entry that the snapshot ends with ...
+	AppliedIndex uint64
+	// ... and its term
+	AppliedTerm uint64
+	// the clock that the age of sessions is measured against
+	LogTimeMs uint64
+}
+
+func ReadKvSnapshotOpenOk(r *xdr.Reader) (v KvSnapshotOpenOk) {
+	v.Id = r.Uint64()
+	v.Revision = ReadKvRevision(r)
+	v.StoreHash = r.Uint64()
+	v.Sessions = r.Uint32()
+	v.SessionsSum = r.Uint64()
+	v.AppliedIndex = r.Uint64()
+	v.AppliedTerm = r.Uint64()
+	v.LogTimeMs = r.Uint64()
+	return v
+}
+
+func WriteKvSnapshotOpenOk(w *xdr.Writer, v KvSnapshotOpenOk) {
+	w.Uint64(v.Id)
+	WriteKvRevision(w, v.Revision)
+	w.Uint64(v.StoreHash)
+	w.Uint32(v.Sessions)
+	w.Uint64(v.SessionsSum)
+	w.Uint64(v.AppliedIndex)
+	w.Uint64(v.AppliedTerm)
+	w.Uint64(v.LogTimeMs)
+}
+
+type KvSnapshotOpenResult struct {
+	Status  KvStatus
+	Ok      *KvSnapshotOpenOk
+	Message string
+}
+
+func ReadKvSnapshotOpenResult(r *xdr.Reader) (v KvSnapshotOpenResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(60, "kv_snapshot_open_result.ok") {
+			v.Ok = new(KvSnapshotOpenOk)
+			*v.Ok = ReadKvSnapshotOpenOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_snapshot_open_result.message")
+	}
+	return v
+}
+
+func WriteKvSnapshotOpenResult(w *xdr.Writer, v KvSnapshotOpenResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_snapshot_open_result.ok") {
+			WriteKvSnapshotOpenOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_snapshot_open_result.message")
+	}
+}
+
+type KvSnapshotOpenRes struct {
+	Header KvHeader
+	Result KvSnapshotOpenResult
+}
+
+func ReadKvSnapshotOpenRes(r *xdr.Reader) (v KvSnapshotOpenRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvSnapshotOpenResult(r)
+	return v
+}
+
+func WriteKvSnapshotOpenRes(w *xdr.Writer, v KvSnapshotOpenRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvSnapshotOpenResult(w, v.Result)
+}
+
+type KvSnapshotReadArgs struct {
+	Id uint64
+	// the first session to return, from 0; past the last session: return records
+	FromSession uint32
+	// the first record to return
+	FromRevision KvRevision
+}
+
+func ReadKvSnapshotReadArgs(r *xdr.Reader) (v KvSnapshotReadArgs) {
+	v.Id = r.Uint64()
+	v.FromSession = r.Uint32()
+	v.FromRevision = ReadKvRevision(r)
+	return v
+}
+
+func WriteKvSnapshotReadArgs(w *xdr.Writer, v KvSnapshotReadArgs) {
+	w.Uint64(v.Id)
+	w.Uint32(v.FromSession)
+	WriteKvRevision(w, v.FromRevision)
+}
+
+// The CRC-32 of the rest, and then a store_session or a store_record (store.x).
+type KvSnapshotItem = []byte
+
+func ReadKvSnapshotItem(r *xdr.Reader) (v KvSnapshotItem) {
+	v = r.Opaque(KV_ITEM_MAX, "kv_snapshot_item")
+	return v
+}
+
+func WriteKvSnapshotItem(w *xdr.Writer, v KvSnapshotItem) {
+	w.Opaque(v, KV_ITEM_MAX, "kv_snapshot_item")
+}
+
+type KvSnapshotReadOk struct {
+	Sessions []KvSnapshotItem
+	// empty until all sessions have been read
+	Records []KvSnapshotItem
+}
+
+func ReadKvSnapshotReadOk(r *xdr.Reader) (v KvSnapshotReadOk) {
+	v.Sessions = xdr.ReadArray(r, KV_ITEMS_MAX, 4, ReadKvSnapshotItem, "kv_snapshot_read_ok.sessions")
+	v.Records = xdr.ReadArray(r, KV_ITEMS_MAX, 4, ReadKvSnapshotItem, "kv_snapshot_read_ok.records")
+	return v
+}
+
+func WriteKvSnapshotReadOk(w *xdr.Writer, v KvSnapshotReadOk) {
+	xdr.WriteArray(w, v.Sessions, KV_ITEMS_MAX, WriteKvSnapshotItem, "kv_snapshot_read_ok.sessions")
+	xdr.WriteArray(w, v.Records, KV_ITEMS_MAX, WriteKvSnapshotItem, "kv_snapshot_read_ok.records")
+}
+
+type KvSnapshotReadResult struct {
+	Status  KvStatus
+	Ok      *KvSnapshotReadOk
+	Message string
+}
+
+func ReadKvSnapshotReadResult(r *xdr.Reader) (v KvSnapshotReadResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(8, "kv_snapshot_read_result.ok") {
+			v.Ok = new(KvSnapshotReadOk)
+			*v.Ok = ReadKvSnapshotReadOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_snapshot_read_result.message")
+	}
+	return v
+}
+
+func WriteKvSnapshotReadResult(w *xdr.Writer, v KvSnapshotReadResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_snapshot_read_result.ok") {
+			WriteKvSnapshotReadOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_snapshot_read_result.message")
+	}
+}
+
+type KvSnapshotReadRes struct {
+	Header KvHeader
+	Result KvSnapshotReadResult
+}
+
+func ReadKvSnapshotReadRes(r *xdr.Reader) (v KvSnapshotReadRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvSnapshotReadResult(r)
+	return v
+}
+
+func WriteKvSnapshotReadRes(w *xdr.Writer, v KvSnapshotReadRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvSnapshotReadResult(w, v.Result)
+}
+
 // Describes what compaction has removed from a snapshot; see store_history in store.x. The server returns no records of
 // a compacted snapshot until the client has made this call, because the client would mistake the gaps for damage.
 type KvSnapshotHistoryArgs struct {
@@ -1951,1532 +3602,6 @@ func ReadKvSnapshotHistoryRes(r *xdr.Reader) (v KvSnapshotHistoryRes) {
 func WriteKvSnapshotHistoryRes(w *xdr.Writer, v KvSnapshotHistoryRes) {
 	WriteKvHeader(w, v.Header)
 	WriteKvSnapshotHistoryResult(w, v.Result)
-}
-
-type KvSpan struct {
-	Start KvKey
-	End   KvKey
-}
-
-func ReadKvSpan(r *xdr.Reader) (v KvSpan) {
-	v.Start = ReadKvKey(r)
-	v.End = ReadKvKey(r)
-	return v
-}
-
-func WriteKvSpan(w *xdr.Writer, v KvSpan) {
-	WriteKvKey(w, v.Start)
-	WriteKvKey(w, v.End)
-}
-
-// KV_LIST reads a span, with start and end as in KV_RANGE: forwards or backwards, with or without values, by level, or
-// as a count of keys. The cost of a call is proportional to the size of its answer.
-//
-// Listing by level shows keys as ls shows files. Keys that are equal up to and including a separator collapse into one
-// entry, which ends with that separator. Separators in the prefix that a key shares with the start of the span are
-// ignored. With the keys a, dir/b, dir/c and dir/sub/d, and the separator '/':
-//
-//	the whole store             a, dir/
-//	from "dir/" to "dir0"       dir/b, dir/c, dir/sub/
-//
-// So an entry with a separator at its end is a level, unless it is the start of the span itself.
-//
-// Servers of release 0.1.0 do not know this procedure: PROC_UNAVAIL.
-type KvListWhat int32
-
-const (
-	// keys with their values
-	KV_LIST_PAIRS KvListWhat = 0
-	// keys only
-	KV_LIST_KEYS KvListWhat = 1
-	// keys only, by level
-	KV_LIST_LEVELS KvListWhat = 2
-	// only the number of keys
-	KV_LIST_COUNT KvListWhat = 3
-)
-
-func (v KvListWhat) name() string {
-	switch v {
-	case KV_LIST_PAIRS:
-		return "KV_LIST_PAIRS"
-	case KV_LIST_KEYS:
-		return "KV_LIST_KEYS"
-	case KV_LIST_LEVELS:
-		return "KV_LIST_LEVELS"
-	case KV_LIST_COUNT:
-		return "KV_LIST_COUNT"
-	}
-	return ""
-}
-
-func (v KvListWhat) String() string {
-	return xdr.EnumText(v.name(), int32(v))
-}
-
-func ReadKvListWhat(r *xdr.Reader) (v KvListWhat) {
-	v = KvListWhat(r.Int32())
-	r.Member(v.name() != "", int32(v), "kv_list_what")
-	return v
-}
-
-func WriteKvListWhat(w *xdr.Writer, v KvListWhat) {
-	w.Member(v.name() != "", int32(v), "kv_list_what")
-	w.Int32(int32(v))
-}
-
-type KvListArgs struct {
-	Span KvSpan
-	What KvListWhat
-	// the last key comes first
-	Backwards bool
-	// for KV_LIST_LEVELS: a byte, such as '/'
-	Separator uint32
-	// maximum number of pairs or keys; 0: KV_RANGE_MAX, or no limit for a count
-	Limit uint32
-	// the revision to read at; 0: the current one
-	Revision    KvRevision
-	Consistency KvConsistency
-	// empty at first; to continue, the previous answer's next
-	From KvKey
-}
-
-func ReadKvListArgs(r *xdr.Reader) (v KvListArgs) {
-	v.Span = ReadKvSpan(r)
-	v.What = ReadKvListWhat(r)
-	v.Backwards = r.Bool()
-	v.Separator = r.Uint32()
-	v.Limit = r.Uint32()
-	v.Revision = ReadKvRevision(r)
-	v.Consistency = ReadKvConsistency(r)
-	v.From = ReadKvKey(r)
-	return v
-}
-
-func WriteKvListArgs(w *xdr.Writer, v KvListArgs) {
-	WriteKvSpan(w, v.Span)
-	WriteKvListWhat(w, v.What)
-	w.Bool(v.Backwards)
-	w.Uint32(v.Separator)
-	w.Uint32(v.Limit)
-	WriteKvRevision(w, v.Revision)
-	WriteKvConsistency(w, v.Consistency)
-	WriteKvKey(w, v.From)
-}
-
-// An answer that grows large or takes long may stop before the limit, and may even have no entries. If next is not
-// empty, there is more: call again with from = next, the revision of this answer, and the other arguments unchanged.
-type KvListOk struct {
-	// for KV_LIST_PAIRS
-	Pairs []KvPair
-	// for KV_LIST_KEYS and KV_LIST_LEVELS
-	Keys []KvKey
-	// of pairs or keys, in this answer
-	Count uint64
-	Next  KvKey
-	// the revision that was read
-	Revision KvRevision
-}
-
-func ReadKvListOk(r *xdr.Reader) (v KvListOk) {
-	v.Pairs = xdr.ReadArray(r, KV_RANGE_MAX, 32, ReadKvPair, "kv_list_ok.pairs")
-	v.Keys = xdr.ReadArray(r, KV_RANGE_MAX, 4, ReadKvKey, "kv_list_ok.keys")
-	v.Count = r.Uint64()
-	v.Next = ReadKvKey(r)
-	v.Revision = ReadKvRevision(r)
-	return v
-}
-
-func WriteKvListOk(w *xdr.Writer, v KvListOk) {
-	xdr.WriteArray(w, v.Pairs, KV_RANGE_MAX, WriteKvPair, "kv_list_ok.pairs")
-	xdr.WriteArray(w, v.Keys, KV_RANGE_MAX, WriteKvKey, "kv_list_ok.keys")
-	w.Uint64(v.Count)
-	WriteKvKey(w, v.Next)
-	WriteKvRevision(w, v.Revision)
-}
-
-type KvListResult struct {
-	Status  KvStatus
-	Ok      *KvListOk
-	Message string
-}
-
-func ReadKvListResult(r *xdr.Reader) (v KvListResult) {
-	v.Status = ReadKvStatus(r)
-	switch v.Status {
-	case KV_OK:
-		if r.Has(28, "kv_list_result.ok") {
-			v.Ok = new(KvListOk)
-			*v.Ok = ReadKvListOk(r)
-		}
-	default:
-		v.Message = r.Text(KV_TEXT_MAX, "kv_list_result.message")
-	}
-	return v
-}
-
-func WriteKvListResult(w *xdr.Writer, v KvListResult) {
-	WriteKvStatus(w, v.Status)
-	switch v.Status {
-	case KV_OK:
-		if w.Chosen(v.Ok != nil, "kv_list_result.ok") {
-			WriteKvListOk(w, *v.Ok)
-		}
-	default:
-		w.Text(v.Message, KV_TEXT_MAX, "kv_list_result.message")
-	}
-}
-
-type KvListRes struct {
-	Header KvHeader
-	Result KvListResult
-}
-
-func ReadKvListRes(r *xdr.Reader) (v KvListRes) {
-	v.Header = ReadKvHeader(r)
-	v.Result = ReadKvListResult(r)
-	return v
-}
-
-func WriteKvListRes(w *xdr.Writer, v KvListRes) {
-	WriteKvHeader(w, v.Header)
-	WriteKvListResult(w, v.Result)
-}
-
-// KV_WATCH reports changes. It returns as soon as there is a change, or with no events after wait_ms. Call again from
-// `next`, on any server, and you receive each change exactly once, in order:
-//
-//	kv_span users = { .start = { 6, "users/" }, .end = { 6, "users0" } };
-//	kv_watch_args args = { .spans = { 1, &users }, .wait_ms = 20000 };
-//	kv_watch_res *res;
-//
-//	while ((res = kv_watch_1(&args, clnt)) != NULL && res->result.status == KV_OK) {
-//	    kv_watch_ok *ok = &res->result.kv_watch_result_u.ok;
-//	    for (u_int i = 0; i < ok->events.events_len; i++) ...
-//	    args.from = ok->next;
-//	    clnt_freeres(clnt, (xdrproc_t)xdr_kv_watch_res, (caddr_t)res);
-//	}
-//
-// A first call with from = 0 returns at once, with a `next` that is later than all previous writes. To start with the
-// current state, read it with KV_RANGE, and watch from the revision of that answer plus one.
-//
-// By default a stub times out after 25 seconds. libtirpc makes one call at a time on each CLIENT, and blocks signals
-// during the call: see examples/watch/watch.c.
-const KV_WATCH_NO_PUTS = 1
-
-const KV_WATCH_NO_DELETES = 2
-
-// return empty values
-const KV_WATCH_NO_VALUES = 4
-
-// also return the pair as it was before the change
-const KV_WATCH_PREVIOUS = 8
-
-type KvWatchArgs struct {
-	// the cluster that `from` refers to, as in kv_header; 0: any
-	Cluster uint64
-	// the first revision to report; 0: the next one to be created
-	From KvRevision
-	// as in KV_RANGE; if end equals start and is not empty: that key only
-	Spans []KvSpan
-	// bitwise OR of KV_WATCH_ flags; 0: all changes, with their values
-	Flags uint32
-	// at most KV_WAIT_MAX_MS; the server may wait up to 1/16 less
-	WaitMs uint32
-	// wait this long for more after the first change, within wait_ms; 0: answer at once
-	GatherMs uint32
-}
-
-func ReadKvWatchArgs(r *xdr.Reader) (v KvWatchArgs) {
-	v.Cluster = r.Uint64()
-	v.From = ReadKvRevision(r)
-	v.Spans = xdr.ReadArray(r, KV_SPANS_MAX, 8, ReadKvSpan, "kv_watch_args.spans")
-	v.Flags = r.Uint32()
-	v.WaitMs = r.Uint32()
-	v.GatherMs = r.Uint32()
-	return v
-}
-
-func WriteKvWatchArgs(w *xdr.Writer, v KvWatchArgs) {
-	w.Uint64(v.Cluster)
-	WriteKvRevision(w, v.From)
-	xdr.WriteArray(w, v.Spans, KV_SPANS_MAX, WriteKvSpan, "kv_watch_args.spans")
-	w.Uint32(v.Flags)
-	w.Uint32(v.WaitMs)
-	w.Uint32(v.GatherMs)
-}
-
-type KvEventKind int32
-
-const (
-	KV_EVENT_PUT    KvEventKind = 0
-	KV_EVENT_DELETE KvEventKind = 1
-)
-
-func (v KvEventKind) name() string {
-	switch v {
-	case KV_EVENT_PUT:
-		return "KV_EVENT_PUT"
-	case KV_EVENT_DELETE:
-		return "KV_EVENT_DELETE"
-	}
-	return ""
-}
-
-func (v KvEventKind) String() string {
-	return xdr.EnumText(v.name(), int32(v))
-}
-
-func ReadKvEventKind(r *xdr.Reader) (v KvEventKind) {
-	v = KvEventKind(r.Int32())
-	r.Member(v.name() != "", int32(v), "kv_event_kind")
-	return v
-}
-
-func WriteKvEventKind(w *xdr.Writer, v KvEventKind) {
-	w.Member(v.name() != "", int32(v), "kv_event_kind")
-	w.Int32(int32(v))
-}
-
-type KvEvent struct {
-	Kind KvEventKind
-	// mod_revision is that of the change; a delete sets only mod_revision and key
-	Pair KvPair
-	// NULL if there was none, or it is no longer known, too large or not requested
-	Previous *KvPair
-}
-
-func ReadKvEvent(r *xdr.Reader) (v KvEvent) {
-	v.Kind = ReadKvEventKind(r)
-	v.Pair = ReadKvPair(r)
-	v.Previous = xdr.ReadOptional(r, 32, ReadKvPair, "kv_event.previous")
-	return v
-}
-
-func WriteKvEvent(w *xdr.Writer, v KvEvent) {
-	WriteKvEventKind(w, v.Kind)
-	WriteKvPair(w, v.Pair)
-	xdr.WriteOptional(w, v.Previous, WriteKvPair)
-}
-
-type KvWatchOk struct {
-	// in revision order; a revision is never split across answers
-	Events []KvEvent
-	// `from` for the next call; advances even if there were no events
-	Next KvRevision
-}
-
-func ReadKvWatchOk(r *xdr.Reader) (v KvWatchOk) {
-	v.Events = xdr.ReadArray(r, KV_EVENTS_MAX, 40, ReadKvEvent, "kv_watch_ok.events")
-	v.Next = ReadKvRevision(r)
-	return v
-}
-
-func WriteKvWatchOk(w *xdr.Writer, v KvWatchOk) {
-	xdr.WriteArray(w, v.Events, KV_EVENTS_MAX, WriteKvEvent, "kv_watch_ok.events")
-	WriteKvRevision(w, v.Next)
-}
-
-type KvWatchResult struct {
-	Status  KvStatus
-	Ok      *KvWatchOk
-	Message string
-}
-
-func ReadKvWatchResult(r *xdr.Reader) (v KvWatchResult) {
-	v.Status = ReadKvStatus(r)
-	switch v.Status {
-	case KV_OK:
-		if r.Has(12, "kv_watch_result.ok") {
-			v.Ok = new(KvWatchOk)
-			*v.Ok = ReadKvWatchOk(r)
-		}
-	default:
-		v.Message = r.Text(KV_TEXT_MAX, "kv_watch_result.message")
-	}
-	return v
-}
-
-func WriteKvWatchResult(w *xdr.Writer, v KvWatchResult) {
-	WriteKvStatus(w, v.Status)
-	switch v.Status {
-	case KV_OK:
-		if w.Chosen(v.Ok != nil, "kv_watch_result.ok") {
-			WriteKvWatchOk(w, *v.Ok)
-		}
-	default:
-		w.Text(v.Message, KV_TEXT_MAX, "kv_watch_result.message")
-	}
-}
-
-type KvWatchRes struct {
-	Header KvHeader
-	Result KvWatchResult
-}
-
-func ReadKvWatchRes(r *xdr.Reader) (v KvWatchRes) {
-	v.Header = ReadKvHeader(r)
-	v.Result = ReadKvWatchResult(r)
-	return v
-}
-
-func WriteKvWatchRes(w *xdr.Writer, v KvWatchRes) {
-	WriteKvHeader(w, v.Header)
-	WriteKvWatchResult(w, v.Result)
-}
-
-// KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it expires.
-//
-// Whoever may read a key learns the time that its lease has left. The name of the lease is told to administrators
-// alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is read may
-// come without its lease.
-//
-// Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
-const KV_WITH_VALUES = 1
-
-// has no effect for a caller who may not administer
-const KV_WITH_LEASE_NAMES = 2
-
-// as KV_LIST_LEVELS
-const KV_BY_LEVEL = 4
-
-const KV_BACKWARDS = 8
-
-type KvEntriesArgs struct {
-	// as in KV_RANGE; if end equals start and is not empty: that key only
-	Span KvSpan
-	// bitwise OR of the four flags above
-	Flags uint32
-	// for KV_BY_LEVEL: a byte, such as '/'
-	Separator uint32
-	// maximum number of entries; 0: KV_RANGE_MAX
-	Limit uint32
-	// the revision to read at; 0: the current one
-	Revision    KvRevision
-	Consistency KvConsistency
-	// empty at first; to continue, the previous answer's next
-	From KvKey
-}
-
-func ReadKvEntriesArgs(r *xdr.Reader) (v KvEntriesArgs) {
-	v.Span = ReadKvSpan(r)
-	v.Flags = r.Uint32()
-	v.Separator = r.Uint32()
-	v.Limit = r.Uint32()
-	v.Revision = ReadKvRevision(r)
-	v.Consistency = ReadKvConsistency(r)
-	v.From = ReadKvKey(r)
-	return v
-}
-
-func WriteKvEntriesArgs(w *xdr.Writer, v KvEntriesArgs) {
-	WriteKvSpan(w, v.Span)
-	w.Uint32(v.Flags)
-	w.Uint32(v.Separator)
-	w.Uint32(v.Limit)
-	WriteKvRevision(w, v.Revision)
-	WriteKvConsistency(w, v.Consistency)
-	WriteKvKey(w, v.From)
-}
-
-type KvEntry struct {
-	// the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0
-	Pair      KvPair
-	ValueSize uint32
-	// zeros: none, not told, or the key is a place in the queue of a lock
-	Lease KvLease
-	// of the lease; 0: the key does not expire
-	TtlMs uint32
-	// until it expires, unless it is renewed
-	LeftMs uint32
-}
-
-func ReadKvEntry(r *xdr.Reader) (v KvEntry) {
-	v.Pair = ReadKvPair(r)
-	v.ValueSize = r.Uint32()
-	v.Lease = ReadKvLease(r)
-	v.TtlMs = r.Uint32()
-	v.LeftMs = r.Uint32()
-	return v
-}
-
-func WriteKvEntry(w *xdr.Writer, v KvEntry) {
-	WriteKvPair(w, v.Pair)
-	w.Uint32(v.ValueSize)
-	WriteKvLease(w, v.Lease)
-	w.Uint32(v.TtlMs)
-	w.Uint32(v.LeftMs)
-}
-
-// If next is not empty, there is more: continue as with KV_LIST.
-type KvEntriesOk struct {
-	Entries []KvEntry
-	Next    KvKey
-	// the revision that was read
-	Revision KvRevision
-}
-
-func ReadKvEntriesOk(r *xdr.Reader) (v KvEntriesOk) {
-	v.Entries = xdr.ReadArray(r, KV_RANGE_MAX, 52, ReadKvEntry, "kv_entries_ok.entries")
-	v.Next = ReadKvKey(r)
-	v.Revision = ReadKvRevision(r)
-	return v
-}
-
-func WriteKvEntriesOk(w *xdr.Writer, v KvEntriesOk) {
-	xdr.WriteArray(w, v.Entries, KV_RANGE_MAX, WriteKvEntry, "kv_entries_ok.entries")
-	WriteKvKey(w, v.Next)
-	WriteKvRevision(w, v.Revision)
-}
-
-type KvEntriesResult struct {
-	Status  KvStatus
-	Ok      *KvEntriesOk
-	Message string
-}
-
-func ReadKvEntriesResult(r *xdr.Reader) (v KvEntriesResult) {
-	v.Status = ReadKvStatus(r)
-	switch v.Status {
-	case KV_OK:
-		if r.Has(16, "kv_entries_result.ok") {
-			v.Ok = new(KvEntriesOk)
-			*v.Ok = ReadKvEntriesOk(r)
-		}
-	default:
-		v.Message = r.Text(KV_TEXT_MAX, "kv_entries_result.message")
-	}
-	return v
-}
-
-func WriteKvEntriesResult(w *xdr.Writer, v KvEntriesResult) {
-	WriteKvStatus(w, v.Status)
-	switch v.Status {
-	case KV_OK:
-		if w.Chosen(v.Ok != nil, "kv_entries_result.ok") {
-			WriteKvEntriesOk(w, *v.Ok)
-		}
-	default:
-		w.Text(v.Message, KV_TEXT_MAX, "kv_entries_result.message")
-	}
-}
-
-type KvEntriesRes struct {
-	Header KvHeader
-	Result KvEntriesResult
-}
-
-func ReadKvEntriesRes(r *xdr.Reader) (v KvEntriesRes) {
-	v.Header = ReadKvHeader(r)
-	v.Result = ReadKvEntriesResult(r)
-	return v
-}
-
-func WriteKvEntriesRes(w *xdr.Writer, v KvEntriesRes) {
-	WriteKvHeader(w, v.Header)
-	WriteKvEntriesResult(w, v.Result)
-}
-
-// KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is proportional to the
-// size of its answer.
-//
-// Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
-type KvHistoryArgs struct {
-	Key KvKey
-	// maximum number of changes; 0: KV_EVENTS_MAX
-	Limit uint32
-	// the latest one to report; 0: the current one. To continue, the answer's next
-	Revision    KvRevision
-	Consistency KvConsistency
-}
-
-func ReadKvHistoryArgs(r *xdr.Reader) (v KvHistoryArgs) {
-	v.Key = ReadKvKey(r)
-	v.Limit = r.Uint32()
-	v.Revision = ReadKvRevision(r)
-	v.Consistency = ReadKvConsistency(r)
-	return v
-}
-
-func WriteKvHistoryArgs(w *xdr.Writer, v KvHistoryArgs) {
-	WriteKvKey(w, v.Key)
-	w.Uint32(v.Limit)
-	WriteKvRevision(w, v.Revision)
-	WriteKvConsistency(w, v.Consistency)
-}
-
-type KvHistoryOk struct {
-	// without previous pairs
-	Events []KvEvent
-	// 0: there are no more
-	Next KvRevision
-	// with next = 0: there may have been older changes, which were compacted
-	CutOff bool
-}
-
-func ReadKvHistoryOk(r *xdr.Reader) (v KvHistoryOk) {
-	v.Events = xdr.ReadArray(r, KV_EVENTS_MAX, 40, ReadKvEvent, "kv_history_ok.events")
-	v.Next = ReadKvRevision(r)
-	v.CutOff = r.Bool()
-	return v
-}
-
-func WriteKvHistoryOk(w *xdr.Writer, v KvHistoryOk) {
-	xdr.WriteArray(w, v.Events, KV_EVENTS_MAX, WriteKvEvent, "kv_history_ok.events")
-	WriteKvRevision(w, v.Next)
-	w.Bool(v.CutOff)
-}
-
-type KvHistoryResult struct {
-	Status  KvStatus
-	Ok      *KvHistoryOk
-	Message string
-}
-
-func ReadKvHistoryResult(r *xdr.Reader) (v KvHistoryResult) {
-	v.Status = ReadKvStatus(r)
-	switch v.Status {
-	case KV_OK:
-		if r.Has(16, "kv_history_result.ok") {
-			v.Ok = new(KvHistoryOk)
-			*v.Ok = ReadKvHistoryOk(r)
-		}
-	default:
-		v.Message = r.Text(KV_TEXT_MAX, "kv_history_result.message")
-	}
-	return v
-}
-
-func WriteKvHistoryResult(w *xdr.Writer, v KvHistoryResult) {
-	WriteKvStatus(w, v.Status)
-	switch v.Status {
-	case KV_OK:
-		if w.Chosen(v.Ok != nil, "kv_history_result.ok") {
-			WriteKvHistoryOk(w, *v.Ok)
-		}
-	default:
-		w.Text(v.Message, KV_TEXT_MAX, "kv_history_result.message")
-	}
-}
-
-type KvHistoryRes struct {
-	Header KvHeader
-	Result KvHistoryResult
-}
-
-func ReadKvHistoryRes(r *xdr.Reader) (v KvHistoryRes) {
-	v.Header = ReadKvHeader(r)
-	v.Result = ReadKvHistoryResult(r)
-	return v
-}
-
-func WriteKvHistoryRes(w *xdr.Writer, v KvHistoryRes) {
-	WriteKvHeader(w, v.Header)
-	WriteKvHistoryResult(w, v.Result)
-}
-
-// KV_TXN changes several keys atomically. A transaction is a list of branches, and only the first branch whose checks
-// all hold is executed. Each branch says "if this holds, do that"; a final branch without checks is the "else".
-//
-// This moves a job from one queue to another, unless another client was faster or the target key exists:
-//
-//	kv_check checks[] = {
-//	    { .key = from, .number = job->mod_revision },
-//	    { .key = to },
-//	};
-//	kv_op ops[] = {
-//	    { .kind = KV_OP_DELETE, .key = from },
-//	    { .kind = KV_OP_PUT, .key = to, .value = job->value },
-//	    { .kind = KV_OP_ADD, .key = { 5, "moved" }, .number = 1 },
-//	};
-//	kv_branch branch = { .checks = { 2, checks }, .ops = { 3, ops } };
-//	kv_txn_args args = { .sequence = ++sequence, .branches = { 1, &branch } };
-//	memcpy(args.session, session, sizeof args.session);
-//
-// Fields that a check or an operation does not use must be empty or 0. Otherwise the call returns KV_INVALID, with a
-// message that names the field. KV_INVALID, KV_TOO_LARGE and KV_CONFLICT change nothing. A transaction costs as much as
-// a write, even if it only reads.
-//
-// Servers of release 0.1.0 do not know this procedure: PROC_UNAVAIL.
-//
-// in one call; at least one is required
-const KV_BRANCHES_MAX = 16
-
-// operations in one call, checks in one call, and keys that one call changes
-const KV_OPS_MAX = 1000
-
-// in one call, see KV_SPAN_CHANGE
-const KV_LOOKS_MAX = 10000
-
-// What a check compares. For a missing key, all numbers are 0 and no value compares equal. However, KV_LESS and
-// KV_AT_MOST never hold for the revisions of a missing key; otherwise "not changed since" would hold for a key that has
-// been deleted.
-type KvField int32
-
-const (
-	// so a check that sets only key means "this key does not exist"
-	KV_MOD_REVISION    KvField = 0
-	KV_CREATE_REVISION KvField = 1
-	KV_KEY_VERSION     KvField = 2
-	// compared byte by byte; more than 16 MiB in one call is KV_TOO_LARGE
-	KV_VALUE KvField = 3
-	// the value as a decimal number, as written by KV_OP_ADD
-	KV_NUMBER KvField = 4
-	// how many keys there are from key to end, as in KV_RANGE
-	KV_SPAN_COUNT KvField = 5
-	// the revision of the last change in that span, deletions included. KV_COMPACTED if
-	// that is no longer known. KV_TOO_LARGE if both the keys in the span and the changes
-	// since the given revision exceed KV_LOOKS_MAX
-	KV_SPAN_CHANGE KvField = 6
-	// the lease that the key is bound to: value holds its eight bytes, or is empty for "no
-	// lease". KV_EQUAL and KV_NOT_EQUAL only
-	KV_KEY_LEASE KvField = 7
-)
-
-func (v KvField) name() string {
-	switch v {
-	case KV_MOD_REVISION:
-		return "KV_MOD_REVISION"
-	case KV_CREATE_REVISION:
-		return "KV_CREATE_REVISION"
-	case KV_KEY_VERSION:
-		return "KV_KEY_VERSION"
-	case KV_VALUE:
-		return "KV_VALUE"
-	case KV_NUMBER:
-		return "KV_NUMBER"
-	case KV_SPAN_COUNT:
-		return "KV_SPAN_COUNT"
-	case KV_SPAN_CHANGE:
-		return "KV_SPAN_CHANGE"
-	case KV_KEY_LEASE:
-		return "KV_KEY_LEASE"
-	}
-	return ""
-}
-
-func (v KvField) String() string {
-	return xdr.EnumText(v.name(), int32(v))
-}
-
-func ReadKvField(r *xdr.Reader) (v KvField) {
-	v = KvField(r.Int32())
-	r.Member(v.name() != "", int32(v), "kv_field")
-	return v
-}
-
-func WriteKvField(w *xdr.Writer, v KvField) {
-	w.Member(v.name() != "", int32(v), "kv_field")
-	w.Int32(int32(v))
-}
-
-type KvRelation int32
-
-const (
-	KV_EQUAL     KvRelation = 0
-	KV_NOT_EQUAL KvRelation = 1
-	// the field is less than the check's number or value
-	KV_LESS    KvRelation = 2
-	KV_GREATER KvRelation = 3
-	// with KV_SPAN_CHANGE and the revision of a read: "unchanged since I read it"
-	KV_AT_MOST  KvRelation = 4
-	KV_AT_LEAST KvRelation = 5
-)
-
-func (v KvRelation) name() string {
-	switch v {
-	case KV_EQUAL:
-		return "KV_EQUAL"
-	case KV_NOT_EQUAL:
-		return "KV_NOT_EQUAL"
-	case KV_LESS:
-		return "KV_LESS"
-	case KV_GREATER:
-		return "KV_GREATER"
-	case KV_AT_MOST:
-		return "KV_AT_MOST"
-	case KV_AT_LEAST:
-		return "KV_AT_LEAST"
-	}
-	return ""
-}
-
-func (v KvRelation) String() string {
-	return xdr.EnumText(v.name(), int32(v))
-}
-
-func ReadKvRelation(r *xdr.Reader) (v KvRelation) {
-	v = KvRelation(r.Int32())
-	r.Member(v.name() != "", int32(v), "kv_relation")
-	return v
-}
-
-func WriteKvRelation(w *xdr.Writer, v KvRelation) {
-	w.Member(v.name() != "", int32(v), "kv_relation")
-	w.Int32(int32(v))
-}
-
-type KvCheck struct {
-	Field    KvField
-	Relation KvRelation
-	Key      KvKey
-	// for KV_SPAN_COUNT and KV_SPAN_CHANGE
-	End KvKey
-	// for all fields except KV_VALUE and KV_KEY_LEASE
-	Number int64
-	// for KV_VALUE and KV_KEY_LEASE
-	Value KvValue
-}
-
-func ReadKvCheck(r *xdr.Reader) (v KvCheck) {
-	v.Field = ReadKvField(r)
-	v.Relation = ReadKvRelation(r)
-	v.Key = ReadKvKey(r)
-	v.End = ReadKvKey(r)
-	v.Number = r.Int64()
-	v.Value = ReadKvValue(r)
-	return v
-}
-
-func WriteKvCheck(w *xdr.Writer, v KvCheck) {
-	WriteKvField(w, v.Field)
-	WriteKvRelation(w, v.Relation)
-	WriteKvKey(w, v.Key)
-	WriteKvKey(w, v.End)
-	w.Int64(v.Number)
-	WriteKvValue(w, v.Value)
-}
-
-// The first four have the numbers of KV_PUT, KV_GET, KV_DELETE and KV_RANGE.
-type KvOpKind int32
-
-const (
-	// kind was left unset: KV_INVALID
-	KV_OP_NONE KvOpKind = 0
-	KV_OP_PUT  KvOpKind = 1
-	// a call can get one value, or up to KV_VALUE_MAX bytes; more is KV_TOO_LARGE
-	KV_OP_GET KvOpKind = 2
-	// deletes a key; a missing key is not an error
-	KV_OP_DELETE KvOpKind = 3
-	// reads from key to end, as in KV_RANGE; at most `number` pairs, 0: KV_RANGE_MAX
-	KV_OP_RANGE KvOpKind = 4
-	// deletes from key to end (end must not be empty); at most `number` keys, 0: all
-	KV_OP_DELETE_SPAN KvOpKind = 5
-	// adds `number` to the key's decimal value; a missing key counts as 0
-	KV_OP_ADD KvOpKind = 6
-	// puts a new key: key followed by an ever-increasing number in 16 hex digits. This
-	// lets many callers append to one queue without conflicts. KV_INVALID where the
-	// key would be among the places of a lock (KV_LOCK)
-	KV_OP_PUT_NUMBERED KvOpKind = 7
-	// a put after which the key expires as it did before. Servers of release 0.2.0
-	// and earlier do not know it: GARBAGE_ARGS
-	KV_OP_PUT_KEEP_LEASE KvOpKind = 8
-)
-
-func (v KvOpKind) name() string {
-	switch v {
-	case KV_OP_NONE:
-		return "KV_OP_NONE"
-	case KV_OP_PUT:
-		return "KV_OP_PUT"
-	case KV_OP_GET:
-		return "KV_OP_GET"
-	case KV_OP_DELETE:
-		return "KV_OP_DELETE"
-	case KV_OP_RANGE:
-		return "KV_OP_RANGE"
-	case KV_OP_DELETE_SPAN:
-		return "KV_OP_DELETE_SPAN"
-	case KV_OP_ADD:
-		return "KV_OP_ADD"
-	case KV_OP_PUT_NUMBERED:
-		return "KV_OP_PUT_NUMBERED"
-	case KV_OP_PUT_KEEP_LEASE:
-		return "KV_OP_PUT_KEEP_LEASE"
-	}
-	return ""
-}
-
-func (v KvOpKind) String() string {
-	return xdr.EnumText(v.name(), int32(v))
-}
-
-func ReadKvOpKind(r *xdr.Reader) (v KvOpKind) {
-	v = KvOpKind(r.Int32())
-	r.Member(v.name() != "", int32(v), "kv_op_kind")
-	return v
-}
-
-func WriteKvOpKind(w *xdr.Writer, v KvOpKind) {
-	w.Member(v.name() != "", int32(v), "kv_op_kind")
-	w.Int32(int32(v))
-}
-
-// Operations run in order, and each sees the effects of the earlier ones. Only the net effect is recorded: a call makes
-// at most one change to each key.
-//
-// KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum is not
-// within 2^53. Always use it with a session: otherwise a resent call adds twice.
-//
-// KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the check that
-// the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does not exist,
-// put "0" with the lease and add; else add.
-type KvOp struct {
-	Kind   KvOpKind
-	Key    KvKey
-	End    KvKey
-	Value  KvValue
-	Number int64
-	// for puts: the key is deleted when this lease ends; zeros: no lease. KV_GONE if the
-	// lease does not exist
-	Lease KvLease
-}
-
-func ReadKvOp(r *xdr.Reader) (v KvOp) {
-	v.Kind = ReadKvOpKind(r)
-	v.Key = ReadKvKey(r)
-	v.End = ReadKvKey(r)
-	v.Value = ReadKvValue(r)
-	v.Number = r.Int64()
-	v.Lease = ReadKvLease(r)
-	return v
-}
-
-func WriteKvOp(w *xdr.Writer, v KvOp) {
-	WriteKvOpKind(w, v.Kind)
-	WriteKvKey(w, v.Key)
-	WriteKvKey(w, v.End)
-	WriteKvValue(w, v.Value)
-	w.Int64(v.Number)
-	WriteKvLease(w, v.Lease)
-}
-
-type KvBranch struct {
-	Checks []KvCheck
-	Ops    []KvOp
-}
-
-func ReadKvBranch(r *xdr.Reader) (v KvBranch) {
-	v.Checks = xdr.ReadArray(r, KV_OPS_MAX, 28, ReadKvCheck, "kv_branch.checks")
-	v.Ops = xdr.ReadArray(r, KV_OPS_MAX, 32, ReadKvOp, "kv_branch.ops")
-	return v
-}
-
-func WriteKvBranch(w *xdr.Writer, v KvBranch) {
-	xdr.WriteArray(w, v.Checks, KV_OPS_MAX, WriteKvCheck, "kv_branch.checks")
-	xdr.WriteArray(w, v.Ops, KV_OPS_MAX, WriteKvOp, "kv_branch.ops")
-}
-
-type KvTxnArgs struct {
-	Session  KvSession
-	Sequence uint64
-	Branches []KvBranch
-}
-
-func ReadKvTxnArgs(r *xdr.Reader) (v KvTxnArgs) {
-	v.Session = ReadKvSession(r)
-	v.Sequence = r.Uint64()
-	v.Branches = xdr.ReadArray(r, KV_BRANCHES_MAX, 8, ReadKvBranch, "kv_txn_args.branches")
-	return v
-}
-
-func WriteKvTxnArgs(w *xdr.Writer, v KvTxnArgs) {
-	WriteKvSession(w, v.Session)
-	w.Uint64(v.Sequence)
-	xdr.WriteArray(w, v.Branches, KV_BRANCHES_MAX, WriteKvBranch, "kv_txn_args.branches")
-}
-
-type KvOpResult struct {
-	// KV_OP_GET: one or none; KV_OP_RANGE: KV_VALUE_MAX bytes in one call, or one pair
-	Pairs []KvPair
-	// KV_OP_RANGE, KV_OP_DELETE_SPAN: the span has more keys than were read or deleted
-	More bool
-	// KV_OP_ADD: the sum; KV_OP_DELETE, KV_OP_DELETE_SPAN: how many keys are gone;
-	// KV_OP_PUT_NUMBERED: the number
-	Number int64
-}
-
-func ReadKvOpResult(r *xdr.Reader) (v KvOpResult) {
-	v.Pairs = xdr.ReadArray(r, KV_RANGE_MAX, 32, ReadKvPair, "kv_op_result.pairs")
-	v.More = r.Bool()
-	v.Number = r.Int64()
-	return v
-}
-
-func WriteKvOpResult(w *xdr.Writer, v KvOpResult) {
-	xdr.WriteArray(w, v.Pairs, KV_RANGE_MAX, WriteKvPair, "kv_op_result.pairs")
-	w.Bool(v.More)
-	w.Int64(v.Number)
-}
-
-// All changes of a call share one revision. The next revision is greater, but not always by 1.
-//
-// A resent call gets the same answer, except that results is empty if history was compacted in the meantime, or if
-// the spans that it reads have got so many new keys since that the server cannot pass over them in time.
-type KvTxnOk struct {
-	// index of the branch that was executed; check it if there is an "else"
-	Branch uint32
-	// the revision created; if nothing changed, the revision that was read
-	Revision KvRevision
-	// one for each operation
-	Results []KvOpResult
-}
-
-func ReadKvTxnOk(r *xdr.Reader) (v KvTxnOk) {
-	v.Branch = r.Uint32()
-	v.Revision = ReadKvRevision(r)
-	v.Results = xdr.ReadArray(r, KV_OPS_MAX, 16, ReadKvOpResult, "kv_txn_ok.results")
-	return v
-}
-
-func WriteKvTxnOk(w *xdr.Writer, v KvTxnOk) {
-	w.Uint32(v.Branch)
-	WriteKvRevision(w, v.Revision)
-	xdr.WriteArray(w, v.Results, KV_OPS_MAX, WriteKvOpResult, "kv_txn_ok.results")
-}
-
-type KvTxnResult struct {
-	Status KvStatus
-	Ok     *KvTxnOk
-	// for each branch, the index of the first check that failed
-	Failed  []uint32
-	Message string
-}
-
-func ReadKvTxnResult(r *xdr.Reader) (v KvTxnResult) {
-	v.Status = ReadKvStatus(r)
-	switch v.Status {
-	case KV_OK:
-		if r.Has(16, "kv_txn_result.ok") {
-			v.Ok = new(KvTxnOk)
-			*v.Ok = ReadKvTxnOk(r)
-		}
-	case KV_CONFLICT:
-		v.Failed = xdr.ReadArray(r, KV_BRANCHES_MAX, 4, (*xdr.Reader).Uint32, "kv_txn_result.failed")
-	default:
-		v.Message = r.Text(KV_TEXT_MAX, "kv_txn_result.message")
-	}
-	return v
-}
-
-func WriteKvTxnResult(w *xdr.Writer, v KvTxnResult) {
-	WriteKvStatus(w, v.Status)
-	switch v.Status {
-	case KV_OK:
-		if w.Chosen(v.Ok != nil, "kv_txn_result.ok") {
-			WriteKvTxnOk(w, *v.Ok)
-		}
-	case KV_CONFLICT:
-		xdr.WriteArray(w, v.Failed, KV_BRANCHES_MAX, (*xdr.Writer).Uint32, "kv_txn_result.failed")
-	default:
-		w.Text(v.Message, KV_TEXT_MAX, "kv_txn_result.message")
-	}
-}
-
-type KvTxnRes struct {
-	Header KvHeader
-	Result KvTxnResult
-}
-
-func ReadKvTxnRes(r *xdr.Reader) (v KvTxnRes) {
-	v.Header = ReadKvHeader(r)
-	v.Result = ReadKvTxnResult(r)
-	return v
-}
-
-func WriteKvTxnRes(w *xdr.Writer, v KvTxnRes) {
-	WriteKvHeader(w, v.Header)
-	WriteKvTxnResult(w, v.Result)
-}
-
-// A lease is for keys that should disappear with their owner, such as the address of a service. KV_LEASE_GRANT creates
-// a lease, a put in KV_TXN binds a key to it, and KV_LEASE_RENEW restarts its timer. The lease ends when it is not
-// renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
-//
-// A lease never expires early. It may expire up to a second late, plus any time during which there was no leader, or
-// that it takes to end tens of thousands of others that are due before it. Renew
-// it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a change of
-// leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
-const KV_LEASE_MIN_MS = 2000
-
-// 30 days; in decimal, Java would not take it for an int
-const KV_LEASE_MAX_MS = 2592000000
-
-// in one call
-const KV_LEASES_MAX = 10000
-
-type KvLeaseGrantArgs struct {
-	// if the lease exists, its timer restarts with the new ttl_ms
-	Lease KvLease
-	TtlMs uint32
-	// end the lease when its last key is deleted or bound to another lease
-	EndsWithKeys bool
-}
-
-func ReadKvLeaseGrantArgs(r *xdr.Reader) (v KvLeaseGrantArgs) {
-	v.Lease = ReadKvLease(r)
-	v.TtlMs = r.Uint32()
-	v.EndsWithKeys = r.Bool()
-	return v
-}
-
-func WriteKvLeaseGrantArgs(w *xdr.Writer, v KvLeaseGrantArgs) {
-	WriteKvLease(w, v.Lease)
-	w.Uint32(v.TtlMs)
-	w.Bool(v.EndsWithKeys)
-}
-
-type KvLeaseGrantResult struct {
-	Status  KvStatus
-	Message string
-}
-
-func ReadKvLeaseGrantResult(r *xdr.Reader) (v KvLeaseGrantResult) {
-	v.Status = ReadKvStatus(r)
-	switch v.Status {
-	case KV_OK:
-	default:
-		v.Message = r.Text(KV_TEXT_MAX, "kv_lease_grant_result.message")
-	}
-	return v
-}
-
-func WriteKvLeaseGrantResult(w *xdr.Writer, v KvLeaseGrantResult) {
-	WriteKvStatus(w, v.Status)
-	switch v.Status {
-	case KV_OK:
-	default:
-		w.Text(v.Message, KV_TEXT_MAX, "kv_lease_grant_result.message")
-	}
-}
-
-type KvLeaseGrantRes struct {
-	Header KvHeader
-	Result KvLeaseGrantResult
-}
-
-func ReadKvLeaseGrantRes(r *xdr.Reader) (v KvLeaseGrantRes) {
-	v.Header = ReadKvHeader(r)
-	v.Result = ReadKvLeaseGrantResult(r)
-	return v
-}
-
-func WriteKvLeaseGrantRes(w *xdr.Writer, v KvLeaseGrantRes) {
-	WriteKvHeader(w, v.Header)
-	WriteKvLeaseGrantResult(w, v.Result)
-}
-
-type KvLeaseRenewArgs struct {
-	Leases []KvLease
-}
-
-func ReadKvLeaseRenewArgs(r *xdr.Reader) (v KvLeaseRenewArgs) {
-	v.Leases = xdr.ReadArray(r, KV_LEASES_MAX, 8, ReadKvLease, "kv_lease_renew_args.leases")
-	return v
-}
-
-func WriteKvLeaseRenewArgs(w *xdr.Writer, v KvLeaseRenewArgs) {
-	xdr.WriteArray(w, v.Leases, KV_LEASES_MAX, WriteKvLease, "kv_lease_renew_args.leases")
-}
-
-type KvLeaseRenewOk struct {
-	// for each lease, its time to live from now; 0: it had already ended
-	TtlMs []uint32
-}
-
-func ReadKvLeaseRenewOk(r *xdr.Reader) (v KvLeaseRenewOk) {
-	v.TtlMs = xdr.ReadArray(r, KV_LEASES_MAX, 4, (*xdr.Reader).Uint32, "kv_lease_renew_ok.ttl_ms")
-	return v
-}
-
-func WriteKvLeaseRenewOk(w *xdr.Writer, v KvLeaseRenewOk) {
-	xdr.WriteArray(w, v.TtlMs, KV_LEASES_MAX, (*xdr.Writer).Uint32, "kv_lease_renew_ok.ttl_ms")
-}
-
-type KvLeaseRenewResult struct {
-	Status  KvStatus
-	Ok      *KvLeaseRenewOk
-	Message string
-}
-
-func ReadKvLeaseRenewResult(r *xdr.Reader) (v KvLeaseRenewResult) {
-	v.Status = ReadKvStatus(r)
-	switch v.Status {
-	case KV_OK:
-		if r.Has(4, "kv_lease_renew_result.ok") {
-			v.Ok = new(KvLeaseRenewOk)
-			*v.Ok = ReadKvLeaseRenewOk(r)
-		}
-	default:
-		v.Message = r.Text(KV_TEXT_MAX, "kv_lease_renew_result.message")
-	}
-	return v
-}
-
-func WriteKvLeaseRenewResult(w *xdr.Writer, v KvLeaseRenewResult) {
-	WriteKvStatus(w, v.Status)
-	switch v.Status {
-	case KV_OK:
-		if w.Chosen(v.Ok != nil, "kv_lease_renew_result.ok") {
-			WriteKvLeaseRenewOk(w, *v.Ok)
-		}
-	default:
-		w.Text(v.Message, KV_TEXT_MAX, "kv_lease_renew_result.message")
-	}
-}
-
-type KvLeaseRenewRes struct {
-	Header KvHeader
-	Result KvLeaseRenewResult
-}
-
-func ReadKvLeaseRenewRes(r *xdr.Reader) (v KvLeaseRenewRes) {
-	v.Header = ReadKvHeader(r)
-	v.Result = ReadKvLeaseRenewResult(r)
-	return v
-}
-
-func WriteKvLeaseRenewRes(w *xdr.Writer, v KvLeaseRenewRes) {
-	WriteKvHeader(w, v.Header)
-	WriteKvLeaseRenewResult(w, v.Result)
-}
-
-type KvLeaseRevokeArgs struct {
-	Leases []KvLease
-	// revoke only leases that were not renewed in time
-	OnlyLate bool
-}
-
-func ReadKvLeaseRevokeArgs(r *xdr.Reader) (v KvLeaseRevokeArgs) {
-	v.Leases = xdr.ReadArray(r, KV_LEASES_MAX, 8, ReadKvLease, "kv_lease_revoke_args.leases")
-	v.OnlyLate = r.Bool()
-	return v
-}
-
-func WriteKvLeaseRevokeArgs(w *xdr.Writer, v KvLeaseRevokeArgs) {
-	xdr.WriteArray(w, v.Leases, KV_LEASES_MAX, WriteKvLease, "kv_lease_revoke_args.leases")
-	w.Bool(v.OnlyLate)
-}
-
-type KvLeaseRevokeOk struct {
-	// leases ended by this call, not counting those that had already ended
-	Ended uint32
-	// keys
-	Deleted uint32
-}
-
-func ReadKvLeaseRevokeOk(r *xdr.Reader) (v KvLeaseRevokeOk) {
-	v.Ended = r.Uint32()
-	v.Deleted = r.Uint32()
-	return v
-}
-
-func WriteKvLeaseRevokeOk(w *xdr.Writer, v KvLeaseRevokeOk) {
-	w.Uint32(v.Ended)
-	w.Uint32(v.Deleted)
-}
-
-type KvLeaseRevokeResult struct {
-	Status  KvStatus
-	Ok      *KvLeaseRevokeOk
-	Message string
-}
-
-func ReadKvLeaseRevokeResult(r *xdr.Reader) (v KvLeaseRevokeResult) {
-	v.Status = ReadKvStatus(r)
-	switch v.Status {
-	case KV_OK:
-		if r.Has(8, "kv_lease_revoke_result.ok") {
-			v.Ok = new(KvLeaseRevokeOk)
-			*v.Ok = ReadKvLeaseRevokeOk(r)
-		}
-	default:
-		v.Message = r.Text(KV_TEXT_MAX, "kv_lease_revoke_result.message")
-	}
-	return v
-}
-
-func WriteKvLeaseRevokeResult(w *xdr.Writer, v KvLeaseRevokeResult) {
-	WriteKvStatus(w, v.Status)
-	switch v.Status {
-	case KV_OK:
-		if w.Chosen(v.Ok != nil, "kv_lease_revoke_result.ok") {
-			WriteKvLeaseRevokeOk(w, *v.Ok)
-		}
-	default:
-		w.Text(v.Message, KV_TEXT_MAX, "kv_lease_revoke_result.message")
-	}
-}
-
-type KvLeaseRevokeRes struct {
-	Header KvHeader
-	Result KvLeaseRevokeResult
-}
-
-func ReadKvLeaseRevokeRes(r *xdr.Reader) (v KvLeaseRevokeRes) {
-	v.Header = ReadKvHeader(r)
-	v.Result = ReadKvLeaseRevokeResult(r)
-	return v
-}
-
-func WriteKvLeaseRevokeRes(w *xdr.Writer, v KvLeaseRevokeRes) {
-	WriteKvHeader(w, v.Header)
-	WriteKvLeaseRevokeResult(w, v.Result)
-}
-
-type KvLeasesArgs struct {
-	// zeros at first; to continue, the previous answer's next
-	From        KvLease
-	Consistency KvConsistency
-}
-
-func ReadKvLeasesArgs(r *xdr.Reader) (v KvLeasesArgs) {
-	v.From = ReadKvLease(r)
-	v.Consistency = ReadKvConsistency(r)
-	return v
-}
-
-func WriteKvLeasesArgs(w *xdr.Writer, v KvLeasesArgs) {
-	WriteKvLease(w, v.From)
-	WriteKvConsistency(w, v.Consistency)
-}
-
-type KvLeaseState struct {
-	Lease KvLease
-	TtlMs uint32
-	// 0: it is about to end
-	LeftMs uint32
-	Keys   uint32
-}
-
-func ReadKvLeaseState(r *xdr.Reader) (v KvLeaseState) {
-	v.Lease = ReadKvLease(r)
-	v.TtlMs = r.Uint32()
-	v.LeftMs = r.Uint32()
-	v.Keys = r.Uint32()
-	return v
-}
-
-func WriteKvLeaseState(w *xdr.Writer, v KvLeaseState) {
-	WriteKvLease(w, v.Lease)
-	w.Uint32(v.TtlMs)
-	w.Uint32(v.LeftMs)
-	w.Uint32(v.Keys)
-}
-
-// Sorted by name. Places in the queues of locks are not listed.
-type KvLeasesOk struct {
-	Leases []KvLeaseState
-	// zeros: there are no more
-	Next KvLease
-}
-
-func ReadKvLeasesOk(r *xdr.Reader) (v KvLeasesOk) {
-	v.Leases = xdr.ReadArray(r, KV_LEASES_MAX, 20, ReadKvLeaseState, "kv_leases_ok.leases")
-	v.Next = ReadKvLease(r)
-	return v
-}
-
-func WriteKvLeasesOk(w *xdr.Writer, v KvLeasesOk) {
-	xdr.WriteArray(w, v.Leases, KV_LEASES_MAX, WriteKvLeaseState, "kv_leases_ok.leases")
-	WriteKvLease(w, v.Next)
-}
-
-type KvLeasesResult struct {
-	Status  KvStatus
-	Ok      *KvLeasesOk
-	Message string
-}
-
-func ReadKvLeasesResult(r *xdr.Reader) (v KvLeasesResult) {
-	v.Status = ReadKvStatus(r)
-	switch v.Status {
-	case KV_OK:
-		if r.Has(12, "kv_leases_result.ok") {
-			v.Ok = new(KvLeasesOk)
-			*v.Ok = ReadKvLeasesOk(r)
-		}
-	default:
-		v.Message = r.Text(KV_TEXT_MAX, "kv_leases_result.message")
-	}
-	return v
-}
-
-func WriteKvLeasesResult(w *xdr.Writer, v KvLeasesResult) {
-	WriteKvStatus(w, v.Status)
-	switch v.Status {
-	case KV_OK:
-		if w.Chosen(v.Ok != nil, "kv_leases_result.ok") {
-			WriteKvLeasesOk(w, *v.Ok)
-		}
-	default:
-		w.Text(v.Message, KV_TEXT_MAX, "kv_leases_result.message")
-	}
-}
-
-type KvLeasesRes struct {
-	Header KvHeader
-	Result KvLeasesResult
-}
-
-func ReadKvLeasesRes(r *xdr.Reader) (v KvLeasesRes) {
-	v.Header = ReadKvHeader(r)
-	v.Result = ReadKvLeasesResult(r)
-	return v
-}
-
-func WriteKvLeasesRes(w *xdr.Writer, v KvLeasesRes) {
-	WriteKvHeader(w, v.Header)
-	WriteKvLeasesResult(w, v.Result)
-}
-
-// A lock is a queue: the first client in it holds the lock, and the others wait their turn. It takes three calls:
-//
-//	kv_lock_args args = { .sequence = ++sequence, .name = { 4, "jobs" }, .ttl_ms = 10000 };
-//	kv_lock_res *res = kv_lock_1(&args, clnt);                      returns a place in the queue
-//
-//	kv_lock_wait_args wait = { .place = place, .wait_ms = 20000 };
-//	res = kv_lock_wait_1(&wait, clnt);                              repeat until ok.held is true; then, to keep the lock,
-//	                                                                repeat with wait_ms 0 every third of ttl_ms
-//	kv_delete_args free = { .key = place };
-//	kv_delete_1(&free, clnt);
-//
-// A LOCK ALONE PROTECTS NOTHING. A program that was paused for a while does not know that it has lost the lock. So the
-// holder must stop by itself once valid_ms have passed, counted from before it sent the call. It must also pass its
-// ticket to every resource that it changes, and the resource must reject tickets lower than the highest it has seen.
-// Within this store the place serves that purpose: have each transaction check that the key of the place exists (a
-// kv_check for create_revision = ticket), and a late write changes nothing.
-//
-// The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16 hex digits;
-// you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the leader,
-// its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs" begin with
-// "jobs/00", so keep no other keys under that prefix.
-type KvLockArgs struct {
-	Session  KvSession
-	Sequence uint64
-	Name     KvKey
-	// stored under the key of the place
-	Value KvValue
-	// as for a lease: a holder or waiter that is silent this long loses its place
-	TtlMs uint32
-	// if the lock is held, return KV_CONFLICT instead of joining the queue
-	OnlyIfFree bool
-}
-
-func ReadKvLockArgs(r *xdr.Reader) (v KvLockArgs) {
-	v.Session = ReadKvSession(r)
-	v.Sequence = r.Uint64()
-	v.Name = ReadKvKey(r)
-	v.Value = ReadKvValue(r)
-	v.TtlMs = r.Uint32()
-	v.OnlyIfFree = r.Bool()
-	return v
-}
-
-func WriteKvLockArgs(w *xdr.Writer, v KvLockArgs) {
-	WriteKvSession(w, v.Session)
-	w.Uint64(v.Sequence)
-	WriteKvKey(w, v.Name)
-	WriteKvValue(w, v.Value)
-	w.Uint32(v.TtlMs)
-	w.Bool(v.OnlyIfFree)
-}
-
-type KvLockWaitArgs struct {
-	Place KvKey
-	// at most KV_WAIT_MAX_MS; returns sooner when the place is first, or after ttl_ms / 2
-	WaitMs uint32
-}
-
-func ReadKvLockWaitArgs(r *xdr.Reader) (v KvLockWaitArgs) {
-	v.Place = ReadKvKey(r)
-	v.WaitMs = r.Uint32()
-	return v
-}
-
-func WriteKvLockWaitArgs(w *xdr.Writer, v KvLockWaitArgs) {
-	WriteKvKey(w, v.Place)
-	w.Uint32(v.WaitMs)
-}
-
-type KvLockOk struct {
-	Place KvKey
-	// create_revision of the place: greater than the ticket of every earlier holder
-	Ticket KvRevision
-	Held   bool
-	// the place lasts at least this long, counted from before the call was sent
-	ValidMs uint32
-	// the place just ahead in the queue; empty if this one is first
-	Behind KvKey
-	// of the store: KV_WATCH from revision + 1 reports when the place ahead is freed
-	Revision KvRevision
-}
-
-func ReadKvLockOk(r *xdr.Reader) (v KvLockOk) {
-	v.Place = ReadKvKey(r)
-	v.Ticket = ReadKvRevision(r)
-	v.Held = r.Bool()
-	v.ValidMs = r.Uint32()
-	v.Behind = ReadKvKey(r)
-	v.Revision = ReadKvRevision(r)
-	return v
-}
-
-func WriteKvLockOk(w *xdr.Writer, v KvLockOk) {
-	WriteKvKey(w, v.Place)
-	WriteKvRevision(w, v.Ticket)
-	w.Bool(v.Held)
-	w.Uint32(v.ValidMs)
-	WriteKvKey(w, v.Behind)
-	WriteKvRevision(w, v.Revision)
-}
-
-// KV_GONE: the place was lost, because it was not renewed in time or its key was deleted.
-type KvLockResult struct {
-	Status  KvStatus
-	Ok      *KvLockOk
-	Message string
-}
-
-func ReadKvLockResult(r *xdr.Reader) (v KvLockResult) {
-	v.Status = ReadKvStatus(r)
-	switch v.Status {
-	case KV_OK:
-		if r.Has(32, "kv_lock_result.ok") {
-			v.Ok = new(KvLockOk)
-			*v.Ok = ReadKvLockOk(r)
-		}
-	default:
-		v.Message = r.Text(KV_TEXT_MAX, "kv_lock_result.message")
-	}
-	return v
-}
-
-func WriteKvLockResult(w *xdr.Writer, v KvLockResult) {
-	WriteKvStatus(w, v.Status)
-	switch v.Status {
-	case KV_OK:
-		if w.Chosen(v.Ok != nil, "kv_lock_result.ok") {
-			WriteKvLockOk(w, *v.Ok)
-		}
-	default:
-		w.Text(v.Message, KV_TEXT_MAX, "kv_lock_result.message")
-	}
-}
-
-type KvLockRes struct {
-	Header KvHeader
-	Result KvLockResult
-}
-
-func ReadKvLockRes(r *xdr.Reader) (v KvLockRes) {
-	v.Header = ReadKvHeader(r)
-	v.Result = ReadKvLockResult(r)
-	return v
-}
-
-func WriteKvLockRes(w *xdr.Writer, v KvLockRes) {
-	WriteKvHeader(w, v.Header)
-	WriteKvLockResult(w, v.Result)
 }
 
 // Access control, for a cluster whose servers require certificates (TLS, RFC 9289). The common name of a certificate is
@@ -3751,124 +3876,7 @@ func WriteKvWhoamiRes(w *xdr.Writer, v KvWhoamiRes) {
 	WriteKvWhoamiResult(w, v.Result)
 }
 
-// KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains. Counters start
-// at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
-const KV_METRICS_MAX = 4096
-
-type KvMetric struct {
-	// such as sundial_calls_total
-	Name string
-	// such as procedure="put",status="OK"; later versions may have more
-	Labels string
-	Value  float64
-}
-
-func ReadKvMetric(r *xdr.Reader) (v KvMetric) {
-	v.Name = r.Text(KV_TEXT_MAX, "kv_metric.name")
-	v.Labels = r.Text(KV_TEXT_MAX, "kv_metric.labels")
-	v.Value = r.Float64()
-	return v
-}
-
-func WriteKvMetric(w *xdr.Writer, v KvMetric) {
-	w.Text(v.Name, KV_TEXT_MAX, "kv_metric.name")
-	w.Text(v.Labels, KV_TEXT_MAX, "kv_metric.labels")
-	w.Float64(v.Value)
-}
-
-type KvMetricsRes struct {
-	Header  KvHeader
-	Metrics []KvMetric
-}
-
-func ReadKvMetricsRes(r *xdr.Reader) (v KvMetricsRes) {
-	v.Header = ReadKvHeader(r)
-	v.Metrics = xdr.ReadArray(r, KV_METRICS_MAX, 16, ReadKvMetric, "kv_metrics_res.metrics")
-	return v
-}
-
-func WriteKvMetricsRes(w *xdr.Writer, v KvMetricsRes) {
-	WriteKvHeader(w, v.Header)
-	xdr.WriteArray(w, v.Metrics, KV_METRICS_MAX, WriteKvMetric, "kv_metrics_res.metrics")
-}
-
-// KV_JOURNAL returns a server's recent events: elections, membership changes, snapshots and problems.
-const KV_LINES_MAX = 256
-
-type KvSeverity int32
-
-const (
-	KV_INFO KvSeverity = 0
-	// somebody should look at it
-	KV_WARNING KvSeverity = 1
-	// something does not work
-	KV_ERROR KvSeverity = 2
-)
-
-func (v KvSeverity) name() string {
-	switch v {
-	case KV_INFO:
-		return "KV_INFO"
-	case KV_WARNING:
-		return "KV_WARNING"
-	case KV_ERROR:
-		return "KV_ERROR"
-	}
-	return ""
-}
-
-func (v KvSeverity) String() string {
-	return xdr.EnumText(v.name(), int32(v))
-}
-
-func ReadKvSeverity(r *xdr.Reader) (v KvSeverity) {
-	v = KvSeverity(r.Int32())
-	r.Member(v.name() != "", int32(v), "kv_severity")
-	return v
-}
-
-func WriteKvSeverity(w *xdr.Writer, v KvSeverity) {
-	w.Member(v.name() != "", int32(v), "kv_severity")
-	w.Int32(int32(v))
-}
-
-type KvLine struct {
-	// since 1970, by the clock of the server
-	TimeMs   uint64
-	Severity KvSeverity
-	Text     string
-}
-
-func ReadKvLine(r *xdr.Reader) (v KvLine) {
-	v.TimeMs = r.Uint64()
-	v.Severity = ReadKvSeverity(r)
-	v.Text = r.Text(KV_TEXT_MAX, "kv_line.text")
-	return v
-}
-
-func WriteKvLine(w *xdr.Writer, v KvLine) {
-	w.Uint64(v.TimeMs)
-	WriteKvSeverity(w, v.Severity)
-	w.Text(v.Text, KV_TEXT_MAX, "kv_line.text")
-}
-
-type KvJournalRes struct {
-	Header KvHeader
-	// the latest ones, oldest first
-	Lines []KvLine
-}
-
-func ReadKvJournalRes(r *xdr.Reader) (v KvJournalRes) {
-	v.Header = ReadKvHeader(r)
-	v.Lines = xdr.ReadArray(r, KV_LINES_MAX, 16, ReadKvLine, "kv_journal_res.lines")
-	return v
-}
-
-func WriteKvJournalRes(w *xdr.Writer, v KvJournalRes) {
-	WriteKvHeader(w, v.Header)
-	xdr.WriteArray(w, v.Lines, KV_LINES_MAX, WriteKvLine, "kv_journal_res.lines")
-}
-
+// Program 536890198, version 1, over TCP. KV_NULL does nothing, and shows that a server answers.
 const KV_PROGRAM = 536890198
 const KV_V1 = 1
 

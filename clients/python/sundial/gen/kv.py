@@ -12,6 +12,21 @@ Each write gives the whole store a new revision, greater than all earlier ones. 
 created it and the one that last changed it, and the store can be read as it was at an older revision.
 
 64-bit numbers, including revisions and sequences, must be below 2^53. Larger ones get GARBAGE_ARGS.
+
+The procedures, in the order of this file; their numbers are at its end. An older server answers PROC_UNAVAIL to those
+that it does not know (docs/upgrading.md).
+
+    Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
+    Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key)
+    Transactions       KV_TXN
+    Watches            KV_WATCH
+    Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
+    Locks              KV_LOCK, KV_LOCK_WAIT
+    Servers            KV_STATUS, KV_REPLICAS (who has a write), KV_METRICS, KV_JOURNAL (the log), KV_MEMBERS,
+                       KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+    Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
+    Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
+    Rights             KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
 """
 
 from __future__ import annotations
@@ -600,6 +615,1363 @@ def write_kv_range_res(w: xdr.Writer, v: KvRangeRes) -> None:
     write_kv_range_result(w, v.result)
 
 
+@dataclass(slots=True)
+class KvSpan:
+    start: KvKey
+    end: KvKey
+
+
+def read_kv_span(r: xdr.Reader) -> KvSpan:
+    return KvSpan(r.opaque(KV_KEY_MAX, "kv_span.start"), r.opaque(KV_KEY_MAX, "kv_span.end"))
+
+
+def write_kv_span(w: xdr.Writer, v: KvSpan) -> None:
+    w.opaque(v.start, KV_KEY_MAX, "kv_span.start")
+    w.opaque(v.end, KV_KEY_MAX, "kv_span.end")
+
+
+class KvListWhat(IntEnum):
+    """KV_LIST reads a span, with start and end as in KV_RANGE: forwards or backwards, with or without values, by level, or
+    as a count of keys. The cost of a call is proportional to the size of its answer.
+
+    Listing by level shows keys as ls shows files. Keys that are equal up to and including a separator collapse into one
+    entry, which ends with that separator. Separators in the prefix that a key shares with the start of the span are
+    ignored. With the keys a, dir/b, dir/c and dir/sub/d, and the separator '/':
+
+        the whole store             a, dir/
+        from "dir/" to "dir0"       dir/b, dir/c, dir/sub/
+
+    So an entry with a separator at its end is a level, unless it is the start of the span itself.
+    """
+    # keys with their values
+    KV_LIST_PAIRS = 0
+    # keys only
+    KV_LIST_KEYS = 1
+    # keys only, by level
+    KV_LIST_LEVELS = 2
+    # only the number of keys
+    KV_LIST_COUNT = 3
+
+
+_KvListWhat_members = xdr.Members(KvListWhat)
+
+
+def read_kv_list_what(r: xdr.Reader) -> KvListWhat:
+    return _KvListWhat_members[r.int32()]
+
+
+def write_kv_list_what(w: xdr.Writer, v: KvListWhat) -> None:
+    w.int32(_KvListWhat_members[v])
+
+
+@dataclass(slots=True)
+class KvListArgs:
+    span: KvSpan
+    what: KvListWhat
+    # the last key comes first
+    backwards: bool
+    # for KV_LIST_LEVELS: a byte, such as '/'
+    separator: int
+    # maximum number of pairs or keys; 0: KV_RANGE_MAX, or no limit for a count
+    limit: int
+    # the revision to read at; 0: the current one
+    revision: KvRevision
+    consistency: KvConsistency
+    # empty at first; to continue, the previous answer's next
+    from_: KvKey
+
+
+def read_kv_list_args(r: xdr.Reader) -> KvListArgs:
+    return KvListArgs(
+        read_kv_span(r),
+        read_kv_list_what(r),
+        r.boolean(),
+        r.uint32(),
+        r.uint32(),
+        r.uint64(),
+        read_kv_consistency(r),
+        r.opaque(KV_KEY_MAX, "kv_list_args.from"),
+    )
+
+
+def write_kv_list_args(w: xdr.Writer, v: KvListArgs) -> None:
+    write_kv_span(w, v.span)
+    write_kv_list_what(w, v.what)
+    w.boolean(v.backwards)
+    w.uint32(v.separator)
+    w.uint32(v.limit)
+    w.uint64(v.revision)
+    write_kv_consistency(w, v.consistency)
+    w.opaque(v.from_, KV_KEY_MAX, "kv_list_args.from")
+
+
+@dataclass(slots=True)
+class KvListOk:
+    """An answer that grows large or takes long may stop before the limit, and may even have no entries. If next is not
+    empty, there is more: call again with from = next, the revision of this answer, and the other arguments unchanged.
+    """
+    # for KV_LIST_PAIRS
+    pairs: list[KvPair]
+    # for KV_LIST_KEYS and KV_LIST_LEVELS
+    keys: list[KvKey]
+    # of pairs or keys, in this answer
+    count: int
+    next: KvKey
+    # the revision that was read
+    revision: KvRevision
+
+
+def read_kv_list_ok(r: xdr.Reader) -> KvListOk:
+    return KvListOk(
+        [read_kv_pair(r) for _ in range(r.count(KV_RANGE_MAX, 32, "kv_list_ok.pairs"))],
+        [r.opaque(KV_KEY_MAX, "kv_list_ok.keys") for _ in range(r.count(KV_RANGE_MAX, 4, "kv_list_ok.keys"))],
+        r.uint64(),
+        r.opaque(KV_KEY_MAX, "kv_list_ok.next"),
+        r.uint64(),
+    )
+
+
+def write_kv_list_ok(w: xdr.Writer, v: KvListOk) -> None:
+    for item_pairs in w.array(v.pairs, KV_RANGE_MAX, "kv_list_ok.pairs"):
+        write_kv_pair(w, item_pairs)
+    for item_keys in w.array(v.keys, KV_RANGE_MAX, "kv_list_ok.keys"):
+        w.opaque(item_keys, KV_KEY_MAX, "kv_list_ok.keys")
+    w.uint64(v.count)
+    w.opaque(v.next, KV_KEY_MAX, "kv_list_ok.next")
+    w.uint64(v.revision)
+
+
+@dataclass(slots=True)
+class KvListResult:
+    status: KvStatus
+    ok: KvListOk | None = None
+    message: str | None = None
+
+
+def read_kv_list_result(r: xdr.Reader) -> KvListResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvListResult(tag, ok=read_kv_list_ok(r))
+    return KvListResult(tag, message=r.string(KV_TEXT_MAX, "kv_list_result.message"))
+
+
+def write_kv_list_result(w: xdr.Writer, v: KvListResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_list_ok(w, xdr.chosen(v.ok, "kv_list_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_list_result.message"), KV_TEXT_MAX, "kv_list_result.message")
+
+
+@dataclass(slots=True)
+class KvListRes:
+    header: KvHeader
+    result: KvListResult
+
+
+def read_kv_list_res(r: xdr.Reader) -> KvListRes:
+    return KvListRes(read_kv_header(r), read_kv_list_result(r))
+
+
+def write_kv_list_res(w: xdr.Writer, v: KvListRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_list_result(w, v.result)
+
+
+# KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it expires.
+#
+# Whoever may read a key learns the time that its lease has left. The name of the lease is told to administrators
+# alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is read may
+# come without its lease.
+KV_WITH_VALUES: Final = 1
+# has no effect for a caller who may not administer
+KV_WITH_LEASE_NAMES: Final = 2
+# as KV_LIST_LEVELS
+KV_BY_LEVEL: Final = 4
+KV_BACKWARDS: Final = 8
+
+
+@dataclass(slots=True)
+class KvEntriesArgs:
+    # as in KV_RANGE; if end equals start and is not empty: that key only
+    span: KvSpan
+    # bitwise OR of the four flags above
+    flags: int
+    # for KV_BY_LEVEL: a byte, such as '/'
+    separator: int
+    # maximum number of entries; 0: KV_RANGE_MAX
+    limit: int
+    # the revision to read at; 0: the current one
+    revision: KvRevision
+    consistency: KvConsistency
+    # empty at first; to continue, the previous answer's next
+    from_: KvKey
+
+
+def read_kv_entries_args(r: xdr.Reader) -> KvEntriesArgs:
+    return KvEntriesArgs(
+        read_kv_span(r),
+        r.uint32(),
+        r.uint32(),
+        r.uint32(),
+        r.uint64(),
+        read_kv_consistency(r),
+        r.opaque(KV_KEY_MAX, "kv_entries_args.from"),
+    )
+
+
+def write_kv_entries_args(w: xdr.Writer, v: KvEntriesArgs) -> None:
+    write_kv_span(w, v.span)
+    w.uint32(v.flags)
+    w.uint32(v.separator)
+    w.uint32(v.limit)
+    w.uint64(v.revision)
+    write_kv_consistency(w, v.consistency)
+    w.opaque(v.from_, KV_KEY_MAX, "kv_entries_args.from")
+
+
+@dataclass(slots=True)
+class KvEntry:
+    # the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0
+    pair: KvPair
+    value_size: int
+    # zeros: none, not told, or the key is a place in the queue of a lock
+    lease: KvLease
+    # of the lease; 0: the key does not expire
+    ttl_ms: int
+    # until it expires, unless it is renewed
+    left_ms: int
+
+
+def read_kv_entry(r: xdr.Reader) -> KvEntry:
+    return KvEntry(
+        read_kv_pair(r),
+        r.uint32(),
+        r.fixed_opaque(8, "kv_entry.lease"),
+        r.uint32(),
+        r.uint32(),
+    )
+
+
+def write_kv_entry(w: xdr.Writer, v: KvEntry) -> None:
+    write_kv_pair(w, v.pair)
+    w.uint32(v.value_size)
+    w.fixed_opaque(v.lease, 8, "kv_entry.lease")
+    w.uint32(v.ttl_ms)
+    w.uint32(v.left_ms)
+
+
+@dataclass(slots=True)
+class KvEntriesOk:
+    """If next is not empty, there is more: continue as with KV_LIST."""
+    entries: list[KvEntry]
+    next: KvKey
+    # the revision that was read
+    revision: KvRevision
+
+
+def read_kv_entries_ok(r: xdr.Reader) -> KvEntriesOk:
+    return KvEntriesOk(
+        [read_kv_entry(r) for _ in range(r.count(KV_RANGE_MAX, 52, "kv_entries_ok.entries"))],
+        r.opaque(KV_KEY_MAX, "kv_entries_ok.next"),
+        r.uint64(),
+    )
+
+
+def write_kv_entries_ok(w: xdr.Writer, v: KvEntriesOk) -> None:
+    for item_entries in w.array(v.entries, KV_RANGE_MAX, "kv_entries_ok.entries"):
+        write_kv_entry(w, item_entries)
+    w.opaque(v.next, KV_KEY_MAX, "kv_entries_ok.next")
+    w.uint64(v.revision)
+
+
+@dataclass(slots=True)
+class KvEntriesResult:
+    status: KvStatus
+    ok: KvEntriesOk | None = None
+    message: str | None = None
+
+
+def read_kv_entries_result(r: xdr.Reader) -> KvEntriesResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvEntriesResult(tag, ok=read_kv_entries_ok(r))
+    return KvEntriesResult(tag, message=r.string(KV_TEXT_MAX, "kv_entries_result.message"))
+
+
+def write_kv_entries_result(w: xdr.Writer, v: KvEntriesResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_entries_ok(w, xdr.chosen(v.ok, "kv_entries_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_entries_result.message"), KV_TEXT_MAX, "kv_entries_result.message")
+
+
+@dataclass(slots=True)
+class KvEntriesRes:
+    header: KvHeader
+    result: KvEntriesResult
+
+
+def read_kv_entries_res(r: xdr.Reader) -> KvEntriesRes:
+    return KvEntriesRes(read_kv_header(r), read_kv_entries_result(r))
+
+
+def write_kv_entries_res(w: xdr.Writer, v: KvEntriesRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_entries_result(w, v.result)
+
+
+class KvEventKind(IntEnum):
+    KV_EVENT_PUT = 0
+    KV_EVENT_DELETE = 1
+
+
+_KvEventKind_members = xdr.Members(KvEventKind)
+
+
+def read_kv_event_kind(r: xdr.Reader) -> KvEventKind:
+    return _KvEventKind_members[r.int32()]
+
+
+def write_kv_event_kind(w: xdr.Writer, v: KvEventKind) -> None:
+    w.int32(_KvEventKind_members[v])
+
+
+@dataclass(slots=True)
+class KvEvent:
+    kind: KvEventKind
+    # mod_revision is that of the change; a delete sets only mod_revision and key
+    pair: KvPair
+    # NULL if there was none, or it is no longer known, too large or not requested
+    previous: KvPair | None
+
+
+def read_kv_event(r: xdr.Reader) -> KvEvent:
+    return KvEvent(read_kv_event_kind(r), read_kv_pair(r), read_kv_pair(r) if r.boolean() else None)
+
+
+def write_kv_event(w: xdr.Writer, v: KvEvent) -> None:
+    write_kv_event_kind(w, v.kind)
+    write_kv_pair(w, v.pair)
+    w.boolean(v.previous is not None)
+    if v.previous is not None:
+        write_kv_pair(w, v.previous)
+
+
+@dataclass(slots=True)
+class KvHistoryArgs:
+    """KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is proportional to the
+    size of its answer.
+    """
+    key: KvKey
+    # maximum number of changes; 0: KV_EVENTS_MAX
+    limit: int
+    # the latest one to report; 0: the current one. To continue, the answer's next
+    revision: KvRevision
+    consistency: KvConsistency
+
+
+def read_kv_history_args(r: xdr.Reader) -> KvHistoryArgs:
+    return KvHistoryArgs(
+        r.opaque(KV_KEY_MAX, "kv_history_args.key"),
+        r.uint32(),
+        r.uint64(),
+        read_kv_consistency(r),
+    )
+
+
+def write_kv_history_args(w: xdr.Writer, v: KvHistoryArgs) -> None:
+    w.opaque(v.key, KV_KEY_MAX, "kv_history_args.key")
+    w.uint32(v.limit)
+    w.uint64(v.revision)
+    write_kv_consistency(w, v.consistency)
+
+
+@dataclass(slots=True)
+class KvHistoryOk:
+    # without previous pairs
+    events: list[KvEvent]
+    # 0: there are no more
+    next: KvRevision
+    # with next = 0: there may have been older changes, which were compacted
+    cut_off: bool
+
+
+def read_kv_history_ok(r: xdr.Reader) -> KvHistoryOk:
+    return KvHistoryOk(
+        [read_kv_event(r) for _ in range(r.count(KV_EVENTS_MAX, 40, "kv_history_ok.events"))],
+        r.uint64(),
+        r.boolean(),
+    )
+
+
+def write_kv_history_ok(w: xdr.Writer, v: KvHistoryOk) -> None:
+    for item_events in w.array(v.events, KV_EVENTS_MAX, "kv_history_ok.events"):
+        write_kv_event(w, item_events)
+    w.uint64(v.next)
+    w.boolean(v.cut_off)
+
+
+@dataclass(slots=True)
+class KvHistoryResult:
+    status: KvStatus
+    ok: KvHistoryOk | None = None
+    message: str | None = None
+
+
+def read_kv_history_result(r: xdr.Reader) -> KvHistoryResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvHistoryResult(tag, ok=read_kv_history_ok(r))
+    return KvHistoryResult(tag, message=r.string(KV_TEXT_MAX, "kv_history_result.message"))
+
+
+def write_kv_history_result(w: xdr.Writer, v: KvHistoryResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_history_ok(w, xdr.chosen(v.ok, "kv_history_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_history_result.message"), KV_TEXT_MAX, "kv_history_result.message")
+
+
+@dataclass(slots=True)
+class KvHistoryRes:
+    header: KvHeader
+    result: KvHistoryResult
+
+
+def read_kv_history_res(r: xdr.Reader) -> KvHistoryRes:
+    return KvHistoryRes(read_kv_header(r), read_kv_history_result(r))
+
+
+def write_kv_history_res(w: xdr.Writer, v: KvHistoryRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_history_result(w, v.result)
+
+
+# KV_TXN changes several keys atomically. A transaction is a list of branches, and only the first branch whose checks
+# all hold is executed. Each branch says "if this holds, do that"; a final branch without checks is the "else".
+#
+# This moves a job from one queue to another, unless another client was faster or the target key exists:
+#
+#     kv_check checks[] = {
+#         { .key = from, .number = job->mod_revision },
+#         { .key = to },
+#     };
+#     kv_op ops[] = {
+#         { .kind = KV_OP_DELETE, .key = from },
+#         { .kind = KV_OP_PUT, .key = to, .value = job->value },
+#         { .kind = KV_OP_ADD, .key = { 5, "moved" }, .number = 1 },
+#     };
+#     kv_branch branch = { .checks = { 2, checks }, .ops = { 3, ops } };
+#     kv_txn_args args = { .sequence = ++sequence, .branches = { 1, &branch } };
+#     memcpy(args.session, session, sizeof args.session);
+#
+# Fields that a check or an operation does not use must be empty or 0. Otherwise the call returns KV_INVALID, with a
+# message that names the field. KV_INVALID, KV_TOO_LARGE and KV_CONFLICT change nothing. A transaction costs as much as
+# a write, even if it only reads.
+#
+# in one call; at least one is required
+KV_BRANCHES_MAX: Final = 16
+# operations in one call, checks in one call, and keys that one call changes
+KV_OPS_MAX: Final = 1000
+# in one call, see KV_SPAN_CHANGE
+KV_LOOKS_MAX: Final = 10000
+
+
+class KvField(IntEnum):
+    """What a check compares. For a missing key, all numbers are 0 and no value compares equal. However, KV_LESS and
+    KV_AT_MOST never hold for the revisions of a missing key; otherwise "not changed since" would hold for a key that has
+    been deleted.
+    """
+    # so a check that sets only key means "this key does not exist"
+    KV_MOD_REVISION = 0
+    KV_CREATE_REVISION = 1
+    KV_KEY_VERSION = 2
+    # compared byte by byte; more than 16 MiB in one call is KV_TOO_LARGE
+    KV_VALUE = 3
+    # the value as a decimal number, as written by KV_OP_ADD
+    KV_NUMBER = 4
+    # how many keys there are from key to end, as in KV_RANGE
+    KV_SPAN_COUNT = 5
+    # the revision of the last change in that span, deletions included. KV_COMPACTED if
+    # that is no longer known. KV_TOO_LARGE if both the keys in the span and the changes
+    # since the given revision exceed KV_LOOKS_MAX
+    KV_SPAN_CHANGE = 6
+    # the lease that the key is bound to: value holds its eight bytes, or is empty for "no
+    # lease". KV_EQUAL and KV_NOT_EQUAL only
+    KV_KEY_LEASE = 7
+
+
+_KvField_members = xdr.Members(KvField)
+
+
+def read_kv_field(r: xdr.Reader) -> KvField:
+    return _KvField_members[r.int32()]
+
+
+def write_kv_field(w: xdr.Writer, v: KvField) -> None:
+    w.int32(_KvField_members[v])
+
+
+class KvRelation(IntEnum):
+    KV_EQUAL = 0
+    KV_NOT_EQUAL = 1
+    # the field is less than the check's number or value
+    KV_LESS = 2
+    KV_GREATER = 3
+    # with KV_SPAN_CHANGE and the revision of a read: "unchanged since I read it"
+    KV_AT_MOST = 4
+    KV_AT_LEAST = 5
+
+
+_KvRelation_members = xdr.Members(KvRelation)
+
+
+def read_kv_relation(r: xdr.Reader) -> KvRelation:
+    return _KvRelation_members[r.int32()]
+
+
+def write_kv_relation(w: xdr.Writer, v: KvRelation) -> None:
+    w.int32(_KvRelation_members[v])
+
+
+@dataclass(slots=True)
+class KvCheck:
+    field: KvField
+    relation: KvRelation
+    key: KvKey
+    # for KV_SPAN_COUNT and KV_SPAN_CHANGE
+    end: KvKey
+    # for all fields except KV_VALUE and KV_KEY_LEASE
+    number: int
+    # for KV_VALUE and KV_KEY_LEASE
+    value: KvValue
+
+
+def read_kv_check(r: xdr.Reader) -> KvCheck:
+    return KvCheck(
+        read_kv_field(r),
+        read_kv_relation(r),
+        r.opaque(KV_KEY_MAX, "kv_check.key"),
+        r.opaque(KV_KEY_MAX, "kv_check.end"),
+        r.int64(),
+        r.opaque(KV_VALUE_MAX, "kv_check.value"),
+    )
+
+
+def write_kv_check(w: xdr.Writer, v: KvCheck) -> None:
+    write_kv_field(w, v.field)
+    write_kv_relation(w, v.relation)
+    w.opaque(v.key, KV_KEY_MAX, "kv_check.key")
+    w.opaque(v.end, KV_KEY_MAX, "kv_check.end")
+    w.int64(v.number)
+    w.opaque(v.value, KV_VALUE_MAX, "kv_check.value")
+
+
+class KvOpKind(IntEnum):
+    """The first four have the numbers of KV_PUT, KV_GET, KV_DELETE and KV_RANGE."""
+    # kind was left unset: KV_INVALID
+    KV_OP_NONE = 0
+    KV_OP_PUT = 1
+    # a call can get one value, or up to KV_VALUE_MAX bytes; more is KV_TOO_LARGE
+    KV_OP_GET = 2
+    # deletes a key; a missing key is not an error
+    KV_OP_DELETE = 3
+    # reads from key to end, as in KV_RANGE; at most `number` pairs, 0: KV_RANGE_MAX
+    KV_OP_RANGE = 4
+    # deletes from key to end (end must not be empty); at most `number` keys, 0: all
+    KV_OP_DELETE_SPAN = 5
+    # adds `number` to the key's decimal value; a missing key counts as 0
+    KV_OP_ADD = 6
+    # puts a new key: key followed by an ever-increasing number in 16 hex digits. This
+    # lets many callers append to one queue without conflicts. KV_INVALID where the
+    # key would be among the places of a lock (KV_LOCK)
+    KV_OP_PUT_NUMBERED = 7
+    # a put after which the key expires as it did before. An older server answers
+    # GARBAGE_ARGS
+    KV_OP_PUT_KEEP_LEASE = 8
+
+
+_KvOpKind_members = xdr.Members(KvOpKind)
+
+
+def read_kv_op_kind(r: xdr.Reader) -> KvOpKind:
+    return _KvOpKind_members[r.int32()]
+
+
+def write_kv_op_kind(w: xdr.Writer, v: KvOpKind) -> None:
+    w.int32(_KvOpKind_members[v])
+
+
+@dataclass(slots=True)
+class KvOp:
+    """Operations run in order, and each sees the effects of the earlier ones. Only the net effect is recorded: a call makes
+    at most one change to each key.
+
+    KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum is not
+    within 2^53. Always use it with a session: otherwise a resent call adds twice.
+
+    KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the check that
+    the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does not exist,
+    put "0" with the lease and add; else add.
+    """
+    kind: KvOpKind
+    key: KvKey
+    end: KvKey
+    value: KvValue
+    number: int
+    # for puts: the key is deleted when this lease ends; zeros: no lease. KV_GONE if the
+    # lease does not exist
+    lease: KvLease
+
+
+def read_kv_op(r: xdr.Reader) -> KvOp:
+    return KvOp(
+        read_kv_op_kind(r),
+        r.opaque(KV_KEY_MAX, "kv_op.key"),
+        r.opaque(KV_KEY_MAX, "kv_op.end"),
+        r.opaque(KV_VALUE_MAX, "kv_op.value"),
+        r.int64(),
+        r.fixed_opaque(8, "kv_op.lease"),
+    )
+
+
+def write_kv_op(w: xdr.Writer, v: KvOp) -> None:
+    write_kv_op_kind(w, v.kind)
+    w.opaque(v.key, KV_KEY_MAX, "kv_op.key")
+    w.opaque(v.end, KV_KEY_MAX, "kv_op.end")
+    w.opaque(v.value, KV_VALUE_MAX, "kv_op.value")
+    w.int64(v.number)
+    w.fixed_opaque(v.lease, 8, "kv_op.lease")
+
+
+@dataclass(slots=True)
+class KvBranch:
+    checks: list[KvCheck]
+    ops: list[KvOp]
+
+
+def read_kv_branch(r: xdr.Reader) -> KvBranch:
+    return KvBranch(
+        [read_kv_check(r) for _ in range(r.count(KV_OPS_MAX, 28, "kv_branch.checks"))],
+        [read_kv_op(r) for _ in range(r.count(KV_OPS_MAX, 32, "kv_branch.ops"))],
+    )
+
+
+def write_kv_branch(w: xdr.Writer, v: KvBranch) -> None:
+    for item_checks in w.array(v.checks, KV_OPS_MAX, "kv_branch.checks"):
+        write_kv_check(w, item_checks)
+    for item_ops in w.array(v.ops, KV_OPS_MAX, "kv_branch.ops"):
+        write_kv_op(w, item_ops)
+
+
+@dataclass(slots=True)
+class KvTxnArgs:
+    session: KvSession
+    sequence: int
+    branches: list[KvBranch]
+
+
+def read_kv_txn_args(r: xdr.Reader) -> KvTxnArgs:
+    return KvTxnArgs(
+        r.fixed_opaque(KV_SESSION_SIZE, "kv_txn_args.session"),
+        r.uint64(),
+        [read_kv_branch(r) for _ in range(r.count(KV_BRANCHES_MAX, 8, "kv_txn_args.branches"))],
+    )
+
+
+def write_kv_txn_args(w: xdr.Writer, v: KvTxnArgs) -> None:
+    w.fixed_opaque(v.session, KV_SESSION_SIZE, "kv_txn_args.session")
+    w.uint64(v.sequence)
+    for item_branches in w.array(v.branches, KV_BRANCHES_MAX, "kv_txn_args.branches"):
+        write_kv_branch(w, item_branches)
+
+
+@dataclass(slots=True)
+class KvOpResult:
+    # KV_OP_GET: one or none; KV_OP_RANGE: KV_VALUE_MAX bytes in one call, or one pair
+    pairs: list[KvPair]
+    # KV_OP_RANGE, KV_OP_DELETE_SPAN: the span has more keys than were read or deleted
+    more: bool
+    # KV_OP_ADD: the sum; KV_OP_DELETE, KV_OP_DELETE_SPAN: how many keys are gone;
+    # KV_OP_PUT_NUMBERED: the number
+    number: int
+
+
+def read_kv_op_result(r: xdr.Reader) -> KvOpResult:
+    return KvOpResult(
+        [read_kv_pair(r) for _ in range(r.count(KV_RANGE_MAX, 32, "kv_op_result.pairs"))],
+        r.boolean(),
+        r.int64(),
+    )
+
+
+def write_kv_op_result(w: xdr.Writer, v: KvOpResult) -> None:
+    for item_pairs in w.array(v.pairs, KV_RANGE_MAX, "kv_op_result.pairs"):
+        write_kv_pair(w, item_pairs)
+    w.boolean(v.more)
+    w.int64(v.number)
+
+
+@dataclass(slots=True)
+class KvTxnOk:
+    """All changes of a call share one revision. The next revision is greater, but not always by 1.
+
+    A resent call gets the same answer, except that results is empty if history was compacted in the meantime, or if
+    the spans that it reads have got so many new keys since that the server cannot pass over them in time.
+    """
+    # index of the branch that was executed; check it if there is an "else"
+    branch: int
+    # the revision created; if nothing changed, the revision that was read
+    revision: KvRevision
+    # one for each operation
+    results: list[KvOpResult]
+
+
+def read_kv_txn_ok(r: xdr.Reader) -> KvTxnOk:
+    return KvTxnOk(
+        r.uint32(),
+        r.uint64(),
+        [read_kv_op_result(r) for _ in range(r.count(KV_OPS_MAX, 16, "kv_txn_ok.results"))],
+    )
+
+
+def write_kv_txn_ok(w: xdr.Writer, v: KvTxnOk) -> None:
+    w.uint32(v.branch)
+    w.uint64(v.revision)
+    for item_results in w.array(v.results, KV_OPS_MAX, "kv_txn_ok.results"):
+        write_kv_op_result(w, item_results)
+
+
+@dataclass(slots=True)
+class KvTxnResult:
+    status: KvStatus
+    ok: KvTxnOk | None = None
+    # for each branch, the index of the first check that failed
+    failed: list[int] | None = None
+    message: str | None = None
+
+
+def read_kv_txn_result(r: xdr.Reader) -> KvTxnResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvTxnResult(tag, ok=read_kv_txn_ok(r))
+    if tag == 2:  # KV_CONFLICT
+        return KvTxnResult(tag, failed=[r.uint32() for _ in range(r.count(KV_BRANCHES_MAX, 4, "kv_txn_result.failed"))])
+    return KvTxnResult(tag, message=r.string(KV_TEXT_MAX, "kv_txn_result.message"))
+
+
+def write_kv_txn_result(w: xdr.Writer, v: KvTxnResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_txn_ok(w, xdr.chosen(v.ok, "kv_txn_result.ok"))
+        return
+    if tag == 2:  # KV_CONFLICT
+        for item_failed in w.array(xdr.chosen(v.failed, "kv_txn_result.failed"), KV_BRANCHES_MAX, "kv_txn_result.failed"):
+            w.uint32(item_failed)
+        return
+    w.string(xdr.chosen(v.message, "kv_txn_result.message"), KV_TEXT_MAX, "kv_txn_result.message")
+
+
+@dataclass(slots=True)
+class KvTxnRes:
+    header: KvHeader
+    result: KvTxnResult
+
+
+def read_kv_txn_res(r: xdr.Reader) -> KvTxnRes:
+    return KvTxnRes(read_kv_header(r), read_kv_txn_result(r))
+
+
+def write_kv_txn_res(w: xdr.Writer, v: KvTxnRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_txn_result(w, v.result)
+
+
+# KV_WATCH reports changes. It returns as soon as there is a change, or with no events after wait_ms. Call again from
+# `next`, on any server, and you receive each change exactly once, in order:
+#
+#     kv_span users = { .start = { 6, "users/" }, .end = { 6, "users0" } };
+#     kv_watch_args args = { .spans = { 1, &users }, .wait_ms = 20000 };
+#     kv_watch_res *res;
+#
+#     while ((res = kv_watch_1(&args, clnt)) != NULL && res->result.status == KV_OK) {
+#         kv_watch_ok *ok = &res->result.kv_watch_result_u.ok;
+#         for (u_int i = 0; i < ok->events.events_len; i++) ...
+#         args.from = ok->next;
+#         clnt_freeres(clnt, (xdrproc_t)xdr_kv_watch_res, (caddr_t)res);
+#     }
+#
+# A first call with from = 0 returns at once, with a `next` that is later than all previous writes. To start with the
+# current state, read it with KV_RANGE, and watch from the revision of that answer plus one.
+#
+# By default a stub times out after 25 seconds. libtirpc makes one call at a time on each CLIENT, and blocks signals
+# during the call: see examples/watch/watch.c.
+KV_WATCH_NO_PUTS: Final = 1
+KV_WATCH_NO_DELETES: Final = 2
+# return empty values
+KV_WATCH_NO_VALUES: Final = 4
+# also return the pair as it was before the change
+KV_WATCH_PREVIOUS: Final = 8
+
+
+@dataclass(slots=True)
+class KvWatchArgs:
+    # the cluster that `from` refers to, as in kv_header; 0: any
+    cluster: int
+    # the first revision to report; 0: the next one to be created
+    from_: KvRevision
+    # as in KV_RANGE; if end equals start and is not empty: that key only
+    spans: list[KvSpan]
+    # bitwise OR of KV_WATCH_ flags; 0: all changes, with their values
+    flags: int
+    # at most KV_WAIT_MAX_MS; the server may wait up to 1/16 less
+    wait_ms: int
+    # wait this long for more after the first change, within wait_ms; 0: answer at once
+    gather_ms: int
+
+
+def read_kv_watch_args(r: xdr.Reader) -> KvWatchArgs:
+    return KvWatchArgs(
+        r.uint64(),
+        r.uint64(),
+        [read_kv_span(r) for _ in range(r.count(KV_SPANS_MAX, 8, "kv_watch_args.spans"))],
+        r.uint32(),
+        r.uint32(),
+        r.uint32(),
+    )
+
+
+def write_kv_watch_args(w: xdr.Writer, v: KvWatchArgs) -> None:
+    w.uint64(v.cluster)
+    w.uint64(v.from_)
+    for item_spans in w.array(v.spans, KV_SPANS_MAX, "kv_watch_args.spans"):
+        write_kv_span(w, item_spans)
+    w.uint32(v.flags)
+    w.uint32(v.wait_ms)
+    w.uint32(v.gather_ms)
+
+
+@dataclass(slots=True)
+class KvWatchOk:
+    # in revision order; a revision is never split across answers
+    events: list[KvEvent]
+    # `from` for the next call; advances even if there were no events
+    next: KvRevision
+
+
+def read_kv_watch_ok(r: xdr.Reader) -> KvWatchOk:
+    return KvWatchOk(
+        [read_kv_event(r) for _ in range(r.count(KV_EVENTS_MAX, 40, "kv_watch_ok.events"))],
+        r.uint64(),
+    )
+
+
+def write_kv_watch_ok(w: xdr.Writer, v: KvWatchOk) -> None:
+    for item_events in w.array(v.events, KV_EVENTS_MAX, "kv_watch_ok.events"):
+        write_kv_event(w, item_events)
+    w.uint64(v.next)
+
+
+@dataclass(slots=True)
+class KvWatchResult:
+    status: KvStatus
+    ok: KvWatchOk | None = None
+    message: str | None = None
+
+
+def read_kv_watch_result(r: xdr.Reader) -> KvWatchResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvWatchResult(tag, ok=read_kv_watch_ok(r))
+    return KvWatchResult(tag, message=r.string(KV_TEXT_MAX, "kv_watch_result.message"))
+
+
+def write_kv_watch_result(w: xdr.Writer, v: KvWatchResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_watch_ok(w, xdr.chosen(v.ok, "kv_watch_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_watch_result.message"), KV_TEXT_MAX, "kv_watch_result.message")
+
+
+@dataclass(slots=True)
+class KvWatchRes:
+    header: KvHeader
+    result: KvWatchResult
+
+
+def read_kv_watch_res(r: xdr.Reader) -> KvWatchRes:
+    return KvWatchRes(read_kv_header(r), read_kv_watch_result(r))
+
+
+def write_kv_watch_res(w: xdr.Writer, v: KvWatchRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_watch_result(w, v.result)
+
+
+# A lease is for keys that should disappear with their owner, such as the address of a service. KV_LEASE_GRANT creates
+# a lease, a put in KV_TXN binds a key to it, and KV_LEASE_RENEW restarts its timer. The lease ends when it is not
+# renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
+#
+# A lease never expires early. It may expire up to a second late, plus any time during which there was no leader, or
+# that it takes to end tens of thousands of others that are due before it. Renew
+# it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a change of
+# leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
+KV_LEASE_MIN_MS: Final = 2000
+# 30 days; in decimal, Java would not take it for an int
+KV_LEASE_MAX_MS: Final = 2592000000
+# in one call
+KV_LEASES_MAX: Final = 10000
+
+
+@dataclass(slots=True)
+class KvLeaseGrantArgs:
+    # if the lease exists, its timer restarts with the new ttl_ms
+    lease: KvLease
+    ttl_ms: int
+    # end the lease when its last key is deleted or bound to another lease
+    ends_with_keys: bool
+
+
+def read_kv_lease_grant_args(r: xdr.Reader) -> KvLeaseGrantArgs:
+    return KvLeaseGrantArgs(r.fixed_opaque(8, "kv_lease_grant_args.lease"), r.uint32(), r.boolean())
+
+
+def write_kv_lease_grant_args(w: xdr.Writer, v: KvLeaseGrantArgs) -> None:
+    w.fixed_opaque(v.lease, 8, "kv_lease_grant_args.lease")
+    w.uint32(v.ttl_ms)
+    w.boolean(v.ends_with_keys)
+
+
+@dataclass(slots=True)
+class KvLeaseGrantResult:
+    status: KvStatus
+    message: str | None = None
+
+
+def read_kv_lease_grant_result(r: xdr.Reader) -> KvLeaseGrantResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvLeaseGrantResult(tag)
+    return KvLeaseGrantResult(tag, message=r.string(KV_TEXT_MAX, "kv_lease_grant_result.message"))
+
+
+def write_kv_lease_grant_result(w: xdr.Writer, v: KvLeaseGrantResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        return
+    w.string(xdr.chosen(v.message, "kv_lease_grant_result.message"), KV_TEXT_MAX, "kv_lease_grant_result.message")
+
+
+@dataclass(slots=True)
+class KvLeaseGrantRes:
+    header: KvHeader
+    result: KvLeaseGrantResult
+
+
+def read_kv_lease_grant_res(r: xdr.Reader) -> KvLeaseGrantRes:
+    return KvLeaseGrantRes(read_kv_header(r), read_kv_lease_grant_result(r))
+
+
+def write_kv_lease_grant_res(w: xdr.Writer, v: KvLeaseGrantRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_lease_grant_result(w, v.result)
+
+
+@dataclass(slots=True)
+class KvLeaseRenewArgs:
+    leases: list[KvLease]
+
+
+def read_kv_lease_renew_args(r: xdr.Reader) -> KvLeaseRenewArgs:
+    return KvLeaseRenewArgs(
+        [r.fixed_opaque(8, "kv_lease_renew_args.leases") for _ in range(r.count(KV_LEASES_MAX, 8, "kv_lease_renew_args.leases"))],
+    )
+
+
+def write_kv_lease_renew_args(w: xdr.Writer, v: KvLeaseRenewArgs) -> None:
+    for item_leases in w.array(v.leases, KV_LEASES_MAX, "kv_lease_renew_args.leases"):
+        w.fixed_opaque(item_leases, 8, "kv_lease_renew_args.leases")
+
+
+@dataclass(slots=True)
+class KvLeaseRenewOk:
+    # for each lease, its time to live from now; 0: it had already ended
+    ttl_ms: list[int]
+
+
+def read_kv_lease_renew_ok(r: xdr.Reader) -> KvLeaseRenewOk:
+    return KvLeaseRenewOk(
+        [r.uint32() for _ in range(r.count(KV_LEASES_MAX, 4, "kv_lease_renew_ok.ttl_ms"))],
+    )
+
+
+def write_kv_lease_renew_ok(w: xdr.Writer, v: KvLeaseRenewOk) -> None:
+    for item_ttl_ms in w.array(v.ttl_ms, KV_LEASES_MAX, "kv_lease_renew_ok.ttl_ms"):
+        w.uint32(item_ttl_ms)
+
+
+@dataclass(slots=True)
+class KvLeaseRenewResult:
+    status: KvStatus
+    ok: KvLeaseRenewOk | None = None
+    message: str | None = None
+
+
+def read_kv_lease_renew_result(r: xdr.Reader) -> KvLeaseRenewResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvLeaseRenewResult(tag, ok=read_kv_lease_renew_ok(r))
+    return KvLeaseRenewResult(tag, message=r.string(KV_TEXT_MAX, "kv_lease_renew_result.message"))
+
+
+def write_kv_lease_renew_result(w: xdr.Writer, v: KvLeaseRenewResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_lease_renew_ok(w, xdr.chosen(v.ok, "kv_lease_renew_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_lease_renew_result.message"), KV_TEXT_MAX, "kv_lease_renew_result.message")
+
+
+@dataclass(slots=True)
+class KvLeaseRenewRes:
+    header: KvHeader
+    result: KvLeaseRenewResult
+
+
+def read_kv_lease_renew_res(r: xdr.Reader) -> KvLeaseRenewRes:
+    return KvLeaseRenewRes(read_kv_header(r), read_kv_lease_renew_result(r))
+
+
+def write_kv_lease_renew_res(w: xdr.Writer, v: KvLeaseRenewRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_lease_renew_result(w, v.result)
+
+
+@dataclass(slots=True)
+class KvLeaseRevokeArgs:
+    leases: list[KvLease]
+    # revoke only leases that were not renewed in time
+    only_late: bool
+
+
+def read_kv_lease_revoke_args(r: xdr.Reader) -> KvLeaseRevokeArgs:
+    return KvLeaseRevokeArgs(
+        [r.fixed_opaque(8, "kv_lease_revoke_args.leases") for _ in range(r.count(KV_LEASES_MAX, 8, "kv_lease_revoke_args.leases"))],
+        r.boolean(),
+    )
+
+
+def write_kv_lease_revoke_args(w: xdr.Writer, v: KvLeaseRevokeArgs) -> None:
+    for item_leases in w.array(v.leases, KV_LEASES_MAX, "kv_lease_revoke_args.leases"):
+        w.fixed_opaque(item_leases, 8, "kv_lease_revoke_args.leases")
+    w.boolean(v.only_late)
+
+
+@dataclass(slots=True)
+class KvLeaseRevokeOk:
+    # leases ended by this call, not counting those that had already ended
+    ended: int
+    # keys
+    deleted: int
+
+
+def read_kv_lease_revoke_ok(r: xdr.Reader) -> KvLeaseRevokeOk:
+    return KvLeaseRevokeOk(r.uint32(), r.uint32())
+
+
+def write_kv_lease_revoke_ok(w: xdr.Writer, v: KvLeaseRevokeOk) -> None:
+    w.uint32(v.ended)
+    w.uint32(v.deleted)
+
+
+@dataclass(slots=True)
+class KvLeaseRevokeResult:
+    status: KvStatus
+    ok: KvLeaseRevokeOk | None = None
+    message: str | None = None
+
+
+def read_kv_lease_revoke_result(r: xdr.Reader) -> KvLeaseRevokeResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvLeaseRevokeResult(tag, ok=read_kv_lease_revoke_ok(r))
+    return KvLeaseRevokeResult(tag, message=r.string(KV_TEXT_MAX, "kv_lease_revoke_result.message"))
+
+
+def write_kv_lease_revoke_result(w: xdr.Writer, v: KvLeaseRevokeResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_lease_revoke_ok(w, xdr.chosen(v.ok, "kv_lease_revoke_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_lease_revoke_result.message"), KV_TEXT_MAX, "kv_lease_revoke_result.message")
+
+
+@dataclass(slots=True)
+class KvLeaseRevokeRes:
+    header: KvHeader
+    result: KvLeaseRevokeResult
+
+
+def read_kv_lease_revoke_res(r: xdr.Reader) -> KvLeaseRevokeRes:
+    return KvLeaseRevokeRes(read_kv_header(r), read_kv_lease_revoke_result(r))
+
+
+def write_kv_lease_revoke_res(w: xdr.Writer, v: KvLeaseRevokeRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_lease_revoke_result(w, v.result)
+
+
+@dataclass(slots=True)
+class KvLeasesArgs:
+    # zeros at first; to continue, the previous answer's next
+    from_: KvLease
+    consistency: KvConsistency
+
+
+def read_kv_leases_args(r: xdr.Reader) -> KvLeasesArgs:
+    return KvLeasesArgs(r.fixed_opaque(8, "kv_leases_args.from"), read_kv_consistency(r))
+
+
+def write_kv_leases_args(w: xdr.Writer, v: KvLeasesArgs) -> None:
+    w.fixed_opaque(v.from_, 8, "kv_leases_args.from")
+    write_kv_consistency(w, v.consistency)
+
+
+@dataclass(slots=True)
+class KvLeaseState:
+    lease: KvLease
+    ttl_ms: int
+    # 0: it is about to end
+    left_ms: int
+    keys: int
+
+
+def read_kv_lease_state(r: xdr.Reader) -> KvLeaseState:
+    return KvLeaseState(r.fixed_opaque(8, "kv_lease_state.lease"), r.uint32(), r.uint32(), r.uint32())
+
+
+def write_kv_lease_state(w: xdr.Writer, v: KvLeaseState) -> None:
+    w.fixed_opaque(v.lease, 8, "kv_lease_state.lease")
+    w.uint32(v.ttl_ms)
+    w.uint32(v.left_ms)
+    w.uint32(v.keys)
+
+
+@dataclass(slots=True)
+class KvLeasesOk:
+    """Sorted by name. Places in the queues of locks are not listed."""
+    leases: list[KvLeaseState]
+    # zeros: there are no more
+    next: KvLease
+
+
+def read_kv_leases_ok(r: xdr.Reader) -> KvLeasesOk:
+    return KvLeasesOk(
+        [read_kv_lease_state(r) for _ in range(r.count(KV_LEASES_MAX, 20, "kv_leases_ok.leases"))],
+        r.fixed_opaque(8, "kv_leases_ok.next"),
+    )
+
+
+def write_kv_leases_ok(w: xdr.Writer, v: KvLeasesOk) -> None:
+    for item_leases in w.array(v.leases, KV_LEASES_MAX, "kv_leases_ok.leases"):
+        write_kv_lease_state(w, item_leases)
+    w.fixed_opaque(v.next, 8, "kv_leases_ok.next")
+
+
+@dataclass(slots=True)
+class KvLeasesResult:
+    status: KvStatus
+    ok: KvLeasesOk | None = None
+    message: str | None = None
+
+
+def read_kv_leases_result(r: xdr.Reader) -> KvLeasesResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvLeasesResult(tag, ok=read_kv_leases_ok(r))
+    return KvLeasesResult(tag, message=r.string(KV_TEXT_MAX, "kv_leases_result.message"))
+
+
+def write_kv_leases_result(w: xdr.Writer, v: KvLeasesResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_leases_ok(w, xdr.chosen(v.ok, "kv_leases_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_leases_result.message"), KV_TEXT_MAX, "kv_leases_result.message")
+
+
+@dataclass(slots=True)
+class KvLeasesRes:
+    header: KvHeader
+    result: KvLeasesResult
+
+
+def read_kv_leases_res(r: xdr.Reader) -> KvLeasesRes:
+    return KvLeasesRes(read_kv_header(r), read_kv_leases_result(r))
+
+
+def write_kv_leases_res(w: xdr.Writer, v: KvLeasesRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_leases_result(w, v.result)
+
+
+@dataclass(slots=True)
+class KvLockArgs:
+    """A lock is a queue: the first client in it holds the lock, and the others wait their turn. It takes three calls:
+
+        kv_lock_args args = { .sequence = ++sequence, .name = { 4, "jobs" }, .ttl_ms = 10000 };
+        kv_lock_res *res = kv_lock_1(&args, clnt);                      returns a place in the queue
+
+        kv_lock_wait_args wait = { .place = place, .wait_ms = 20000 };
+        res = kv_lock_wait_1(&wait, clnt);                              repeat until ok.held is true; then, to keep the lock,
+                                                                        repeat with wait_ms 0 every third of ttl_ms
+        kv_delete_args free = { .key = place };
+        kv_delete_1(&free, clnt);
+
+    A LOCK ALONE PROTECTS NOTHING. A program that was paused for a while does not know that it has lost the lock. So the
+    holder must stop by itself once valid_ms have passed, counted from before it sent the call. It must also pass its
+    ticket to every resource that it changes, and the resource must reject tickets lower than the highest it has seen.
+    Within this store the place serves that purpose: have each transaction check that the key of the place exists (a
+    kv_check for create_revision = ticket), and a late write changes nothing.
+
+    The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16 hex digits;
+    you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the leader,
+    its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs" begin with
+    "jobs/00", so keep no other keys under that prefix.
+    """
+    session: KvSession
+    sequence: int
+    name: KvKey
+    # stored under the key of the place
+    value: KvValue
+    # as for a lease: a holder or waiter that is silent this long loses its place
+    ttl_ms: int
+    # if the lock is held, return KV_CONFLICT instead of joining the queue
+    only_if_free: bool
+
+
+def read_kv_lock_args(r: xdr.Reader) -> KvLockArgs:
+    return KvLockArgs(
+        r.fixed_opaque(KV_SESSION_SIZE, "kv_lock_args.session"),
+        r.uint64(),
+        r.opaque(KV_KEY_MAX, "kv_lock_args.name"),
+        r.opaque(KV_VALUE_MAX, "kv_lock_args.value"),
+        r.uint32(),
+        r.boolean(),
+    )
+
+
+def write_kv_lock_args(w: xdr.Writer, v: KvLockArgs) -> None:
+    w.fixed_opaque(v.session, KV_SESSION_SIZE, "kv_lock_args.session")
+    w.uint64(v.sequence)
+    w.opaque(v.name, KV_KEY_MAX, "kv_lock_args.name")
+    w.opaque(v.value, KV_VALUE_MAX, "kv_lock_args.value")
+    w.uint32(v.ttl_ms)
+    w.boolean(v.only_if_free)
+
+
+@dataclass(slots=True)
+class KvLockWaitArgs:
+    place: KvKey
+    # at most KV_WAIT_MAX_MS; returns sooner when the place is first, or after ttl_ms / 2
+    wait_ms: int
+
+
+def read_kv_lock_wait_args(r: xdr.Reader) -> KvLockWaitArgs:
+    return KvLockWaitArgs(r.opaque(KV_KEY_MAX, "kv_lock_wait_args.place"), r.uint32())
+
+
+def write_kv_lock_wait_args(w: xdr.Writer, v: KvLockWaitArgs) -> None:
+    w.opaque(v.place, KV_KEY_MAX, "kv_lock_wait_args.place")
+    w.uint32(v.wait_ms)
+
+
+@dataclass(slots=True)
+class KvLockOk:
+    place: KvKey
+    # create_revision of the place: greater than the ticket of every earlier holder
+    ticket: KvRevision
+    held: bool
+    # the place lasts at least this long, counted from before the call was sent
+    valid_ms: int
+    # the place just ahead in the queue; empty if this one is first
+    behind: KvKey
+    # of the store: KV_WATCH from revision + 1 reports when the place ahead is freed
+    revision: KvRevision
+
+
+def read_kv_lock_ok(r: xdr.Reader) -> KvLockOk:
+    return KvLockOk(
+        r.opaque(KV_KEY_MAX, "kv_lock_ok.place"),
+        r.uint64(),
+        r.boolean(),
+        r.uint32(),
+        r.opaque(KV_KEY_MAX, "kv_lock_ok.behind"),
+        r.uint64(),
+    )
+
+
+def write_kv_lock_ok(w: xdr.Writer, v: KvLockOk) -> None:
+    w.opaque(v.place, KV_KEY_MAX, "kv_lock_ok.place")
+    w.uint64(v.ticket)
+    w.boolean(v.held)
+    w.uint32(v.valid_ms)
+    w.opaque(v.behind, KV_KEY_MAX, "kv_lock_ok.behind")
+    w.uint64(v.revision)
+
+
+@dataclass(slots=True)
+class KvLockResult:
+    """KV_GONE: the place was lost, because it was not renewed in time or its key was deleted."""
+    status: KvStatus
+    ok: KvLockOk | None = None
+    message: str | None = None
+
+
+def read_kv_lock_result(r: xdr.Reader) -> KvLockResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvLockResult(tag, ok=read_kv_lock_ok(r))
+    return KvLockResult(tag, message=r.string(KV_TEXT_MAX, "kv_lock_result.message"))
+
+
+def write_kv_lock_result(w: xdr.Writer, v: KvLockResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_lock_ok(w, xdr.chosen(v.ok, "kv_lock_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_lock_result.message"), KV_TEXT_MAX, "kv_lock_result.message")
+
+
+@dataclass(slots=True)
+class KvLockRes:
+    header: KvHeader
+    result: KvLockResult
+
+
+def read_kv_lock_res(r: xdr.Reader) -> KvLockRes:
+    return KvLockRes(read_kv_header(r), read_kv_lock_result(r))
+
+
+def write_kv_lock_res(w: xdr.Writer, v: KvLockRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_lock_result(w, v.result)
+
+
 class KvRole(IntEnum):
     KV_FOLLOWER = 0
     KV_CANDIDATE = 1
@@ -807,201 +2179,112 @@ def write_kv_replicas_res(w: xdr.Writer, v: KvReplicasRes) -> None:
     write_kv_replicas_result(w, v.result)
 
 
-@dataclass(slots=True)
-class KvSnapshotOpenArgs:
-    """A snapshot is the whole store as of one revision: every change of every key, and the sessions. kv_client saves it as
-    a file (snapshot.x), from which a new cluster can be started.
-
-    KV_SNAPSHOT_OPEN fixes the revision. KV_SNAPSHOT_READ then returns the sessions and the records in pieces; each call
-    says where to continue. KV_NOT_FOUND means that this server has no such snapshot, or closed it after half a minute
-    without a call. In that case open another snapshot, on any server, with the revision of the first. All servers have
-    the same records, so continue with the next record, unless history was compacted (KV_SNAPSHOT_HISTORY). Sessions are
-    specific to one snapshot, so read them again from the start.
-    """
-    # the minimum revision to include; 0: all earlier writes, as in KV_GET
-    revision: KvRevision
-    consistency: KvConsistency
-
-
-def read_kv_snapshot_open_args(r: xdr.Reader) -> KvSnapshotOpenArgs:
-    return KvSnapshotOpenArgs(r.uint64(), read_kv_consistency(r))
-
-
-def write_kv_snapshot_open_args(w: xdr.Writer, v: KvSnapshotOpenArgs) -> None:
-    w.uint64(v.revision)
-    write_kv_consistency(w, v.consistency)
+# KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains. Counters start
+# at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
+KV_METRICS_MAX: Final = 4096
 
 
 @dataclass(slots=True)
-class KvSnapshotOpenOk:
-    # for KV_SNAPSHOT_READ
-    id: int
-    # of the last record
-    revision: KvRevision
-    # over the records 1 to revision
-    store_hash: int
-    # how many there are
-    sessions: int
-    # of their CRC-32s
-    sessions_sum: int
-    # of the replicated log: the entry that the snapshot ends with ...
-    applied_index: int
-    # ... and its term
-    applied_term: int
-    # the clock that the age of sessions is measured against
-    log_time_ms: int
+class KvMetric:
+    # such as sundial_calls_total
+    name: str
+    # such as procedure="put",status="OK"; later versions may have more
+    labels: str
+    value: float
 
 
-def read_kv_snapshot_open_ok(r: xdr.Reader) -> KvSnapshotOpenOk:
-    return KvSnapshotOpenOk(
-        r.uint64(),
-        r.uint64(),
-        r.uint64(),
-        r.uint32(),
-        r.uint64(),
-        r.uint64(),
-        r.uint64(),
-        r.uint64(),
+def read_kv_metric(r: xdr.Reader) -> KvMetric:
+    return KvMetric(
+        r.string(KV_TEXT_MAX, "kv_metric.name"),
+        r.string(KV_TEXT_MAX, "kv_metric.labels"),
+        r.float64(),
     )
 
 
-def write_kv_snapshot_open_ok(w: xdr.Writer, v: KvSnapshotOpenOk) -> None:
-    w.uint64(v.id)
-    w.uint64(v.revision)
-    w.uint64(v.store_hash)
-    w.uint32(v.sessions)
-    w.uint64(v.sessions_sum)
-    w.uint64(v.applied_index)
-    w.uint64(v.applied_term)
-    w.uint64(v.log_time_ms)
+def write_kv_metric(w: xdr.Writer, v: KvMetric) -> None:
+    w.string(v.name, KV_TEXT_MAX, "kv_metric.name")
+    w.string(v.labels, KV_TEXT_MAX, "kv_metric.labels")
+    w.float64(v.value)
 
 
 @dataclass(slots=True)
-class KvSnapshotOpenResult:
-    status: KvStatus
-    ok: KvSnapshotOpenOk | None = None
-    message: str | None = None
-
-
-def read_kv_snapshot_open_result(r: xdr.Reader) -> KvSnapshotOpenResult:
-    tag = read_kv_status(r)
-    if tag == 0:  # KV_OK
-        return KvSnapshotOpenResult(tag, ok=read_kv_snapshot_open_ok(r))
-    return KvSnapshotOpenResult(tag, message=r.string(KV_TEXT_MAX, "kv_snapshot_open_result.message"))
-
-
-def write_kv_snapshot_open_result(w: xdr.Writer, v: KvSnapshotOpenResult) -> None:
-    tag = v.status
-    write_kv_status(w, tag)
-    if tag == 0:  # KV_OK
-        write_kv_snapshot_open_ok(w, xdr.chosen(v.ok, "kv_snapshot_open_result.ok"))
-        return
-    w.string(xdr.chosen(v.message, "kv_snapshot_open_result.message"), KV_TEXT_MAX, "kv_snapshot_open_result.message")
-
-
-@dataclass(slots=True)
-class KvSnapshotOpenRes:
+class KvMetricsRes:
     header: KvHeader
-    result: KvSnapshotOpenResult
+    metrics: list[KvMetric]
 
 
-def read_kv_snapshot_open_res(r: xdr.Reader) -> KvSnapshotOpenRes:
-    return KvSnapshotOpenRes(read_kv_header(r), read_kv_snapshot_open_result(r))
-
-
-def write_kv_snapshot_open_res(w: xdr.Writer, v: KvSnapshotOpenRes) -> None:
-    write_kv_header(w, v.header)
-    write_kv_snapshot_open_result(w, v.result)
-
-
-@dataclass(slots=True)
-class KvSnapshotReadArgs:
-    id: int
-    # the first session to return, from 0; past the last session: return records
-    from_session: int
-    # the first record to return
-    from_revision: KvRevision
-
-
-def read_kv_snapshot_read_args(r: xdr.Reader) -> KvSnapshotReadArgs:
-    return KvSnapshotReadArgs(r.uint64(), r.uint32(), r.uint64())
-
-
-def write_kv_snapshot_read_args(w: xdr.Writer, v: KvSnapshotReadArgs) -> None:
-    w.uint64(v.id)
-    w.uint32(v.from_session)
-    w.uint64(v.from_revision)
-
-
-# The CRC-32 of the rest, and then a store_session or a store_record (store.x).
-KvSnapshotItem: TypeAlias = "bytes"
-
-
-def read_kv_snapshot_item(r: xdr.Reader) -> KvSnapshotItem:
-    return r.opaque(KV_ITEM_MAX, "kv_snapshot_item")
-
-
-def write_kv_snapshot_item(w: xdr.Writer, v: KvSnapshotItem) -> None:
-    w.opaque(v, KV_ITEM_MAX, "kv_snapshot_item")
-
-
-@dataclass(slots=True)
-class KvSnapshotReadOk:
-    sessions: list[KvSnapshotItem]
-    # empty until all sessions have been read
-    records: list[KvSnapshotItem]
-
-
-def read_kv_snapshot_read_ok(r: xdr.Reader) -> KvSnapshotReadOk:
-    return KvSnapshotReadOk(
-        [r.opaque(KV_ITEM_MAX, "kv_snapshot_read_ok.sessions") for _ in range(r.count(KV_ITEMS_MAX, 4, "kv_snapshot_read_ok.sessions"))],
-        [r.opaque(KV_ITEM_MAX, "kv_snapshot_read_ok.records") for _ in range(r.count(KV_ITEMS_MAX, 4, "kv_snapshot_read_ok.records"))],
+def read_kv_metrics_res(r: xdr.Reader) -> KvMetricsRes:
+    return KvMetricsRes(
+        read_kv_header(r),
+        [read_kv_metric(r) for _ in range(r.count(KV_METRICS_MAX, 16, "kv_metrics_res.metrics"))],
     )
 
 
-def write_kv_snapshot_read_ok(w: xdr.Writer, v: KvSnapshotReadOk) -> None:
-    for item_sessions in w.array(v.sessions, KV_ITEMS_MAX, "kv_snapshot_read_ok.sessions"):
-        w.opaque(item_sessions, KV_ITEM_MAX, "kv_snapshot_read_ok.sessions")
-    for item_records in w.array(v.records, KV_ITEMS_MAX, "kv_snapshot_read_ok.records"):
-        w.opaque(item_records, KV_ITEM_MAX, "kv_snapshot_read_ok.records")
-
-
-@dataclass(slots=True)
-class KvSnapshotReadResult:
-    status: KvStatus
-    ok: KvSnapshotReadOk | None = None
-    message: str | None = None
-
-
-def read_kv_snapshot_read_result(r: xdr.Reader) -> KvSnapshotReadResult:
-    tag = read_kv_status(r)
-    if tag == 0:  # KV_OK
-        return KvSnapshotReadResult(tag, ok=read_kv_snapshot_read_ok(r))
-    return KvSnapshotReadResult(tag, message=r.string(KV_TEXT_MAX, "kv_snapshot_read_result.message"))
-
-
-def write_kv_snapshot_read_result(w: xdr.Writer, v: KvSnapshotReadResult) -> None:
-    tag = v.status
-    write_kv_status(w, tag)
-    if tag == 0:  # KV_OK
-        write_kv_snapshot_read_ok(w, xdr.chosen(v.ok, "kv_snapshot_read_result.ok"))
-        return
-    w.string(xdr.chosen(v.message, "kv_snapshot_read_result.message"), KV_TEXT_MAX, "kv_snapshot_read_result.message")
-
-
-@dataclass(slots=True)
-class KvSnapshotReadRes:
-    header: KvHeader
-    result: KvSnapshotReadResult
-
-
-def read_kv_snapshot_read_res(r: xdr.Reader) -> KvSnapshotReadRes:
-    return KvSnapshotReadRes(read_kv_header(r), read_kv_snapshot_read_result(r))
-
-
-def write_kv_snapshot_read_res(w: xdr.Writer, v: KvSnapshotReadRes) -> None:
+def write_kv_metrics_res(w: xdr.Writer, v: KvMetricsRes) -> None:
     write_kv_header(w, v.header)
-    write_kv_snapshot_read_result(w, v.result)
+    for item_metrics in w.array(v.metrics, KV_METRICS_MAX, "kv_metrics_res.metrics"):
+        write_kv_metric(w, item_metrics)
+
+
+# KV_JOURNAL returns a server's recent events: elections, membership changes, snapshots and problems.
+KV_LINES_MAX: Final = 256
+
+
+class KvSeverity(IntEnum):
+    KV_INFO = 0
+    # somebody should look at it
+    KV_WARNING = 1
+    # something does not work
+    KV_ERROR = 2
+
+
+_KvSeverity_members = xdr.Members(KvSeverity)
+
+
+def read_kv_severity(r: xdr.Reader) -> KvSeverity:
+    return _KvSeverity_members[r.int32()]
+
+
+def write_kv_severity(w: xdr.Writer, v: KvSeverity) -> None:
+    w.int32(_KvSeverity_members[v])
+
+
+@dataclass(slots=True)
+class KvLine:
+    # since 1970, by the clock of the server
+    time_ms: int
+    severity: KvSeverity
+    text: str
+
+
+def read_kv_line(r: xdr.Reader) -> KvLine:
+    return KvLine(r.uint64(), read_kv_severity(r), r.string(KV_TEXT_MAX, "kv_line.text"))
+
+
+def write_kv_line(w: xdr.Writer, v: KvLine) -> None:
+    w.uint64(v.time_ms)
+    write_kv_severity(w, v.severity)
+    w.string(v.text, KV_TEXT_MAX, "kv_line.text")
+
+
+@dataclass(slots=True)
+class KvJournalRes:
+    header: KvHeader
+    # the latest ones, oldest first
+    lines: list[KvLine]
+
+
+def read_kv_journal_res(r: xdr.Reader) -> KvJournalRes:
+    return KvJournalRes(
+        read_kv_header(r),
+        [read_kv_line(r) for _ in range(r.count(KV_LINES_MAX, 16, "kv_journal_res.lines"))],
+    )
+
+
+def write_kv_journal_res(w: xdr.Writer, v: KvJournalRes) -> None:
+    write_kv_header(w, v.header)
+    for item_lines in w.array(v.lines, KV_LINES_MAX, "kv_journal_res.lines"):
+        write_kv_line(w, item_lines)
 
 
 class KvStanding(IntEnum):
@@ -1591,6 +2874,203 @@ def write_kv_change_settings_res(w: xdr.Writer, v: KvChangeSettingsRes) -> None:
 
 
 @dataclass(slots=True)
+class KvSnapshotOpenArgs:
+    """A snapshot is the whole store as of one revision: every change of every key, and the sessions. kv_client saves it as
+    a file (snapshot.x), from which a new cluster can be started.
+
+    KV_SNAPSHOT_OPEN fixes the revision. KV_SNAPSHOT_READ then returns the sessions and the records in pieces; each call
+    says where to continue. KV_NOT_FOUND means that this server has no such snapshot, or closed it after half a minute
+    without a call. In that case open another snapshot, on any server, with the revision of the first. All servers have
+    the same records, so continue with the next record, unless history was compacted (KV_SNAPSHOT_HISTORY). Sessions are
+    specific to one snapshot, so read them again from the start.
+    """
+    # the minimum revision to include; 0: all earlier writes, as in KV_GET
+    revision: KvRevision
+    consistency: KvConsistency
+
+
+def read_kv_snapshot_open_args(r: xdr.Reader) -> KvSnapshotOpenArgs:
+    return KvSnapshotOpenArgs(r.uint64(), read_kv_consistency(r))
+
+
+def write_kv_snapshot_open_args(w: xdr.Writer, v: KvSnapshotOpenArgs) -> None:
+    w.uint64(v.revision)
+    write_kv_consistency(w, v.consistency)
+
+
+@dataclass(slots=True)
+class KvSnapshotOpenOk:
+    # for KV_SNAPSHOT_READ
+    id: int
+    # of the last record
+    revision: KvRevision
+    # over the records 1 to revision
+    store_hash: int
+    # how many there are
+    sessions: int
+    # of their CRC-32s
+    sessions_sum: int
+    # of the replicated log: the entry that the snapshot ends with ...
+    applied_index: int
+    # ... and its term
+    applied_term: int
+    # the clock that the age of sessions is measured against
+    log_time_ms: int
+
+
+def read_kv_snapshot_open_ok(r: xdr.Reader) -> KvSnapshotOpenOk:
+    return KvSnapshotOpenOk(
+        r.uint64(),
+        r.uint64(),
+        r.uint64(),
+        r.uint32(),
+        r.uint64(),
+        r.uint64(),
+        r.uint64(),
+        r.uint64(),
+    )
+
+
+def write_kv_snapshot_open_ok(w: xdr.Writer, v: KvSnapshotOpenOk) -> None:
+    w.uint64(v.id)
+    w.uint64(v.revision)
+    w.uint64(v.store_hash)
+    w.uint32(v.sessions)
+    w.uint64(v.sessions_sum)
+    w.uint64(v.applied_index)
+    w.uint64(v.applied_term)
+    w.uint64(v.log_time_ms)
+
+
+@dataclass(slots=True)
+class KvSnapshotOpenResult:
+    status: KvStatus
+    ok: KvSnapshotOpenOk | None = None
+    message: str | None = None
+
+
+def read_kv_snapshot_open_result(r: xdr.Reader) -> KvSnapshotOpenResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvSnapshotOpenResult(tag, ok=read_kv_snapshot_open_ok(r))
+    return KvSnapshotOpenResult(tag, message=r.string(KV_TEXT_MAX, "kv_snapshot_open_result.message"))
+
+
+def write_kv_snapshot_open_result(w: xdr.Writer, v: KvSnapshotOpenResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_snapshot_open_ok(w, xdr.chosen(v.ok, "kv_snapshot_open_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_snapshot_open_result.message"), KV_TEXT_MAX, "kv_snapshot_open_result.message")
+
+
+@dataclass(slots=True)
+class KvSnapshotOpenRes:
+    header: KvHeader
+    result: KvSnapshotOpenResult
+
+
+def read_kv_snapshot_open_res(r: xdr.Reader) -> KvSnapshotOpenRes:
+    return KvSnapshotOpenRes(read_kv_header(r), read_kv_snapshot_open_result(r))
+
+
+def write_kv_snapshot_open_res(w: xdr.Writer, v: KvSnapshotOpenRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_snapshot_open_result(w, v.result)
+
+
+@dataclass(slots=True)
+class KvSnapshotReadArgs:
+    id: int
+    # the first session to return, from 0; past the last session: return records
+    from_session: int
+    # the first record to return
+    from_revision: KvRevision
+
+
+def read_kv_snapshot_read_args(r: xdr.Reader) -> KvSnapshotReadArgs:
+    return KvSnapshotReadArgs(r.uint64(), r.uint32(), r.uint64())
+
+
+def write_kv_snapshot_read_args(w: xdr.Writer, v: KvSnapshotReadArgs) -> None:
+    w.uint64(v.id)
+    w.uint32(v.from_session)
+    w.uint64(v.from_revision)
+
+
+# The CRC-32 of the rest, and then a store_session or a store_record (store.x).
+KvSnapshotItem: TypeAlias = "bytes"
+
+
+def read_kv_snapshot_item(r: xdr.Reader) -> KvSnapshotItem:
+    return r.opaque(KV_ITEM_MAX, "kv_snapshot_item")
+
+
+def write_kv_snapshot_item(w: xdr.Writer, v: KvSnapshotItem) -> None:
+    w.opaque(v, KV_ITEM_MAX, "kv_snapshot_item")
+
+
+@dataclass(slots=True)
+class KvSnapshotReadOk:
+    sessions: list[KvSnapshotItem]
+    # empty until all sessions have been read
+    records: list[KvSnapshotItem]
+
+
+def read_kv_snapshot_read_ok(r: xdr.Reader) -> KvSnapshotReadOk:
+    return KvSnapshotReadOk(
+        [r.opaque(KV_ITEM_MAX, "kv_snapshot_read_ok.sessions") for _ in range(r.count(KV_ITEMS_MAX, 4, "kv_snapshot_read_ok.sessions"))],
+        [r.opaque(KV_ITEM_MAX, "kv_snapshot_read_ok.records") for _ in range(r.count(KV_ITEMS_MAX, 4, "kv_snapshot_read_ok.records"))],
+    )
+
+
+def write_kv_snapshot_read_ok(w: xdr.Writer, v: KvSnapshotReadOk) -> None:
+    for item_sessions in w.array(v.sessions, KV_ITEMS_MAX, "kv_snapshot_read_ok.sessions"):
+        w.opaque(item_sessions, KV_ITEM_MAX, "kv_snapshot_read_ok.sessions")
+    for item_records in w.array(v.records, KV_ITEMS_MAX, "kv_snapshot_read_ok.records"):
+        w.opaque(item_records, KV_ITEM_MAX, "kv_snapshot_read_ok.records")
+
+
+@dataclass(slots=True)
+class KvSnapshotReadResult:
+    status: KvStatus
+    ok: KvSnapshotReadOk | None = None
+    message: str | None = None
+
+
+def read_kv_snapshot_read_result(r: xdr.Reader) -> KvSnapshotReadResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvSnapshotReadResult(tag, ok=read_kv_snapshot_read_ok(r))
+    return KvSnapshotReadResult(tag, message=r.string(KV_TEXT_MAX, "kv_snapshot_read_result.message"))
+
+
+def write_kv_snapshot_read_result(w: xdr.Writer, v: KvSnapshotReadResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_snapshot_read_ok(w, xdr.chosen(v.ok, "kv_snapshot_read_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_snapshot_read_result.message"), KV_TEXT_MAX, "kv_snapshot_read_result.message")
+
+
+@dataclass(slots=True)
+class KvSnapshotReadRes:
+    header: KvHeader
+    result: KvSnapshotReadResult
+
+
+def read_kv_snapshot_read_res(r: xdr.Reader) -> KvSnapshotReadRes:
+    return KvSnapshotReadRes(read_kv_header(r), read_kv_snapshot_read_result(r))
+
+
+def write_kv_snapshot_read_res(w: xdr.Writer, v: KvSnapshotReadRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_snapshot_read_result(w, v.result)
+
+
+@dataclass(slots=True)
 class KvSnapshotHistoryArgs:
     """Describes what compaction has removed from a snapshot; see store_history in store.x. The server returns no records of
     a compacted snapshot until the client has made this call, because the client would mistake the gaps for damage.
@@ -1664,1371 +3144,6 @@ def read_kv_snapshot_history_res(r: xdr.Reader) -> KvSnapshotHistoryRes:
 def write_kv_snapshot_history_res(w: xdr.Writer, v: KvSnapshotHistoryRes) -> None:
     write_kv_header(w, v.header)
     write_kv_snapshot_history_result(w, v.result)
-
-
-@dataclass(slots=True)
-class KvSpan:
-    start: KvKey
-    end: KvKey
-
-
-def read_kv_span(r: xdr.Reader) -> KvSpan:
-    return KvSpan(r.opaque(KV_KEY_MAX, "kv_span.start"), r.opaque(KV_KEY_MAX, "kv_span.end"))
-
-
-def write_kv_span(w: xdr.Writer, v: KvSpan) -> None:
-    w.opaque(v.start, KV_KEY_MAX, "kv_span.start")
-    w.opaque(v.end, KV_KEY_MAX, "kv_span.end")
-
-
-class KvListWhat(IntEnum):
-    """KV_LIST reads a span, with start and end as in KV_RANGE: forwards or backwards, with or without values, by level, or
-    as a count of keys. The cost of a call is proportional to the size of its answer.
-
-    Listing by level shows keys as ls shows files. Keys that are equal up to and including a separator collapse into one
-    entry, which ends with that separator. Separators in the prefix that a key shares with the start of the span are
-    ignored. With the keys a, dir/b, dir/c and dir/sub/d, and the separator '/':
-
-        the whole store             a, dir/
-        from "dir/" to "dir0"       dir/b, dir/c, dir/sub/
-
-    So an entry with a separator at its end is a level, unless it is the start of the span itself.
-
-    Servers of release 0.1.0 do not know this procedure: PROC_UNAVAIL.
-    """
-    # keys with their values
-    KV_LIST_PAIRS = 0
-    # keys only
-    KV_LIST_KEYS = 1
-    # keys only, by level
-    KV_LIST_LEVELS = 2
-    # only the number of keys
-    KV_LIST_COUNT = 3
-
-
-_KvListWhat_members = xdr.Members(KvListWhat)
-
-
-def read_kv_list_what(r: xdr.Reader) -> KvListWhat:
-    return _KvListWhat_members[r.int32()]
-
-
-def write_kv_list_what(w: xdr.Writer, v: KvListWhat) -> None:
-    w.int32(_KvListWhat_members[v])
-
-
-@dataclass(slots=True)
-class KvListArgs:
-    span: KvSpan
-    what: KvListWhat
-    # the last key comes first
-    backwards: bool
-    # for KV_LIST_LEVELS: a byte, such as '/'
-    separator: int
-    # maximum number of pairs or keys; 0: KV_RANGE_MAX, or no limit for a count
-    limit: int
-    # the revision to read at; 0: the current one
-    revision: KvRevision
-    consistency: KvConsistency
-    # empty at first; to continue, the previous answer's next
-    from_: KvKey
-
-
-def read_kv_list_args(r: xdr.Reader) -> KvListArgs:
-    return KvListArgs(
-        read_kv_span(r),
-        read_kv_list_what(r),
-        r.boolean(),
-        r.uint32(),
-        r.uint32(),
-        r.uint64(),
-        read_kv_consistency(r),
-        r.opaque(KV_KEY_MAX, "kv_list_args.from"),
-    )
-
-
-def write_kv_list_args(w: xdr.Writer, v: KvListArgs) -> None:
-    write_kv_span(w, v.span)
-    write_kv_list_what(w, v.what)
-    w.boolean(v.backwards)
-    w.uint32(v.separator)
-    w.uint32(v.limit)
-    w.uint64(v.revision)
-    write_kv_consistency(w, v.consistency)
-    w.opaque(v.from_, KV_KEY_MAX, "kv_list_args.from")
-
-
-@dataclass(slots=True)
-class KvListOk:
-    """An answer that grows large or takes long may stop before the limit, and may even have no entries. If next is not
-    empty, there is more: call again with from = next, the revision of this answer, and the other arguments unchanged.
-    """
-    # for KV_LIST_PAIRS
-    pairs: list[KvPair]
-    # for KV_LIST_KEYS and KV_LIST_LEVELS
-    keys: list[KvKey]
-    # of pairs or keys, in this answer
-    count: int
-    next: KvKey
-    # the revision that was read
-    revision: KvRevision
-
-
-def read_kv_list_ok(r: xdr.Reader) -> KvListOk:
-    return KvListOk(
-        [read_kv_pair(r) for _ in range(r.count(KV_RANGE_MAX, 32, "kv_list_ok.pairs"))],
-        [r.opaque(KV_KEY_MAX, "kv_list_ok.keys") for _ in range(r.count(KV_RANGE_MAX, 4, "kv_list_ok.keys"))],
-        r.uint64(),
-        r.opaque(KV_KEY_MAX, "kv_list_ok.next"),
-        r.uint64(),
-    )
-
-
-def write_kv_list_ok(w: xdr.Writer, v: KvListOk) -> None:
-    for item_pairs in w.array(v.pairs, KV_RANGE_MAX, "kv_list_ok.pairs"):
-        write_kv_pair(w, item_pairs)
-    for item_keys in w.array(v.keys, KV_RANGE_MAX, "kv_list_ok.keys"):
-        w.opaque(item_keys, KV_KEY_MAX, "kv_list_ok.keys")
-    w.uint64(v.count)
-    w.opaque(v.next, KV_KEY_MAX, "kv_list_ok.next")
-    w.uint64(v.revision)
-
-
-@dataclass(slots=True)
-class KvListResult:
-    status: KvStatus
-    ok: KvListOk | None = None
-    message: str | None = None
-
-
-def read_kv_list_result(r: xdr.Reader) -> KvListResult:
-    tag = read_kv_status(r)
-    if tag == 0:  # KV_OK
-        return KvListResult(tag, ok=read_kv_list_ok(r))
-    return KvListResult(tag, message=r.string(KV_TEXT_MAX, "kv_list_result.message"))
-
-
-def write_kv_list_result(w: xdr.Writer, v: KvListResult) -> None:
-    tag = v.status
-    write_kv_status(w, tag)
-    if tag == 0:  # KV_OK
-        write_kv_list_ok(w, xdr.chosen(v.ok, "kv_list_result.ok"))
-        return
-    w.string(xdr.chosen(v.message, "kv_list_result.message"), KV_TEXT_MAX, "kv_list_result.message")
-
-
-@dataclass(slots=True)
-class KvListRes:
-    header: KvHeader
-    result: KvListResult
-
-
-def read_kv_list_res(r: xdr.Reader) -> KvListRes:
-    return KvListRes(read_kv_header(r), read_kv_list_result(r))
-
-
-def write_kv_list_res(w: xdr.Writer, v: KvListRes) -> None:
-    write_kv_header(w, v.header)
-    write_kv_list_result(w, v.result)
-
-
-# KV_WATCH reports changes. It returns as soon as there is a change, or with no events after wait_ms. Call again from
-# `next`, on any server, and you receive each change exactly once, in order:
-#
-#     kv_span users = { .start = { 6, "users/" }, .end = { 6, "users0" } };
-#     kv_watch_args args = { .spans = { 1, &users }, .wait_ms = 20000 };
-#     kv_watch_res *res;
-#
-#     while ((res = kv_watch_1(&args, clnt)) != NULL && res->result.status == KV_OK) {
-#         kv_watch_ok *ok = &res->result.kv_watch_result_u.ok;
-#         for (u_int i = 0; i < ok->events.events_len; i++) ...
-#         args.from = ok->next;
-#         clnt_freeres(clnt, (xdrproc_t)xdr_kv_watch_res, (caddr_t)res);
-#     }
-#
-# A first call with from = 0 returns at once, with a `next` that is later than all previous writes. To start with the
-# current state, read it with KV_RANGE, and watch from the revision of that answer plus one.
-#
-# By default a stub times out after 25 seconds. libtirpc makes one call at a time on each CLIENT, and blocks signals
-# during the call: see examples/watch/watch.c.
-KV_WATCH_NO_PUTS: Final = 1
-KV_WATCH_NO_DELETES: Final = 2
-# return empty values
-KV_WATCH_NO_VALUES: Final = 4
-# also return the pair as it was before the change
-KV_WATCH_PREVIOUS: Final = 8
-
-
-@dataclass(slots=True)
-class KvWatchArgs:
-    # the cluster that `from` refers to, as in kv_header; 0: any
-    cluster: int
-    # the first revision to report; 0: the next one to be created
-    from_: KvRevision
-    # as in KV_RANGE; if end equals start and is not empty: that key only
-    spans: list[KvSpan]
-    # bitwise OR of KV_WATCH_ flags; 0: all changes, with their values
-    flags: int
-    # at most KV_WAIT_MAX_MS; the server may wait up to 1/16 less
-    wait_ms: int
-    # wait this long for more after the first change, within wait_ms; 0: answer at once
-    gather_ms: int
-
-
-def read_kv_watch_args(r: xdr.Reader) -> KvWatchArgs:
-    return KvWatchArgs(
-        r.uint64(),
-        r.uint64(),
-        [read_kv_span(r) for _ in range(r.count(KV_SPANS_MAX, 8, "kv_watch_args.spans"))],
-        r.uint32(),
-        r.uint32(),
-        r.uint32(),
-    )
-
-
-def write_kv_watch_args(w: xdr.Writer, v: KvWatchArgs) -> None:
-    w.uint64(v.cluster)
-    w.uint64(v.from_)
-    for item_spans in w.array(v.spans, KV_SPANS_MAX, "kv_watch_args.spans"):
-        write_kv_span(w, item_spans)
-    w.uint32(v.flags)
-    w.uint32(v.wait_ms)
-    w.uint32(v.gather_ms)
-
-
-class KvEventKind(IntEnum):
-    KV_EVENT_PUT = 0
-    KV_EVENT_DELETE = 1
-
-
-_KvEventKind_members = xdr.Members(KvEventKind)
-
-
-def read_kv_event_kind(r: xdr.Reader) -> KvEventKind:
-    return _KvEventKind_members[r.int32()]
-
-
-def write_kv_event_kind(w: xdr.Writer, v: KvEventKind) -> None:
-    w.int32(_KvEventKind_members[v])
-
-
-@dataclass(slots=True)
-class KvEvent:
-    kind: KvEventKind
-    # mod_revision is that of the change; a delete sets only mod_revision and key
-    pair: KvPair
-    # NULL if there was none, or it is no longer known, too large or not requested
-    previous: KvPair | None
-
-
-def read_kv_event(r: xdr.Reader) -> KvEvent:
-    return KvEvent(read_kv_event_kind(r), read_kv_pair(r), read_kv_pair(r) if r.boolean() else None)
-
-
-def write_kv_event(w: xdr.Writer, v: KvEvent) -> None:
-    write_kv_event_kind(w, v.kind)
-    write_kv_pair(w, v.pair)
-    w.boolean(v.previous is not None)
-    if v.previous is not None:
-        write_kv_pair(w, v.previous)
-
-
-@dataclass(slots=True)
-class KvWatchOk:
-    # in revision order; a revision is never split across answers
-    events: list[KvEvent]
-    # `from` for the next call; advances even if there were no events
-    next: KvRevision
-
-
-def read_kv_watch_ok(r: xdr.Reader) -> KvWatchOk:
-    return KvWatchOk(
-        [read_kv_event(r) for _ in range(r.count(KV_EVENTS_MAX, 40, "kv_watch_ok.events"))],
-        r.uint64(),
-    )
-
-
-def write_kv_watch_ok(w: xdr.Writer, v: KvWatchOk) -> None:
-    for item_events in w.array(v.events, KV_EVENTS_MAX, "kv_watch_ok.events"):
-        write_kv_event(w, item_events)
-    w.uint64(v.next)
-
-
-@dataclass(slots=True)
-class KvWatchResult:
-    status: KvStatus
-    ok: KvWatchOk | None = None
-    message: str | None = None
-
-
-def read_kv_watch_result(r: xdr.Reader) -> KvWatchResult:
-    tag = read_kv_status(r)
-    if tag == 0:  # KV_OK
-        return KvWatchResult(tag, ok=read_kv_watch_ok(r))
-    return KvWatchResult(tag, message=r.string(KV_TEXT_MAX, "kv_watch_result.message"))
-
-
-def write_kv_watch_result(w: xdr.Writer, v: KvWatchResult) -> None:
-    tag = v.status
-    write_kv_status(w, tag)
-    if tag == 0:  # KV_OK
-        write_kv_watch_ok(w, xdr.chosen(v.ok, "kv_watch_result.ok"))
-        return
-    w.string(xdr.chosen(v.message, "kv_watch_result.message"), KV_TEXT_MAX, "kv_watch_result.message")
-
-
-@dataclass(slots=True)
-class KvWatchRes:
-    header: KvHeader
-    result: KvWatchResult
-
-
-def read_kv_watch_res(r: xdr.Reader) -> KvWatchRes:
-    return KvWatchRes(read_kv_header(r), read_kv_watch_result(r))
-
-
-def write_kv_watch_res(w: xdr.Writer, v: KvWatchRes) -> None:
-    write_kv_header(w, v.header)
-    write_kv_watch_result(w, v.result)
-
-
-# KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it expires.
-#
-# Whoever may read a key learns the time that its lease has left. The name of the lease is told to administrators
-# alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is read may
-# come without its lease.
-#
-# Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
-KV_WITH_VALUES: Final = 1
-# has no effect for a caller who may not administer
-KV_WITH_LEASE_NAMES: Final = 2
-# as KV_LIST_LEVELS
-KV_BY_LEVEL: Final = 4
-KV_BACKWARDS: Final = 8
-
-
-@dataclass(slots=True)
-class KvEntriesArgs:
-    # as in KV_RANGE; if end equals start and is not empty: that key only
-    span: KvSpan
-    # bitwise OR of the four flags above
-    flags: int
-    # for KV_BY_LEVEL: a byte, such as '/'
-    separator: int
-    # maximum number of entries; 0: KV_RANGE_MAX
-    limit: int
-    # the revision to read at; 0: the current one
-    revision: KvRevision
-    consistency: KvConsistency
-    # empty at first; to continue, the previous answer's next
-    from_: KvKey
-
-
-def read_kv_entries_args(r: xdr.Reader) -> KvEntriesArgs:
-    return KvEntriesArgs(
-        read_kv_span(r),
-        r.uint32(),
-        r.uint32(),
-        r.uint32(),
-        r.uint64(),
-        read_kv_consistency(r),
-        r.opaque(KV_KEY_MAX, "kv_entries_args.from"),
-    )
-
-
-def write_kv_entries_args(w: xdr.Writer, v: KvEntriesArgs) -> None:
-    write_kv_span(w, v.span)
-    w.uint32(v.flags)
-    w.uint32(v.separator)
-    w.uint32(v.limit)
-    w.uint64(v.revision)
-    write_kv_consistency(w, v.consistency)
-    w.opaque(v.from_, KV_KEY_MAX, "kv_entries_args.from")
-
-
-@dataclass(slots=True)
-class KvEntry:
-    # the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0
-    pair: KvPair
-    value_size: int
-    # zeros: none, not told, or the key is a place in the queue of a lock
-    lease: KvLease
-    # of the lease; 0: the key does not expire
-    ttl_ms: int
-    # until it expires, unless it is renewed
-    left_ms: int
-
-
-def read_kv_entry(r: xdr.Reader) -> KvEntry:
-    return KvEntry(
-        read_kv_pair(r),
-        r.uint32(),
-        r.fixed_opaque(8, "kv_entry.lease"),
-        r.uint32(),
-        r.uint32(),
-    )
-
-
-def write_kv_entry(w: xdr.Writer, v: KvEntry) -> None:
-    write_kv_pair(w, v.pair)
-    w.uint32(v.value_size)
-    w.fixed_opaque(v.lease, 8, "kv_entry.lease")
-    w.uint32(v.ttl_ms)
-    w.uint32(v.left_ms)
-
-
-@dataclass(slots=True)
-class KvEntriesOk:
-    """If next is not empty, there is more: continue as with KV_LIST."""
-    entries: list[KvEntry]
-    next: KvKey
-    # the revision that was read
-    revision: KvRevision
-
-
-def read_kv_entries_ok(r: xdr.Reader) -> KvEntriesOk:
-    return KvEntriesOk(
-        [read_kv_entry(r) for _ in range(r.count(KV_RANGE_MAX, 52, "kv_entries_ok.entries"))],
-        r.opaque(KV_KEY_MAX, "kv_entries_ok.next"),
-        r.uint64(),
-    )
-
-
-def write_kv_entries_ok(w: xdr.Writer, v: KvEntriesOk) -> None:
-    for item_entries in w.array(v.entries, KV_RANGE_MAX, "kv_entries_ok.entries"):
-        write_kv_entry(w, item_entries)
-    w.opaque(v.next, KV_KEY_MAX, "kv_entries_ok.next")
-    w.uint64(v.revision)
-
-
-@dataclass(slots=True)
-class KvEntriesResult:
-    status: KvStatus
-    ok: KvEntriesOk | None = None
-    message: str | None = None
-
-
-def read_kv_entries_result(r: xdr.Reader) -> KvEntriesResult:
-    tag = read_kv_status(r)
-    if tag == 0:  # KV_OK
-        return KvEntriesResult(tag, ok=read_kv_entries_ok(r))
-    return KvEntriesResult(tag, message=r.string(KV_TEXT_MAX, "kv_entries_result.message"))
-
-
-def write_kv_entries_result(w: xdr.Writer, v: KvEntriesResult) -> None:
-    tag = v.status
-    write_kv_status(w, tag)
-    if tag == 0:  # KV_OK
-        write_kv_entries_ok(w, xdr.chosen(v.ok, "kv_entries_result.ok"))
-        return
-    w.string(xdr.chosen(v.message, "kv_entries_result.message"), KV_TEXT_MAX, "kv_entries_result.message")
-
-
-@dataclass(slots=True)
-class KvEntriesRes:
-    header: KvHeader
-    result: KvEntriesResult
-
-
-def read_kv_entries_res(r: xdr.Reader) -> KvEntriesRes:
-    return KvEntriesRes(read_kv_header(r), read_kv_entries_result(r))
-
-
-def write_kv_entries_res(w: xdr.Writer, v: KvEntriesRes) -> None:
-    write_kv_header(w, v.header)
-    write_kv_entries_result(w, v.result)
-
-
-@dataclass(slots=True)
-class KvHistoryArgs:
-    """KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is proportional to the
-    size of its answer.
-
-    Servers of release 0.2.0 and earlier do not know this procedure: PROC_UNAVAIL.
-    """
-    key: KvKey
-    # maximum number of changes; 0: KV_EVENTS_MAX
-    limit: int
-    # the latest one to report; 0: the current one. To continue, the answer's next
-    revision: KvRevision
-    consistency: KvConsistency
-
-
-def read_kv_history_args(r: xdr.Reader) -> KvHistoryArgs:
-    return KvHistoryArgs(
-        r.opaque(KV_KEY_MAX, "kv_history_args.key"),
-        r.uint32(),
-        r.uint64(),
-        read_kv_consistency(r),
-    )
-
-
-def write_kv_history_args(w: xdr.Writer, v: KvHistoryArgs) -> None:
-    w.opaque(v.key, KV_KEY_MAX, "kv_history_args.key")
-    w.uint32(v.limit)
-    w.uint64(v.revision)
-    write_kv_consistency(w, v.consistency)
-
-
-@dataclass(slots=True)
-class KvHistoryOk:
-    # without previous pairs
-    events: list[KvEvent]
-    # 0: there are no more
-    next: KvRevision
-    # with next = 0: there may have been older changes, which were compacted
-    cut_off: bool
-
-
-def read_kv_history_ok(r: xdr.Reader) -> KvHistoryOk:
-    return KvHistoryOk(
-        [read_kv_event(r) for _ in range(r.count(KV_EVENTS_MAX, 40, "kv_history_ok.events"))],
-        r.uint64(),
-        r.boolean(),
-    )
-
-
-def write_kv_history_ok(w: xdr.Writer, v: KvHistoryOk) -> None:
-    for item_events in w.array(v.events, KV_EVENTS_MAX, "kv_history_ok.events"):
-        write_kv_event(w, item_events)
-    w.uint64(v.next)
-    w.boolean(v.cut_off)
-
-
-@dataclass(slots=True)
-class KvHistoryResult:
-    status: KvStatus
-    ok: KvHistoryOk | None = None
-    message: str | None = None
-
-
-def read_kv_history_result(r: xdr.Reader) -> KvHistoryResult:
-    tag = read_kv_status(r)
-    if tag == 0:  # KV_OK
-        return KvHistoryResult(tag, ok=read_kv_history_ok(r))
-    return KvHistoryResult(tag, message=r.string(KV_TEXT_MAX, "kv_history_result.message"))
-
-
-def write_kv_history_result(w: xdr.Writer, v: KvHistoryResult) -> None:
-    tag = v.status
-    write_kv_status(w, tag)
-    if tag == 0:  # KV_OK
-        write_kv_history_ok(w, xdr.chosen(v.ok, "kv_history_result.ok"))
-        return
-    w.string(xdr.chosen(v.message, "kv_history_result.message"), KV_TEXT_MAX, "kv_history_result.message")
-
-
-@dataclass(slots=True)
-class KvHistoryRes:
-    header: KvHeader
-    result: KvHistoryResult
-
-
-def read_kv_history_res(r: xdr.Reader) -> KvHistoryRes:
-    return KvHistoryRes(read_kv_header(r), read_kv_history_result(r))
-
-
-def write_kv_history_res(w: xdr.Writer, v: KvHistoryRes) -> None:
-    write_kv_header(w, v.header)
-    write_kv_history_result(w, v.result)
-
-
-# KV_TXN changes several keys atomically. A transaction is a list of branches, and only the first branch whose checks
-# all hold is executed. Each branch says "if this holds, do that"; a final branch without checks is the "else".
-#
-# This moves a job from one queue to another, unless another client was faster or the target key exists:
-#
-#     kv_check checks[] = {
-#         { .key = from, .number = job->mod_revision },
-#         { .key = to },
-#     };
-#     kv_op ops[] = {
-#         { .kind = KV_OP_DELETE, .key = from },
-#         { .kind = KV_OP_PUT, .key = to, .value = job->value },
-#         { .kind = KV_OP_ADD, .key = { 5, "moved" }, .number = 1 },
-#     };
-#     kv_branch branch = { .checks = { 2, checks }, .ops = { 3, ops } };
-#     kv_txn_args args = { .sequence = ++sequence, .branches = { 1, &branch } };
-#     memcpy(args.session, session, sizeof args.session);
-#
-# Fields that a check or an operation does not use must be empty or 0. Otherwise the call returns KV_INVALID, with a
-# message that names the field. KV_INVALID, KV_TOO_LARGE and KV_CONFLICT change nothing. A transaction costs as much as
-# a write, even if it only reads.
-#
-# Servers of release 0.1.0 do not know this procedure: PROC_UNAVAIL.
-#
-# in one call; at least one is required
-KV_BRANCHES_MAX: Final = 16
-# operations in one call, checks in one call, and keys that one call changes
-KV_OPS_MAX: Final = 1000
-# in one call, see KV_SPAN_CHANGE
-KV_LOOKS_MAX: Final = 10000
-
-
-class KvField(IntEnum):
-    """What a check compares. For a missing key, all numbers are 0 and no value compares equal. However, KV_LESS and
-    KV_AT_MOST never hold for the revisions of a missing key; otherwise "not changed since" would hold for a key that has
-    been deleted.
-    """
-    # so a check that sets only key means "this key does not exist"
-    KV_MOD_REVISION = 0
-    KV_CREATE_REVISION = 1
-    KV_KEY_VERSION = 2
-    # compared byte by byte; more than 16 MiB in one call is KV_TOO_LARGE
-    KV_VALUE = 3
-    # the value as a decimal number, as written by KV_OP_ADD
-    KV_NUMBER = 4
-    # how many keys there are from key to end, as in KV_RANGE
-    KV_SPAN_COUNT = 5
-    # the revision of the last change in that span, deletions included. KV_COMPACTED if
-    # that is no longer known. KV_TOO_LARGE if both the keys in the span and the changes
-    # since the given revision exceed KV_LOOKS_MAX
-    KV_SPAN_CHANGE = 6
-    # the lease that the key is bound to: value holds its eight bytes, or is empty for "no
-    # lease". KV_EQUAL and KV_NOT_EQUAL only
-    KV_KEY_LEASE = 7
-
-
-_KvField_members = xdr.Members(KvField)
-
-
-def read_kv_field(r: xdr.Reader) -> KvField:
-    return _KvField_members[r.int32()]
-
-
-def write_kv_field(w: xdr.Writer, v: KvField) -> None:
-    w.int32(_KvField_members[v])
-
-
-class KvRelation(IntEnum):
-    KV_EQUAL = 0
-    KV_NOT_EQUAL = 1
-    # the field is less than the check's number or value
-    KV_LESS = 2
-    KV_GREATER = 3
-    # with KV_SPAN_CHANGE and the revision of a read: "unchanged since I read it"
-    KV_AT_MOST = 4
-    KV_AT_LEAST = 5
-
-
-_KvRelation_members = xdr.Members(KvRelation)
-
-
-def read_kv_relation(r: xdr.Reader) -> KvRelation:
-    return _KvRelation_members[r.int32()]
-
-
-def write_kv_relation(w: xdr.Writer, v: KvRelation) -> None:
-    w.int32(_KvRelation_members[v])
-
-
-@dataclass(slots=True)
-class KvCheck:
-    field: KvField
-    relation: KvRelation
-    key: KvKey
-    # for KV_SPAN_COUNT and KV_SPAN_CHANGE
-    end: KvKey
-    # for all fields except KV_VALUE and KV_KEY_LEASE
-    number: int
-    # for KV_VALUE and KV_KEY_LEASE
-    value: KvValue
-
-
-def read_kv_check(r: xdr.Reader) -> KvCheck:
-    return KvCheck(
-        read_kv_field(r),
-        read_kv_relation(r),
-        r.opaque(KV_KEY_MAX, "kv_check.key"),
-        r.opaque(KV_KEY_MAX, "kv_check.end"),
-        r.int64(),
-        r.opaque(KV_VALUE_MAX, "kv_check.value"),
-    )
-
-
-def write_kv_check(w: xdr.Writer, v: KvCheck) -> None:
-    write_kv_field(w, v.field)
-    write_kv_relation(w, v.relation)
-    w.opaque(v.key, KV_KEY_MAX, "kv_check.key")
-    w.opaque(v.end, KV_KEY_MAX, "kv_check.end")
-    w.int64(v.number)
-    w.opaque(v.value, KV_VALUE_MAX, "kv_check.value")
-
-
-class KvOpKind(IntEnum):
-    """The first four have the numbers of KV_PUT, KV_GET, KV_DELETE and KV_RANGE."""
-    # kind was left unset: KV_INVALID
-    KV_OP_NONE = 0
-    KV_OP_PUT = 1
-    # a call can get one value, or up to KV_VALUE_MAX bytes; more is KV_TOO_LARGE
-    KV_OP_GET = 2
-    # deletes a key; a missing key is not an error
-    KV_OP_DELETE = 3
-    # reads from key to end, as in KV_RANGE; at most `number` pairs, 0: KV_RANGE_MAX
-    KV_OP_RANGE = 4
-    # deletes from key to end (end must not be empty); at most `number` keys, 0: all
-    KV_OP_DELETE_SPAN = 5
-    # adds `number` to the key's decimal value; a missing key counts as 0
-    KV_OP_ADD = 6
-    # puts a new key: key followed by an ever-increasing number in 16 hex digits. This
-    # lets many callers append to one queue without conflicts. KV_INVALID where the
-    # key would be among the places of a lock (KV_LOCK)
-    KV_OP_PUT_NUMBERED = 7
-    # a put after which the key expires as it did before. Servers of release 0.2.0
-    # and earlier do not know it: GARBAGE_ARGS
-    KV_OP_PUT_KEEP_LEASE = 8
-
-
-_KvOpKind_members = xdr.Members(KvOpKind)
-
-
-def read_kv_op_kind(r: xdr.Reader) -> KvOpKind:
-    return _KvOpKind_members[r.int32()]
-
-
-def write_kv_op_kind(w: xdr.Writer, v: KvOpKind) -> None:
-    w.int32(_KvOpKind_members[v])
-
-
-@dataclass(slots=True)
-class KvOp:
-    """Operations run in order, and each sees the effects of the earlier ones. Only the net effect is recorded: a call makes
-    at most one change to each key.
-
-    KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum is not
-    within 2^53. Always use it with a session: otherwise a resent call adds twice.
-
-    KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the check that
-    the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does not exist,
-    put "0" with the lease and add; else add.
-    """
-    kind: KvOpKind
-    key: KvKey
-    end: KvKey
-    value: KvValue
-    number: int
-    # for puts: the key is deleted when this lease ends; zeros: no lease. KV_GONE if the
-    # lease does not exist
-    lease: KvLease
-
-
-def read_kv_op(r: xdr.Reader) -> KvOp:
-    return KvOp(
-        read_kv_op_kind(r),
-        r.opaque(KV_KEY_MAX, "kv_op.key"),
-        r.opaque(KV_KEY_MAX, "kv_op.end"),
-        r.opaque(KV_VALUE_MAX, "kv_op.value"),
-        r.int64(),
-        r.fixed_opaque(8, "kv_op.lease"),
-    )
-
-
-def write_kv_op(w: xdr.Writer, v: KvOp) -> None:
-    write_kv_op_kind(w, v.kind)
-    w.opaque(v.key, KV_KEY_MAX, "kv_op.key")
-    w.opaque(v.end, KV_KEY_MAX, "kv_op.end")
-    w.opaque(v.value, KV_VALUE_MAX, "kv_op.value")
-    w.int64(v.number)
-    w.fixed_opaque(v.lease, 8, "kv_op.lease")
-
-
-@dataclass(slots=True)
-class KvBranch:
-    checks: list[KvCheck]
-    ops: list[KvOp]
-
-
-def read_kv_branch(r: xdr.Reader) -> KvBranch:
-    return KvBranch(
-        [read_kv_check(r) for _ in range(r.count(KV_OPS_MAX, 28, "kv_branch.checks"))],
-        [read_kv_op(r) for _ in range(r.count(KV_OPS_MAX, 32, "kv_branch.ops"))],
-    )
-
-
-def write_kv_branch(w: xdr.Writer, v: KvBranch) -> None:
-    for item_checks in w.array(v.checks, KV_OPS_MAX, "kv_branch.checks"):
-        write_kv_check(w, item_checks)
-    for item_ops in w.array(v.ops, KV_OPS_MAX, "kv_branch.ops"):
-        write_kv_op(w, item_ops)
-
-
-@dataclass(slots=True)
-class KvTxnArgs:
-    session: KvSession
-    sequence: int
-    branches: list[KvBranch]
-
-
-def read_kv_txn_args(r: xdr.Reader) -> KvTxnArgs:
-    return KvTxnArgs(
-        r.fixed_opaque(KV_SESSION_SIZE, "kv_txn_args.session"),
-        r.uint64(),
-        [read_kv_branch(r) for _ in range(r.count(KV_BRANCHES_MAX, 8, "kv_txn_args.branches"))],
-    )
-
-
-def write_kv_txn_args(w: xdr.Writer, v: KvTxnArgs) -> None:
-    w.fixed_opaque(v.session, KV_SESSION_SIZE, "kv_txn_args.session")
-    w.uint64(v.sequence)
-    for item_branches in w.array(v.branches, KV_BRANCHES_MAX, "kv_txn_args.branches"):
-        write_kv_branch(w, item_branches)
-
-
-@dataclass(slots=True)
-class KvOpResult:
-    # KV_OP_GET: one or none; KV_OP_RANGE: KV_VALUE_MAX bytes in one call, or one pair
-    pairs: list[KvPair]
-    # KV_OP_RANGE, KV_OP_DELETE_SPAN: the span has more keys than were read or deleted
-    more: bool
-    # KV_OP_ADD: the sum; KV_OP_DELETE, KV_OP_DELETE_SPAN: how many keys are gone;
-    # KV_OP_PUT_NUMBERED: the number
-    number: int
-
-
-def read_kv_op_result(r: xdr.Reader) -> KvOpResult:
-    return KvOpResult(
-        [read_kv_pair(r) for _ in range(r.count(KV_RANGE_MAX, 32, "kv_op_result.pairs"))],
-        r.boolean(),
-        r.int64(),
-    )
-
-
-def write_kv_op_result(w: xdr.Writer, v: KvOpResult) -> None:
-    for item_pairs in w.array(v.pairs, KV_RANGE_MAX, "kv_op_result.pairs"):
-        write_kv_pair(w, item_pairs)
-    w.boolean(v.more)
-    w.int64(v.number)
-
-
-@dataclass(slots=True)
-class KvTxnOk:
-    """All changes of a call share one revision. The next revision is greater, but not always by 1.
-
-    A resent call gets the same answer, except that results is empty if history was compacted in the meantime, or if
-    the spans that it reads have got so many new keys since that the server cannot pass over them in time.
-    """
-    # index of the branch that was executed; check it if there is an "else"
-    branch: int
-    # the revision created; if nothing changed, the revision that was read
-    revision: KvRevision
-    # one for each operation
-    results: list[KvOpResult]
-
-
-def read_kv_txn_ok(r: xdr.Reader) -> KvTxnOk:
-    return KvTxnOk(
-        r.uint32(),
-        r.uint64(),
-        [read_kv_op_result(r) for _ in range(r.count(KV_OPS_MAX, 16, "kv_txn_ok.results"))],
-    )
-
-
-def write_kv_txn_ok(w: xdr.Writer, v: KvTxnOk) -> None:
-    w.uint32(v.branch)
-    w.uint64(v.revision)
-    for item_results in w.array(v.results, KV_OPS_MAX, "kv_txn_ok.results"):
-        write_kv_op_result(w, item_results)
-
-
-@dataclass(slots=True)
-class KvTxnResult:
-    status: KvStatus
-    ok: KvTxnOk | None = None
-    # for each branch, the index of the first check that failed
-    failed: list[int] | None = None
-    message: str | None = None
-
-
-def read_kv_txn_result(r: xdr.Reader) -> KvTxnResult:
-    tag = read_kv_status(r)
-    if tag == 0:  # KV_OK
-        return KvTxnResult(tag, ok=read_kv_txn_ok(r))
-    if tag == 2:  # KV_CONFLICT
-        return KvTxnResult(tag, failed=[r.uint32() for _ in range(r.count(KV_BRANCHES_MAX, 4, "kv_txn_result.failed"))])
-    return KvTxnResult(tag, message=r.string(KV_TEXT_MAX, "kv_txn_result.message"))
-
-
-def write_kv_txn_result(w: xdr.Writer, v: KvTxnResult) -> None:
-    tag = v.status
-    write_kv_status(w, tag)
-    if tag == 0:  # KV_OK
-        write_kv_txn_ok(w, xdr.chosen(v.ok, "kv_txn_result.ok"))
-        return
-    if tag == 2:  # KV_CONFLICT
-        for item_failed in w.array(xdr.chosen(v.failed, "kv_txn_result.failed"), KV_BRANCHES_MAX, "kv_txn_result.failed"):
-            w.uint32(item_failed)
-        return
-    w.string(xdr.chosen(v.message, "kv_txn_result.message"), KV_TEXT_MAX, "kv_txn_result.message")
-
-
-@dataclass(slots=True)
-class KvTxnRes:
-    header: KvHeader
-    result: KvTxnResult
-
-
-def read_kv_txn_res(r: xdr.Reader) -> KvTxnRes:
-    return KvTxnRes(read_kv_header(r), read_kv_txn_result(r))
-
-
-def write_kv_txn_res(w: xdr.Writer, v: KvTxnRes) -> None:
-    write_kv_header(w, v.header)
-    write_kv_txn_result(w, v.result)
-
-
-# A lease is for keys that should disappear with their owner, such as the address of a service. KV_LEASE_GRANT creates
-# a lease, a put in KV_TXN binds a key to it, and KV_LEASE_RENEW restarts its timer. The lease ends when it is not
-# renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
-#
-# A lease never expires early. It may expire up to a second late, plus any time during which there was no leader, or
-# that it takes to end tens of thousands of others that are due before it. Renew
-# it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a change of
-# leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
-KV_LEASE_MIN_MS: Final = 2000
-# 30 days; in decimal, Java would not take it for an int
-KV_LEASE_MAX_MS: Final = 2592000000
-# in one call
-KV_LEASES_MAX: Final = 10000
-
-
-@dataclass(slots=True)
-class KvLeaseGrantArgs:
-    # if the lease exists, its timer restarts with the new ttl_ms
-    lease: KvLease
-    ttl_ms: int
-    # end the lease when its last key is deleted or bound to another lease
-    ends_with_keys: bool
-
-
-def read_kv_lease_grant_args(r: xdr.Reader) -> KvLeaseGrantArgs:
-    return KvLeaseGrantArgs(r.fixed_opaque(8, "kv_lease_grant_args.lease"), r.uint32(), r.boolean())
-
-
-def write_kv_lease_grant_args(w: xdr.Writer, v: KvLeaseGrantArgs) -> None:
-    w.fixed_opaque(v.lease, 8, "kv_lease_grant_args.lease")
-    w.uint32(v.ttl_ms)
-    w.boolean(v.ends_with_keys)
-
-
-@dataclass(slots=True)
-class KvLeaseGrantResult:
-    status: KvStatus
-    message: str | None = None
-
-
-def read_kv_lease_grant_result(r: xdr.Reader) -> KvLeaseGrantResult:
-    tag = read_kv_status(r)
-    if tag == 0:  # KV_OK
-        return KvLeaseGrantResult(tag)
-    return KvLeaseGrantResult(tag, message=r.string(KV_TEXT_MAX, "kv_lease_grant_result.message"))
-
-
-def write_kv_lease_grant_result(w: xdr.Writer, v: KvLeaseGrantResult) -> None:
-    tag = v.status
-    write_kv_status(w, tag)
-    if tag == 0:  # KV_OK
-        return
-    w.string(xdr.chosen(v.message, "kv_lease_grant_result.message"), KV_TEXT_MAX, "kv_lease_grant_result.message")
-
-
-@dataclass(slots=True)
-class KvLeaseGrantRes:
-    header: KvHeader
-    result: KvLeaseGrantResult
-
-
-def read_kv_lease_grant_res(r: xdr.Reader) -> KvLeaseGrantRes:
-    return KvLeaseGrantRes(read_kv_header(r), read_kv_lease_grant_result(r))
-
-
-def write_kv_lease_grant_res(w: xdr.Writer, v: KvLeaseGrantRes) -> None:
-    write_kv_header(w, v.header)
-    write_kv_lease_grant_result(w, v.result)
-
-
-@dataclass(slots=True)
-class KvLeaseRenewArgs:
-    leases: list[KvLease]
-
-
-def read_kv_lease_renew_args(r: xdr.Reader) -> KvLeaseRenewArgs:
-    return KvLeaseRenewArgs(
-        [r.fixed_opaque(8, "kv_lease_renew_args.leases") for _ in range(r.count(KV_LEASES_MAX, 8, "kv_lease_renew_args.leases"))],
-    )
-
-
-def write_kv_lease_renew_args(w: xdr.Writer, v: KvLeaseRenewArgs) -> None:
-    for item_leases in w.array(v.leases, KV_LEASES_MAX, "kv_lease_renew_args.leases"):
-        w.fixed_opaque(item_leases, 8, "kv_lease_renew_args.leases")
-
-
-@dataclass(slots=True)
-class KvLeaseRenewOk:
-    # for each lease, its time to live from now; 0: it had already ended
-    ttl_ms: list[int]
-
-
-def read_kv_lease_renew_ok(r: xdr.Reader) -> KvLeaseRenewOk:
-    return KvLeaseRenewOk(
-        [r.uint32() for _ in range(r.count(KV_LEASES_MAX, 4, "kv_lease_renew_ok.ttl_ms"))],
-    )
-
-
-def write_kv_lease_renew_ok(w: xdr.Writer, v: KvLeaseRenewOk) -> None:
-    for item_ttl_ms in w.array(v.ttl_ms, KV_LEASES_MAX, "kv_lease_renew_ok.ttl_ms"):
-        w.uint32(item_ttl_ms)
-
-
-@dataclass(slots=True)
-class KvLeaseRenewResult:
-    status: KvStatus
-    ok: KvLeaseRenewOk | None = None
-    message: str | None = None
-
-
-def read_kv_lease_renew_result(r: xdr.Reader) -> KvLeaseRenewResult:
-    tag = read_kv_status(r)
-    if tag == 0:  # KV_OK
-        return KvLeaseRenewResult(tag, ok=read_kv_lease_renew_ok(r))
-    return KvLeaseRenewResult(tag, message=r.string(KV_TEXT_MAX, "kv_lease_renew_result.message"))
-
-
-def write_kv_lease_renew_result(w: xdr.Writer, v: KvLeaseRenewResult) -> None:
-    tag = v.status
-    write_kv_status(w, tag)
-    if tag == 0:  # KV_OK
-        write_kv_lease_renew_ok(w, xdr.chosen(v.ok, "kv_lease_renew_result.ok"))
-        return
-    w.string(xdr.chosen(v.message, "kv_lease_renew_result.message"), KV_TEXT_MAX, "kv_lease_renew_result.message")
-
-
-@dataclass(slots=True)
-class KvLeaseRenewRes:
-    header: KvHeader
-    result: KvLeaseRenewResult
-
-
-def read_kv_lease_renew_res(r: xdr.Reader) -> KvLeaseRenewRes:
-    return KvLeaseRenewRes(read_kv_header(r), read_kv_lease_renew_result(r))
-
-
-def write_kv_lease_renew_res(w: xdr.Writer, v: KvLeaseRenewRes) -> None:
-    write_kv_header(w, v.header)
-    write_kv_lease_renew_result(w, v.result)
-
-
-@dataclass(slots=True)
-class KvLeaseRevokeArgs:
-    leases: list[KvLease]
-    # revoke only leases that were not renewed in time
-    only_late: bool
-
-
-def read_kv_lease_revoke_args(r: xdr.Reader) -> KvLeaseRevokeArgs:
-    return KvLeaseRevokeArgs(
-        [r.fixed_opaque(8, "kv_lease_revoke_args.leases") for _ in range(r.count(KV_LEASES_MAX, 8, "kv_lease_revoke_args.leases"))],
-        r.boolean(),
-    )
-
-
-def write_kv_lease_revoke_args(w: xdr.Writer, v: KvLeaseRevokeArgs) -> None:
-    for item_leases in w.array(v.leases, KV_LEASES_MAX, "kv_lease_revoke_args.leases"):
-        w.fixed_opaque(item_leases, 8, "kv_lease_revoke_args.leases")
-    w.boolean(v.only_late)
-
-
-@dataclass(slots=True)
-class KvLeaseRevokeOk:
-    # leases ended by this call, not counting those that had already ended
-    ended: int
-    # keys
-    deleted: int
-
-
-def read_kv_lease_revoke_ok(r: xdr.Reader) -> KvLeaseRevokeOk:
-    return KvLeaseRevokeOk(r.uint32(), r.uint32())
-
-
-def write_kv_lease_revoke_ok(w: xdr.Writer, v: KvLeaseRevokeOk) -> None:
-    w.uint32(v.ended)
-    w.uint32(v.deleted)
-
-
-@dataclass(slots=True)
-class KvLeaseRevokeResult:
-    status: KvStatus
-    ok: KvLeaseRevokeOk | None = None
-    message: str | None = None
-
-
-def read_kv_lease_revoke_result(r: xdr.Reader) -> KvLeaseRevokeResult:
-    tag = read_kv_status(r)
-    if tag == 0:  # KV_OK
-        return KvLeaseRevokeResult(tag, ok=read_kv_lease_revoke_ok(r))
-    return KvLeaseRevokeResult(tag, message=r.string(KV_TEXT_MAX, "kv_lease_revoke_result.message"))
-
-
-def write_kv_lease_revoke_result(w: xdr.Writer, v: KvLeaseRevokeResult) -> None:
-    tag = v.status
-    write_kv_status(w, tag)
-    if tag == 0:  # KV_OK
-        write_kv_lease_revoke_ok(w, xdr.chosen(v.ok, "kv_lease_revoke_result.ok"))
-        return
-    w.string(xdr.chosen(v.message, "kv_lease_revoke_result.message"), KV_TEXT_MAX, "kv_lease_revoke_result.message")
-
-
-@dataclass(slots=True)
-class KvLeaseRevokeRes:
-    header: KvHeader
-    result: KvLeaseRevokeResult
-
-
-def read_kv_lease_revoke_res(r: xdr.Reader) -> KvLeaseRevokeRes:
-    return KvLeaseRevokeRes(read_kv_header(r), read_kv_lease_revoke_result(r))
-
-
-def write_kv_lease_revoke_res(w: xdr.Writer, v: KvLeaseRevokeRes) -> None:
-    write_kv_header(w, v.header)
-    write_kv_lease_revoke_result(w, v.result)
-
-
-@dataclass(slots=True)
-class KvLeasesArgs:
-    # zeros at first; to continue, the previous answer's next
-    from_: KvLease
-    consistency: KvConsistency
-
-
-def read_kv_leases_args(r: xdr.Reader) -> KvLeasesArgs:
-    return KvLeasesArgs(r.fixed_opaque(8, "kv_leases_args.from"), read_kv_consistency(r))
-
-
-def write_kv_leases_args(w: xdr.Writer, v: KvLeasesArgs) -> None:
-    w.fixed_opaque(v.from_, 8, "kv_leases_args.from")
-    write_kv_consistency(w, v.consistency)
-
-
-@dataclass(slots=True)
-class KvLeaseState:
-    lease: KvLease
-    ttl_ms: int
-    # 0: it is about to end
-    left_ms: int
-    keys: int
-
-
-def read_kv_lease_state(r: xdr.Reader) -> KvLeaseState:
-    return KvLeaseState(r.fixed_opaque(8, "kv_lease_state.lease"), r.uint32(), r.uint32(), r.uint32())
-
-
-def write_kv_lease_state(w: xdr.Writer, v: KvLeaseState) -> None:
-    w.fixed_opaque(v.lease, 8, "kv_lease_state.lease")
-    w.uint32(v.ttl_ms)
-    w.uint32(v.left_ms)
-    w.uint32(v.keys)
-
-
-@dataclass(slots=True)
-class KvLeasesOk:
-    """Sorted by name. Places in the queues of locks are not listed."""
-    leases: list[KvLeaseState]
-    # zeros: there are no more
-    next: KvLease
-
-
-def read_kv_leases_ok(r: xdr.Reader) -> KvLeasesOk:
-    return KvLeasesOk(
-        [read_kv_lease_state(r) for _ in range(r.count(KV_LEASES_MAX, 20, "kv_leases_ok.leases"))],
-        r.fixed_opaque(8, "kv_leases_ok.next"),
-    )
-
-
-def write_kv_leases_ok(w: xdr.Writer, v: KvLeasesOk) -> None:
-    for item_leases in w.array(v.leases, KV_LEASES_MAX, "kv_leases_ok.leases"):
-        write_kv_lease_state(w, item_leases)
-    w.fixed_opaque(v.next, 8, "kv_leases_ok.next")
-
-
-@dataclass(slots=True)
-class KvLeasesResult:
-    status: KvStatus
-    ok: KvLeasesOk | None = None
-    message: str | None = None
-
-
-def read_kv_leases_result(r: xdr.Reader) -> KvLeasesResult:
-    tag = read_kv_status(r)
-    if tag == 0:  # KV_OK
-        return KvLeasesResult(tag, ok=read_kv_leases_ok(r))
-    return KvLeasesResult(tag, message=r.string(KV_TEXT_MAX, "kv_leases_result.message"))
-
-
-def write_kv_leases_result(w: xdr.Writer, v: KvLeasesResult) -> None:
-    tag = v.status
-    write_kv_status(w, tag)
-    if tag == 0:  # KV_OK
-        write_kv_leases_ok(w, xdr.chosen(v.ok, "kv_leases_result.ok"))
-        return
-    w.string(xdr.chosen(v.message, "kv_leases_result.message"), KV_TEXT_MAX, "kv_leases_result.message")
-
-
-@dataclass(slots=True)
-class KvLeasesRes:
-    header: KvHeader
-    result: KvLeasesResult
-
-
-def read_kv_leases_res(r: xdr.Reader) -> KvLeasesRes:
-    return KvLeasesRes(read_kv_header(r), read_kv_leases_result(r))
-
-
-def write_kv_leases_res(w: xdr.Writer, v: KvLeasesRes) -> None:
-    write_kv_header(w, v.header)
-    write_kv_leases_result(w, v.result)
-
-
-@dataclass(slots=True)
-class KvLockArgs:
-    """A lock is a queue: the first client in it holds the lock, and the others wait their turn. It takes three calls:
-
-        kv_lock_args args = { .sequence = ++sequence, .name = { 4, "jobs" }, .ttl_ms = 10000 };
-        kv_lock_res *res = kv_lock_1(&args, clnt);                      returns a place in the queue
-
-        kv_lock_wait_args wait = { .place = place, .wait_ms = 20000 };
-        res = kv_lock_wait_1(&wait, clnt);                              repeat until ok.held is true; then, to keep the lock,
-                                                                        repeat with wait_ms 0 every third of ttl_ms
-        kv_delete_args free = { .key = place };
-        kv_delete_1(&free, clnt);
-
-    A LOCK ALONE PROTECTS NOTHING. A program that was paused for a while does not know that it has lost the lock. So the
-    holder must stop by itself once valid_ms have passed, counted from before it sent the call. It must also pass its
-    ticket to every resource that it changes, and the resource must reject tickets lower than the highest it has seen.
-    Within this store the place serves that purpose: have each transaction check that the key of the place exists (a
-    kv_check for create_revision = ticket), and a late write changes nothing.
-
-    The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16 hex digits;
-    you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the leader,
-    its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs" begin with
-    "jobs/00", so keep no other keys under that prefix.
-    """
-    session: KvSession
-    sequence: int
-    name: KvKey
-    # stored under the key of the place
-    value: KvValue
-    # as for a lease: a holder or waiter that is silent this long loses its place
-    ttl_ms: int
-    # if the lock is held, return KV_CONFLICT instead of joining the queue
-    only_if_free: bool
-
-
-def read_kv_lock_args(r: xdr.Reader) -> KvLockArgs:
-    return KvLockArgs(
-        r.fixed_opaque(KV_SESSION_SIZE, "kv_lock_args.session"),
-        r.uint64(),
-        r.opaque(KV_KEY_MAX, "kv_lock_args.name"),
-        r.opaque(KV_VALUE_MAX, "kv_lock_args.value"),
-        r.uint32(),
-        r.boolean(),
-    )
-
-
-def write_kv_lock_args(w: xdr.Writer, v: KvLockArgs) -> None:
-    w.fixed_opaque(v.session, KV_SESSION_SIZE, "kv_lock_args.session")
-    w.uint64(v.sequence)
-    w.opaque(v.name, KV_KEY_MAX, "kv_lock_args.name")
-    w.opaque(v.value, KV_VALUE_MAX, "kv_lock_args.value")
-    w.uint32(v.ttl_ms)
-    w.boolean(v.only_if_free)
-
-
-@dataclass(slots=True)
-class KvLockWaitArgs:
-    place: KvKey
-    # at most KV_WAIT_MAX_MS; returns sooner when the place is first, or after ttl_ms / 2
-    wait_ms: int
-
-
-def read_kv_lock_wait_args(r: xdr.Reader) -> KvLockWaitArgs:
-    return KvLockWaitArgs(r.opaque(KV_KEY_MAX, "kv_lock_wait_args.place"), r.uint32())
-
-
-def write_kv_lock_wait_args(w: xdr.Writer, v: KvLockWaitArgs) -> None:
-    w.opaque(v.place, KV_KEY_MAX, "kv_lock_wait_args.place")
-    w.uint32(v.wait_ms)
-
-
-@dataclass(slots=True)
-class KvLockOk:
-    place: KvKey
-    # create_revision of the place: greater than the ticket of every earlier holder
-    ticket: KvRevision
-    held: bool
-    # the place lasts at least this long, counted from before the call was sent
-    valid_ms: int
-    # the place just ahead in the queue; empty if this one is first
-    behind: KvKey
-    # of the store: KV_WATCH from revision + 1 reports when the place ahead is freed
-    revision: KvRevision
-
-
-def read_kv_lock_ok(r: xdr.Reader) -> KvLockOk:
-    return KvLockOk(
-        r.opaque(KV_KEY_MAX, "kv_lock_ok.place"),
-        r.uint64(),
-        r.boolean(),
-        r.uint32(),
-        r.opaque(KV_KEY_MAX, "kv_lock_ok.behind"),
-        r.uint64(),
-    )
-
-
-def write_kv_lock_ok(w: xdr.Writer, v: KvLockOk) -> None:
-    w.opaque(v.place, KV_KEY_MAX, "kv_lock_ok.place")
-    w.uint64(v.ticket)
-    w.boolean(v.held)
-    w.uint32(v.valid_ms)
-    w.opaque(v.behind, KV_KEY_MAX, "kv_lock_ok.behind")
-    w.uint64(v.revision)
-
-
-@dataclass(slots=True)
-class KvLockResult:
-    """KV_GONE: the place was lost, because it was not renewed in time or its key was deleted."""
-    status: KvStatus
-    ok: KvLockOk | None = None
-    message: str | None = None
-
-
-def read_kv_lock_result(r: xdr.Reader) -> KvLockResult:
-    tag = read_kv_status(r)
-    if tag == 0:  # KV_OK
-        return KvLockResult(tag, ok=read_kv_lock_ok(r))
-    return KvLockResult(tag, message=r.string(KV_TEXT_MAX, "kv_lock_result.message"))
-
-
-def write_kv_lock_result(w: xdr.Writer, v: KvLockResult) -> None:
-    tag = v.status
-    write_kv_status(w, tag)
-    if tag == 0:  # KV_OK
-        write_kv_lock_ok(w, xdr.chosen(v.ok, "kv_lock_result.ok"))
-        return
-    w.string(xdr.chosen(v.message, "kv_lock_result.message"), KV_TEXT_MAX, "kv_lock_result.message")
-
-
-@dataclass(slots=True)
-class KvLockRes:
-    header: KvHeader
-    result: KvLockResult
-
-
-def read_kv_lock_res(r: xdr.Reader) -> KvLockRes:
-    return KvLockRes(read_kv_header(r), read_kv_lock_result(r))
-
-
-def write_kv_lock_res(w: xdr.Writer, v: KvLockRes) -> None:
-    write_kv_header(w, v.header)
-    write_kv_lock_result(w, v.result)
 
 
 # Access control, for a cluster whose servers require certificates (TLS, RFC 9289). The common name of a certificate is
@@ -3289,114 +3404,7 @@ def write_kv_whoami_res(w: xdr.Writer, v: KvWhoamiRes) -> None:
     write_kv_whoami_result(w, v.result)
 
 
-# KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains. Counters start
-# at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
-KV_METRICS_MAX: Final = 4096
-
-
-@dataclass(slots=True)
-class KvMetric:
-    # such as sundial_calls_total
-    name: str
-    # such as procedure="put",status="OK"; later versions may have more
-    labels: str
-    value: float
-
-
-def read_kv_metric(r: xdr.Reader) -> KvMetric:
-    return KvMetric(
-        r.string(KV_TEXT_MAX, "kv_metric.name"),
-        r.string(KV_TEXT_MAX, "kv_metric.labels"),
-        r.float64(),
-    )
-
-
-def write_kv_metric(w: xdr.Writer, v: KvMetric) -> None:
-    w.string(v.name, KV_TEXT_MAX, "kv_metric.name")
-    w.string(v.labels, KV_TEXT_MAX, "kv_metric.labels")
-    w.float64(v.value)
-
-
-@dataclass(slots=True)
-class KvMetricsRes:
-    header: KvHeader
-    metrics: list[KvMetric]
-
-
-def read_kv_metrics_res(r: xdr.Reader) -> KvMetricsRes:
-    return KvMetricsRes(
-        read_kv_header(r),
-        [read_kv_metric(r) for _ in range(r.count(KV_METRICS_MAX, 16, "kv_metrics_res.metrics"))],
-    )
-
-
-def write_kv_metrics_res(w: xdr.Writer, v: KvMetricsRes) -> None:
-    write_kv_header(w, v.header)
-    for item_metrics in w.array(v.metrics, KV_METRICS_MAX, "kv_metrics_res.metrics"):
-        write_kv_metric(w, item_metrics)
-
-
-# KV_JOURNAL returns a server's recent events: elections, membership changes, snapshots and problems.
-KV_LINES_MAX: Final = 256
-
-
-class KvSeverity(IntEnum):
-    KV_INFO = 0
-    # somebody should look at it
-    KV_WARNING = 1
-    # something does not work
-    KV_ERROR = 2
-
-
-_KvSeverity_members = xdr.Members(KvSeverity)
-
-
-def read_kv_severity(r: xdr.Reader) -> KvSeverity:
-    return _KvSeverity_members[r.int32()]
-
-
-def write_kv_severity(w: xdr.Writer, v: KvSeverity) -> None:
-    w.int32(_KvSeverity_members[v])
-
-
-@dataclass(slots=True)
-class KvLine:
-    # since 1970, by the clock of the server
-    time_ms: int
-    severity: KvSeverity
-    text: str
-
-
-def read_kv_line(r: xdr.Reader) -> KvLine:
-    return KvLine(r.uint64(), read_kv_severity(r), r.string(KV_TEXT_MAX, "kv_line.text"))
-
-
-def write_kv_line(w: xdr.Writer, v: KvLine) -> None:
-    w.uint64(v.time_ms)
-    write_kv_severity(w, v.severity)
-    w.string(v.text, KV_TEXT_MAX, "kv_line.text")
-
-
-@dataclass(slots=True)
-class KvJournalRes:
-    header: KvHeader
-    # the latest ones, oldest first
-    lines: list[KvLine]
-
-
-def read_kv_journal_res(r: xdr.Reader) -> KvJournalRes:
-    return KvJournalRes(
-        read_kv_header(r),
-        [read_kv_line(r) for _ in range(r.count(KV_LINES_MAX, 16, "kv_journal_res.lines"))],
-    )
-
-
-def write_kv_journal_res(w: xdr.Writer, v: KvJournalRes) -> None:
-    write_kv_header(w, v.header)
-    for item_lines in w.array(v.lines, KV_LINES_MAX, "kv_journal_res.lines"):
-        write_kv_line(w, item_lines)
-
-
+# Program 536890198, version 1, over TCP. KV_NULL does nothing, and shows that a server answers.
 KV_PROGRAM: Final = 536890198
 KV_V1: Final = 1
 
