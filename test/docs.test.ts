@@ -73,4 +73,14 @@ test("the reference is what the declarations say: npm run reference", () => {
   assert.is(readFileSync(join(ROOT, "docs/api.md"), "utf8"), reference(ROOT));
 });
 
+test("the README's figures are those at the top of docs/figures.md, which were all recorded below", () => {
+  const [, glance, ...recorded] = readFileSync(join(ROOT, "docs/figures.md"), "utf8").split("\n## ");
+  const table = glance!.slice(glance!.indexOf("|"));
+  assert.ok(readFileSync(join(ROOT, "README.md"), "utf8").includes(table));
+  const rows = [...table.matchAll(/\| ([\d,.]+) \| ([\d,.]+) \|$/gm)];
+  assert.ok(rows.length > 3);
+  for (const [, ours, theirs] of rows)
+    assert.match(recorded.join(), new RegExp(` ${ours} \\| +etcd [^|]*${theirs} \\|`));
+});
+
 test.run();

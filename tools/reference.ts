@@ -30,7 +30,7 @@ const DECLARATION = /^export (?:declare class|interface) (\w+)([^{]*?)\{\n(.*?)^
 const ALIAS = /^export type (\w+) = ((?:Pick|Omit)<.*);$/gm;
 /** A comment, if there is one, and a member up to the semicolon that stands at its own depth. */
 const MEMBER =
-  /^(?: {4}\/\*\*((?:(?!\*\/).)*)\*\/\n)? {4}([\w[](?:[^\n]*\n {5,}|[^\n]*\n {4}(?=[}\])]))*[^\n]*);$/gms;
+  /^(?: {4}\/\*\*((?:(?!\*\/).)*)\*\/\n)? {4}([\w[](?:[^\n]*\n {5}|[^\n]*\n {4}(?=[}\])]))*[^\n]*);$/gms;
 const OPTIONS = /\b\w*(?:Options|Limits|ListenAddress|HostPort|TlsIdentity|Binding|AccessChange)\b/g;
 
 interface Declared {

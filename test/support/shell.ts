@@ -25,11 +25,15 @@ export class Shell {
   }
 
   /** Runs a command in the foreground, or begins one in the background. @returns its stdout */
-  async run(command: string): Promise<string> {
+  async run(command: string, patienceMs?: number): Promise<string> {
     const marker = `--- end of command ${++this.commands}\n`;
     const from = this.stdout.length;
     this.process.stdin.write(`${command}\necho '${marker.trimEnd()}'\n`);
-    await eventually(`"${command}" ends`, () => (this.stdout.endsWith(marker) ? true : undefined));
+    await eventually(
+      `"${command}" ends`,
+      () => (this.stdout.endsWith(marker) ? true : undefined),
+      patienceMs,
+    );
     return this.stdout.slice(from, -marker.length);
   }
 

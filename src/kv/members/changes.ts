@@ -180,7 +180,7 @@ export class MemberChanges {
     if ((await peers.incarnationNow(server)) !== incarnation) {
       const { address } = memberOf(configuration, server)!;
       return notNow(
-        `a server with another data directory answers at ${address}, where the members look for server ${server}; if this is a copy, stop it, and if the server has moved, see "A server that moves" in docs/troubleshooting.md`,
+        `a server with another data directory answers at ${address}, where the members look for server ${server}; if this is a copy, stop it, and if the server has moved, see "A server that moves" in docs/operations.md`,
       );
     }
     const danger = dangerOfReadmitting(server, this.situationIn(configuration));
