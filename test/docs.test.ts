@@ -61,7 +61,7 @@ test("what messages and alerts quote of the troubleshooting page is in one of it
     ...filesUnder("src").map(({ text }) => text),
     readFileSync(join(ROOT, "ops/prometheus-rules.yaml"), "utf8"),
   ];
-  const quoted = texts.flatMap((text) => text.match(/[^"]+(?=" in docs\/troubleshooting)/g) ?? []);
+  const quoted = texts.flatMap((text) => text.match(/(?<=")[^"\n]+(?=" in docs\/troubleshooting)/g) ?? []);
   assert.ok(quoted.length > 5);
   assert.equal(
     quoted.filter((words) => !headings.includes(words.toLowerCase())),
