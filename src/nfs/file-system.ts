@@ -88,7 +88,10 @@ export interface FileWriter<File extends FileInfo = FileInfo> {
   change(file: File, changes: FileChanges): Promise<void>;
   /** @param file  what has the name; a directory too, if it is empty */
   remove(directory: File, name: string, file: File): Promise<void>;
-  /** Replaces what has the new name. */
+  /**
+   * Replaces what has the new name.
+   * @throws `ENOTEMPTY` if that is a directory with files, `EINVAL` if a directory would move into itself
+   */
   rename(from: File, name: string, to: File, newName: string): Promise<void>;
   link?(file: File, directory: File, name: string): Promise<void>;
 }

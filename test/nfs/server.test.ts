@@ -152,6 +152,28 @@ onBoth("no name and no link leads out of the export", async ({ nfs, root, fs, pa
   assert.is((await fs.stat(`${path}/../secret`)).mode & 0o777, 0o600);
 });
 
+onBoth("a link is renamed, and not what it leads to", async ({ nfs, root, fs, path }) => {
+  await nfs.file(root, "taken");
+  for (const data of ["../secret", "nowhere", "."]) {
+    const { object } = await resok(
+      nfs.symlink({ where: { dir: root, name: "l" }, attributes: sattr(), data }),
+    );
+    assert.is(await move(nfs, root, "l", root, "taken"), "OK");
+    assert.equal([await nfs.names(root), (await resok(nfs.readlink(object!))).data], [["taken"], data]);
+  }
+  assert.is(await fs.readFile(`${path}/../secret`, "utf8"), "secret");
+});
+
+onBoth("a directory replaces none with files, and does not move into itself", async ({ nfs, root }) => {
+  const [full] = [await nfs.directory(root, "full"), await nfs.directory(root, "empty")];
+  const inner = await nfs.directory(full, "inner");
+  assert.is(await move(nfs, root, "empty", root, "full"), "NOTEMPTY");
+  assert.is(await move(nfs, full, "inner", root, "full"), "NOTEMPTY");
+  for (const into of [full, inner]) assert.is(await move(nfs, root, "full", into, "x"), "INVAL");
+  assert.is(await move(nfs, root, "full", root, "empty"), "OK");
+  assert.equal([await nfs.names(root), await nfs.at("empty/inner")], [["empty"], inner]);
+});
+
 onBoth(
   "names that are not UTF-8 keep their bytes",
   async ({ nfs, root, fs, path }) => {

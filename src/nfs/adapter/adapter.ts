@@ -89,6 +89,8 @@ function writerOf(fs: PromisesFs, inodes: Inodes, opener: Opener): FileWriter<Pa
     await fs.link!(nativeOf(file.path), at(directory, name));
     await inodes.lookup(directory, name);
   };
+  const remove = ({ type, path }: PathFile): Promise<void> =>
+    type === "directory" ? fs.rmdir(nativeOf(path)) : fs.unlink(nativeOf(path));
   return {
     async create(directory, name, what: NewFile) {
       const path = at(directory, name);
@@ -114,13 +116,20 @@ function writerOf(fs: PromisesFs, inodes: Inodes, opener: Opener): FileWriter<Pa
       const now = size === undefined ? file : await inodes.find(file.handle);
       await fs.lutimes(path, secondsOf(atimeNs ?? now.atimeNs), secondsOf(mtimeNs ?? now.mtimeNs));
     },
-    async remove(directory, name, file) {
-      await (file.type === "directory" ? fs.rmdir(at(directory, name)) : fs.unlink(at(directory, name)));
+    async remove(_directory, _name, file) {
+      await remove(file);
       inodes.unlinked(file);
     },
     async rename(from, name, to, newName) {
+      const file = await inodes.lookup(from, name);
       const replaced = await inodes.lookup(to, newName).catch(ifGone);
-      await fs.rename(at(from, name), at(to, newName));
+      // memfs would move a directory into itself or over a full one, and in place of a link what that leads to.
+      if (`${to.path}/`.startsWith(`${file.path}/`)) throw fileError("EINVAL");
+      if (inodes.isInMemory && file.type !== "file" && replaced !== undefined) await remove(replaced);
+      if (inodes.isInMemory && file.type === "symlink" && fs.link) {
+        await link(file, to, newName);
+        await fs.unlink(nativeOf(file.path));
+      } else await fs.rename(nativeOf(file.path), at(to, newName));
       if (replaced !== undefined) inodes.unlinked(replaced);
       await inodes.lookup(to, newName).catch(ifGone);
     },

@@ -126,9 +126,14 @@ export class Inodes {
     return this.fileOf(inode, path, stats);
   }
 
-  /** A file system on no device, such as memfs, knows no superuser: it would refuse us what we gave away. */
+  /** It is on no device, as memfs. */
+  get isInMemory(): boolean {
+    return this.device === 0n;
+  }
+
+  /** memfs knows no superuser: it would refuse us what we gave away. */
   async giveTo({ inode, path }: PathFile, uid: number, gid: number): Promise<void> {
-    if (this.device === 0n) inode.owner = { uid, gid };
+    if (this.isInMemory) inode.owner = { uid, gid };
     else await this.fs.lchown(nativeOf(path), uid, gid);
   }
 
