@@ -78,7 +78,7 @@ export interface FileSystem<File extends FileInfo = FileInfo> {
   readonly writer?: FileWriter<File> | undefined;
 }
 
-/** Changes of one file or directory come one after the other. While `remove` or `rename` runs, nothing else does. */
+/** Changes of one file or directory come one after the other. While `remove`, `rename`, `link` or the making of a symbolic link runs, nothing else does. */
 export interface FileWriter<File extends FileInfo = FileInfo> {
   /** @throws `EEXIST` if the name is taken */
   create(directory: File, name: string, what: NewFile): Promise<File>;

@@ -11,20 +11,17 @@ import { Retries } from "./retries.ts";
 import { statusOf } from "./status.ts";
 import { Turns } from "./turns.ts";
 
-/** The handle of what each procedure changes. Those that take a name away run alone, so that what others have found stays where it is. */
+/**
+ * The handle of what each procedure changes. Those that take a name away or can make a symbolic link run alone, so that
+ * the paths that others have found stay what they are.
+ */
 const CHANGES = new Map<unknown, ((args: never) => Uint8Array) | "alone">([
   [nfs.NFSPROC3_SETATTR, ({ object }: nfs.Setattr3args) => object],
   ...[nfs.NFSPROC3_WRITE, nfs.NFSPROC3_COMMIT].map(
     (call) => [call, ({ file }: nfs.Range3args) => file] as const,
   ),
-  ...[
-    nfs.NFSPROC3_CREATE,
-    nfs.NFSPROC3_MKDIR,
-    nfs.NFSPROC3_SYMLINK,
-    nfs.NFSPROC3_MKNOD,
-    nfs.NFSPROC3_LINK,
-  ].map((call) => [call, ({ where }: nfs.Link3args) => where.dir] as const),
-  ...[nfs.NFSPROC3_REMOVE, nfs.NFSPROC3_RMDIR, nfs.NFSPROC3_RENAME].map((call) => [call, "alone"] as const),
+  ...[nfs.NFSPROC3_CREATE, nfs.NFSPROC3_MKDIR, nfs.NFSPROC3_MKNOD].map((call) => [call, ({ where }: nfs.Mkdir3args) => where.dir] as const),
+  ...[nfs.NFSPROC3_REMOVE, nfs.NFSPROC3_RMDIR, nfs.NFSPROC3_RENAME, nfs.NFSPROC3_SYMLINK, nfs.NFSPROC3_LINK].map((call) => [call, "alone"] as const),
 ]);
 
 const NO_WCC: nfs.WccData = { before: null, after: null };

@@ -174,6 +174,14 @@ onBoth("a directory replaces none with files, and does not move into itself", as
   assert.equal([await nfs.names(root), await nfs.at("empty/inner")], [["empty"], inner]);
 });
 
+onBoth("a link does not bring back what was moved out of the export", async ({ nfs, root, fs, path }) => {
+  const inner = await nfs.directory(await nfs.directory(root, "d"), "inner");
+  const file = await nfs.file(inner, "f");
+  await fs.rename(`${path}/d`, `${path}/../away`);
+  await resok(nfs.symlink({ where: { dir: root, name: "d" }, attributes: sattr(), data: "../away" }));
+  for (const handle of [file, inner]) assert.is(await statusOf(nfs.getattr(handle)), "STALE");
+});
+
 onBoth(
   "names that are not UTF-8 keep their bytes",
   async ({ nfs, root, fs, path }) => {

@@ -16,6 +16,8 @@ interface Inode {
   name: string;
   /** The other names that were seen of a file with several. */
   links: readonly Place[] | undefined;
+  /** What `detours` was when it was last found by a path without links. */
+  checkedAt?: number;
   /** Takes the place of what the file system says. */
   owner?: { readonly uid: number; readonly gid: number };
 }
@@ -60,6 +62,8 @@ export class Inodes {
   private searched: Promise<void> | undefined;
   /** Where the system tells no time of birth, Node gives that of the last change. */
   private hasBirthTimes = false;
+  /** Counts the links and directories seen at a new place. Each may put a link into a path that is remembered. */
+  private detours = 0;
 
   /**
    * @param stats  of `path`, which is the root
@@ -117,11 +121,13 @@ export class Inodes {
       const generation = earlier !== undefined && this.isSame(earlier, stats) ? earlier.generation + 1 : 0;
       inode = { id, birthNs: this.birthOf(stats), generation, parent, name, links: undefined };
       this.known.set(id, inode);
+      if (typeOf(stats) === "symlink") this.detours += 1;
     } else if ((inode.parent !== parent || inode.name !== name) && !isWithin(parent, inode)) {
       const others = placesOf(inode).filter((place) => place.parent !== parent || place.name !== name);
       const links =
         stats.nlink > 1 && typeOf(stats) !== "directory" ? others.slice(0, LINKS_KEPT) : undefined;
       Object.assign(inode, { parent, name, links });
+      if (typeOf(stats) !== "file") this.detours += 1;
     }
     return this.fileOf(inode, path, stats);
   }
@@ -173,10 +179,15 @@ export class Inodes {
   }
 
   private async atItsPlace(inode: Inode): Promise<PathFile | undefined> {
+    const { detours } = this;
     for (const place of placesOf(inode)) {
+      const { parent } = place;
+      if (parent !== undefined && parent.checkedAt !== detours && !(await this.atItsPlace(parent))) continue;
       const path = this.pathOf(place);
       const stats = await this.fs.lstat(nativeOf(path), BIGINT).catch(ifGone);
-      if (stats !== undefined && this.isSame(inode, stats)) return this.fileOf(inode, path, stats);
+      if (stats === undefined || !this.isSame(inode, stats)) continue;
+      inode.checkedAt = detours;
+      return this.fileOf(inode, path, stats);
     }
     return undefined;
   }
