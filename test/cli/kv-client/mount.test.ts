@@ -29,7 +29,7 @@ import { seededRandom } from "../../support/seeded-random.ts";
 
 let cluster: RealCluster;
 let kv: KvClient;
-let mounts: { readonly program: RunningProgram; readonly nfs: NfsCaller }[] = [];
+let mounts: { readonly program: RunningProgram; readonly nfs: NfsCaller; readonly port: number }[] = [];
 
 test.before(async () => {
   cluster = await RealCluster.start({ size: 1 });
@@ -64,7 +64,7 @@ async function mount(...flags: string[]): Promise<NfsCaller> {
     if (program.process.exitCode !== null) throw new HopelessError(program.stderr());
     return JSON.parse(program.stdout());
   });
-  mounts.push({ program, nfs: new NfsCaller(port) });
+  mounts.push({ program, nfs: new NfsCaller(port), port });
   return mounts.at(-1)!.nfs;
 }
 
@@ -187,6 +187,16 @@ test("an open file keeps its value, through a put, a deletion and a compaction; 
     assert.is(await statusOf(nfs.lookup({ dir: past, name })), "NOENT");
   assert.is(await statusOf(pinned.getattr(await nfs.root())), "STALE");
   assert.is(await statusOf(nfs.put(file, "x")), "ROFS");
+});
+
+test("a file that was only looked up, and one with a long key in another process, outlast their keys", async () => {
+  const long = "x".repeat(60);
+  await put([["gone/old", "old"]]);
+  await kv.compact(await put([[`gone/${long}`, "long"]]));
+  const [nfs, other] = [await mount("--prefix=gone/"), await mount("--prefix=gone/")];
+  const files = [await nfs.at("old"), await nfs.at(long)];
+  await kv.deleteRange({ prefix: "gone/" });
+  assert.equal([await nfs.text(files[0]!), await other.text(files[1]!)], ["old", "long"]);
 });
 
 test("a listing goes on as it began, in another process too, until its revision is compacted", async () => {

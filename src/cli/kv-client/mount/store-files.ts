@@ -55,10 +55,12 @@ export class StoreFiles implements FileSystem<StoreFile> {
     const { hash: digits, length, ...place } = placeOf(handle, this.tag);
     const revision = place.at || this.view.revision;
     if (digits !== undefined) {
-      const path = await this.keys.recall(digits, place.path, { revision }, (key) => [
-        key,
-        key.slice(0, length),
-      ]);
+      const recallAt = (at: number): Promise<string | undefined> =>
+        this.keys.recall(digits, place.path, { revision: at }, (key) => [key, key.slice(0, length)]);
+      // The key of a file that is open may be deleted.
+      const path =
+        (await recallAt(revision)) ??
+        (place.kind === Kind.VALUE ? await recallAt(place.modRevision) : undefined);
       if (path === undefined) throw fileError("ESTALE");
       place.path = path;
     }
@@ -75,6 +77,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
   async lookup({ place, revision }: StoreFile, name: string): Promise<StoreFile> {
     const file = await (place.kind === Kind.PAST ? this.pastAt(name) : this.named(place, revision, name));
     if (file === undefined) throw fileError("ENOENT");
+    if (file.type === "file") this.seenAt.set(file.id, revision);
     return file;
   }
 
