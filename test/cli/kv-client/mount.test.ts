@@ -199,6 +199,21 @@ test("a file that was only looked up, and one with a long key in another process
   assert.equal([await nfs.text(files[0]!), await other.text(files[1]!)], ["old", "long"]);
 });
 
+test("other users read only if --mode lets them", async () => {
+  await put([["mode/key", "secret"]]);
+  for (const [flags, status] of [
+    [[], "ACCES"],
+    [["--mode=444"], "OK"],
+  ] as const) {
+    const nfs = await mount("--prefix=mode/", ...flags);
+    const [dir, file] = [await nfs.root(), await nfs.at("key")];
+    const other = new NfsCaller(mounts.at(-1)!.port, 54_321);
+    const calls = [other.lookup({ dir, name: "key" }), other.read({ file, offset: 0n, count: 9 })];
+    const statuses = await Promise.all(calls.map(statusOf)).finally(() => other.connection.close());
+    assert.equal(statuses, [status, status]);
+  }
+});
+
 test("a listing goes on as it began, in another process too, until its revision is compacted", async () => {
   const names = Array.from({ length: 100 }, (_, i) => String(1000 + i));
   await put(names.map((name) => [`list/${name}`, ""]));

@@ -71,7 +71,7 @@ case_cut_connections() {
 # Starts kv_client mount, as $mounter.
 mount_store() {
   : >/tmp/said
-  node /files/bin/kv_client --server="$SERVERS" --timeout=60s mount /tmp/kv --prefix=app/ >/tmp/said 2>&1 &
+  node /files/bin/kv_client --server="$SERVERS" --timeout=60s mount /tmp/kv --prefix=app/ --mode=444 >/tmp/said 2>&1 &
   mounter=$!
   until grep -q "mounted on /tmp/kv" /tmp/said; do kill -0 $mounter || { cat /tmp/said; return 1; }; sleep 0.5; done
 }

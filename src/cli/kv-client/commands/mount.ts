@@ -12,6 +12,8 @@ export interface MountOptions {
   readonly prefix?: string;
   readonly revision?: number;
   readonly port?: number;
+  /** In octal. */
+  readonly mode: string;
 }
 
 /** Each call that fails has the same to say. */
@@ -21,7 +23,7 @@ const REPEAT_MS = 60_000;
 export async function mount(
   { io, options, connect, note }: CommandContext,
   path: string,
-  { prefix: text = "", revision = 0, port }: MountOptions,
+  { prefix: text = "", revision = 0, port, mode }: MountOptions,
 ): Promise<void> {
   const [kv, prefix] = [connect(), parseData(text, options.hex)];
   // What would fail each read fails the command.
@@ -34,7 +36,7 @@ export async function mount(
     void note(problem);
   };
   const keys = new Keys(kv, prefix, ({ message }) => tell(`${message}; readers wait`));
-  const owner = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0, umask: process.umask() };
+  const owner = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0, mode: Number.parseInt(mode, 8) };
   const files = new StoreFiles(keys, { revision, identity, ...owner });
   const stopped = io.orInterrupted(new Promise<never>(() => {}));
   const mounted = await mountNfs(files, path, {

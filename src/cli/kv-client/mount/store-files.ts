@@ -20,7 +20,8 @@ export interface StoreView {
   readonly identity: string;
   readonly uid: number;
   readonly gid: number;
-  readonly umask: number;
+  /** Of the files. */
+  readonly mode: number;
 }
 
 /** The store has no dates: a revision is as many microseconds after 2000. That of a restored cluster is a date itself. */
@@ -213,14 +214,14 @@ export class StoreFiles implements FileSystem<StoreFile> {
 
   private fileOf(place: Place, revision: number, links: number = 1): StoreFile {
     const handle = handleOf(place, this.tag, this.keys.hashOf);
-    const { uid, gid, umask } = this.view;
+    const { uid, gid, mode } = this.view;
     const timeNs = BigInt(revision < EPOCH_US ? EPOCH_US + revision : revision) * 1000n;
     const isValue = place.kind === Kind.VALUE;
     return {
       handle,
       id: BigInt(`0x${hash("sha256", handle).slice(0, 16)}`),
       type: isValue ? "file" : "directory",
-      mode: (isValue ? 0o444 : 0o555) & ~umask,
+      mode: isValue ? mode : mode | (mode >> 2),
       links,
       uid,
       gid,
