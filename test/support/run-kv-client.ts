@@ -64,6 +64,8 @@ class CapturedOutput implements Output {
 
   requireReader(): void {}
 
+  outliveReader(): void {}
+
   reportWrite(): void {}
 
   async write(data: string | Uint8Array): Promise<void> {

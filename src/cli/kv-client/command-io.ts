@@ -6,6 +6,8 @@ export interface Output {
   readonly isTerminal: boolean;
   /** From now on it is a failure when the reader goes away: half of this output is of no use. */
   requireReader(): void;
+  /** From now on the program goes on when this output fails: others depend on it. */
+  outliveReader(): void;
   /** The output from now on reports a write that was done. If it cannot be printed, the error says so. */
   reportWrite(): void;
   /** Resolves when there is room for more. */
@@ -72,6 +74,7 @@ class StreamOutput implements Output {
   private readonly open: () => NodeJS.WriteStream;
   private opened: NodeJS.WriteStream | undefined;
   private needsReader = false;
+  private outlivesReader = false;
   private problem = "the output could not be written";
 
   constructor(open: () => NodeJS.WriteStream) {
@@ -86,6 +89,10 @@ class StreamOutput implements Output {
     this.needsReader = true;
   }
 
+  outliveReader(): void {
+    this.outlivesReader = true;
+  }
+
   reportWrite(): void {
     this.problem = "the write was done, but its result could not be printed";
   }
@@ -98,7 +105,9 @@ class StreamOutput implements Output {
   private get stream(): NodeJS.WriteStream {
     if (this.opened === undefined) {
       this.opened = this.open();
-      this.opened.on("error", (error) => onOutputError(error, this.needsReader, this.problem));
+      this.opened.on("error", (error) => {
+        if (!this.outlivesReader) onOutputError(error, this.needsReader, this.problem);
+      });
     }
     return this.opened;
   }

@@ -102,6 +102,7 @@ async function printed(again: RunAgain, words: readonly string[]): Promise<Recor
   const output = (write: (data: string | Uint8Array) => void): Output => ({
     isTerminal: false,
     requireReader: () => {},
+    outliveReader: () => {},
     reportWrite: () => {},
     write: async (data) => write(data),
   });

@@ -58,8 +58,11 @@ function startMount(...args: string[]): RunningProgram {
   ]);
 }
 
-async function mount(...flags: string[]): Promise<NfsCaller> {
-  const program = startMount(scratchDirectory(), "--output=json", ...flags);
+function mount(...flags: string[]): Promise<NfsCaller> {
+  return callerOf(startMount(scratchDirectory(), "--output=json", ...flags));
+}
+
+async function callerOf(program: RunningProgram): Promise<NfsCaller> {
   const { port } = await eventually("it serves", () => {
     if (program.process.exitCode !== null) throw new HopelessError(program.stderr());
     return JSON.parse(program.stdout());
@@ -212,6 +215,13 @@ test("other users read only if --mode lets them", async () => {
     const statuses = await Promise.all(calls.map(statusOf)).finally(() => other.connection.close());
     assert.equal(statuses, [status, status]);
   }
+});
+
+test("it serves on when the reader of its messages has gone", async () => {
+  const program = startMount(scratchDirectory(), "--output=json");
+  program.process.stderr!.destroy();
+  const nfs = await callerOf(program);
+  assert.is(await statusOf(nfs.getattr(await nfs.root())), "OK");
 });
 
 test("a listing goes on as it began, in another process too, until its revision is compacted", async () => {

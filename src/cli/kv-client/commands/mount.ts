@@ -36,8 +36,14 @@ export async function mount(
     void note(problem);
   };
   const keys = new Keys(kv, prefix, ({ message }) => tell(`${message}; readers wait`));
-  const owner = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0, mode: Number.parseInt(mode, 8) };
+  const owner = {
+    uid: process.getuid?.() ?? 0,
+    gid: process.getgid?.() ?? 0,
+    mode: Number.parseInt(mode, 8),
+  };
   const files = new StoreFiles(keys, { revision, identity, ...owner });
+  // An exit would leave a mount at which all readers hang.
+  for (const output of [io.stdout, io.stderr]) output.outliveReader();
   const stopped = io.orInterrupted(new Promise<never>(() => {}));
   const mounted = await mountNfs(files, path, {
     port,

@@ -12,7 +12,14 @@ export function addMount(program: Command, run: Runner): void {
     )
     .option("--prefix <text>", "show only keys that begin with this, such as app/, and without it")
     .addOption(revisionOption())
-    .addOption(new Option("--mode <mode>", "who may read beside root: you, your group too, or all users of this machine").choices(["400", "440", "444"]).default("400"))
+    .addOption(
+      new Option(
+        "--mode <mode>",
+        "who may read beside root: you, your group too, or all users of this machine",
+      )
+        .choices(["400", "440", "444"])
+        .default("400"),
+    )
     .option(
       "--port <number>",
       "of the NFS server on 127.0.0.1 (default: always the same for a directory)",
