@@ -20,8 +20,16 @@ const CHANGES = new Map<unknown, ((args: never) => Uint8Array) | "alone">([
   ...[nfs.NFSPROC3_WRITE, nfs.NFSPROC3_COMMIT].map(
     (call) => [call, ({ file }: nfs.Range3args) => file] as const,
   ),
-  ...[nfs.NFSPROC3_CREATE, nfs.NFSPROC3_MKDIR, nfs.NFSPROC3_MKNOD].map((call) => [call, ({ where }: nfs.Mkdir3args) => where.dir] as const),
-  ...[nfs.NFSPROC3_REMOVE, nfs.NFSPROC3_RMDIR, nfs.NFSPROC3_RENAME, nfs.NFSPROC3_SYMLINK, nfs.NFSPROC3_LINK].map((call) => [call, "alone"] as const),
+  ...[nfs.NFSPROC3_CREATE, nfs.NFSPROC3_MKDIR, nfs.NFSPROC3_MKNOD].map(
+    (call) => [call, ({ where }: nfs.Mkdir3args) => where.dir] as const,
+  ),
+  ...[
+    nfs.NFSPROC3_REMOVE,
+    nfs.NFSPROC3_RMDIR,
+    nfs.NFSPROC3_RENAME,
+    nfs.NFSPROC3_SYMLINK,
+    nfs.NFSPROC3_LINK,
+  ].map((call) => [call, "alone"] as const),
 ]);
 
 const NO_WCC: nfs.WccData = { before: null, after: null };

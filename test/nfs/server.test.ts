@@ -329,9 +329,14 @@ onBoth(
 );
 
 onBoth(
-  "a file that does not fit is FBIG",
+  "a hole that would have to be filled with memory is FBIG",
   async ({ nfs, root }) => {
-    assert.is(await statusOf(nfs.put(await nfs.file(root, "f"), "x", 2n ** 52n)), "FBIG");
+    const [file, size] = [await nfs.file(root, "f"), 2n ** 28n + 1n];
+    assert.is(await statusOf(nfs.put(file, "x", size)), "FBIG");
+    assert.is(
+      await statusOf(nfs.setattr({ object: file, newAttributes: sattr({ size }), guard: null })),
+      "FBIG",
+    );
   },
   ["memfs"],
 );

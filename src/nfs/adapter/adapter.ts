@@ -17,6 +17,8 @@ import { BIGINT, nativeOf, type PromisesFile, type PromisesFs, textOf } from "./
 const { O_RDONLY, O_WRONLY, O_CREAT, O_EXCL, O_NOFOLLOW, O_NONBLOCK } = constants;
 /** See statfs(2). */
 const OVERLAYFS_MAGIC = 0x794c_7630;
+/** memfs fills a hole with zeros, so one small call could take all memory. */
+const HOLE_MAX_BYTES = 256 * 1024 * 1024;
 
 /**
  * A directory of anything that is shaped like `fs.promises`, as a file system for `serveNfs` and `mountNfs`.
@@ -89,6 +91,9 @@ function writerOf(fs: PromisesFs, inodes: Inodes, opener: Opener): FileWriter<Pa
     await fs.link!(nativeOf(file.path), at(directory, name));
     await inodes.lookup(directory, name);
   };
+  const requireRoom = (file: PathFile, offset: number): void => {
+    if (inodes.isInMemory && offset - file.size > HOLE_MAX_BYTES) throw fileError("EFBIG");
+  };
   const remove = ({ type, path }: PathFile): Promise<void> =>
     type === "directory" ? fs.rmdir(nativeOf(path)) : fs.unlink(nativeOf(path));
   return {
@@ -101,6 +106,7 @@ function writerOf(fs: PromisesFs, inodes: Inodes, opener: Opener): FileWriter<Pa
     },
     write: (file, offset, data, isDurable) =>
       opener.using(file, O_WRONLY, async (open) => {
+        requireRoom(file, offset);
         for (let done = 0; done < data.length; )
           done += (await open.write(data, done, data.length - done, offset + done)).bytesWritten;
         if (isDurable) await open.sync?.();
@@ -108,6 +114,7 @@ function writerOf(fs: PromisesFs, inodes: Inodes, opener: Opener): FileWriter<Pa
     sync: (file) => opener.using(file, O_WRONLY, async (open) => open.sync?.()),
     async change(file, { size, uid, gid, mode, atimeNs, mtimeNs }: FileChanges) {
       const path = nativeOf(file.path);
+      requireRoom(file, size ?? 0);
       if (size !== undefined) await opener.using(file, O_WRONLY, (open) => open.truncate(size));
       if ((uid ?? gid) !== undefined) await inodes.giveTo(file, uid ?? file.uid, gid ?? file.gid);
       // chmod would follow a link, whose own mode means nothing.
