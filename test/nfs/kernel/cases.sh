@@ -91,11 +91,11 @@ case_store() {
   exec 4<large; first=$(dd bs=4k count=1 <&4 2>/dev/null); host replace-large; echo 3 >/proc/sys/vm/drop_caches
   is "$(head -c 1 large)" b
   host kill-leader; is "$(cat db/port)" 5432
-  kill -9 $mounter; wait $mounter || true; mount_store
-  is "$(grep -c /tmp/kv /proc/mounts) ${#first} $(tr -d a <&4 | wc -c)" "1 4096 0"; exec 4<&-
+  # bash looks at its directory when it searches a program, and would wait whenever the mount does.
+  cd /; kill -9 $mounter; wait $mounter || true; mount_store
+  is "$(grep -c /tmp/kv /proc/mounts) ${#first} $(tr -cd a <&4 | wc -c)" "1 4096 595904"; exec 4<&-
 
-  # bash looks at its directory when it searches a program, and would wait too.
-  cd /; host lose-majority; cat /tmp/kv/db/port >/tmp/waited &
+  host lose-majority; cat /tmp/kv/db/port >/tmp/waited &
   sleep 2; kill -0 $!; host regain-majority; wait $!; is "$(cat /tmp/waited)" 5432
   exec 4</tmp/kv/db/port; host lose-majority; sleep 2; kill $mounter; wait $mounter; is "$(grep -c /tmp/kv /proc/mounts || true)" 0
 }
