@@ -68,7 +68,7 @@ testThatNeeds(lack, "npm start brings up three servers, and each command that it
     await untilSaid(program, "Ctrl-C stops all three.");
     const outputs: [string, string][] = [];
     for (const command of proposals(program)) outputs.push([command, await shell.run(command)]);
-    const [put, get, kill, getAgain, status, help] = outputs;
+    const [put, get, kill, getAgain, status, help, curl] = outputs;
     assert.match(put![0], /kv_client --server=localhost:9001 put mykey "Hello World"$/);
     assert.is(put![1], "OK (replicated to 3 nodes)\n");
     assert.is(get![1], "Hello World\n");
@@ -78,7 +78,8 @@ testThatNeeds(lack, "npm start brings up three servers, and each command that it
     assert.match(status![1], /^2\s+localhost:9002\s+(leader|follower)/m);
     assert.match(status![1], /^3\s+localhost:9003\s+(leader|follower)/m);
     assert.match(help![1], /^Usage: kv_client/);
-    assert.is(outputs.length, 6);
+    assert.is(curl![1], "Hello World");
+    assert.is(outputs.length, 7);
 
     await untilSaid(program, "server 1 has ended (SIGKILL); the others go on. To start it again: ");
     const restart = /To start it again: (.*)$/m.exec(program.stderr())![1]!;

@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
 
-const LOWEST_PORT = 10_000;
+/** Browsers and `fetch` refuse 10080, and some below it. */
+const LOWEST_PORT = 10_081;
 const RANGE_FILE = "/proc/sys/net/ipv4/ip_local_port_range";
 
 /**
