@@ -26,6 +26,15 @@ class Idioms(unittest.TestCase):
         os.waitpid(child, 0)
         self.assertEqual(self.kv.add("forked", 1), 3)
 
+    def test_a_forked_child_neither_holds_nor_releases_the_lock_of_its_parent(self) -> None:
+        with self.kv.lock("parent", ttl=600) as lock:
+            if (child := os.fork()) == 0:
+                held = lock.held
+                lock.release()
+                os._exit(held)
+            self.assertEqual(os.waitpid(child, 0)[1], 0)
+            self.assertIsNotNone(self.kv.get(lock.place))
+
     def test_a_block_that_fails_releases_its_lock(self) -> None:
         with self.assertRaises(KeyError), self.kv.lock("failing", ttl=600):
             with self.assertRaises(sundial.TakenError):

@@ -45,6 +45,7 @@ class _Kept:
         self._ended = threading.Event()
         self._why = ""
         self._is_released = False
+        self._pid = os.getpid()
         threading.Thread(target=self._keep, name=f"sundial: {what}", daemon=True).start()
 
     def __enter__(self: Self) -> Self:
@@ -66,7 +67,7 @@ class _Kept:
     def check(self) -> None:
         """Raises LostError unless it is held."""
         if not self.held:
-            raise LostError(f"{self._what} is lost: {self._why}")
+            raise LostError(f"{self._what} is lost: {self._why or 'it belongs to the parent process'}")
 
     def wait_lost(self, timeout: float = math.inf) -> bool:
         """Sleeps for `timeout` seconds, but only while it is held. True: it is not held any more."""
@@ -77,6 +78,9 @@ class _Kept:
 
     def release(self) -> None:
         """Gives it up. If no server answers, it ends with its time."""
+        # A forked child leaves its parent's `with` blocks, too.
+        if self._pid != os.getpid():
+            return
         self._end("it was released")
         if not self._is_released:
             self._is_released = True
@@ -89,6 +93,8 @@ class _Kept:
         self._ended.set()
 
     def _left(self) -> float:
+        if self._pid != os.getpid():
+            return 0
         with self._guard:
             left = self._since + self._ttl * (1 - _MARGIN_PART) - _now()
             if left <= 0 or self._servers.is_closed:

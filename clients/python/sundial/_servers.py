@@ -92,12 +92,13 @@ class Servers:
         self._begin()
 
     def _begin(self) -> None:
-        self._pid = os.getpid()
         self._guard = threading.RLock()
         self._open: set[Connection] = set()
         self._idle: dict[str, list[Connection]] = {address: [] for address in self._addresses}
         # Each with its last sequence, and the time of day when that was drawn.
         self._sessions: list[tuple[bytes, int, float]] = []
+        # Last, or another thread of a forked child could take a session of the parent.
+        self._pid = os.getpid()
 
     def _own(self) -> threading.RLock:
         # After fork(), the child's writes would be taken for repetitions of its parent's.
