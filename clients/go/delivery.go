@@ -83,13 +83,17 @@ func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], ar
 		at := (first + tries - 1) % count
 		res, a, err := try(ctx, &d, line.servers[at], m, args)
 		if err == nil {
-			if at != first {
+			if line.preferred.Load() != int32(at) {
 				line.preferred.Store(int32(at))
 			}
 			return res, a.err()
 		}
 		if errors.Is(err, ErrInvalid) {
 			return none, err
+		}
+		// This call may end before it has got past the servers that hang; the next one goes on from here.
+		if ctx.Err() == nil && (tries == 1 || time.Now().Before(d.deadline)) {
+			line.preferred.CompareAndSwap(int32(at), int32((at+1)%count))
 		}
 		if !d.goesOn(ctx, fmt.Errorf("%s: %w", line.servers[at].address, err), tries, count) {
 			break

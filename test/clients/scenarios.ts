@@ -1,4 +1,6 @@
 /** How every client behaves, whatever its language. A language brings a driver, see `driver.ts`. */
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KvStatus } from "../../src/kv/gen/kv.ts";
@@ -127,6 +129,23 @@ const SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
         if (signal === "SIGKILL") await victim.ended().then(() => victim.start());
       }
     }),
+
+  async "calls get past more servers that hang than one call has time for"({ drive, port }) {
+    const hung = [1, 2].map(() =>
+      createServer((socket) => socket.on("error", () => {}).resume()).listen(0, "127.0.0.1"),
+    );
+    await Promise.all(hung.map((server) => once(server, "listening")));
+    try {
+      const ports = [...hung.map((server) => (server.address() as AddressInfo).port), port];
+      const client = drive(
+        { timeoutMs: 500 },
+        ports.map((one) => `127.0.0.1:${one}`),
+      );
+      await eventually("it is answered", async () => (await client.ask("get k")) === "-" || undefined);
+    } finally {
+      for (const server of hung) server.close();
+    }
+  },
 
   "another cluster at the address is neither read nor written": ({ drive, proxy }) =>
     withCluster({ size: 1 }, async (other) => {

@@ -174,6 +174,9 @@ class Servers:
             # A try that was cut short says less than the one before it.
             if time.monotonic() < deadline or address not in failures:
                 failures[address] = failure
+            # This call may end before it has got past the servers that hang; the next one goes on from here.
+            if self._preferred == at and (tries == 1 or time.monotonic() < deadline):
+                self._preferred = (at + 1) % count
             codes = {one.code for one in failures.values()}
             if len(failures) == count and (codes.isdisjoint(_PASSING) or not codes.isdisjoint(_DENIALS)):
                 break
