@@ -1,13 +1,19 @@
 """What only the client in Python has. The argument is the address of a server."""
 
+import contextlib
+import gc
 import os
 import pickle
 import sys
 import unittest
+import weakref
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+from unittest import mock
 
 import sundial
 from sundial import Branch, Span, check, op
+from sundial.oncrpc import Connection, RpcError
 
 ADDRESS = sys.argv.pop()
 
@@ -54,6 +60,41 @@ class Idioms(unittest.TestCase):
             self.kv.put("quiet-not", "")
             self.kv.close()
             self.assertRaises(sundial.ClosedError, change.result)
+
+    def test_an_interrupt_while_it_connects_leaves_no_connection(self) -> None:
+        seen: weakref.WeakSet[Connection] = weakref.WeakSet()
+
+        def interrupted(connection: Connection, *_: object) -> None:
+            seen.add(connection)
+            raise KeyboardInterrupt
+
+        with mock.patch.object(Connection, "call", interrupted), contextlib.suppress(KeyboardInterrupt):
+            self.kv.get("k")
+        gc.collect()
+        self.assertEqual(len(seen), 0)
+
+    def test_idle_connections_that_lead_nowhere_cost_one_try_together(self) -> None:
+        stale: list[Connection] = []
+        tried: list[Connection] = []
+        call: Any = Connection.call
+
+        def nested(connection: Connection, *args: object) -> object:
+            stale.append(connection)
+            if len(stale) < 5:
+                self.kv.get("k")
+            return call(connection, *args)
+
+        def forgotten(connection: Connection, *args: object) -> object:
+            if connection not in stale:
+                return call(connection, *args)
+            tried.append(connection)
+            connection.close()
+            raise RpcError("TIMEOUT")
+
+        for behaviour in (nested, forgotten):
+            with mock.patch.object(Connection, "call", behaviour):
+                self.kv.get("k")
+        self.assertEqual(len(tried), 1)
 
     def test_each_check_holds_where_it_should(self) -> None:
         revision, span = self.kv.put("n", "5"), Span.key("n")

@@ -9,6 +9,7 @@ import random
 import ssl
 import threading
 import time
+import weakref
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Protocol, TypeVar
@@ -93,7 +94,8 @@ class Servers:
 
     def _begin(self) -> None:
         self._guard = threading.RLock()
-        self._open: set[Connection] = set()
+        # Weak, since a KeyboardInterrupt can lose a connection between any two lines.
+        self._open: weakref.WeakSet[Connection] = weakref.WeakSet()
         self._idle: dict[str, list[Connection]] = {address: [] for address in self._addresses}
         # Each with its last sequence, and the time of day when that was drawn.
         self._sessions: list[tuple[bytes, int, float]] = []
@@ -109,7 +111,7 @@ class Servers:
     def close(self) -> None:
         with self._own():
             self.is_closed = True
-            connections, self._open = self._open, set()
+            connections = list(self._open)
         for connection in connections:
             connection.close()
 
@@ -224,10 +226,18 @@ class Servers:
         try:
             res = method(KvV1Client(connection), args, deadline - time.monotonic())
             self._require_cluster(res.header.cluster)
-            return res
-        finally:
-            with self._guard:
-                self._idle[address].append(connection)
+        except BaseException as error:
+            connection.close()
+            # If a firewall has forgotten this one, then the idle ones too, and each would cost a try.
+            if isinstance(error, RpcError) and error.code == "TIMEOUT":
+                with self._guard:
+                    idle, self._idle[address] = self._idle[address], []
+                for other in idle:
+                    other.close()
+            raise
+        with self._guard:
+            self._idle[address].append(connection)
+        return res
 
     def _take(self, address: str) -> Connection | None:
         with self._own():
@@ -238,7 +248,6 @@ class Servers:
                 connection = idle.pop()
                 if connection.is_open():
                     return connection
-                self._open.discard(connection)
         return None
 
     def _connect(self, address: str, deadline: float) -> Connection:
@@ -261,7 +270,6 @@ class Servers:
             return connection
         except RpcError as error:
             if connection is not None:
-                self._open.discard(connection)
                 connection.close()
             error.may_have_run = False
             raise
