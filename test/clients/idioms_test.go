@@ -3,7 +3,14 @@ package idioms
 
 import (
 	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/hex"
 	"errors"
+	"io"
+	"math/big"
 	"net"
 	"os"
 	"slices"
@@ -12,6 +19,7 @@ import (
 	"time"
 
 	"sundial.example/kv"
+	"sundial.example/kv/oncrpc"
 )
 
 var ctx = context.Background()
@@ -98,6 +106,34 @@ func TestEachCheckHoldsWhereItShould(t *testing.T) {
 		if _, err := client.Txn(ctx, kv.If(checks...)); !errors.As(err, &conflict) || !slices.Equal(conflict.Failed, []uint32{1}) {
 			t.Error(checks, err)
 		}
+	}
+}
+
+func TestAWildcardNamesNoServer(t *testing.T) {
+	public, key, _ := ed25519.GenerateKey(nil)
+	wish := &x509.Certificate{
+		SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour), DNSNames: []string{"*.a.test", "b.test"},
+	}
+	der, err := x509.CreateCertificate(rand.Reader, wish, wish, public, key)
+	is(t, err, nil)
+	made, _ := x509.ParseCertificate(der)
+	roots := x509.NewCertPool()
+	roots.AddCert(made)
+	server, err := net.Listen("tcp", "127.0.0.1:0")
+	is(t, err, nil)
+	defer server.Close()
+	for name, wanted := range map[string]error{"x.a.test": oncrpc.ErrTLSFailed, "b.test": nil} {
+		go func() {
+			socket, _ := server.Accept()
+			io.ReadFull(socket, make([]byte, 44))
+			reply, _ := hex.DecodeString("80000020" + "000000010000000100000000" + "00000000000000085354415254544c53" + "00000000")
+			socket.Write(reply)
+			own := []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}
+			io.ReadAll(tls.Server(socket, &tls.Config{Certificates: own, NextProtos: []string{"sunrpc"}}))
+		}()
+		options := oncrpc.Options{TLS: &tls.Config{RootCAs: roots, ServerName: name}}
+		_, err := oncrpc.Dial(ctx, server.Addr().String(), 1, 1, options)
+		is(t, err, wanted)
 	}
 }
 

@@ -5,6 +5,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KvStatus } from "../../src/kv/gen/kv.ts";
 import { certificates, type KvClient } from "../../src/kv/index.ts";
+import { RpcServer } from "../../src/oncrpc/index.ts";
 import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../support/certificates.ts";
 import { eventually } from "../support/eventually.ts";
 import { answering, FakeKvServer, type Fault } from "../support/fake-kv-server.ts";
@@ -302,6 +303,26 @@ function deniedCalls({ drive }: Stage): Promise<void> {
   });
 }
 
+async function commonNameOnly({ drive }: Stage): Promise<void> {
+  const authority = new Authority("cluster");
+  const { cert, key } = authority.issue({ commonName: "localhost" });
+  let calls = 0;
+  const server = new RpcServer({
+    services: [],
+    tls: { cert, key, ca: authority.cert },
+    authenticate({ credential }) {
+      calls += 1;
+      return { credential };
+    },
+  });
+  const { port } = await server.listen({ port: 0 });
+  const certs = certificateFolder("client", authority.issue(), authority.cert);
+  await drive({ certs }, [`localhost:${port}`])
+    .says("get k → error UNAVAILABLE")
+    .finally(() => server.close());
+  assert.is(calls, 0);
+}
+
 /** @param build  makes the command that starts the driver */
 export function testScenarios(
   language: string,
@@ -334,6 +355,11 @@ export function testScenarios(
     lack ?? lackOf(CERTIFICATE_TOOLS_MISSING),
     `${language}: over TLS, a call without the right is denied, and a server that is not trusted is not called`,
     play(deniedCalls),
+  );
+  testThatNeeds(
+    lack ?? lackOf(CERTIFICATE_TOOLS_MISSING),
+    `${language}: a user who is called as a server is not taken for it`,
+    play(commonNameOnly),
   );
   test.after(async () => void (await (await shared)?.[1].stop()));
 }

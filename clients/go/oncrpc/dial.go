@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -104,6 +105,14 @@ func startTLS(
 	secured := tls.Client(socket, config)
 	if err = secured.Handshake(); err == nil && secured.ConnectionState().NegotiatedProtocol != alpn {
 		err = errors.New("the server does not name the ALPN sunrpc")
+	}
+	if err == nil && !config.InsecureSkipVerify {
+		// RFC 9289 §5.2.1 forbids wildcards.
+		exact := *secured.ConnectionState().PeerCertificates[0]
+		exact.DNSNames = slices.DeleteFunc(slices.Clone(exact.DNSNames), func(name string) bool {
+			return strings.Contains(name, "*")
+		})
+		err = exact.VerifyHostname(config.ServerName)
 	}
 	if err != nil && !errors.Is(err, io.EOF) && !errors.As(err, new(*net.OpError)) {
 		return nil, &Error{ErrTLSFailed, false, err}

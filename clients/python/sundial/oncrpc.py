@@ -16,7 +16,7 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from . import xdr
 
@@ -223,6 +223,12 @@ class Connection:
         self._socket = secured = tls.wrap_socket(self._socket, server_hostname=host)
         if secured.version() != "TLSv1.3" or secured.selected_alpn_protocol() != "sunrpc":
             raise RpcError("TLS_FAILED", "the server does not speak TLS 1.3 with the ALPN sunrpc")
+        # OpenSSL also takes a wildcard, which RFC 9289 §5.2.1 forbids, or the common name, which may be a user's.
+        names: Any = (secured.getpeercert() or {}).get("subjectAltName", ())
+        is_address = ":" in host or host.replace(".", "").isdigit()
+        wanted = ("DNS", host.encode("idna").decode().lower())
+        if tls.check_hostname and not is_address and wanted not in [(kind, str(name).lower()) for kind, name in names]:
+            raise RpcError("TLS_FAILED", f"the subjectAltName of the server's certificate does not have {host}")
         self._credential = credential
 
 
