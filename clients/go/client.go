@@ -152,6 +152,12 @@ func (c *Client) putLeased(ctx context.Context, key string, value []byte, o putO
 	} else if put.Lease, err = c.grant(ctx, time.Duration(*o.ttl), true); err != nil {
 		return 0, err
 	}
+	defer func() {
+		// Where the key may have been put, it has to get its time.
+		if o.ttl != nil && err != nil && !errors.Is(err, ErrUncertain) {
+			_ = c.revoke(ctx, put.Lease)
+		}
+	}()
 	var checks []Check
 	if o.condition.When == wire.KV_IF_REVISION {
 		checks = append(checks, HasRevision(key, o.condition.ModRevision))

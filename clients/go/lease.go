@@ -141,11 +141,14 @@ func (c *Client) Lease(ctx context.Context, ttl time.Duration) (*Lease, error) {
 		}
 		return duration(res.Result.Ok.TtlMs[0]), nil
 	}
-	revoke := func(ctx context.Context) error {
-		_, err := call(ctx, c, wire.KvV1Client.LeaseRevoke, wire.KvLeaseRevokeArgs{Leases: leases}, limits{isWrite: true})
-		return err
-	}
+	revoke := func(ctx context.Context) error { return c.revoke(ctx, id) }
 	return &Lease{c.keep(fmt.Sprintf("the lease %x", id), since, ttl, renew, revoke), id}, nil
+}
+
+func (c *Client) revoke(ctx context.Context, id wire.KvLease) error {
+	args := wire.KvLeaseRevokeArgs{Leases: []wire.KvLease{id}}
+	_, err := call(ctx, c, wire.KvV1Client.LeaseRevoke, args, limits{isWrite: true})
+	return err
 }
 
 func (c *Client) grant(ctx context.Context, ttl time.Duration, endsWithKeys bool) (wire.KvLease, error) {

@@ -220,6 +220,15 @@ const SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
     );
   },
 
+  async "a put with a time that is refused leaves no lease"({ drive, kv }) {
+    const ttlMs = LONG + 1_000;
+    await drive().says(`expiring refused ${ttlMs} 7 → error CONFLICT`);
+    await eventually("the lease is gone", async () => {
+      for await (const lease of kv.leases.list()) if (lease.ttlMs === ttlMs) return undefined;
+      return true;
+    });
+  },
+
   async "locks and leases are renewed beyond their time, and a key with a time is not"({ drive, kv }) {
     const client = drive();
     // A machine that stands still for a second may cost them. A client that does not renew them never succeeds.

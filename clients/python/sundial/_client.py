@@ -9,13 +9,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, TypedDict
 
 from . import _lists, check, op
-from ._errors import CompactedError, ConflictError, UncertainError, conflict, refusal
+from ._errors import CompactedError, ConflictError, Error, UncertainError, conflict, refusal
 from ._keys import EVERYTHING, Bytes, Span, to_bytes
-from ._leases import Lease, Lock, grant, take_lease, take_lock
+from ._leases import Lease, Lock, grant, revoke_unused, take_lease, take_lock
 from ._servers import Servers
 from ._watch import Batch, Change, Watch
 from .gen import kv
 from .gen.kv import KvListWhat, KvStatus, KvV1Client
+from .xdr import XdrError
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -98,9 +99,15 @@ class Client:
             if ttl is not None:
                 put = replace(put, lease=grant(self._servers, ttl, True, timeout))
             checks = [] if if_revision is None else [check.has_revision(key, if_revision)]
-            done = self.txn(Branch(when=checks, then=[put]), Branch(then=[op.get(key)]), timeout=timeout)
-            if done.branch == 1:
-                raise conflict(sum(pair.mod_revision for pair in done.results[0].pairs))
+            try:
+                done = self.txn(Branch(when=checks, then=[put]), Branch(then=[op.get(key)]), timeout=timeout)
+                if done.branch == 1:
+                    raise conflict(sum(pair.mod_revision for pair in done.results[0].pairs))
+            except (Error, XdrError) as error:
+                # Where the key may have been put, it has to get its time.
+                if ttl is not None and not isinstance(error, UncertainError):
+                    revoke_unused(self._servers, put.lease)
+                raise
             return done.revision
         args = kv.KvPutArgs(b"", 0, to_bytes(key), to_bytes(value), _condition(if_revision))
         result = self._servers.write(KvV1Client.put, args, timeout).result

@@ -175,6 +175,11 @@ def grant(servers: Servers, ttl: float, ends_with_keys: bool, timeout: float | N
     return lease_id
 
 
+def revoke_unused(servers: Servers, lease_id: bytes) -> None:
+    with contextlib.suppress(Error):
+        servers.call(KvV1Client.lease_revoke, kv.KvLeaseRevokeArgs([lease_id], False), _LAST_WORD)
+
+
 def take_lease(servers: Servers, ttl: float, timeout: float | None) -> Lease:
     since = _now()
     return Lease(servers, grant(servers, ttl, False, timeout), since, ttl)

@@ -77,7 +77,7 @@ func do(command, key string, w []string) (_ any, err error) {
 	case "put":
 		return client.Put(ctx, key, []byte(w[0]), ifRevision(w[1])...)
 	case "expiring":
-		return client.Put(ctx, key, nil, kv.TTL(ms(w[0])))
+		return client.Put(ctx, key, nil, ifRevision(w[1], kv.TTL(ms(w[0])))...)
 	case "get":
 		pair, err := client.Get(ctx, key, kv.AtRevision(uint64(number(w[0]))))
 		if errors.Is(err, kv.ErrNotFound) {

@@ -31,8 +31,8 @@ def do(words: list[str]) -> object:
     match words:
         case ["put", key, value, *revision]:
             return kv.put(key, value, if_revision=number(revision))
-        case ["expiring", key, ttl_ms]:
-            return kv.put(key, "", ttl=int(ttl_ms) / 1000)
+        case ["expiring", key, ttl_ms, *revision]:
+            return kv.put(key, "", ttl=int(ttl_ms) / 1000, if_revision=number(revision))
         case ["get", key, *revision]:
             return value_of(kv.get(key, revision=number(revision) or 0))
         case ["delete", key, *revision]:

@@ -20,7 +20,8 @@ const ifRevision = (text: string | undefined): object =>
 
 const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   put: async (key, value, revision) => (await kv.put(key, value, ifRevision(revision))).revision,
-  expiring: async (key, ttlMs) => (await kv.put(key, "", { ttlMs: Number(ttlMs) })).revision,
+  expiring: async (key, ttlMs, revision) =>
+    (await kv.put(key, "", { ttlMs: Number(ttlMs), ...ifRevision(revision) })).revision,
   get: async (key, revision = "0") => (await kv.get(key, { revision: Number(revision) }))?.value,
   delete: async (key, revision) => (await kv.delete(key, ifRevision(revision))) !== undefined,
   add: (key) => kv.add(key, 1),
