@@ -109,6 +109,10 @@ func (c *Client) Holders(ctx context.Context, name string) iter.Seq2[*Pair, erro
 			var err error
 			for page, err = range c.pages(ctx, listArgs(queue, wire.KV_LIST_PAIRS, []ReadOption{Limit(1)}), true) {
 			}
+			// No other key gets in behind a place.
+			if err == nil && len(page.Pairs) > 0 && (last == 0 || last == ^uint64(0)) {
+				err = c.requirePlace(ctx, string(page.Pairs[0].Key))
+			}
 			if err == nil {
 				holder, watched, revision := (*Pair)(nil), queue, uint64(0)
 				if len(page.Pairs) > 0 {
@@ -130,4 +134,13 @@ func (c *Client) Holders(ctx context.Context, name string) iter.Seq2[*Pair, erro
 			}
 		}
 	}
+}
+
+// requirePlace knows a place by its lease. A numbered key, such as a job in a queue, looks the same otherwise.
+func (c *Client) requirePlace(ctx context.Context, key string) error {
+	done, err := outlast(ctx, c, func() (Done, error) { return c.Txn(ctx, If(Exists(key), HasLease(key, nil)), Do()) })
+	if err == nil && done.Branch == 0 {
+		return fmt.Errorf("%w: %q is no place in the queue of a lock", ErrInvalid, key)
+	}
+	return err
 }

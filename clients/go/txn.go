@@ -142,9 +142,13 @@ func AtMost(key string, number int64) Check {
 	return check(wire.KV_NUMBER, wire.KV_AT_MOST, Span{Start: key}, number, nil)
 }
 
-// HasLease holds if the key goes away with this lease.
+// HasLease holds if the key goes away with this lease; nil: with none.
 func HasLease(key string, lease *Lease) Check {
-	return check(wire.KV_KEY_LEASE, wire.KV_EQUAL, Span{Start: key}, 0, lease.ID[:])
+	var id []byte
+	if lease != nil {
+		id = lease.ID[:]
+	}
+	return check(wire.KV_KEY_LEASE, wire.KV_EQUAL, Span{Start: key}, 0, id)
 }
 
 // CountAtLeast holds if the span has so many keys, or more.

@@ -262,6 +262,10 @@ const SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
     await bob.says("close → -", "lost → -", "held → false");
   },
 
+  async "a job in a queue is not taken for the holder of a lock"({ drive }) {
+    await drive().says("put queue/0000000000000001 job → #", "observe queue → -", "holder → error INVALID");
+  },
+
   async "a holder that was paused knows at once that the lock is lost, and cannot write"({ drive, kv }) {
     const client = drive();
     await client.says("lock paused 2000 me → #");

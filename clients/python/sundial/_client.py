@@ -212,10 +212,19 @@ class Client:
             with contextlib.suppress(CompactedError):
                 pages = list(_lists.pages(self._servers, queue, limit=1, outlasts=True))
                 first = pages[-1].pairs
+                # No other key gets in behind a place.
+                if first and not last:
+                    self._require_place(first[0].key)
                 if first != last:
                     yield first[0] if first else None
                 last = first
                 next(self.watch(Span.key(first[0].key) if first else queue, from_revision=pages[-1].revision + 1))
+
+    def _require_place(self, key: bytes) -> None:
+        """A place has a lease. A numbered key, such as a job in a queue, looks the same otherwise."""
+        is_permanent = Branch(when=[check.exists(key), check.has_lease(key, None)])
+        if self._servers.outlast(lambda: self.txn(is_permanent, Branch())).branch == 0:
+            raise refusal(kv.KvLockResult(KvStatus.KV_INVALID, message=f"{key!r} is no place in the queue of a lock"))
 
 
 def _condition(if_revision: int | None) -> kv.KvCondition:
