@@ -195,6 +195,8 @@ func (d *delivery) noAnswer(ctx context.Context) error {
 		err = fmt.Errorf("%w: the certificate was revoked", ErrDenied)
 	case d.failedBy(oncrpc.ErrAuthTooWeak) > 0:
 		err = fmt.Errorf("%w: the caller has no right to this call, or the servers want a certificate", ErrDenied)
+	case d.failedBy(oncrpc.ErrTooLarge) > 0:
+		err = ErrTooLarge
 	case d.failedBy(ErrOtherCluster) > 0 && d.failedBy(ErrUnavailable) == 0:
 		err = ErrOtherCluster
 	case d.failedBy(lasting...) == len(d.failures):

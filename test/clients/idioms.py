@@ -118,6 +118,7 @@ class Idioms(unittest.TestCase):
         self.assertRaises(TypeError, self.kv.delete_span, "k")
         self.assertRaises(sundial.RefusedError, self.kv.delete_span, Span.prefix(""))
         self.assertRaises(ValueError, self.kv.put, "k" * 4097, "")
+        self.assertRaises(sundial.RefusedError, self.kv.txn, Branch(then=[op.put("k", bytes(1 << 20))] * 5))
         self.assertRaises(ValueError, self.kv.watch, after="7")
         self.assertRaises(ValueError, sundial.Client, ADDRESS)
         self.assertRaises(ValueError, sundial.Client, ["localhost"])

@@ -143,6 +143,8 @@ func TestMistakesAreRefused(t *testing.T) {
 	is(t, err, kv.ErrInvalid)
 	_, err = client.DeleteSpan(ctx, kv.Prefix(""))
 	is(t, err, kv.ErrInvalid)
+	_, err = client.Txn(ctx, kv.Do(slices.Repeat([]kv.Op{kv.Put("k", make([]byte, 1<<20))}, 5)...))
+	is(t, err, kv.ErrTooLarge)
 	_, err = kv.New(kv.Config{Servers: []string{"localhost"}})
 	is(t, err, kv.ErrInvalid)
 }

@@ -14,8 +14,17 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Protocol, TypeVar
 
-from ._errors import ClosedError, DeniedError, Error, OtherClusterError, Result, UnavailableError, UncertainError
-from .gen.kv import KV_PROGRAM, KV_SESSION_MIN_MS, KV_SESSION_SIZE, KV_V1, KvHeader, KvStatus, KvV1Client
+from ._errors import (
+    ClosedError,
+    DeniedError,
+    Error,
+    OtherClusterError,
+    Result,
+    UnavailableError,
+    UncertainError,
+    refusal,
+)
+from .gen.kv import KV_PROGRAM, KV_SESSION_MIN_MS, KV_SESSION_SIZE, KV_V1, KvHeader, KvStatus, KvTxnResult, KvV1Client
 from .oncrpc import Connection, RpcError, connect, parse_address
 
 
@@ -215,6 +224,8 @@ class Servers:
             return ClosedError("the client is closed")
         for denial in codes & _DENIALS.keys():
             return DeniedError(_DENIALS[denial])
+        if "TOO_LARGE" in codes:
+            return refusal(KvTxnResult(KvStatus.KV_TOO_LARGE, message=why))
         if "OTHER_CLUSTER" in codes and not any(code.startswith("KV_") for code in codes):
             return OtherClusterError(why)
         error = UnavailableError(f"no server takes the call ({why})")
