@@ -165,12 +165,12 @@ test("--import-xdr and --import-oncrpc say where the runtime is", async () => {
 
 test("--target says the language, and where --out-dir puts the code; what is TypeScript's is refused", () =>
   inDirectory(async () => {
-    writeFileSync("my-calc.x", "struct pair { int left; };\n");
+    writeFileSync("9p-calc_test.x", "struct pair { int left; };\n");
     for (const [target, file, code] of [
-      ["python", "gen/my_calc.py", "import sundial.xdr as xdr"],
-      ["go", "gen/my-calc/my-calc.go", "package mycalc"],
+      ["python", "gen/x9p_calc_test.py", "import sundial.xdr as xdr"],
+      ["go", "gen/9p-calc_test/9p-calc-test.go", "package x9pcalctest"],
     ] as const) {
-      const args = ["my-calc.x", "--target", target, "--out-dir", "gen"];
+      const args = ["9p-calc_test.x", "--target", target, "--out-dir", "gen"];
       for (const more of [[], [], ["--check"]]) assert.is((await rpcgen([...args, ...more])).status, 0);
       assert.match(readFileSync(file, "utf8"), code);
       assert.match((await rpcgen([...args, "--server"])).error, "--server is for TypeScript");

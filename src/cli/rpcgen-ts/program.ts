@@ -78,8 +78,9 @@ Examples:
 /** Where the code of NAME.x goes in `--out-dir`. */
 const PLACES: Readonly<Record<RpcgenFlags["target"], (name: string) => string>> = {
   typescript: (name) => `${name}.ts`,
-  python: (name) => `${name.replace(/\W/g, "_")}.py`,
-  go: (name) => join(name, `${name}.go`),
+  python: (name) => `${name.replace(/\W/g, "_").replace(/^\d/, "x$&")}.py`,
+  // Go leaves out files such as `_a.go`, `a_test.go` and `a_windows.go`.
+  go: (name) => join(name, `${name.replaceAll("_", "-")}.go`),
 };
 
 const TARGET = new Option("--target <language>", "the language of the code")

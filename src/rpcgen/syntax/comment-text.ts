@@ -42,7 +42,10 @@ export function paragraphs(...docs: Doc[]): Doc {
 
 function linesOf(text: string): string[] {
   if (text.startsWith("//")) return lineOf(text);
-  const [first = "", ...rest] = text.slice(2, -2).split(/\r?\n/).map(withoutBorder);
+  const [first = "", ...rest] = text
+    .slice(2, -2)
+    .split(/\r\n?|\n/)
+    .map(withoutBorder);
   const body = rest.filter((line) => line !== "");
   const starred = body.length > 0 && body.every((line) => /^\s*\*/.test(line));
   const unstarred = starred ? rest.map((line) => line.replace(/^\s*\* ?/, "")) : dedent(rest);

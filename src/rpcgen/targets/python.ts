@@ -342,8 +342,8 @@ class PythonEmitter {
     if ("element" in type) {
       const method = type.kind === "fixed array" ? "fixed_array" : "array";
       const items = `w.${method}(${value}, ${module.bound(type.bound)}, "${label}")`;
-      // A variable has one type in a function, so each field has a variable of its own.
-      const item = `item_${snakeCase(label.replace(/^.*\./, ""))}`;
+      // A variable has one type in a function, so each field has its own. No constant begins with an underscore.
+      const item = `_item_${snakeCase(label.replace(/^.*\./, ""))}`;
       return suite(`for ${item} in ${items}`, this.write(type.element, item, label));
     }
     if ("bound" in type) return [`w.${bytesMethod(type)}(${value}, ${module.bound(type.bound)}, "${label}")`];

@@ -26,3 +26,5 @@ program p {
     } = 1;
 } = 0xffffffff;
 program p2 { version v2 { void only(void) = 0; } = 1; } = 3;
+/* A carriage returnends no comment. */
+const item_n = 5; struct counted { int n<item_n>; };

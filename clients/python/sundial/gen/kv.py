@@ -571,8 +571,8 @@ def read_kv_range_ok(r: xdr.Reader) -> KvRangeOk:
 
 
 def write_kv_range_ok(w: xdr.Writer, v: KvRangeOk) -> None:
-    for item_pairs in w.array(v.pairs, KV_RANGE_MAX, "kv_range_ok.pairs"):
-        write_kv_pair(w, item_pairs)
+    for _item_pairs in w.array(v.pairs, KV_RANGE_MAX, "kv_range_ok.pairs"):
+        write_kv_pair(w, _item_pairs)
     w.boolean(v.more)
     w.uint64(v.revision)
 
@@ -732,10 +732,10 @@ def read_kv_list_ok(r: xdr.Reader) -> KvListOk:
 
 
 def write_kv_list_ok(w: xdr.Writer, v: KvListOk) -> None:
-    for item_pairs in w.array(v.pairs, KV_RANGE_MAX, "kv_list_ok.pairs"):
-        write_kv_pair(w, item_pairs)
-    for item_keys in w.array(v.keys, KV_RANGE_MAX, "kv_list_ok.keys"):
-        w.opaque(item_keys, KV_KEY_MAX, "kv_list_ok.keys")
+    for _item_pairs in w.array(v.pairs, KV_RANGE_MAX, "kv_list_ok.pairs"):
+        write_kv_pair(w, _item_pairs)
+    for _item_keys in w.array(v.keys, KV_RANGE_MAX, "kv_list_ok.keys"):
+        w.opaque(_item_keys, KV_KEY_MAX, "kv_list_ok.keys")
     w.uint64(v.count)
     w.opaque(v.next, KV_KEY_MAX, "kv_list_ok.next")
     w.uint64(v.revision)
@@ -880,8 +880,8 @@ def read_kv_entries_ok(r: xdr.Reader) -> KvEntriesOk:
 
 
 def write_kv_entries_ok(w: xdr.Writer, v: KvEntriesOk) -> None:
-    for item_entries in w.array(v.entries, KV_RANGE_MAX, "kv_entries_ok.entries"):
-        write_kv_entry(w, item_entries)
+    for _item_entries in w.array(v.entries, KV_RANGE_MAX, "kv_entries_ok.entries"):
+        write_kv_entry(w, _item_entries)
     w.opaque(v.next, KV_KEY_MAX, "kv_entries_ok.next")
     w.uint64(v.revision)
 
@@ -1009,8 +1009,8 @@ def read_kv_history_ok(r: xdr.Reader) -> KvHistoryOk:
 
 
 def write_kv_history_ok(w: xdr.Writer, v: KvHistoryOk) -> None:
-    for item_events in w.array(v.events, KV_EVENTS_MAX, "kv_history_ok.events"):
-        write_kv_event(w, item_events)
+    for _item_events in w.array(v.events, KV_EVENTS_MAX, "kv_history_ok.events"):
+        write_kv_event(w, _item_events)
     w.uint64(v.next)
     w.boolean(v.cut_off)
 
@@ -1264,10 +1264,10 @@ def read_kv_branch(r: xdr.Reader) -> KvBranch:
 
 
 def write_kv_branch(w: xdr.Writer, v: KvBranch) -> None:
-    for item_checks in w.array(v.checks, KV_OPS_MAX, "kv_branch.checks"):
-        write_kv_check(w, item_checks)
-    for item_ops in w.array(v.ops, KV_OPS_MAX, "kv_branch.ops"):
-        write_kv_op(w, item_ops)
+    for _item_checks in w.array(v.checks, KV_OPS_MAX, "kv_branch.checks"):
+        write_kv_check(w, _item_checks)
+    for _item_ops in w.array(v.ops, KV_OPS_MAX, "kv_branch.ops"):
+        write_kv_op(w, _item_ops)
 
 
 @dataclass(slots=True)
@@ -1288,8 +1288,8 @@ def read_kv_txn_args(r: xdr.Reader) -> KvTxnArgs:
 def write_kv_txn_args(w: xdr.Writer, v: KvTxnArgs) -> None:
     w.fixed_opaque(v.session, KV_SESSION_SIZE, "kv_txn_args.session")
     w.uint64(v.sequence)
-    for item_branches in w.array(v.branches, KV_BRANCHES_MAX, "kv_txn_args.branches"):
-        write_kv_branch(w, item_branches)
+    for _item_branches in w.array(v.branches, KV_BRANCHES_MAX, "kv_txn_args.branches"):
+        write_kv_branch(w, _item_branches)
 
 
 @dataclass(slots=True)
@@ -1312,8 +1312,8 @@ def read_kv_op_result(r: xdr.Reader) -> KvOpResult:
 
 
 def write_kv_op_result(w: xdr.Writer, v: KvOpResult) -> None:
-    for item_pairs in w.array(v.pairs, KV_RANGE_MAX, "kv_op_result.pairs"):
-        write_kv_pair(w, item_pairs)
+    for _item_pairs in w.array(v.pairs, KV_RANGE_MAX, "kv_op_result.pairs"):
+        write_kv_pair(w, _item_pairs)
     w.boolean(v.more)
     w.int64(v.number)
 
@@ -1344,8 +1344,8 @@ def read_kv_txn_ok(r: xdr.Reader) -> KvTxnOk:
 def write_kv_txn_ok(w: xdr.Writer, v: KvTxnOk) -> None:
     w.uint32(v.branch)
     w.uint64(v.revision)
-    for item_results in w.array(v.results, KV_OPS_MAX, "kv_txn_ok.results"):
-        write_kv_op_result(w, item_results)
+    for _item_results in w.array(v.results, KV_OPS_MAX, "kv_txn_ok.results"):
+        write_kv_op_result(w, _item_results)
 
 
 @dataclass(slots=True)
@@ -1373,8 +1373,8 @@ def write_kv_txn_result(w: xdr.Writer, v: KvTxnResult) -> None:
         write_kv_txn_ok(w, xdr.chosen(v.ok, "kv_txn_result.ok"))
         return
     if tag == 2:  # KV_CONFLICT
-        for item_failed in w.array(xdr.chosen(v.failed, "kv_txn_result.failed"), KV_BRANCHES_MAX, "kv_txn_result.failed"):
-            w.uint32(item_failed)
+        for _item_failed in w.array(xdr.chosen(v.failed, "kv_txn_result.failed"), KV_BRANCHES_MAX, "kv_txn_result.failed"):
+            w.uint32(_item_failed)
         return
     w.string(xdr.chosen(v.message, "kv_txn_result.message"), KV_TEXT_MAX, "kv_txn_result.message")
 
@@ -1451,8 +1451,8 @@ def read_kv_watch_args(r: xdr.Reader) -> KvWatchArgs:
 def write_kv_watch_args(w: xdr.Writer, v: KvWatchArgs) -> None:
     w.uint64(v.cluster)
     w.uint64(v.from_)
-    for item_spans in w.array(v.spans, KV_SPANS_MAX, "kv_watch_args.spans"):
-        write_kv_span(w, item_spans)
+    for _item_spans in w.array(v.spans, KV_SPANS_MAX, "kv_watch_args.spans"):
+        write_kv_span(w, _item_spans)
     w.uint32(v.flags)
     w.uint32(v.wait_ms)
     w.uint32(v.gather_ms)
@@ -1474,8 +1474,8 @@ def read_kv_watch_ok(r: xdr.Reader) -> KvWatchOk:
 
 
 def write_kv_watch_ok(w: xdr.Writer, v: KvWatchOk) -> None:
-    for item_events in w.array(v.events, KV_EVENTS_MAX, "kv_watch_ok.events"):
-        write_kv_event(w, item_events)
+    for _item_events in w.array(v.events, KV_EVENTS_MAX, "kv_watch_ok.events"):
+        write_kv_event(w, _item_events)
     w.uint64(v.next)
 
 
@@ -1599,8 +1599,8 @@ def read_kv_lease_renew_args(r: xdr.Reader) -> KvLeaseRenewArgs:
 
 
 def write_kv_lease_renew_args(w: xdr.Writer, v: KvLeaseRenewArgs) -> None:
-    for item_leases in w.array(v.leases, KV_LEASES_MAX, "kv_lease_renew_args.leases"):
-        w.fixed_opaque(item_leases, 8, "kv_lease_renew_args.leases")
+    for _item_leases in w.array(v.leases, KV_LEASES_MAX, "kv_lease_renew_args.leases"):
+        w.fixed_opaque(_item_leases, 8, "kv_lease_renew_args.leases")
 
 
 @dataclass(slots=True)
@@ -1616,8 +1616,8 @@ def read_kv_lease_renew_ok(r: xdr.Reader) -> KvLeaseRenewOk:
 
 
 def write_kv_lease_renew_ok(w: xdr.Writer, v: KvLeaseRenewOk) -> None:
-    for item_ttl_ms in w.array(v.ttl_ms, KV_LEASES_MAX, "kv_lease_renew_ok.ttl_ms"):
-        w.uint32(item_ttl_ms)
+    for _item_ttl_ms in w.array(v.ttl_ms, KV_LEASES_MAX, "kv_lease_renew_ok.ttl_ms"):
+        w.uint32(_item_ttl_ms)
 
 
 @dataclass(slots=True)
@@ -1673,8 +1673,8 @@ def read_kv_lease_revoke_args(r: xdr.Reader) -> KvLeaseRevokeArgs:
 
 
 def write_kv_lease_revoke_args(w: xdr.Writer, v: KvLeaseRevokeArgs) -> None:
-    for item_leases in w.array(v.leases, KV_LEASES_MAX, "kv_lease_revoke_args.leases"):
-        w.fixed_opaque(item_leases, 8, "kv_lease_revoke_args.leases")
+    for _item_leases in w.array(v.leases, KV_LEASES_MAX, "kv_lease_revoke_args.leases"):
+        w.fixed_opaque(_item_leases, 8, "kv_lease_revoke_args.leases")
     w.boolean(v.only_late)
 
 
@@ -1785,8 +1785,8 @@ def read_kv_leases_ok(r: xdr.Reader) -> KvLeasesOk:
 
 
 def write_kv_leases_ok(w: xdr.Writer, v: KvLeasesOk) -> None:
-    for item_leases in w.array(v.leases, KV_LEASES_MAX, "kv_leases_ok.leases"):
-        write_kv_lease_state(w, item_leases)
+    for _item_leases in w.array(v.leases, KV_LEASES_MAX, "kv_leases_ok.leases"):
+        write_kv_lease_state(w, _item_leases)
     w.fixed_opaque(v.next, 8, "kv_leases_ok.next")
 
 
@@ -2089,8 +2089,8 @@ def write_kv_server_status(w: xdr.Writer, v: KvServerStatus) -> None:
     w.uint64(v.sessions)
     w.uint64(v.memory_bytes)
     w.uint32(v.alarms)
-    for item_members in w.array(v.members, KV_MEMBERS_MAX, "kv_server_status.members"):
-        write_kv_member(w, item_members)
+    for _item_members in w.array(v.members, KV_MEMBERS_MAX, "kv_server_status.members"):
+        write_kv_member(w, _item_members)
 
 
 @dataclass(slots=True)
@@ -2222,8 +2222,8 @@ def read_kv_metrics_res(r: xdr.Reader) -> KvMetricsRes:
 
 def write_kv_metrics_res(w: xdr.Writer, v: KvMetricsRes) -> None:
     write_kv_header(w, v.header)
-    for item_metrics in w.array(v.metrics, KV_METRICS_MAX, "kv_metrics_res.metrics"):
-        write_kv_metric(w, item_metrics)
+    for _item_metrics in w.array(v.metrics, KV_METRICS_MAX, "kv_metrics_res.metrics"):
+        write_kv_metric(w, _item_metrics)
 
 
 # KV_JOURNAL returns a server's recent events: elections, membership changes, snapshots and problems.
@@ -2283,8 +2283,8 @@ def read_kv_journal_res(r: xdr.Reader) -> KvJournalRes:
 
 def write_kv_journal_res(w: xdr.Writer, v: KvJournalRes) -> None:
     write_kv_header(w, v.header)
-    for item_lines in w.array(v.lines, KV_LINES_MAX, "kv_journal_res.lines"):
-        write_kv_line(w, item_lines)
+    for _item_lines in w.array(v.lines, KV_LINES_MAX, "kv_journal_res.lines"):
+        write_kv_line(w, _item_lines)
 
 
 class KvStanding(IntEnum):
@@ -2372,8 +2372,8 @@ def read_kv_members_ok(r: xdr.Reader) -> KvMembersOk:
 def write_kv_members_ok(w: xdr.Writer, v: KvMembersOk) -> None:
     w.uint32(v.leader)
     w.uint64(v.last_index)
-    for item_members in w.array(v.members, KV_MEMBERS_MAX, "kv_members_ok.members"):
-        write_kv_seat(w, item_members)
+    for _item_members in w.array(v.members, KV_MEMBERS_MAX, "kv_members_ok.members"):
+        write_kv_seat(w, _item_members)
 
 
 @dataclass(slots=True)
@@ -2772,8 +2772,8 @@ def read_kv_settings_ok(r: xdr.Reader) -> KvSettingsOk:
 
 
 def write_kv_settings_ok(w: xdr.Writer, v: KvSettingsOk) -> None:
-    for item_settings in w.array(v.settings, KV_SETTINGS_MAX, "kv_settings_ok.settings"):
-        write_kv_setting_in_use(w, item_settings)
+    for _item_settings in w.array(v.settings, KV_SETTINGS_MAX, "kv_settings_ok.settings"):
+        write_kv_setting_in_use(w, _item_settings)
 
 
 @dataclass(slots=True)
@@ -2833,8 +2833,8 @@ def read_kv_change_settings_args(r: xdr.Reader) -> KvChangeSettingsArgs:
 def write_kv_change_settings_args(w: xdr.Writer, v: KvChangeSettingsArgs) -> None:
     w.fixed_opaque(v.session, KV_SESSION_SIZE, "kv_change_settings_args.session")
     w.uint64(v.sequence)
-    for item_changes in w.array(v.changes, KV_SETTINGS_MAX, "kv_change_settings_args.changes"):
-        write_kv_setting(w, item_changes)
+    for _item_changes in w.array(v.changes, KV_SETTINGS_MAX, "kv_change_settings_args.changes"):
+        write_kv_setting(w, _item_changes)
 
 
 @dataclass(slots=True)
@@ -3026,10 +3026,10 @@ def read_kv_snapshot_read_ok(r: xdr.Reader) -> KvSnapshotReadOk:
 
 
 def write_kv_snapshot_read_ok(w: xdr.Writer, v: KvSnapshotReadOk) -> None:
-    for item_sessions in w.array(v.sessions, KV_ITEMS_MAX, "kv_snapshot_read_ok.sessions"):
-        w.opaque(item_sessions, KV_ITEM_MAX, "kv_snapshot_read_ok.sessions")
-    for item_records in w.array(v.records, KV_ITEMS_MAX, "kv_snapshot_read_ok.records"):
-        w.opaque(item_records, KV_ITEM_MAX, "kv_snapshot_read_ok.records")
+    for _item_sessions in w.array(v.sessions, KV_ITEMS_MAX, "kv_snapshot_read_ok.sessions"):
+        w.opaque(_item_sessions, KV_ITEM_MAX, "kv_snapshot_read_ok.sessions")
+    for _item_records in w.array(v.records, KV_ITEMS_MAX, "kv_snapshot_read_ok.records"):
+        w.opaque(_item_records, KV_ITEM_MAX, "kv_snapshot_read_ok.records")
 
 
 @dataclass(slots=True)
@@ -3212,8 +3212,8 @@ def read_kv_access_ok(r: xdr.Reader) -> KvAccessOk:
 
 def write_kv_access_ok(w: xdr.Writer, v: KvAccessOk) -> None:
     w.uint64(v.rights_version)
-    for item_rights in w.array(v.rights, KV_RIGHTS_MAX, "kv_access_ok.rights"):
-        write_kv_right(w, item_rights)
+    for _item_rights in w.array(v.rights, KV_RIGHTS_MAX, "kv_access_ok.rights"):
+        write_kv_right(w, _item_rights)
 
 
 @dataclass(slots=True)
@@ -3285,10 +3285,10 @@ def read_kv_change_access_args(r: xdr.Reader) -> KvChangeAccessArgs:
 
 
 def write_kv_change_access_args(w: xdr.Writer, v: KvChangeAccessArgs) -> None:
-    for item_granted in w.array(v.granted, KV_RIGHTS_MAX, "kv_change_access_args.granted"):
-        write_kv_right(w, item_granted)
-    for item_revoked in w.array(v.revoked, KV_RIGHTS_MAX, "kv_change_access_args.revoked"):
-        write_kv_right(w, item_revoked)
+    for _item_granted in w.array(v.granted, KV_RIGHTS_MAX, "kv_change_access_args.granted"):
+        write_kv_right(w, _item_granted)
+    for _item_revoked in w.array(v.revoked, KV_RIGHTS_MAX, "kv_change_access_args.revoked"):
+        write_kv_right(w, _item_revoked)
 
 
 @dataclass(slots=True)
@@ -3359,11 +3359,11 @@ def read_kv_whoami_ok(r: xdr.Reader) -> KvWhoamiOk:
 
 
 def write_kv_whoami_ok(w: xdr.Writer, v: KvWhoamiOk) -> None:
-    for item_names in w.array(v.names, KV_RIGHTS_MAX, "kv_whoami_ok.names"):
-        w.string(item_names, KV_WHO_MAX, "kv_whoami_ok.names")
+    for _item_names in w.array(v.names, KV_RIGHTS_MAX, "kv_whoami_ok.names"):
+        w.string(_item_names, KV_WHO_MAX, "kv_whoami_ok.names")
     w.boolean(v.unrestricted)
-    for item_rights in w.array(v.rights, KV_RIGHTS_MAX, "kv_whoami_ok.rights"):
-        write_kv_right(w, item_rights)
+    for _item_rights in w.array(v.rights, KV_RIGHTS_MAX, "kv_whoami_ok.rights"):
+        write_kv_right(w, _item_rights)
 
 
 @dataclass(slots=True)
