@@ -189,7 +189,8 @@ const SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
     assert.is(await next(client), "ready");
     proxy.redirect(undefined);
     const batch = next(client);
-    await kv.put("outage/k", "v", { ttlMs: 3_000 });
+    // On a machine that stands still, the lease may end before the put.
+    await eventually("it is put", () => kv.put("outage/k", "v", { ttlMs: 3_000 }));
     await gone(kv, "outage/k");
     proxy.redirect(port);
     assert.equal([await batch, await next(client)], ["changes put,outage/k,v", "changes delete,outage/k,"]);
@@ -235,11 +236,12 @@ const SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
     await eventually("they last", async () => {
       await client.says("lock renewed 2000 me → #", "lease 2000 → -");
       await client.ask("leased renewed-key");
-      await client.says("expiring clock 2500 → #");
+      // It must not fail here: the next round would wait for the lock of this one.
+      const isPut = /^\d+$/.test(await client.ask("expiring clock 2500"));
       await gone(kv, "clock");
       const state = [await client.ask("held"), await client.ask("count renewed")];
       await client.says("release → -", "end → -");
-      return state.join() === "true,2" || undefined;
+      return (isPut && state.join() === "true,2") || undefined;
     });
   },
 
