@@ -288,6 +288,8 @@ export class Delivery {
     this.failed(failure);
     const { servers } = this;
     const remainingMs = this.remainingMs();
+    // Or calls with a short time-out would never get past the servers that hang.
+    if (remainingMs <= 0) servers.prefer(this.tries === 1 ? servers.after(this.endpoint) : this.endpoint);
     if (remainingMs <= 0 || this.isHopeless()) throw this.noAnswer();
     this.endpoint = servers.after(this.endpoint);
     if (this.tries % servers.endpoints.length === 0) {

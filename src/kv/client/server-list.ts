@@ -51,7 +51,7 @@ export class ServerList {
     return this.closed;
   }
 
-  /** The server that last answered a call that another one had not; at first the first server of the list. */
+  /** The server that last answered a call that another one had not, or where a call ran out of time; at first the first. */
   get preferred(): Endpoint {
     return this.preferredEndpoint;
   }
