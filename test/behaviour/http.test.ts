@@ -171,10 +171,11 @@ const BEHAVIOURS: Record<string, (a: HttpCaller, b: HttpCaller) => Promise<void>
     const leases = async () =>
       (await a.ask("GET leases")).json.leases.filter(({ ttlMs }: Json) => ttlMs === 777_000);
     const once = { "idempotency-key": "refused" };
-    assert.is(
-      await a.outcome("PUT keys/refused?ttlMs=777000", { headers: { "if-match": "*" } }),
-      "412 CONFLICT",
-    );
+    for (const tag of ["*", '"abc"'])
+      assert.is(
+        await a.outcome("PUT keys/refused?ttlMs=777000", { headers: { "if-match": tag } }),
+        "412 CONFLICT",
+      );
     assert.equal(await leases(), []);
     assert.is(await a.outcome("PUT keys/refused?ttlMs=777000", { headers: once }), "201");
     assert.is(

@@ -7,6 +7,7 @@ import {
   KV_LEASE_MIN_MS,
   KV_RANGE_MAX,
   KV_VALUE_MAX,
+  type KvCheck,
   type KvOp,
   KvOpKind,
   type KvTxnOk,
@@ -16,6 +17,7 @@ import { invalid, Problem, problemOf } from "./problem.ts";
 import type { Query } from "./query.ts";
 import type { Asked, Reply, Route } from "./route.ts";
 import { changeJson, entryJson } from "./views.ts";
+import type { Writes } from "./writes.ts";
 
 const READING = ["revision", "serializable"];
 
@@ -60,8 +62,7 @@ async function get({ kv, name, query, headers }: Asked): Promise<Reply> {
   return { headers: { etag, "content-disposition": "attachment" }, bytes: pair.value };
 }
 
-async function put(asked: Asked): Promise<Reply> {
-  const { kv, writes, name, query, headers, body } = asked;
+async function put({ kv, writes, name, query, headers, body }: Asked): Promise<Reply> {
   const preconditions = new Preconditions(headers);
   const ttlMs = query.integer("ttlMs", KV_LEASE_MIN_MS, KV_LEASE_MAX_MS);
   const [given, keepLease] = [query.text("lease"), query.flag("keepTtl")];
@@ -72,17 +73,15 @@ async function put(asked: Asked): Promise<Reply> {
     return written(revision, prevRevision === 0);
   }
   const get = opOf(KvOpKind.KV_OP_GET, keyBytes(name));
+  const checks = preconditions.checks(name);
   const lease = ttlMs === undefined ? given : await writes.grant(ttlMs, true);
   const set = putOf(KvOpKind.KV_OP_PUT, name, body, lease === undefined ? { keepLease } : { lease });
-  const { revision, results } = await under(preconditions, asked, [get, set]).catch(
-    async (error: unknown) => {
-      const status = problemOf(error)?.status ?? 500;
-      // Any other refusal of a repeated request may follow a put that was applied, with this very lease.
-      const isUnused = writes.isIdempotent ? status === 412 : status < 500;
-      if (ttlMs !== undefined && isUnused) await kv.leases.revoke(lease!).catch(() => {});
-      throw error;
-    },
-  );
+  const { revision, results } = await under(checks, writes, [get, set]).catch(async (error: unknown) => {
+    // With an Idempotency-Key, an earlier put may have been applied with this very lease.
+    const isUnused = !writes.isIdempotent && (problemOf(error)?.status ?? 500) < 500;
+    if (ttlMs !== undefined && isUnused) await kv.leases.revoke(lease!).catch(() => {});
+    throw error;
+  });
   return written(revision, results[0]?.pairs.length === 0);
 }
 
@@ -90,25 +89,17 @@ function written(revision: number, isNew: boolean): Reply {
   return { status: isNew ? 201 : 200, headers: { etag: etagOf(revision) }, json: { revision } };
 }
 
-async function remove(asked: Asked): Promise<Reply> {
-  const preconditions = new Preconditions(asked.headers);
-  const { revision, results } = await under(preconditions, asked, [
-    opOf(KvOpKind.KV_OP_DELETE, keyBytes(asked.name)),
-  ]);
+async function remove({ writes, name, headers }: Asked): Promise<Reply> {
+  const ops = [opOf(KvOpKind.KV_OP_DELETE, keyBytes(name))];
+  const { revision, results } = await under(new Preconditions(headers).checks(name), writes, ops);
   if (results[0]?.number === 0) throw notFound();
   return { json: { revision } };
 }
 
-function under(
-  preconditions: Preconditions,
-  { writes, name }: Asked,
-  ops: readonly KvOp[],
-): Promise<KvTxnOk> {
-  return writes
-    .transact(preconditions.checks(name).map((checks) => ({ checks, ops })))
-    .catch((error: unknown) => {
-      throw error instanceof KvConditionsError ? preconditionFailed() : error;
-    });
+function under(alternatives: readonly KvCheck[][], writes: Writes, ops: readonly KvOp[]): Promise<KvTxnOk> {
+  return writes.transact(alternatives.map((checks) => ({ checks, ops }))).catch((error: unknown) => {
+    throw error instanceof KvConditionsError ? preconditionFailed() : error;
+  });
 }
 
 /** A cursor is the revision of the first page, and the key to continue with. */
