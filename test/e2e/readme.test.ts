@@ -21,7 +21,7 @@ const lack = enterNamespaces();
 /** Of the commands that the README shows without what they print: what says that they are ready. */
 const READY = { "npm start": "Ctrl-C stops all three.", kv_server: "listening on" };
 
-/** A clone after `npm ci`, which is how these tests begin. There is no registry here: `npx` finds tsx installed. */
+/** A clone after `npm ci`, which is how these tests begin. */
 function setUp(home: string) {
   const clone = join(home, "sundial");
   mkdirSync(clone);
@@ -30,8 +30,6 @@ function setUp(home: string) {
   const manifest = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
   delete manifest.scripts.prepare;
   writeFileSync(join(clone, "package.json"), JSON.stringify(manifest));
-  mkdirSync(join(home, "bin"));
-  symlinkSync(join(ROOT, "node_modules/.bin/tsx"), join(home, "bin/tsx"));
   writeFileSync(join(home, "hosts"), "127.0.0.1 localhost\n127.0.0.11 db1\n127.0.0.12 db2\n127.0.0.13 db3\n");
   execFileSync("mount", ["--bind", join(home, "hosts"), "/etc/hosts"]);
   return clone;
