@@ -4,7 +4,7 @@
  * Three servers get that many changes of some keys; then 64 clients write all the time, on one connection. Puts count
  * while between 1 % and 99.5 % of the old history is removed, and are compared with those before and after.
  */
-import { loadKey } from "../../src/cli/kv-client/load.ts";
+import { loadKey } from "../../src/cli/kv-client/bench/load.ts";
 import { KvClient } from "../../src/kv/index.ts";
 import { KEY_SPACE, VALUE_BYTES } from "../harness/kv-cluster.ts";
 import { sleep } from "../harness/poll.ts";

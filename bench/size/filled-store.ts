@@ -1,6 +1,6 @@
 import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
-import { loadKey } from "../../src/cli/kv-client/load.ts";
+import { loadKey } from "../../src/cli/kv-client/bench/load.ts";
 import { StoreRecordKind, storeRecordCodec } from "../../src/kv/gen/store.ts";
 import { SnapshotFileWriter } from "../../src/kv/snapshot-file/writer.ts";
 import { BEGINNING_MS } from "../../src/kv/state/limits.ts";

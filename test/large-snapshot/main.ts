@@ -5,7 +5,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import type { LatencyHistogram } from "../../src/cli/kv-client/latency-histogram.ts";
+import type { LatencyHistogram } from "../../src/cli/kv-client/bench/latency-histogram.ts";
 import type { KvClient } from "../../src/kv/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { type RealCluster, withCluster } from "../support/real-cluster.ts";

@@ -1,4 +1,4 @@
-import { LatencyHistogram } from "../../src/cli/kv-client/latency-histogram.ts";
+import { LatencyHistogram } from "../../src/cli/kv-client/bench/latency-histogram.ts";
 import { type KvClient, KvUnavailableError, KvUncertainError } from "../../src/kv/index.ts";
 
 const VALUE = Buffer.alloc(256, "steady ");

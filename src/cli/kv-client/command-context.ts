@@ -9,10 +9,10 @@ import { KvClient } from "../../kv/client/kv-client.ts";
 import type { OnOutage } from "../../kv/client/outages.ts";
 import { parseAddress } from "../../oncrpc/address.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
+import { durationText, UNIX_PLACE } from "./arguments/option-values.ts";
 import type { CommandIo } from "./command-io.ts";
-import { durationText, UNIX_PLACE } from "./option-values.ts";
-import type { OutputFormat } from "./output-format.ts";
-import { SilenceNote } from "./silence-note.ts";
+import type { OutputFormat } from "./output/output-format.ts";
+import { SilenceNote } from "./output/silence-note.ts";
 
 /** The options that every command has. */
 export interface GlobalOptions {

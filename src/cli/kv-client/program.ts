@@ -1,6 +1,8 @@
 import { Command, CommanderError } from "commander";
 import { SOFTWARE } from "../../base/version.ts";
 import { CommandEnd, ExitCode } from "../exit-codes.ts";
+import { addGlobalOptions, completeOptions, globalOptionsOf } from "./arguments/global-options.ts";
+import { UsageError } from "./arguments/usage-error.ts";
 import {
   type ClientEnvironment,
   type GlobalOptions,
@@ -42,9 +44,7 @@ import { addTtl } from "./definitions/ttl.ts";
 import { addTxn } from "./definitions/txn.ts";
 import { addWatch } from "./definitions/watch.ts";
 import { addWhoami } from "./definitions/whoami.ts";
-import { addGlobalOptions, completeOptions, globalOptionsOf } from "./global-options.ts";
-import { paint } from "./paint.ts";
-import { UsageError } from "./usage-error.ts";
+import { paint } from "./output/paint.ts";
 
 /*
  * Most runs of this program do one thing to one key, so start-up is what they cost. `definitions/NAME.ts` has the
@@ -149,7 +149,7 @@ export async function runClient(
   } catch (error) {
     if (error instanceof CommanderError) return ExitCode.DONE;
     if (error instanceof CommandEnd) return error.exitCode;
-    const { failureReport } = await import("./failure-report.ts");
+    const { failureReport } = await import("./output/failure-report.ts");
     const { exitCode, status, message } = failureReport(error, begun);
     const isJson = program.opts<Partial<GlobalOptions>>().output === "json";
     const { stderr } = environment.io;

@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { LatencyHistogram } from "../../../src/cli/kv-client/latency-histogram.ts";
+import { LatencyHistogram } from "../../../src/cli/kv-client/bench/latency-histogram.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 
 test("without times all quantiles are 0", () => {

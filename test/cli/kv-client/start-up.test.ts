@@ -66,7 +66,7 @@ for (const command of ["get", "put"]) {
     const CLI = "src/cli/kv-client";
     const commands = [...files].filter((file) => file.startsWith(`${CLI}/commands/`));
     assert.equal(commands, [`${CLI}/commands/${command}.ts`]);
-    for (const other of ["load", "table", "pair-views", "failure-report"]) {
+    for (const other of ["bench/load", "output/table", "output/pair-views", "output/failure-report"]) {
       assert.ok(existsSync(join(ROOT, CLI, `${other}.ts`)), `${other} has moved`);
       assert.not.ok(files.has(`${CLI}/${other}.ts`), other);
     }

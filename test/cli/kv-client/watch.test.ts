@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { atDashes } from "../../../src/cli/kv-client/dashes.ts";
+import { atDashes } from "../../../src/cli/kv-client/arguments/dashes.ts";
 import { FakeCluster } from "../../support/fake-kv-server.ts";
 import { type CommandResult, runKvClient } from "../../support/run-kv-client.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";

@@ -7,8 +7,8 @@ import { RIGHTS, rightText } from "../../../kv/right-text.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
-import { render } from "../output-format.ts";
-import { rightsJson, rightsTable } from "../right-views.ts";
+import { render } from "../output/output-format.ts";
+import { rightsJson, rightsTable } from "../output/right-views.ts";
 
 const ALL = KV_MAY_READ | KV_MAY_WRITE | KV_MAY_ADMINISTER;
 const NO_KEY = new Uint8Array(0);

@@ -1,10 +1,10 @@
 import type { KvServerReport } from "../../../kv/client/results.ts";
 import { KvRole } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { Load, type LoadOperation, type LoadPlan } from "../bench/load.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { Output } from "../command-io.ts";
-import { Load, type LoadOperation, type LoadPlan } from "../load.ts";
-import { render } from "../output-format.ts";
+import { render } from "../output/output-format.ts";
 
 export interface BenchOptions extends Omit<LoadPlan, "operation"> {
   /** Default: one for each server. */

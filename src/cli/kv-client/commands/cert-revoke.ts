@@ -7,7 +7,7 @@ import { certificatesIn } from "../../../kv/certs/pem.ts";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { render } from "../output-format.ts";
+import { render } from "../output/output-format.ts";
 
 export interface CertRevokeOptions {
   readonly serial?: true;

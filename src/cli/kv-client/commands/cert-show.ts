@@ -10,7 +10,7 @@ import { refusalInTrial } from "../../../kv/certs/trial.ts";
 import { daysLeft, endsSoon, hasExpired, lastDay } from "../../../kv/certs/validity.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { render } from "../output-format.ts";
+import { render } from "../output/output-format.ts";
 
 interface Shown {
   readonly file: string;

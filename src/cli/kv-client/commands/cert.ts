@@ -17,7 +17,7 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
 import { type MadeCertificate, makeCertificate, NAME_MAX, type Subject } from "../certs/make-certificate.ts";
 import type { CommandContext } from "../command-context.ts";
-import { render } from "../output-format.ts";
+import { render } from "../output/output-format.ts";
 
 export interface CertOptions {
   readonly days: number;

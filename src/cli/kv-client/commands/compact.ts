@@ -1,5 +1,5 @@
 import type { CommandContext } from "../command-context.ts";
-import { render } from "../output-format.ts";
+import { render } from "../output/output-format.ts";
 
 export async function compact(context: CommandContext, revision: number): Promise<void> {
   const oldest = await context.connect().compact(revision);

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import type { CommandContext } from "../command-context.ts";
-import { shellLine, shellText } from "../shell-words.ts";
-import { suggest } from "../suggestions.ts";
+import { shellLine, shellText } from "../shell/shell-words.ts";
+import { suggest } from "../shell/suggestions.ts";
 
 /* Each script hands over the line up to the cursor. The answer is "files", or "words" and then one a line. */
 const SCRIPTS = {

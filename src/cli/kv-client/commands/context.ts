@@ -3,10 +3,15 @@ import { dirname, resolve } from "node:path";
 import type { Command } from "commander";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
+import {
+  type Configuration,
+  configurationFile,
+  contextNamed,
+  readConfiguration,
+} from "../arguments/contexts.ts";
+import { UNIX_PLACE } from "../arguments/option-values.ts";
 import type { CommandContext } from "../command-context.ts";
-import { type Configuration, configurationFile, contextNamed, readConfiguration } from "../contexts.ts";
-import { UNIX_PLACE } from "../option-values.ts";
-import { render } from "../output-format.ts";
+import { render } from "../output/output-format.ts";
 
 export async function contextSet(
   context: CommandContext,

@@ -1,6 +1,6 @@
+import { parseSpan } from "../arguments/span-arguments.ts";
 import type { CommandContext } from "../command-context.ts";
-import { render } from "../output-format.ts";
-import { parseSpan } from "../span-arguments.ts";
+import { render } from "../output/output-format.ts";
 
 export interface CountOptions {
   readonly prefix?: string;

@@ -8,7 +8,7 @@ import { KV_ITEM_MAX, KV_LEASE_MIN_MS, KV_OPS_MAX } from "../../../kv/gen/kv.ts"
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { keyNotFound, parseData, quoteData } from "../data-text.ts";
-import { render } from "../output-format.ts";
+import { render } from "../output/output-format.ts";
 import type { AnyTransaction } from "../txn/statements.ts";
 
 export interface CpOptions {

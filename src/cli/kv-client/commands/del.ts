@@ -3,8 +3,8 @@ import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, keyNotFound, parseData } from "../data-text.ts";
-import { render } from "../output-format.ts";
-import { Progress } from "../progress.ts";
+import { render } from "../output/output-format.ts";
+import { Progress } from "../output/progress.ts";
 import { withCondition } from "../write-condition.ts";
 
 export interface DelOptions {

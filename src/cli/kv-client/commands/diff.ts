@@ -6,7 +6,7 @@ import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, isPrintable, jsonData, keyNotFound, parseData } from "../data-text.ts";
-import { paint, type Style } from "../paint.ts";
+import { paint, type Style } from "../output/paint.ts";
 
 interface Difference {
   readonly key: Buffer;

@@ -7,9 +7,9 @@ import { describeSystemError } from "../../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
-import { failureReport } from "../failure-report.ts";
-import { render } from "../output-format.ts";
-import type { Table } from "../table.ts";
+import { failureReport } from "../output/failure-report.ts";
+import { render } from "../output/output-format.ts";
+import type { Table } from "../output/table.ts";
 import { withCondition } from "../write-condition.ts";
 
 const NEWLINE = 0x0a;

@@ -1,8 +1,8 @@
 import type { Command } from "commander";
 import type { KvHolder } from "../../../kv/client/holders.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { commandAfterDashes } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
-import { commandAfterDashes } from "../dashes.ts";
 import { formatData, jsonData, parseData } from "../data-text.ts";
 import { type LockCommandOptions, runHeld, take } from "./lock.ts";
 

@@ -8,10 +8,10 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
-import { LeftOut } from "../moving/left-out.ts";
-import { lineOf } from "../moving/pair-file.ts";
-import { TreeWriter } from "../moving/tree.ts";
-import { Progress } from "../progress.ts";
+import { LeftOut } from "../import-export/left-out.ts";
+import { lineOf } from "../import-export/pair-file.ts";
+import { TreeWriter } from "../import-export/tree.ts";
+import { Progress } from "../output/progress.ts";
 
 export interface ExportOptions {
   readonly prefix?: string;

@@ -3,8 +3,8 @@ import { keyAfter } from "../../../kv/client/key-value-bytes.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { keyNotFound, parseData } from "../data-text.ts";
-import { printList } from "../listing.ts";
-import { pairLook } from "../pair-views.ts";
+import { printList } from "../output/listing.ts";
+import { pairLook } from "../output/pair-views.ts";
 import { range } from "./range.ts";
 
 /** Prints the keys that exist, all as of one revision, before it names those that do not. */

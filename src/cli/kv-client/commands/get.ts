@@ -6,7 +6,7 @@ import { areTooOld } from "../../../kv/client/try-failure.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, isPrintable, keyNotFound, parseData } from "../data-text.ts";
-import { render } from "../output-format.ts";
+import { render } from "../output/output-format.ts";
 
 export interface GetOptions {
   readonly revision?: number;
@@ -35,7 +35,7 @@ export async function get(
   if (pair === undefined) throw keyNotFound([key], hex, reading.revision);
   if (raw) return io.stdout.write(pair.value);
   if (output === "simple" && !metadata && !hex) return writeValue(context, pair.value);
-  const { pairJson, pairTable, metadataText } = await import("../pair-views.ts");
+  const { pairJson, pairTable, metadataText } = await import("../output/pair-views.ts");
   const { lease } = pair as Partial<KvEntry>;
   const text = await render(output, {
     simple: () =>

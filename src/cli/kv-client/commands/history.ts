@@ -1,9 +1,9 @@
 import type { KvHistoryOptions, KvVersion } from "../../../kv/client/entries.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, jsonData, keyNotFound, parseData } from "../data-text.ts";
-import { printList } from "../listing.ts";
-import type { Page } from "../page-json.ts";
-import { pairJson } from "../pair-views.ts";
+import { printList } from "../output/listing.ts";
+import type { Page } from "../output/page-json.ts";
+import { pairJson } from "../output/pair-views.ts";
 
 export async function history(
   context: CommandContext,

@@ -4,14 +4,14 @@ import { KV_KEY_MAX, KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, jsonData, parseData, quoteData } from "../data-text.ts";
-import { type ImportSource, openSource } from "../moving/import-source.ts";
-import { Importer, type Wish } from "../moving/importer.ts";
-import { KeySet } from "../moving/key-set.ts";
-import { LeftOut } from "../moving/left-out.ts";
-import { LineError } from "../moving/object-cutter.ts";
-import { type InputPair, TOO_LARGE } from "../moving/pair-file.ts";
-import { render } from "../output-format.ts";
-import { Progress } from "../progress.ts";
+import { type ImportSource, openSource } from "../import-export/import-source.ts";
+import { Importer, type Wish } from "../import-export/importer.ts";
+import { KeySet } from "../import-export/key-set.ts";
+import { LeftOut } from "../import-export/left-out.ts";
+import { LineError } from "../import-export/object-cutter.ts";
+import { type InputPair, TOO_LARGE } from "../import-export/pair-file.ts";
+import { render } from "../output/output-format.ts";
+import { Progress } from "../output/progress.ts";
 
 export interface ImportOptions {
   readonly prefix?: string;

@@ -3,7 +3,7 @@ import { addExpiring } from "../../../kv/client/leased-put.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, parseData, quoteData } from "../data-text.ts";
-import { render } from "../output-format.ts";
+import { render } from "../output/output-format.ts";
 
 export async function incr(
   context: CommandContext,

@@ -2,7 +2,7 @@ import { KvLostError } from "../../../kv/client/errors.ts";
 import type { KvLeaseState } from "../../../kv/client/leases.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { render } from "../output-format.ts";
+import { render } from "../output/output-format.ts";
 
 export async function leaseGrant({ io, options, connect }: CommandContext, ttlMs: number): Promise<void> {
   const { id } = await connect().leases.grant(ttlMs, { keepAlive: false });

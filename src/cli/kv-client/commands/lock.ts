@@ -3,8 +3,8 @@ import type { Command } from "commander";
 import { KvTakenError } from "../../../kv/client/errors.ts";
 import type { KvLock, KvLockOptions } from "../../../kv/client/locks.ts";
 import { CommandEnd, CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { atDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { atDashes, typedWords } from "../dashes.ts";
 import { formatData, parseData } from "../data-text.ts";
 import { JobRunner } from "../job/job-runner.ts";
 

@@ -6,9 +6,9 @@ import type { KvKeyEntry } from "../../../kv/client/results.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, jsonData, parseData } from "../data-text.ts";
-import { type Look, printList } from "../listing.ts";
-import type { Page } from "../page-json.ts";
-import { entryJson, leftText } from "../pair-views.ts";
+import { type Look, printList } from "../output/listing.ts";
+import type { Page } from "../output/page-json.ts";
+import { entryJson, leftText } from "../output/pair-views.ts";
 
 export interface LsOptions {
   readonly separator?: string;

@@ -11,9 +11,9 @@ import {
 import { parseAddress } from "../../../oncrpc/address.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { render } from "../output-format.ts";
-import { type SnapshotProgress, snapshotProgress } from "../snapshot-progress.ts";
-import type { Table } from "../table.ts";
+import { render } from "../output/output-format.ts";
+import { type SnapshotProgress, snapshotProgress } from "../output/snapshot-progress.ts";
+import type { Table } from "../output/table.ts";
 
 export interface MemberListOptions {
   readonly serializable?: boolean;

@@ -4,10 +4,10 @@ import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { KV_VALUE_MAX, type KvPutOk, type KvReplicasOk } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { commandAfterDashes } from "../arguments/dashes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { commandAfterDashes } from "../dashes.ts";
 import { formatData, parseData } from "../data-text.ts";
-import { render } from "../output-format.ts";
+import { render } from "../output/output-format.ts";
 import { withCondition } from "../write-condition.ts";
 
 export interface PutOptions {

@@ -2,12 +2,12 @@ import type { KvRangeOptions } from "../../../kv/client/call-options.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvPair } from "../../../kv/client/results.ts";
 import { areTooOld } from "../../../kv/client/try-failure.ts";
+import { parseSpan } from "../arguments/span-arguments.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, jsonData } from "../data-text.ts";
-import { type Look, printList } from "../listing.ts";
-import type { Page } from "../page-json.ts";
-import { pairLook } from "../pair-views.ts";
-import { parseSpan } from "../span-arguments.ts";
+import { type Look, printList } from "../output/listing.ts";
+import type { Page } from "../output/page-json.ts";
+import { pairLook } from "../output/pair-views.ts";
 
 export interface RangeOptions {
   readonly prefix?: string;

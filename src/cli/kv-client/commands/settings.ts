@@ -1,8 +1,8 @@
 import { sizeText } from "../../../base/size-text.ts";
+import { parseSettings, SETTING_NAMES, type SettingName } from "../arguments/setting-values.ts";
 import type { CommandContext } from "../command-context.ts";
-import { render } from "../output-format.ts";
-import { parseSettings, SETTING_NAMES, type SettingName } from "../setting-values.ts";
-import type { Table } from "../table.ts";
+import { render } from "../output/output-format.ts";
+import type { Table } from "../output/table.ts";
 
 /** @param words  `name=value` each; empty: the settings are only shown */
 export async function settings(context: CommandContext, words: readonly string[]): Promise<void> {

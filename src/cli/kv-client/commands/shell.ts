@@ -2,9 +2,9 @@ import type { Command } from "commander";
 import { CommandEnd, CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext, RunAgain, Session } from "../command-context.ts";
 import type { CommandIo } from "../command-io.ts";
-import { type Completer, LineReader } from "../line-reader.ts";
-import { shellLine, shellText } from "../shell-words.ts";
-import { suggest } from "../suggestions.ts";
+import { type Completer, LineReader } from "../shell/line-reader.ts";
+import { shellLine, shellText } from "../shell/shell-words.ts";
+import { suggest } from "../shell/suggestions.ts";
 import { textOfFile } from "../txn/words.ts";
 
 /** The next line; undefined: there is none. Of a command's input, null: the user has given up. */

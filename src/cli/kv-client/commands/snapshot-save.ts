@@ -8,8 +8,8 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { type Fill, replaceFile, type Write } from "../../replace-file.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { Output } from "../command-io.ts";
-import { Progress } from "../progress.ts";
-import { type SnapshotSummary, summaryText } from "../snapshot-summary.ts";
+import { Progress } from "../output/progress.ts";
+import { type SnapshotSummary, summaryText } from "../output/snapshot-summary.ts";
 
 export interface SnapshotSaveOptions {
   readonly serializable?: boolean;

@@ -4,7 +4,7 @@ import { SnapshotFileError } from "../../../kv/snapshot-file/errors.ts";
 import { SnapshotFileReader } from "../../../kv/snapshot-file/reader.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { type SnapshotSummary, summaryText } from "../snapshot-summary.ts";
+import { type SnapshotSummary, summaryText } from "../output/snapshot-summary.ts";
 
 export async function snapshotStatus({ io, options }: CommandContext, file: string): Promise<void> {
   await io.stdout.write(await summaryText(options.output, "good:", file, await summaryOf(file)));

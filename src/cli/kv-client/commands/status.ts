@@ -5,10 +5,10 @@ import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvServerReport } from "../../../kv/client/results.ts";
 import type { KvSeat } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { clusterJson, clusterTable } from "../cluster-table.ts";
 import type { CommandContext } from "../command-context.ts";
-import { render } from "../output-format.ts";
-import { reportJson, statusTable } from "../status-table.ts";
+import { clusterJson, clusterTable } from "../output/cluster-table.ts";
+import { render } from "../output/output-format.ts";
+import { reportJson, statusTable } from "../output/status-table.ts";
 
 export interface StatusOptions {
   /** Says in one line whether anything is wrong, and fails if so. */

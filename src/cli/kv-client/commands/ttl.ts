@@ -1,7 +1,7 @@
 import type { CommandContext } from "../command-context.ts";
 import { formatData, keyNotFound, parseData } from "../data-text.ts";
-import { render } from "../output-format.ts";
-import { entryJson, leftText } from "../pair-views.ts";
+import { render } from "../output/output-format.ts";
+import { entryJson, leftText } from "../output/pair-views.ts";
 
 export async function ttl(
   { io, options: { hex, output }, connect }: CommandContext,

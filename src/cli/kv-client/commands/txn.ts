@@ -8,8 +8,8 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { CommandIo } from "../command-io.ts";
 import { formatData, jsonData, quoteData } from "../data-text.ts";
-import { render } from "../output-format.ts";
-import { pairJson } from "../pair-views.ts";
+import { render } from "../output/output-format.ts";
+import { pairJson } from "../output/pair-views.ts";
 import { type AnyTransaction, type Operation, TransactionText } from "../txn/statements.ts";
 import { textOfFile, wordsOf } from "../txn/words.ts";
 

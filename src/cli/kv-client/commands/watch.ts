@@ -3,12 +3,12 @@ import { KvRefusedError } from "../../../kv/client/errors.ts";
 import type { KvBatch, KvChange, KvWatchOptions } from "../../../kv/client/watch.ts";
 import { parsePosition } from "../../../kv/client/watch-position.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { variablesOf } from "../change-variables.ts";
+import { atDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
-import { atDashes, typedWords } from "../dashes.ts";
 import { formatData, jsonData, parseData, quoteData } from "../data-text.ts";
+import { variablesOf } from "../job/change-variables.ts";
 import { type JobOptions, JobRunner } from "../job/job-runner.ts";
-import { pairJson } from "../pair-views.ts";
+import { pairJson } from "../output/pair-views.ts";
 
 export interface WatchOptions {
   readonly prefix?: string;

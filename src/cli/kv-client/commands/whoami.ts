@@ -1,7 +1,7 @@
 import type { CommandContext } from "../command-context.ts";
 import { formatData } from "../data-text.ts";
-import { rightsJson, rightsTable } from "../right-views.ts";
-import { renderTable } from "../table.ts";
+import { rightsJson, rightsTable } from "../output/right-views.ts";
+import { renderTable } from "../output/table.ts";
 
 export async function whoami({ io, options, connect }: CommandContext): Promise<void> {
   const { names, unrestricted, rights } = await connect().access.whoami();

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
+import { gathered } from "../arguments/option-values.ts";
 import type { Runner } from "../command-context.ts";
-import { gathered } from "../option-values.ts";
 
 const code = () => import("../commands/access.ts");
 

@@ -1,9 +1,9 @@
 import { Argument, type Command } from "commander";
 import { KV_KEY_MAX, KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
+import { integerParser } from "../arguments/option-values.ts";
+import type { LoadOperation } from "../bench/load.ts";
+import { LOAD_KEY_BYTES } from "../bench/load-keys.ts";
 import type { Runner } from "../command-context.ts";
-import type { LoadOperation } from "../load.ts";
-import { LOAD_KEY_BYTES } from "../load-keys.ts";
-import { integerParser } from "../option-values.ts";
 
 export function addBench(program: Command, run: Runner): void {
   program

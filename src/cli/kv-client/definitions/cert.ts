@@ -1,6 +1,6 @@
 import type { Command } from "commander";
+import { gathered, integerParser } from "../arguments/option-values.ts";
 import type { Runner } from "../command-context.ts";
-import { gathered, integerParser } from "../option-values.ts";
 
 const AUTHORITY_DAYS = 3_650;
 const DAYS = 365;

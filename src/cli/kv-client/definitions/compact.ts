@@ -1,6 +1,6 @@
 import { Argument, type Command } from "commander";
+import { integerParser } from "../arguments/option-values.ts";
 import type { Runner } from "../command-context.ts";
-import { integerParser } from "../option-values.ts";
 
 export function addCompact(program: Command, run: Runner): void {
   program

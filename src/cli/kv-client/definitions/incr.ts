@@ -1,6 +1,6 @@
 import { Argument, type Command } from "commander";
+import { parseNumber } from "../arguments/option-values.ts";
 import type { Runner } from "../command-context.ts";
-import { parseNumber } from "../option-values.ts";
 import { parseTtl } from "./shared-options.ts";
 
 export function addIncr(program: Command, run: Runner): void {

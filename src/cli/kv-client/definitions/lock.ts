@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { KV_LEASE_MAX_MS } from "../../../kv/gen/kv.ts";
+import { durationParser, integerParser } from "../arguments/option-values.ts";
 import type { Runner } from "../command-context.ts";
-import { durationParser, integerParser } from "../option-values.ts";
 import { ttlOption } from "./shared-options.ts";
 
 export function addLock(program: Command, run: Runner): void {

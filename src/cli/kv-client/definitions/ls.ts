@@ -1,6 +1,6 @@
 import { type Command, Option } from "commander";
+import { integerParser } from "../arguments/option-values.ts";
 import type { Runner } from "../command-context.ts";
-import { integerParser } from "../option-values.ts";
 import { revisionOption, serializableOption } from "./shared-options.ts";
 
 export function addLs(program: Command, run: Runner): void {

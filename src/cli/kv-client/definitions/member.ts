@@ -1,6 +1,6 @@
 import { Argument, type Command } from "commander";
+import { integerParser, parseServer } from "../arguments/option-values.ts";
 import type { Runner } from "../command-context.ts";
-import { integerParser, parseServer } from "../option-values.ts";
 import { serializableOption } from "./shared-options.ts";
 
 const SERVER_ID_MAX = 999_999_999;

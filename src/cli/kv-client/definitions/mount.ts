@@ -1,6 +1,6 @@
 import { type Command, Option } from "commander";
+import { integerParser } from "../arguments/option-values.ts";
 import type { Runner } from "../command-context.ts";
-import { integerParser } from "../option-values.ts";
 import { revisionOption } from "./shared-options.ts";
 
 export function addMount(program: Command, run: Runner): void {

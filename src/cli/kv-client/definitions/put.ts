@@ -1,7 +1,7 @@
 import { type Command, Option } from "commander";
 import { KV_WAIT_MAX_MS } from "../../../kv/gen/kv.ts";
+import { durationParser, parseLease } from "../arguments/option-values.ts";
 import type { Runner } from "../command-context.ts";
-import { durationParser, parseLease } from "../option-values.ts";
 import { ifRevisionOption, parseTtl } from "./shared-options.ts";
 
 const DEFAULT_WAIT_MS = 500;

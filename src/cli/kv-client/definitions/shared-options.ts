@@ -1,6 +1,6 @@
 import { Option } from "commander";
 import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS } from "../../../kv/gen/kv.ts";
-import { durationParser, integerParser } from "../option-values.ts";
+import { durationParser, integerParser } from "../arguments/option-values.ts";
 
 export function revisionOption(): Option {
   return new Option("--revision <revision>", "read the store as it was at this revision").argParser(

@@ -1,6 +1,6 @@
 import type { KvSpanOptions, KvTransaction } from "../../../kv/client/transaction.ts";
+import { parseLease } from "../arguments/option-values.ts";
 import { parseTtl } from "../definitions/shared-options.ts";
-import { parseLease } from "../option-values.ts";
 import { type Place, TextError, type Word } from "./words.ts";
 
 /** Any transaction. The types of its results are known only when the text is read. */

@@ -1,6 +1,6 @@
-import { type KvSettingChanges, type KvSettings, SETTING_NUMBERS } from "../../kv/client/settings.ts";
-import { DEFAULT_LIMITS } from "../../kv/model/default-limits.ts";
-import { CommandFailure, ExitCode } from "../exit-codes.ts";
+import { type KvSettingChanges, type KvSettings, SETTING_NUMBERS } from "../../../kv/client/settings.ts";
+import { DEFAULT_LIMITS } from "../../../kv/model/default-limits.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 
 type Kind = "size" | "time" | "number";
 

@@ -1,7 +1,7 @@
-import type { KvRight } from "../../kv/gen/kv.ts";
-import { isOfCluster, namesOfRights } from "../../kv/right-text.ts";
-import { spanText } from "../../kv/span-text.ts";
-import { formatData, jsonData } from "./data-text.ts";
+import type { KvRight } from "../../../kv/gen/kv.ts";
+import { isOfCluster, namesOfRights } from "../../../kv/right-text.ts";
+import { spanText } from "../../../kv/span-text.ts";
+import { formatData, jsonData } from "../data-text.ts";
 import type { Table } from "./table.ts";
 
 export function rightsJson(rights: readonly KvRight[], isHex: boolean): object[] {

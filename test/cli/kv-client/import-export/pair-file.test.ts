@@ -2,8 +2,12 @@ import { execFileSync } from "node:child_process";
 import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { LineError } from "../../../../src/cli/kv-client/moving/object-cutter.ts";
-import { type InputPair, lineOf, pairsOfFile } from "../../../../src/cli/kv-client/moving/pair-file.ts";
+import { LineError } from "../../../../src/cli/kv-client/import-export/object-cutter.ts";
+import {
+  type InputPair,
+  lineOf,
+  pairsOfFile,
+} from "../../../../src/cli/kv-client/import-export/pair-file.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { testThatNeeds } from "../../../support/needs.ts";
 import { ETCD_LACK, RealEtcd } from "../../../support/real-etcd.ts";

@@ -1,4 +1,4 @@
-import type { KvClient } from "../../kv/client/kv-client.ts";
+import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { LatencyHistogram } from "./latency-histogram.ts";
 import { LOAD_KEY_PREFIX } from "./load-keys.ts";
 

@@ -1,4 +1,4 @@
-import type { Output } from "./command-io.ts";
+import type { Output } from "../command-io.ts";
 
 const CODES = { bold: 1, red: 31, green: 32, blue: 34, cyan: 36 } as const;
 export type Style = keyof typeof CODES;

@@ -2,7 +2,7 @@ import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname } from "node:path";
 import { type AsyncCompleter, createInterface } from "node:readline";
 import { PassThrough } from "node:stream";
-import { userFile } from "./contexts.ts";
+import { userFile } from "../arguments/contexts.ts";
 
 /** @returns texts that may replace the end of the line, and that end */
 export type Completer = (line: string) => Promise<[string[], string]>;

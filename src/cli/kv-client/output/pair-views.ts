@@ -1,6 +1,6 @@
-import type { KvEntry } from "../../kv/client/entries.ts";
-import type { KvPair } from "../../kv/client/results.ts";
-import { formatData, jsonData } from "./data-text.ts";
+import type { KvEntry } from "../../../kv/client/entries.ts";
+import type { KvPair } from "../../../kv/client/results.ts";
+import { formatData, jsonData } from "../data-text.ts";
 import type { Look } from "./listing.ts";
 import type { Table } from "./table.ts";
 

@@ -1,5 +1,5 @@
-import { haveOtherData, isGateway, isUnformed, type UpReport } from "../../kv/client/cluster-view.ts";
-import type { KvServerReport } from "../../kv/client/results.ts";
+import { haveOtherData, isGateway, isUnformed, type UpReport } from "../../../kv/client/cluster-view.ts";
+import type { KvServerReport } from "../../../kv/client/results.ts";
 import {
   KV_ALARM_CERTIFICATE,
   KV_ALARM_DIFFERS,
@@ -15,7 +15,7 @@ import {
   KV_ALARM_STALLED,
   type KvMember,
   KvRole,
-} from "../../kv/gen/kv.ts";
+} from "../../../kv/gen/kv.ts";
 import type { Table } from "./table.ts";
 
 /** The answers of the servers that were named. */

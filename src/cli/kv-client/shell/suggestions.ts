@@ -1,6 +1,6 @@
 import type { Command, Option } from "commander";
-import type { RunAgain } from "./command-context.ts";
-import type { CommandIo, Output } from "./command-io.ts";
+import type { RunAgain } from "../command-context.ts";
+import type { CommandIo, Output } from "../command-io.ts";
 
 /** What may stand in the place of the last word; `files`: the shell knows that best. */
 export type Suggestions = readonly string[] | "files";

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { usageText, withSuggestion } from "../usage-text.ts";
+import { usageText, withSuggestion } from "../../usage-text.ts";
 import type { UsageError } from "./usage-error.ts";
 
 /** Commands and options of etcdctl, consul and redis-cli, and what does that here. */

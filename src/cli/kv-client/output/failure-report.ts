@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { CertificateError } from "../../kv/certs/errors.ts";
+import { CertificateError } from "../../../kv/certs/errors.ts";
 import {
   KvError,
   KvLostError,
@@ -7,12 +7,12 @@ import {
   KvTakenError,
   KvUnavailableError,
   KvUncertainError,
-} from "../../kv/client/errors.ts";
-import { areTooOld, isOfCertificates } from "../../kv/client/try-failure.ts";
-import { KvStatus } from "../../kv/gen/kv.ts";
-import { CommandFailure, ExitCode } from "../exit-codes.ts";
-import { usageAdvice } from "./usage-advice.ts";
-import { UsageError } from "./usage-error.ts";
+} from "../../../kv/client/errors.ts";
+import { areTooOld, isOfCertificates } from "../../../kv/client/try-failure.ts";
+import { KvStatus } from "../../../kv/gen/kv.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { usageAdvice } from "../arguments/usage-advice.ts";
+import { UsageError } from "../arguments/usage-error.ts";
 
 export interface FailureReport {
   readonly exitCode: ExitCode;

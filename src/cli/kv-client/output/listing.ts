@@ -1,4 +1,4 @@
-import type { CommandContext } from "./command-context.ts";
+import type { CommandContext } from "../command-context.ts";
 import { type Page, pageJson } from "./page-json.ts";
 import { paint, type Style } from "./paint.ts";
 import { Progress } from "./progress.ts";

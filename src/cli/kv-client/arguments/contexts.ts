@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from "node:fs";
-import { describeSystemError, errnoOf } from "../../base/system-error.ts";
-import { CommandFailure, ExitCode } from "../exit-codes.ts";
+import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { OUTPUT_FORMATS, type OutputFormat } from "../output/output-format.ts";
+import { textOfFile } from "../txn/words.ts";
 import { parsePlaces } from "./option-values.ts";
-import { OUTPUT_FORMATS, type OutputFormat } from "./output-format.ts";
-import { textOfFile } from "./txn/words.ts";
 
 /** Values for the options of the same names. */
 export interface NamedContext {

@@ -1,6 +1,6 @@
-import { KV_METRICS, type KvMembersOk } from "../../kv/gen/kv.ts";
-import { RpcError } from "../../oncrpc/errors.ts";
-import type { CommandContext } from "./command-context.ts";
+import { KV_METRICS, type KvMembersOk } from "../../../kv/gen/kv.ts";
+import { RpcError } from "../../../oncrpc/errors.ts";
+import type { CommandContext } from "../command-context.ts";
 
 /** Progress is only a note, so a member that the leader can reach and this client cannot gets little time. */
 const PATIENCE_MS = 500;

@@ -1,7 +1,7 @@
-import type { KvRangeOptions } from "../../kv/client/call-options.ts";
-import { CommandFailure, ExitCode } from "../exit-codes.ts";
-import type { CommandContext } from "./command-context.ts";
-import { parseData } from "./data-text.ts";
+import type { KvRangeOptions } from "../../../kv/client/call-options.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import type { CommandContext } from "../command-context.ts";
+import { parseData } from "../data-text.ts";
 
 /**
  * The range of keys that the user has written. A note tells the user if no key can be in it.

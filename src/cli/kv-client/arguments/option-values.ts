@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from "commander";
-import { parseAddress } from "../../oncrpc/address.ts";
+import { parseAddress } from "../../../oncrpc/address.ts";
 
 /*
  * Parsers for the values of options. The user sees their errors after the name of the option.

@@ -1,10 +1,10 @@
-import type { ClientWorld, ServerLink } from "../../kv/client/client-world.ts";
-import { failureOfError } from "../../kv/client/try-failure.ts";
-import { KV_NULL, KV_WATCH, KvStatus } from "../../kv/gen/kv.ts";
-import { NOT_FORMED } from "../../kv/refusal.ts";
-import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
-import { RpcError } from "../../oncrpc/errors.ts";
-import type { Procedure } from "../../oncrpc/procedure.ts";
+import type { ClientWorld, ServerLink } from "../../../kv/client/client-world.ts";
+import { failureOfError } from "../../../kv/client/try-failure.ts";
+import { KV_NULL, KV_WATCH, KvStatus } from "../../../kv/gen/kv.ts";
+import { NOT_FORMED } from "../../../kv/refusal.ts";
+import { formatAddress, type HostPort } from "../../../oncrpc/address.ts";
+import { RpcError } from "../../../oncrpc/errors.ts";
+import type { Procedure } from "../../../oncrpc/procedure.ts";
 
 /** After this long without any output a user wonders whether anything happens. */
 const SILENCE_MS = 1_000;

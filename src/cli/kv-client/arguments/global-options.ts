@@ -1,7 +1,7 @@
 import { type Command, Option } from "commander";
-import type { GlobalOptions } from "./command-context.ts";
+import type { GlobalOptions } from "../command-context.ts";
+import { OUTPUT_FORMATS } from "../output/output-format.ts";
 import { durationParser, parsePlaces } from "./option-values.ts";
-import { OUTPUT_FORMATS } from "./output-format.ts";
 
 /** The servers of `npm start`. */
 const DEFAULT_SERVERS = ["localhost:9001", "localhost:9002", "localhost:9003"];

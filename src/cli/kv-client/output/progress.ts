@@ -1,4 +1,4 @@
-import type { Output } from "./command-io.ts";
+import type { Output } from "../command-io.ts";
 
 const QUIET_MS = 1_000;
 const EVERY_MS = 250;
