@@ -1,6 +1,13 @@
 import type { CommandIo, Output } from "../../src/cli/kv-client/command-io.ts";
 import { runClient } from "../../src/cli/kv-client/program.ts";
-import type { FakeCluster } from "./fake-kv-server.ts";
+import type { TransportFactory } from "../../src/kv/client/client-world.ts";
+
+/** The servers that a command calls, such as a `FakeCluster`, a `LocalServer` or a `RealCluster`. */
+export interface Servers {
+  readonly addresses: readonly string[];
+  /** Defaults to TCP. */
+  readonly transport?: TransportFactory;
+}
 
 export interface CommandResult {
   readonly exitCode: number;
@@ -24,7 +31,7 @@ export interface RunOptions {
 
 /** Runs `kv_client` with `args` in this process, against the servers of `cluster`, all of which it is told of. */
 export async function runKvClient(
-  cluster: FakeCluster,
+  cluster: Servers,
   args: readonly string[],
   options: RunOptions = {},
 ): Promise<CommandResult> {
@@ -40,7 +47,7 @@ export async function runKvClient(
   const isTold = options.isAlone !== true && !args.some((arg) => arg.startsWith("--server"));
   const server = !isTold ? [] : [`--server=${cluster.addresses.join(",")}`];
   const argv = ["node", "kv_client", ...server, ...args];
-  const exitCode = await runClient(argv, { io, transport: cluster.transport });
+  const exitCode = await runClient(argv, { io, ...(cluster.transport && { transport: cluster.transport }) });
   return { exitCode, stdout: stdout.text, stderr: stderr.text, stdoutBytes: stdout.bytes };
 }
 
