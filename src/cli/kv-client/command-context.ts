@@ -61,14 +61,32 @@ export interface CommandContext {
   readonly isInShell: boolean;
 }
 
-/**
- * Makes the action of a command from a function of its file. That is called with the context, and then with what
- * commander passes: the arguments, the options and the command.
- */
-export type Runner = <Name extends string>(
-  code: () => Promise<Record<NoInfer<Name>, (context: CommandContext, ...args: never[]) => Promise<void>>>,
+/** The function that does a command's work. It takes the context, the arguments, the options and the command. */
+type Handler<Args extends unknown[], Options> = (
+  context: CommandContext,
+  ...args: [...Args, Options, Command]
+) => Promise<void>;
+
+/** The names of the options that a handler reads. */
+type OptionNames<Action, Args extends unknown[]> = Action extends (
+  context: never,
+  ...args: infer Taken
+) => unknown
+  ? keyof Taken[Args["length"]]
+  : never;
+
+/** A handler that fits the values that commander passes, and reads no option that is not declared. */
+type CheckedHandler<Action, Passed> = Passed extends [...infer Args, infer Options, unknown]
+  ? OptionNames<Action, Args> extends keyof Options
+    ? Handler<Args, Options>
+    : { readonly undeclaredOption: Exclude<OptionNames<Action, Args>, keyof Options> }
+  : never;
+
+/** Creates a command's action, which loads a module and calls the handler that it exports as `name`. */
+export type Runner = <Module, Name extends keyof Module, Passed extends unknown[]>(
+  load: () => Promise<Module & NoInfer<Record<Name, CheckedHandler<Module[Name], Passed>>>>,
   name: Name,
-) => (...args: unknown[]) => Promise<void>;
+) => (...passed: Passed) => Promise<void>;
 
 /** Runs a command, and closes its clients however it ends. */
 export async function runCommand(

@@ -2,6 +2,7 @@ import { Command, CommanderError } from "commander";
 import { SOFTWARE } from "../../base/version.ts";
 import { CommandEnd, ExitCode } from "../exit-codes.ts";
 import { addGlobalOptions, completeOptions, globalOptionsOf } from "./arguments/global-options.ts";
+import type { Command as TypedCommand } from "./arguments/typed-commander.ts";
 import { UsageError } from "./arguments/usage-error.ts";
 import {
   type ClientEnvironment,
@@ -96,17 +97,15 @@ const COMMANDS = [
 export function buildProgram(environment: ClientEnvironment): Command {
   const { io, session } = environment;
   const run: Runner =
-    (code, name) =>
+    (load, name) =>
     async (...args) => {
       const command = args.at(-1) as Command;
-      const action = (await code())[name];
+      const action = (await load())[name] as (...args: unknown[]) => Promise<void>;
       // Contexts can be put right when the current one is wrong.
       if (command.parent?.name() !== "context") await completeOptions(program, session?.program);
       const again: RunAgain = (words, others) =>
         runClient(["node", "kv_client", ...words], { ...environment, ...others });
-      return runCommand(environment, globalOptionsOf(command), again, (context) =>
-        action(context, ...(args as never[])),
-      );
+      return runCommand(environment, globalOptionsOf(command), again, (context) => action(context, ...args));
     };
   const program = new Command("kv_client")
     .description("Reads and writes a Sundial cluster, a replicated key-value store.")
@@ -121,7 +120,7 @@ export function buildProgram(environment: ClientEnvironment): Command {
     })
     .addHelpText("after", HELP);
   addGlobalOptions(program);
-  for (const add of COMMANDS) add(program, run);
+  for (const add of COMMANDS) add(program as unknown as TypedCommand, run);
   program.command("version", { hidden: true }).action(() => io.stdout.write(`${SOFTWARE}\n`));
   for (const command of withSubcommands(program)) {
     command.exitOverride((error) => {

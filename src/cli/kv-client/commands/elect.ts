@@ -12,7 +12,7 @@ export async function elect(
   name: string,
   valueText: string,
   words: readonly string[],
-  { ttl: ttlMs }: LockCommandOptions,
+  { ttl: ttlMs }: Pick<LockCommandOptions, "ttl">,
   command: Command,
 ): Promise<void> {
   const toRun = commandAfterDashes(command, words);

@@ -8,7 +8,7 @@ import { pairJson } from "../output/pair-views.ts";
 export async function history(
   context: CommandContext,
   keyText: string,
-  options: KvHistoryOptions,
+  options: Pick<KvHistoryOptions, "limit" | "revision" | "serializable">,
 ): Promise<void> {
   const { hex } = context.options;
   const key = parseData(keyText, hex);

@@ -1,5 +1,5 @@
-import type { Command } from "commander";
 import { gathered } from "../arguments/option-values.ts";
+import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 
 const code = () => import("../commands/access.ts");
@@ -11,7 +11,7 @@ export function addAccess(program: Command, run: Runner): void {
     .description(
       "Show or change who may do what. WHO is user:NAME or group:NAME, as named in certificates; RIGHTS is a comma-separated list of read, write and admin; PREFIX is a key prefix, or '' for all keys. Before the first grant everybody with a certificate may do everything.",
     );
-  const add = (name: string, summary: string): void => {
+  const add = (name: "grant" | "deny", summary: string): void => {
     access.command(`${name} <who> <rights> [prefix]`).description(summary).action(run(code, "accessAdd"));
   };
   add("grant", "Grant rights to a user or group. The first grant must be admin.");

@@ -1,6 +1,6 @@
-import { Argument, type Command } from "commander";
 import { KV_KEY_MAX, KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
 import { integerParser } from "../arguments/option-values.ts";
+import { Argument, type Command } from "../arguments/typed-commander.ts";
 import type { LoadOperation } from "../bench/load.ts";
 import { LOAD_KEY_BYTES } from "../bench/load-keys.ts";
 import type { Runner } from "../command-context.ts";

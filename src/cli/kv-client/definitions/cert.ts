@@ -1,5 +1,5 @@
-import type { Command } from "commander";
 import { gathered, integerParser } from "../arguments/option-values.ts";
+import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 
 const AUTHORITY_DAYS = 3_650;
@@ -12,7 +12,7 @@ export function addCert(program: Command, run: Runner): void {
     .command("cert")
     .summary("Make or show certificates.")
     .description("Make or show the certificates that identify servers and users.");
-  const withDays = (command: Command, days: number): Command =>
+  const withDays = <Args extends unknown[]>(command: Command<Args>, days: number) =>
     command.option("--days <number>", "how long it is valid", integerParser(1, DAYS_MAX), days);
   withDays(cert.command("ca"), AUTHORITY_DAYS)
     .summary("Make the authority, which signs all others.")

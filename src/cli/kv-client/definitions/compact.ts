@@ -1,5 +1,5 @@
-import { Argument, type Command } from "commander";
 import { integerParser } from "../arguments/option-values.ts";
+import { Argument, type Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 
 export function addCompact(program: Command, run: Runner): void {

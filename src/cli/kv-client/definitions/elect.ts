@@ -1,4 +1,4 @@
-import type { Command } from "commander";
+import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { ttlOption } from "./shared-options.ts";
 

@@ -1,4 +1,4 @@
-import type { Command } from "commander";
+import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 
 export function addImport(program: Command, run: Runner): void {

@@ -1,5 +1,5 @@
-import { Argument, type Command } from "commander";
 import { parseNumber } from "../arguments/option-values.ts";
+import { Argument, type Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { parseTtl } from "./shared-options.ts";
 

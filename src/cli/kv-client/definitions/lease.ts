@@ -1,4 +1,4 @@
-import { Argument, type Command } from "commander";
+import { Argument, type Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { parseTtl } from "./shared-options.ts";
 

@@ -1,6 +1,6 @@
-import type { Command } from "commander";
 import { KV_LEASE_MAX_MS } from "../../../kv/gen/kv.ts";
 import { durationParser, integerParser } from "../arguments/option-values.ts";
+import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { ttlOption } from "./shared-options.ts";
 

@@ -1,5 +1,5 @@
-import { Argument, type Command } from "commander";
 import { integerParser, parseServer } from "../arguments/option-values.ts";
+import { Argument, type Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { serializableOption } from "./shared-options.ts";
 
@@ -50,6 +50,6 @@ export function addMoveLeader(program: Command, run: Runner): void {
     .action(run(code, "moveLeader"));
 }
 
-function serverArgument(name: string): Argument {
+function serverArgument<Usage extends string>(name: Usage): Argument<Usage, number> {
   return new Argument(name, "id of the server").argParser(integerParser(1, SERVER_ID_MAX));
 }

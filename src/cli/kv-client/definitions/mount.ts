@@ -1,5 +1,5 @@
-import { type Command, Option } from "commander";
 import { integerParser } from "../arguments/option-values.ts";
+import { type Command, Option } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { revisionOption } from "./shared-options.ts";
 

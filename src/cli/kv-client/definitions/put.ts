@@ -1,6 +1,6 @@
-import { type Command, Option } from "commander";
 import { KV_WAIT_MAX_MS } from "../../../kv/gen/kv.ts";
 import { durationParser, parseLease } from "../arguments/option-values.ts";
+import { type Command, Option } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { ifRevisionOption, parseTtl } from "./shared-options.ts";
 

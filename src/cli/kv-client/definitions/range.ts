@@ -1,5 +1,5 @@
-import type { Command } from "commander";
 import { integerParser } from "../arguments/option-values.ts";
+import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { revisionOption, serializableOption } from "./shared-options.ts";
 

@@ -1,27 +1,27 @@
-import { Option } from "commander";
 import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS } from "../../../kv/gen/kv.ts";
 import { durationParser, integerParser } from "../arguments/option-values.ts";
+import { Option } from "../arguments/typed-commander.ts";
 
-export function revisionOption(): Option {
+export function revisionOption(): Option<"--revision <revision>", number> {
   return new Option("--revision <revision>", "read the store as it was at this revision").argParser(
     integerParser(1),
   );
 }
 
-export function serializableOption(): Option {
+export function serializableOption(): Option<"--serializable"> {
   return new Option(
     "--serializable",
     "ask one server alone: this is faster and needs no majority, but may miss the latest writes",
   );
 }
 
-export function ifRevisionOption(): Option {
+export function ifRevisionOption(): Option<"--if-revision <revision>", number> {
   const text = "write only if this revision is the last change of the key; 0: only if the key does not exist";
   return new Option("--if-revision <revision>", text).argParser(integerParser(0));
 }
 
 export const parseTtl: (text: string) => number = durationParser(KV_LEASE_MIN_MS, KV_LEASE_MAX_MS);
 
-export function ttlOption(text: string): Option {
+export function ttlOption(text: string): Option<"--ttl <time>", number, number> {
   return new Option("--ttl <time>", text).argParser(parseTtl).default(10_000, "10s");
 }
