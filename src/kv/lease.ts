@@ -86,6 +86,7 @@ function unfitTtl(ttlMs: number): Problem | undefined {
 
 export function strangerIn(queue: Uint8Array, key: Uint8Array): string {
   const shown = (bytes: Uint8Array): string => JSON.stringify(Buffer.from(bytes.subarray(0, 100)).toString());
+  // Sessions store this message, so it must never be reworded (see `refusal.ts`).
   return `${shown(key)} is not a place in a queue: a lock needs all keys that begin with ${shown(queue)}, so take another name for it`;
 }
 

@@ -1,4 +1,5 @@
 import { type KvCheck, KvField, KvRelation } from "../gen/kv.ts";
+import { ArgumentError } from "./argument-error.ts";
 import type { KvLeaseId } from "./call-options.ts";
 import { type KvBytes, valueBytes } from "./key-value-bytes.ts";
 import { leaseBytes } from "./leases.ts";
@@ -108,5 +109,5 @@ export class KvRangeCondition<Transaction> {
 /** @throws RangeError */
 export function wholeNumber(number: number): number {
   if (Number.isSafeInteger(number)) return number;
-  throw new RangeError(`${number} is not a whole number within 2^53`);
+  throw new ArgumentError(`${number} is not a whole number within 2^53`);
 }

@@ -2,6 +2,7 @@ import { backoffDelayMs } from "../../oncrpc/client/backoff.ts";
 import { RpcCancelledError, RpcTimeoutError } from "../../oncrpc/errors.ts";
 import type { CallOptions, Procedure } from "../../oncrpc/procedure.ts";
 import { KV_SESSION_MIN_MS, KvStatus } from "../gen/kv.ts";
+import { HISTORY_COMPACTED } from "../refusal.ts";
 import type { Endpoint } from "./endpoint.ts";
 import {
   KvCancelledError,
@@ -59,8 +60,6 @@ export interface Recipient<Res, Outcome> {
   /** The call has ended, in whichever way. */
   end(): void;
 }
-
-const COMPACTED = "history was compacted";
 
 const AS_IT_IS: Recipient<unknown, unknown> = { take: (res) => res, end: () => {} };
 
@@ -209,7 +208,7 @@ export class Delivery {
   refusal({ status, message = "" }: { status: KvStatus; message?: string }): KvRefusedError {
     if (status === KvStatus.KV_OK) throw new TypeError("KV_OK is not a refusal");
     // KV_GET and KV_RANGE are older than the status.
-    const isCompacted = status === KvStatus.KV_INVALID && message.startsWith(COMPACTED);
+    const isCompacted = status === KvStatus.KV_INVALID && message.startsWith(HISTORY_COMPACTED);
     return new KvRefusedError(this.endpoint.address, isCompacted ? KvStatus.KV_COMPACTED : status, message);
   }
 

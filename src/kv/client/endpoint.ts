@@ -2,6 +2,7 @@ import { formatAddress, type HostPort, parseAddress } from "../../oncrpc/address
 import { RpcTimeoutError } from "../../oncrpc/errors.ts";
 import type { CallOptions } from "../../oncrpc/procedure.ts";
 import { KV_NULL, KV_STATUS } from "../gen/kv.ts";
+import { ArgumentError } from "./argument-error.ts";
 import type { ClientWorld, ServerLink } from "./client-world.ts";
 import { kindOf } from "./key-value-bytes.ts";
 
@@ -158,7 +159,7 @@ export class Endpoint {
 export function endpointsOf(servers: readonly string[], world: ClientWorld): Endpoint[] {
   if (!Array.isArray(servers))
     throw new TypeError(`servers: ${kindOf(servers)} is not an array, such as ["localhost:9001"]`);
-  if (servers.length === 0) throw new RangeError("servers: at least one is needed");
+  if (servers.length === 0) throw new ArgumentError("servers: at least one is needed");
   return servers.map((text: unknown) => {
     if (typeof text === "string") return new Endpoint(parseAddress(text), world);
     throw new TypeError(`servers: ${kindOf(text)} is not a string, such as "localhost:9001"`);

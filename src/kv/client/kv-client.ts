@@ -24,6 +24,7 @@ import {
   type KvTxnOk,
 } from "../gen/kv.ts";
 import { type KvCall, nameOf, PROCEDURES } from "../procedures.ts";
+import { ArgumentError } from "./argument-error.ts";
 import type {
   KvAddOptions,
   KvCallOptions,
@@ -212,11 +213,11 @@ export class KvClient {
       ifAbsent,
       ifRevision = ifAbsent ? 0 : undefined,
     } = OF_PUT.check(options);
-    if (ifAbsent && ifRevision !== 0) throw new RangeError("ifAbsent: not together with ifRevision");
+    if (ifAbsent && ifRevision !== 0) throw new ArgumentError("ifAbsent: not together with ifRevision");
     if (options instanceof KvLease) throw new TypeError("options: a lease is given as { lease }");
     const limits = limitsOf(options);
     if (keepLease && (lease ?? ttlMs) !== undefined)
-      throw new RangeError("keepLease: not together with lease or ttlMs");
+      throw new ArgumentError("keepLease: not together with lease or ttlMs");
     if (keepLease) return leasedPut(this.txn(limits), key, value, { keepLease }, ifRevision);
     const put = (own: KvLeaseId): Promise<KvPutOk> =>
       leasedPut(this.txn(limits), key, value, { lease: own }, ifRevision);
@@ -399,7 +400,7 @@ export class KvClient {
   /** On how many disks is `revision`? A write that was acknowledged is on a majority of them. */
   async replicas(revision: number, options: KvReplicasOptions = NO_OPTIONS): Promise<KvReplicasOk> {
     const waitMs = checkedInteger("waitMs", OF_REPLICAS.check(options).waitMs ?? 0);
-    if (waitMs > KV_WAIT_MAX_MS) throw new RangeError(`waitMs: ${waitMs} is more than ${KV_WAIT_MAX_MS}`);
+    if (waitMs > KV_WAIT_MAX_MS) throw new ArgumentError(`waitMs: ${waitMs} is more than ${KV_WAIT_MAX_MS}`);
     const delivery = this.delivery(KV_REPLICAS, options, waitMs);
     const args = { revision: checkedInteger("revision", revision), waitMs };
     const { result } = await delivery.carryOut(KV_REPLICAS, args);
@@ -515,5 +516,5 @@ function checkedWatch(options: KvWatchOptions): KvWatchOptions {
 
 function checkedTimeout(timeoutMs: number): number {
   if (timeoutMs > 0 && timeoutMs <= TIMEOUT_MAX_MS) return timeoutMs;
-  throw new RangeError(`timeoutMs: ${timeoutMs} is not more than 0 and at most ${TIMEOUT_MAX_MS}`);
+  throw new ArgumentError(`timeoutMs: ${timeoutMs} is not more than 0 and at most ${TIMEOUT_MAX_MS}`);
 }

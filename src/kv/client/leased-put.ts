@@ -1,4 +1,5 @@
 import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS, type KvPutOk } from "../gen/kv.ts";
+import { ArgumentError } from "./argument-error.ts";
 import type { KvAddOptions, KvCallOptions } from "./call-options.ts";
 import { KvCancelledError, KvConflictError, KvUncertainError } from "./errors.ts";
 import type { KvBytes } from "./key-value-bytes.ts";
@@ -53,7 +54,7 @@ export async function addExpiring(
 ): Promise<{ readonly revision: number; readonly results: readonly [number] }> {
   if (ttlMs === undefined) return kv.txn(options).add(key, number).commit();
   if (!(Number.isInteger(ttlMs) && ttlMs >= KV_LEASE_MIN_MS && ttlMs <= KV_LEASE_MAX_MS))
-    throw new RangeError(`ttlMs: ${ttlMs} is not from 2 seconds to 30 days`);
+    throw new ArgumentError(`ttlMs: ${ttlMs} is not from 2 seconds to 30 days`);
   const added = await kv.txn(options).if(key).exists().add(key, number).else().commit();
   if (added.branch === 0) return added;
   return expiringPut(kv.leases, ttlMs, limitsOf(options), async (lease) => {

@@ -8,6 +8,7 @@ import {
   KvStatus,
 } from "../gen/kv.ts";
 import type { KvCall } from "../procedures.ts";
+import { ArgumentError } from "./argument-error.ts";
 import type { KvCallOptions, KvLeaseId } from "./call-options.ts";
 import type { Delivery } from "./delivery.ts";
 import { type Held, KeepAlive, type Keeping, now, type Renew } from "./keep-alive.ts";
@@ -48,7 +49,7 @@ const RENEW_EVERY_MAX_MS = 60_000;
 /** @throws RangeError for a text that is not a lease id */
 export function leaseBytes(lease: KvLeaseId): Uint8Array {
   const id = typeof lease === "string" ? lease : lease.id;
-  if (!ID.test(id) || /^0+$/.test(id)) throw new RangeError(`lease: "${id}" is not 16 hex digits`);
+  if (!ID.test(id) || /^0+$/.test(id)) throw new ArgumentError(`lease: "${id}" is not 16 hex digits`);
   return Buffer.from(id, "hex");
 }
 

@@ -1,4 +1,5 @@
 import { KV_LIST, type KvListOk, KvListWhat, KvStatus } from "../gen/kv.ts";
+import { ArgumentError } from "./argument-error.ts";
 import type { KvCountOptions, KvListOptions, KvRangeOptions } from "./call-options.ts";
 import type { Delivery } from "./delivery.ts";
 import { type KvBytes, keyAfter, toBytes } from "./key-value-bytes.ts";
@@ -96,5 +97,5 @@ async function* answers(
 export function separatorOf(separator: KvBytes): number {
   const bytes = toBytes("separator", separator);
   if (bytes.length === 1) return bytes[0]!;
-  throw new RangeError(`separator: must be one byte, not ${bytes.length}`);
+  throw new ArgumentError(`separator: must be one byte, not ${bytes.length}`);
 }

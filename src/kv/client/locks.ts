@@ -1,5 +1,6 @@
 import { KV_LOCK_WAIT, type KvLockArgs, type KvLockOk, type KvLockRes, KvStatus } from "../gen/kv.ts";
 import { lockOf } from "../lease.ts";
+import { ArgumentError } from "./argument-error.ts";
 import type { KvCallOptions } from "./call-options.ts";
 import { Delivery } from "./delivery.ts";
 import { KvCancelledError, KvTakenError, KvUnavailableError } from "./errors.ts";
@@ -120,7 +121,7 @@ export class KvLock {
 /** Waits for the lock. @throws KvTakenError, and the errors of any call */
 export async function takeLock(parts: LockParts, name: KvBytes, options: KvLockOptions): Promise<KvLock> {
   const { ttlMs = DEFAULT_TTL_MS, waitMs = Number.POSITIVE_INFINITY, value = "" } = options;
-  if (!(waitMs >= 0)) throw new RangeError(`waitMs: ${waitMs} is less than 0`);
+  if (!(waitMs >= 0)) throw new ArgumentError(`waitMs: ${waitMs} is less than 0`);
   const wanted = { name: keyBytes(name), value: valueBytes(value), ttlMs, onlyIfFree: waitMs === 0 };
   const endMs = parts.world.nowMs() + waitMs;
   const line = parts.lines.take();

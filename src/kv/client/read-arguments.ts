@@ -1,4 +1,5 @@
 import { KV_RANGE_MAX, KvConsistency } from "../gen/kv.ts";
+import { ArgumentError } from "./argument-error.ts";
 import type { KvCallOptions, KvRangeOptions, KvReadOptions } from "./call-options.ts";
 import { boundBytes, endOfPrefix } from "./key-value-bytes.ts";
 
@@ -20,7 +21,7 @@ export function consistencyOf({ serializable }: KvReadOptions): KvConsistency {
 /** As `idl/kv.x` has it, where 0 is as many as fit into an answer. */
 export function limitOf({ limit }: KvRangeOptions): number {
   if (limit === undefined) return 0;
-  if (limit === 0) throw new RangeError("limit: it must be at least 1");
+  if (limit === 0) throw new ArgumentError("limit: it must be at least 1");
   return Math.min(checkedInteger("limit", limit), KV_RANGE_MAX);
 }
 
@@ -28,12 +29,12 @@ export function boundsOf({ start, end, prefix }: KvRangeOptions): { start: Uint8
   if (prefix === undefined)
     return { start: boundBytes("start", start ?? ""), end: boundBytes("end", end ?? "") };
   if (start !== undefined || end !== undefined)
-    throw new RangeError("prefix: not together with start or end");
+    throw new ArgumentError("prefix: not together with start or end");
   const first = boundBytes("prefix", prefix);
   return { start: first, end: endOfPrefix(first) };
 }
 
 export function checkedInteger(name: string, value: number): number {
   if (Number.isSafeInteger(value) && value >= 0) return value;
-  throw new RangeError(`${name}: ${value} is not an integer from 0 to 2^53 - 1`);
+  throw new ArgumentError(`${name}: ${value} is not an integer from 0 to 2^53 - 1`);
 }

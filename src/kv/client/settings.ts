@@ -8,6 +8,7 @@ import {
   type KvConsistency,
   KvStatus,
 } from "../gen/kv.ts";
+import { ArgumentError } from "./argument-error.ts";
 import type { Delivery } from "./delivery.ts";
 import { OF_SETTINGS } from "./known-options.ts";
 import { NO_SESSION } from "./session-writes.ts";
@@ -66,7 +67,7 @@ export function settingsArgs(wanted: KvSettingChanges): KvChangeSettingsArgs {
   const changes = NAMES.filter((name) => wanted[name] !== undefined).map((name) => {
     const limit = wanted[name]!;
     if (limit !== null && !(Number.isSafeInteger(limit) && limit > 0))
-      throw new RangeError(`${name}: ${limit} is not an integer from 1 to 2^53 - 1, or null for no limit`);
+      throw new ArgumentError(`${name}: ${limit} is not an integer from 1 to 2^53 - 1, or null for no limit`);
     return { name: SETTING_NUMBERS[name], limit: limit ?? 0 };
   });
   return { session: NO_SESSION, sequence: 0, changes };

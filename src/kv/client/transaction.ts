@@ -11,6 +11,7 @@ import {
   type KvTxnOk,
 } from "../gen/kv.ts";
 import { numberedKey } from "../transaction.ts";
+import { ArgumentError } from "./argument-error.ts";
 import type { KvPutOptions, KvRangeOptions } from "./call-options.ts";
 import { KvKeyCondition, KvRangeCondition, wholeNumber } from "./conditions.ts";
 import { KvLimitError, KvUncertainError } from "./errors.ts";
@@ -99,7 +100,9 @@ export class KvTransaction<
     this.requireWhole();
     const { checks, steps } = this.branch;
     if (steps.length > 0)
-      throw new RangeError("if: conditions come before what is to be done; begin another branch with else()");
+      throw new ArgumentError(
+        "if: conditions come before what is to be done; begin another branch with else()",
+      );
     const isKey = typeof what === "string" || ArrayBuffer.isView(what);
     const { start: key, end } = isKey ? { start: keyBytes(what), end: EMPTY } : boundsOf(OF_SPAN.check(what));
     const add = ({ field, relation, number, value }: Omit<KvCheck, "key" | "end">): this => {
@@ -126,7 +129,7 @@ export class KvTransaction<
   > {
     this.requireWhole();
     if (this.branch.checks.length === 0)
-      throw new RangeError("else: there is no condition before it, so it would never be done");
+      throw new ArgumentError("else: there is no condition before it, so it would never be done");
     this.branches.push({ checks: [], ops: [], steps: [] });
     return this as never;
   }
@@ -211,7 +214,7 @@ export class KvTransaction<
   /** Without this check, operations after an incomplete condition would run unconditionally. */
   private requireWhole(): void {
     if (this.isHalfSaid)
-      throw new RangeError("if: complete the condition, such as if(key).exists(), before anything else");
+      throw new ArgumentError("if: complete the condition, such as if(key).exists(), before anything else");
   }
 
   /** Adds a step, and returns this builder with the type that the chain has at that point. */
@@ -274,7 +277,7 @@ export function opOf(kind: KvOpKind, key: Uint8Array, value: Uint8Array = EMPTY)
 export function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, options: Binding): KvOp {
   const { lease, keepLease = false } = OF_PUT_IN_TRANSACTION.check(options);
   if (keepLease && (lease !== undefined || kind !== KvOpKind.KV_OP_PUT))
-    throw new RangeError("keepLease: not together with another lease, or for a new key");
+    throw new ArgumentError("keepLease: not together with another lease, or for a new key");
   const op = opOf(keepLease ? KvOpKind.KV_OP_PUT_KEEP_LEASE : kind, keyBytes(key), valueBytes(value));
   return lease === undefined ? op : { ...op, lease: leaseBytes(lease) };
 }
@@ -285,7 +288,7 @@ function deletionsOf(range: KvSpanOptions): KvOp[] {
   const { start, end } = boundsOf(typeof range === "string" ? {} : OF_DELETED_SPAN.check(range));
   // An unset variable in the caller's program must not empty the store.
   if (start.length === 0 && end.length === 0)
-    throw new RangeError(String.raw`deleteRange: name the keys; { start: "\0" } means all keys`);
+    throw new ArgumentError(String.raw`deleteRange: name the keys; { start: "\0" } means all keys`);
   const op = opOf(KvOpKind.KV_OP_DELETE_SPAN, start);
   if (end.length > 0) return [{ ...op, end }];
   return [{ ...op, end: LAST_KEY }, opOf(KvOpKind.KV_OP_DELETE, LAST_KEY)];

@@ -1,3 +1,5 @@
+import { ArgumentError } from "./argument-error.ts";
+
 /** How far a watcher has come. Programs keep it as text. */
 export interface WatchPosition {
   readonly cluster: number;
@@ -29,5 +31,5 @@ export function parsePosition(text: string): WatchPosition {
     count: count === undefined ? undefined : Number(count),
   };
   if (Number.isSafeInteger(position.cluster) && Number.isSafeInteger(position.revision + 1)) return position;
-  throw new RangeError(`after: ${JSON.stringify(text)} is not a position that a watch has given`);
+  throw new ArgumentError(`after: ${JSON.stringify(text)} is not a position that a watch has given`);
 }

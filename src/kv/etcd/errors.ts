@@ -1,5 +1,5 @@
 import { KvStatus } from "../gen/kv.ts";
-import { statusText } from "../refusal.ts";
+import { HISTORY_COMPACTED, statusText } from "../refusal.ts";
 
 export type EtcdErrorCode =
   /** This member cannot serve now; another one may, or this one later. */
@@ -59,7 +59,7 @@ export function unless(code: EtcdErrorCode): (error: unknown) => undefined {
 }
 
 export function compactedAt(oldest: number): EtcdError {
-  const message = `history was compacted: the oldest revision that can be read is ${oldest}`;
+  const message = `${HISTORY_COMPACTED}: the oldest revision that can be read is ${oldest}`;
   return new EtcdError("COMPACTED", KvStatus.KV_COMPACTED, message);
 }
 

@@ -1,4 +1,5 @@
 import { STATUS_CODES } from "node:http";
+import { ArgumentError } from "../client/argument-error.ts";
 import { KvCancelledError, KvConditionsError, KvError, type KvErrorCode } from "../client/errors.ts";
 import { KvStatus } from "../gen/kv.ts";
 import { OTHER_CALL } from "../refusal.ts";
@@ -50,11 +51,10 @@ export function invalid(detail: string): Problem {
   return new Problem("INVALID", detail);
 }
 
-/** Undefined: it is a fault of the server. */
+/** Converts an error to a response. Returns undefined if the error is a bug in the server. */
 export function problemOf(error: unknown): Problem | undefined {
   if (error instanceof Problem) return error;
-  // So the library refuses arguments, before it sends anything.
-  if (error instanceof RangeError && !("code" in error)) return invalid(error.message);
+  if (error instanceof ArgumentError) return invalid(error.message);
   if (!(error instanceof KvError)) return undefined;
   const { code, message, status } = error;
   if (error instanceof KvCancelledError) {

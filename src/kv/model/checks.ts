@@ -1,5 +1,6 @@
 import type { KeySpan } from "../arguments.ts";
 import { KV_LOOKS_MAX, type KvBranch, type KvCheck, KvField, KvRelation, KvStatus } from "../gen/kv.ts";
+import { HISTORY_COMPACTED } from "../refusal.ts";
 import { decimalOf } from "./decimal.ts";
 import { type DraftBase, TransactionRefusal } from "./draft.ts";
 import type { Looks, Pair } from "./pairs.ts";
@@ -111,7 +112,7 @@ function holdsOfLastChange(
     if (found === "gone")
       throw new TransactionRefusal(
         KvStatus.KV_COMPACTED,
-        `history was compacted: what changed since revision ${revision} is not known any more; read the keys again`,
+        `${HISTORY_COMPACTED}: what changed since revision ${revision} is not known any more; read the keys again`,
       );
     if (found === "tooMany")
       throw new TransactionRefusal(

@@ -1,4 +1,5 @@
 import { KvStatus } from "../gen/kv.ts";
+import { NOT_A_WHOLE_NUMBER } from "../refusal.ts";
 import { TransactionRefusal } from "./draft.ts";
 import type { Pair } from "./pairs.ts";
 
@@ -14,7 +15,7 @@ export function decimalOf(pair: Pair | undefined, key: Uint8Array): number {
   const text = Buffer.from(pair.value).toString("latin1");
   const number = DECIMAL.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(number)) return number;
-  throw new TransactionRefusal(KvStatus.KV_INVALID, `the value of ${quoted(key)} is not a whole number`);
+  throw new TransactionRefusal(KvStatus.KV_INVALID, `the value of ${quoted(key)} is ${NOT_A_WHOLE_NUMBER}`);
 }
 
 /** @throws TransactionRefusal when the sum would not be exact */

@@ -4,7 +4,10 @@ import { numberedKey } from "../transaction.ts";
 import { toLatin1 } from "./latin1.ts";
 import type { KeyChange, LocatedKey, Pair } from "./pairs.ts";
 
-/** Why a transaction cannot be carried out. */
+/**
+ * The reason why a transaction cannot be applied.
+ * Sessions store this message, so it must never be reworded (see `refusal.ts`).
+ */
 export class TransactionRefusal extends Error {
   override readonly name: string = "TransactionRefusal";
   readonly status:

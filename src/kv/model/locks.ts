@@ -3,6 +3,7 @@ import { lockOf, queueOf, strangerIn } from "../lease.ts";
 import { PROCEDURES } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 
+// Sessions store this message, so it must never be reworded (see `refusal.ts`).
 export const PLACE_LOST =
   "the place in the queue is lost: it was not renewed in time, or its key was deleted";
 

@@ -11,7 +11,7 @@ import {
 } from "../gen/kv.ts";
 import type { KvHandlers } from "../handlers.ts";
 import type { KvLimits } from "../procedures.ts";
-import { refusal } from "../refusal.ts";
+import { HISTORY_COMPACTED, refusal } from "../refusal.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { ListSearch } from "../store/list-search.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
@@ -49,8 +49,7 @@ function readPair({ machine }: PairAnswerParts, { key, revision }: KvGetArgs): K
   return pair === undefined ? refusal(KvStatus.KV_NOT_FOUND) : { status: KvStatus.KV_OK, pair };
 }
 
-export const LEFT_OUT =
-  "history was compacted or lost: the cluster was restored from a backup, and that revision is of the time after the backup";
+export const LEFT_OUT: string = `${HISTORY_COMPACTED} or lost: the cluster was restored from a backup, and that revision is of the time after the backup`;
 
 /**
  * Why the store cannot be read as of `revision`; undefined: it can.
@@ -67,7 +66,7 @@ export function unreadable<Compacted extends typeof KvStatus.KV_INVALID | typeof
   if (revision === 0) return undefined;
   if (revision >= oldestRevision)
     return changes.leapOver(revision) === undefined ? undefined : refusal(compacted, LEFT_OUT);
-  const message = `history was compacted: the oldest revision that can be read is ${oldestRevision}`;
+  const message = `${HISTORY_COMPACTED}: the oldest revision that can be read is ${oldestRevision}`;
   return refusal(compacted, message);
 }
 

@@ -12,14 +12,14 @@ import { StoreRecordKind } from "../gen/store.ts";
 import { PAIR_BYTES, shownPair } from "../model/events.ts";
 import { bytesOf, type Pair } from "../model/pairs.ts";
 import type { Found } from "../node/change-waiters.ts";
-import { refusal } from "../refusal.ts";
+import { HISTORY_COMPACTED, refusal } from "../refusal.ts";
 import { type Change, pairOf, revisionFor } from "../store/change.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 
 type Result = KvWatchRes["result"];
 
 export function compacted(oldest: number): Extract<Result, { readonly message: string }> {
-  const message = `history was compacted: the oldest revision that can be read is ${oldest}; read the state, and watch from the revision after it`;
+  const message = `${HISTORY_COMPACTED}: the oldest revision that can be read is ${oldest}; read the state, and watch from the revision after it`;
   return refusal(KvStatus.KV_COMPACTED, message);
 }
 

@@ -51,7 +51,10 @@ export interface WrittenState extends LeasedState {
 }
 
 export interface Write<N extends WriteName = WriteName> {
-  /** Changes nothing by itself. Nothing but the state and the arguments may decide what comes of it. */
+  /**
+   * Computes the outcome from the state and the arguments alone, and changes nothing. The message of a refusal
+   * becomes part of the replicated session, so it must never be reworded (see `refusal.ts`).
+   */
   readonly decide: (state: WrittenState, args: ArgsOf<N>) => Decision<WriteResult<N>>;
   /**
    * How a session remembers the result, for a client that asks again. The first item is its kv_status.

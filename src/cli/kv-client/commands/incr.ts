@@ -1,5 +1,6 @@
 import { KvRefusedError } from "../../../kv/client/errors.ts";
 import { addExpiring } from "../../../kv/client/leased-put.ts";
+import { NOT_A_WHOLE_NUMBER } from "../../../kv/refusal.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, parseData, quoteData } from "../data-text.ts";
@@ -20,7 +21,7 @@ export async function incr(
     number,
     ttlMs === undefined ? {} : { ttlMs },
   ).catch(async (error: unknown) => {
-    if (!(error instanceof KvRefusedError && error.message.includes("not a whole number"))) throw error;
+    if (!(error instanceof KvRefusedError && error.message.includes(NOT_A_WHOLE_NUMBER))) throw error;
     // The cause may be invisible, such as the newline of echo.
     const pair = await kv.get(key).catch(() => undefined);
     const value = pair === undefined ? "" : `: it is ${quoteData(pair.value, hex)}`;
