@@ -65,7 +65,7 @@ async function judgeServer(cluster: RealCluster, server: RealServer, damage: Dam
   // What is damaged may be found only when it is read.
   if (ours === null) return judgeEnd(await server.ended(), damage);
   if (ours !== theirs) return { outcome: "wrong", text: "it does not say what the others say" };
-  const isBehind = /cut off \d+ bytes|the end of the log is lost/.test(server.stderr);
+  const isBehind = /truncated \d+ bytes|the end of the log is lost/.test(server.stderr);
   return isBehind
     ? { outcome: "behind", text: "it got what it lacked from the others" }
     : { outcome: "unharmed", text: "it has all" };

@@ -147,7 +147,7 @@ testThatNeeds(LACK, "one command revokes a user's or a server's certificate at a
     follower.start();
     await eventually(
       "the leader loses it",
-      () => /cannot call the server .*revoked/.exec(leader.stderr) ?? undefined,
+      () => /cannot connect to the server .*revoked/.exec(leader.stderr) ?? undefined,
     );
     await kvClient(leader.address, ann, "put", "key", "2");
     assert.not.match((await kvClient(follower.address, ann, "get", "key", "--serializable")).stdout, "2");

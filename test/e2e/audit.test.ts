@@ -101,7 +101,7 @@ test("a pipe that nobody reads holds up neither writes nor the shutdown", async 
   const { code, stderr } = await server.ended;
   closeSync(reader);
   assert.is(code, 0);
-  assert.match(stderr, "nobody reads it, and lines are lost");
+  assert.match(stderr, "audit lines are being dropped");
 });
 
 test.run();

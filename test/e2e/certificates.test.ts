@@ -215,7 +215,9 @@ async function refusesOtherClusters(cluster: RealCluster, one: RealServer): Prom
   const flags = [`--join=${one.address}`, `--certs=${certs}`];
   const stranger = cluster.variant(one, { id: 9, port: port!, dataDir: join(cluster.directory, "9"), flags });
   stranger.start();
-  await stranger.line(/cannot call the server at \S+: the server's certificate is not signed by \S+ca\.crt/);
+  await stranger.line(
+    /cannot connect to the server at \S+: the server's certificate is not signed by \S+ca\.crt/,
+  );
   await stranger.kill("SIGTERM");
 }
 

@@ -133,7 +133,7 @@ testOnSmallDisks(
     const follower = await cluster.follower();
     await disks.diskOf(follower).fill(LEFT_BYTES);
     assert.is(await puts.many(BEYOND_SEGMENTS_MIB, 1 << 20), undefined);
-    await follower.line(/: the disk is full: writes are refused, reads go on$/);
+    await follower.line(/: the disk is full: writes are rejected, but reads still work$/);
     const leader = await cluster.leader();
     await leader.line(
       new RegExp(`: refused by server ${follower.id}: the disk of server ${follower.id} is full$`),
@@ -148,7 +148,7 @@ testOnSmallDisks(
 
     disks.diskOf(follower).makeRoom();
     await requireEqual(cluster);
-    await follower.line(/: the disk has room again$/);
+    await follower.line(/: disk space is available again$/);
     await puts.check();
   },
 );

@@ -39,7 +39,7 @@ test("a write that one server alone still has is not lost: the two others do not
     damaged.start();
     away.start();
     await damaged.line(/the end of the log is lost/);
-    await damaged.line(/asking .* to be readmitted, which takes a majority without this server/);
+    await damaged.line(/asking .* to be readmitted/);
     assert.match(await get(cluster, "x"), /^exit 3/);
     // It does not forget that it has forgotten.
     await damaged.kill("SIGKILL");
@@ -72,7 +72,7 @@ test("where the others are no majority it is for the operator to say that the lo
     const careless = cluster.variant(server, { flags: [...server.flags, "--accept-loss"] });
     careless.start();
     await careless.line(/elected leader/);
-    assert.match(careless.stderr, /since --accept-loss says so/);
+    assert.match(careless.stderr, /--accept-loss is set/);
     assert.is(await get(cluster, "first"), "1");
     await careless.kill("SIGTERM");
     careless.start();

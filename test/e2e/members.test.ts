@@ -77,7 +77,7 @@ async function move(cluster: RealCluster, server: RealServer): Promise<RealServe
   const change = ["member", "update", `${server.id}`, `localhost:${port}`];
   const printed = await done(cluster, `--server=${other.address}`, ...change);
   assert.match(printed, `kv_server --id=${server.id} --port=${port} --join=`);
-  await server.line(new RegExp(`look for this server at localhost:${port} now: start it there$`));
+  await server.line(new RegExp(`has changed to localhost:${port};`));
   await server.kill("SIGTERM");
   const moved = cluster.variant(server, { port, flags: [/--join=\S+/.exec(printed)![0]] });
   moved.start();

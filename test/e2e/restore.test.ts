@@ -84,7 +84,7 @@ test("save, destroy all, restore, go on: no revision is used again, and a write 
     const later = await backUp(cluster, "later");
     await cluster.servers[0]!.kill("SIGTERM");
     restored[0]!.start();
-    await restored[0]!.line(/began with \S+backup: there is nothing to restore/);
+    await restored[0]!.line(/restored from \S+backup: there is nothing to restore/);
     await restored[0]!.line(/following server/);
     assert.is((await kv.get("next"))?.modRevision, next);
     await restored[0]!.kill("SIGTERM");

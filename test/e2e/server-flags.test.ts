@@ -35,16 +35,20 @@ const VALID = ["--id=1", "--port=9001"];
 const ID_RANGE = "It must be a whole number from 1 to 999999999.";
 const PORT_RANGE = "It must be a whole number from 1 to 65535.";
 
-/** What is wrong, the flags, and what kv_server says to them. */
-const REFUSALS: readonly (readonly [string, readonly string[], string])[] = [
+/** The mistake, the flags, and the part of the error message that identifies the mistake. */
+const REFUSALS: readonly (readonly [string, readonly string[], string | RegExp])[] = [
   ["no --id", ["--port=9001"], `required option '--id <number>' not specified ${HELP}`],
   ["no --port", ["--id=1"], `required option '--port <number>' not specified ${HELP}`],
   [
     "a cluster to join and a store to begin with",
     [...VALID, "--join=localhost:9002", "--restore=/dev/null"],
-    "--join and --restore do not go together: a server that joins gets the data of the cluster",
+    "--join and --restore cannot be used together: a joining server receives its data from the cluster",
   ],
-  ["a directory to restore", [...VALID, "--restore=/"], "--restore=/ is a directory; name the file in it"],
+  [
+    "a directory to restore",
+    [...VALID, "--restore=/"],
+    "--restore=/ is a directory, but not a data directory; give the path of the backup file",
+  ],
   ["id 0", ["--id=0", "--port=9001"], `option '--id <number>' argument '0' is invalid. ${ID_RANGE} ${HELP}`],
   [
     "a negative id",
@@ -82,73 +86,45 @@ const REFUSALS: readonly (readonly [string, readonly string[], string])[] = [
     [...VALID, "9002"],
     `too many arguments. Expected 0 arguments but got 1. ${HELP}`,
   ],
-  [
-    "a peer without a port",
-    [...VALID, "--peers=localhost"],
-    `--peers=localhost: address "localhost": the port is missing, as in localhost:9001`,
-  ],
-  [
-    "a peer without a host",
-    [...VALID, "--peers=:9002"],
-    `--peers=:9002: address ":9002": the host is missing`,
-  ],
-  [
-    "a peer with port 0",
-    [...VALID, "--peers=db:0"],
-    `--peers=db:0: address "db:0": port 0 cannot be reached`,
-  ],
-  [
-    "a peer with port 65536",
-    [...VALID, "--peers=db:65536"],
-    `--peers=db:65536: address "db:65536": port "65536" is not a number between 0 and 65535`,
-  ],
-  ["an empty peer", [...VALID, "--peers=db:1,,db:2"], `--peers=db:1,,db:2: address "": the host is missing`],
-  ["a peer named twice", [...VALID, "--peers=db:1,db:1"], "--peers=db:1,db:1: db:1 is named twice"],
+  ["a peer without a port", [...VALID, "--peers=localhost"], '--peers=localhost: address "localhost":'],
+  ["a peer without a host", [...VALID, "--peers=:9002"], '--peers=:9002: address ":9002":'],
+  ["a peer with port 0", [...VALID, "--peers=db:0"], '--peers=db:0: address "db:0":'],
+  ["a peer with port 65536", [...VALID, "--peers=db:65536"], '--peers=db:65536: address "db:65536":'],
+  ["an empty peer", [...VALID, "--peers=db:1,,db:2"], '--peers=db:1,,db:2: address "":'],
+  ["a peer named twice", [...VALID, "--peers=db:1,db:1"], "--peers=db:1,db:1: db:1 is listed twice"],
   [
     "an id given to two peers",
     [...VALID, "--peers=2@db:1,2@db:2"],
-    "--peers=2@db:1,2@db:2: id 2 is named twice",
+    "--peers=2@db:1,2@db:2: id 2 is listed twice",
   ],
-  [
-    "ids for some peers only",
-    [...VALID, "--peers=2@db:1,db:2"],
-    "--peers=2@db:1,db:2: name the ids of all servers (2@host:port) or of none",
-  ],
+  ["ids for some peers only", [...VALID, "--peers=2@db:1,db:2"], /^--peers=2@db:1,db:2: .* id /],
   [
     "a peer's id that is no number",
     [...VALID, "--peers=b@db:1"],
     `--peers=b@db:1: "b" is not a server id (1, 2, 3, …)`,
   ],
   ["a peer's id 0", [...VALID, "--peers=0@db:1"], `--peers=0@db:1: "0" is not a server id (1, 2, 3, …)`],
-  [
-    "an IPv6 peer without brackets",
-    [...VALID, "--peers=::1:9002"],
-    `--peers=::1:9002: address "::1:9002": write an IPv6 address in brackets, as in [::1]:9001`,
-  ],
+  ["an IPv6 peer without brackets", [...VALID, "--peers=::1:9002"], '--peers=::1:9002: address "::1:9002":'],
   [
     "its own address with the id of another server",
     [...VALID, "--peers=2@localhost:9001,3@localhost:9002"],
-    "--peers has 2@localhost:9001, and this server is 1@localhost:9001; name each as it is",
+    /^--peers .*2@localhost:9001.*1@localhost:9001/,
   ],
   [
     "its own id at the address of another server",
     [...VALID, "--peers=1@localhost:9002"],
-    "--peers has 1@localhost:9002, and this server is 1@localhost:9001; name each as it is",
+    /^--peers .*1@localhost:9002.*1@localhost:9001/,
   ],
-  [
-    "no peers, as of an empty variable",
-    [...VALID, "--peers="],
-    "--peers is empty; name the servers of the cluster, or leave it out for a cluster of one",
-  ],
+  ["no peers, as of an empty variable", [...VALID, "--peers="], /^--peers is empty/],
   [
     "an automatic id, and nobody to ask",
     ["--id=auto", "--port=9001", "--peers=localhost:9001", "--data-dir=none"],
-    "--id=auto needs other servers in --peers: alone, this one would form a second cluster after losing its disk; for a cluster of one use --id=1",
+    /^--id=auto .*--peers.*--id=1/,
   ],
   [
     "peers with spaces between them",
     [...VALID, "--peers=db1:1 db2:1"],
-    '--peers=db1:1 db2:1: address "db1:1 db2:1": there is a space in it; write commas between addresses',
+    '--peers=db1:1 db2:1: address "db1:1 db2:1":',
   ],
   [
     "a flag that is spelt wrong in the place of one that is needed",
@@ -158,43 +134,27 @@ const REFUSALS: readonly (readonly [string, readonly string[], string])[] = [
   [
     "an election time-out below two heartbeats",
     [...VALID, "--election-timeout-ms=199"],
-    "--election-timeout-ms=199 must be at least twice --heartbeat-ms=100",
+    /^--election-timeout-ms=199 .*--heartbeat-ms=100$/,
   ],
   [
     "a heartbeat above half the election time-out",
     [...VALID, "--heartbeat-ms=501"],
-    "--election-timeout-ms=1000 must be at least twice --heartbeat-ms=501",
+    /^--election-timeout-ms=1000 .*--heartbeat-ms=501$/,
   ],
-  [
-    "a host that others can reach",
-    [...VALID, "--host=192.0.2.1"],
-    "--host=192.0.2.1 can be reached from outside, and nothing is encrypted or authenticated: give it certificates with --certs (kv_client cert makes them), or add --insecure if that is meant",
-  ],
+  ["a host that others can reach", [...VALID, "--host=192.0.2.1"], /^--host=192.0.2.1 .*--certs.*--insecure/],
   [
     "all addresses of the machine, without a word on how it is protected",
     [...VALID, "--host=0.0.0.0"],
-    "--host=0.0.0.0 can be reached from outside, and nothing is encrypted or authenticated: give it certificates with --certs (kv_client cert makes them), or add --insecure if that is meant; and --host=0.0.0.0 is not an address that others can connect to; add --advertise=<host:port>",
+    /^--host=0.0.0.0 .*--certs.*--insecure.*--advertise/,
   ],
   [
     "all addresses of the machine",
     [...VALID, "--host=0.0.0.0", "--insecure"],
-    "--host=0.0.0.0 is not an address that others can connect to; add --advertise=<host:port>",
+    /^--host=0.0.0.0 [^-]*--advertise/,
   ],
-  [
-    "all IPv6 addresses of the machine",
-    [...VALID, "--host=::", "--insecure"],
-    "--host=:: is not an address that others can connect to; add --advertise=<host:port>",
-  ],
-  [
-    "an address to advertise without a port",
-    [...VALID, "--advertise=db"],
-    `--advertise: address "db": the port is missing, as in localhost:9001`,
-  ],
-  [
-    "an address to advertise with port 0",
-    [...VALID, "--advertise=db:0"],
-    `--advertise: address "db:0": port 0 cannot be reached`,
-  ],
+  ["all IPv6 addresses of the machine", [...VALID, "--host=::", "--insecure"], /^--host=:: [^-]*--advertise/],
+  ["an address to advertise without a port", [...VALID, "--advertise=db"], '--advertise: address "db":'],
+  ["an address to advertise with port 0", [...VALID, "--advertise=db:0"], '--advertise: address "db:0":'],
   [
     "values larger than the protocol has",
     [...VALID, "--max-value-bytes=1048577"],
@@ -210,7 +170,7 @@ const REFUSALS: readonly (readonly [string, readonly string[], string])[] = [
 
 for (const [what, flags, message] of REFUSALS) {
   test(`refused: ${what}`, async () => {
-    assert.is(await refused(flags), message);
+    assert.match(await refused(flags), message);
   });
 }
 

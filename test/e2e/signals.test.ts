@@ -86,7 +86,7 @@ test("a server that was stopped has nothing to repair and nothing to apply when 
     assert.is(readSegments(server).length, 1);
     server.start();
     await server.line(/following server/);
-    assert.not.match(server.stderr, /cut off/);
+    assert.not.match(server.stderr, /truncated/);
     const [one] = await cluster.settled();
     assert.is(one!.header.revision, 20);
   }));

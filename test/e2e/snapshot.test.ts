@@ -82,7 +82,7 @@ test("a server that lacks more than the log of the others holds gets a snapshot,
     );
     await requireAgreement(cluster);
     assert.match(follower.stderr, new RegExp(`receiving a snapshot from server ${leader.id}: \\d+ %`));
-    assert.match(leader.stderr, new RegExp(`server ${follower.id} lacks more than the log here holds`));
+    assert.match(leader.stderr, new RegExp(`server ${follower.id} is too far behind`));
     // It is one of the two that a write needs now.
     await cluster.others(follower)[0]!.kill("SIGKILL");
     await write(kv, "afterwards", 20);

@@ -251,7 +251,7 @@ test("exit 4: two servers with one id", () =>
     const end = await disagreement(one!, cluster.variant(two!, { id: 1 }));
     assert.match(
       lastLine(end),
-      /^the server at localhost:\d+ was started with --id=1 too; give each server an id of its own$/,
+      /^the server at localhost:\d+ also has --id=1; give each server a unique id$/,
     );
   }));
 
@@ -261,7 +261,7 @@ test("a server that waits is told when another one with its id has come and gone
     one!.start();
     await one!.line(/waiting for/);
     await endOf(cluster.variant(two!, { id: 1 }));
-    await one!.line(/was started with --id=1 too; give each server an id of its own$/);
+    await one!.line(/also has --id=1;/);
   }));
 
 test("exit 4: two other servers with one id", () =>
@@ -270,7 +270,7 @@ test("exit 4: two other servers with one id", () =>
     const end = await disagreement(one!, two!, cluster.variant(three!, { id: 2 }));
     assert.match(
       lastLine(end),
-      /^the servers at localhost:\d+ and localhost:\d+ were both started with --id=2; give each an id of its own$|^the server at localhost:\d+ was started with --id=2 too; give each server an id of its own$/,
+      /^the servers at localhost:\d+ and localhost:\d+ were both started with --id=2; give each an id of its own$|^the server at localhost:\d+ also has --id=2; give each server a unique id$/,
     );
   }));
 
@@ -374,7 +374,7 @@ test("--peers that are not what the data directory says are pointed out, and do 
     const line = await changed.line(/--peers/);
     assert.is(
       line,
-      `server ${follower.id}: --peers is not what the data directory says, which counts: ${others.join(", ")}`,
+      `server ${follower.id}: --peers differs from the stored member list; using the stored list: ${others.join(", ")}`,
     );
     await changed.line(/following server/);
   }));

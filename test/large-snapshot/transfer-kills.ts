@@ -78,7 +78,7 @@ export class TransferKills {
 
 /** How many it has taken in, also if it was killed before it could say so. */
 function snapshotsOf({ allStderr }: RealServer): number {
-  return allStderr.match(/has the snapshot from server|the store is the snapshot/g)?.length ?? 0;
+  return allStderr.match(/has the snapshot from server|completed an interrupted snapshot/g)?.length ?? 0;
 }
 
 function storeBytes({ dataDir }: RealServer): number {

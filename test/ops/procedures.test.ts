@@ -127,7 +127,7 @@ testThatNeeds(
       `--data-dir=${scratchDirectory()}`,
     ];
     const server = start([process.execPath, KV_SERVER, ...flags]);
-    const warning = /is the loopback address 127.0.1.1 .* --host=0.0.0.0 --advertise=sundial-0.sundial:9001/;
+    const warning = /the loopback address 127.0.1.1 .* --host=0.0.0.0 --advertise=sundial-0.sundial:9001/;
     await eventually("it warns", () => warning.exec(server.stderr()) ?? undefined);
     server.process.kill("SIGKILL");
   },

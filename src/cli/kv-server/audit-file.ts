@@ -57,7 +57,7 @@ export class AuditFile {
   }
 
   add(line: string): void {
-    if (this.waiting.length > WAITING_MAX) this.tell("it takes too long, and lines are lost");
+    if (this.waiting.length > WAITING_MAX) this.tell("writing is too slow, so audit lines are being dropped");
     else this.waiting += `${line}\n`;
     if (!this.isWriting) this.write();
   }
@@ -70,7 +70,7 @@ export class AuditFile {
       for (let at = 0; at < rest.length; ) at += writeSync(this.fd, rest, at);
     } catch (error) {
       this.tell(
-        `${errnoOf(error) === "EAGAIN" ? "nobody reads it" : describeSystemError(error)}, and lines are lost`,
+        `${errnoOf(error) === "EAGAIN" ? "no process is reading it" : describeSystemError(error)}, so audit lines are being dropped`,
       );
     }
   }
@@ -105,7 +105,8 @@ export class AuditFile {
   private followName(): void {
     if (this.path === undefined) return;
     try {
-      const [named, open] = [statSync(this.path, { throwIfNoEntry: false }), fstatSync(this.fd)];
+      const named = statSync(this.path, { throwIfNoEntry: false });
+      const open = fstatSync(this.fd);
       if (named?.ino !== open.ino || named.dev !== open.dev) {
         const before = this.fd;
         this.fd = openSync(this.path, FLAGS, MODE);
@@ -114,7 +115,7 @@ export class AuditFile {
       this.isAstray = false;
     } catch (error) {
       this.isAstray = true;
-      this.tell(`${describeSystemError(error)}; lines still go to the file that had this name`);
+      this.tell(`${describeSystemError(error)}; still writing to the previously opened file`);
     }
   }
 

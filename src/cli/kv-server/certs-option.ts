@@ -3,7 +3,7 @@ import { Option } from "commander";
 export function certsOption(): Option {
   const option = new Option(
     "--certs <directory>",
-    "encrypt all calls, and accept only callers with a certificate (kv_client cert makes them)",
+    "directory of TLS certificates (see kv_client cert); encrypts all connections and requires client certificates",
   );
   // Compose files set a variable that they have no value for to nothing.
   return process.env["SUNDIAL_CERTS"] === "" ? option : option.env("SUNDIAL_CERTS");

@@ -19,33 +19,37 @@ export interface EtcdFlags {
   readonly etcdPassword?: string;
 }
 
-const OF_MEMBERS: readonly string[] = [
-  ...[
-    "--id",
-    "--peers",
-    "--join",
-    "--data-dir",
-    "--restore",
-    "--keep-revisions",
-    "--accept-loss",
-    "--accept-network-disk",
-  ],
-  ...["--heartbeat-ms", "--election-timeout-ms", "--log-retain-mib", "--key-memory-mib"],
+const MEMBER_FLAGS: readonly string[] = [
+  "--id",
+  "--peers",
+  "--join",
+  "--data-dir",
+  "--restore",
+  "--keep-revisions",
+  "--accept-loss",
+  "--accept-network-disk",
+  "--heartbeat-ms",
+  "--election-timeout-ms",
+  "--log-retain-mib",
+  "--key-memory-mib",
 ];
 
 export function addEtcdFlags(program: Command): Command {
   return program
     .addOption(
-      new Option("--engine <name>", "where the data is: in a cluster of these servers, or in etcd")
+      new Option(
+        "--engine <name>",
+        "storage engine: sundial runs a cluster member, etcd runs a gateway to an etcd cluster",
+      )
         .choices(["sundial", "etcd"])
         .default("sundial"),
     )
-    .option("--etcd <list>", "members of etcd: https://host:2379,… (env: ETCDCTL_ENDPOINTS)")
-    .option("--etcd-cacert <file>", "authority that has signed etcd's certificates (env: ETCDCTL_CACERT)")
-    .option("--etcd-cert <file>", "certificate to show to etcd (env: ETCDCTL_CERT)")
-    .option("--etcd-key <file>", "key of that certificate (env: ETCDCTL_KEY)")
-    .option("--etcd-user <name[:password]>", "user of etcd (env: ETCDCTL_USER)")
-    .option("--etcd-password <password>", "password of that user (env: ETCDCTL_PASSWORD)");
+    .option("--etcd <list>", "etcd endpoints: https://host:2379,… (env: ETCDCTL_ENDPOINTS)")
+    .option("--etcd-cacert <file>", "CA certificate for verifying etcd (env: ETCDCTL_CACERT)")
+    .option("--etcd-cert <file>", "client certificate for etcd (env: ETCDCTL_CERT)")
+    .option("--etcd-key <file>", "private key for --etcd-cert (env: ETCDCTL_KEY)")
+    .option("--etcd-user <name[:password]>", "etcd user name (env: ETCDCTL_USER)")
+    .option("--etcd-password <password>", "password for --etcd-user (env: ETCDCTL_PASSWORD)");
 }
 
 /**
@@ -56,8 +60,10 @@ export function requireFlagsOf(engine: EtcdFlags["engine"], program: Command): v
   for (const option of program.options) {
     if (program.getOptionValueSource(option.attributeName()) !== "cli") continue;
     const flag = option.long!;
-    if (engine === "etcd" && OF_MEMBERS.includes(flag))
-      throw usage(`${flag} does not go with --engine=etcd: a gateway has no cluster and no data of its own`);
+    if (engine === "etcd" && MEMBER_FLAGS.includes(flag))
+      throw usage(
+        `${flag} cannot be used with --engine=etcd: a gateway is not a cluster member and stores no data`,
+      );
     if (engine !== "etcd" && flag.startsWith("--etcd")) throw usage(`${flag} needs --engine=etcd`);
   }
 }
@@ -94,7 +100,7 @@ function urlsOf(list: string, hasTls: boolean): string[] {
         /^(?:(https?):\/\/)?([^/@]+)\/?$/i.exec(text) ?? [];
       // The text is not repeated, since it may hold a password.
       if (address === undefined)
-        throw usage("--etcd: write each member as https://host:port, http://host:port or host:port");
+        throw usage("--etcd: each endpoint must be https://host:port, http://host:port or host:port");
       try {
         const { host, port } = parseAddress(/:[^\]]*$/.test(address) ? address : `${address}:2379`);
         return `${scheme.toLowerCase()}://${formatAddress(host, port)}`;
@@ -103,12 +109,10 @@ function urlsOf(list: string, hasTls: boolean): string[] {
       }
     });
   if (urls.length === 0)
-    throw usage("--engine=etcd needs the members of etcd, as in --etcd=http://localhost:2379");
+    throw usage("--engine=etcd needs etcd's endpoints, for example --etcd=http://localhost:2379");
   const plain = urls.filter((url) => url.startsWith("http:"));
   if (plain.length > 0 && (hasTls || plain.length < urls.length))
-    throw usage(
-      `--etcd: ${plain[0]} would be called in plain text, although TLS is asked for; write https://`,
-    );
+    throw usage(`--etcd: ${plain[0]} is unencrypted, but other etcd options use TLS; use https://`);
   return [...new Set(urls)];
 }
 
@@ -134,7 +138,8 @@ function pemFile(flag: string, path: string | undefined): Buffer | undefined {
 }
 
 function requireUsable({ ca, cert, key }: EtcdTls): void {
-  if ((cert === undefined) !== (key === undefined)) throw usage("--etcd-cert and --etcd-key go together");
+  if ((cert === undefined) !== (key === undefined))
+    throw usage("--etcd-cert and --etcd-key must be given together");
   const attempt = (what: string, use: () => unknown): void => {
     try {
       use();

@@ -20,11 +20,11 @@ export function describeEvent(
     case "unusualDisk":
       return DISK_NOTES[event.fileSystem](event.name);
     case "tornTail":
-      return `cut off ${event.bytes} bytes at the end of the log, left by a write that was never finished or acknowledged`;
+      return `truncated ${event.bytes} bytes at the end of the log, left by an incomplete write that was never acknowledged`;
     case "lostTail":
       return describeLostTail(event);
     case "returning":
-      return `asking ${event.addresses.join(" and ")} to be readmitted, which takes a majority without this server; where there is none for good, see --accept-loss in docs/troubleshooting.md`;
+      return `asking ${event.addresses.join(" and ")} to be readmitted, which requires a quorum without this server; if the quorum is permanently lost, see --accept-loss in docs/troubleshooting.md`;
     case "notReadmitted":
       return `not readmitted yet: ${event.message}`;
     case "snapshotCompleted":
@@ -43,9 +43,9 @@ export function describeEvent(
     case "following":
       return `following server ${event.leader} in term ${event.term}`;
     case "leaderless":
-      return "no server leads, since no majority of them can be reached: writes and linearizable reads wait. kv_client status says who is missing; if all members that this server knows were replaced, start it with --join=<a current member>";
+      return "no leader: a majority of the servers is unreachable, so writes and linearizable reads are blocked. Run kv_client status to see which servers are down. If all members known to this server were replaced, restart it with --join=<a current member>";
     case "shortage":
-      return event.of === null ? "the disk has room again" : SHORTAGE_TEXTS[event.of];
+      return event.of === null ? "disk space is available again" : SHORTAGE_TEXTS[event.of];
     case "ownNameIsLoopback":
     case "fewerConnections":
     case "callFailed":
@@ -82,7 +82,7 @@ function describeMembers(event: MembersEvent): string {
     case "waiting":
       return `waiting for ${awaitedText(event.awaited, " and ")} to form the cluster`;
     case "asking":
-      return `waiting for an answer from ${awaitedText(event.awaited, " or ")}, to learn who is in the cluster`;
+      return `waiting for the member list from ${awaitedText(event.awaited, " or ")}`;
     case "excluded":
       return `waiting to be added to the cluster: ${event.message}`;
     case "joined":
@@ -90,13 +90,13 @@ function describeMembers(event: MembersEvent): string {
     case "membersChanged":
       return `the members are now ${members(event.cluster.members)}`;
     case "expectedAt":
-      return `the others look for this server at ${event.address} now: start it there`;
+      return `this server's address in the cluster has changed to ${event.address}; restart it at that address`;
     case "formed":
       return `cluster formed: ${members(event.cluster.members)}`;
     case "rejoined":
       return `back in the cluster: ${members(event.cluster.members)}`;
     case "peersDiffer":
-      return `--peers is not what the data directory says, which counts: ${event.addresses.join(", ") || "no others"}`;
+      return `--peers differs from the stored member list; using the stored list: ${event.addresses.join(", ") || "no others"}`;
   }
 }
 
@@ -108,9 +108,9 @@ type ConnectionEvent = Extract<
 function describeConnections(event: ConnectionEvent): string {
   switch (event.kind) {
     case "ownNameIsLoopback":
-      return `${event.host} is the loopback address ${event.ip} on this machine (see /etc/hosts), so no other machine can connect: start the server with --host=0.0.0.0 --advertise=${event.advertised}, or give ${event.host} its real address there`;
+      return `${event.host} resolves to the loopback address ${event.ip} on this machine, so other machines cannot connect; start the server with --host=0.0.0.0 --advertise=${event.advertised}, or correct the entry for ${event.host} in /etc/hosts`;
     case "fewerConnections":
-      return `at most ${event.connections} connections at a time, since the system lets this process open ${event.openFiles} files (ulimit -n)`;
+      return `accepting at most ${event.connections} connections, because the open file limit is ${event.openFiles} (ulimit -n)`;
     case "callFailed":
       return `internal error in ${event.procedure} for ${event.peer}: ${inspect(event.error)}`;
     case "connectionFailed":
@@ -120,9 +120,9 @@ function describeConnections(event: ConnectionEvent): string {
 
 function describeLostTail({ index, isAccepted }: Extract<ServerEvent, { kind: "lostTail" }>): string {
   const sequel = isAccepted
-    ? `The server continues without everything after entry ${index}, since --accept-loss says so`
-    : `Everything after entry ${index} comes back from the other servers, and until then this one does not vote`;
-  return `the end of the log is lost, which no crash does: check the disk. ${sequel}`;
+    ? `Continuing without the entries after ${index}, because --accept-loss is set`
+    : `This server will not vote until it has fetched the entries after ${index} from the other servers`;
+  return `the end of the log is lost. A crash cannot cause this, so check the disk. ${sequel}`;
 }
 
 type SnapshotEvent = Extract<ServerEvent, { kind: `snapshot${string}` | `${string}Snapshot` }>;
@@ -130,15 +130,15 @@ type SnapshotEvent = Extract<ServerEvent, { kind: `snapshot${string}` | `${strin
 function describeSnapshot(event: SnapshotEvent): string {
   switch (event.kind) {
     case "snapshotCompleted":
-      return `the store is the snapshot that was being installed; the log continues after its last entry, ${event.index}`;
+      return `completed an interrupted snapshot installation; the log continues after entry ${event.index}`;
     case "receivingSnapshot":
       return `receiving a snapshot from server ${event.from}: ${event.percent} %`;
     case "receivedSnapshot":
-      return `has the snapshot from server ${event.from}, up to revision ${event.revision}`;
+      return `now has the snapshot from server ${event.from}, up to revision ${event.revision}`;
     case "snapshotRefused":
-      return `the snapshot from server ${event.from} is refused: ${event.problem}`;
+      return `rejected the snapshot from server ${event.from}: ${event.problem}`;
     case "sendingSnapshot":
-      return `server ${event.to} lacks more than the log here holds: sending a snapshot up to revision ${event.revision}`;
+      return `server ${event.to} is too far behind to catch up from the log: sending a snapshot up to revision ${event.revision}`;
   }
 }
 
@@ -150,7 +150,7 @@ type OtherServerEvent = Extract<
 function describeOtherServer(event: OtherServerEvent): string {
   switch (event.kind) {
     case "sharedId":
-      return `the server at ${event.address} was started with --id=${event.server} too; give each server an id of its own`;
+      return `the server at ${event.address} also has --id=${event.server}; give each server a unique id`;
     case "refused":
       return `refused by server ${event.by}: ${event.message}`;
     case "peerLost":
@@ -171,7 +171,7 @@ function describeRestore(event: RestoreEvent): string {
     case "restored":
       return `restored the store from the file; the next write has revision ${event.revision + 1}`;
     case "restoredBefore":
-      return `the data directory began with ${event.file}: there is nothing to restore`;
+      return `the data directory was already restored from ${event.file}: there is nothing to restore`;
     case "restoreIgnored":
       return "--restore has no effect, since this server was added to a running cluster; to restore, give all servers an empty --data-dir";
   }
@@ -181,18 +181,18 @@ function describeCertificateEvent(event: CertificateEvent): string {
   switch (event.kind) {
     case "certificateEnds":
       return event.daysLeft < 0
-        ? `${event.file} has expired on ${event.day}: nobody accepts it any more; make a new one with kv_client cert`
-        : `${event.file} ends on ${event.day}, in ${event.daysLeft} days: make a new one with kv_client cert, and replace the file`;
+        ? `${event.file} expired on ${event.day} and is no longer accepted; create a new certificate with kv_client cert`
+        : `${event.file} expires on ${event.day}, in ${event.daysLeft} days; create a new certificate with kv_client cert and replace the file`;
     case "certificatesRenewed":
       return `new certificates in ${event.directory}, valid until ${event.until}`;
     case "certificatesUnfit":
       return `the new certificates cannot be used, and the previous ones remain in use: ${event.message}`;
     case "callerNotTrusted":
-      return `turned away a call from ${event.address}: ${event.message}`;
+      return `rejected a connection from ${event.address}: ${event.message}`;
     case "accessEnded":
       return `closed a connection with ${event.address}: ${event.message}`;
     case "peerNotTrusted":
-      return `cannot call the server at ${event.address}: ${event.message}`;
+      return `cannot connect to the server at ${event.address}: ${event.message}`;
   }
 }
 
@@ -203,17 +203,17 @@ function awaitedText(awaited: readonly Awaited[], separator: string): string {
 }
 
 const SHORTAGE_TEXTS: Readonly<Record<Shortage, string>> = {
-  space: "the disk is full: writes are refused, reads go on",
-  files: "too many files are open on this machine (ulimit -n): writes are refused, reads go on",
+  space: "the disk is full: writes are rejected, but reads still work",
+  files: "too many open files (ulimit -n): writes are rejected, but reads still work",
 };
 
 const DISK_NOTES: Readonly<Record<Exclude<FileSystemKind, "plain">, (name: string) => string>> = {
   network: (name) =>
-    `the data directory is on a network file system (${name}), as --accept-network-disk allows: never start a second server on it, on whatever machine`,
+    `the data directory is on a network file system (${name}), which --accept-network-disk allows; never start a second server on it from any machine`,
   ofProgram: (name) =>
-    `the data directory is on a file system that a program provides (${name}): if other machines see it too, never start a second server on it`,
+    `the data directory is on a user-space file system (${name}); if other machines share it, never start a second server on it`,
   copyOnWrite: (name) =>
-    `the data directory is on ${name}, and "chattr +C" does not work there: a full disk may end this server`,
+    `the data directory is on ${name}, and "chattr +C" could not disable copy-on-write; this server may exit if the disk fills up`,
 };
 
 function members(list: readonly RaftSeat[]): string {

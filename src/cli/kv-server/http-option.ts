@@ -20,7 +20,7 @@ export function parseHttp(text: string, isOpen: boolean): HostPort {
   if (port === 0) throw new KvServerError("USAGE", `--http=${text}: choose a port from 1 to 65535`);
   if (!isOpen && !isLoopbackHost(host)) {
     const problem =
-      "can be reached from outside, and nothing is encrypted: give it certificates with --certs, or add --insecure if that is meant";
+      "is reachable from other machines without encryption; enable TLS with --certs, or allow this with --insecure";
     throw new KvServerError("USAGE", `--http=${text} ${problem}`);
   }
   return { host: host === "localhost" ? "127.0.0.1" : host, port };

@@ -17,7 +17,10 @@ export function parsePeerList(text: string): PeerList {
   if (text.trim() === "") return { addresses: [], ids: new Map() };
   const named = items.filter((item) => item.includes("@")).length;
   if (named !== 0 && named !== items.length) {
-    throw new KvServerError("USAGE", `--peers=${text}: name the ids of all servers (2@host:port) or of none`);
+    throw new KvServerError(
+      "USAGE",
+      `--peers=${text}: give an id (2@host:port) either for every server or for none`,
+    );
   }
   const peers = items.map((item) => (named === 0 ? item : item.slice(item.indexOf("@") + 1)));
   const addresses = peers.map((peer) => checkAddress(peer, text));
@@ -58,5 +61,5 @@ function checkAddress(item: string, text: string, flag: Flag = "--peers"): strin
 
 function requireDistinct(items: readonly string[], text: string, flag: Flag = "--peers"): void {
   const twice = items.find((item, i) => items.indexOf(item) !== i);
-  if (twice !== undefined) throw new KvServerError("USAGE", `${flag}=${text}: ${twice} is named twice`);
+  if (twice !== undefined) throw new KvServerError("USAGE", `${flag}=${text}: ${twice} is listed twice`);
 }

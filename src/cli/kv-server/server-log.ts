@@ -59,7 +59,7 @@ export class ServerLog {
   say({ text, severity = KvSeverity.KV_INFO, event, isPrivate = false }: LogLine): void {
     const times = this.timesSaid(text);
     if (times > TIMES) return;
-    const note = times === TIMES ? " (said often now, so not again for 10 minutes)" : "";
+    const note = times === TIMES ? " (repeated often; suppressed for the next 10 minutes)" : "";
     if (!isPrivate) this.journal.add(`${text}${note}`, severity);
     this.write(this.lineOf(`${text}${note}`, severity, event));
   }

@@ -64,7 +64,7 @@ export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEven
     );
   if (flags.dataDir === "") throw usage("--data-dir is empty");
   if (given === "auto" && flags.dataDir === undefined)
-    throw usage("--id=auto needs a --data-dir, since the default one is named after the id");
+    throw usage("--id=auto needs --data-dir, because the name of the default directory contains the id");
   const dataDir = normalize(flags.dataDir ?? `kv_data/server-${given}`);
   const named = parsePeerList(flags.peers ?? "");
   const advertise = checkAddresses(
@@ -75,10 +75,10 @@ export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEven
   const peers = othersOf(named, id, advertise);
   if (given === "auto" && id !== 0 && peers.addresses.length === 0 && !isOfCluster(dataDir))
     throw usage(
-      "--id=auto needs other servers in --peers: alone, this one would form a second cluster after losing its disk; for a cluster of one use --id=1",
+      "--id=auto needs other servers in --peers, or this server would form a second cluster after losing its disk; for a single-server cluster, use --id=1",
     );
   if (flags.peers?.trim() === "" && !isOfCluster(dataDir))
-    throw usage("--peers is empty; name the servers of the cluster, or leave it out for a cluster of one");
+    throw usage("--peers is empty; list the cluster's servers, or omit the flag for a single-server cluster");
   return {
     id,
     isIdAutomatic: given === "auto",
@@ -144,7 +144,9 @@ function required<Value>(flag: string, value: Value | undefined): Value {
 function readable(path: string): StoredSnapshotFile | { readonly directory: string } {
   if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) {
     if (existsSync(join(path, "identity.json"))) return { directory: path };
-    throw usage(`--restore=${path} is a directory; name the file in it`);
+    throw usage(
+      `--restore=${path} is a directory, but not a data directory; give the path of the backup file`,
+    );
   }
   try {
     closeSync(openSync(path, "r"));
@@ -165,7 +167,7 @@ function checkAddresses(flags: ServerFlags, named: string | undefined): string {
   const problems: string[] = [];
   if (!isLoopbackHost(host) && flags.insecure !== true && flags.certs === undefined)
     problems.push(
-      `--host=${host} can be reached from outside, and nothing is encrypted or authenticated: give it certificates with --certs (kv_client cert makes them), or add --insecure if that is meant`,
+      `--host=${host} is reachable from other machines without encryption or authentication; enable TLS with --certs (see kv_client cert), or allow this with --insecure`,
     );
   if ((host === "0.0.0.0" || host === "::") && advertise === undefined)
     problems.push(`--host=${host} is not an address that others can connect to; add --advertise=<host:port>`);
@@ -191,12 +193,14 @@ function ownAddressIn({ ids }: PeerList, id: number, port: number, host: string)
 function othersOf({ addresses, ids }: PeerList, id: number, own: string): PeerList {
   for (const [address, named] of ids) {
     if ((address === own) !== (named === id))
-      throw usage(`--peers has ${named}@${address}, and this server is ${id}@${own}; name each as it is`);
+      throw usage(
+        `--peers lists ${named}@${address}, but this server is ${id}@${own}; correct the id or the address`,
+      );
   }
   const others = addresses.filter((address) => address !== own);
   if (others.length >= RAFT_MEMBERS_MAX)
     throw usage(
-      `--peers: ${others.length} others are named; a cluster has ${RAFT_MEMBERS_MAX} servers at most`,
+      `--peers lists ${others.length} other servers, but a cluster can have at most ${RAFT_MEMBERS_MAX} servers`,
     );
   return { addresses: others, ids: new Map([...ids].filter(([address]) => address !== own)) };
 }
@@ -205,12 +209,16 @@ function membersToJoin({ join, peers, restore }: ServerFlags, own: string): read
   if (join === undefined) return [];
   const members = parseJoinList(join);
   if (peers !== undefined && peers.trim() !== "")
-    throw usage("--join and --peers do not go together: a server joins a cluster or forms one");
+    throw usage(
+      "--join and --peers cannot be used together: --join is for an existing cluster, and --peers forms a new cluster",
+    );
   if (restore !== undefined)
-    throw usage("--join and --restore do not go together: a server that joins gets the data of the cluster");
+    throw usage(
+      "--join and --restore cannot be used together: a joining server receives its data from the cluster",
+    );
   const others = members.filter((address) => address !== own);
   if (others.length > 0) return others;
-  throw usage(`--join: ${own} is this server itself; name members of the cluster`);
+  throw usage(`--join: ${own} is this server's own address; list existing members of the cluster`);
 }
 
 /** Whether the data directory says who the others are: then `--peers` does not count. */

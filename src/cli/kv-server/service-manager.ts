@@ -9,8 +9,8 @@ export function tellServiceManager(state: "READY=1" | "STOPPING=1", say: (text: 
   if (process.env["NOTIFY_SOCKET"] === undefined) return;
   const child = spawn("systemd-notify", [state], { stdio: "ignore" });
   // The unit has no time-out for the start, so nobody else would say why it never ends.
-  const failed = (why: string): void => say(`systemd-notify ${why}, so systemd does not learn of ${state}`);
-  child.on("error", (error) => failed(`cannot be run (${error.message})`));
-  child.on("exit", (code) => code !== null && code !== 0 && failed(`exits with ${code}`));
+  const failed = (why: string): void => say(`could not send ${state} to systemd: systemd-notify ${why}`);
+  child.on("error", (error) => failed(`failed to start (${error.message})`));
+  child.on("exit", (code) => code !== null && code !== 0 && failed(`exited with code ${code}`));
   child.unref();
 }

@@ -106,7 +106,7 @@ function findProblem(newcomer: Newcomer, address: string, answer: RaftHelloRes):
   const difference = isFormed ? undefined : findOtherBeginning(newcomer.beganWith ?? "", address, answer);
   if (difference !== undefined) return difference;
   if (answer.self.server === self.server) {
-    return `the server at ${address} was started with --id=${self.server} too; give each server an id of its own`;
+    return `the server at ${address} also has --id=${self.server}; give each server a unique id`;
   }
   const named = newcomer.peerIds?.get(address) ?? answer.self.server;
   if (answer.self.server !== named) {

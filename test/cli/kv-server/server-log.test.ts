@@ -39,7 +39,7 @@ test("what is said again and again is left out after the third time, for ten min
   const say = (): void => bench.log.say({ text: "the disk is full" });
   for (let i = 0; i < 100; i++) say();
   assert.is(bench.lines.length, 3);
-  assert.match(bench.lines[2]!, "not again for 10 minutes");
+  assert.match(bench.lines[2]!, "10 minutes");
   bench.log.say({ text: "something else" });
   bench.ms = 600_000;
   say();

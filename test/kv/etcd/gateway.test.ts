@@ -237,12 +237,12 @@ testWithEtcd(
 test("flags: addresses as etcdctl takes them, and none of the other engine", async () => {
   const urlsOf = (etcd: string) => etcdOptions({ engine: "etcd", etcd }, {}).urls;
   assert.equal(urlsOf("a, HTTP://b:1/,[::1],"), ["http://a:2379", "http://b:1", "http://[::1]:2379"]);
-  assert.throws(() => urlsOf(""), /needs the members/);
-  assert.throws(() => urlsOf("https://a,http://b"), /plain text/);
-  assert.throws(() => urlsOf("http://me:secret@a"), /write each member as/);
+  assert.throws(() => urlsOf(""), /--engine=etcd needs .*--etcd=/);
+  assert.throws(() => urlsOf("https://a,http://b"), /--etcd: http:\/\/b.* unencrypted/);
+  assert.throws(() => urlsOf("http://me:secret@a"), /--etcd: each endpoint must be/);
   for (const [flags, message] of [
     [["--id=1", "--etcd=a"], /needs --engine=etcd/],
-    [["--engine=etcd", "--data-dir=d"], /--data-dir does not go with/],
+    [["--engine=etcd", "--data-dir=d"], /--data-dir .*--engine=etcd/],
   ] as const) {
     const parsing = buildServerProgram(async () => {}).parseAsync(["--port=1", ...flags], { from: "user" });
     assert.match(await parsing.then(String, String), message);

@@ -104,7 +104,7 @@ test("disagreement: a server that names itself", () => {
 test("disagreement: a peer with this server's id", () => {
   assert.is(
     disagreement({ "b:2": unformed({ ...TWO, server: 1 }, "a:1", "c:3") }),
-    "the server at b:2 was started with --id=1 too; give each server an id of its own",
+    "the server at b:2 also has --id=1; give each server a unique id",
   );
 });
 

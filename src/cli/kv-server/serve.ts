@@ -1,0 +1,139 @@
+import { sendLogTo } from "../../base/debug-log.ts";
+import { describeSystemError } from "../../base/system-error.ts";
+import { KvServerError } from "../../kv/errors.ts";
+import type { EtcdGateway, EtcdGatewayOptions } from "../../kv/etcd/gateway.ts";
+import type { EtcdEvent } from "../../kv/etcd/health.ts";
+import { newObservation, type Observation } from "../../kv/front/client-port.ts";
+import { realClock } from "../../kv/front/real-ports.ts";
+import { KvSeverity } from "../../kv/gen/kv.ts";
+import { removedError } from "../../kv/members/identity.ts";
+import type { ServerEvent } from "../../kv/server/events.ts";
+import { PeerNews } from "../../kv/server/peer-news.ts";
+import { KvServer, type KvServerOptions } from "../../kv/server/server.ts";
+import { toServerError } from "../../kv/server/to-server-error.ts";
+import type { HostPort } from "../../oncrpc/index.ts";
+import { sayLine } from "../operator-output.ts";
+import { RpcbindListing } from "../rpcbind-ts/listing.ts";
+import { onStop } from "../signals.ts";
+import { Audit } from "./audit.ts";
+import { callLog, describeSlowCall } from "./call-log.ts";
+import { describeEvent, severityOf } from "./event-text.ts";
+import { exitWith, SERVER_EXIT_CODES } from "./exit.ts";
+import { allowHeapGrowth } from "./heap-growth.ts";
+import { newApi, openSite, whereText } from "./http-option.ts";
+import { type LogFormat, ServerLog } from "./server-log.ts";
+import { tellServiceManager } from "./service-manager.ts";
+
+export type EngineOptions = Omit<KvServerOptions, "onEvent"> | Omit<EtcdGatewayOptions, "onEvent">;
+
+/** The options of the process that do not belong to the storage engine. */
+export interface ServerRun {
+  /** Registers the server with the rpcbind of this machine, while it runs. */
+  readonly rpcbind: boolean;
+  /** The address of the status page and the metrics. */
+  readonly http: HostPort | undefined;
+  /** Additional host names for the HTTP API. Undefined if the API is disabled. */
+  readonly httpNames: readonly string[] | undefined;
+  readonly logFormat: LogFormat;
+  readonly audit: string | undefined;
+}
+
+/** Starts the server, logs its events, and exits the process on a signal or a fatal error. */
+export async function serve(options: EngineOptions, run: ServerRun): Promise<void> {
+  const { rpcbind, http, httpNames } = run;
+  const { observation, log } = observationAndLog(options, run.logFormat);
+  const say = (text: string): void => log.say({ text });
+  const audit = openAudit(run.audit, log);
+  sendLogTo(sayLine);
+  // The reader of the messages may go away. That is no reason to stop.
+  process.stderr.on("error", () => {});
+  const fail = (error: unknown): never => {
+    const failure = toServerError(error, "dataDir" in options ? options.dataDir : "kv_server");
+    if (failure.code === "USAGE") exitWith(failure);
+    log.say({ text: failure.message, severity: KvSeverity.KV_ERROR, event: "failed" });
+    process.exit(SERVER_EXIT_CODES[failure.code]);
+  };
+  const onEvent = (event: ServerEvent | EtcdEvent): void => {
+    if (event.kind === "failed") fail(event.error);
+    else if (event.kind === "removed") void leave();
+    else if (event.kind === "identified") log.server = event.server;
+    else if (event.kind === "leasesExpired") audit?.expired(event);
+    else log.say({ text: describeEvent(event), severity: severityOf(event), event: event.kind });
+  };
+  const listing = new RpcbindListing(say);
+  const api = http && httpNames && (await newApi(http, httpNames, options, onEvent));
+  const site = http && (await openSite(http, options.certs?.directory, api, onEvent).catch(fail));
+  let server: KvServer | EtcdGateway | undefined;
+  let news: PeerNews | undefined;
+  let isStopping = false;
+  const close = async (): Promise<void> => {
+    isStopping = true;
+    news?.stop();
+    site?.leave();
+    await Promise.all([api?.leave(), listing.end()]);
+    // A server that is not up yet has nothing to hand over: it is only interrupted while it reads its files.
+    await server?.stop().catch(fail);
+    await audit?.close();
+  };
+  const leave = async (): Promise<void> => {
+    if (isStopping) return;
+    await close();
+    fail(removedError());
+  };
+  // A terminal, npm and a parent process may each pass on the same Ctrl-C.
+  const stop = async (signal: NodeJS.Signals): Promise<void> => {
+    if (isStopping) return;
+    say(`stopping on ${signal}`);
+    tellServiceManager("STOPPING=1", say);
+    await close();
+    say("stopped");
+    process.exit(0);
+  };
+  onStop(stop);
+  const guards = [...callLog(), ...(audit === undefined ? [] : [audit])];
+  server = await startEngine({ ...options, guards, observation, onEvent }).catch(fail);
+  if (audit !== undefined) audit.port = server.port;
+  news = new PeerNews(server.port.monitor, realClock, onEvent);
+  site?.show(server.port.monitor);
+  api?.open(server.port);
+  tellServiceManager("READY=1", say);
+  void allowHeapGrowth();
+  if (http !== undefined) say(whereText(http, options.certs?.directory, api !== undefined));
+  if (!rpcbind || isStopping) return;
+  await listing.begin(server.port.address!).catch(async (error: unknown) => {
+    isStopping = true;
+    await server.stop().catch(fail);
+    fail(error);
+  });
+}
+
+function observationAndLog(
+  options: EngineOptions,
+  format: LogFormat,
+): { observation: Observation; log: ServerLog } {
+  const observation = newObservation((call) =>
+    log.say({ text: describeSlowCall(call), event: "slowCall", isPrivate: true }),
+  );
+  const server = "id" in options ? (options.isIdAutomatic ? null : options.id) : 0;
+  const log = new ServerLog(server, format, realClock, sayLine, observation.journal);
+  return { observation, log };
+}
+
+function openAudit(path: string | undefined, log: ServerLog): Audit | undefined {
+  if (path === undefined) return undefined;
+  try {
+    return new Audit(path, (text) => log.say({ text, severity: KvSeverity.KV_ERROR, event: "audit" }));
+  } catch (error) {
+    throw new KvServerError(
+      "USAGE",
+      `--audit=${path} cannot be opened: ${describeSystemError(error)}`,
+      error,
+    );
+  }
+}
+
+async function startEngine(options: KvServerOptions | EtcdGatewayOptions): Promise<KvServer | EtcdGateway> {
+  if (!("etcd" in options)) return KvServer.start(options);
+  const { EtcdGateway } = await import("../../kv/etcd/gateway.ts");
+  return EtcdGateway.start(options);
+}
