@@ -29,7 +29,7 @@ export async function ask(path, query = {}, request = {}) {
   ]);
   const response = await fetch(url, { ...request, signal }).catch(() => {
     const doubt = request.method === undefined ? "" : "; the change may or may not have been made";
-    throw new Refusal("UNAVAILABLE", `the server does not answer${doubt}`);
+    throw new Refusal("UNAVAILABLE", `the server is not responding${doubt}`);
   });
   if (response.ok) return response.json();
   const isProblem = response.headers.get("content-type") === "application/problem+json";

@@ -6,14 +6,14 @@ import { nameOf, scale, time } from "./words.js";
 
 /** `top`: the minimum height of the scale. @type {readonly { figure: Figure, title: string, format: (value: number) => string, top: number }[]} */
 const CHARTS = [
-  { figure: "writes", title: "Writes a second", format: scale, top: 1 },
-  { figure: "reads", title: "Reads a second", format: scale, top: 1 },
+  { figure: "writes", title: "Writes per second", format: scale, top: 1 },
+  { figure: "reads", title: "Reads per second", format: scale, top: 1 },
   { figure: "writeMs", title: "Write latency, p99", format: time, top: 10 },
   { figure: "readMs", title: "Read latency, p99", format: time, top: 10 },
   { figure: "syncMs", title: "Disk sync latency, p99", format: time, top: 10 },
   {
     figure: "busy",
-    title: "How busy the server's thread is",
+    title: "Main thread utilization",
     format: (value) => `${Math.round(value * 100)} %`,
     top: 0.5,
   },

@@ -35,12 +35,12 @@ export async function drawLeases(signal) {
     .map(({ id, ttlMs, leftMs, keys }) => [id, span(ttlMs), span(leftMs), count(keys)]);
   const all =
     leases.length > LEASES_SHOWN || page?.cursor
-      ? "These are the first; kv_client lease list prints all."
+      ? "Only the first leases are shown. Run kv_client lease list to see all of them."
       : "";
   const none =
     page === undefined
       ? "Only administrators may list leases. Each key shows when it expires."
-      : "There is no lease.";
+      : "There are no leases.";
   draw("Leases", ["Lease", "Time to live", "Left", "Keys"], rows, rows.length === 0 ? none : all);
 }
 
@@ -57,8 +57,8 @@ export async function drawLocks(rights, signal) {
       lock.queue.map((/** @type {any} */ place, /** @type {number} */ at) => [
         at === 0 ? shown(field(lock, "name")) : "",
         at === 0
-          ? "holds it"
-          : `waits, no. ${at}${lock.more && at === lock.queue.length - 1 ? ", before more" : ""}`,
+          ? "holder"
+          : `waiter ${at}${lock.more && at === lock.queue.length - 1 ? " (more follow)" : ""}`,
         shown(field(place, "value")),
         String(place.ticket),
         span(place.leftMs),

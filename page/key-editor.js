@@ -51,7 +51,7 @@ export function editor({ key, value, modRevision, expires }, done) {
     const what =
       seen.modRevision === 0
         ? "the key exists"
-        : `somebody has ${now ? "changed" : "deleted"} the key meanwhile`;
+        : `another client has ${now ? "changed" : "deleted"} the key since you opened it`;
     seen = { key: target, modRevision: now?.modRevision ?? 0, expires: now?.lease !== undefined };
     save.textContent = "Save anyway";
     throw new Refusal("CONFLICT", `not saved: ${what}`);

@@ -38,8 +38,8 @@ export class KeyList {
     const rows = entries.map((/** @type {any} */ entry) => ({ ...entry, lease: entry.lease !== undefined }));
     const note =
       page === undefined
-        ? "You may not read all keys here. You have rights under:"
-        : rows.length === 0 && "No key begins so.";
+        ? "You do not have permission to read all of these keys. You can access these prefixes:"
+        : rows.length === 0 && "No keys have this prefix.";
     show("entries", [rows, prefix, chosen, note], () => [
       ...(note ? [element("li", { class: "faint" }, note)] : []),
       ...rows.map((/** @type {any} */ row) => this.row(row, chosen)),

@@ -110,7 +110,7 @@ export class KeyView {
     try {
       const request = { method: "DELETE", headers: { "if-match": `"${revision}"` } };
       if (!(await ask("keys/", { key }, request).catch(unless("CONFLICT"))))
-        alert("Not deleted: somebody has changed the key meanwhile.");
+        alert("Not deleted: another client has changed the key since you opened it.");
       this.redraw();
     } catch (error) {
       failure.replaceChildren(sentenceOf(error));
@@ -145,9 +145,7 @@ export class KeyView {
       this.redraw();
     };
     if (changes.length > this.changesWanted) return [...list, button("Older changes", more)];
-    return cutOff
-      ? [...list, element("small", {}, "If there were older changes, they are not known any more.")]
-      : list;
+    return cutOff ? [...list, element("small", {}, "Any older changes have been compacted.")] : list;
   }
 }
 

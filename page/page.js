@@ -46,8 +46,8 @@ function totalsOf({ charts, servers }) {
     rates = { writes: sum(now("writes")), reads: sum(now("reads")), writeMs: most(now("writeMs")) };
   }
   return [
-    { label: "Writes a second", value: rates === undefined ? "–" : count(rates.writes) },
-    { label: "Reads a second", value: rates === undefined ? "–" : count(rates.reads) },
+    { label: "Writes per second", value: rates === undefined ? "–" : count(rates.writes) },
+    { label: "Reads per second", value: rates === undefined ? "–" : count(rates.reads) },
     {
       label: "Write latency",
       value: rates === undefined || rates.writeMs === 0 ? "–" : time(rates.writeMs),
@@ -157,11 +157,11 @@ async function look() {
     document.body.classList.remove("lost");
   } catch (error) {
     const isSilent = error instanceof TypeError || error instanceof DOMException;
-    const why = isSilent ? "it does not answer" : String(error).replace(/^Error: /, "");
+    const why = isSilent ? "no response" : String(error).replace(/^Error: /, "");
     byId("health").className = "bad";
     document.body.classList.add("lost");
     document.title = "✕ Sundial";
-    const text = `The server that shows this page cannot be asked: ${why.trim()}. Below is the last known state; each other server that was started with --http shows the cluster, too.`;
+    const text = `Cannot reach the server of this page: ${why.trim()}. The last known state is shown below. Any other server that runs with --http also shows the cluster.`;
     show("verdict", text, () => [text]);
   }
   setTimeout(look, knownMs() === 0 ? FIRST_LOOKS_MS : LOOK_MS);

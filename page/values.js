@@ -64,6 +64,7 @@ export function differences(before, after) {
   const made = element("pre", {});
   for (const line of lines)
     made.append(element(line[0] === "+" ? "ins" : line[0] === "-" ? "del" : "span", {}, line));
-  if (lines.length === 0) made.append(before === after ? "The value is the same." : "Only spaces differ.");
+  if (lines.length === 0)
+    made.append(before === after ? "The value is the same." : "Only whitespace differs.");
   return made;
 }

@@ -60,7 +60,7 @@ func New(config Config) (*Client, error) {
 	config.Timeout = cmp.Or(config.Timeout, 10*time.Second)
 	config.TryTimeout = cmp.Or(config.TryTimeout, 3500*time.Millisecond)
 	if len(config.Servers) == 0 || config.TryTimeout < 0 || config.Timeout < 0 || config.Timeout > 4*time.Minute {
-		return nil, fmt.Errorf("%w: it takes at least one server, and time-outs of up to 4 minutes", ErrInvalid)
+		return nil, fmt.Errorf("%w: at least one server is required, and timeouts must be between 0 and 4 minutes", ErrInvalid)
 	}
 	for _, address := range config.Servers {
 		if _, port, _ := oncrpc.SplitAddress(address); port == "" && !strings.HasPrefix(address, "unix:") {
@@ -148,7 +148,7 @@ func (c *Client) putLeased(ctx context.Context, key string, value []byte, o putO
 	if o.ttl == nil {
 		put.Lease = o.lease.ID
 	} else if o.lease != nil {
-		return 0, fmt.Errorf("%w: a lease or a TTL, not both", ErrInvalid)
+		return 0, fmt.Errorf("%w: a lease and a TTL cannot be combined", ErrInvalid)
 	} else if put.Lease, err = c.grant(ctx, time.Duration(*o.ttl), true); err != nil {
 		return 0, err
 	}

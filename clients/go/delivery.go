@@ -30,7 +30,7 @@ var (
 		ErrOtherCluster, oncrpc.ErrTLSFailed, oncrpc.ErrBadReply, oncrpc.ErrTooLarge, oncrpc.ErrProgUnavail,
 		oncrpc.ErrProgMismatch, oncrpc.ErrProcUnavail, oncrpc.ErrGarbageArgs, oncrpc.ErrRPCMismatch, oncrpc.ErrAuthFailed,
 	}, denials...)
-	errLasting = fmt.Errorf("%w: no server takes the call", ErrUnavailable)
+	errLasting = fmt.Errorf("%w: no server is available", ErrUnavailable)
 )
 
 type method[Args, Res any] func(wire.KvV1Client, context.Context, Args) (Res, error)
@@ -194,7 +194,7 @@ func (d *delivery) noAnswer(ctx context.Context) error {
 	case d.failedBy(oncrpc.ErrAuthBadCred) > 0:
 		err = fmt.Errorf("%w: the certificate was revoked", ErrDenied)
 	case d.failedBy(oncrpc.ErrAuthTooWeak) > 0:
-		err = fmt.Errorf("%w: the caller has no right to this call, or the servers want a certificate", ErrDenied)
+		err = fmt.Errorf("%w: permission denied, or the servers require a client certificate", ErrDenied)
 	case d.failedBy(oncrpc.ErrTooLarge) > 0:
 		err = ErrTooLarge
 	case d.failedBy(ErrOtherCluster) > 0 && d.failedBy(ErrUnavailable) == 0:
@@ -202,7 +202,7 @@ func (d *delivery) noAnswer(ctx context.Context) error {
 	case d.failedBy(lasting...) == len(d.failures):
 		err = errLasting
 	default:
-		err = fmt.Errorf("%w: no answer in time", ErrUnavailable)
+		err = fmt.Errorf("%w: timed out waiting for a response", ErrUnavailable)
 	}
 	if ended != nil {
 		err = fmt.Errorf("%w: %w", err, ended)

@@ -42,7 +42,7 @@ func (e *ConflictError) Unwrap() error { return ErrConflict }
 
 func (e *ConflictError) Error() string {
 	if e.Failed != nil {
-		return "CONFLICT: the checks of no branch hold"
+		return "CONFLICT: the checks failed in every branch of the transaction"
 	}
 	return fmt.Sprintf("CONFLICT: the key has revision %d", e.ModRevision)
 }
@@ -63,7 +63,7 @@ func (a answer) err() error {
 	if strings.HasPrefix(a.message, "history was compacted") {
 		code = ErrCompacted
 	}
-	return fmt.Errorf("%w: %s", code, cmp.Or(a.message, "the servers refuse the call"))
+	return fmt.Errorf("%w: %s", code, cmp.Or(a.message, "the server rejected the request"))
 }
 
 func answerOf(res any) answer {

@@ -96,7 +96,7 @@ func (k *kept) renew(renew renewal) {
 		// If a server hangs, there must be time to ask another one.
 		ttl, err := renew(k.ctx, limits{try: k.ttl / 5})
 		if errors.Is(err, ErrLost) {
-			k.lose("the servers do not know it any more")
+			k.lose("it has expired or was revoked")
 		} else if err != nil {
 			sleep(k.ctx, pause)
 		} else if k.left() > 0 {

@@ -95,7 +95,7 @@ func (c *Client) connect(ctx context.Context, s *server) (*oncrpc.Conn, error) {
 	}
 	res, err := wire.KvV1Client{RPC: conn}.Status(ctx)
 	if err == nil && res.Header.Cluster == 0 {
-		err = fmt.Errorf("%w: the server belongs to no cluster yet", ErrUnavailable)
+		err = fmt.Errorf("%w: the server has not joined a cluster yet", ErrUnavailable)
 	} else if err == nil {
 		err = c.requireCluster(res.Header.Cluster)
 	}
@@ -114,7 +114,7 @@ func (c *Client) requireCluster(cluster uint64) error {
 	if cluster == 0 || c.cluster.CompareAndSwap(0, cluster) || c.cluster.Load() == cluster {
 		return nil
 	}
-	return fmt.Errorf("%w: it belongs to another cluster than before; a new client would go there", ErrOtherCluster)
+	return fmt.Errorf("%w: the server's cluster id has changed; create a new client to use that cluster", ErrOtherCluster)
 }
 
 // tlsConfig reads the files that kv_client cert client makes, or those of a Kubernetes secret.

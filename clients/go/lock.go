@@ -140,7 +140,7 @@ func (c *Client) Holders(ctx context.Context, name string) iter.Seq2[*Pair, erro
 func (c *Client) requirePlace(ctx context.Context, key string) error {
 	done, err := outlast(ctx, c, func() (Done, error) { return c.Txn(ctx, If(Exists(key), HasLease(key, nil)), Do()) })
 	if err == nil && done.Branch == 0 {
-		return fmt.Errorf("%w: %q is no place in the queue of a lock", ErrInvalid, key)
+		return fmt.Errorf("%w: %q is not an entry in a lock's queue", ErrInvalid, key)
 	}
 	return err
 }

@@ -44,7 +44,7 @@ func (c *Client) Txn(ctx context.Context, branches ...Branch) (Done, error) {
 	done := *res.Result.Ok
 	if ops := branches[done.Branch].Ops; len(done.Results) < len(ops) {
 		if slices.ContainsFunc(ops, func(op Op) bool { return op.Kind != wire.KV_OP_PUT }) {
-			return Done{}, fmt.Errorf("%w: carried out at revision %d, but its results are lost", ErrUncertain, done.Revision)
+			return Done{}, fmt.Errorf("%w: the transaction was applied at revision %d, but its results are lost", ErrUncertain, done.Revision)
 		}
 		done.Results = make([]wire.KvOpResult, len(ops))
 	}

@@ -93,7 +93,7 @@ func (w *watch) begin(o WatchOptions) error {
 	case w.span.End != "" && w.span.Start >= w.span.End:
 		return fmt.Errorf("%w: the end of the span must come after its start", ErrInvalid)
 	case o.From != 0 && (o.After != "" || o.WithState):
-		return fmt.Errorf("%w: From does not go with After or WithState", ErrInvalid)
+		return fmt.Errorf("%w: From cannot be combined with After or WithState", ErrInvalid)
 	case match != nil:
 		// The pattern lets only numbers pass that fit.
 		w.cluster, _ = strconv.ParseUint(match[1], 16, 64)
@@ -103,7 +103,7 @@ func (w *watch) begin(o WatchOptions) error {
 			w.next++
 		}
 	case o.After != "":
-		return fmt.Errorf("%w: %q is not a position that a watch has given", ErrInvalid, o.After)
+		return fmt.Errorf("%w: After must be a position returned by a watch; got %q", ErrInvalid, o.After)
 	case o.WithState:
 		w.part = "s"
 	default:

@@ -40,4 +40,4 @@ export class KvServerError extends Error {
  * forgotten votes and entries that it has promised to keep.
  */
 export const DAMAGE_ADVICE =
-  "restore the data directory from a copy made after this server last ran; without one replace it (kv_client member remove, then member add) or, if it was alone, start again from a backup (--restore)";
+  "restore the data directory from a copy made after this server last ran. If there is no such copy, replace the server (kv_client member remove, then member add), or restore a single-server cluster from a backup (--restore)";

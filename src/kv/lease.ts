@@ -31,7 +31,7 @@ export function unfitGrant({ lease, ttlMs }: KvLeaseGrantArgs): Problem | undefi
 }
 
 export function unfitLeases({ leases }: KvLeaseRenewArgs | KvLeaseRevokeArgs): Problem | undefined {
-  if (leases.length === 0) return refusal(KvStatus.KV_INVALID, "name at least one lease");
+  if (leases.length === 0) return refusal(KvStatus.KV_INVALID, "at least one lease is required");
   for (const lease of leases) {
     const problem = unfitId(lease);
     if (problem !== undefined) return problem;
@@ -40,14 +40,11 @@ export function unfitLeases({ leases }: KvLeaseRenewArgs | KvLeaseRevokeArgs): P
 }
 
 export function unfitLock({ name, value, ttlMs }: KvLockArgs, { valueBytes }: KvLimits): Problem | undefined {
-  if (name.length === 0) return refusal(KvStatus.KV_INVALID, "the name of a lock has at least one byte");
+  if (name.length === 0) return refusal(KvStatus.KV_INVALID, "a lock name must not be empty");
   if (name.length > LOCK_NAME_MAX)
-    return refusal(KvStatus.KV_INVALID, `the name of a lock has ${LOCK_NAME_MAX} bytes at most`);
+    return refusal(KvStatus.KV_INVALID, `a lock name can have at most ${LOCK_NAME_MAX} bytes`);
   if (value.length > valueBytes)
-    return refusal(
-      KvStatus.KV_TOO_LARGE,
-      `the value has ${value.length} bytes; this server takes ${valueBytes}`,
-    );
+    return refusal(KvStatus.KV_TOO_LARGE, `the value has ${value.length} bytes; the limit is ${valueBytes}`);
   return unfitTtl(ttlMs);
 }
 
@@ -81,7 +78,7 @@ function unfitId(lease: Uint8Array): Problem | undefined {
 
 function unfitTtl(ttlMs: number): Problem | undefined {
   if (ttlMs >= KV_LEASE_MIN_MS && ttlMs <= KV_LEASE_MAX_MS) return undefined;
-  return refusal(KvStatus.KV_INVALID, "the time of a lease or a lock is 2 seconds to 30 days");
+  return refusal(KvStatus.KV_INVALID, "the TTL of a lease or lock must be between 2 seconds and 30 days");
 }
 
 export function strangerIn(queue: Uint8Array, key: Uint8Array): string {
@@ -104,6 +101,6 @@ export function amongPlaces(place: Uint8Array): Problem {
   const name = JSON.stringify(Buffer.from(lockOf(place).subarray(0, 100)).toString());
   return refusal(
     KvStatus.KV_INVALID,
-    `the lock ${name} keeps its places where the numbered keys would be: give the queue or the lock another name`,
+    `the numbered keys would collide with the queue of the lock ${name}; use another name for the queue or the lock`,
   );
 }

@@ -177,12 +177,12 @@ const forWriters = (): Touched => ({ forWriters: true });
 const cluster = (): Touched => ({ cluster: true });
 
 const emptyKey = ({ key }: Keyed): Problem | undefined =>
-  key.length === 0 ? refusal(KvStatus.KV_INVALID, "a key has at least one byte") : undefined;
+  key.length === 0 ? refusal(KvStatus.KV_INVALID, "a key must not be empty") : undefined;
 
 function unfitPair(args: ArgsOf<"put">, { valueBytes }: KvLimits): Problem | undefined {
   const { length } = args.value;
   if (length <= valueBytes || args.key.length === 0) return emptyKey(args);
-  return refusal(KvStatus.KV_TOO_LARGE, `the value has ${length} bytes; this server takes ${valueBytes}`);
+  return refusal(KvStatus.KV_TOO_LARGE, `the value has ${length} bytes; the limit is ${valueBytes}`);
 }
 
 /** All settings, in display order. */
@@ -195,9 +195,9 @@ export const SETTINGS: readonly number[] = [
 
 function unfitSetting({ changes }: ArgsOf<"changeSettings">): Problem | undefined {
   for (const { name, limit } of changes) {
-    if (!SETTINGS.includes(name)) return refusal(KvStatus.KV_INVALID, `there is no setting ${name}`);
+    if (!SETTINGS.includes(name)) return refusal(KvStatus.KV_INVALID, `unknown setting ${name}`);
     if (name === KV_HISTORY_MS && limit > 0 && limit < KV_SESSION_MIN_MS)
-      return refusal(KvStatus.KV_INVALID, "history can only be limited to 5 minutes or more");
+      return refusal(KvStatus.KV_INVALID, "the history retention time must be at least 5 minutes");
   }
   return undefined;
 }
@@ -209,10 +209,12 @@ function unfitRights({ granted, revoked }: ArgsOf<"changeAccess">): Problem | un
     const invalid = (message: string): Problem => refusal(KvStatus.KV_INVALID, message);
     const isCertificate = /^cert:(0|[1-9A-F][0-9A-F]*)$/.test(who) && denied && may === MAY;
     if (!/^(user|group):./s.test(who) && !isCertificate)
-      return invalid(`write user:NAME or group:NAME instead of "${who}"`);
-    if (may === 0 || (may & ~MAY) !== 0) return invalid("there is no such right");
+      return invalid(`expected user:NAME or group:NAME; got "${who}"`);
+    if (may === 0 || (may & ~MAY) !== 0) return invalid("unknown permission");
     if ((may & KV_MAY_ADMINISTER) !== 0 && start.length + end.length > 0)
-      return invalid("who administers does so for the whole cluster, not for some keys");
+      return invalid(
+        "the admin permission applies to the whole cluster and cannot be limited to a key range",
+      );
   }
   return undefined;
 }
@@ -222,17 +224,22 @@ const waitMs = ({ waitMs }: { readonly waitMs: number }): number => Math.min(wai
 const WATCH_FLAGS = KV_WATCH_NO_PUTS | KV_WATCH_NO_DELETES | KV_WATCH_NO_VALUES | KV_WATCH_PREVIOUS;
 
 function unfitWatch({ spans, flags }: ArgsOf<"watch">): Problem | undefined {
-  if (spans.length === 0) return refusal(KvStatus.KV_INVALID, "name at least one span to watch");
+  if (spans.length === 0) return refusal(KvStatus.KV_INVALID, "a watch needs at least one key range");
   return unknownFlags(flags & ~WATCH_FLAGS);
 }
 
 function unknownFlags(flags: number): Problem | undefined {
   if (flags === 0) return undefined;
-  return refusal(KvStatus.KV_INVALID, "this server knows only some of these flags; a newer one may know all");
+  return refusal(
+    KvStatus.KV_INVALID,
+    "this server does not support all of these flags; it may need an upgrade",
+  );
 }
 
 function unfitList({ separator }: { readonly separator: number }): Problem | undefined {
-  return separator <= 0xff ? undefined : refusal(KvStatus.KV_INVALID, "the separator is one byte, 0 to 255");
+  return separator <= 0xff
+    ? undefined
+    : refusal(KvStatus.KV_INVALID, "the separator must be one byte (0 to 255)");
 }
 
 const ENTRY_FLAGS = KV_WITH_VALUES | KV_WITH_LEASE_NAMES | KV_BY_LEVEL | KV_BACKWARDS;
@@ -269,7 +276,7 @@ export const PROCEDURES: {
     again: "sameEnd",
     since: COMPACTION_LEVEL,
     problem: ({ revision }) =>
-      revision === 0 ? refusal(KvStatus.KV_INVALID, "the first revision is 1") : undefined,
+      revision === 0 ? refusal(KvStatus.KV_INVALID, "the revision must be at least 1") : undefined,
   },
   snapshotHistory: { call: KV_SNAPSHOT_HISTORY, route: "here", touches: readsAll, again: "nothing" },
   settings: { call: KV_SETTINGS, route: "read", touches: nothing, again: "nothing" },

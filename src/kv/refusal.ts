@@ -32,29 +32,29 @@ export function statusText(status: KvStatus): string {
     case KvStatus.KV_CONFLICT:
       return "the key has changed: the condition of the write does not hold";
     case KvStatus.KV_INVALID:
-      return "the arguments make no sense";
+      return "invalid arguments";
     case KvStatus.KV_TOO_LARGE:
-      return "more than this server is set to take";
+      return "the request exceeds this server's size limit";
     case KvStatus.KV_NO_SPACE:
-      return "the disk is full; nothing was written, reads go on; make room on the servers' disks";
+      return "the disk is full; nothing was written, but reads still work; free some space on the servers' disks";
     case KvStatus.KV_BUSY:
-      return "too much is under way; try again a little later";
+      return "too many requests are in progress; retry later";
     case KvStatus.KV_UNAVAILABLE:
       return "no majority of the servers can be reached";
     case KvStatus.KV_UNCERTAIN:
-      return "no answer in time: the write may or may not have been applied; ask again with the same session and sequence";
+      return "timed out: the write may or may not have been applied; retry with the same session and sequence";
     case KvStatus.KV_SESSION_EXPIRED:
-      return "the session is not known any more; draw a new one";
+      return "the session has expired; start a new session";
     case KvStatus.KV_SEQUENCE_OLD:
-      return "the session has gone on to a higher sequence";
+      return "the session has already used a higher sequence number";
     case KvStatus.KV_FUTURE_REVISION:
       return "the store has not reached that revision";
     case KvStatus.KV_UNSAFE:
-      return "the change could cost the cluster its majority";
+      return "the change could leave the cluster without a quorum";
     case KvStatus.KV_COMPACTED:
       return `${HISTORY_COMPACTED}: that revision cannot be read any more`;
     case KvStatus.KV_GONE:
-      return "there is no such lease, or it has ended";
+      return "there is no such lease; it may have expired or been revoked";
     case KvStatus.KV_OTHER_CLUSTER:
       return "this server belongs to another cluster";
   }

@@ -59,7 +59,7 @@ const MEMBERS: readonly Member[] = ["key", "end", "value", "number", "lease"];
 
 export function unfitTransaction({ branches }: KvTxnArgs, { valueBytes }: KvLimits): Problem | undefined {
   if (branches.length === 0 || branches.length > KV_BRANCHES_MAX)
-    return refusal(KvStatus.KV_INVALID, `a transaction has 1 to ${KV_BRANCHES_MAX} branches`);
+    return refusal(KvStatus.KV_INVALID, `a transaction must have 1 to ${KV_BRANCHES_MAX} branches`);
   let checks = 0;
   let ops = 0;
   for (const [number, branch] of branches.entries()) {
@@ -76,14 +76,14 @@ export function unfitTransaction({ branches }: KvTxnArgs, { valueBytes }: KvLimi
       if (length > valueBytes)
         return refusal(
           KvStatus.KV_TOO_LARGE,
-          `operation ${at} of branch ${number}: the value has ${length} bytes; this server takes ${valueBytes}`,
+          `operation ${at} of branch ${number}: the value has ${length} bytes; the limit is ${valueBytes}`,
         );
     }
   }
   if (Math.max(checks, ops) <= KV_OPS_MAX) return undefined;
   return refusal(
     KvStatus.KV_TOO_LARGE,
-    `a transaction has ${KV_OPS_MAX} operations at most, and as many checks`,
+    `a transaction can have at most ${KV_OPS_MAX} operations and ${KV_OPS_MAX} checks`,
   );
 }
 
@@ -99,27 +99,27 @@ function unfitCheck(check: KvCheck): string | undefined {
 function unfitLease({ relation, value }: KvCheck): string | undefined {
   if (relation !== KvRelation.KV_EQUAL && relation !== KvRelation.KV_NOT_EQUAL)
     return "leases can only be compared as equal or not equal";
-  return value.length === 0 || value.length === LEASE_BYTES ? undefined : "a lease has eight bytes";
+  return value.length === 0 || value.length === LEASE_BYTES ? undefined : "a lease id must have eight bytes";
 }
 
 function unfitOp(op: KvOp): string | undefined {
   const { kind, end, number } = op;
-  if (kind === KvOpKind.KV_OP_NONE) return "it has no kind";
+  if (kind === KvOpKind.KV_OP_NONE) return "its kind is not set";
   const members = OF_OPS[kind];
   const problem = unfitMembers(op, members);
   if (problem !== undefined) return problem;
   if (kind === KvOpKind.KV_OP_PUT_NUMBERED && op.key.length > KV_KEY_MAX - NUMBER_DIGITS)
-    return "there is no room for a number in the key";
+    return "the key is too long to append a number";
   if (!isOfSpan(members)) return unfitKey(op);
   if (number < 0) return "the number of keys cannot be negative";
   return kind === KvOpKind.KV_OP_DELETE_SPAN && end.length === 0
-    ? "name the end of the keys that are to be deleted"
+    ? "a range deletion needs an end key"
     : undefined;
 }
 
 function unfitMembers(item: Members, members: readonly Member[]): string | undefined {
   const unused = MEMBERS.find((member) => !members.includes(member) && !isEmpty(item, member));
-  return unused === undefined ? undefined : `there is no use for its ${unused}`;
+  return unused === undefined ? undefined : `its ${unused} is not used and must be left empty`;
 }
 
 function isEmpty(item: Members, member: Member): boolean {
@@ -134,7 +134,7 @@ function isOfSpan(members: readonly Member[]): boolean {
 }
 
 function unfitKey({ key }: Members): string | undefined {
-  return key.length === 0 ? "a key has at least one byte" : undefined;
+  return key.length === 0 ? "a key must not be empty" : undefined;
 }
 
 function invalid(message: string): Problem {

@@ -45,7 +45,7 @@ export async function serveNfs(files: FileSystem, options: NfsServerOptions = {}
   const { host = "127.0.0.1", port = 0, admit, onError = warn, ...unknown } = options;
   refuseOptions(unknown);
   if (admit === undefined && !isLoopbackHost(host))
-    throw new TypeError(`host ${host}: say by admit who may connect`);
+    throw new TypeError(`listening on host ${host} requires the admit option, which decides who may connect`);
   const admitted = new WeakMap<object, Promise<boolean>>();
   // Handles can be guessed, so each connection is judged, and not only those that call MOUNT.
   const guard: Interceptor = async (call, next) => {
@@ -88,5 +88,5 @@ function warn(error: unknown): void {
 /** @param unknown  what is left of options when the known ones are taken out */
 export function refuseOptions(unknown: object): void {
   const [name] = Object.keys(unknown);
-  if (name !== undefined) throw new TypeError(`there is no option ${name}`);
+  if (name !== undefined) throw new TypeError(`unknown option ${name}`);
 }

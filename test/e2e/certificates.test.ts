@@ -159,7 +159,7 @@ async function refusesPlainText({ port }: RealServer): Promise<void> {
   assert.is(await denial(new RpcClient(tcpTransport(at))), AuthStat.AUTH_TOOWEAK);
   const { code, stderr } = await run([process.execPath, KV_CLIENT, `--server=localhost:${port}`, "get", "a"]);
   assert.is(code, 3);
-  assert.match(stderr, /takes no calls in plain text: it wants a certificate \(--certs\)\)\n$/);
+  assert.match(stderr, /requires TLS.*--certs/);
 }
 
 /** What servers ask of each other would tell a user all, and let one vote. */
@@ -247,8 +247,8 @@ async function letsInWhoHasRights(cluster: RealCluster, home: Home, alice: strin
   assert.match(await as(bob, "put", "app/x", "no-one-else's-business"), /^OK/);
   assert.match(await as(alice, "access", "grant", "user:bob", "read", "app/"), /^4: .*grant admin to a user/);
   assert.is(await as(alice, "access", "grant", "user:alice", "admin"), "user:alice may admin");
-  assert.match(await as(bob, "get", "app/x"), /^4: kv_client: denied: it takes the right to read "app\/x"/);
-  assert.match(await as(bob, "lease", "grant", "10s"), /^4: .*the right to write at least one key/);
+  assert.match(await as(bob, "get", "app/x"), /^4: kv_client: denied: .* read "app\/x"/);
+  assert.match(await as(bob, "lease", "grant", "10s"), /^4: .*write at least one key/);
   assert.match(await as(bob, "access", "grant", "user:bob", "admin"), /^4: .*administer the cluster/);
   assert.is(
     await as(alice, "access", "grant", "group:dev", "read,write", "app/"),

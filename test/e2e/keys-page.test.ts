@@ -57,7 +57,7 @@ testThatNeeds(
         await page.getByLabel("Value").fill("a\nb\nc");
         await kv.put("cfg/dos", "theirs", { keepLease: true });
         await press(page, "Save");
-        await page.getByText("somebody has changed the key meanwhile").waitFor();
+        await page.getByText("another client has changed the key since you opened it").waitFor();
         assert.is(await value("cfg/dos"), "theirs");
         await press(page, "Save anyway");
         await shown("a b c");
@@ -88,8 +88,8 @@ testThatNeeds(
         );
 
         await page.getByRole("link", { name: "Locks" }).click();
-        await page.getByRole("row", { name: /jobs holds it <img/ }).waitFor();
-        await page.getByRole("row", { name: /waits, no. 1 second/ }).waitFor();
+        await page.getByRole("row", { name: /jobs holder <img/ }).waitFor();
+        await page.getByRole("row", { name: /waiter 1 second/ }).waitFor();
         await page.getByRole("link", { name: "Leases" }).click();
         await page.getByRole("row", { name: /^[0-9a-f]{16} 10 min/ }).waitFor();
         assert.equal([await page.title(), await page.locator("main img").count()], ["Sundial", 0]);

@@ -18,7 +18,7 @@ import type { RealServer } from "../support/real-server.ts";
 
 const EXIT_DAMAGED = 6;
 const ADVICE =
-  "restore the data directory from a copy made after this server last ran; without one replace it (kv_client member remove, then member add) or, if it was alone, start again from a backup (--restore)";
+  "restore the data directory from a copy made after this server last ran. If there is no such copy, replace the server (kv_client member remove, then member add), or restore a single-server cluster from a backup (--restore)";
 
 /** Starts a server whose data are damaged. Returns what it says, once it has ended as it must. */
 async function refusal(server: RealServer): Promise<string> {

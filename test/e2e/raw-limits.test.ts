@@ -106,7 +106,7 @@ test("--max-value-bytes: a larger value is KV_TOO_LARGE, with what it may have i
     assert.is(await putStatus(peer, bytesOf(1), bytesOf(1001)), KvStatus.KV_TOO_LARGE);
     const { code, stderr } = await cluster.kvClient("put", "key", "x".repeat(1001));
     assert.is(code, 4);
-    assert.match(stderr, /refused: the value has 1001 bytes; this server takes 1000\n$/);
+    assert.match(stderr, /refused: the value has 1001 bytes; the limit is 1000\n$/);
   }));
 
 test("a key and a value at their limits fit into a record, in a put, a get and a range", () =>

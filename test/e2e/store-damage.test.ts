@@ -14,7 +14,7 @@ import type { RealServer } from "../support/real-server.ts";
 const EXIT_DAMAGED = 6;
 const KEYS = 300;
 const ADVICE =
-  "restore the data directory from a copy made after this server last ran; without one replace it (kv_client member remove, then member add) or, if it was alone, start again from a backup (--restore)";
+  "restore the data directory from a copy made after this server last ran. If there is no such copy, replace the server (kv_client member remove, then member add), or restore a single-server cluster from a backup (--restore)";
 
 const textOf = (key: number): string => `value ${key} `.repeat(20);
 

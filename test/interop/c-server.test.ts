@@ -122,7 +122,7 @@ testThatNeeds(lackOf(MISSING), "every arm of the unions of a C server's results 
     const conflict = await client.put(putArgs("a", "2", 7));
     assert.equal(conflict.result, { status: KvStatus.KV_CONFLICT, modRevision: 1 });
     const invalid = await client.put(putArgs("", "2"));
-    assert.equal(invalid.result, { status: KvStatus.KV_INVALID, message: "a key has at least one byte" });
+    assert.equal(invalid.result, { status: KvStatus.KV_INVALID, message: "a key must not be empty" });
     const missing = await client.get(getArgs("z"));
     assert.equal(missing.result, { status: KvStatus.KV_NOT_FOUND, message: "no such key" });
     const future = await client.replicas({ revision: 2, waitMs: 0 });

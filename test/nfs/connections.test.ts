@@ -81,12 +81,12 @@ test("what a file system throws that is no errno is reported, and the client is 
 test("an address that others reach needs admit, and a misspelled option is refused", async () => {
   assert.match(
     (await serveNfs(await inMemory(), { host: "0.0.0.0" }).catch(String)) as string,
-    "say by admit",
+    "admit option",
   );
   const misspelled: object = { readonly: true };
   assert.match(
     (await fromPromises(memfs().fs.promises, "/", misspelled).catch(String)) as string,
-    "no option readonly",
+    "option readonly",
   );
 });
 

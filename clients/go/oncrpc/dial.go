@@ -104,7 +104,7 @@ func startTLS(
 	config.MinVersion, config.NextProtos = tls.VersionTLS13, []string{alpn}
 	secured := tls.Client(socket, config)
 	if err = secured.Handshake(); err == nil && secured.ConnectionState().NegotiatedProtocol != alpn {
-		err = errors.New("the server does not name the ALPN sunrpc")
+		err = errors.New("the server did not negotiate the ALPN protocol sunrpc")
 	}
 	if err == nil && !config.InsecureSkipVerify {
 		// RFC 9289 §5.2.1 forbids wildcards.

@@ -85,7 +85,7 @@ func readRecord(in io.Reader, limit int) (record []byte, err error) {
 		word := binary.BigEndian.Uint32(mark)
 		start, length := len(record), int(word&^lastFragment)
 		if length > room-start {
-			return nil, &Error{ErrBadReply, true, fmt.Errorf("a record of more than %d bytes", limit)}
+			return nil, &Error{ErrBadReply, true, fmt.Errorf("the record exceeds the limit of %d bytes", limit)}
 		}
 		record = slices.Grow(record, length)[:start+length]
 		if _, err = io.ReadFull(in, record[start:]); err != nil || word&lastFragment != 0 {
@@ -109,7 +109,7 @@ func readHeader(r *xdr.Reader) (verifier string, err error) {
 			code = known
 		}
 		if code == ErrProgMismatch {
-			detail = fmt.Errorf("it has versions %d to %d", r.Uint32(), r.Uint32())
+			detail = fmt.Errorf("the server supports versions %d to %d", r.Uint32(), r.Uint32())
 		}
 	} else if isOfAuth := r.Bool(); !isOfAuth {
 		code = ErrRPCMismatch

@@ -28,7 +28,7 @@ func NewReader(data []byte) *Reader { return &Reader{rest: data} }
 // Has reports whether so many bytes are left, and fails if not.
 func (r *Reader) Has(count uint64, field string) bool {
 	if count > uint64(len(r.rest)) {
-		r.fail(ErrTruncated, "%s: the bytes end before the value does", field)
+		r.fail(ErrTruncated, "%s: unexpected end of data", field)
 	}
 	return r.err == nil
 }
@@ -72,7 +72,7 @@ func (r *Reader) Float64() float64 { return math.Float64frombits(r.Uint64()) }
 func (r *Reader) Bool() bool {
 	value := r.Uint32()
 	if value > 1 {
-		r.fail(ErrBadBool, "a bool is %d", value)
+		r.fail(ErrBadBool, "a bool must be 0 or 1; got %d", value)
 	}
 	return value == 1
 }

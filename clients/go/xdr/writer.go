@@ -45,7 +45,7 @@ func (w *Writer) Text(value string, limit uint32, field string) {
 // Chosen reports whether the arm of a union that its discriminant selects is there, and fails if not.
 func (w *Writer) Chosen(isThere bool, field string) bool {
 	if !isThere {
-		w.fail(ErrBadUnion, "%s is selected, and is nil", field)
+		w.fail(ErrBadUnion, "%s is the selected union arm, but is nil", field)
 	}
 	return isThere
 }
@@ -54,7 +54,7 @@ func (w *Writer) Chosen(isThere bool, field string) bool {
 func Within[T int32 | uint32](low, high T) func(*Writer, T) {
 	return func(w *Writer, value T) {
 		if value < low || value > high {
-			w.fail(ErrOutOfRange, "%d is not within %d to %d", value, low, high)
+			w.fail(ErrOutOfRange, "%d is outside the range %d to %d", value, low, high)
 		}
 		w.Uint32(uint32(value))
 	}
@@ -76,7 +76,7 @@ func WriteArray[T any](w *Writer, items []T, limit uint32, write func(*Writer, T
 
 func WriteFixedArray[T any](w *Writer, items []T, length uint32, write func(*Writer, T), field string) {
 	if uint64(len(items)) != uint64(length) {
-		w.fail(ErrBadLength, "%s: a length of %d instead of %d", field, len(items), length)
+		w.fail(ErrBadLength, "%s: the length is %d, but must be %d", field, len(items), length)
 	}
 	for _, item := range items {
 		write(w, item)

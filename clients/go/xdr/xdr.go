@@ -66,7 +66,7 @@ func (c *checks) fail(code Code, format string, args ...any) {
 
 func (c *checks) bounded(length, limit uint64, field string) bool {
 	if length > limit {
-		c.fail(ErrTooLong, "%s: a length of %d, and %d is the most", field, length, limit)
+		c.fail(ErrTooLong, "%s: the length %d exceeds the limit of %d", field, length, limit)
 	}
 	return c.err == nil
 }

@@ -94,7 +94,7 @@ class Client:
         """
         if lease is not None or ttl is not None:
             if lease is not None and ttl is not None:
-                raise ValueError("lease or ttl, not both")
+                raise ValueError("lease and ttl cannot be combined")
             put = op.put(key, value, lease=lease)
             if ttl is not None:
                 put = replace(put, lease=grant(self._servers, ttl, True, timeout))
@@ -131,13 +131,13 @@ class Client:
         args = kv.KvTxnArgs(b"", 0, [kv.KvBranch(list(one.when), list(one.then)) for one in branches])
         result = self._servers.write(KvV1Client.txn, args, timeout).result
         if result.failed is not None:
-            raise ConflictError("the checks of no branch hold", failed=result.failed)
+            raise ConflictError("the checks failed in every branch of the transaction", failed=result.failed)
         if (done := result.ok) is None:
             raise refusal(result)
         ops = args.branches[done.branch].ops
         if len(done.results) < len(ops):
             if any(one.kind != kv.KvOpKind.KV_OP_PUT for one in ops):
-                raise UncertainError(f"it was carried out at revision {done.revision}, but its results are lost")
+                raise UncertainError(f"the transaction was applied at revision {done.revision}, but its results are lost")
             done.results = [kv.KvOpResult([], False, 0) for _ in ops]
         return done
 
@@ -224,7 +224,7 @@ class Client:
         """A place has a lease. A numbered key, such as a job in a queue, looks the same otherwise."""
         is_permanent = Branch(when=[check.exists(key), check.has_lease(key, None)])
         if self._servers.outlast(lambda: self.txn(is_permanent, Branch())).branch == 0:
-            raise refusal(kv.KvLockResult(KvStatus.KV_INVALID, message=f"{key!r} is no place in the queue of a lock"))
+            raise refusal(kv.KvLockResult(KvStatus.KV_INVALID, message=f"{key!r} is not an entry in a lock's queue"))
 
 
 def _condition(if_revision: int | None) -> kv.KvCondition:

@@ -11,7 +11,7 @@ def to_bytes(value: Bytes) -> bytes:
         return value.encode()
     if isinstance(value, (bytes, bytearray, memoryview)):
         return bytes(value)
-    raise TypeError(f"keys and values are str or bytes, not {type(value).__name__}")
+    raise TypeError(f"keys and values must be str or bytes, not {type(value).__name__}")
 
 
 class Span:
@@ -34,7 +34,7 @@ class Span:
     def key(key: Bytes) -> Span:
         start = to_bytes(key)
         if not start:
-            raise ValueError("a key has at least 1 byte")
+            raise ValueError("a key must not be empty")
         return Span(start, start + b"\0") if len(start) < KV_KEY_MAX else Span.prefix(start)
 
 

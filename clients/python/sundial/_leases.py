@@ -115,7 +115,7 @@ class _Kept:
                 continue
             with self._guard:
                 if ttl == 0:
-                    self._end("the servers do not know it any more")
+                    self._end("it has expired or was revoked")
                 elif self.held:
                     self._since, self._ttl, renewed_at = since, ttl, at
 
@@ -187,7 +187,7 @@ def take_lease(servers: Servers, ttl: float, timeout: float | None) -> Lease:
 
 def take_lock(servers: Servers, name: bytes, value: bytes, ttl: float, wait: float) -> Lock:
     if not wait >= 0:
-        raise ValueError(f"wait is {wait}, which is less than 0")
+        raise ValueError(f"wait must not be negative; got {wait}")
     deadline = time.monotonic() + wait
     taken = TakenError(f"somebody else holds the lock {name!r}")
     args = kv.KvLockArgs(b"", 0, name, value, round(ttl * 1000), wait == 0)

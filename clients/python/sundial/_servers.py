@@ -55,7 +55,7 @@ _SESSION_LOST = (KvStatus.KV_SESSION_EXPIRED, KvStatus.KV_SEQUENCE_OLD)
 # These do not say what became of an earlier try.
 _UNSETTLED = (KvStatus.KV_TOO_LARGE, KvStatus.KV_NO_SPACE, *_SESSION_LOST)
 _DENIALS = {
-    "AUTH_TOOWEAK": "the caller has no right to this call, or the servers want a certificate (certs=)",
+    "AUTH_TOOWEAK": "permission denied, or the servers require a client certificate (certs=)",
     "AUTH_BADCRED": "the certificate was revoked",
 }
 _PASSING = {"CONNECT_FAILED", "CONNECTION_LOST", "TIMEOUT", "NOT_REGISTERED", "SYSTEM_ERR"}
@@ -77,7 +77,7 @@ def tls_context(directory: Path) -> ssl.SSLContext:
 
 def _checked(timeout: float) -> float:
     if not 0 < timeout <= _TIMEOUT_MAX:
-        raise ValueError(f"a timeout is above 0 and at most {_TIMEOUT_MAX} seconds, not {timeout}")
+        raise ValueError(f"a timeout must be greater than 0 and at most {_TIMEOUT_MAX} seconds; got {timeout}")
     return timeout
 
 
@@ -86,7 +86,7 @@ class Servers:
 
     def __init__(self, addresses: Sequence[str], certs: Path | None, timeout: float, try_timeout: float) -> None:
         if isinstance(addresses, str) or not addresses:
-            raise ValueError('servers is a list of at least one address, such as ["localhost:9001"]')
+            raise ValueError('servers must be a list of at least one address, such as ["localhost:9001"]')
         for address in addresses:
             if parse_address(address)[1] == 0 and not address.startswith("unix:"):
                 raise ValueError(f"{address!r} has no port")
@@ -228,7 +228,7 @@ class Servers:
             return refusal(KvTxnResult(KvStatus.KV_TOO_LARGE, message=why))
         if "OTHER_CLUSTER" in codes and not any(code.startswith("KV_") for code in codes):
             return OtherClusterError(why)
-        error = UnavailableError(f"no server takes the call ({why})")
+        error = UnavailableError(f"no server is available ({why})")
         error.is_lasting = codes.isdisjoint(_PASSING)
         return error
 
@@ -276,7 +276,7 @@ class Servers:
                     raise RpcError("CLOSED")
             cluster = KvV1Client(connection).status(deadline - time.monotonic()).header.cluster
             if cluster == 0:
-                raise RpcError("KV_UNAVAILABLE", "the server belongs to no cluster yet")
+                raise RpcError("KV_UNAVAILABLE", "the server has not joined a cluster yet")
             self._require_cluster(cluster)
             return connection
         except RpcError as error:
@@ -291,5 +291,5 @@ class Servers:
                 self.cluster = self.cluster or cluster
             if cluster != self.cluster:
                 raise RpcError(
-                    "OTHER_CLUSTER", "it belongs to another cluster than before; a new client would go there"
+                    "OTHER_CLUSTER", "the server's cluster id has changed, for example after a restore from a backup; create a new client to use that cluster"
                 )

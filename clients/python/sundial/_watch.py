@@ -54,14 +54,14 @@ class Watch:
         if end and start >= end:
             raise ValueError("the end of the span must come after its start")
         if from_revision and (after is not None or with_state):
-            raise ValueError("from_revision does not go with after or with_state")
+            raise ValueError("from_revision cannot be combined with after or with_state")
         self._servers, self._span, self._next = servers, span, from_revision
         self._spans = [kv.KvSpan(start, start if start and end == start + b"\0" else end)]
         # Where an earlier watch has stopped.
         self._cluster, self._revision, self._part, self._count = 0, 0, "s" if with_state else "", 0
         if after is not None:
             if (match := _POSITION.fullmatch(after.strip())) is None:
-                raise ValueError(f"after: {after!r} is not a position that a watch has given")
+                raise ValueError(f"after must be a position returned by a watch; got {after!r}")
             self._cluster, self._revision = int(match[1], 16), int(match[2])
             self._part, self._count = match[3] or "", int(match[4] or 0)
             self._next = self._revision + (self._part != "c")

@@ -134,7 +134,7 @@ class Connection:
         deadline = time.monotonic() + timeout
         length = _CALL.size - 4 + len(self._credential) + len(_AUTH_NONE) + len(args.data)
         if length > self._record_limit:
-            raise RpcError("TOO_LARGE", f"the call has {length} bytes, and {self._record_limit} is the most")
+            raise RpcError("TOO_LARGE", f"the call has {length} bytes; the limit is {self._record_limit}")
         if timeout <= 0 or not self._turn.acquire(timeout=timeout):
             raise RpcError("TIMEOUT", "nothing was sent")
         try:
@@ -174,7 +174,7 @@ class Connection:
             mark = int.from_bytes(self._take(4, deadline), "big")
             length, marks = mark & ~_LAST_FRAGMENT, marks + 4
             if marks + len(record) + length > self._record_limit:
-                raise RpcError("BAD_REPLY", f"a record of more than {self._record_limit} bytes", True)
+                raise RpcError("BAD_REPLY", f"the record exceeds the limit of {self._record_limit} bytes", True)
             record += self._take(length, deadline)
             if mark & _LAST_FRAGMENT:
                 return bytes(record)
@@ -204,7 +204,7 @@ class Connection:
             raise RpcError("BAD_REPLY", f"accept_stat is {stat}", True)
         if stat != 0:
             code = _ACCEPT_STATS[stat]
-            detail = f"it has versions {r.uint32()} to {r.uint32()}" if code == "PROG_MISMATCH" else ""
+            detail = f"the server supports versions {r.uint32()} to {r.uint32()}" if code == "PROG_MISMATCH" else ""
             raise RpcError(code, detail, code == "SYSTEM_ERR")
 
     def _start_tls(self, prog: int, vers: int, tls: ssl.SSLContext, host: str, deadline: float) -> None:

@@ -34,11 +34,11 @@ class XdrError(ValueError):
 
 
 def _truncated(field: str) -> XdrError:
-    return XdrError("XDR_TRUNCATED", f"{field}: the bytes end before the value does")
+    return XdrError("XDR_TRUNCATED", f"{field}: unexpected end of data")
 
 
 def _too_long(length: int, limit: int, field: str) -> XdrError:
-    return XdrError("XDR_TOO_LONG", f"{field}: a length of {length}, and {limit} is the most")
+    return XdrError("XDR_TOO_LONG", f"{field}: the length {length} exceeds the limit of {limit}")
 
 
 def _reads(kind: type[T], layout: str) -> Callable[[Reader], T]:
@@ -63,7 +63,7 @@ def _writes(kind: type[T], layout: str) -> Callable[[Writer, T], None]:
         try:
             w.data += pack(value)
         except (struct.error, OverflowError) as error:
-            raise XdrError("XDR_OUT_OF_RANGE", f"{value!r} is no such {kind.__name__}: {error}") from None
+            raise XdrError("XDR_OUT_OF_RANGE", f"{value!r} is not a valid {kind.__name__}: {error}") from None
 
     return write
 
@@ -90,7 +90,7 @@ class Reader:
     def boolean(self) -> bool:
         value = self.uint32()
         if value > 1:
-            raise XdrError("XDR_BAD_BOOL", f"a bool is {value}")
+            raise XdrError("XDR_BAD_BOOL", f"a bool must be 0 or 1; got {value}")
         return value == 1
 
     def quadruple(self) -> bytes:
@@ -151,7 +151,7 @@ class Writer:
 
     def boolean(self, value: bool) -> None:
         if value not in (False, True):
-            raise XdrError("XDR_BAD_BOOL", f"a bool is {value!r}")
+            raise XdrError("XDR_BAD_BOOL", f"expected a bool; got {value!r}")
         self.uint32(value)
 
     def quadruple(self, value: bytes) -> None:
@@ -189,7 +189,7 @@ class Writer:
 
 def _require_length(length: int, wanted: int, field: str) -> None:
     if length != wanted:
-        raise XdrError("XDR_BAD_LENGTH", f"{field}: a length of {length} instead of {wanted}")
+        raise XdrError("XDR_BAD_LENGTH", f"{field}: the length is {length}, but must be {wanted}")
 
 
 class Members(dict[int, E]):
@@ -221,7 +221,7 @@ def nested(read: Callable[[Reader], T]) -> Callable[[Reader], T]:
 def chosen(arm: T | None, field: str) -> T:
     """The arm of a union that its discriminant selects."""
     if arm is None:
-        raise XdrError("XDR_BAD_UNION", f"{field} is selected, and is None")
+        raise XdrError("XDR_BAD_UNION", f"{field} is the selected union arm, but is None")
     return arm
 
 
@@ -232,7 +232,7 @@ def no_arm(tag: int, union: str) -> XdrError:
 def within(value: int, low: int, high: int, field: str) -> int:
     """For an int that C keeps in a narrower type."""
     if not low <= value <= high:
-        raise XdrError("XDR_OUT_OF_RANGE", f"{field}: {value} is not within {low} to {high}")
+        raise XdrError("XDR_OUT_OF_RANGE", f"{field}: {value} is outside the range {low} to {high}")
     return value
 
 

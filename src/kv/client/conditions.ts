@@ -109,5 +109,5 @@ export class KvRangeCondition<Transaction> {
 /** @throws RangeError */
 export function wholeNumber(number: number): number {
   if (Number.isSafeInteger(number)) return number;
-  throw new ArgumentError(`${number} is not a whole number within 2^53`);
+  throw new ArgumentError(`expected a safe integer; got ${number}`);
 }

@@ -158,10 +158,10 @@ export class Endpoint {
  */
 export function endpointsOf(servers: readonly string[], world: ClientWorld): Endpoint[] {
   if (!Array.isArray(servers))
-    throw new TypeError(`servers: ${kindOf(servers)} is not an array, such as ["localhost:9001"]`);
-  if (servers.length === 0) throw new ArgumentError("servers: at least one is needed");
+    throw new TypeError(`servers must be an array, such as ["localhost:9001"]; got ${kindOf(servers)}`);
+  if (servers.length === 0) throw new ArgumentError("servers must contain at least one address");
   return servers.map((text: unknown) => {
     if (typeof text === "string") return new Endpoint(parseAddress(text), world);
-    throw new TypeError(`servers: ${kindOf(text)} is not a string, such as "localhost:9001"`);
+    throw new TypeError(`servers must contain strings, such as "localhost:9001"; got ${kindOf(text)}`);
   });
 }

@@ -112,7 +112,7 @@ export class KeepAlive {
       const validMs = await this.renew(timeoutMs, this.ended.signal);
       if (this.ended.signal.aborted || this.signal.aborted) return;
       if (validMs === undefined) {
-        this.lose("the servers do not know it any more");
+        this.lose("it has expired or was revoked");
         return;
       }
       this.since = since;

@@ -11,7 +11,7 @@ export type KvBytes = string | Uint8Array;
 /** @throws TypeError, KvLimitError */
 export function keyBytes(key: KvBytes): Uint8Array {
   const bytes = boundBytes("key", key);
-  if (bytes.length === 0) throw new KvLimitError("the key is empty; a key has at least 1 byte");
+  if (bytes.length === 0) throw new KvLimitError("the key is empty; a key must have at least 1 byte");
   return bytes;
 }
 
@@ -23,14 +23,14 @@ export function keyBytes(key: KvBytes): Uint8Array {
 export function boundBytes(name: string, key: KvBytes): Uint8Array {
   const bytes = toBytes(name, key);
   if (bytes.length <= KV_KEY_MAX) return bytes;
-  throw new KvLimitError(`the key has ${bytes.length} bytes; a key has at most ${KV_KEY_MAX}`);
+  throw new KvLimitError(`the key has ${bytes.length} bytes; the limit is ${KV_KEY_MAX}`);
 }
 
 /** @throws TypeError, KvLimitError */
 export function valueBytes(value: KvBytes): Uint8Array {
   const bytes = toBytes("value", value);
   if (bytes.length <= KV_VALUE_MAX) return bytes;
-  throw new KvLimitError(`the value has ${bytes.length} bytes; a value has at most ${KV_VALUE_MAX}`);
+  throw new KvLimitError(`the value has ${bytes.length} bytes; the limit is ${KV_VALUE_MAX}`);
 }
 
 /** The first key that can come after `key`; empty: there is none. */
@@ -47,7 +47,7 @@ export function keyAfter(key: Uint8Array): Uint8Array {
 export function toBytes(name: string, data: KvBytes): Uint8Array {
   if (typeof data === "string") return Buffer.from(data);
   if (isUint8Array(data)) return data;
-  throw new TypeError(`${name}: ${kindOf(data)} is neither a string nor a Uint8Array`);
+  throw new TypeError(`${name} must be a string or a Uint8Array; got ${kindOf(data)}`);
 }
 
 /** What a value is, for people: `undefined`, `a number`, `an Object`, `a Promise`. */

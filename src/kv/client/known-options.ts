@@ -51,9 +51,9 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   historyMs: ["historyage"],
 };
 
-const CONDITION = "this method takes no condition: use txn().if(…)";
+const CONDITION = "this method does not accept conditions; use txn().if(…)";
 const NO_CONDITIONS = { ifRevision: CONDITION, ifAbsent: CONDITION };
-const NO_KEY = { key: "a range is { prefix } or { start, end }" };
+const NO_KEY = { key: "specify a range as { prefix } or { start, end }" };
 
 /** The options of a method. */
 export class KnownOptions {
@@ -69,7 +69,9 @@ export class KnownOptions {
   /** @throws TypeError */
   check<Options extends object>(options: Options): Options {
     if (typeof options !== "object" || options === null || Symbol.iterator in options || "then" in options)
-      throw new TypeError(`options: ${kindOf(options)} is not an object such as { ${this.names[0]}: … }`);
+      throw new TypeError(
+        `options must be an object, such as { ${this.names[0]}: … }; got ${kindOf(options)}`,
+      );
     for (const name in options) {
       const value = options[name];
       const problem = value === undefined ? undefined : this.problemOf(name, value, options);
@@ -80,11 +82,13 @@ export class KnownOptions {
 
   private problemOf(name: string, value: unknown, options: object): string | undefined {
     if (this.names.includes(name))
-      return FLAGS.has(name) && value && value !== true ? `${kindOf(value)} is not true or false` : undefined;
+      return FLAGS.has(name) && value && value !== true
+        ? `must be true or false; got ${kindOf(value)}`
+        : undefined;
     // Beside the real option, a field that looks like it is the caller's own.
     const meant = this.names.find((known) => !(known in options) && isMeant(known, name));
-    if (meant !== undefined) return `there is no such option; did you mean ${meant}?`;
-    if (/^if[A-Z_]/.test(name) && this.names.includes("ifRevision")) return "there is no such condition";
+    if (meant !== undefined) return `unknown option; did you mean ${meant}?`;
+    if (/^if[A-Z_]/.test(name) && this.names.includes("ifRevision")) return "unknown condition";
     if (name === "key" && OF_SPANS.some((bound) => bound in options)) return undefined;
     return value === false
       ? undefined
@@ -125,18 +129,18 @@ export const OF_PUT: KnownOptions = new KnownOptions([
   ...OF_CALLS,
 ]);
 export const OF_DELETE: KnownOptions = new KnownOptions(["ifRevision", ...OF_CALLS], {
-  ifAbsent: "only a put can have that condition",
+  ifAbsent: "only put accepts this condition",
 });
 export const OF_TRANSACTION: KnownOptions = new KnownOptions(OF_CALLS, NO_CONDITIONS);
 export const OF_ADD: KnownOptions = new KnownOptions([...OF_CALLS, "ttlMs"], {
   ...NO_CONDITIONS,
-  lease: "only a put binds a key to a lease",
+  lease: "only put can attach a key to a lease",
 });
 /** Of what takes none. */
 export const OF_STEP: KnownOptions = new KnownOptions([], NO_CONDITIONS);
 export const OF_PUT_IN_TRANSACTION: KnownOptions = new KnownOptions(["lease", "keepLease"], {
   ...NO_CONDITIONS,
-  ttlMs: "a put in a transaction takes a lease: see leases.grant",
+  ttlMs: "not supported in a transaction; pass a lease from leases.grant instead",
 });
 export const OF_GET: KnownOptions = new KnownOptions(OF_READS);
 export const OF_RANGE: KnownOptions = new KnownOptions(
@@ -153,7 +157,7 @@ export const OF_SPAN: KnownOptions = new KnownOptions([...OF_SPANS, "limit"], NO
 export const OF_DELETED_SPAN: KnownOptions = new KnownOptions(OF_SPANS, {
   ...NO_KEY,
   ...NO_CONDITIONS,
-  limit: "all keys of the range would be deleted",
+  limit: "not supported; every key in the range would be deleted",
 });
 export const OF_WATCH: KnownOptions = new KnownOptions([
   ...OF_SPANS,

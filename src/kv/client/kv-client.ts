@@ -213,11 +213,11 @@ export class KvClient {
       ifAbsent,
       ifRevision = ifAbsent ? 0 : undefined,
     } = OF_PUT.check(options);
-    if (ifAbsent && ifRevision !== 0) throw new ArgumentError("ifAbsent: not together with ifRevision");
-    if (options instanceof KvLease) throw new TypeError("options: a lease is given as { lease }");
+    if (ifAbsent && ifRevision !== 0) throw new ArgumentError("ifAbsent cannot be combined with ifRevision");
+    if (options instanceof KvLease) throw new TypeError("options: pass a lease as { lease }");
     const limits = limitsOf(options);
     if (keepLease && (lease ?? ttlMs) !== undefined)
-      throw new ArgumentError("keepLease: not together with lease or ttlMs");
+      throw new ArgumentError("keepLease cannot be combined with lease or ttlMs");
     if (keepLease) return leasedPut(this.txn(limits), key, value, { keepLease }, ifRevision);
     const put = (own: KvLeaseId): Promise<KvPutOk> =>
       leasedPut(this.txn(limits), key, value, { lease: own }, ifRevision);
@@ -400,7 +400,8 @@ export class KvClient {
   /** On how many disks is `revision`? A write that was acknowledged is on a majority of them. */
   async replicas(revision: number, options: KvReplicasOptions = NO_OPTIONS): Promise<KvReplicasOk> {
     const waitMs = checkedInteger("waitMs", OF_REPLICAS.check(options).waitMs ?? 0);
-    if (waitMs > KV_WAIT_MAX_MS) throw new ArgumentError(`waitMs: ${waitMs} is more than ${KV_WAIT_MAX_MS}`);
+    if (waitMs > KV_WAIT_MAX_MS)
+      throw new ArgumentError(`waitMs must be at most ${KV_WAIT_MAX_MS}; got ${waitMs}`);
     const delivery = this.delivery(KV_REPLICAS, options, waitMs);
     const args = { revision: checkedInteger("revision", revision), waitMs };
     const { result } = await delivery.carryOut(KV_REPLICAS, args);
@@ -516,5 +517,5 @@ function checkedWatch(options: KvWatchOptions): KvWatchOptions {
 
 function checkedTimeout(timeoutMs: number): number {
   if (timeoutMs > 0 && timeoutMs <= TIMEOUT_MAX_MS) return timeoutMs;
-  throw new ArgumentError(`timeoutMs: ${timeoutMs} is not more than 0 and at most ${TIMEOUT_MAX_MS}`);
+  throw new ArgumentError(`timeoutMs must be greater than 0 and at most ${TIMEOUT_MAX_MS}; got ${timeoutMs}`);
 }

@@ -175,8 +175,9 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
     if (now === undefined) return;
     const hasSame = now.gapsUntil === gapsUntil || revision > Math.max(now.gapsUntil, gapsUntil);
     if (hasSame && knowsDeletions(missing, revision - 1, now)) return;
-    const problem = "another server had to go on with the snapshot, and has other parts of its history";
-    throw new KvUnavailableError(`${problem}: begin again`, []);
+    const problem =
+      "the snapshot download failed over to a server that has compacted its history differently";
+    throw new KvUnavailableError(`${problem}; start the download again`, []);
   }
 }
 
@@ -225,5 +226,8 @@ function isUnexplained(error: unknown): boolean {
 }
 
 function lostAgain(): KvUnavailableError {
-  return new KvUnavailableError("the servers lose the snapshot again and again", []);
+  return new KvUnavailableError(
+    "the servers repeatedly discarded the snapshot before the download finished",
+    [],
+  );
 }

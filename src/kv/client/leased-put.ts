@@ -54,7 +54,7 @@ export async function addExpiring(
 ): Promise<{ readonly revision: number; readonly results: readonly [number] }> {
   if (ttlMs === undefined) return kv.txn(options).add(key, number).commit();
   if (!(Number.isInteger(ttlMs) && ttlMs >= KV_LEASE_MIN_MS && ttlMs <= KV_LEASE_MAX_MS))
-    throw new ArgumentError(`ttlMs: ${ttlMs} is not from 2 seconds to 30 days`);
+    throw new ArgumentError(`ttlMs must be between 2 seconds and 30 days; got ${ttlMs}`);
   const added = await kv.txn(options).if(key).exists().add(key, number).else().commit();
   if (added.branch === 0) return added;
   return expiringPut(kv.leases, ttlMs, limitsOf(options), async (lease) => {

@@ -49,7 +49,8 @@ const RENEW_EVERY_MAX_MS = 60_000;
 /** @throws RangeError for a text that is not a lease id */
 export function leaseBytes(lease: KvLeaseId): Uint8Array {
   const id = typeof lease === "string" ? lease : lease.id;
-  if (!ID.test(id) || /^0+$/.test(id)) throw new ArgumentError(`lease: "${id}" is not 16 hex digits`);
+  if (!ID.test(id) || /^0+$/.test(id))
+    throw new ArgumentError(`lease must be 16 hex digits, not all zero; got "${id}"`);
   return Buffer.from(id, "hex");
 }
 

@@ -121,7 +121,7 @@ export class KvLock {
 /** Waits for the lock. @throws KvTakenError, and the errors of any call */
 export async function takeLock(parts: LockParts, name: KvBytes, options: KvLockOptions): Promise<KvLock> {
   const { ttlMs = DEFAULT_TTL_MS, waitMs = Number.POSITIVE_INFINITY, value = "" } = options;
-  if (!(waitMs >= 0)) throw new ArgumentError(`waitMs: ${waitMs} is less than 0`);
+  if (!(waitMs >= 0)) throw new ArgumentError(`waitMs must not be negative; got ${waitMs}`);
   const wanted = { name: keyBytes(name), value: valueBytes(value), ttlMs, onlyIfFree: waitMs === 0 };
   const endMs = parts.world.nowMs() + waitMs;
   const line = parts.lines.take();

@@ -14,8 +14,8 @@ export function missingRight<Args>({ proc }: Procedure<Args, unknown>, args: Arg
     ...(forWriters === true ? ["write at least one key"] : []),
     ...(cluster === true ? ["administer the cluster"] : []),
   ];
-  if (rights.length === 0) return "the server wants a certificate";
-  return `it takes the right to ${rights.join(" and to ")}; kv_client whoami shows your rights, kv_client access grants them`;
+  if (rights.length === 0) return "the server requires a client certificate";
+  return `this requires permission to ${rights.join(" and to ")}; kv_client whoami shows your permissions, and kv_client access grants them`;
 }
 
 function spansText(spans: NonNullable<Touched["reads"]>): string {

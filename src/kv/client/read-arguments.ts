@@ -21,7 +21,7 @@ export function consistencyOf({ serializable }: KvReadOptions): KvConsistency {
 /** As `idl/kv.x` has it, where 0 is as many as fit into an answer. */
 export function limitOf({ limit }: KvRangeOptions): number {
   if (limit === undefined) return 0;
-  if (limit === 0) throw new ArgumentError("limit: it must be at least 1");
+  if (limit === 0) throw new ArgumentError("limit must be at least 1; got 0");
   return Math.min(checkedInteger("limit", limit), KV_RANGE_MAX);
 }
 
@@ -29,12 +29,12 @@ export function boundsOf({ start, end, prefix }: KvRangeOptions): { start: Uint8
   if (prefix === undefined)
     return { start: boundBytes("start", start ?? ""), end: boundBytes("end", end ?? "") };
   if (start !== undefined || end !== undefined)
-    throw new ArgumentError("prefix: not together with start or end");
+    throw new ArgumentError("prefix cannot be combined with start or end");
   const first = boundBytes("prefix", prefix);
   return { start: first, end: endOfPrefix(first) };
 }
 
 export function checkedInteger(name: string, value: number): number {
   if (Number.isSafeInteger(value) && value >= 0) return value;
-  throw new ArgumentError(`${name}: ${value} is not an integer from 0 to 2^53 - 1`);
+  throw new ArgumentError(`${name} must be an integer from 0 to 2^53 - 1; got ${value}`);
 }

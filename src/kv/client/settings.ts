@@ -67,7 +67,9 @@ export function settingsArgs(wanted: KvSettingChanges): KvChangeSettingsArgs {
   const changes = NAMES.filter((name) => wanted[name] !== undefined).map((name) => {
     const limit = wanted[name]!;
     if (limit !== null && !(Number.isSafeInteger(limit) && limit > 0))
-      throw new ArgumentError(`${name}: ${limit} is not an integer from 1 to 2^53 - 1, or null for no limit`);
+      throw new ArgumentError(
+        `${name} must be an integer from 1 to 2^53 - 1, or null for no limit; got ${limit}`,
+      );
     return { name: SETTING_NUMBERS[name], limit: limit ?? 0 };
   });
   return { session: NO_SESSION, sequence: 0, changes };

@@ -100,9 +100,7 @@ export class KvTransaction<
     this.requireWhole();
     const { checks, steps } = this.branch;
     if (steps.length > 0)
-      throw new ArgumentError(
-        "if: conditions come before what is to be done; begin another branch with else()",
-      );
+      throw new ArgumentError("if: conditions must come before operations; start another branch with else()");
     const isKey = typeof what === "string" || ArrayBuffer.isView(what);
     const { start: key, end } = isKey ? { start: keyBytes(what), end: EMPTY } : boundsOf(OF_SPAN.check(what));
     const add = ({ field, relation, number, value }: Omit<KvCheck, "key" | "end">): this => {
@@ -129,7 +127,7 @@ export class KvTransaction<
   > {
     this.requireWhole();
     if (this.branch.checks.length === 0)
-      throw new ArgumentError("else: there is no condition before it, so it would never be done");
+      throw new ArgumentError("else: the previous branch has no condition, so this branch would never run");
     this.branches.push({ checks: [], ops: [], steps: [] });
     return this as never;
   }
@@ -240,7 +238,9 @@ function requireLimits(branches: readonly KvBranch[]): void {
   ];
   for (const [what, count, most] of limits)
     if (count > most)
-      throw new KvLimitError(`the transaction has ${count} ${what}; there may be ${most}: use several`);
+      throw new KvLimitError(
+        `the transaction has ${count} ${what}, but the limit is ${most}; split it into several transactions`,
+      );
 }
 
 /**
@@ -255,7 +255,7 @@ async function carryOut(send: SendTransaction, branches: readonly KvBranch[]): P
     kind === KvOpKind.KV_OP_PUT || kind === KvOpKind.KV_OP_PUT_KEEP_LEASE;
   if (ok.results.length === ops.length || ops.every(isPut)) return ok;
   throw new KvUncertainError(
-    `the transaction was carried out at revision ${ok.revision}; what it read is not known any more, since its first answer was lost, and history was compacted or has grown much since`,
+    `the transaction was applied at revision ${ok.revision}, but its results are unavailable: the first response was lost, and history was compacted or has grown too much since then`,
     [],
   );
 }
@@ -277,7 +277,7 @@ export function opOf(kind: KvOpKind, key: Uint8Array, value: Uint8Array = EMPTY)
 export function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, options: Binding): KvOp {
   const { lease, keepLease = false } = OF_PUT_IN_TRANSACTION.check(options);
   if (keepLease && (lease !== undefined || kind !== KvOpKind.KV_OP_PUT))
-    throw new ArgumentError("keepLease: not together with another lease, or for a new key");
+    throw new ArgumentError("keepLease cannot be combined with lease or used for a new key");
   const op = opOf(keepLease ? KvOpKind.KV_OP_PUT_KEEP_LEASE : kind, keyBytes(key), valueBytes(value));
   return lease === undefined ? op : { ...op, lease: leaseBytes(lease) };
 }

@@ -58,7 +58,7 @@ export interface TryFailure {
 }
 
 export const OTHER_CLUSTER =
-  "it belongs to another cluster than before, such as one that was restored from a backup; a new client would go there";
+  "the server's cluster id has changed, for example after a restore from a backup; create a new client to use that cluster";
 
 /** The server at this address belongs to another cluster than the one that this client has used. */
 export class OtherClusterError extends Error {
@@ -105,14 +105,14 @@ function isLasting(error: RpcError): boolean {
 function reasonOf(error: RpcError): string {
   if (error instanceof RpcTimeoutError) return `no reply within ${Math.round(error.timeoutMs)} ms`;
   if (error instanceof RpcCancelledError)
-    return "the server hangs: it accepts connections, and does not answer";
+    return "the server hangs: it accepts connections but does not respond";
   if (error instanceof RpcTransportError && error.cause instanceof RpcProtocolError) {
-    return `what answers there does not speak ONC RPC (${error.cause.message})`;
+    return `the service at this address does not speak ONC RPC (${error.cause.message})`;
   }
   if (error instanceof RpcTransportError && error.cause instanceof CertificateError)
     return error.cause.message;
   if (isOfRevoked(error)) return REVOKED;
-  if (isDenial(error)) return "the server takes no calls in plain text: it wants a certificate (--certs)";
+  if (isDenial(error)) return "the server requires TLS and a client certificate (--certs)";
   switch (error.code) {
     case "CONNECT_FAILED":
       return describeSystemError(error.cause);
@@ -121,17 +121,17 @@ function reasonOf(error: RpcError): string {
     case "CONNECTION_LOST":
       return `connection lost: ${describeSystemError(error.cause)}`;
     case "SEND_BUFFER_FULL":
-      return "the server does not read what was sent to it before";
+      return "the server is not reading the requests that were already sent";
     case "SYSTEM_ERR":
-      return "internal error of the server; its log says more";
+      return "internal server error; see the server's log";
     case "PROG_UNAVAIL":
-      return "the RPC server there does not serve the KV program";
+      return "the RPC server at this address does not serve the KV program";
     case "GARBAGE_ARGS":
-      return "the server does not understand this call: it may be too old for it";
+      return "the server could not decode this call; it may be too old";
     case "PROC_UNAVAIL":
       return "the server is too old for this call: upgrade it";
     case "PROG_MISMATCH":
-      return "the server there speaks another version of the KV program";
+      return "the server does not support this version of the KV program";
     default:
       return error.message;
   }

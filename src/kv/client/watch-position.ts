@@ -31,5 +31,5 @@ export function parsePosition(text: string): WatchPosition {
     count: count === undefined ? undefined : Number(count),
   };
   if (Number.isSafeInteger(position.cluster) && Number.isSafeInteger(position.revision + 1)) return position;
-  throw new ArgumentError(`after: ${JSON.stringify(text)} is not a position that a watch has given`);
+  throw new ArgumentError(`after must be a position returned by a watch; got ${JSON.stringify(text)}`);
 }

@@ -99,7 +99,7 @@ class Watch {
   constructor(parts: WatchParts, options: KvWatchOptions) {
     const { from, after, withState } = options;
     if (from !== undefined && (withState === true || after !== undefined))
-      throw new ArgumentError("from: not together with withState or after");
+      throw new ArgumentError("from cannot be combined with withState or after");
     this.parts = parts;
     this.limits = limitsOf(options);
     this.span = spanOf(options);
@@ -237,11 +237,11 @@ function spanOf({ key, ...bounds }: KvWatchOptions): KeySpan {
     const span = boundsOf(bounds);
     // On the wire that is a single key.
     if (span.end.length > 0 && Buffer.compare(span.start, span.end) >= 0)
-      throw new ArgumentError("end: must come after start");
+      throw new ArgumentError("end must come after start");
     return span;
   }
   if (bounds.prefix !== undefined || bounds.start !== undefined || bounds.end !== undefined)
-    throw new ArgumentError("key: not together with prefix, start or end");
+    throw new ArgumentError("key cannot be combined with prefix, start or end");
   const start = keyBytes(key);
   return { start, end: start };
 }

@@ -61,7 +61,7 @@ async function countReplicas(
   for (let pauseMs = REPLICAS_PAUSE_MS.least; ; pauseMs = Math.min(2 * pauseMs, REPLICAS_PAUSE_MS.most)) {
     const voters = (await members.look()).members.filter(({ seat }) => seat.standing === KvStanding.KV_VOTER);
     if (voters.length === 0)
-      throw new Refused(KvStatus.KV_UNAVAILABLE, "etcd does not say who its members are");
+      throw new Refused(KvStatus.KV_UNAVAILABLE, "etcd did not return its member list");
     const having = voters.filter(({ status }) => Number(status?.header?.revision ?? 0) >= revision).length;
     const mayGrow = having < voters.filter(({ seat }) => seat.reachable).length;
     // A revision that can be read is on a majority of the disks, whoever answers now.
@@ -78,7 +78,7 @@ function leftToEtcd(advice: string): () => Promise<never> {
 
 const snapshots = leftToEtcd("make backups with etcdctl snapshot save");
 const settings = leftToEtcd(
-  "history and quota are flags of etcd, --auto-compaction-retention and --quota-backend-bytes",
+  "set history and quota with etcd's --auto-compaction-retention and --quota-backend-bytes",
 );
 
 /** What is done with etcd's own tools. */

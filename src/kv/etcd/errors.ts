@@ -64,10 +64,10 @@ export function compactedAt(oldest: number): EtcdError {
 }
 
 export const ETCD_FULL =
-  "etcd is full (its alarm NOSPACE); reads go on; make room with etcdctl del, compact and defrag, then etcdctl alarm disarm";
+  "etcd is full (alarm NOSPACE); reads still work; free space with etcdctl del, compact and defrag, then run etcdctl alarm disarm";
 
 export const ETCD_CORRUPT =
-  "etcd refuses writes, since its members have different data (its alarm CORRUPT); etcdctl alarm list names the one to replace, then etcdctl alarm disarm";
+  "etcd rejects writes because its members have different data (alarm CORRUPT); replace the member that etcdctl alarm list shows, then run etcdctl alarm disarm";
 
 const { KV_UNAVAILABLE, KV_INVALID, KV_TOO_LARGE } = KvStatus;
 
@@ -83,27 +83,27 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
     /not supported for learner/,
     "UNREACHABLE",
     KV_UNAVAILABLE,
-    "this member of etcd is a learner: name voters in --etcd",
+    "this etcd member is a learner; list only voting members in --etcd",
   ],
-  [/too many requests/, "BUSY", KvStatus.KV_BUSY, "etcd has too much to do; try again a little later"],
+  [/too many requests/, "BUSY", KvStatus.KV_BUSY, "etcd is overloaded; retry later"],
   [
     /invalid auth token|revision (of auth store|in header) is old|user name is empty/,
     "TOKEN_OLD",
     KV_UNAVAILABLE,
-    "etcd wants to know who calls: start kv_server with --etcd-user or --etcd-cert",
+    "etcd requires authentication; start kv_server with --etcd-user or --etcd-cert",
   ],
   [/authentication is not enabled/, "NO_AUTHENTICATION", KV_UNAVAILABLE],
   [
     /authentication failed/,
     "NOT_AUTHENTICATED",
     KV_UNAVAILABLE,
-    "etcd does not accept the name and password of --etcd-user",
+    "etcd rejected the name and password of --etcd-user",
   ],
   [
     /(etcdserver|auth): permission denied/,
     "DENIED",
     KV_INVALID,
-    "etcd denies this to the gateway's user, who needs these keys, the prefix __sundial/, for watching the right to read all keys, and for compaction the role root",
+    "etcd denied permission to the gateway's user. That user needs access to these keys and to the prefix __sundial/, read access to all keys for watches, and the root role for compaction",
   ],
   [/corrupt cluster/, "CORRUPT", KV_UNAVAILABLE, ETCD_CORRUPT],
   [/database space exceeded/, "NO_SPACE", KvStatus.KV_NO_SPACE, ETCD_FULL],
@@ -111,7 +111,7 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
     /too many operations/,
     "REQUEST_TOO_LARGE",
     KV_TOO_LARGE,
-    "this takes more checks or operations than etcd allows in one transaction (its --max-txn-ops, 128 by default)",
+    "the request needs more checks or operations than etcd allows in one transaction (--max-txn-ops, 128 by default)",
   ],
   [
     /request is too large|grpc: received message larger/,
@@ -123,7 +123,7 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
     /^Received message larger/,
     "RESPONSE_TOO_LARGE",
     KV_TOO_LARGE,
-    "this reads too much from etcd at once; ask for less",
+    "the response from etcd is too large; request fewer keys",
   ],
   [/revision has been compacted/, "COMPACTED", KvStatus.KV_COMPACTED],
   [/is a future revision/, "FUTURE_REVISION", KvStatus.KV_FUTURE_REVISION],

@@ -7,7 +7,7 @@ import type { WatchAnswer } from "./watch-answer.ts";
 
 /** For each watch that is behind, etcd reads all later revisions into its memory. */
 const PASSES_MAX = 3;
-const TOO_MANY = "too many watchers are catching up with etcd's history; try again a little later";
+const TOO_MANY = "too many watchers are catching up with etcd's history; retry later";
 
 interface Rider {
   readonly answer: WatchAnswer;

@@ -21,7 +21,7 @@ const AT_ONCE = 100;
 export function leaseIdOf(name: Uint8Array): string {
   const id = String(BigInt.asUintN(63, Buffer.from(name).readBigUInt64BE()));
   if (id !== "0" && !isOwnLease(id)) return id;
-  throw new Refused(KvStatus.KV_INVALID, "this name of a lease is reserved on etcd: draw another one");
+  throw new Refused(KvStatus.KV_INVALID, "this lease id is reserved on etcd; choose another random id");
 }
 
 function leaseNameOf(id: bigint): Buffer {
@@ -69,7 +69,7 @@ export function etcdLeaseAnswers(
         if (hasMs > 0)
           return refusal(
             KvStatus.KV_INVALID,
-            `the lease has ${hasMs} ms, and etcd cannot change the time of a lease: begin another one`,
+            `the lease has a TTL of ${hasMs} ms, which etcd cannot change; grant a new lease`,
           );
       }
     },

@@ -29,7 +29,7 @@ export function pairOf(bytes: Uint8Array): EtcdPair {
       number += (byte & 0x7f) * factor;
     }
     const end = (tag & 7) === 2 ? at + number : at;
-    if (end > length) throw new Refused(KvStatus.KV_UNAVAILABLE, "etcd has sent a pair that is cut short");
+    if (end > length) throw new Refused(KvStatus.KV_UNAVAILABLE, "etcd returned a truncated key-value pair");
     if (tag === KEY) pair.key = new Uint8Array(buffer, byteOffset + at, number);
     else if (tag === VALUE) pair.value = new Uint8Array(buffer, byteOffset + at, number);
     else if (tag === CREATE_REVISION) pair.createRevision = number;
@@ -66,6 +66,6 @@ export function requireCarriable(pair: KvPair): void {
   const what = key.length > KV_KEY_MAX ? `a key of ${key.length} bytes` : `a value of ${value.length} bytes`;
   throw new Refused(
     KvStatus.KV_TOO_LARGE,
-    `${shownKey(key)} was written to etcd in revision ${modRevision} with ${what}; an answer can carry keys of ${KV_KEY_MAX} bytes and values of ${KV_VALUE_MAX}`,
+    `${shownKey(key)} was written to etcd in revision ${modRevision} with ${what}; responses are limited to keys of ${KV_KEY_MAX} bytes and values of ${KV_VALUE_MAX} bytes`,
   );
 }

@@ -116,6 +116,6 @@ function stillThere(store: FetchedStore, span: KeySpan, count: number): Compare[
   if (count <= COMPARED_KEYS_MAX) return count === 0 ? [] : store.keys(span, count, []).keys.map(isPresent);
   throw new TransactionRefusal(
     KvStatus.KV_TOO_LARGE,
-    `on etcd this check of a span takes a check for each of ${count} keys, more than etcd allows (its --max-txn-ops)`,
+    `on etcd, this range check needs one comparison for each of ${count} keys, which exceeds etcd's --max-txn-ops`,
   );
 }

@@ -17,9 +17,12 @@ export class Waits {
   /** @throws Refused (the promise) */
   async run<T>(context: KvContext, wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
     if (this.isStopping)
-      throw new Refused(KvStatus.KV_UNAVAILABLE, "this gateway is stopping; ask another one");
+      throw new Refused(KvStatus.KV_UNAVAILABLE, "this gateway is stopping; try another gateway");
     if (!this.slots.enter(context.peer))
-      throw new Refused(KvStatus.KV_BUSY, "too many clients wait at this gateway; ask another one");
+      throw new Refused(
+        KvStatus.KV_BUSY,
+        "too many clients are waiting at this gateway; try another gateway",
+      );
     const controller = new AbortController();
     const forget = context.onGone(() => controller.abort());
     this.current.add(controller);

@@ -72,7 +72,7 @@ export class WatchAnswer {
     for (const { pair } of leftOver) requireCarriable(pair);
     throw new Refused(
       KvStatus.KV_TOO_LARGE,
-      `revision ${next} of etcd changes ${leftOver.length} of these keys, more than an answer can carry; read the state, and watch from the revision after it`,
+      `etcd revision ${next} changes ${leftOver.length} of the watched keys, which is too many for one response; read the keys again, then watch from the next revision`,
     );
   }
 

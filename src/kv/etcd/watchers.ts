@@ -14,8 +14,8 @@ import { WatchAnswer } from "./watch-answer.ts";
 
 /** A feed that nobody has asked for in this time is ended. No call waits that long. */
 const IDLE_MS = 2 * KV_WAIT_MAX_MS;
-const RESTORED = "etcd was restored or replaced, and its revisions have gone back: read the state again";
-const BEHIND = "etcd does not send its changes in time; try again or elsewhere";
+const RESTORED = "etcd was restored or replaced, and its revision has decreased; read the keys again";
+const BEHIND = "timed out waiting for changes from etcd; retry, or try another gateway";
 
 /** KV_WATCH: recent and coming changes from a shared feed, older ones from etcd's history. */
 export class EtcdWatchers {

@@ -60,7 +60,7 @@ const PAUSE_MAX_MS = 32;
 /** With less of the call's time left, a write is not sent: it would only end as uncertain. */
 const LAST_SHARE = 0.1;
 const CONTENDED =
-  "too many writes depend on the same keys, and etcd takes them one at a time; nothing was written; try again";
+  "too many concurrent writes depend on the same keys in etcd; nothing was written; try again";
 
 /**
  * Carries a write out exactly once. The transaction that writes is conditional on the session's record, and
@@ -208,7 +208,7 @@ function recordIn({ key, value }: EtcdPair): GatewayWrite {
     if (!(error instanceof XdrError)) throw error;
     throw new Refused(
       KvStatus.KV_SESSION_EXPIRED,
-      `somebody has overwritten ${shownKey(key)} in etcd; draw a new session`,
+      `another etcd client has overwritten ${shownKey(key)}; start a new session`,
     );
   }
 }

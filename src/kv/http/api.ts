@@ -58,7 +58,7 @@ export class HttpApi implements HttpService {
   private readonly replies = new Replies(this.room);
   private readonly visitors = new WeakSet<HttpVisitor>();
   private callers: Callers | undefined;
-  private obstacle: string | undefined = "the server is starting: it is opening its data";
+  private obstacle: string | undefined = "the server is starting and is still loading its data";
   private readonly pipelines = new WeakMap<object, { length: number }>();
   private requests = 0;
   private answering = 0;
@@ -104,7 +104,7 @@ export class HttpApi implements HttpService {
         const problem = problemOf(error);
         if (problem === undefined) this.options.onError(error, visitor.address);
         const fault =
-          "the server has a fault, and its log says more; a write may or may not have been applied";
+          "internal server error (see the server's log); a write may or may not have been applied";
         return problemReply(problem ?? new Problem("UNCERTAIN", fault, { status: 500 }));
       });
       this.answering -= 1;
@@ -156,7 +156,7 @@ export class HttpApi implements HttpService {
     if (this.obstacle !== undefined) throw new Problem("UNAVAILABLE", this.obstacle);
     this.callers!.requireTrusted(tls?.peerCertificate);
     if (this.answering - this.waiting > REQUESTS_MAX)
-      throw new Problem("BUSY", "too many requests are under way");
+      throw new Problem("BUSY", "too many requests are in progress; retry later");
     return this.callers!;
   }
 
@@ -167,7 +167,10 @@ export class HttpApi implements HttpService {
     ends: (() => void)[],
   ): AbortSignal {
     if (this.waiting >= this.connectionsLimit * WAITING_SHARE)
-      throw new Problem("BUSY", "too many clients wait at this server");
+      throw new Problem(
+        "BUSY",
+        "too many clients are waiting at this server; retry later, or try another server",
+      );
     const wait = new AbortController();
     const leave = (): void => wait.abort(LEFT);
     const release = visitor.keep();
@@ -186,7 +189,7 @@ export class HttpApi implements HttpService {
   }
 }
 
-const LEFT = new Problem("UNAVAILABLE", "the client has left");
+const LEFT = new Problem("UNAVAILABLE", "the client has disconnected");
 
 /** The path is taken as it came: a key may have `..` and `//` in it. */
 function routeTo(method: string, target: string): { route: Route; rest: string; search: string } {
@@ -197,9 +200,12 @@ function routeTo(method: string, target: string): { route: Route; rest: string; 
   const route = found.find((one) => one.method === (method === "HEAD" ? "GET" : method));
   if (route !== undefined) return { route, rest, search };
   if (found.length === 0)
-    throw new Problem("INVALID", "there is no such path; /v1/openapi.yaml has all", { status: 404 });
+    throw new Problem("INVALID", "unknown path; /v1/openapi.yaml lists all paths", { status: 404 });
   const allow = found.map((one) => (one.method === "GET" ? "GET, HEAD" : one.method)).join(", ");
-  throw new Problem("INVALID", `this path takes ${allow}`, { status: 405, headers: { allow } });
+  throw new Problem("INVALID", `method not allowed; this path accepts ${allow}`, {
+    status: 405,
+    headers: { allow },
+  });
 }
 
 function nameOf({ path }: Route, rest: string, query: Query): Buffer {
@@ -207,14 +213,14 @@ function nameOf({ path }: Route, rest: string, query: Query): Buffer {
   if (given !== undefined && rest !== "") throw invalid("the key is given twice");
   const name = given ?? percentDecoded(rest);
   if (name.length === 0 && path.includes("{"))
-    throw invalid(`write /v1/${path}; lists are at paths without a slash at the end`);
+    throw invalid(`expected /v1/${path}; to list items, omit the trailing slash`);
   return name;
 }
 
 function idempotencyKeyOf({ headers }: IncomingMessage): string | undefined {
   const key = headers["idempotency-key"]?.toString().replace(/^"(.*)"$/, "$1");
   if (key === undefined || (key !== "" && key.length <= IDEMPOTENCY_KEY_MAX)) return key;
-  throw invalid(`an Idempotency-Key has 1 to ${IDEMPOTENCY_KEY_MAX} characters`);
+  throw invalid(`Idempotency-Key must have 1 to ${IDEMPOTENCY_KEY_MAX} characters`);
 }
 
 async function whoami({ kv }: Asked): Promise<Reply> {

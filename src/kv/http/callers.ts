@@ -47,7 +47,8 @@ export class Callers {
   /** @throws Problem */
   requireTrusted(certificate: X509Certificate | undefined): void {
     const lapse = certificate && this.port.monitor.lapseOf(certificate);
-    if (lapse !== undefined) throw new Problem("DENIED", `this client is not trusted any more: ${lapse}`);
+    if (lapse !== undefined)
+      throw new Problem("DENIED", `the client certificate is no longer accepted: ${lapse}`);
   }
 
   private open({ name, address, tls }: HttpVisitor): Caller & { uses: number } {

@@ -15,7 +15,7 @@ export function refuseForeignPages(headers: IncomingHttpHeaders, names: readonly
     (site !== "none" && site !== "same-origin") ||
     (origin !== undefined && origin.replace(/^https?:\/\//, "") !== host)
   )
-    throw new Problem("DENIED", "a page of another site may not call this server");
+    throw new Problem("DENIED", "cross-origin requests are not allowed");
   if (
     names === undefined ||
     host === "" ||
@@ -25,6 +25,6 @@ export function refuseForeignPages(headers: IncomingHttpHeaders, names: readonly
     return;
   throw new Problem(
     "DENIED",
-    `this server is not known as ${host}: call it by its IP address, or start it with that name in --http-names`,
+    `the host name ${host} is not allowed; use the server's IP address, or add the name to --http-names`,
   );
 }

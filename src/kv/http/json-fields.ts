@@ -14,14 +14,14 @@ export class JsonFields {
     try {
       parsed = JSON.parse(new TextDecoder(encodingOf(body), { fatal: true }).decode(body).trim() || "{}");
     } catch (error) {
-      throw invalid(`the body is not JSON in UTF-8: ${(error as Error).message}`);
+      throw invalid(`the body is not valid UTF-8 JSON: ${(error as Error).message}`);
     }
     return new JsonFields(parsed, "");
   }
 
   private constructor(value: unknown, path: string) {
     if (typeof value !== "object" || value === null || Array.isArray(value))
-      throw invalid(`${path.slice(0, -1) || "the body"} is not an object`);
+      throw invalid(`${path.slice(0, -1) || "the body"} must be an object`);
     this.fields = value as Record<string, unknown>;
     this.path = path;
     this.unread = new Set(Object.keys(value));
@@ -46,7 +46,7 @@ export class JsonFields {
   }
 
   integer(name: string): number | undefined {
-    return this.take(name, "a whole number within 2^53", Number.isSafeInteger);
+    return this.take(name, "an integer between -(2^53 - 1) and 2^53 - 1", Number.isSafeInteger);
   }
 
   flag(name: string): boolean | undefined {
@@ -67,12 +67,12 @@ export class JsonFields {
   /** Refuses what was not asked for. */
   end(): void {
     const [other] = this.unread;
-    if (other !== undefined) throw invalid(`${this.path}${other.slice(0, 100)} has no meaning here`);
+    if (other !== undefined) throw invalid(`${this.path}${other.slice(0, 100)} is not a valid field here`);
   }
 
   private take<Value>(name: string, kind: string, isRight: (value: unknown) => boolean): Value | undefined {
     if (!this.unread.delete(name)) return undefined;
     if (isRight(this.fields[name])) return this.fields[name] as Value;
-    throw invalid(`${this.path}${name} is not ${kind}`);
+    throw invalid(`${this.path}${name} must be ${kind}`);
   }
 }

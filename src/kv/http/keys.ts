@@ -107,7 +107,7 @@ export function cursorOf(query: Query): { readonly revision: number; readonly fr
   const cursor = query.text("cursor") || undefined;
   const [, revision, from] = /^(\d{1,16})\.([\w-]+)$/.exec(cursor ?? "") ?? [];
   if (cursor !== undefined && from === undefined)
-    throw invalid("the cursor is not one that an answer has given");
+    throw invalid("invalid cursor; pass the cursor of the previous response unchanged");
   return from === undefined
     ? undefined
     : { revision: Number(revision), from: Buffer.from(from, "base64url") };

@@ -11,11 +11,11 @@ export const OF_LEASES: readonly Route[] = [
   { method: "DELETE", path: "leases/{id}", parameters: [], answer: revoke },
 ];
 
-const GONE = "there is no such lease, or it has ended";
+const GONE = "there is no such lease; it may have expired or been revoked";
 
 export function checkedTtl(ttlMs: number): number {
   if (ttlMs >= KV_LEASE_MIN_MS && ttlMs <= KV_LEASE_MAX_MS) return ttlMs;
-  throw invalid(`ttlMs is from ${KV_LEASE_MIN_MS} to ${KV_LEASE_MAX_MS}`);
+  throw invalid(`ttlMs must be between ${KV_LEASE_MIN_MS} and ${KV_LEASE_MAX_MS}`);
 }
 
 async function grant({ writes, body }: Asked): Promise<Reply> {

@@ -49,7 +49,7 @@ async function take(asked: Asked): Promise<Reply> {
   const ttlMs = checkedTtl(fields.integer("ttlMs") ?? DEFAULT_TTL_MS);
   const [waitMs, value] = [fields.integer("waitMs") ?? 0, fields.bytes("value") ?? Buffer.alloc(0)];
   fields.end();
-  if (waitMs < 0 || waitMs > KV_WAIT_MAX_MS) throw invalid(`waitMs is from 0 to ${KV_WAIT_MAX_MS}`);
+  if (waitMs < 0 || waitMs > KV_WAIT_MAX_MS) throw invalid(`waitMs must be between 0 and ${KV_WAIT_MAX_MS}`);
   const signal = waitMs === 0 ? undefined : asked.beginWait();
   const endMs = realClock.nowMs() + waitMs;
   const taken = new Problem("CONFLICT", "somebody else holds the lock", { headers: { "retry-after": "1" } });
@@ -92,7 +92,7 @@ async function leaveUnlessFirst(kv: KvClient, place: Buffer): Promise<boolean> {
 }
 
 function lost(): Problem {
-  return new Problem("GONE", "the place in the lock's queue was not renewed in time, or was released");
+  return new Problem("GONE", "the entry in the lock's queue has expired or was released");
 }
 
 async function renewed(kv: KvClient, place: Buffer, waitMs = 0, signal?: AbortSignal): Promise<KvLockOk> {
@@ -113,7 +113,7 @@ async function release({ writes, name }: Asked): Promise<Reply> {
 
 function placeIn(name: Buffer): Buffer {
   if (looksLikePlace(keyBytes(name))) return name;
-  throw invalid("this is not a place in the queue of a lock");
+  throw invalid("invalid place; pass the place that the lock request returned");
 }
 
 function urlOf(place: Buffer): string {

@@ -13,7 +13,7 @@ export function etagOf(revision: number): string {
 }
 
 export function preconditionFailed(): Problem {
-  return new Problem("CONFLICT", "the key is not as If-Match or If-None-Match asks; nothing was changed", {
+  return new Problem("CONFLICT", "the If-Match or If-None-Match condition failed; nothing was changed", {
     status: 412,
   });
 }
@@ -68,12 +68,12 @@ function tagsOf(header: string | undefined, takesWeak: boolean): Tags {
   if (header === undefined || header === "*") return header;
   const tags = header.split(",");
   if (tags.length > KV_BRANCHES_MAX)
-    throw invalid(`If-Match and If-None-Match take ${KV_BRANCHES_MAX} revisions at most`);
+    throw invalid(`If-Match and If-None-Match accept at most ${KV_BRANCHES_MAX} revisions`);
   return tags.flatMap((tag) => {
     const [, weak, quoted, bare] = /^(W\/)?(?:"([^"]*)"|(\d+))$/.exec(tag.trim()) ?? [];
     const text = quoted ?? bare;
     if (text === undefined)
-      throw invalid('If-Match and If-None-Match take * or revisions in quotes, such as "12"');
+      throw invalid('If-Match and If-None-Match must be * or quoted revisions, such as "12"');
     return /^[1-9]\d{0,15}$/.test(text) && Number.isSafeInteger(Number(text)) && (takesWeak || !weak)
       ? Number(text)
       : [];

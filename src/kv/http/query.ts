@@ -4,7 +4,7 @@ import { invalid } from "./problem.ts";
 export function percentDecoded(text: string): Buffer {
   if (!text.includes("%")) return Buffer.from(text, "latin1");
   if (/%(?![0-9a-f]{2})/i.test(text))
-    throw invalid("a % in a URL has two hex digits after it; a % itself is %25");
+    throw invalid("a % in a URL must be followed by two hex digits; write a literal % as %25");
   const decoded = text.replace(/%(..)/g, (_all, hex: string) =>
     String.fromCharCode(Number.parseInt(hex, 16)),
   );
@@ -27,7 +27,7 @@ export class Query {
       const [name = "", value = ""] = part.split(/=(.*)/s);
       if (!known.includes(name) && part !== "")
         throw invalid(
-          `there is no parameter "${name}" here; there ${known.length === 0 ? "is none" : `are ${known.join(", ")}`}`,
+          `unknown parameter "${name}"; this request accepts ${known.length === 0 ? "no parameters" : known.join(", ")}`,
         );
       if (this.values.has(name)) throw invalid(`${name} is given twice`);
       this.values.set(name, percentDecoded(value.replaceAll("+", " ")));
@@ -46,13 +46,13 @@ export class Query {
   flag(name: string, byDefault: boolean = false): boolean {
     const text = this.text(name) ?? String(byDefault);
     if (["", "true", "1", "false", "0"].includes(text)) return text !== "false" && text !== "0";
-    throw invalid(`${name} is true or false`);
+    throw invalid(`${name} must be true or false; got "${text}"`);
   }
 
   integer(name: string, least: number, most: number = Number.MAX_SAFE_INTEGER): number | undefined {
     const text = this.text(name);
     if (text === undefined) return undefined;
     if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
-    throw invalid(`${name} is a whole number from ${least} to ${most}`);
+    throw invalid(`${name} must be an integer from ${least} to ${most}; got "${text}"`);
   }
 }

@@ -17,7 +17,7 @@ const KEEP_ALIVE_MS = 15_000;
 
 const UNTOLD = new Problem(
   "UNCERTAIN",
-  "the request was carried out, but the server has too many large replies under way to send its answer",
+  "the request succeeded, but its response was dropped because the server is sending too many large responses",
 );
 
 export function problemReply(problem: Problem): Reply {

@@ -35,14 +35,16 @@ export class Room {
     const tooLarge = (): Problem =>
       new Problem(
         "TOO_LARGE",
-        limitBytes === 0 ? "this takes no body" : `the body may have ${limitBytes} bytes`,
+        limitBytes === 0
+          ? "this request must not have a body"
+          : `the body exceeds the limit of ${limitBytes} bytes`,
       );
     return new Promise((resolve, reject) => {
       if (Number(length) > limitBytes) throw tooLarge();
       if (coding !== "identity" || "content-range" in request.headers)
         throw new Problem(
           "INVALID",
-          "send the whole body as it is, without Content-Encoding or Content-Range",
+          "Content-Encoding and Content-Range are not supported; send the whole body uncompressed",
         );
       // One buffer: a chunk of one byte takes a hundred.
       let body: Buffer = NO_BODY;
@@ -53,7 +55,7 @@ export class Room {
         else this.giveBack(bytes);
         reject(problem);
       };
-      const cutOff = (): void => end(new Problem("INVALID", "the body was cut off"));
+      const cutOff = (): void => end(new Problem("INVALID", "the request body is incomplete"));
       const add = (chunk: Buffer): void => {
         const needed = bytes + chunk.length;
         if (needed > body.length)
@@ -70,5 +72,5 @@ export class Room {
 }
 
 export function full(): Problem {
-  return new Problem("BUSY", "the server has too many large requests and replies under way");
+  return new Problem("BUSY", "too many large requests and responses are in progress; retry later");
 }

@@ -22,7 +22,7 @@ async function transact({ writes, body }: Asked): Promise<Reply> {
   const [conditions, ...lists] = [fields.objects("if"), fields.objects("then"), fields.objects("else")];
   fields.end();
   if (lists.flat().length === 0)
-    throw invalid('there is nothing to do: write {"if": […], "then": […], "else": […]}');
+    throw invalid('the transaction is empty; expected {"if": […], "then": […], "else": […]}');
   for (const condition of conditions) addCondition(txn, condition);
   const views = lists.map((operations, at) => {
     if (at > 0 && operations.length > 0) txn.else();
@@ -58,7 +58,9 @@ function addCondition(txn: Transaction, fields: JsonFields): void {
   }
   fields.end();
   if (count !== 1)
-    throw invalid("a condition says one thing of its key or prefix, such as exists, revision or value");
+    throw invalid(
+      "a condition must test exactly one property of its key or prefix, such as exists, revision or value",
+    );
 }
 
 function addOperation(txn: Transaction, fields: JsonFields): View {
@@ -95,7 +97,7 @@ function addOperation(txn: Transaction, fields: JsonFields): View {
         return (deleted: number | boolean) => ({ deleted: Number(deleted) });
       }
       default:
-        throw invalid("op is put, putNumbered, get, range, add or delete");
+        throw invalid("op must be put, putNumbered, get, range, add or delete");
     }
   };
   const view = add();

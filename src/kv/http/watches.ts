@@ -32,7 +32,8 @@ async function begin(asked: Asked, more: KvWatchOptions): Promise<{ first: KvBat
     signal: asked.beginWait(),
   });
   const first = await within(timeoutMs, rest.next());
-  if (first === LATE) throw new Problem("UNAVAILABLE", "this server cannot watch now; ask another one");
+  if (first === LATE)
+    throw new Problem("UNAVAILABLE", "this server cannot serve watches at the moment; try another server");
   return { first: first.value!, rest };
 }
 

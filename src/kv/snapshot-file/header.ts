@@ -60,7 +60,7 @@ export function decodeHistory(bytes: Uint8Array): MissingHistory {
  */
 export function decodeHeader(bytes: Uint8Array): SnapshotAbout & { readonly hasHistory: boolean } {
   if (Buffer.compare(bytes.subarray(0, MAGIC.length), MAGIC) !== 0)
-    throw new SnapshotPartError("this is no snapshot of a Sundial store");
+    throw new SnapshotPartError("this is not a Sundial snapshot file");
   if (bytes.length < HEADER_BYTES) throw new SnapshotPartError("the file ends within its header");
   const { magic: _, format, checksum, ...about } = decoded(snapshotHeaderCodec, bytes);
   if (checksum !== crc32(bytes.subarray(0, HEADER_BYTES - 4)))
@@ -68,7 +68,7 @@ export function decodeHeader(bytes: Uint8Array): SnapshotAbout & { readonly hasH
   const hasHistory = format === SNAPSHOT_COMPACTED_FORMAT;
   if (hasHistory || format === SNAPSHOT_FORMAT) return { ...about, missing: NOTHING_MISSING, hasHistory };
   const known = `${SNAPSHOT_FORMAT} and ${SNAPSHOT_COMPACTED_FORMAT}`;
-  throw new SnapshotPartError(`the file has format ${format}; this version knows ${known}`);
+  throw new SnapshotPartError(`the file has format ${format}; this version supports ${known}`);
 }
 
 function decoded<T>(codec: Codec<T>, bytes: Uint8Array): T {

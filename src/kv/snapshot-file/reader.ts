@@ -111,9 +111,9 @@ export class SnapshotFileReader {
     const damaged = (problem: string): SnapshotFileError =>
       new SnapshotFileError(bytes.path, offset, problem);
     if (noted.length < SNAPSHOT_HASH_SIZE) throw damaged("the file ends here, before its hash");
-    if (Buffer.compare(noted, hash) !== 0) throw damaged("the file does not have the hash that it ends with");
+    if (Buffer.compare(noted, hash) !== 0) throw damaged("the file's contents do not match its hash");
     if (bytes.atHand > 0 || (await bytes.more()))
-      throw bytes.damaged("there is something after the end of the snapshot");
+      throw bytes.damaged("unexpected data after the end of the snapshot");
   }
 }
 

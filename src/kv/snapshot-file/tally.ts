@@ -56,9 +56,9 @@ export class SnapshotTally {
    */
   requireWhole(): void {
     if (this.sessionsSum !== this.about.sessionsSum)
-      throw new SnapshotPartError("the sessions are not those that the header speaks of");
+      throw new SnapshotPartError("the sessions do not match the header");
     if (this.chain.hash.value !== this.about.storeHash)
-      throw new SnapshotPartError("the records do not have the hash that the header notes");
+      throw new SnapshotPartError("the records do not match the hash in the header");
   }
 
   private addSession(item: Uint8Array): void {
@@ -75,7 +75,9 @@ export class SnapshotTally {
       `the record of revision ${expected}`,
     );
     if (!this.chain.add(revision, checksumOf(item)))
-      throw new SnapshotPartError(`the record of revision ${revision} is in the place of ${expected}`);
+      throw new SnapshotPartError(
+        `found the record of revision ${revision} where revision ${expected} was expected`,
+      );
     if (isLeap({ key })) return;
     const isPut = kind === StoreRecordKind.STORE_PUT;
     // In the compacted part there is one record for each key. Elsewhere, version 1 creates a key, and only an

@@ -50,6 +50,6 @@ export class RecentStates {
 /** In which way a state differs from another one, for people. */
 export function differenceOf(own: readonly number[], other: readonly number[]): string {
   if (own[0] !== other[0]) return `it has ${own[0]} keys, and they have ${other[0]}`;
-  if (own[1] !== other[1]) return "it has other keys or values";
-  return own[2] !== other[2] ? "it has other leases" : "it has other rights or settings";
+  if (own[1] !== other[1]) return "its keys or values differ";
+  return own[2] !== other[2] ? "its leases differ" : "its permissions or settings differ";
 }

@@ -108,7 +108,7 @@ export class CheckpointWriter {
     recent: RecentRecords,
     changes: Iterable<SessionChange>,
   ): Promise<void> {
-    if (this.isSaving) throw new RangeError("a checkpoint is under way");
+    if (this.isSaving) throw new RangeError("a checkpoint is already in progress");
     for (const { id, state } of changes) this.unsaved.set(toLatin1(id), state);
     const sessions = this.sealedChanges();
     const { firstRevision, sizeBytes } = recent;

@@ -108,7 +108,9 @@ export class IncomingSnapshot {
       const problem = problemOf(item, null);
       if (problem !== null) throw new SnapshotError(`the record of revision ${expected} ${problem}`);
       if (!chain.add(revisionOf(item), checksumOf(item)))
-        throw new SnapshotError(`the record of revision ${expected} is that of ${revisionOf(item)}`);
+        throw new SnapshotError(
+          `expected the record of revision ${expected}, but received revision ${revisionOf(item)}`,
+        );
     }
     // Otherwise leftovers of an earlier attempt, even from a lost history, would fill the gaps.
     if (this.chain.isInGaps && !this.hasRoomForGaps) await this.checkpoints.unstage();
@@ -126,7 +128,7 @@ export class IncomingSnapshot {
     return items.map((item) => {
       const { id, state } = unsealed(() => unseal(storeSessionCodec, item));
       const name = toLatin1(id);
-      if (this.sessions.has(name)) throw new SnapshotError("a session comes twice");
+      if (this.sessions.has(name)) throw new SnapshotError("a session appears twice");
       this.sessions.set(name, item);
       this.sessionsSum += checksumOf(item);
       return [name, state];
@@ -150,7 +152,7 @@ export class IncomingSnapshot {
     if (this.chain.revision === revision && this.chain.hash.value === storeHash) return true;
     if (!this.hasLeftovers)
       throw new SnapshotError(
-        "its records, added to those of this server, do not have the hash that it notes: one of the two servers is damaged",
+        "its records, combined with this server's records, do not match its hash: one of the two servers is damaged",
       );
     this.chain = this.fromCheckpoint();
     this.hasLeftovers = false;
@@ -164,7 +166,7 @@ export class IncomingSnapshot {
    */
   verifySessions({ sessions, sessionsSum }: SnapshotPosition): void {
     if (this.sessions.size !== sessions || this.sessionsSum !== sessionsSum)
-      throw new SnapshotError("its sessions are not those of its checkpoint");
+      throw new SnapshotError("its sessions do not match its checkpoint");
   }
 
   /**
@@ -213,7 +215,7 @@ export class IncomingSnapshot {
 function problemOf(item: Uint8Array, revision: number | null): string | null {
   try {
     const record = unseal(changeCodec, item);
-    return revision === null || record.revision === revision ? null : `is that of ${record.revision}`;
+    return revision === null || record.revision === revision ? null : `contains revision ${record.revision}`;
   } catch (error) {
     if (error instanceof SealError) return `is damaged: ${error.message}`;
     throw error;

@@ -81,6 +81,6 @@ export class RecordCheck {
     if (known === revision) return;
     if (known > revision || (known === 0 && revision <= Math.min(cleaned, purgedUntil)))
       this.strays.add(revision);
-    else throw new StoreDamagedError(this.records.path, revision, "the key index does not know the record");
+    else throw new StoreDamagedError(this.records.path, revision, "the record is missing from the key index");
   }
 }

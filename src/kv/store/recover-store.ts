@@ -86,11 +86,7 @@ export function* recoverStore(records: RecordStore, options: RecoveryOptions): S
     later ?? (yield* indexAll(new KeyIndex(hashKey), records, meta, indexLimitBytes));
   const { hash } = chain;
   if (hash.value !== meta.storeHash) {
-    throw new StoreDamagedError(
-      records.path,
-      null,
-      "the records do not have the hash that the checkpoint noted",
-    );
+    throw new StoreDamagedError(records.path, null, "the records do not match the checkpoint's hash");
   }
   const { logId, appliedIndex, appliedTerm, logTimeMs } = meta;
   return {
@@ -158,7 +154,8 @@ function* indexAll(
   if (chain.revision !== meta.revision) throw missing(records, chain.revision + 1);
   const { records: noted, recordsXor } = meta.history;
   const areAll = noted === 0 || (noted === count && recordsXor === xor);
-  if (!areAll) throw new StoreDamagedError(records.path, null, "records that were to be kept are missing");
+  if (!areAll)
+    throw new StoreDamagedError(records.path, null, "records that compaction should have kept are missing");
   return { index, chain, history: { ...meta.history, recordBytes: bytes, records: count, recordsXor: xor } };
 }
 
@@ -243,13 +240,13 @@ function readSessions(
     const name = `the session ${id.toString("hex")}`;
     const session = unsealOrDamaged(storeSessionCodec, item, records.path, name);
     if (Buffer.compare(session.id, id) !== 0)
-      throw new StoreDamagedError(records.path, null, `${name} is another one`);
+      throw new StoreDamagedError(records.path, null, `${name} is stored under the wrong id`);
     sessions.push(session);
   }
   const sessionSum = new SessionSum();
   sessionSum.change(items);
   if (sessionSum.value === sessionsSum) return { sessions, sessionSum };
-  throw new StoreDamagedError(records.path, null, "the sessions are not those that the checkpoint noted");
+  throw new StoreDamagedError(records.path, null, "the sessions do not match the checkpoint");
 }
 
 function missing(records: RecordStore, revision: number): StoreDamagedError {

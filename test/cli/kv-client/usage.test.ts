@@ -207,9 +207,9 @@ test("--help and --version go to stdout, and the exit code is 0", async () => {
 test("too large or empty keys and values are refused before anything is sent: exit code 4", async () => {
   const cluster = new FakeCluster(1);
   const wrong: [string[], string, string?][] = [
-    [["get", ""], "the key is empty; a key has at least 1 byte"],
-    [["put", "k".repeat(4097), "v"], "the key has 4097 bytes; a key has at most 4096"],
-    [["put", "k", "v".repeat(1_048_577)], "the value has 1048577 bytes; a value has at most 1048576"],
+    [["get", ""], "the key is empty; a key must have at least 1 byte"],
+    [["put", "k".repeat(4097), "v"], "the key has 4097 bytes; the limit is 4096"],
+    [["put", "k", "v".repeat(1_048_577)], "the value has 1048577 bytes; the limit is 1048576"],
     [
       ["put", "k", "-"],
       "standard input has more than 1048576 bytes; a value has at most 1048576",
@@ -225,11 +225,9 @@ test("too large or empty keys and values are refused before anything is sent: ex
 
 test("what a server refuses: exit code 4, with the server's words", async () => {
   const cluster = new FakeCluster(1);
-  cluster.servers[0]!.faults.push(
-    answering(KvStatus.KV_TOO_LARGE, "the value has 9 bytes; this server takes 4"),
-  );
+  cluster.servers[0]!.faults.push(answering(KvStatus.KV_TOO_LARGE, "the value has 9 bytes; the limit is 4"));
   const { exitCode, stderr } = await runKvClient(cluster, ["put", "k", "123456789"]);
-  const text = "s1:1 refused: the value has 9 bytes; this server takes 4";
+  const text = "s1:1 refused: the value has 9 bytes; the limit is 4";
   assert.equal([exitCode, stderr], [4, `kv_client: ${text}\n`]);
 });
 

@@ -62,7 +62,7 @@ test("a call that is denied is not made again and again while another server is 
   first!.standingFault = { kind: "deny", isApplied: false };
   second!.standingFault = { kind: "deny", isApplied: false };
   third!.isDown = true;
-  assert.match((await failureOfClass(KvDeniedError, kv.get("k"))).message, /the right to read "k"/);
+  assert.match((await failureOfClass(KvDeniedError, kv.get("k"))).message, /read "k"/);
   assert.equal([first!.calls.length, second!.calls.length], [1, 1]);
   kv.close();
 });
@@ -215,7 +215,7 @@ test("an RPC server that does not serve the KV program is not asked until the ti
   const { host, port } = await server.listen();
   const kv = new KvClient({ servers: [`${host}:${port}`] });
   const error = await failureOfClass(KvUnavailableError, kv.put("k", "v"));
-  assert.match(error.message, "the RPC server there does not serve the KV program");
+  assert.match(error.message, "the RPC server at this address does not serve the KV program");
   kv.close();
   await server.close();
 });
@@ -230,7 +230,7 @@ test("an address that came to belong to another cluster: nothing is read or writ
   await failureOfClass(KvRefusedError, kv.get("k", { timeoutMs: 300 }));
   const error = await failureOfClass(KvRefusedError, kv.put("k", "w", { timeoutMs: 300 }));
   assert.is(error.code, "OTHER_CLUSTER");
-  assert.match(error.message, "it belongs to another cluster than before");
+  assert.match(error.message, "cluster id has changed");
   assert.equal(second!.writes, []);
   first!.isDown = false;
   assert.is((await kv.get("k"))?.value.toString(), "v");

@@ -45,17 +45,18 @@ test("keys and values are bytes, and text is its UTF-8", async () => {
 test("what is neither text nor bytes is refused by the name of the argument", async () => {
   const { kv } = clusterWithClient();
   const any = (value: unknown): string => value as string;
-  const wrong: [() => Promise<unknown>, string][] = [
-    [() => kv.put("k", any(42)), "value: a number is neither a string nor a Uint8Array"],
-    [() => kv.put("k", any({ a: 1 })), "value: an Object is neither a string nor a Uint8Array"],
-    [() => kv.put("k", any(Promise.resolve("v"))), "value: a Promise is neither a string nor a Uint8Array"],
-    [() => kv.put(any(null), "v"), "key: null is neither a string nor a Uint8Array"],
-    [() => kv.get(any(undefined)), "key: undefined is neither a string nor a Uint8Array"],
-    [() => kv.delete(any(true)), "key: a boolean is neither a string nor a Uint8Array"],
-    [() => kv.range({ prefix: any(1) }), "prefix: a number is neither a string nor a Uint8Array"],
-    [() => kv.count({ start: any([]) }), "start: an Array is neither a string nor a Uint8Array"],
+  const wrong: [() => Promise<unknown>, RegExp][] = [
+    [() => kv.put("k", any(42)), /^value must be .*got a number$/],
+    [() => kv.put("k", any({ a: 1 })), /^value must be .*got an Object$/],
+    [() => kv.put("k", any(Promise.resolve("v"))), /^value must be .*got a Promise$/],
+    [() => kv.put(any(null), "v"), /^key must be .*got null$/],
+    [() => kv.get(any(undefined)), /^key must be .*got undefined$/],
+    [() => kv.delete(any(true)), /^key must be .*got a boolean$/],
+    [() => kv.range({ prefix: any(1) }), /^prefix must be .*got a number$/],
+    [() => kv.count({ start: any([]) }), /^start must be .*got an Array$/],
   ];
-  for (const [call, message] of wrong) assert.is((await failureOfClass(TypeError, call())).message, message);
+  for (const [call, message] of wrong)
+    assert.match((await failureOfClass(TypeError, call())).message, message);
   kv.close();
 });
 
@@ -68,11 +69,8 @@ test("servers that are no array of strings are refused by what they are", () => 
     }
     return "none";
   };
-  assert.is(
-    messageOf("localhost:9001"),
-    'TypeError: servers: a string is not an array, such as ["localhost:9001"]',
-  );
-  assert.is(messageOf([9001]), 'TypeError: servers: a number is not a string, such as "localhost:9001"');
+  assert.match(messageOf("localhost:9001"), /^TypeError: servers .*got a string$/);
+  assert.match(messageOf([9001]), /^TypeError: servers .*got a number$/);
 });
 
 test("options that are missing or not an object are refused with an example", () => {
@@ -222,17 +220,15 @@ test("status that is taken back, or whose client is closed, blames no server", a
 
 test("keys and values outside the limits of idl/kv.x are refused before anything is sent, with both numbers", async () => {
   const { cluster, kv } = clusterWithClient();
-  const wrong: [Promise<unknown>, string][] = [
-    [kv.put("", "v"), "the key is empty; a key has at least 1 byte"],
-    [kv.get("k".repeat(KV_KEY_MAX + 1)), "the key has 4097 bytes; a key has at most 4096"],
-    [kv.delete(new Uint8Array(5000)), "the key has 5000 bytes; a key has at most 4096"],
-    [
-      kv.put("k", new Uint8Array(KV_VALUE_MAX + 1)),
-      "the value has 1048577 bytes; a value has at most 1048576",
-    ],
-    [kv.range({ start: new Uint8Array(5000) }), "the key has 5000 bytes; a key has at most 4096"],
+  const wrong: [Promise<unknown>, RegExp][] = [
+    [kv.put("", "v"), /key is empty/],
+    [kv.get("k".repeat(KV_KEY_MAX + 1)), /key has 4097 bytes.* 4096$/],
+    [kv.delete(new Uint8Array(5000)), /key has 5000 bytes.* 4096$/],
+    [kv.put("k", new Uint8Array(KV_VALUE_MAX + 1)), /value has 1048577 bytes.* 1048576$/],
+    [kv.range({ start: new Uint8Array(5000) }), /key has 5000 bytes.* 4096$/],
   ];
-  for (const [call, message] of wrong) assert.is((await failureOfClass(KvLimitError, call)).message, message);
+  for (const [call, message] of wrong)
+    assert.match((await failureOfClass(KvLimitError, call)).message, message);
   assert.is(cluster.servers[0]!.connections, 0);
   await kv.put("k".repeat(KV_KEY_MAX), new Uint8Array(KV_VALUE_MAX));
   kv.close();

@@ -98,7 +98,8 @@ for (const [others, end] of [
       cluster.servers[0]!.hangUp();
     });
     if (others === 50) assert.is((await reading).about.missing.gapsUntil, 50);
-    else assert.match((await failureOfClass(KvUnavailableError, reading)).message, /: begin again$/);
+    else
+      assert.match((await failureOfClass(KvUnavailableError, reading)).message, /start the download again$/);
     kv.close();
   });
 }
@@ -113,7 +114,7 @@ test("a server that forgets a snapshot is asked for another one; but not for eve
   for (const server of cluster.servers)
     server.faultOf.set("KV_SNAPSHOT_READ", answering(KvStatus.KV_NOT_FOUND));
   const { message } = await failureOfClass(KvUnavailableError, read(kv));
-  assert.is(message, "the servers lose the snapshot again and again");
+  assert.is(message, "the servers repeatedly discarded the snapshot before the download finished");
   kv.close();
 });
 
@@ -143,7 +144,7 @@ test("records of another history than those before are refused, not written down
   assert.is(code, "SNAPSHOT_DAMAGED");
   assert.is(
     message,
-    "the snapshot that the servers sent is damaged: the records do not have the hash that the header notes",
+    "the snapshot that the servers sent is damaged: the records do not match the hash in the header",
   );
   kv.close();
 });

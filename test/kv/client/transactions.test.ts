@@ -144,7 +144,10 @@ test("more than a transaction can have is an error before anything is sent", () 
     const operations = kv.txn();
     for (let at = 0; at < 1001; at++) operations.put(`${at}`, "");
     const error = await failureOfClass(KvLimitError, operations.commit());
-    assert.is(error.message, "the transaction has 1001 operations; there may be 1000: use several");
+    assert.is(
+      error.message,
+      "the transaction has 1001 operations, but the limit is 1000; split it into several transactions",
+    );
     const conditions = kv.txn();
     for (let at = 0; at < 1001; at++) conditions.if(`${at}`).exists();
     await failureOfClass(KvLimitError, conditions.commit());
@@ -212,7 +215,7 @@ test("results that nobody knows any more are an uncertain answer, and say what i
     };
     assert.is((await kv.txn().put("a", "").put("b", "").commit()).revision, 2, "a put has none");
     const error = await failureOfClass(KvUncertainError, kv.add("n"));
-    assert.match(error.message, /was carried out at revision 3;/);
+    assert.match(error.message, /applied at revision 3\b/);
   }));
 
 test.run();

@@ -115,7 +115,7 @@ const ADMIN = {
 };
 const MISTAKES: Readonly<Record<string, (machine: StateMachine) => void>> = {
   leases: ({ leases }) => leases.begin("12345678", 0, 60_000, 1e14),
-  rights: ({ access }) => access.change({ granted: [ADMIN], revoked: [] }),
+  permissions: ({ access }) => access.change({ granted: [ADMIN], revoked: [] }),
   settings: ({ settings }) => settings.change([{ name: KV_HISTORY_MS, limit: 1e9 }]),
 };
 
@@ -129,7 +129,7 @@ for (const [what, mistake] of Object.entries(MISTAKES))
     mistake(damaged.machine);
     await cluster.complete(cluster.client().delete("none"), "an entry that changes nothing");
     await cluster.until(() => !damaged.isUp, "the damaged server exits", LOOKED_MS);
-    requireDamaged(damaged, `at entry \\d+ it has other .*${what}`);
+    requireDamaged(damaged, `at entry \\d+ its .*${what}`);
     assert.is(cluster.running.length, 2);
   });
 

@@ -77,7 +77,7 @@ testWithEtcd(
     assertStatus(await caller.range("long/"), "KV_TOO_LARGE", /a key of 5005 bytes/);
     const filled = await caller.fill(...Array.from({ length: 1_001 }, (_, i) => `m/${i}`));
     await etcd.ctl("del", "--prefix", "m/");
-    assertStatus(await caller.watch("m/", filled + 1), "KV_TOO_LARGE", /changes 1001 of these keys/);
+    assertStatus(await caller.watch("m/", filled + 1), "KV_TOO_LARGE", /changes 1001 /);
     assert.match((await gateway.kvClient("member", "remove", "1")).stderr, /etcdctl member/);
     assert.match(
       (await gateway.kvClient("snapshot", "save", join(scratchDirectory(), "backup"))).stderr,
@@ -170,7 +170,7 @@ testWithEtcd("TLS and etcd's users, as etcdctl has them", withTls, async (etcd) 
   granted(await caller.put("app/k", "1"));
   granted(await caller.lockWait(granted(await caller.lock("app/lock")).place));
   for (const result of [await caller.put("other", "1", 0), await caller.watch("app/", 1)])
-    assertStatus(result, "KV_INVALID", /etcd denies/);
+    assertStatus(result, "KV_INVALID", /etcd denied/);
   // That ends the token.
   for (const command of ["auth disable", "auth enable"]) await etcd.ctl(...command.split(" "));
   assert.is(await caller.value("app/k"), "1");
@@ -180,7 +180,7 @@ testWithEtcd("TLS and etcd's users, as etcdctl has them", withTls, async (etcd) 
   const wrong = await (await etcd.gateway([...tls, "--etcd-user=app:wrong"])).program.ended;
   assert.equal(
     [wrong.code, wrong.stderr],
-    [2, "kv_server: etcd does not accept the name and password of --etcd-user\n"],
+    [2, "kv_server: etcd rejected the name and password of --etcd-user\n"],
   );
   const misnamed = await etcd.gateway([
     ...tls,

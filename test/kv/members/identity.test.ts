@@ -185,7 +185,7 @@ test("a damaged file is refused, with what to do: a new identity would be anothe
     disk.overwrite("identity.json", Buffer.from(text));
     assert.is(
       await refusal(load(disk)),
-      "DAMAGED: /data/identity.json is damaged: restore the data directory from a copy made after this server last ran; without one replace it (kv_client member remove, then member add) or, if it was alone, start again from a backup (--restore)",
+      "DAMAGED: /data/identity.json is damaged: restore the data directory from a copy made after this server last ran. If there is no such copy, replace the server (kv_client member remove, then member add), or restore a single-server cluster from a backup (--restore)",
       String(text),
     );
     assert.is(disk.contentOf("identity.json").toString(), text, "it is left as it is");

@@ -18,7 +18,7 @@ const MEMBER: Identity = {
   cluster: foundingCluster(9, [{ server: 1, incarnation: 5, address: "a:1" }]),
 };
 const ADVICE =
-  "files are missing or from elsewhere: restore the data directory from a copy made after this server last ran; without one replace it (kv_client member remove, then member add) or, if it was alone, start again from a backup (--restore)";
+  "files are missing or from elsewhere: restore the data directory from a copy made after this server last ran. If there is no such copy, replace the server (kv_client member remove, then member add), or restore a single-server cluster from a backup (--restore)";
 
 /** A log that was opened before, with entries 1 to `lastIndex`. */
 async function logWith(lastIndex: number): Promise<Log> {

@@ -30,7 +30,7 @@ import {
 
 test("an empty key is invalid, for reads and for writes, and nothing is asked of anyone", async () => {
   const bench = new Bench();
-  const message = "a key has at least one byte";
+  const message = "a key must not be empty";
   for (const { header, result } of [
     await bench.put({ key: EMPTY }),
     await bench.delete({ key: EMPTY }),
@@ -46,7 +46,7 @@ test("an empty key is invalid, for reads and for writes, and nothing is asked of
 test("a value over this server's limit is too large; one at the limit is not", async () => {
   const bench = new Bench();
   const { result } = await bench.put({ value: new Uint8Array(17) });
-  assert.equal(result, failure(KvStatus.KV_TOO_LARGE, "the value has 17 bytes; this server takes 16"));
+  assert.equal(result, failure(KvStatus.KV_TOO_LARGE, "the value has 17 bytes; the limit is 16"));
   assert.is(bench.submitted.length, 0);
   await bench.put({ value: new Uint8Array(16) });
   assert.is(bench.submitted.length, 1);
@@ -293,8 +293,8 @@ test("the settings of the cluster are told with what is used of them; a strange 
     { setting: { name: KV_QUOTA_BYTES, limit: 2 ** 33 }, isDefault: true, used: liveBytes },
   ]);
   for (const [name, limit, message] of [
-    [9, 1, "there is no setting 9"],
-    [KV_HISTORY_MS, 299_999, "history can only be limited to 5 minutes or more"],
+    [9, 1, "unknown setting 9"],
+    [KV_HISTORY_MS, 299_999, "the history retention time must be at least 5 minutes"],
   ] as const) {
     const refusal = (
       await bench.call("changeSettings", {

@@ -81,7 +81,7 @@ test("history that was compacted has a status of its own; KV_RANGE keeps the one
 });
 
 test("a separator of more than a byte is invalid", async () => {
-  const refused = failure(KvStatus.KV_INVALID, "the separator is one byte, 0 to 255");
+  const refused = failure(KvStatus.KV_INVALID, "the separator must be one byte (0 to 255)");
   assert.equal((await list(new Bench(), { separator: 256 })).result, refused);
 });
 

@@ -85,7 +85,7 @@ test("a file that ends early is refused, wherever it ends; so is one that goes o
   const error = await failureOf(readBack(Buffer.concat([bytes, Buffer.of(0)]), 100));
   assert.is(
     (error as Error).message,
-    `/backup, byte ${bytes.length}: there is something after the end of the snapshot`,
+    `/backup, byte ${bytes.length}: unexpected data after the end of the snapshot`,
   );
 });
 
@@ -96,13 +96,13 @@ test("the writer refuses what would make a damaged file", async () => {
     writer.items(sessions);
     return writer;
   };
-  assert.throws(() => begun().items(records.slice(1)), /the record of revision 2 is in the place of 1/);
+  assert.throws(() => begun().items(records.slice(1)), /revision 2 where revision 1 was expected/);
   const flipped = Buffer.from(records[0]!);
   flipped[9]! ^= 1;
   assert.throws(() => begun().items([flipped]), /the record of revision 1 is damaged: it fails its checksum/);
   for (const [changes, problem] of [
-    [{ storeHash: 5 }, /the records do not have the hash that the header notes/],
-    [{ sessionsSum: 5 }, /the sessions are not those that the header speaks of/],
+    [{ storeHash: 5 }, /the records do not match the hash in the header/],
+    [{ sessionsSum: 5 }, /the sessions do not match the header/],
   ] as const) {
     const writer = begun(changes);
     writer.items(records);

@@ -315,9 +315,9 @@ test("a snapshot that is damaged on its way is refused, told, and tried again mu
 
 test("a snapshot that does not come to what it says is refused: too few records, sessions, or others", async () => {
   for (const [change, problem] of [
-    [{ storeHash: 1 }, /do not have the hash/],
-    [{ sessionsSum: 1 }, /sessions are not those/],
-    [{ sessions: 2 }, /sessions are not those/],
+    [{ storeHash: 1 }, /do not match .*hash/],
+    [{ sessionsSum: 1 }, /sessions do not match/],
+    [{ sessions: 2 }, /sessions do not match/],
     [{ sessions: 4 }, /ends before its last session/],
     [{ revision: REVISIONS + 1 }, /ends before its last record/],
   ] as const) {

@@ -297,7 +297,7 @@ test("a key with a number never takes the place of another one", () => {
   const undone = { kind: "KV_OP_DELETE_SPAN", key: "r/", end: "r0" } as const;
   assert.match(JSON.stringify(bench.txn([{ ops: [{ ...numbered, key: "r/" }, undone] }])), /deleted again/);
   const long = { ...numbered, key: "k".repeat(KV_KEY_MAX - 15) };
-  assert.match(JSON.stringify(bench.txn([{ ops: [long] }])), /no room for a number/);
+  assert.match(JSON.stringify(bench.txn([{ ops: [long] }])), /key is too long/);
 });
 
 test("a number is added to exactly, or not at all", () => {
@@ -569,19 +569,13 @@ test("what makes no sense is refused with the place where it is, and nothing hap
     assert.match("message" in result ? result.message : "", pattern);
   };
   const first: OpText = { kind: "KV_OP_PUT", key: "a", value: "1" };
-  refused(
-    { ops: [first, { kind: "KV_OP_NONE", key: "k", value: "v" }] },
-    /operation 1 of branch 1: .*no kind/,
-  );
-  refused({ ops: [first, { kind: "KV_OP_DELETE_SPAN", key: "k" }] }, /operation 1 .*the end/);
-  refused({ ops: [first, { kind: "KV_OP_DELETE", key: "a", end: "b" }] }, /no use for its end/);
-  refused({ ops: [first, { kind: "KV_OP_DELETE", key: "a", end: "\0" }] }, /no use for its end/);
-  refused({ ops: [first, { kind: "KV_OP_PUT", value: "b" }] }, /a key has at least one byte/);
-  refused(
-    { checks: [{ key: "k", value: "old" }], ops: [first] },
-    /check 0 of branch 1: .*no use for its value/,
-  );
-  refused({ checks: [{ key: "k", end: "l" }], ops: [first] }, /no use for its end/);
+  refused({ ops: [first, { kind: "KV_OP_NONE", key: "k", value: "v" }] }, /operation 1 of branch 1: .*kind/);
+  refused({ ops: [first, { kind: "KV_OP_DELETE_SPAN", key: "k" }] }, /operation 1 .*end key/);
+  refused({ ops: [first, { kind: "KV_OP_DELETE", key: "a", end: "b" }] }, /end is not used/);
+  refused({ ops: [first, { kind: "KV_OP_DELETE", key: "a", end: "\0" }] }, /end is not used/);
+  refused({ ops: [first, { kind: "KV_OP_PUT", value: "b" }] }, /a key must not be empty/);
+  refused({ checks: [{ key: "k", value: "old" }], ops: [first] }, /check 0 of branch 1: .*value is not used/);
+  refused({ checks: [{ key: "k", end: "l" }], ops: [first] }, /end is not used/);
   assert.is(bench.txn([]).status, KvStatus.KV_INVALID);
   assert.is(bench.machine.revision, 0);
 });

@@ -210,7 +210,7 @@ test("a record that is whole but not the one that was written is found by the ha
   };
   records.overwriteRecord(2, seal(storeRecordCodec, forged));
   const error = damage(() => MvccStore.open(records));
-  assert.match(error.message, /do not have the hash/);
+  assert.match(error.message, /do not match .*hash/);
   assert.match(error.message, /restore the data directory/);
 });
 
@@ -225,7 +225,7 @@ test("damage in the meta item or a session is found, and so is a format of the f
     /the (session [0-9a-f]+|item with the key 1 of the database meta) is damaged/,
   );
   await commitMeta(records, seal(storeMetaCodec, { ...unseal(storeMetaCodec, meta), format: 5 }));
-  assert.match(damage(() => MvccStore.open(records)).message, /format 5; this version knows 3 and 4/);
+  assert.match(damage(() => MvccStore.open(records)).message, /format 5; this version supports 3 and 4/);
   await commitMeta(records, meta);
   const [state] = records.sessions().values();
   const sound = Uint8Array.from(state!);
@@ -237,7 +237,7 @@ test("damage in the meta item or a session is found, and so is a format of the f
   const swapped = { ...NOTHING, sessions: new Map([["t", sound]]) };
   await records.commit({ ...swapped, meta, recordAt: () => meta });
   state!.set(sound);
-  assert.match(damage(() => MvccStore.open(records)).message, /the session [0-9a-f]+ is another one/);
+  assert.match(damage(() => MvccStore.open(records)).message, /the session [0-9a-f]+ .*wrong id/);
   assert.is(store.revision, 3);
 });
 

@@ -257,7 +257,7 @@ test("a record that was to be kept and is missing is noticed at the next start",
   await cleaned(server.store);
   assert.is(server.records.record(5), undefined);
   server.records.overwriteRecord(35, undefined);
-  assert.throws(() => MvccStore.open(server.records), /records that were to be kept are missing/);
+  assert.throws(() => MvccStore.open(server.records), /records that compaction should have kept are missing/);
 });
 
 test("where cleaning finds no room nothing has changed, and it can be done later", async () => {

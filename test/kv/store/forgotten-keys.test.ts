@@ -62,7 +62,7 @@ test("what a server has forgotten stays so when it gets a snapshot of one that h
   await quick.checkpoint();
   // A copy of a directory from before the deletion would not learn of it.
   const { missing } = await open(quick.store);
-  assert.throws(() => old.store.receiveSnapshot(missing), /replace it as if it were dead/);
+  assert.throws(() => old.store.receiveSnapshot(missing), /too old.*replace it/);
   const image = await readKeyImage(await disk.open("image"));
   quick.store = MvccStore.open(quick.records, { image, purgedMin: 1 });
   await quick.purge(revision);

@@ -51,8 +51,7 @@ function requireDamaged(records: RecordStore): void {
   assert.throws(
     () => MvccStore.open(records),
     (error: unknown) =>
-      error instanceof StoreDamagedError &&
-      error.problem === "the sessions are not those that the checkpoint noted",
+      error instanceof StoreDamagedError && error.problem === "the sessions do not match the checkpoint",
   );
 }
 

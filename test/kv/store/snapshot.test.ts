@@ -317,7 +317,10 @@ test("a record that is damaged on the way, missing or in another's place is refu
     }),
     /the record of revision 104 is damaged: it fails its checksum/,
   );
-  assert.match(await refusal((items) => items.splice(4, 1)), /the record of revision 105 is that of 106/);
+  assert.match(
+    await refusal((items) => items.splice(4, 1)),
+    /expected the record of revision 105, but received revision 106/,
+  );
   assert.match(
     await refusal((items) => {
       items[9] = new Uint8Array(2);
@@ -342,7 +345,7 @@ test("another history than that of the giver is refused before anything counts",
   };
   await incoming.addRecords([seal(storeRecordCodec, forged)]);
   const error = await failureOfClass(SnapshotError, transfer(outgoing, incoming));
-  assert.match(error.message, /do not have the hash that it notes: one of the two servers is damaged/);
+  assert.match(error.message, /do not match .*hash/);
   assert.is(MvccStore.open(records).revision, 100);
 });
 
@@ -381,10 +384,10 @@ test("sessions that are missing, come twice or are damaged are refused (checklis
   const incoming = (await receiver(new MemoryRecordStore())).receiveSnapshot();
   await transfer(outgoing, incoming);
   const items = outgoing.sessionsFrom(0, 10, 1 << 20);
-  assert.throws(() => incoming.addSessions(items), /a session comes twice/);
+  assert.throws(() => incoming.addSessions(items), /a session appears twice/);
   incoming.dropSessions();
   incoming.addSessions(items.slice(1));
-  assert.throws(() => incoming.verifySessions(outgoing.position), /sessions are not those/);
+  assert.throws(() => incoming.verifySessions(outgoing.position), /sessions do not match/);
   const damaged = Uint8Array.from(items[0]!);
   damaged[10] = damaged[10]! ^ 1;
   assert.throws(() => incoming.addSessions([damaged]), /a session is damaged/);

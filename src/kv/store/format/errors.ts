@@ -25,7 +25,7 @@ export class StoreTooLargeError extends Error {
   readonly code = "STORE_TOO_LARGE";
 
   constructor(file: string) {
-    super(`${file} has more keys and revisions than fit into the memory that --key-memory-mib allows them`);
+    super(`the keys and revisions in ${file} need more memory than --key-memory-mib allows`);
   }
 }
 
@@ -42,7 +42,7 @@ export class SnapshotError extends Error {
 export class DeletionsLostError extends SnapshotError {
   constructor() {
     super(
-      "the data of this server are so old that the other servers have forgotten deletions that it missed: replace it as if it were dead",
+      "this server's data is too old to catch up, because the other servers have purged deletions that it missed; replace it like a failed server",
     );
   }
 }

@@ -31,6 +31,6 @@ export const metaItemCodec: Codec<MetaItem> = {
     if (format === STORE_FORMAT) return { ...about, history: WHOLE_HISTORY };
     if (format === STORE_COMPACTED_FORMAT) return { ...about, history: storeHistoryCodec.decode(reader) };
     const known = `${STORE_FORMAT} and ${STORE_COMPACTED_FORMAT}`;
-    throw new StoreFormatError(`the store has format ${format}; this version knows ${known}`);
+    throw new StoreFormatError(`the store has format ${format}; this version supports ${known}`);
   },
 };

@@ -51,7 +51,7 @@ export function unseal<T>(codec: Codec<T>, item: Uint8Array): T {
   try {
     return decodeBody(codec, item.subarray(CHECKSUM_BYTES));
   } catch (error) {
-    if (error instanceof XdrError) throw new SealError(`it is not what it should be (${error.message})`);
+    if (error instanceof XdrError) throw new SealError(`it cannot be decoded (${error.message})`);
     throw error;
   }
 }

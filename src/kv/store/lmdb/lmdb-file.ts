@@ -86,7 +86,7 @@ class LmdbFile {
     const first = await this.readMeta(0);
     const second = await this.readMeta(first.pageBytes);
     if (first.pageBytes !== second.pageBytes || first.flags !== second.flags)
-      throw this.damaged(second.at, "contradicts the first one");
+      throw this.damaged(second.at, "contradicts the first meta page");
     // The pages of the older meta page may have been reused.
     const { at, trees, pageBytes, transaction } = second.transaction > first.transaction ? second : first;
     const pages = new LmdbTrees({ pageBytes, sizeBytes: this.sizeBytes, transaction }, (target, at) =>
@@ -107,7 +107,7 @@ class LmdbFile {
   private async readMeta(at: number): Promise<MetaPage> {
     const page = await this.read(at, PAGE_HEADER_BYTES + META_BYTES);
     const meta = page.from(PAGE_HEADER_BYTES);
-    if (meta.u32(0) !== MAGIC || page.u16(18) !== META) throw this.damaged(at, "is not one of LMDB");
+    if (meta.u32(0) !== MAGIC || page.u16(18) !== META) throw this.damaged(at, "is not an LMDB meta page");
     const format = meta.u32(4) & 0xffff;
     if (format !== FORMAT) throw this.damaged(at, `has format ${format} instead of ${FORMAT}`);
     const pageBytes = meta.u32(24);
@@ -122,9 +122,10 @@ class LmdbFile {
   private requirePages({ at, pageBytes, trees, lastPage }: Omit<MetaPage, "transaction">): void {
     const pages = Math.ceil(this.sizeBytes / pageBytes);
     if (lastPage >= pages + UNWRITTEN_PAGES_MAX)
-      throw this.damaged(at, `speaks of ${lastPage} pages where there are ${pages}`);
+      throw this.damaged(at, `declares ${lastPage} pages, but the file has ${pages}`);
     for (const { root } of trees) {
-      if (root !== NO_PAGE && root > lastPage) throw this.damaged(at, `leads to page ${root} of ${lastPage}`);
+      if (root !== NO_PAGE && root > lastPage)
+        throw this.damaged(at, `points to page ${root}, but the last page is ${lastPage}`);
     }
   }
 

@@ -15,7 +15,7 @@ export async function loadLmdb(
     const [problem] = (error as Error).message.split("\n");
     throw new KvServerError(
       "INTERNAL",
-      `LMDB does not load on this machine: it takes glibc 2.34 or later (Debian 12, Ubuntu 22.04, RHEL 9) or musl, or else python3, make and g++ when this package is installed, with npm's install scripts (${problem})`,
+      `cannot load LMDB. The prebuilt library requires glibc 2.34 or later (Debian 12, Ubuntu 22.04, RHEL 9) or musl. On other systems, install python3, make and g++, then reinstall this package with npm's install scripts enabled (${problem})`,
       error,
     );
   }

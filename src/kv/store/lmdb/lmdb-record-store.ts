@@ -355,7 +355,7 @@ export class LmdbRecordStore implements RecordStore {
     if (free >= needed) return;
     throw new CheckpointError(
       "ENOSPC",
-      `${this.path}: a checkpoint needs ${needed} bytes, the disk has ${free}`,
+      `${this.path}: a checkpoint needs ${needed} bytes, but only ${free} are free`,
     );
   }
 

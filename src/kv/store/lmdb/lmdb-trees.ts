@@ -109,11 +109,11 @@ export class LmdbTrees {
     let entries = 0;
     for (let place = 0; place < lower; place += 2) {
       const at = page.u16(PAGE_HEADER_BYTES + place);
-      if (at < upper || at + NODE_HEADER_BYTES > room) throw damaged(number, "has a node outside");
+      if (at < upper || at + NODE_HEADER_BYTES > room) throw damaged(number, "has a node outside the page");
       const node = PAGE_HEADER_BYTES + at;
       const nodeRoom = room - at - NODE_HEADER_BYTES - page.u16(node + 6);
       if (depth === 1) entries += this.checkLeaf(page, node, nodeRoom, number);
-      else if (nodeRoom < 0) throw damaged(number, "has a key that does not end in it");
+      else if (nodeRoom < 0) throw damaged(number, "has a key that extends beyond the page");
       else entries += yield* this.checkPage(page.u32(node) + page.u16(node + 4) * 2 ** 32, depth - 1);
     }
     return entries;
@@ -126,8 +126,8 @@ export class LmdbTrees {
     const valueBytes = page.u32(node);
     const isBig = (flags & BIG_DATA) !== 0;
     if ((isBig ? OVERFLOW_NODE_BYTES : valueBytes) > room)
-      throw damaged(number, "has a value that does not end in it");
-    if (isBig && page.u64(valueAt) === NO_PAGE) throw damaged(number, "has a value in no valid page");
+      throw damaged(number, "has a value that extends beyond the page");
+    if (isBig && page.u64(valueAt) === NO_PAGE) throw damaged(number, "has a value on an invalid page");
     if (isBig) this.checkOverflow(page.u64(valueAt), valueBytes);
     else if ((flags & SUB_DATA) !== 0) {
       if (valueBytes !== TREE_BYTES) throw damaged(number, "has an invalid database");
@@ -140,15 +140,15 @@ export class LmdbTrees {
     const count = Math.floor((PAGE_HEADER_BYTES - 1 + valueBytes) / this.pageBytes) + 1;
     this.visit(number, count);
     if (this.read(number, OVERFLOW).u32(20) !== count)
-      throw damaged(number, "is the first of another number of pages");
+      throw damaged(number, "has the wrong overflow page count");
   }
 
   /** Pages 0 and 1 are the meta pages. */
   private visit(number: number, count: number): void {
     if (number < 2 || number + count > this.pages)
-      throw new LmdbTreeError(`page ${number} is wanted, and the file has ${this.pages}`);
+      throw new LmdbTreeError(`page ${number} is referenced, but the file has only ${this.pages} pages`);
     for (let page = number; page < number + count; page++) {
-      if (this.seen[page] === 1) throw damaged(page, "is in two places");
+      if (this.seen[page] === 1) throw damaged(page, "is referenced twice");
       this.seen[page] = 1;
     }
   }
@@ -156,9 +156,9 @@ export class LmdbTrees {
   private read(number: number, kind: number): LmdbNumbers {
     const page = new LmdbNumbers(this.pageAt(number * this.pageBytes, kind));
     if (page.u64(0) !== number || (page.u16(18) & KIND_MASK) !== kind)
-      throw damaged(number, "is another one");
+      throw damaged(number, "has the wrong number or type");
     // LMDB would take it for one that it is changing itself.
-    if (page.u64(8) > this.transaction) throw damaged(number, "comes from the future");
+    if (page.u64(8) > this.transaction) throw damaged(number, "is newer than the last transaction");
     return page;
   }
 

@@ -51,16 +51,18 @@ test("each number of both meta pages that could lead LMDB astray is checked", ()
   withStoreFile(async (file, problem) => {
     for (const [which, page] of [0, PAGE_BYTES].entries()) {
       const name = `the meta page at byte ${page}`;
-      assert.is(await problem(withFlip(file, page + AT.flags, 3)), `${name} is not one of LMDB`);
-      assert.is(await problem(withFlip(file, page + AT.magic, 9)), `${name} is not one of LMDB`);
+      assert.is(await problem(withFlip(file, page + AT.flags, 3)), `${name} is not an LMDB meta page`);
+      assert.is(await problem(withFlip(file, page + AT.magic, 9)), `${name} is not an LMDB meta page`);
       assert.is(await problem(withFlip(file, page + AT.format, 0)), `${name} has format 3 instead of 2`);
       assert.is(await problem(withFlip(file, page + AT.pageBytes, 1)), `${name} has pages of 4098 bytes`);
-      assert.match(await problem(withFlip(file, page + AT.rootOfMain, 40)), `${name} leads to page`);
-      assert.match(await problem(withFlip(file, page + AT.lastPage, 30)), `${name} speaks of`);
+      assert.match(await problem(withFlip(file, page + AT.rootOfMain, 40)), `${name} points to page`);
+      assert.match(await problem(withFlip(file, page + AT.lastPage, 30)), `${name} declares`);
       const half = await problem(withFlip(withFlip(file, page + AT.pageBytes, 12), page + AT.pageBytes, 11));
       assert.is(
         half,
-        which === 0 ? "the meta page at byte 2048 is not one of LMDB" : `${name} contradicts the first one`,
+        which === 0
+          ? "the meta page at byte 2048 is not an LMDB meta page"
+          : `${name} contradicts the first meta page`,
       );
     }
   }));
@@ -77,7 +79,7 @@ test("a root that is another page of the file is found, in the meta page that co
       copy.writeBigUInt64LE(BigInt(other), current + AT.rootOfMain);
       assert.match(
         await problem(copy),
-        /^page \d+ is |^page \d+ is wanted|^the tree of databases, by the meta page at byte \d+, has \d+ entries instead of 4$|^a database/,
+        /^page \d+ (is|has the wrong) |^the tree of databases, by the meta page at byte \d+, has \d+ entries instead of 4$|^a database/,
       );
     }
   }));
@@ -87,9 +89,9 @@ test("a file that is cut off anywhere before its last page is damaged", () =>
     for (let pages = 1; pages < file.length / PAGE_BYTES - 1; pages++)
       assert.match(
         await problem(file.subarray(0, pages * PAGE_BYTES)),
-        /^the meta page|^page \d+ is wanted, and the file has \d+/,
+        /^the meta page|^page \d+ is referenced, but the file has only \d+/,
       );
-    assert.match(await problem(file.subarray(0, 20)), "is not one of LMDB");
+    assert.match(await problem(file.subarray(0, 20)), "is not an LMDB meta page");
   }));
 
 test("each bit that says what a page is and where its nodes are leads to damage or to nothing, never astray", () =>
@@ -113,7 +115,7 @@ test("a page that is all zeros, or nonsense, is damage wherever it is in use", (
       for (const filling of [0, 0xa5]) {
         const copy = Buffer.from(file).fill(filling, page * PAGE_BYTES, (page + 1) * PAGE_BYTES);
         if (await isSound(copy)) continue;
-        assert.is(await problem(copy), `page ${page} is another one`);
+        assert.is(await problem(copy), `page ${page} has the wrong number or type`);
         found += 1;
       }
     }

@@ -253,7 +253,7 @@ test("where LMDB does not load, one line says what it needs", async () => {
   const load = (): Promise<never> => Promise.reject(new Error(`${problem}\n    at Module.load`));
   const { code, message } = await failureOfClass(KvServerError, loadLmdb(load));
   assert.is(code, "INTERNAL");
-  assert.match(message, "it takes glibc 2.34 or later");
+  assert.match(message, "glibc 2.34");
   assert.ok(message.endsWith(`(${problem})`));
 });
 
