@@ -77,10 +77,10 @@ test("the README's figures are those at the top of docs/figures.md, which were a
   const [, glance, ...recorded] = readFileSync(join(ROOT, "docs/figures.md"), "utf8").split("\n## ");
   const table = glance!.slice(glance!.indexOf("|"));
   assert.ok(readFileSync(join(ROOT, "README.md"), "utf8").includes(table));
-  const rows = [...table.matchAll(/\| ([\d,.]+) \| ([\d,.]+) \|$/gm)];
+  const rows = [...table.matchAll(/\| ([\d,.]+) \| ([\d,.]+) \| ([\d.]+x) \|/g)];
   assert.ok(rows.length > 3);
-  for (const [, ours, theirs] of rows)
-    assert.match(recorded.join(), new RegExp(` ${ours} \\| +etcd [^|]*${theirs} \\|`));
+  for (const [, ours, theirs, ratio] of rows)
+    assert.match(recorded.join(), new RegExp(` ${ours} \\| +etcd [^|]*${theirs} \\| +${ratio} \\|`));
 });
 
 test.run();

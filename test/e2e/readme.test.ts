@@ -75,7 +75,7 @@ testThatNeeds(
       }
       for (const step of text.split(/^\$ /m).slice(1)) {
         const [command = "", ...printed] = step.trimEnd().split("\n");
-        if (command.startsWith("npm ci ")) continue;
+        if (/^npm (ci|test) /.test(command)) continue;
         await type(shell, join(home, `output-${++commands}`), command, printed.join("\n"));
       }
     }
