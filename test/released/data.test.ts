@@ -1,5 +1,5 @@
 // test-limit-ms: 300000
-// test-budget-s: 35
+// test-budget-s: 55
 /**
  * What a release has written opens whole: with all keys as they can be read, sessions, members and hash; and with its
  * leases, locks, rights and settings.
@@ -47,8 +47,14 @@ const RETRIED: Record<Retry["call"], [Procedure<unknown, { readonly result: Resu
 async function requireHistory(kv: KvClient, truth: Truth): Promise<void> {
   const oldest = truth.holdings?.oldest ?? 1;
   if (oldest > 1) await failureOfClass(KvRefusedError, pairsOf(kv, oldest - 1));
-  for (let revision = oldest; revision <= truth.revision; revision++)
+  for (let revision = oldest; revision <= truth.revision; revision = nextRevision(truth, revision))
     assert.equal(await pairsOf(kv, revision), pairsAt(truth, revision), `revision ${revision}`);
+}
+
+/** Skips the unused revisions that a restore has leaped over. */
+function nextRevision({ holdings }: Truth, revision: number): number {
+  const nextChange = holdings?.changes.find((change) => change.revision > revision)?.revision ?? 0;
+  return nextChange - revision > 2 ** 40 ? nextChange : revision + 1;
 }
 
 /** Sends the last write of a session again. Texts for people may have changed, and a lock tells the revision of now. */
@@ -184,7 +190,7 @@ for (const release of RELEASED) {
         const kv = clientOf(cluster);
         await requireHistory(kv, truth);
         assert.equal(await pairsOf(kv), pairsAt(truth, truth.revision));
-        assert.ok((await kv.put("new", "value")).revision > 2 ** 40);
+        assert.ok((await kv.put("new", "value")).revision > Math.max(2 ** 40, truth.revision + 1));
         if (truth.holdings !== undefined) await requireLeases(kv, truth.holdings);
       }),
     );

@@ -19,6 +19,9 @@ const ENTRIES = {
   "sundial-kv/oncrpc": "oncrpc",
   "sundial-kv/gssapi": "gssapi",
   "sundial-kv/rpcgen": "rpcgen",
+  "sundial-kv/json": "json",
+  "sundial-kv/rpcbind": "rpcbind",
+  "sundial-kv/nfs": "nfs",
 } as const;
 type EntryName = keyof typeof ENTRIES;
 
@@ -39,6 +42,11 @@ export class Release {
     return this.unpacked;
   }
 
+  /** Whether the release's folder has this file or directory. Older releases lack the newer interfaces. */
+  has(name: string): boolean {
+    return existsSync(join(this.kept, name));
+  }
+
   /** A program of the package, such as `kv_server`. */
   async program(name: string): Promise<string> {
     return join(await this.package(), "bin", name);
@@ -48,13 +56,18 @@ export class Release {
   async entries(): Promise<[entry: EntryName, folder: string][]> {
     const dist = join(await this.package(), "dist");
     const all = Object.entries(ENTRIES) as [EntryName, string][];
-    return all.filter(([, folder]) => existsSync(join(dist, folder)));
+    return all.filter(([, folder]) => existsSync(join(dist, folder, "index.js")));
   }
 
   /** What the package exports, to be used with the types of today. */
   async import<Module>(entry: EntryName): Promise<Module> {
     const path = join(await this.package(), "dist", ENTRIES[entry], "index.js");
     return (await import(pathToFileURL(path).href)) as Module;
+  }
+
+  /** The requests that were sent to its HTTP API, with the responses. */
+  get httpFile(): string {
+    return join(this.kept, "http.json");
   }
 
   /** What its `kv_client` said to its own servers. */

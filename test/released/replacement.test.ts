@@ -1,5 +1,5 @@
 // test-limit-ms: 300000
-// test-budget-s: 30
+// test-budget-s: 45
 /** Servers of different versions are one cluster, whichever of them leads, so that a running one can be replaced. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";

@@ -53,6 +53,14 @@ export interface BrokenTruth extends Pick<Truth, "members"> {
   readonly ghost?: { readonly key: string; readonly value: string; readonly servers: readonly number[] };
 }
 
+/** The contents of the export file and the contexts file of a release. */
+export interface FilesTruth {
+  readonly permanent: Readonly<Record<string, string>>;
+  readonly expiring: Readonly<Record<string, string>>;
+  /** The output of `kv_client context list --output=json`. */
+  readonly contexts: string;
+}
+
 export interface Retry {
   readonly call: "put" | "delete" | "txn" | "lock";
   /** In XDR, as in `idl/kv.x`; in hex. */

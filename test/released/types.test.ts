@@ -39,7 +39,8 @@ function copyDeclarations(from: string, to: string, edit: Edit): void {
 }
 
 /** Lines that compile only if today's export can stand for the released one. */
-function checksOf(name: string, { isValue, typeParameters }: Export, isClass: boolean): string[] {
+function checksOf(name: string, exports: ReadonlyMap<string, Export>, isClass: boolean): string[] {
+  const { isValue, typeParameters } = exports.get(name)!;
   const checks: string[] = [];
   if (NOT_MADE_BY_PROGRAMS.has(name))
     checks.push(
@@ -55,7 +56,10 @@ function checksOf(name: string, { isValue, typeParameters }: Export, isClass: bo
     checks.push(`export const code_${name} = (released: r.${name}): t.${name} => released;`);
   if (typeParameters === undefined) return checks;
   const names = typeParameters.replace(/ (extends|=) [^,]*/g, "");
-  const [declared, given] = typeParameters === "" ? ["", ""] : [`<${typeParameters}>`, `<${names}>`];
+  // A parameter's constraint may name another export.
+  const qualified = typeParameters.replace(/\w+/g, (word) => (exports.has(word) ? `r.${word}` : word));
+  const declared = typeParameters === "" ? "" : `<${qualified}>`;
+  const given = typeParameters === "" ? "" : `<${names}>`;
   checks.push(
     `export const type_${name} = ${declared}(): Fits<r.${name}${given}, t.${name}${given}> => true;`,
     `export const keys_${name} = ${declared}(key: KeysOf<r.${name}${given}>): KeysOf<t.${name}${given}> => key;`,
@@ -67,8 +71,8 @@ function moduleOf(exports: ReadonlyMap<string, Export>, values: object, folder: 
   const imports = ["released", "today"].map(
     (version) => `import type * as ${version[0]} from "./${version}/${folder}/index.ts";`,
   );
-  const checks = [...exports].flatMap(([name, one]) =>
-    checksOf(name, one, /^class /.test(String(Reflect.get(values, name)))),
+  const checks = [...exports.keys()].flatMap((name) =>
+    checksOf(name, exports, /^class /.test(String(Reflect.get(values, name)))),
   );
   return [...imports, HELPERS, ...checks, ""].join("\n");
 }
@@ -87,7 +91,9 @@ async function misfits(release: Release, edit: Edit = (text) => text): Promise<s
     for (const [head, members] of codesIn(edited)) codes.set(head, members);
     return edited;
   });
-  copyDeclarations(dist, join(directory, "released"), (text) => withCodes(text, codes));
+  copyDeclarations(dist, join(directory, "released"), (text) =>
+    withCodes(text.replace(ADDED_MEMBERS, ""), codes),
+  );
   for (const [entry, folder] of await release.entries()) {
     const values = await release.import<object>(entry);
     const exports = exportsOf(join(dist, folder, "index.d.ts"));

@@ -84,6 +84,28 @@ cert ca
 cert ca
 cert server localhost
 cert client alice --group=ops --output=json
+put cfg/a one --no-wait
+put cfg/a two --no-wait
+put web/1 there --keep-ttl --no-wait
+put cfg/kept new --keep-ttl --no-wait
+incr hits --ttl=1h
+ttl cfg/a
+ttl none
+get cfg/a cfg/kept
+history cfg/a
+history cfg/a --limit=1 --output=json
+diff cfg/a
+cp cfg/a cfg/b
+cp cfg/a cfg/b --if-absent
+mv cfg/b cfg/c
+cp --prefix cfg/ copy/
+ls -l cfg/
+export --prefix=cfg/ cfg.jsonl
+import cfg.jsonl --add-prefix=again/ --dry-run
+import cfg.jsonl --add-prefix=again/
+del --prefix again/ --dry-run
+whoami --output=json
+elect boss me -- true
 put mykey
 put mykey value --if-revision=x
 frobnicate

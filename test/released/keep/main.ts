@@ -2,7 +2,7 @@
  * Keeps a release for the tests, from the file that `npm pack` made of it: `npm run keep-release -- VERSION FILE.tgz`.
  * See ../README.md.
  */
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT, run } from "../../support/child-programs.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
@@ -14,6 +14,8 @@ import { converse } from "../transcript.ts";
 import { COMMANDS } from "./commands.ts";
 import { recordBroken } from "./record-broken.ts";
 import { recordData } from "./record-data.ts";
+import { recordFiles } from "./record-files.ts";
+import { recordHttp } from "./record-http.ts";
 import { recordUsed } from "./record-used.ts";
 
 /** What nobody runs. */
@@ -49,6 +51,10 @@ async function main([version = "", tarball, ...rest]: readonly string[]): Promis
   await recordUsed(release, join(release.kept, "data"));
   await recordBroken(release);
   await recordTranscript(release);
+  await recordFiles(release);
+  await recordHttp(release);
+  for (const driver of ["driver.py", "driver.go"])
+    cpSync(join(ROOT, "test", "clients", "drivers", driver), join(release.kept, "drivers", driver));
   const { code, stdout } = await run([BIOME, "format", "--write", release.kept]);
   if (code !== 0) throw new Error(stdout);
   console.log(`${release.version} is kept in ${release.kept}`);

@@ -1,76 +1,103 @@
 /**
- * The stage `used`: a server with transactions, leases, a lock, rights and settings. Some of each are in its key image,
- * some only in its checkpoint, and some only in its log. `used.sundial` has all of them.
+ * Records two data sets, each with a snapshot file of the same name:
+ *
+ * - `used`: a server with transactions, leases, a lock, permissions, revocations and settings. Some of each are in its key
+ *   image, some only in its checkpoint, and some only in its log.
+ * - `restored`: a server that was restored from `used.sundial`, so that its revisions have leaped, and was then used again.
  */
 import { join } from "node:path";
-import { KV_LEASE_MAX_MS, KV_MAY_ADMINISTER, KV_MAY_READ } from "../../../src/kv/gen/kv.ts";
+import { KV_LEASE_MAX_MS, KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE } from "../../../src/kv/gen/kv.ts";
 import type { KvClient, KvRight } from "../../../src/kv/index.ts";
 import { metaItemCodec } from "../../../src/kv/store/format/meta-item.ts";
 import { unseal } from "../../../src/kv/store/format/record-codec.ts";
 import { LmdbRecordStore } from "../../../src/kv/store/lmdb/lmdb-record-store.ts";
 import type { RpcClient } from "../../../src/oncrpc/index.ts";
-import { seatsFrom9001, withServers } from "../../support/real-cluster.ts";
+import { type RealCluster, seatsFrom9001, withServers } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { certify, clientOf } from "../certified.ts";
 import type { Release } from "../release.ts";
-import { type Holdings, type Lease, pairsOf, rightsOf, toBytes, toText } from "../truth.ts";
+import { type Holdings, type Lease, pairsOf, rightsOf, type Truth, toBytes, toText } from "../truth.ts";
 import { Chronicle } from "./chronicle.ts";
 import { keep, saveSnapshot, truthOf } from "./record-data.ts";
 import { checkpoint, makeImages } from "./upkeep.ts";
 
+const ALL_RIGHTS = KV_MAY_READ | KV_MAY_WRITE | KV_MAY_ADMINISTER;
 const SAVED_SETTINGS = { quotaBytes: 3 * 2 ** 30, historyBytes: null };
 const LOGGED_SETTINGS = { historyChanges: 1_000_000 };
 
 export async function recordUsed(release: Release, into: string): Promise<void> {
-  const executable = await release.program("kv_server");
-  const directory = scratchDirectory();
-  await withServers({ executable, directory, seats: seatsFrom9001(1, directory) }, async (cluster) => {
-    const server = cluster.server(1);
-    await certify(server);
-    server.start();
-    await cluster.leader();
-    const kv = clientOf(cluster);
-    const user = new User(kv, server.connect(60_000));
+  const user = new User();
+  let oldest = 0;
+  await withServer(release, [], async (cluster, server, kv) => {
+    user.connect(kv, server);
     await kv.access.change({ granted: [right("user:admin", KV_MAY_ADMINISTER, "", "")] });
     await user.use("image");
-    const oldest = await makeImages(cluster);
+    oldest = await makeImages(cluster);
     await user.use("saved");
     await kv.changeSettings(SAVED_SETTINGS);
     await checkpoint(cluster, server);
     const saved = (await server.status()).header.revision;
     await user.use("later");
     await kv.changeSettings(LOGGED_SETTINGS);
-    user.rpc.close();
-
-    const truth = await truthOf(cluster, user.chronicle);
-    const holdings: Holdings = {
-      oldest,
-      changes: await changesOf(kv, oldest, truth.revision),
-      sessions: (await server.status()).status.sessions,
-      leases: user.leases,
-      queue: user.queue,
-      rights: await rightsOf(kv),
-      settings: { ...SAVED_SETTINGS, ...LOGGED_SETTINGS },
-    };
-    await keep(join(into, "used"), cluster, { ...truth, holdings }, "SIGKILL");
+    await keep(join(into, "used"), cluster, await user.finish(cluster, oldest), "SIGKILL");
     await requireOnDisk(server, saved);
     server.start();
     await saveSnapshot(cluster, release, join(into, "used.sundial"));
   });
+  await withServer(release, [`--restore=${join(into, "used.sundial")}`], async (cluster, server, kv) => {
+    user.connect(kv, server);
+    await user.use("leapt");
+    await keep(join(into, "restored"), cluster, await user.finish(cluster, oldest), "SIGKILL");
+    server.start();
+    await saveSnapshot(cluster, release, join(into, "restored.sundial"));
+  });
 }
 
-/** Uses each thing once, and remembers what it has. */
-class User {
-  readonly chronicle = new Chronicle();
-  readonly leases: Lease[] = [];
-  readonly queue: string[] = [];
-  readonly rpc: RpcClient;
-  private readonly kv: KvClient;
+/** Runs `record` with a new single server of the release, which requires certificates. */
+async function withServer(
+  release: Release,
+  flags: readonly string[],
+  record: (cluster: RealCluster, server: RealServer, kv: KvClient) => Promise<void>,
+): Promise<void> {
+  const executable = await release.program("kv_server");
+  const directory = scratchDirectory();
+  await withServers({ executable, directory, flags, seats: seatsFrom9001(1, directory) }, async (cluster) => {
+    const server = cluster.server(1);
+    await certify(server);
+    server.start();
+    await cluster.leader();
+    await record(cluster, server, clientOf(cluster));
+  });
+}
 
-  constructor(kv: KvClient, rpc: RpcClient) {
+/** Uses each feature once, and remembers the state that this creates. */
+class User {
+  private readonly chronicle = new Chronicle();
+  private readonly leases: Lease[] = [];
+  private readonly queue: string[] = [];
+  private rpc!: RpcClient;
+  private kv!: KvClient;
+
+  connect(kv: KvClient, server: RealServer): void {
     this.kv = kv;
-    this.rpc = rpc;
+    this.rpc = server.connect(60_000);
+  }
+
+  /** Disconnects, and returns the expected contents of the store from revision `oldest` on. */
+  async finish(cluster: RealCluster, oldest: number): Promise<Truth> {
+    this.rpc.close();
+    const truth = await truthOf(cluster, this.chronicle);
+    const holdings: Holdings = {
+      oldest,
+      changes: await changesOf(this.kv, oldest, truth.revision),
+      sessions: (await cluster.server(1).status()).status.sessions,
+      leases: this.leases,
+      queue: this.queue,
+      rights: await rightsOf(this.kv),
+      settings: { ...SAVED_SETTINGS, ...LOGGED_SETTINGS },
+    };
+    return { ...truth, holdings };
   }
 
   /** @param name  five characters */
@@ -80,6 +107,7 @@ class User {
     const granted = [
       right("user:guest", KV_MAY_READ, `${name}/`, `${name}0`),
       { ...right("user:guest", KV_MAY_READ, `${name}/b`, `${name}/c`), denied: true },
+      { ...right(`cert:ABC${this.queue.length}`, ALL_RIGHTS, "", ""), denied: true },
     ];
     await this.kv.access.change({ granted });
     this.queue.push(await this.chronicle.lock(this.rpc, `${name}/s4`, "lock", KV_LEASE_MAX_MS));
@@ -127,6 +155,7 @@ class User {
         .put(free, name, { lease })
         .commit();
       await this.kv.put(free, "without a lease");
+      await this.kv.put(two, "keeps its lease", { keepLease: true });
       this.leases.push({ id: lease, ttlMs, endsWithKeys, keys: [one, two] });
     }
   }
