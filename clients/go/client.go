@@ -44,11 +44,11 @@ type Client struct {
 	close  context.CancelCauseFunc
 	// That of the first answer. An address can come to belong to another one.
 	cluster atomic.Uint64
-	main    *line
+	main    *connSet
 
-	mu       sync.Mutex
-	patient  []*line
-	sessions []session
+	mu        sync.Mutex
+	longPolls []*connSet
+	sessions  []session
 }
 
 // Pair is a key, its value, and the revisions that created and last changed it.
@@ -70,7 +70,7 @@ func New(config Config) (*Client, error) {
 	if _, err := tlsConfig(config.Certs); err != nil {
 		return nil, err
 	}
-	c := &Client{config: config, main: newLine(config.Servers)}
+	c := &Client{config: config, main: newConnSet(config.Servers)}
 	c.open, c.close = context.WithCancelCause(context.Background())
 	return c, nil
 }
@@ -81,8 +81,8 @@ func (c *Client) Close() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.main.close()
-	for _, line := range c.patient {
-		line.close()
+	for _, conns := range c.longPolls {
+		conns.close()
 	}
 	return nil
 }
@@ -120,8 +120,8 @@ type putOptions struct {
 func (r IfRevision) applyTo(o *putOptions) {
 	o.condition = wire.KvCondition{When: wire.KV_IF_REVISION, ModRevision: uint64(r)}
 }
-func (t TTL) applyTo(o *putOptions)    { o.ttl = &t }
-func (l *Lease) applyTo(o *putOptions) { o.lease = l }
+func (t TTL) applyTo(o *putOptions)      { o.ttl = &t }
+func (set *Lease) applyTo(o *putOptions) { o.lease = set }
 
 // Put returns the revision of the write.
 func (c *Client) Put(ctx context.Context, key string, value []byte, options ...PutOption) (uint64, error) {

@@ -60,31 +60,31 @@ type delivery struct {
 
 // call asks one server after the other, in rounds, until one says what became of the call.
 // Any status but KV_OK is an error, which comes with the result.
-func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], args Args, l limits) (Res, error) {
-	line := c.main
-	if l.wait > 0 {
+func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], args Args, set limits) (Res, error) {
+	conns := c.main
+	if set.wait > 0 {
 		var giveBack func()
-		line, giveBack = c.patientLine()
+		conns, giveBack = c.longPollConns()
 		defer giveBack()
 	}
 	now := time.Now()
-	d := delivery{limits: l, client: c, deadline: now.Add(c.config.Timeout + l.wait), began: now.Round(0)}
-	count, first := len(line.servers), int(line.preferred.Load())
-	d.try = min(cmp.Or(l.try, c.config.TryTimeout), c.config.TryTimeout)
+	d := delivery{limits: set, client: c, deadline: now.Add(c.config.Timeout + set.wait), began: now.Round(0)}
+	count, first := len(conns.servers), int(conns.preferred.Load())
+	d.try = min(cmp.Or(set.try, c.config.TryTimeout), c.config.TryTimeout)
 	if own, ok := ctx.Deadline(); ok && own.Before(d.deadline) {
 		d.deadline = own
 	}
-	if count > 1 && l.wait == 0 {
+	if count > 1 && set.wait == 0 {
 		// The first try leaves time for another at the next server, however short the time for all is.
 		d.try = min(d.try, d.deadline.Sub(now)/10*7)
 	}
 	var none Res
 	for tries := 1; ctx.Err() == nil && c.open.Err() == nil; tries++ {
 		at := (first + tries - 1) % count
-		res, a, err := try(ctx, &d, line.servers[at], m, args)
+		res, a, err := try(ctx, &d, conns.servers[at], m, args)
 		if err == nil {
-			if line.preferred.Load() != int32(at) {
-				line.preferred.Store(int32(at))
+			if conns.preferred.Load() != int32(at) {
+				conns.preferred.Store(int32(at))
 			}
 			return res, a.err()
 		}
@@ -93,9 +93,9 @@ func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], ar
 		}
 		// This call may end before it has got past the servers that hang; the next one goes on from here.
 		if ctx.Err() == nil && (tries == 1 || time.Now().Before(d.deadline)) {
-			line.preferred.CompareAndSwap(int32(at), int32((at+1)%count))
+			conns.preferred.CompareAndSwap(int32(at), int32((at+1)%count))
 		}
-		if !d.goesOn(ctx, fmt.Errorf("%s: %w", line.servers[at].address, err), tries, count) {
+		if !d.goesOn(ctx, fmt.Errorf("%s: %w", conns.servers[at].address, err), tries, count) {
 			break
 		}
 	}

@@ -244,7 +244,7 @@ function unfitList({ separator }: { readonly separator: number }): Problem | und
 
 const ENTRY_FLAGS = KV_WITH_VALUES | KV_WITH_LEASE_NAMES | KV_BY_LEVEL | KV_BACKWARDS;
 
-const OF_LEASES = { route: "log", touches: forWriters, again: "sameEnd", since: LEASE_LEVEL } as const;
+const LEASE_DEFAULTS = { route: "log", touches: forWriters, again: "sameEnd", since: LEASE_LEVEL } as const;
 
 export const PROCEDURES: {
   readonly [N in KvName]: KvProcedure<ArgsOf<N>, ResOf<N>, N extends WriteName ? "log" : Reading>;
@@ -323,9 +323,9 @@ export const PROCEDURES: {
     problem: unfitTransaction,
   },
   // A lease has no recorded owner: any writer who knows its id can renew or revoke it.
-  leaseGrant: { call: KV_LEASE_GRANT, ...OF_LEASES, problem: unfitGrant },
-  leaseRenew: { call: KV_LEASE_RENEW, ...OF_LEASES, problem: unfitLeases },
-  leaseRevoke: { call: KV_LEASE_REVOKE, ...OF_LEASES, problem: unfitLeases },
+  leaseGrant: { call: KV_LEASE_GRANT, ...LEASE_DEFAULTS, problem: unfitGrant },
+  leaseRenew: { call: KV_LEASE_RENEW, ...LEASE_DEFAULTS, problem: unfitLeases },
+  leaseRevoke: { call: KV_LEASE_REVOKE, ...LEASE_DEFAULTS, problem: unfitLeases },
   leases: { call: KV_LEASES, route: "read", touches: cluster, again: "nothing" },
   lock: {
     call: KV_LOCK,

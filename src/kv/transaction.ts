@@ -22,7 +22,7 @@ type Members = { readonly [M in Exclude<Member, "lease">]: M extends "number" ? 
   readonly lease?: Uint8Array;
 };
 
-export const OF_CHECKS: { readonly [F in KvField]: readonly Member[] } = {
+export const CHECK_MEMBERS: { readonly [F in KvField]: readonly Member[] } = {
   [KvField.KV_MOD_REVISION]: ["key", "number"],
   [KvField.KV_CREATE_REVISION]: ["key", "number"],
   [KvField.KV_KEY_VERSION]: ["key", "number"],
@@ -33,7 +33,7 @@ export const OF_CHECKS: { readonly [F in KvField]: readonly Member[] } = {
   [KvField.KV_KEY_LEASE]: ["key", "value"],
 };
 
-export const OF_OPS: { readonly [K in KvOpKind]: readonly Member[] } = {
+export const OPERATION_MEMBERS: { readonly [K in KvOpKind]: readonly Member[] } = {
   [KvOpKind.KV_OP_NONE]: [],
   [KvOpKind.KV_OP_PUT]: ["key", "value", "lease"],
   [KvOpKind.KV_OP_GET]: ["key"],
@@ -88,7 +88,7 @@ export function unfitTransaction({ branches }: KvTxnArgs, { valueBytes }: KvLimi
 }
 
 function unfitCheck(check: KvCheck): string | undefined {
-  const members = OF_CHECKS[check.field];
+  const members = CHECK_MEMBERS[check.field];
   return (
     unfitMembers(check, members) ??
     (isOfSpan(members) ? undefined : unfitKey(check)) ??
@@ -105,7 +105,7 @@ function unfitLease({ relation, value }: KvCheck): string | undefined {
 function unfitOp(op: KvOp): string | undefined {
   const { kind, end, number } = op;
   if (kind === KvOpKind.KV_OP_NONE) return "its kind is not set";
-  const members = OF_OPS[kind];
+  const members = OPERATION_MEMBERS[kind];
   const problem = unfitMembers(op, members);
   if (problem !== undefined) return problem;
   if (kind === KvOpKind.KV_OP_PUT_NUMBERED && op.key.length > KV_KEY_MAX - NUMBER_DIGITS)
@@ -158,8 +158,8 @@ export function touchedByTransaction({ branches }: KvTxnArgs): { reads: KeySpan[
   const isWriting = ({ kind }: KvOp): boolean => WRITING.includes(kind);
   const isReading = (op: KvOp): boolean => !isWriting(op) || op.kind === KvOpKind.KV_OP_ADD;
   const reads = [
-    ...branches.flatMap(({ checks }) => checks.map((check) => spanOf(check, OF_CHECKS[check.field]))),
-    ...ops.filter(isReading).map((op) => spanOf(op, OF_OPS[op.kind])),
+    ...branches.flatMap(({ checks }) => checks.map((check) => spanOf(check, CHECK_MEMBERS[check.field]))),
+    ...ops.filter(isReading).map((op) => spanOf(op, OPERATION_MEMBERS[op.kind])),
   ];
   return { reads, writes: ops.filter(isWriting).map(writtenBy) };
 }
@@ -171,7 +171,7 @@ function writtenBy(op: KvOp): KeySpan {
       start: Buffer.concat([op.key, Buffer.from("0")]),
       end: Buffer.concat([op.key, Buffer.from("g")]),
     };
-  return spanOf(op, OF_OPS[op.kind]);
+  return spanOf(op, OPERATION_MEMBERS[op.kind]);
 }
 
 function spanOf({ key, end }: Members, members: readonly Member[]): KeySpan {

@@ -74,8 +74,10 @@ export function readingHandlers(files: FileSystem): Partial<nfs.NfsV3Handlers> {
     fsstat: async (handle) => {
       const attributes = attributesOf(await files.find(handle));
       const space = (await files.space?.()) ?? UNKNOWN_SPACE;
-      const [fbytes, ffiles] = [BigInt(space.freeBytes), BigInt(space.freeFiles)];
-      const [tbytes, tfiles] = [BigInt(space.bytes), BigInt(space.files)];
+      const fbytes = BigInt(space.freeBytes);
+      const ffiles = BigInt(space.freeFiles);
+      const tbytes = BigInt(space.bytes);
+      const tfiles = BigInt(space.files);
       return ok({ attributes, tbytes, fbytes, abytes: fbytes, tfiles, ffiles, afiles: ffiles, invarsec: 0 });
     },
     fsinfo: async (handle) => ok(infoOf(files, await files.find(handle))),

@@ -1,21 +1,21 @@
 /** The programs NFS and MOUNT for a file system. */
 import { AuthFlavor, type Interceptor, interceptService, type RpcService } from "../oncrpc/index.ts";
-import { Changing } from "./changing.ts";
 import { requireDirectory, userOf } from "./checks.ts";
 import type { FileSystem } from "./file-system.ts";
 import { Mountstat3, mountV3Service } from "./gen/mount.ts";
 import * as nfs from "./gen/nfs.ts";
 import { listingHandlers } from "./listing.ts";
+import { ReadWriteLock } from "./read-write-lock.ts";
 import { lookUp, readingHandlers } from "./reading.ts";
-import { Retries } from "./retries.ts";
+import { ReplyCache } from "./reply-cache.ts";
 import { statusOf } from "./status.ts";
-import { Turns } from "./turns.ts";
+import { WriteProcedures } from "./write-procedures.ts";
 
 /**
  * The handle of what each procedure changes. Those that take a name away or can make a symbolic link run alone, so that
  * the paths that others have found stay what they are.
  */
-const CHANGES = new Map<unknown, ((args: never) => Uint8Array) | "alone">([
+const CHANGES = new Map<unknown, ((args: never) => Uint8Array) | "exclusive">([
   [nfs.NFSPROC3_SETATTR, ({ object }: nfs.Setattr3args) => object],
   ...[nfs.NFSPROC3_WRITE, nfs.NFSPROC3_COMMIT].map(
     (call) => [call, ({ file }: nfs.Range3args) => file] as const,
@@ -29,7 +29,7 @@ const CHANGES = new Map<unknown, ((args: never) => Uint8Array) | "alone">([
     nfs.NFSPROC3_RENAME,
     nfs.NFSPROC3_SYMLINK,
     nfs.NFSPROC3_LINK,
-  ].map((call) => [call, "alone"] as const),
+  ].map((call) => [call, "exclusive"] as const),
 ]);
 
 const NO_WCC: nfs.WccData = { before: null, after: null };
@@ -39,27 +39,28 @@ const failure = (status: nfs.Nfsstat3): object => ({ status, attributes: null, w
 
 /** @param onError  is told what a file system has thrown that has no status; the client is told IO */
 export function servicesFor(files: FileSystem, onError: (error: unknown) => void): RpcService[] {
-  const [turns, retries] = [new Turns(), new Retries()];
+  const lock = new ReadWriteLock();
+  const replyCache = new ReplyCache();
   const { writer } = files;
   const failed = (error: unknown): nfs.Nfsstat3 => {
     const status = statusOf(error);
     if (status === undefined) onError(error);
     return status ?? nfs.Nfsstat3.NFS3ERR_IO;
   };
-  const inTurn: Interceptor = (call, next) => {
+  const withLock: Interceptor = (call, next) => {
     const work = (): Promise<unknown> => next(call).catch((error) => failure(failed(error)));
     const subject = CHANGES.get(call.procedure);
-    if (subject === undefined) return turns.beside(work);
+    if (subject === undefined) return lock.shared(work);
     if (writer === undefined) return Promise.resolve(failure(nfs.Nfsstat3.NFS3ERR_ROFS));
-    return retries.once(call, () =>
-      subject === "alone"
-        ? turns.alone(work)
-        : turns.beside(work, Buffer.from(subject(call.args as never)).toString("latin1")),
+    return replyCache.once(call, () =>
+      subject === "exclusive"
+        ? lock.exclusive(work)
+        : lock.shared(work, Buffer.from(subject(call.args as never)).toString("latin1")),
     );
   };
-  // Without a writer no call gets as far as `Changing`.
+  // Without a writer no call gets as far as `WriteProcedures`.
   const handlers = Object.assign(
-    new Changing(files, writer!),
+    new WriteProcedures(files, writer!),
     readingHandlers(files),
     listingHandlers(files),
     { null: () => {} },
@@ -67,7 +68,7 @@ export function servicesFor(files: FileSystem, onError: (error: unknown) => void
   const mount = mountV3Service({
     null: () => {},
     mnt: (path, context) =>
-      turns.beside(async () => {
+      lock.shared(async () => {
         try {
           let directory = await files.root();
           for (const name of path.split("/").filter(Boolean))
@@ -89,5 +90,5 @@ export function servicesFor(files: FileSystem, onError: (error: unknown) => void
     umntall: () => {},
     export: () => ({ exDir: "/", exGroups: null, exNext: null }),
   });
-  return [interceptService(nfs.nfsV3Service(handlers), inTurn), mount];
+  return [interceptService(nfs.nfsV3Service(handlers), withLock), mount];
 }

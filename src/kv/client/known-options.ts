@@ -97,7 +97,8 @@ export class KnownOptions {
 }
 
 function isMeant(known: string, given: string): boolean {
-  const [right, typed] = [known.toLowerCase(), given.toLowerCase().replaceAll(/(?<=.)[_-]/g, "")];
+  const right = known.toLowerCase();
+  const typed = given.toLowerCase().replaceAll(/(?<=.)[_-]/g, "");
   if (typed === right || `${typed}ms` === right || OTHER_NAMES[known]?.includes(typed) === true) return true;
   // Plurals, and short words with another letter, are too often words of their own.
   return typed !== `${right}s` && isOneSlipApart(right, typed, right.length <= 4);

@@ -10,7 +10,8 @@ export function leavable<Item>(
 ): AsyncGenerator<Item, void> {
   const left = new AbortController();
   const items = make(signal === undefined ? left.signal : AbortSignal.any([signal, left.signal]));
-  const [next, end] = [items.next.bind(items), items.return.bind(items)];
+  const next = items.next.bind(items);
+  const end = items.return.bind(items);
   const unlessLeft = (error: unknown): IteratorReturnResult<void> => {
     if (!left.signal.aborted) throw error;
     return { done: true, value: undefined };

@@ -64,7 +64,8 @@ export class OwnLeases {
   /** A lease that lasts well beyond KV_SESSION_MIN_MS from now. */
   forSession(isNew: boolean): Promise<string> {
     const { clock } = this.etcd;
-    const [sinceMs, sinceDayMs] = [clock.nowMs(), clock.timeOfDayMs()];
+    const sinceMs = clock.nowMs();
+    const sinceDayMs = clock.timeOfDayMs();
     let { current } = this;
     // The first clock stands still while the machine sleeps, and the second can be set back.
     if (

@@ -121,7 +121,8 @@ export class EtcdReader {
   async oldest(gone: number): Promise<number> {
     const now = this.at(0);
     await now.read();
-    let [low, high] = [gone, now.revision];
+    let low = gone;
+    let high = now.revision;
     while (high - low > 1) {
       const middle = Math.floor((low + high) / 2);
       const found = await this.at(middle)

@@ -7,24 +7,24 @@ import { type HttpService, type HttpVisitor, NEEDS_CERTIFICATE } from "../monito
 import { namesOfRights } from "../right-text.ts";
 import { type Caller, Callers } from "./callers.ts";
 import { refuseForeignPages } from "./foreign-pages.ts";
-import { OF_KEYS } from "./keys.ts";
-import { OF_LEASES } from "./leases.ts";
-import { OF_LOCKS } from "./locks.ts";
+import { KEY_ROUTES } from "./keys.ts";
+import { LEASE_ROUTES } from "./leases.ts";
+import { LOCK_ROUTES } from "./locks.ts";
+import { MemoryBudget } from "./memory-budget.ts";
 import { invalid, Problem, problemOf } from "./problem.ts";
 import { percentDecoded, Query } from "./query.ts";
 import { problemReply, Replies } from "./replies.ts";
-import { Room } from "./room.ts";
-import type { Asked, Reply, Route } from "./route.ts";
-import { OF_TRANSACTIONS } from "./transactions.ts";
-import { OF_WATCHES } from "./watches.ts";
+import type { ApiRequest, Reply, Route } from "./route.ts";
+import { TRANSACTION_ROUTES } from "./transactions.ts";
+import { WATCH_ROUTES } from "./watches.ts";
 import { Writes } from "./writes.ts";
 
 export const ROUTES: readonly Route[] = [
-  ...OF_KEYS,
-  ...OF_TRANSACTIONS,
-  ...OF_WATCHES,
-  ...OF_LEASES,
-  ...OF_LOCKS,
+  ...KEY_ROUTES,
+  ...TRANSACTION_ROUTES,
+  ...WATCH_ROUTES,
+  ...LEASE_ROUTES,
+  ...LOCK_ROUTES,
   { method: "GET", path: "whoami", parameters: [], answer: whoami },
   {
     method: "GET",
@@ -54,8 +54,8 @@ const IDEMPOTENCY_KEY_MAX = 256;
 export class HttpApi implements HttpService {
   readonly connectionsLimit: number;
   private readonly options: HttpApiOptions;
-  private readonly room = new Room();
-  private readonly replies = new Replies(this.room);
+  private readonly budget = new MemoryBudget();
+  private readonly replies = new Replies(this.budget);
   private readonly visitors = new WeakSet<HttpVisitor>();
   private callers: Callers | undefined;
   private obstacle: string | undefined = "the server is starting and is still loading its data";
@@ -129,14 +129,14 @@ export class HttpApi implements HttpService {
     const { route, rest, search } = routeTo(request.method!, target);
     const query = new Query(search, route.parameters);
     const idempotencyKey = idempotencyKeyOf(request);
-    const body = await this.room.readBody(request, route.bodyBytes ?? 0);
-    ends.push(() => this.room.giveBack(body.length));
+    const body = await this.budget.readBody(request, route.bodyBytes ?? 0);
+    ends.push(() => this.budget.release(body.length));
     const caller = callers.take(visitor);
-    ends.push(caller.giveBack);
+    ends.push(caller.release);
     // The client stays for the next request of the connection.
     if (!this.visitors.has(visitor) && !request.socket.destroyed) {
       this.visitors.add(visitor);
-      request.socket.once("close", callers.take(visitor).giveBack);
+      request.socket.once("close", callers.take(visitor).release);
     }
     return route.answer({
       kv: caller.kv,
@@ -223,7 +223,7 @@ function idempotencyKeyOf({ headers }: IncomingMessage): string | undefined {
   throw invalid(`Idempotency-Key must have 1 to ${IDEMPOTENCY_KEY_MAX} characters`);
 }
 
-async function whoami({ kv }: Asked): Promise<Reply> {
+async function whoami({ kv }: ApiRequest): Promise<Reply> {
   const { names, unrestricted, rights } = await kv.access.whoami();
   const json = rights.map(({ who, denied, may, start, end }) => ({
     who,

@@ -16,7 +16,7 @@ export interface Caller {
   /** Of its requests that wait for something to happen. */
   readonly waits: Set<AbortController>;
   /** To be called once for each `Callers.take`. */
-  giveBack(): void;
+  release(): void;
 }
 
 /** Time for the server's own refusal to arrive, which is more certain than a time-out. */
@@ -79,7 +79,7 @@ export class Callers {
       // Another server may be able to go on.
       onOutage: (error) => error && endWaits(new Problem("UNAVAILABLE", error.message)),
     });
-    const giveBack = (): void => {
+    const release = (): void => {
       if (--caller.uses > 0) return;
       this.known.delete(name);
       kv.close();
@@ -90,7 +90,7 @@ export class Callers {
       user: (certificate && holderOf(certificate)?.user) ?? "",
       waits,
       uses: 0,
-      giveBack,
+      release,
     };
     this.known.set(name, caller);
     return caller;

@@ -15,13 +15,13 @@ import {
 import { etagOf, Preconditions, preconditionFailed } from "./preconditions.ts";
 import { invalid, Problem, problemOf } from "./problem.ts";
 import type { Query } from "./query.ts";
-import type { Asked, Reply, Route } from "./route.ts";
+import type { ApiRequest, Reply, Route } from "./route.ts";
 import { changeJson, entryJson } from "./views.ts";
 import type { Writes } from "./writes.ts";
 
 const READING = ["revision", "serializable"];
 
-export const OF_KEYS: readonly Route[] = [
+export const KEY_ROUTES: readonly Route[] = [
   { method: "GET", path: "keys/{key}", parameters: ["key", "metadata", ...READING], answer: get },
   {
     method: "PUT",
@@ -48,7 +48,7 @@ function notFound(): Problem {
   return new Problem("NOT_FOUND", "there is no such key");
 }
 
-async function get({ kv, name, query, headers }: Asked): Promise<Reply> {
+async function get({ kv, name, query, headers }: ApiRequest): Promise<Reply> {
   if (query.flag("metadata")) {
     const entry = await kv.entry(name, { ...readingOf(query), values: true });
     if (entry === undefined) throw notFound();
@@ -62,10 +62,11 @@ async function get({ kv, name, query, headers }: Asked): Promise<Reply> {
   return { headers: { etag, "content-disposition": "attachment" }, bytes: pair.value };
 }
 
-async function put({ kv, writes, name, query, headers, body }: Asked): Promise<Reply> {
+async function put({ kv, writes, name, query, headers, body }: ApiRequest): Promise<Reply> {
   const preconditions = new Preconditions(headers);
   const ttlMs = query.integer("ttlMs", KV_LEASE_MIN_MS, KV_LEASE_MAX_MS);
-  const [given, keepLease] = [query.text("lease"), query.flag("keepTtl")];
+  const given = query.text("lease");
+  const keepLease = query.flag("keepTtl");
   const bindings = Number(ttlMs !== undefined) + Number(given !== undefined) + Number(keepLease);
   if (bindings > 1) throw invalid("give only one of ttlMs, lease and keepTtl");
   if (bindings === 0 && preconditions.areNone && !writes.isIdempotent) {
@@ -89,7 +90,7 @@ function written(revision: number, isNew: boolean): Reply {
   return { status: isNew ? 201 : 200, headers: { etag: etagOf(revision) }, json: { revision } };
 }
 
-async function remove({ writes, name, headers }: Asked): Promise<Reply> {
+async function remove({ writes, name, headers }: ApiRequest): Promise<Reply> {
   const ops = [opOf(KvOpKind.KV_OP_DELETE, keyBytes(name))];
   const { revision, results } = await under(new Preconditions(headers).checks(name), writes, ops);
   if (results[0]?.number === 0) throw notFound();
@@ -117,8 +118,9 @@ export function cursorText(revision: number, from: Buffer | undefined): string |
   return from && `${revision}.${from.toString("base64url")}`;
 }
 
-async function list({ kv, query }: Asked): Promise<Reply> {
-  const [separator, values] = [query.bytes("separator"), query.flag("values")];
+async function list({ kv, query }: ApiRequest): Promise<Reply> {
+  const separator = query.bytes("separator");
+  const values = query.flag("values");
   const pages = kv.entries({
     ...readingOf(query),
     ...cursorOf(query),
@@ -138,7 +140,7 @@ async function list({ kv, query }: Asked): Promise<Reply> {
   };
 }
 
-async function history({ kv, name, query }: Asked): Promise<Reply> {
+async function history({ kv, name, query }: ApiRequest): Promise<Reply> {
   const limit = query.integer("limit", 1, KV_RANGE_MAX) ?? KV_RANGE_MAX;
   const { changes, next, isCutOff } = (await kv.history(name, { ...readingOf(query), limit }).next()).value!;
   return { json: { changes: changes.map((change) => changeJson(change)), next, cutOff: isCutOff } };

@@ -2,9 +2,9 @@ import { leaseBytes } from "../client/leases.ts";
 import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS, KV_LEASES, KvConsistency, KvStatus } from "../gen/kv.ts";
 import { JsonFields } from "./json-fields.ts";
 import { invalid, Problem } from "./problem.ts";
-import type { Asked, Reply, Route } from "./route.ts";
+import type { ApiRequest, Reply, Route } from "./route.ts";
 
-export const OF_LEASES: readonly Route[] = [
+export const LEASE_ROUTES: readonly Route[] = [
   { method: "GET", path: "leases", parameters: ["cursor"], answer: list },
   { method: "POST", path: "leases", parameters: [], bodyBytes: 1_024, answer: grant },
   { method: "POST", path: "leases/{id}", parameters: [], answer: renew },
@@ -18,7 +18,7 @@ export function checkedTtl(ttlMs: number): number {
   throw invalid(`ttlMs must be between ${KV_LEASE_MIN_MS} and ${KV_LEASE_MAX_MS}`);
 }
 
-async function grant({ writes, body }: Asked): Promise<Reply> {
+async function grant({ writes, body }: ApiRequest): Promise<Reply> {
   const fields = JsonFields.of(body);
   const ttlMs = checkedTtl(fields.required("ttlMs", fields.integer("ttlMs")));
   fields.end();
@@ -26,19 +26,19 @@ async function grant({ writes, body }: Asked): Promise<Reply> {
   return { status: 201, headers: { location: `/v1/leases/${id}` }, json: { id, ttlMs } };
 }
 
-async function renew({ kv, name }: Asked): Promise<Reply> {
+async function renew({ kv, name }: ApiRequest): Promise<Reply> {
   const id = name.toString();
   const ttlMs = await kv.leases.renew(id);
   if (ttlMs === undefined) throw new Problem("GONE", GONE);
   return { json: { id, ttlMs } };
 }
 
-async function revoke({ kv, name }: Asked): Promise<Reply> {
+async function revoke({ kv, name }: ApiRequest): Promise<Reply> {
   // Also where an earlier try has ended it: that is no failure.
   return { json: { deleted: (await kv.leases.revoke(name.toString())) ?? 0 } };
 }
 
-async function list({ kv, query }: Asked): Promise<Reply> {
+async function list({ kv, query }: ApiRequest): Promise<Reply> {
   const cursor = query.text("cursor");
   const from = cursor ? leaseBytes(cursor) : new Uint8Array(8);
   const delivery = kv.delivery(KV_LEASES, {});

@@ -12,11 +12,11 @@ import { cursorOf, cursorText } from "./keys.ts";
 import { checkedTtl } from "./leases.ts";
 import { invalid, Problem } from "./problem.ts";
 import { percentEncoded } from "./query.ts";
-import { type Asked, JSON_BYTES, type Reply, type Route } from "./route.ts";
+import { type ApiRequest, JSON_BYTES, type Reply, type Route } from "./route.ts";
 
 /* The client renews its lock, not the server: a lock has to end when its holder does. */
 
-export const OF_LOCKS: readonly Route[] = [
+export const LOCK_ROUTES: readonly Route[] = [
   { method: "GET", path: "locks", parameters: ["prefix", "cursor"], answer: list },
   {
     method: "GET",
@@ -29,7 +29,7 @@ export const OF_LOCKS: readonly Route[] = [
     method: "POST",
     path: "places/{place}",
     parameters: [],
-    answer: async ({ kv, name }) => ({ json: heldJson(await renewed(kv, placeIn(name))) }),
+    answer: async ({ kv, name }) => ({ json: heldJson((await renew(kv, placeIn(name))).ok) }),
   },
   { method: "DELETE", path: "places/{place}", parameters: [], answer: release },
 ];
@@ -43,46 +43,73 @@ const PLACES_SHOWN = 100;
 /** In the list of all locks. */
 const VALUE_SHOWN_BYTES = 256;
 
-async function take(asked: Asked): Promise<Reply> {
-  const { kv, writes, name, body } = asked;
+async function take(request: ApiRequest): Promise<Reply> {
+  const { kv, writes, name, body } = request;
   const fields = JsonFields.of(body);
   const ttlMs = checkedTtl(fields.integer("ttlMs") ?? DEFAULT_TTL_MS);
-  const [waitMs, value] = [fields.integer("waitMs") ?? 0, fields.bytes("value") ?? Buffer.alloc(0)];
+  const waitMs = fields.integer("waitMs") ?? 0;
+  const value = fields.bytes("value") ?? Buffer.alloc(0);
   fields.end();
   if (waitMs < 0 || waitMs > KV_WAIT_MAX_MS) throw invalid(`waitMs must be between 0 and ${KV_WAIT_MAX_MS}`);
-  const signal = waitMs === 0 ? undefined : asked.beginWait();
+  const signal = waitMs === 0 ? undefined : request.beginWait();
   const endMs = realClock.nowMs() + waitMs;
-  const taken = new Problem("CONFLICT", "somebody else holds the lock", { headers: { "retry-after": "1" } });
-  let askedMs = realClock.nowMs();
-  let ok = await writes.lock({
+  const sentMs = realClock.nowMs();
+  const ok = await writes.lock({
     name: keyBytes(name),
     value: valueBytes(value),
     ttlMs,
     onlyIfFree: waitMs === 0,
   });
-  if (ok === "taken") throw taken;
+  if (ok === "taken") throw taken();
   if (ok === "lost") throw lost();
   const place = Buffer.from(ok.place);
   try {
-    // After a wait it is renewed once more, so that the holder has most of its time.
-    while (!ok.held || realClock.nowMs() - askedMs > ttlMs / 4) {
-      const leftMs = Math.ceil(endMs - realClock.nowMs());
-      const isOver = !ok.held && leftMs <= 0;
-      if (isOver && (!writes.isIdempotent || (await leaveUnlessFirst(kv, place)))) throw taken;
-      const wasHeld: boolean = ok.held || isOver;
-      askedMs = realClock.nowMs();
-      ok = await renewed(kv, place, wasHeld ? 0 : leftMs, signal);
-      if (wasHeld) break;
-      if (!ok.held && realClock.nowMs() - askedMs < PAUSE_MS)
-        await new Promise<void>((resolve) => realClock.after(PAUSE_MS, resolve));
-    }
+    let state = await waitUntilFirst(request, { ok, sentMs }, endMs, signal);
+    // Renew once more after a wait, so that the holder starts with most of its TTL.
+    if (!state.ok.held || ageMs(state) > ttlMs / 4) state = await renew(kv, place, 0, signal);
+    const validMs = Math.max(0, Math.floor(state.ok.validMs - ageMs(state)));
+    return { status: 201, headers: { location: urlOf(place) }, json: heldJson({ ...state.ok, validMs }) };
   } catch (error) {
-    // The same request may come again, and then finds its place.
+    // A request with an Idempotency-Key keeps its queue entry, because a retry will use it.
     if (!writes.isIdempotent) await kv.delete(place).catch(() => {});
     throw error;
   }
-  const validMs = Math.max(0, Math.floor(ok.validMs - (realClock.nowMs() - askedMs)));
-  return { status: 201, headers: { location: urlOf(place) }, json: heldJson({ ...ok, validMs }) };
+}
+
+/** The latest response about a queue entry, and the time at which its request was sent. */
+interface PlaceState {
+  readonly ok: KvLockOk;
+  readonly sentMs: number;
+}
+
+function ageMs({ sentMs }: PlaceState): number {
+  return realClock.nowMs() - sentMs;
+}
+
+/**
+ * Waits until the entry is first in the lock's queue. If it becomes first just as the wait times out, the returned
+ * state is not yet marked as held.
+ * @throws Problem `CONFLICT` if another client still holds the lock at `endMs`
+ */
+async function waitUntilFirst(
+  { kv, writes }: ApiRequest,
+  initial: PlaceState,
+  endMs: number,
+  signal: AbortSignal | undefined,
+): Promise<PlaceState> {
+  const place = Buffer.from(initial.ok.place);
+  let state = initial;
+  while (!state.ok.held) {
+    const leftMs = Math.ceil(endMs - realClock.nowMs());
+    if (leftMs <= 0) {
+      if (!writes.isIdempotent || (await leaveUnlessFirst(kv, place))) throw taken();
+      break;
+    }
+    state = await renew(kv, place, leftMs, signal);
+    if (!state.ok.held && ageMs(state) < PAUSE_MS)
+      await new Promise<void>((resolve) => realClock.after(PAUSE_MS, resolve));
+  }
+  return state;
 }
 
 /** A copy of the request has the same place, and may have been told that it holds the lock. */
@@ -91,19 +118,24 @@ async function leaveUnlessFirst(kv: KvClient, place: Buffer): Promise<boolean> {
   return (await kv.txn().if(ahead).hasAtLeast(1).delete(place).else().commit()).branch === 0;
 }
 
+function taken(): Problem {
+  return new Problem("CONFLICT", "somebody else holds the lock", { headers: { "retry-after": "1" } });
+}
+
 function lost(): Problem {
   return new Problem("GONE", "the entry in the lock's queue has expired or was released");
 }
 
-async function renewed(kv: KvClient, place: Buffer, waitMs = 0, signal?: AbortSignal): Promise<KvLockOk> {
+async function renew(kv: KvClient, place: Buffer, waitMs = 0, signal?: AbortSignal): Promise<PlaceState> {
+  const sentMs = realClock.nowMs();
   // A renewal that is not answered changes nothing that the caller could rely on.
   const delivery = kv.delivery(KV_GET, signal === undefined ? {} : { signal }, waitMs);
   const { result } = await delivery.carryOut(KV_LOCK_WAIT, { place, waitMs });
-  if (result.status === KvStatus.KV_OK) return result.ok;
+  if (result.status === KvStatus.KV_OK) return { ok: result.ok, sentMs };
   throw result.status === KvStatus.KV_GONE ? lost() : delivery.refusal(result);
 }
 
-async function release({ writes, name }: Asked): Promise<Reply> {
+async function release({ writes, name }: ApiRequest): Promise<Reply> {
   const { revision, results } = await writes.transact([
     { checks: [], ops: [opOf(KvOpKind.KV_OP_DELETE, placeIn(name))] },
   ]);
@@ -143,7 +175,7 @@ async function queueJson(
   return { ...jsonData("name", name), queue, more: next !== undefined };
 }
 
-async function list({ kv, query }: Asked): Promise<Reply> {
+async function list({ kv, query }: ApiRequest): Promise<Reply> {
   const prefix = query.bytes("prefix") ?? Buffer.alloc(0);
   const start = cursorOf(query)?.from ?? prefix;
   const names = new Map<string, Buffer>();

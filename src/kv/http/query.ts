@@ -23,9 +23,10 @@ export class Query {
 
   /** @param known  any other is refused: a misspelled condition must not be ignored */
   constructor(text: string, known: readonly string[]) {
-    for (const part of text === "" ? [] : text.split("&")) {
+    for (const part of text.split("&")) {
+      if (part === "") continue;
       const [name = "", value = ""] = part.split(/=(.*)/s);
-      if (!known.includes(name) && part !== "")
+      if (!known.includes(name))
         throw invalid(
           `unknown parameter "${name}"; this request accepts ${known.length === 0 ? "no parameters" : known.join(", ")}`,
         );

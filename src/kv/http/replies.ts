@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { realClock } from "../front/real-ports.ts";
+import { budgetExceeded, type MemoryBudget } from "./memory-budget.ts";
 import { Problem } from "./problem.ts";
-import { full, type Room } from "./room.ts";
 import type { Reply } from "./route.ts";
 
 /** Whatever a value holds, a browser must neither run it nor keep it, nor hand it to another site. */
@@ -27,10 +27,10 @@ export function problemReply(problem: Problem): Reply {
 
 /** Writes replies, within the room that there is for them. */
 export class Replies {
-  private readonly room: Room;
+  private readonly budget: MemoryBudget;
 
-  constructor(room: Room) {
-    this.room = room;
+  constructor(budget: MemoryBudget) {
+    this.budget = budget;
   }
 
   /** Resolves when all is handed to the system, or the connection has ended. */
@@ -40,8 +40,8 @@ export class Replies {
     const body = json === undefined ? bytes : `${JSON.stringify(json)}\n`;
     const length = Buffer.byteLength(body);
     const taken = request.method === "HEAD" ? 0 : length;
-    if (!this.room.take(taken))
-      return this.send(request, response, problemReply(request.method === "GET" ? full() : UNTOLD));
+    if (!this.budget.take(taken))
+      return this.send(request, response, problemReply(request.method === "GET" ? budgetExceeded() : UNTOLD));
     response.writeHead(status, {
       ...SAFETY,
       ...(status !== 304 && {
@@ -51,7 +51,7 @@ export class Replies {
       ...headers,
     });
     await written(request, (done) => response.end(body, done));
-    this.room.giveBack(taken);
+    this.budget.release(taken);
   }
 
   /** A client that is cut off for want of room resumes where it was. */
@@ -68,9 +68,9 @@ export class Replies {
     let cancel = realClock.after(KEEP_ALIVE_MS, keepAlive);
     try {
       for await (const event of events) {
-        if (request.method === "HEAD" || !this.room.take(event.length)) break;
+        if (request.method === "HEAD" || !this.budget.take(event.length)) break;
         await written(request, (done) => response.write(event, done));
-        this.room.giveBack(event.length);
+        this.budget.release(event.length);
       }
     } finally {
       cancel();

@@ -4,7 +4,7 @@ import type { Query } from "./query.ts";
 import type { Writes } from "./writes.ts";
 
 /** A request that was admitted, with its whole body. */
-export interface Asked {
+export interface ApiRequest {
   /** Calls as the request's sender. */
   readonly kv: KvClient;
   readonly writes: Writes;
@@ -41,7 +41,7 @@ export interface Route {
   readonly parameters: readonly string[];
   /** Default: it takes no body. */
   readonly bodyBytes?: number;
-  readonly answer: (asked: Asked) => Promise<Reply>;
+  readonly answer: (request: ApiRequest) => Promise<Reply>;
 }
 
 /** The limit of a body of JSON: what a transaction may hold, in hex. */

@@ -3,7 +3,7 @@ import type { KvPair } from "../client/results.ts";
 import { KvTransaction, type KvTransactionOutcome, type KvTransactionRange } from "../client/transaction.ts";
 import { JsonFields } from "./json-fields.ts";
 import { invalid } from "./problem.ts";
-import { type Asked, JSON_BYTES, type Reply, type Route } from "./route.ts";
+import { type ApiRequest, JSON_BYTES, type Reply, type Route } from "./route.ts";
 import { pairJson } from "./views.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: its results are known only when the body is read
@@ -12,14 +12,15 @@ type Transaction = KvTransaction<any, any, any>;
 /** Makes JSON of the result of an operation; undefined: the library gives none for it. */
 type View = ((result: never) => object) | undefined;
 
-export const OF_TRANSACTIONS: readonly Route[] = [
+export const TRANSACTION_ROUTES: readonly Route[] = [
   { method: "POST", path: "txn", parameters: [], bodyBytes: JSON_BYTES, answer: transact },
 ];
 
-async function transact({ writes, body }: Asked): Promise<Reply> {
+async function transact({ writes, body }: ApiRequest): Promise<Reply> {
   const txn: Transaction = new KvTransaction((branches) => writes.transact(branches));
   const fields = JsonFields.of(body);
-  const [conditions, ...lists] = [fields.objects("if"), fields.objects("then"), fields.objects("else")];
+  const conditions = fields.objects("if");
+  const lists = [fields.objects("then"), fields.objects("else")];
   fields.end();
   if (lists.flat().length === 0)
     throw invalid('the transaction is empty; expected {"if": […], "then": […], "else": […]}');

@@ -2,12 +2,12 @@ import type { KvBatch, KvWatchOptions } from "../client/watch.ts";
 import { realClock } from "../front/real-ports.ts";
 import { KV_EVENTS_MAX, KV_WAIT_MAX_MS } from "../gen/kv.ts";
 import { Problem, problemOf } from "./problem.ts";
-import type { Asked, Reply, Route } from "./route.ts";
+import type { ApiRequest, Reply, Route } from "./route.ts";
 import { changeJson } from "./views.ts";
 
 const WATCHED = ["key", "prefix", "from", "after", "values"];
 
-export const OF_WATCHES: readonly Route[] = [
+export const WATCH_ROUTES: readonly Route[] = [
   { method: "GET", path: "watch", parameters: [...WATCHED, "waitMs"], answer: poll },
   { method: "GET", path: "events", parameters: [...WATCHED, "state"], answer: stream },
 ];
@@ -18,9 +18,11 @@ const LATE = Symbol("late");
 type Batches = AsyncGenerator<KvBatch, void>;
 
 /** Resolves when the watch stands, so that what is in its way gets a status of its own. */
-async function begin(asked: Asked, more: KvWatchOptions): Promise<{ first: KvBatch; rest: Batches }> {
-  const { kv, query, headers, timeoutMs } = asked;
-  const [key, prefix, from] = [query.bytes("key"), query.bytes("prefix"), query.integer("from", 1)];
+async function begin(request: ApiRequest, more: KvWatchOptions): Promise<{ first: KvBatch; rest: Batches }> {
+  const { kv, query, headers, timeoutMs } = request;
+  const key = query.bytes("key");
+  const prefix = query.bytes("prefix");
+  const from = query.integer("from", 1);
   // A browser comes back with the same URL.
   const resumed = String(headers["last-event-id"] ?? "") || undefined;
   const rest = kv.watchBatches({
@@ -29,7 +31,7 @@ async function begin(asked: Asked, more: KvWatchOptions): Promise<{ first: KvBat
     ...(from !== undefined && resumed === undefined && { from }),
     ...more,
     after: resumed ?? (query.text("after") || undefined),
-    signal: asked.beginWait(),
+    signal: request.beginWait(),
   });
   const first = await within(timeoutMs, rest.next());
   if (first === LATE)
@@ -48,11 +50,11 @@ async function within<Result>(ms: number, wait: Promise<Result>): Promise<Result
 }
 
 /** Answers with the first changes, and with those that are known at once after them. */
-async function poll(asked: Asked): Promise<Reply> {
-  const { query } = asked;
+async function poll(request: ApiRequest): Promise<Reply> {
+  const { query } = request;
   const endMs = realClock.nowMs() + (query.integer("waitMs", 0, KV_WAIT_MAX_MS) ?? DEFAULT_WAIT_MS);
   const hasValues = query.flag("values", true);
-  const { first, rest } = await begin(asked, {});
+  const { first, rest } = await begin(request, {});
   const changes: object[] = [];
   let { position } = first;
   while (changes.length < KV_EVENTS_MAX) {
@@ -66,9 +68,9 @@ async function poll(asked: Asked): Promise<Reply> {
 }
 
 /** Server-sent events: one for each revision, whose id is the position after it. */
-async function stream(asked: Asked): Promise<Reply> {
-  const hasValues = asked.query.flag("values", true);
-  const { first, rest } = await begin(asked, { withState: asked.query.flag("state") });
+async function stream(request: ApiRequest): Promise<Reply> {
+  const hasValues = request.query.flag("values", true);
+  const { first, rest } = await begin(request, { withState: request.query.flag("state") });
   const eventOf = ({ kind, revision, changes, position }: KvBatch): string => {
     const data = JSON.stringify({
       revision,

@@ -15,8 +15,8 @@ import { type Draft, SAME_LEASE, THIS_REVISION, TransactionRefusal } from "./dra
 /** What a pair takes in an answer besides key and value. */
 const PAIR_BYTES = 40;
 
-/** The room that an answer has for pairs. The first pair always fits. */
-class Room {
+/** The bytes that remain for pairs in a reply. The first pair always fits. */
+class ReplyBudget {
   private bytes = KV_VALUE_MAX;
 
   /** There cannot be room for more; one is looked for in any case. */
@@ -40,7 +40,7 @@ class Room {
 /** Carries out the operations of one branch on a draft. */
 export class Operations {
   private readonly draft: Draft;
-  private readonly rooms = { get: new Room(), range: new Room() };
+  private readonly budgets = { get: new ReplyBudget(), range: new ReplyBudget() };
 
   constructor(draft: Draft) {
     this.draft = draft;
@@ -51,7 +51,7 @@ export class Operations {
    * @throws TransactionRefusal
    */
   run(op: KvOp): KvOpResult {
-    return runOne(this.draft, op, this.rooms);
+    return runOne(this.draft, op, this.budgets);
   }
 }
 
@@ -63,7 +63,11 @@ export function runOperations(draft: Draft, ops: readonly KvOp[]): KvOpResult[] 
 
 const NOTHING: KvOpResult = { pairs: [], more: false, number: 0 };
 
-function runOne(draft: Draft, op: KvOp, rooms: { readonly get: Room; readonly range: Room }): KvOpResult {
+function runOne(
+  draft: Draft,
+  op: KvOp,
+  budgets: { readonly get: ReplyBudget; readonly range: ReplyBudget },
+): KvOpResult {
   const { kind, key, number } = op;
   switch (kind) {
     case KvOpKind.KV_OP_PUT:
@@ -78,11 +82,11 @@ function runOne(draft: Draft, op: KvOp, rooms: { readonly get: Room; readonly ra
         number: draft.putNumbered(key, op.value, isNone(op.lease) ? undefined : op.lease),
       };
     case KvOpKind.KV_OP_GET:
-      return get(draft, key, rooms.get);
+      return get(draft, key, budgets.get);
     case KvOpKind.KV_OP_RANGE: {
-      const limit = Math.min(number || KV_RANGE_MAX, KV_RANGE_MAX, rooms.range.pairsMax);
+      const limit = Math.min(number || KV_RANGE_MAX, KV_RANGE_MAX, budgets.range.pairsMax);
       const { keys, more } = draft.keys({ start: key, end: op.end }, limit);
-      return readAll(draft, keys, more, rooms.range);
+      return readAll(draft, keys, more, budgets.range);
     }
     case KvOpKind.KV_OP_DELETE:
       return { ...NOTHING, number: draft.delete(key) ? 1 : 0 };
@@ -122,22 +126,22 @@ function deleteSpan(draft: Draft, { key, end, number }: KvOp): KvOpResult {
   return { pairs: [], more, number: keys.length };
 }
 
-function get(draft: Draft, key: Uint8Array, room: Room): KvOpResult {
+function get(draft: Draft, key: Uint8Array, budget: ReplyBudget): KvOpResult {
   const pair = draft.get(key);
   if (pair === undefined) return NOTHING;
-  if (room.take(pair)) return { ...NOTHING, pairs: [pair] };
+  if (budget.take(pair)) return { ...NOTHING, pairs: [pair] };
   throw new TransactionRefusal(
     KvStatus.KV_TOO_LARGE,
     `the values that are read have more than ${KV_VALUE_MAX} bytes: read some of them by themselves`,
   );
 }
 
-function readAll(draft: Draft, keys: readonly Uint8Array[], more: boolean, room: Room): KvOpResult {
+function readAll(draft: Draft, keys: readonly Uint8Array[], more: boolean, budget: ReplyBudget): KvOpResult {
   const pairs: KvPair[] = [];
   for (const key of keys) {
     // Nothing is read in vain: all servers wait for it.
-    const pair = room.isFull ? undefined : draft.get(key)!;
-    if (pair === undefined || !room.take(pair)) return { ...NOTHING, pairs, more: true };
+    const pair = budget.isFull ? undefined : draft.get(key)!;
+    if (pair === undefined || !budget.take(pair)) return { ...NOTHING, pairs, more: true };
     pairs.push(pair);
   }
   return { ...NOTHING, pairs, more };

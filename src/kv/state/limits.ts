@@ -10,7 +10,7 @@ import type { StateMachine } from "./state-machine.ts";
 export const BEGINNING_MS = 10_000_000_000_000;
 
 /** Decides how much history is kept. */
-const OF_HISTORY = [KV_HISTORY_BYTES, KV_HISTORY_MS, KV_HISTORY_CHANGES];
+const HISTORY_SETTINGS = [KV_HISTORY_BYTES, KV_HISTORY_MS, KV_HISTORY_CHANGES];
 
 type Limited = Pick<StateMachine, "settings" | "hasTime" | "logTimeMs">;
 
@@ -22,7 +22,9 @@ export function limitOf(machine: Limited, name: number): number {
 
 /** All history stays, and nobody has decided that. */
 export function keepsAllUnasked(machine: Limited): boolean {
-  return isAsBefore(machine) && OF_HISTORY.every((name) => machine.settings.limitOf(name) === undefined);
+  return (
+    isAsBefore(machine) && HISTORY_SETTINGS.every((name) => machine.settings.limitOf(name) === undefined)
+  );
 }
 
 function isAsBefore({ hasTime, logTimeMs }: Limited): boolean {

@@ -93,7 +93,8 @@ export class StoreNow extends StoreAsOf implements CheckedStore {
     if (hidden.length < COUNTED_MIN) return super.keys(span, limit, hidden);
     if (this.count(span) === hidden.length) return { keys: [], more: false };
     // So many of the hidden keys come before the first one that is not.
-    let [low, high] = [0, hidden.length];
+    let low = 0;
+    let high = hidden.length;
     const before = span.start.length === 0 ? 0 : this.count({ start: FIRST, end: span.start });
     while (low < high) {
       const middle = (low + high) >>> 1;

@@ -114,8 +114,8 @@ export function isSameCall(argBytes: Uint8Array, remembered: Uint8Array): boolea
 }
 
 /** Puts and deletes are remembered by 28 bytes. */
-const OF_PAIR_BYTES = 28;
+const PAIR_OVERHEAD_BYTES = 28;
 
 export function isOfTransaction(remembered: Uint8Array): boolean {
-  return remembered.length !== OF_PAIR_BYTES;
+  return remembered.length !== PAIR_OVERHEAD_BYTES;
 }

@@ -315,7 +315,8 @@ export class MvccStore {
    */
   async checkpoint(position: DuePosition, sessions: Iterable<SessionChange>): Promise<void> {
     const { currentRevision: revision, recent, compacted, recordsBytes } = this;
-    const [hash, recentXor] = [this.rollingHash.copy(), recent.checksumsXor];
+    const hash = this.rollingHash.copy();
+    const recentXor = recent.checksumsXor;
     const point = { revision, hash, compacted, recordBytes: recordsBytes, recentXor };
     await this.checkpoints.save(position, point, recent, sessions);
     this.ownRevision = revision;

@@ -1,5 +1,5 @@
 import { constants } from "node:fs";
-import { Recent } from "../../base/recent.ts";
+import { LruCache } from "../../base/lru-cache.ts";
 import { type FileInfo, type FileType, fileError } from "../file-system.ts";
 import { ignoring } from "../status.ts";
 import { BIGINT, namesIn, nativeOf, nsOf, type PromisesFs, type PromisesStats } from "./promises-fs.ts";
@@ -57,8 +57,8 @@ export class Inodes {
   private readonly topPath: string;
   private readonly device: bigint;
   private readonly birthOf: (stats: PromisesStats) => bigint;
-  private readonly known = new Recent<bigint, Inode>(INODES_KEPT);
-  private readonly removed = new Recent<bigint, Inode>(REMOVED_KEPT);
+  private readonly known = new LruCache<bigint, Inode>(INODES_KEPT);
+  private readonly removed = new LruCache<bigint, Inode>(REMOVED_KEPT);
   private searched: Promise<void> | undefined;
   /** Where the system tells no time of birth, Node gives that of the last change. */
   private hasBirthTimes = false;
@@ -114,7 +114,8 @@ export class Inodes {
   async lookup(directory: PathFile, name: string): Promise<PathFile> {
     const path = pathIn(directory, name);
     const stats = await this.fs.lstat(nativeOf(path), BIGINT);
-    const [id, parent] = [this.idOf(stats), directory.inode];
+    const id = this.idOf(stats);
+    const parent = directory.inode;
     let inode = this.inodeOf(id);
     if (inode === undefined || !this.isSame(inode, stats)) {
       const earlier = this.removed.get(id);

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { Recent } from "../../base/recent.ts";
+import { LruCache } from "../../base/lru-cache.ts";
 import type { PathFile } from "./inodes.ts";
 import { namesIn, nativeOf, type PromisesFs } from "./promises-fs.ts";
 
@@ -24,7 +24,7 @@ const PATIENCE = 20;
 /** The names in directories that clients are listing. */
 export class Listings {
   private readonly fs: PromisesFs;
-  private readonly kept = new Recent<bigint, Listing>(NAMES_KEPT, ({ names }) => names.length + 1);
+  private readonly kept = new LruCache<bigint, Listing>(NAMES_KEPT, ({ names }) => names.length + 1);
 
   constructor(fs: PromisesFs) {
     this.fs = fs;
@@ -39,7 +39,8 @@ export class Listings {
     )
       listing = await this.read(directory);
     const { names } = listing;
-    let [low, high] = [0, names.length];
+    let low = 0;
+    let high = names.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (names[middle]!.cookie <= cookie) low = middle + 1;

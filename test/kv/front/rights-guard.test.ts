@@ -87,7 +87,7 @@ function granted(who: string, may: number, start = "", end = ""): KvRight {
   return { who, denied: false, may, start: Buffer.from(start), end: Buffer.from(end) };
 }
 
-const OF_OPS = granted("group:ops", KV_MAY_ADMINISTER);
+const OPERATION_MEMBERS = granted("group:ops", KV_MAY_ADMINISTER);
 
 const HEADER = { cluster: 1, server: 1, term: 1, revision: 1 };
 
@@ -134,7 +134,7 @@ class Bench {
 }
 
 test("every procedure is denied to a caller without rights, except those that reveal nothing", async () => {
-  const bench = new Bench(OF_OPS);
+  const bench = new Bench(OPERATION_MEMBERS);
   for (const name of ANSWERED_AS_THEY_ARE)
     for (const context of [ANN, NOBODY]) {
       const expected = OPEN.includes(name) ? "answered" : undefined;
@@ -150,7 +150,10 @@ test("an administrator may call every procedure, and without any rights everybod
 });
 
 test("a right to some keys is one to these alone: in transactions, watches, lists and ranges with open ends too", async () => {
-  const bench = new Bench(OF_OPS, granted("group:dev", KV_MAY_READ | KV_MAY_WRITE, "app/", "app0"));
+  const bench = new Bench(
+    OPERATION_MEMBERS,
+    granted("group:dev", KV_MAY_READ | KV_MAY_WRITE, "app/", "app0"),
+  );
   const own = { start: Buffer.from("app/"), end: Buffer.from("app0") };
   const open = { start: own.start, end: NO_KEY };
   const key = Buffer.from("app/x");
@@ -197,7 +200,7 @@ test("lease calls need the right to write some key, and the client names that ri
     [undefined, granted("user:ann", KV_MAY_WRITE, "b", "b")],
   ] as const)
     for (const name of ["leaseGrant", "leaseRenew", "leaseRevoke"] as const)
-      assert.is(await new Bench(OF_OPS, ...rights).call(name, ANN), expected, name);
+      assert.is(await new Bench(OPERATION_MEMBERS, ...rights).call(name, ANN), expected, name);
   assert.match(
     missingRight(PROCEDURES.leaseRenew.call, CALLS.leaseRenew),
     "the right to write at least one key;",
@@ -214,7 +217,7 @@ test("a procedure that declares nothing is denied, even to an administrator", as
 
 test("a caller who has waited for an answer does not get it when the right was taken back meanwhile", async () => {
   const read = granted("user:ann", KV_MAY_READ, "secret/", "secret0");
-  const bench = new Bench(OF_OPS, read);
+  const bench = new Bench(OPERATION_MEMBERS, read);
   let tell = (_: unknown): void => {};
   bench.answer = new Promise((resolve) => {
     tell = resolve;
@@ -228,7 +231,7 @@ test("a caller who has waited for an answer does not get it when the right was t
 
 test("nor does one whose linearizable read waited on the real way to it, while the server learned of that", async () => {
   const read = granted("user:ann", KV_MAY_READ, "secret/", "secret0");
-  const access = new Access([OF_OPS, read]);
+  const access = new Access([OPERATION_MEMBERS, read]);
   let news = (): void => {};
   const catchUp = (): Promise<boolean> =>
     Promise.resolve()
@@ -245,7 +248,7 @@ test("nor does one whose linearizable read waited on the real way to it, while t
 
 test("a caller who takes an answer late does not get it when the right was taken back meanwhile", async () => {
   const read = granted("user:ann", KV_MAY_READ, "secret/", "secret0");
-  const bench = new Bench(OF_OPS, read);
+  const bench = new Bench(OPERATION_MEMBERS, read);
   bench.answer = Promise.resolve(new EncodedResult(Buffer.from("now")));
   assert.is(await textOf(bench), "now");
   bench.answer = Promise.resolve(new LateResult(() => new EncodedResult(Buffer.from("late"))));
@@ -264,13 +267,13 @@ async function textOf(bench: Bench): Promise<string> {
 
 test("a server that is behind denies nothing that was granted, and lets nobody pass whom others would deny", async () => {
   const read = granted("user:ann", KV_MAY_READ, "secret/", "secret0");
-  const behind = new Bench(OF_OPS);
+  const behind = new Bench(OPERATION_MEMBERS);
   behind.news = (access) => void access.change({ granted: [read], revoked: [] });
   assert.is(await behind.call("get", ANN), "answered");
   const unaware = new Bench();
-  unaware.news = (access) => void access.change({ granted: [OF_OPS], revoked: [] });
+  unaware.news = (access) => void access.change({ granted: [OPERATION_MEMBERS], revoked: [] });
   assert.is(await unaware.call("changeMembers", ANN), undefined);
-  const cutOff = new Bench(OF_OPS);
+  const cutOff = new Bench(OPERATION_MEMBERS);
   cutOff.isCurrent = false;
   const { result } = (await cutOff.call("get", ANN)) as KvGetRes;
   assert.is(result.status, KvStatus.KV_UNAVAILABLE);
@@ -282,14 +285,14 @@ test("only an administrator is told the names of leases, with which any writer c
     assert.is(await bench.call("entries", ANN), "answered");
     return (bench.args as ArgsOf<"entries">).flags;
   };
-  assert.is(await flagsFor(OF_OPS, granted("user:ann", KV_MAY_READ | KV_MAY_WRITE)), 0);
+  assert.is(await flagsFor(OPERATION_MEMBERS, granted("user:ann", KV_MAY_READ | KV_MAY_WRITE)), 0);
   assert.is(await flagsFor(granted("user:ann", KV_MAY_ADMINISTER)), KV_WITH_LEASE_NAMES);
   assert.is(await flagsFor(), KV_WITH_LEASE_NAMES);
 });
 
 test("whoami shows callers their own rights, and nobody else's", async () => {
   const own = granted("group:dev", KV_MAY_READ, "app/", "app0");
-  const bench = new Bench(OF_OPS, own);
+  const bench = new Bench(OPERATION_MEMBERS, own);
   bench.answer = Promise.resolve({ header: HEADER, result: { status: KvStatus.KV_OK } });
   const okFor = async (context: CallContext) =>
     ((await bench.call("whoami", context)) as { result: { ok: unknown } }).result.ok;

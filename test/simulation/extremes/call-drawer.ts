@@ -20,7 +20,7 @@ import {
 } from "../../../src/kv/gen/kv.ts";
 import { endOfPrefix } from "../../../src/kv/key-prefix.ts";
 import { type KvName, PROCEDURES } from "../../../src/kv/procedures.ts";
-import { OF_CHECKS, OF_OPS } from "../../../src/kv/transaction.ts";
+import { CHECK_MEMBERS, OPERATION_MEMBERS } from "../../../src/kv/transaction.ts";
 import { Names } from "../../../src/rpcgen/emit/names.ts";
 import type { FieldModel, ProgramModel, Type, UnionModel } from "../../../src/rpcgen/resolve/model.ts";
 import { type Codec, encodeXdr } from "../../../src/xdr/index.ts";
@@ -253,7 +253,8 @@ export class CallDrawer {
   /** Fields that a kind has no use for are empty. Quotas and members are left to the simulator's own operator. */
   private legal(type: string, drawn: Fields): Fields {
     const { kind, field, may, name } = drawn as Partial<KvOp & KvCheck & KvRight & KvSetting>;
-    const used = type === "kv_op" ? OF_OPS[kind!] : type === "kv_check" ? OF_CHECKS[field!] : undefined;
+    const used =
+      type === "kv_op" ? OPERATION_MEMBERS[kind!] : type === "kv_check" ? CHECK_MEMBERS[field!] : undefined;
     if (this.dice.oneIn(500)) return type === "kv_setting" ? { ...drawn, name: 9 } : drawn;
     if (type === "kv_setting" && name === KV_QUOTA_BYTES)
       return { ...drawn, limit: this.dice.pick([0, 2 ** 40]) };

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { Recent } from "../../../base/recent.ts";
+import { LruCache } from "../../../base/lru-cache.ts";
 import type { KvEntriesOptions, KvEntry, KvEntryList } from "../../../kv/client/entries.ts";
 import { KvDeniedError, KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
@@ -16,7 +16,7 @@ export class Keys {
   private readonly kv: KvClient;
   private readonly prefix: Buffer;
   private readonly onOutage: (error: KvError) => void;
-  private readonly byHash = new Recent<string, string>(16 * MIB, ({ length }) => length + ENTRY_BYTES);
+  private readonly byHash = new LruCache<string, string>(16 * MIB, ({ length }) => length + ENTRY_BYTES);
 
   constructor(kv: KvClient, prefix: Uint8Array, onOutage: (error: KvError) => void) {
     this.kv = kv;

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { Recent } from "../../../base/recent.ts";
+import { LruCache } from "../../../base/lru-cache.ts";
 import { errnoOf } from "../../../base/system-error.ts";
 import type { KvEntry } from "../../../kv/client/entries.ts";
 import { type DirectoryEntry, type FileInfo, type FileSystem, fileError } from "../../../nfs/index.ts";
@@ -36,11 +36,11 @@ export class StoreFiles implements FileSystem<StoreFile> {
   private readonly keys: Keys;
   private readonly view: StoreView;
   private readonly tag: number;
-  private readonly values = new Recent<bigint, Buffer>(16 * MIB, ({ length }) => length + ENTRY_BYTES);
+  private readonly values = new LruCache<bigint, Buffer>(16 * MIB, ({ length }) => length + ENTRY_BYTES);
   /** When a file last was its key's value. Its `modRevision` may be long compacted. */
-  private readonly seenAt = new Recent<bigint, number>(10_000);
+  private readonly seenAt = new LruCache<bigint, number>(10_000);
   /** Where a listing goes on after a cookie. */
-  private readonly marks = new Recent<string, Buffer>(MIB, ({ length }) => length + ENTRY_BYTES);
+  private readonly marks = new LruCache<string, Buffer>(MIB, ({ length }) => length + ENTRY_BYTES);
 
   constructor(keys: Keys, view: StoreView) {
     this.keys = keys;

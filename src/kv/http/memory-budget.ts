@@ -7,23 +7,23 @@ const FREE_BYTES = 16 << 10;
 const NO_BODY = Buffer.alloc(0);
 
 /** The memory for bodies that are being received, and for replies that their clients have not read. */
-export class Room {
+export class MemoryBudget {
   private bytes = 0;
 
-  /** Returns false if there is none; else it has to be given back. */
+  /** Reserves memory, which the caller must release. Returns false if the budget is exhausted. */
   take(bytes: number): boolean {
     if (bytes > FREE_BYTES && this.bytes + bytes > BYTES_MAX) return false;
     this.bytes += bytes;
     return true;
   }
 
-  giveBack(bytes: number): void {
+  release(bytes: number): void {
     this.bytes -= bytes;
   }
 
   /**
-   * Takes room for the body as it arrives. The caller gives it back, unless this fails.
-   * @throws Problem (the promise)
+   * Reads a request body and reserves memory as it arrives. On success, the caller must release that memory.
+   * @throws Problem
    */
   readBody(request: IncomingMessage, limitBytes: number): Promise<Buffer> | Buffer {
     const {
@@ -52,7 +52,7 @@ export class Room {
       const end = (problem?: Problem): void => {
         request.off("data", add).off("end", end).off("close", cutOff);
         if (problem === undefined) resolve(body.subarray(0, bytes));
-        else this.giveBack(bytes);
+        else this.release(bytes);
         reject(problem);
       };
       const cutOff = (): void => end(new Problem("INVALID", "the request body is incomplete"));
@@ -64,13 +64,13 @@ export class Room {
         bytes = needed;
         this.bytes += chunk.length;
         if (bytes > limitBytes) end(tooLarge());
-        else if (bytes > FREE_BYTES && this.bytes > BYTES_MAX) end(full());
+        else if (bytes > FREE_BYTES && this.bytes > BYTES_MAX) end(budgetExceeded());
       };
       request.on("data", add).on("end", end).on("close", cutOff);
     });
   }
 }
 
-export function full(): Problem {
+export function budgetExceeded(): Problem {
   return new Problem("BUSY", "too many large requests and responses are in progress; retry later");
 }

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { Recent } from "../base/recent.ts";
+import { LruCache } from "../base/lru-cache.ts";
 import type { CallContext, InterceptedCall } from "../oncrpc/index.ts";
 import { decodeXdr, XdrWriter } from "../xdr/index.ts";
 import { userOf } from "./checks.ts";
@@ -12,10 +12,10 @@ const COMPARED_BYTES = 1024;
  * A client that has lost its connection sends its calls again on a new one, from whatever port. A change that was
  * made, or is being made, gets its first answer.
  */
-export class Retries {
+export class ReplyCache {
   private readonly running = new Map<string, Promise<unknown>>();
   /** Encoded, as text: that takes a fifth of the memory of the objects. */
-  private readonly replies = new Recent<string, string>(REPLIES_KEPT);
+  private readonly replies = new LruCache<string, string>(REPLIES_KEPT);
   private readonly writer = new XdrWriter();
 
   once({ procedure, context }: InterceptedCall, carryOut: () => Promise<unknown>): Promise<unknown> {

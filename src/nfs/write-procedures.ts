@@ -31,11 +31,11 @@ import { ignoring } from "./status.ts";
 const status = nfs.Nfsstat3.NFS3_OK;
 const PATH_MAX = 4096;
 
-/** The procedures that change something (RFC 1813 §3.3). They throw what `statusOf` makes a status of. */
-export class Changing {
+/** The procedures that modify the file system (RFC 1813 §3.3). `statusOf` maps their errors to NFS statuses. */
+export class WriteProcedures {
   private readonly files: FileSystem;
   private readonly writer: FileWriter;
-  /** Another one tells clients to send again what they have not committed. */
+  /** The write verifier. It changes at each restart, so clients resend uncommitted writes. */
   private readonly verf = randomBytes(nfs.NFS3_VERFSIZE);
 
   constructor(files: FileSystem, writer: FileWriter) {
@@ -47,7 +47,8 @@ export class Changing {
     { object, newAttributes, guard }: nfs.Setattr3args,
     context: CallContext,
   ): Promise<nfs.Wcc3res> {
-    const [user, file] = [userOf(context), await this.files.find(object)];
+    const user = userOf(context);
+    const file = await this.files.find(object);
     if (guard !== null && nsOf(guard) !== nsOf(timeOf(file.ctimeNs))) throw fileError("ENOT_SYNC");
     const changes = changesOf(newAttributes);
     requireChangeable(user, file, changes, "time" in newAttributes.atime || "time" in newAttributes.mtime);
@@ -62,7 +63,8 @@ export class Changing {
     { file: handle, offset, count, stable, data }: nfs.Write3args,
     context: CallContext,
   ): Promise<nfs.Write3res> {
-    const [user, file] = [userOf(context), await this.files.find(handle)];
+    const user = userOf(context);
+    const file = await this.files.find(handle);
     requireData(user, file, WRITE);
     if (count > data.length) throw fileError("EINVAL");
     if (!Number.isSafeInteger(Number(offset) + count)) throw fileError("EFBIG");
@@ -157,7 +159,8 @@ export class Changing {
     context: CallContext,
     ofDots: string,
   ): Promise<[User, FileInfo]> {
-    const [user, directory] = [userOf(context), await this.files.find(dir)];
+    const user = userOf(context);
+    const directory = await this.files.find(dir);
     requireDirectory(user, directory, WRITE | EXECUTE);
     requireName(name, ofDots);
     return [user, directory];

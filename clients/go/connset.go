@@ -18,8 +18,8 @@ import (
 // A server takes 1024 calls at a time over one connection, and goes on waiting for a call that was given up.
 const waitersMax = 500
 
-// line is the servers, each with at most one connection.
-type line struct {
+// connSet holds at most one connection to each server.
+type connSet struct {
 	servers   []*server
 	preferred atomic.Int32
 	waiters   int // guarded by Client.mu
@@ -34,37 +34,37 @@ type server struct {
 	silence atomic.Int64
 }
 
-func newLine(addresses []string) *line {
-	l := &line{}
+func newConnSet(addresses []string) *connSet {
+	set := &connSet{}
 	for _, address := range addresses {
-		l.servers = append(l.servers, &server{address: address, dialing: make(chan struct{}, 1)})
+		set.servers = append(set.servers, &server{address: address, dialing: make(chan struct{}, 1)})
 	}
-	return l
+	return set
 }
 
-func (l *line) close() {
-	for _, s := range l.servers {
+func (set *connSet) close() {
+	for _, s := range set.servers {
 		if conn := s.conn.Load(); conn != nil {
 			conn.Close()
 		}
 	}
 }
 
-// patientLine is for one call that waits, which must not hold up the others.
-func (c *Client) patientLine() (_ *line, giveBack func()) {
+// longPollConns returns separate connections for a long poll, so that it does not delay other calls.
+func (c *Client) longPollConns() (_ *connSet, giveBack func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	at := slices.IndexFunc(c.patient, func(l *line) bool { return l.waiters < waitersMax })
+	at := slices.IndexFunc(c.longPolls, func(set *connSet) bool { return set.waiters < waitersMax })
 	if at < 0 {
-		at, c.patient = len(c.patient), append(c.patient, newLine(c.config.Servers))
-		c.patient[at].preferred.Store(c.main.preferred.Load())
+		at, c.longPolls = len(c.longPolls), append(c.longPolls, newConnSet(c.config.Servers))
+		c.longPolls[at].preferred.Store(c.main.preferred.Load())
 	}
-	l := c.patient[at]
-	l.waiters++
-	return l, func() {
+	set := c.longPolls[at]
+	set.waiters++
+	return set, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		l.waiters--
+		set.waiters--
 	}
 }
 

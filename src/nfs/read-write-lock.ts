@@ -1,14 +1,14 @@
 const NOTHING = (): void => {};
 
-/** Lets work run beside other work, or alone, in the order in which it came. */
-export class Turns {
-  /** The end of the latest work that runs alone. */
+/** A fair lock: shared tasks run concurrently and exclusive tasks run alone, in arrival order. */
+export class ReadWriteLock {
+  /** Resolves when the latest exclusive task has finished. */
   private barrier: Promise<unknown> = Promise.resolve();
-  /** The ends of what has come since, by subject. */
+  /** The completions of the shared tasks that arrived after that task, by subject. */
   private readonly ends = new Map<unknown, Promise<unknown>>();
 
-  /** @param subject  work on the same one runs one after the other. Default: none */
-  beside<Result>(work: () => Promise<Result>, subject: unknown = work): Promise<Result> {
+  /** @param subject  shared tasks with the same subject run one at a time. By default, each task is independent */
+  shared<Result>(work: () => Promise<Result>, subject: unknown = work): Promise<Result> {
     const result = (this.ends.get(subject) ?? this.barrier).then(work);
     const forget = (): void => {
       if (this.ends.get(subject) === end) this.ends.delete(subject);
@@ -18,7 +18,7 @@ export class Turns {
     return result;
   }
 
-  alone<Result>(work: () => Promise<Result>): Promise<Result> {
+  exclusive<Result>(work: () => Promise<Result>): Promise<Result> {
     const result = Promise.all([this.barrier, ...this.ends.values()]).then(work);
     this.ends.clear();
     this.barrier = result.then(NOTHING, NOTHING);

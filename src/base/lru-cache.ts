@@ -1,5 +1,8 @@
-/** A map that forgets what was not used for long. It keeps the last `limit` of weight at least, and about twice that at most. */
-export class Recent<Key, Value> {
+/**
+ * An approximate LRU cache with two generations. It keeps the most recently used entries up to a total weight of
+ * at least `limit`, and at most about twice `limit`.
+ */
+export class LruCache<Key, Value> {
   private readonly limit: number;
   private readonly weightOf: (value: Value) => number;
   private young = new Map<Key, Value>();
@@ -21,7 +24,11 @@ export class Recent<Key, Value> {
 
   set(key: Key, value: Value): void {
     this.delete(key);
-    if (this.weight >= this.limit) [this.old, this.young, this.weight] = [this.young, new Map(), 0];
+    if (this.weight >= this.limit) {
+      this.old = this.young;
+      this.young = new Map();
+      this.weight = 0;
+    }
     this.young.set(key, value);
     this.weight += this.weightOf(value);
   }

@@ -1,0 +1,83 @@
+import { EventEmitter } from "node:events";
+import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { MemoryBudget } from "../../../src/kv/http/memory-budget.ts";
+import { isProblem } from "../support/problems.ts";
+
+const TOTAL_BYTES = 128 << 20;
+const SMALL_BYTES = 16 << 10;
+const LIMIT_BYTES = 4 * SMALL_BYTES;
+const CHUNKED = { "transfer-encoding": "chunked" };
+
+/** Sends a request body, and returns the body that was read or the error. */
+function upload(
+  budget: MemoryBudget,
+  headers: IncomingHttpHeaders,
+  chunks: readonly string[],
+  lastEvent: "end" | "close" = "end",
+): Promise<unknown> {
+  const request = Object.assign(new EventEmitter(), { headers });
+  const body = budget.readBody(request as IncomingMessage, LIMIT_BYTES);
+  for (const chunk of chunks) request.emit("data", Buffer.from(chunk));
+  request.emit(lastEvent);
+  request.emit("close");
+  return Promise.resolve(body).then(String, (error: unknown) => error);
+}
+
+function assertReserved(budget: MemoryBudget, bytes: number): void {
+  assert.not(budget.take(TOTAL_BYTES - bytes + 1), "too little memory is reserved");
+  assert.ok(budget.take(TOTAL_BYTES - bytes), "too much memory is reserved");
+}
+
+test("an exhausted budget accepts only small replies until memory is released", () => {
+  const budget = new MemoryBudget();
+  assert.ok(budget.take(TOTAL_BYTES));
+  assert.not(budget.take(SMALL_BYTES + 1));
+  assert.ok(budget.take(SMALL_BYTES));
+  budget.release(TOTAL_BYTES);
+  assertReserved(budget, SMALL_BYTES);
+});
+
+test("a body is assembled from its chunks and stays reserved", async () => {
+  for (const headers of [CHUNKED, { "content-length": "5" }]) {
+    const budget = new MemoryBudget();
+    assert.is(await upload(budget, headers, ["abc", "d", "e"]), "abcde");
+    assertReserved(budget, 5);
+  }
+});
+
+test("a body may be absent, or exactly as large as the limit", async () => {
+  const largest = "x".repeat(LIMIT_BYTES);
+  assert.is(await upload(new MemoryBudget(), {}, []), "");
+  assert.is(await upload(new MemoryBudget(), CHUNKED, [largest]), largest);
+});
+
+test("an oversized body is rejected and its memory is released", async () => {
+  const budget = new MemoryBudget();
+  assert.ok(isProblem(413)(await upload(budget, { "content-length": `${LIMIT_BYTES + 1}` }, [])));
+  assert.ok(isProblem(413)(await upload(budget, CHUNKED, ["x".repeat(LIMIT_BYTES), "y", "z"])));
+  assertReserved(budget, 0);
+});
+
+test("an interrupted body is rejected and its memory is released", async () => {
+  const budget = new MemoryBudget();
+  assert.ok(isProblem(400)(await upload(budget, CHUNKED, ["abc"], "close")));
+  assertReserved(budget, 0);
+});
+
+test("compressed and partial bodies are rejected", async () => {
+  for (const header of [{ "content-encoding": "gzip" }, { "content-range": "bytes 0-2/9" }])
+    assert.ok(isProblem(400)(await upload(new MemoryBudget(), { ...CHUNKED, ...header }, ["abc"])));
+});
+
+test("an exhausted budget rejects a large body but accepts a small body", async () => {
+  const budget = new MemoryBudget();
+  budget.take(TOTAL_BYTES);
+  assert.ok(isProblem(503)(await upload(budget, CHUNKED, ["x".repeat(SMALL_BYTES + 1)])));
+  assert.is(await upload(budget, CHUNKED, ["abc"]), "abc");
+  budget.release(TOTAL_BYTES);
+  assertReserved(budget, 3);
+});
+
+test.run();
