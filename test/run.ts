@@ -27,7 +27,10 @@ import { ROOT } from "./support/child-programs.ts";
 import { DAY } from "./support/day.ts";
 
 // The contexts of whoever runs the tests may name a real cluster.
-process.env["SUNDIAL_CONFIG"] = join(ROOT, "test", "no-such-config.json");
+process.env["SUNDIAL_CONFIG"] = join(ROOT, "test", "support", "no-contexts.json");
+delete process.env["SUNDIAL_CONTEXT"];
+// Under `nohup npm test`, this variable would make the tested programs ignore SIGHUP.
+delete process.env["_"];
 
 const CHANGED = /^--changed(?:=(.+))?$/;
 /** What a build writes near its end. */

@@ -25,6 +25,9 @@ export const ExitCode = {
 } as const;
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 
+/** The exit code after an interruption. Shells use 128 plus the number of the signal, which is 2 for SIGINT. */
+export const EXIT_INTERRUPTED = 130;
+
 /** Ends a command: one line for people, and the exit code for scripts. */
 export class CommandFailure extends Error {
   override readonly name: string = "CommandFailure";

@@ -1,6 +1,7 @@
 import { rmSync } from "node:fs";
 import { type FileHandle, open, readdir, readlink, realpath, rename, rm } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
+import { isUnderNohup } from "../base/nohup.ts";
 import { describeSystemError, errnoOf } from "../base/system-error.ts";
 import { CommandFailure, ExitCode } from "./exit-codes.ts";
 
@@ -79,6 +80,7 @@ function isAlive(pid: number): boolean {
 /** The process still ends by the signal, as its parent expects. Returns what takes this back. */
 function removeOnSignal(path: string): () => void {
   const end = (signal: NodeJS.Signals): void => {
+    if (signal === "SIGHUP" && isUnderNohup()) return;
     rmSync(path, { force: true });
     forget();
     process.kill(process.pid, signal);

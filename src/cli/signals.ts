@@ -1,3 +1,5 @@
+import { isUnderNohup } from "../base/nohup.ts";
+
 /**
  * All of these mean the same to a server: hand over, answer, and end. A terminal sends the last two when it
  * is closed, and by Ctrl-\.
@@ -17,7 +19,10 @@ let stop: ((signal: NodeJS.Signals) => void) | undefined;
 export function answerSignals(): void {
   if (stop !== undefined) return;
   stop = () => process.exit(0);
-  for (const signal of STOP_SIGNALS) process.on(signal, () => stop!(signal));
+  for (const signal of STOP_SIGNALS) {
+    const isIgnored = signal === "SIGHUP" && isUnderNohup();
+    process.on(signal, isIgnored ? () => {} : () => stop!(signal));
+  }
   for (const signal of IGNORED_SIGNALS) process.on(signal, () => {});
 }
 

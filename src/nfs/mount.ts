@@ -2,6 +2,7 @@ import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { opendir, readFile, readlink, realpath } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
+import { isUnderNohup } from "../base/nohup.ts";
 import { errnoOf } from "../base/system-error.ts";
 import type { FileSystem } from "./file-system.ts";
 import { type NfsServer, type NfsServerOptions, serveNfs } from "./server.ts";
@@ -29,6 +30,7 @@ export interface NfsMount {
 
 const HOST = "127.0.0.1";
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+const IGNORES_HANG_UP = isUnderNohup();
 const LINKS_MAX = 40;
 /** `mount` waits for a file system that says EAGAIN. */
 const PATIENCE = { timeout: 120_000, killSignal: "SIGKILL" } as const;
@@ -39,6 +41,7 @@ const closers = new Set<() => Promise<unknown>>();
 /**
  * Serves a file system on loopback and mounts it, on Linux. A mount that an earlier process has left there is taken
  * up. SIGINT, SIGTERM and SIGHUP unmount it, and then end the process unless it listens for them itself.
+ * Under `nohup`, SIGHUP is ignored.
  *
  * This process must not use the mount by synchronous calls, which would wait for the process itself.
  * @throws Error of the system, if there is no such directory
@@ -93,6 +96,7 @@ export async function mountNfs(
 }
 
 async function onSignal(signal: NodeJS.Signals): Promise<void> {
+  if (signal === "SIGHUP" && IGNORES_HANG_UP) return;
   const wouldEnd = process.listenerCount(signal) === 1;
   await Promise.allSettled([...closers].map((close) => close()));
   if (wouldEnd) process.kill(process.pid, signal);

@@ -1,4 +1,4 @@
-import type { CommandIo, Output } from "../../src/cli/kv-client/command-io.ts";
+import type { Output, ProcessIo } from "../../src/cli/kv-client/command-io.ts";
 import { runClient } from "../../src/cli/kv-client/program.ts";
 import type { TransportFactory } from "../../src/kv/client/client-world.ts";
 
@@ -25,6 +25,9 @@ export interface RunOptions {
   readonly isAlone?: boolean;
   /** Sees what is printed, as soon as it is. */
   readonly onOutput?: (text: string) => void;
+  /** Replacements for the captured streams. */
+  readonly stdout?: Output;
+  readonly stderr?: Output;
   /** The user ends it. Default: never. */
   readonly interrupt?: Promise<void>;
 }
@@ -38,9 +41,9 @@ export async function runKvClient(
   const stdout = new CapturedOutput(options.isTerminal === true, options.onOutput);
   const stderr = new CapturedOutput(options.isTerminal === true);
   const { interrupt = new Promise<never>(() => {}) } = options;
-  const io: CommandIo = {
-    stdout,
-    stderr,
+  const io: ProcessIo = {
+    stdout: options.stdout ?? stdout,
+    stderr: options.stderr ?? stderr,
     stdin: () => oneChunk(Buffer.from(options.stdin ?? "")),
     orInterrupted: (wait) => Promise.race([wait, interrupt.then(() => undefined)]),
   };
@@ -68,12 +71,6 @@ class CapturedOutput implements Output {
   get text(): string {
     return this.bytes.toString();
   }
-
-  requireReader(): void {}
-
-  outliveReader(): void {}
-
-  reportWrite(): void {}
 
   async write(data: string | Uint8Array): Promise<void> {
     this.chunks.push(Buffer.from(data));

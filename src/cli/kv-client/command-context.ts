@@ -10,7 +10,7 @@ import type { OnOutage } from "../../kv/client/outages.ts";
 import { parseAddress } from "../../oncrpc/address.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
 import { durationText, UNIX_PLACE } from "./arguments/option-values.ts";
-import type { CommandIo } from "./command-io.ts";
+import { type CommandIo, commandIo, type ProcessIo } from "./command-io.ts";
 import type { OutputFormat } from "./output/output-format.ts";
 import { SilenceNote } from "./output/silence-note.ts";
 
@@ -27,11 +27,15 @@ export interface GlobalOptions {
   readonly certs?: string;
   /** The name of the context that has given them. */
   readonly context?: string;
+  /** The output format of the current context, if that context is in use. */
+  readonly contextOutput?: OutputFormat;
+  /** Why the cluster is unknown. Only commands that call a server fail with this error. */
+  readonly clusterError?: Error;
 }
 
 /** What a program is given instead of the real thing in tests, and in `kv_client shell`. */
 export interface ClientEnvironment {
-  readonly io: CommandIo;
+  readonly io: ProcessIo;
   readonly transport?: TransportFactory;
   readonly session?: Session;
 }
@@ -45,7 +49,10 @@ export interface Session {
 }
 
 /** Runs another command line, and resolves with its exit code. */
-export type RunAgain = (words: readonly string[], environment: Partial<ClientEnvironment>) => Promise<number>;
+export type RunAgain = (
+  words: readonly string[],
+  overrides: { readonly io: Partial<ProcessIo>; readonly session?: Session },
+) => Promise<number>;
 
 /** What a command works with. */
 export interface CommandContext {
@@ -58,7 +65,8 @@ export interface CommandContext {
   /** Tells the user something beside the result, on standard error; with `--output json` as an object. */
   note(text: string): Promise<void>;
   readonly again: RunAgain;
-  readonly isInShell: boolean;
+  /** The shell in which the command was entered, if any. */
+  readonly session: Session | undefined;
 }
 
 /** The function that does a command's work. It takes the context, the arguments, the options and the command. */
@@ -90,11 +98,13 @@ export type Runner = <Module, Name extends keyof Module, Passed extends unknown[
 
 /** Runs a command, and closes its clients however it ends. */
 export async function runCommand(
-  { io, transport, session }: ClientEnvironment,
+  environment: ClientEnvironment,
   options: GlobalOptions,
   again: RunAgain,
   command: (context: CommandContext) => Promise<void>,
 ): Promise<void> {
+  const { transport, session } = environment;
+  const io = commandIo(environment.io);
   const { certs } = options;
   const isRelay = UNIX_PLACE.test(options.server[0]!);
   // TLS is loaded only where it is wanted. A relay has the certificate itself.
@@ -120,6 +130,7 @@ export async function runCommand(
   const onOutage: OnOutage = (error) =>
     void note(error === undefined ? "the servers answer again" : `${error.message}; waiting for the servers`);
   const sharedWorld = (): ClientWorld => {
+    if (options.clusterError !== undefined) throw options.clusterError;
     world ??= silence.in(realWorld(transport ?? tls?.certificates(certs!) ?? plain));
     return world;
   };
@@ -139,7 +150,7 @@ export async function runCommand(
     return client;
   };
   try {
-    await command({ io, options, connect, link, note, again, isInShell: session !== undefined });
+    await command({ io, options, connect, link, note, again, session });
   } finally {
     silence.end();
     for (const client of clients) client.close();

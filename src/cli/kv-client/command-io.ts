@@ -1,36 +1,89 @@
-import { describeSystemError } from "../../base/system-error.ts";
-import { ExitCode } from "../exit-codes.ts";
+import { writeFileSync } from "node:fs";
+import { Socket } from "node:net";
+import { isUnderNohup } from "../../base/nohup.ts";
+import { describeSystemError, errnoOf } from "../../base/system-error.ts";
+import { CommandFailure, ExitCode } from "../exit-codes.ts";
 
-/** Where a command writes to. */
+/** Standard output or standard error. */
 export interface Output {
   readonly isTerminal: boolean;
-  /** From now on it is a failure when the reader goes away: half of this output is of no use. */
-  requireReader(): void;
-  /** From now on the program goes on when this output fails: others depend on it. */
-  outliveReader(): void;
-  /** The output from now on reports a write that was done. If it cannot be printed, the error says so. */
-  reportWrite(): void;
-  /** Resolves when there is room for more. */
+  /** Resolves when there is room for more data. */
   write(data: string | Uint8Array): Promise<void>;
 }
 
-/** What a command sees of the process that it runs in; tests have their own. */
-export interface CommandIo {
+/** The streams and signals of the process. Writes reject with the system's error. Tests supply their own. */
+export interface ProcessIo {
   readonly stdout: Output;
   readonly stderr: Output;
-  /** Read only when asked for. */
+  /** Standard input is read only if this is called. */
   readonly stdin: () => AsyncIterable<Uint8Array>;
   /**
-   * Resolves as `wait` does, or with undefined when the user ends the program (Ctrl-C, SIGTERM), or has done
-   * so since it was first called. Before, that ends the process at once.
+   * Resolves with the result of `wait`, or with undefined once the user has interrupted the program (Ctrl-C,
+   * SIGTERM). Before the first call, those signals end the process immediately.
+   *
+   * @param handleCtrlC  called for each SIGINT; if it returns true, the signal does not count as an interruption
    */
-  orInterrupted<Result>(wait: Promise<Result>): Promise<Result | undefined>;
+  orInterrupted<Result>(wait: Promise<Result>, handleCtrlC?: () => boolean): Promise<Result | undefined>;
 }
 
-const INTERRUPTS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+/** The streams of one command. Writes to `stderr` never reject: a lost message must not change the outcome. */
+export interface CommandIo extends ProcessIo {
+  readonly stdout: ResultOutput;
+}
 
-/** The streams of this process. */
-export function processIo(): CommandIo {
+export function commandIo(io: ProcessIo): CommandIo {
+  const stderr: Output = {
+    get isTerminal() {
+      return io.stderr.isTerminal;
+    },
+    write: (data) => io.stderr.write(data).catch(() => {}),
+  };
+  return { ...io, stdout: new ResultOutput(io.stdout), stderr };
+}
+
+/**
+ * A command's standard output. If the reader closes the pipe, as `head` does, further output is discarded and the
+ * command continues to its own exit code. Any other write error fails the command.
+ */
+export class ResultOutput implements Output {
+  /** The reader has closed the pipe. A command that only prints should stop. */
+  isClosed: boolean = false;
+  private readonly output: Output;
+  private needsReader = false;
+  private problem = "the output could not be written";
+
+  constructor(output: Output) {
+    this.output = output;
+  }
+
+  get isTerminal(): boolean {
+    return this.output.isTerminal;
+  }
+
+  /** Makes a closed pipe a failure, for output that is only useful if all of it arrives. */
+  requireReader(): void {
+    this.needsReader = true;
+  }
+
+  /** Records that the store was changed, so that an output error does not lead the user to repeat the change. */
+  reportWrite(): void {
+    this.problem = "the write was done, but its result could not be printed";
+  }
+
+  /** Rejects with a `CommandFailure` if the data cannot be written. */
+  async write(data: string | Uint8Array): Promise<void> {
+    try {
+      await this.output.write(data);
+    } catch (error) {
+      if (errnoOf(error) !== "EPIPE" || this.needsReader)
+        throw new CommandFailure(ExitCode.OUTPUT_FAILED, `${this.problem}: ${describeSystemError(error)}`);
+      this.isClosed = true;
+    }
+  }
+}
+
+export function processIo(): ProcessIo {
+  if (isUnderNohup()) process.on("SIGHUP", () => {});
   return {
     stdout: new StreamOutput(() => process.stdout),
     stderr: new StreamOutput(() => process.stderr),
@@ -39,25 +92,31 @@ export function processIo(): CommandIo {
   };
 }
 
-/** One Ctrl-C comes twice where one `kv_client` runs another: from the terminal, and passed on. */
+const INTERRUPTS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+
+/** When one `kv_client` runs another, a Ctrl-C arrives twice within this time: from the terminal and from the parent. */
 const ECHO_MS = 500;
 
-/** The first of these signals is noted. A later one ends the process, as signals do by default; but no hang-up does. */
-function interrupts(): CommandIo["orInterrupted"] {
+/** The first signal interrupts the wait. A later SIGINT or SIGTERM ends the process. */
+function interrupts(): ProcessIo["orInterrupted"] {
   let isListening = false;
-  let hasCome = false;
-  let tell = (): void => {};
-  const onInterrupt = (): void => {
+  let wasInterrupted = false;
+  let endWait = (): void => {};
+  let ctrlCHandler: (() => boolean) | undefined;
+  const onInterrupt = (signal: NodeJS.Signals): void => {
+    if (signal === "SIGHUP" && isUnderNohup()) return;
+    if (signal === "SIGINT" && ctrlCHandler?.()) return;
     setTimeout(() => process.off("SIGINT", onInterrupt).off("SIGTERM", onInterrupt), ECHO_MS).unref();
-    hasCome = true;
-    tell();
+    wasInterrupted = true;
+    endWait();
   };
-  return (wait) =>
+  return (wait, handleCtrlC) =>
     new Promise((resolve, reject) => {
       if (!isListening) for (const signal of INTERRUPTS) process.on(signal, onInterrupt);
       isListening = true;
-      tell = () => resolve(undefined);
-      if (hasCome) tell();
+      ctrlCHandler = handleCtrlC;
+      endWait = () => resolve(undefined);
+      if (wasInterrupted) endWait();
       wait.then(resolve, reject);
     });
 }
@@ -69,15 +128,14 @@ function jsonEscape(character: string): string {
   return `\\u00${character.charCodeAt(0).toString(16)}`;
 }
 
-/** One of the process's streams, which take a good millisecond each to set up, when it is first used. */
-class StreamOutput implements Output {
-  private readonly open: () => NodeJS.WriteStream;
-  private opened: NodeJS.WriteStream | undefined;
-  private needsReader = false;
-  private outlivesReader = false;
-  private problem = "the output could not be written";
+type StandardStream = NodeJS.WriteStream & { readonly fd: number };
 
-  constructor(open: () => NodeJS.WriteStream) {
+/** A standard stream of the process. It is opened on first use, because that takes about a millisecond. */
+class StreamOutput implements Output {
+  private readonly open: () => StandardStream;
+  private opened: StandardStream | undefined;
+
+  constructor(open: () => StandardStream) {
     this.open = open;
   }
 
@@ -85,37 +143,19 @@ class StreamOutput implements Output {
     return this.stream.isTTY === true;
   }
 
-  requireReader(): void {
-    this.needsReader = true;
-  }
-
-  outliveReader(): void {
-    this.outlivesReader = true;
-  }
-
-  reportWrite(): void {
-    this.problem = "the write was done, but its result could not be printed";
-  }
-
-  write(data: string | Uint8Array): Promise<void> {
+  async write(data: string | Uint8Array): Promise<void> {
+    const { fd } = this.stream;
+    // Node's stream for a file ignores a short write, which is how a disk that fills up first shows.
+    if (!(this.stream instanceof Socket)) return writeFileSync(fd, data);
     const shown = typeof data === "string" && this.isTerminal ? data.replace(LEFT_BY_JSON, jsonEscape) : data;
-    return new Promise((resolve) => this.stream.write(shown, () => resolve()));
+    return new Promise((resolve, reject) => {
+      this.stream.write(shown, (error) => (error ? reject(error) : resolve()));
+    });
   }
 
-  private get stream(): NodeJS.WriteStream {
-    if (this.opened === undefined) {
-      this.opened = this.open();
-      this.opened.on("error", (error) => {
-        if (!this.outlivesReader) onOutputError(error, this.needsReader, this.problem);
-      });
-    }
+  private get stream(): StandardStream {
+    // Each error also reaches the callback of its write.
+    this.opened ??= this.open().on("error", () => {});
     return this.opened;
   }
-}
-
-/** The reader of the output may go away at any time. As a rule that ends the program without a message. */
-function onOutputError(error: NodeJS.ErrnoException, needsReader: boolean, problem: string): void {
-  if (error.code === "EPIPE" && !needsReader) process.exit();
-  process.stderr.write(`kv_client: ${problem}: ${describeSystemError(error)}\n`);
-  process.exit(ExitCode.OUTPUT_FAILED);
 }

@@ -1,5 +1,6 @@
-import { Command, CommanderError } from "commander";
+import { Command } from "commander";
 import { SOFTWARE } from "../../base/version.ts";
+import { parseCommandLine } from "../command-line.ts";
 import { CommandEnd, ExitCode } from "../exit-codes.ts";
 import { addGlobalOptions, completeOptions, globalOptionsOf } from "./arguments/global-options.ts";
 import type { Command as TypedCommand } from "./arguments/typed-commander.ts";
@@ -11,7 +12,7 @@ import {
   type Runner,
   runCommand,
 } from "./command-context.ts";
-import { processIo } from "./command-io.ts";
+import { commandIo, processIo } from "./command-io.ts";
 import { addAccess } from "./definitions/access.ts";
 import { addBench } from "./definitions/bench.ts";
 import { addCert } from "./definitions/cert.ts";
@@ -90,12 +91,21 @@ const COMMANDS = [
   addBench,
 ];
 
+/** Collects the help and version text. Commander prints synchronously, so it could not report a write error. */
+interface HelpText {
+  stdout: string;
+  stderr: string;
+}
+
 /**
  * The command line of `kv_client`. Its `parseAsync` rejects with an error that `failureReport` knows, or with
  * commander's own after `--help` and `--version`.
  */
-export function buildProgram(environment: ClientEnvironment): Command {
-  const { io, session } = environment;
+export function buildProgram(
+  environment: ClientEnvironment,
+  help: HelpText = { stdout: "", stderr: "" },
+): Command {
+  const { session } = environment;
   const run: Runner =
     (load, name) =>
     async (...args) => {
@@ -104,7 +114,11 @@ export function buildProgram(environment: ClientEnvironment): Command {
       // Contexts can be put right when the current one is wrong.
       if (command.parent?.name() !== "context") await completeOptions(program, session?.program);
       const again: RunAgain = (words, others) =>
-        runClient(["node", "kv_client", ...words], { ...environment, ...others });
+        runClient(["node", "kv_client", ...words], {
+          ...environment,
+          ...others,
+          io: { ...environment.io, ...others.io },
+        });
       return runCommand(environment, globalOptionsOf(command), again, (context) => action(context, ...args));
     };
   const program = new Command("kv_client")
@@ -114,14 +128,20 @@ export function buildProgram(environment: ClientEnvironment): Command {
     .helpCommand("help [command]", "Print this text, or the help of a command.")
     .configureHelp({ showGlobalOptions: true })
     .configureOutput({
-      writeOut: (text) => void io.stdout.write(text),
-      writeErr: (text) => void io.stderr.write(text),
+      writeOut: (text) => {
+        help.stdout += text;
+      },
+      writeErr: (text) => {
+        help.stderr += text;
+      },
       outputError: () => {},
     })
     .addHelpText("after", HELP);
   addGlobalOptions(program);
   for (const add of COMMANDS) add(program as unknown as TypedCommand, run);
-  program.command("version", { hidden: true }).action(() => io.stdout.write(`${SOFTWARE}\n`));
+  program.command("version", { hidden: true }).action(() => {
+    help.stdout += `${SOFTWARE}\n`;
+  });
   for (const command of withSubcommands(program)) {
     command.exitOverride((error) => {
       throw error.exitCode === 0 ? error : new UsageError(command, error);
@@ -137,25 +157,26 @@ export async function runClient(
   argv: readonly string[],
   environment: ClientEnvironment = { io: processIo() },
 ): Promise<number> {
-  const program = buildProgram(environment);
+  const { stdout, stderr } = commandIo(environment.io);
+  const help: HelpText = { stdout: "", stderr: "" };
+  const program = buildProgram(environment, help);
   let begun: Command | undefined;
   program.hook("preAction", (_program, command) => {
     begun = command;
   });
   try {
-    await program.parseAsync(argv);
+    await parseCommandLine(program, argv.slice(2));
+    if (help.stdout !== "") await stdout.write(help.stdout);
     return ExitCode.DONE;
   } catch (error) {
-    if (error instanceof CommanderError) return ExitCode.DONE;
     if (error instanceof CommandEnd) return error.exitCode;
     const { failureReport } = await import("./output/failure-report.ts");
     const { exitCode, status, message } = failureReport(error, begun);
     const isJson = program.opts<Partial<GlobalOptions>>().output === "json";
-    const { stderr } = environment.io;
     const text = isJson
       ? JSON.stringify({ status, message })
       : `${paint(stderr, "red", "kv_client:")} ${message}`;
-    await stderr.write(`${text}\n`);
+    await stderr.write(`${help.stderr}${text}\n`);
     return exitCode;
   }
 }

@@ -37,6 +37,7 @@ for (const command of ["get", "put"]) {
         !/^src\/(base|xdr|cli\/kv-client|kv\/client)\//.test(file) &&
         ![
           "src/cli/kv-client/program.ts",
+          "src/cli/command-line.ts",
           "src/cli/exit-codes.ts",
           "src/kv/arguments.ts",
           "src/kv/certs/errors.ts",
@@ -57,8 +58,16 @@ for (const command of ["get", "put"]) {
   });
 
   test(`kv_client ${command} loads no package but commander, and of Node what it cannot do without`, () => {
-    // node:net itself stands on node:stream.
-    const needed = ["commander", "node:buffer", "node:module", "node:net", "node:stream"];
+    // node:net itself loads node:stream, and commander loads node:fs. node:tty is needed to detect nohup.
+    const needed = [
+      "commander",
+      "node:buffer",
+      "node:fs",
+      "node:module",
+      "node:net",
+      "node:stream",
+      "node:tty",
+    ];
     assert.equal([...packages].sort(), needed);
   });
 

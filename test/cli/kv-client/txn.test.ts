@@ -63,7 +63,7 @@ test("a mistake is named with its line and column, and nothing is sent", async (
     ],
     ["put a", "1:1: write: put KEY VALUE"],
     ["put a Hello World", "1:13: there is one word too many; quote text that contains spaces"],
-    ['put a "Hello', '1:7: a " is missing, or a space after it'],
+    ['put a "Hello', '1:7: the closing " is missing, or is not followed by a space'],
     ['put "\u{1f600}" "a\\q"', "1:9: \\q means nothing; write \\\\ for a backslash"],
     [
       "if a",

@@ -70,15 +70,15 @@ const WRONG: readonly (readonly [args: string[], line: string | RegExp])[] = [
   [["get", "k", "--server="], /Name a server, as in localhost:9001/],
   [["get", "k", "--server=a:99999"], /port "99999" is not a number between 0 and 65535/],
   [["get", "k", "--output=yaml"], /Allowed choices are simple, json, table/],
-  [["get", "k", "--revision=0"], /Write a whole number, 1 or more/],
-  [["get", "k", "--revision=x"], /Write a whole number, 1 or more/],
-  [["put", "k", "v", "--if-revision=-1"], /Write a whole number, 0 or more/],
+  [["get", "k", "--revision=0"], /a whole number, 1 or more/],
+  [["get", "k", "--revision=x"], /a whole number, 1 or more/],
+  [["put", "k", "v", "--if-revision=-1"], /a whole number, 0 or more/],
   [["put", "k", "v", "--if-absent", "--if-revision=1"], /cannot be used with option '--if-absent'/],
   [["put", "k", "v", "--wait=2m"], /from 0ms to 60s/],
-  [["range", "--limit=0"], /Write a whole number, 1 or more/],
+  [["range", "--limit=0"], /a whole number, 1 or more/],
   [["bench", "frob"], /Allowed choices are put, get/],
-  [["bench", "put", "--clients=0"], /Write a whole number from 1 to 100000/],
-  [["bench", "put", "--value-size=2000000"], /Write a whole number from 0 to 1048576/],
+  [["bench", "put", "--clients=0"], /a whole number from 1 to 100000/],
+  [["bench", "put", "--value-size=2000000"], /a whole number from 0 to 1048576/],
 ];
 
 for (const [args, line] of WRONG) {

@@ -1,9 +1,10 @@
 import { existsSync, readFileSync } from "node:fs";
+import { resolve } from "node:path";
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { OUTPUT_FORMATS, type OutputFormat } from "../output/output-format.ts";
 import { textOfFile } from "../txn/words.ts";
-import { parsePlaces } from "./option-values.ts";
+import { parsePlaces, UNIX_PLACE } from "./option-values.ts";
 
 /** Values for the options of the same names. */
 export interface NamedContext {
@@ -26,6 +27,21 @@ export function userFile(variable: string, inHome: string, name: string): string
 
 export function configurationFile(): string {
   return process.env["SUNDIAL_CONFIG"] || userFile("XDG_CONFIG_HOME", ".config", "config.json");
+}
+
+/** Returns an error if SUNDIAL_CONFIG names a missing file. The default servers must not be used in its place. */
+export function missingFileError(): CommandFailure | undefined {
+  const file = process.env["SUNDIAL_CONFIG"];
+  if (!file || existsSync(file)) return undefined;
+  return new CommandFailure(
+    ExitCode.USAGE,
+    `cannot find ${file}, which SUNDIAL_CONFIG names; correct the variable, or use --server`,
+  );
+}
+
+/** Makes the path of a relay's socket absolute. Other addresses are returned unchanged. */
+export function absoluteServer(server: string): string {
+  return UNIX_PLACE.test(server) ? `unix:${resolve(server.replace(UNIX_PLACE, ""))}` : server;
 }
 
 /** @throws CommandFailure */

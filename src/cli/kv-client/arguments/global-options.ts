@@ -1,6 +1,8 @@
 import { type Command, Option } from "commander";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { GlobalOptions } from "../command-context.ts";
 import { OUTPUT_FORMATS } from "../output/output-format.ts";
+import type { NamedContext } from "./contexts.ts";
 import { durationParser, parsePlaces } from "./option-values.ts";
 
 /** The servers of `npm start`. */
@@ -9,7 +11,7 @@ const DEFAULT_TIMEOUT_MS = 5_000;
 const TIMEOUT_MAX_MS = 240_000;
 
 /** Options that stand for a cluster. They are never taken from two contexts. */
-const OF_CLUSTER = ["server", "certs", "context"];
+const CLUSTER_OPTIONS = ["server", "certs", "context", "contextOutput"];
 
 export function addGlobalOptions(program: Command): void {
   // Compose files set a variable that they have no value for to nothing, which commander takes for a value.
@@ -42,33 +44,66 @@ export function addGlobalOptions(program: Command): void {
 }
 
 /**
- * Gives the options that were not typed their values. First comes a context that is named, then the shell in which the
- * line was typed, then the environment, then the current context.
+ * Fills in the options that are not on the command line. The sources are, in order of precedence: `--context`, the
+ * shell in which the line was entered, the environment, and the current context.
  *
  * @param shell  the program that runs the shell
- * @throws CommandFailure (the promise)
+ * @throws CommandFailure if a context is unknown, or if the environment names two clusters
  */
 export async function completeOptions(program: Command, shell: Command | undefined): Promise<void> {
-  const isTyped = (name: string): boolean => program.getOptionValueSource(name) === "cli";
-  const { server, context: named } = program.opts<Partial<GlobalOptions>>();
-  for (const [name, value] of Object.entries(shell?.opts() ?? {}))
-    if (!isTyped(name) && !(named !== undefined && OF_CLUSTER.includes(name)))
-      program.setOptionValueWithSource(name, value, shell!.getOptionValueSource(name)!);
+  const { server, context: typed } = program.opts<Partial<GlobalOptions>>();
+  const job = process.env["SUNDIAL_JOB_CLUSTER"] ? await import("../job/cluster-variables.ts") : undefined;
+  const usesEnvironment = shell === undefined && !isTyped(program, "server");
+  const named = typed ?? ((usesEnvironment && process.env["SUNDIAL_CONTEXT"]) || undefined);
+  if (shell !== undefined) inheritOptions(program, shell);
+  else if (named === undefined) job?.applyJobCluster(program);
   if (named === undefined && (server !== undefined || shell !== undefined)) return;
-  const { contextNamed, readConfiguration } = await import("./contexts.ts");
+
+  const { contextNamed, missingFileError, readConfiguration } = await import("./contexts.ts");
   const configuration = readConfiguration();
-  const context = named ?? configuration.current;
-  if (context === undefined) return;
-  for (const [name, value] of Object.entries({ ...contextNamed(configuration, context), context })) {
-    const isKept = isTyped(name) || (named === undefined && program.getOptionValueSource(name) === "env");
-    if (!isKept && (value !== undefined || name === "certs"))
-      program.setOptionValueWithSource(name, value, "config");
+  const name = named ?? configuration.current;
+  if (name === undefined) {
+    program.setOptionValue("clusterError", missingFileError());
+    return;
+  }
+  const context = contextNamed(configuration, name);
+  const hasOtherServers = server?.some((address) => !context.server.includes(address));
+  if (typed === undefined && hasOtherServers && !job?.hasJobServers())
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      `SUNDIAL_CONTEXT=${name} and SUNDIAL_SERVERS=${server} name different servers; unset one of them, or use --context or --server`,
+    );
+  if (named === undefined) program.setOptionValue("contextOutput", context.output);
+  for (const [option, value] of Object.entries({ ...context, context: name })) {
+    const isKept =
+      isTyped(program, option) || (named === undefined && program.getOptionValueSource(option) === "env");
+    if (!isKept && (value !== undefined || option === "certs"))
+      program.setOptionValueWithSource(option, value, "config");
   }
 }
 
+function inheritOptions(program: Command, shell: Command): void {
+  const hasContext = isTyped(program, "context");
+  for (const [option, value] of Object.entries(shell.opts()))
+    if (!isTyped(program, option) && !(hasContext && CLUSTER_OPTIONS.includes(option)))
+      program.setOptionValueWithSource(option, value, shell.getOptionValueSource(option)!);
+}
+
+/** Makes the following lines of a shell use a context. */
+export function switchContext(shell: Command, name: string, { server, certs, output }: NamedContext): void {
+  for (const [option, value] of Object.entries({ server, certs, context: name, contextOutput: output }))
+    shell.setOptionValueWithSource(option, value, "config");
+  if (!isTyped(shell, "output")) shell.setOptionValueWithSource("output", output ?? "simple", "config");
+}
+
+function isTyped(program: Command, option: string): boolean {
+  return program.getOptionValueSource(option) === "cli";
+}
+
 export function globalOptionsOf(command: Command): GlobalOptions {
-  const options = command.optsWithGlobals<Partial<GlobalOptions>>();
+  const { server, clusterError, ...options } = command.optsWithGlobals<Partial<GlobalOptions>>();
   const limit =
     command.getOptionValueSourceWithGlobals("timeout") === "cli" ? { timeoutMs: options.timeout } : {};
-  return { hex: false, ...options, limit, server: options.server ?? DEFAULT_SERVERS } as GlobalOptions;
+  const cluster = server === undefined ? { server: DEFAULT_SERVERS, clusterError } : { server };
+  return { hex: false, ...options, ...cluster, limit } as GlobalOptions;
 }

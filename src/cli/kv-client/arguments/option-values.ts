@@ -1,6 +1,8 @@
 import { InvalidArgumentError } from "commander";
 import { parseAddress } from "../../../oncrpc/address.ts";
 
+export { integerParser } from "../../command-line.ts";
+
 /*
  * Parsers for the values of options. The user sees their errors after the name of the option.
  */
@@ -57,16 +59,6 @@ export function durationParser(minMs: number, maxMs: number): (text: string) => 
     throw new InvalidArgumentError(
       `Write a time such as 500ms or 5s, from ${durationText(minMs)} to ${durationText(maxMs)}.`,
     );
-  };
-}
-
-/** A parser of whole numbers from `min` to `max`. */
-export function integerParser(min: number, max: number = Number.MAX_SAFE_INTEGER): (text: string) => number {
-  return (text) => {
-    const value = /^\d+$/.test(text) ? Number(text) : Number.NaN;
-    if (value >= min && value <= max) return value;
-    const limits = max === Number.MAX_SAFE_INTEGER ? `, ${min} or more` : ` from ${min} to ${max}`;
-    throw new InvalidArgumentError(`Write a whole number${limits}.`);
   };
 }
 

@@ -111,6 +111,8 @@ async function certify(
   const bytes = await pkcs12(name, certificatesIn(made.certificate, directory)[0]!, made.key, password);
   await replaceFile(join(directory, BROWSER_FILE), (put) => put(bytes));
   const advice = `${adviceFor(directory)}\na browser imports ${BROWSER_FILE} with the password ${password}, and ${AUTHORITY_FILE} as an authority`;
+  // The password is stored nowhere else.
+  context.io.stdout.requireReader();
   await tell(context, directory, [...files, BROWSER_FILE], made, advice, password);
 }
 

@@ -8,5 +8,6 @@ export async function compact(context: CommandContext, revision: number): Promis
     json: () => ({ status: "OK", oldest }),
     table: () => ({ titles: [">OLDEST"], rows: [[String(oldest)]] }),
   });
+  context.io.stdout.reportWrite();
   await context.io.stdout.write(text);
 }

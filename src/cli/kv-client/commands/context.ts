@@ -4,13 +4,15 @@ import type { Command } from "commander";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
 import {
+  absoluteServer,
   type Configuration,
   configurationFile,
   contextNamed,
   readConfiguration,
 } from "../arguments/contexts.ts";
-import { UNIX_PLACE } from "../arguments/option-values.ts";
+import { switchContext } from "../arguments/global-options.ts";
 import type { CommandContext } from "../command-context.ts";
+import { hasJobServers } from "../job/cluster-variables.ts";
 import { render } from "../output/output-format.ts";
 
 export async function contextSet(
@@ -25,21 +27,30 @@ export async function contextSet(
   const { options } = context;
   const isTyped = (option: string): boolean => command.getOptionValueSourceWithGlobals(option) === "cli";
   const before = contexts.get(name);
-  const server = isTyped("server") ? options.server.map(fromAnywhere) : before?.server;
+  const server = isTyped("server") ? options.server.map(absoluteServer) : before?.server;
   if (server === undefined) throw new CommandFailure(ExitCode.USAGE, "name its servers with --server");
   const certs = isTyped("certs") ? (options.certs ? resolve(options.certs) : undefined) : before?.certs;
   const output = isTyped("output") ? options.output : before?.output;
   await save(context, { current, contexts: new Map(contexts).set(name, { server, certs, output }) });
+  const shell = context.session?.program;
+  if (shell?.getOptionValue("context") === name) switchContext(shell, name, { server, certs, output });
   if (current !== name) await context.note(`kv_client context use ${name} makes it the current one`);
 }
 
 export async function contextUse(context: CommandContext, name: string): Promise<void> {
   const configuration = readConfiguration();
-  contextNamed(configuration, name);
+  const chosen = contextNamed(configuration, name);
+  const shell = context.session?.program;
+  if (shell === undefined && hasJobServers() && chosen.server.join(",") !== process.env["SUNDIAL_SERVERS"])
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      `context use cannot change the cluster of a running job; use --context ${name}, or set SUNDIAL_CONTEXT=${name}`,
+    );
   await save(context, { ...configuration, current: name });
-  if (context.isInShell)
-    await context.note(`this shell stays with its servers: --context ${name} names the other ones`);
-  else if (process.env["SUNDIAL_SERVERS"]) await context.note("SUNDIAL_SERVERS is set, and goes before it");
+  if (shell !== undefined) return switchContext(shell, name, chosen);
+  for (const variable of ["SUNDIAL_SERVERS", "SUNDIAL_CONTEXT"])
+    if (process.env[variable])
+      await context.note(`${variable} is set and overrides the current context; unset it to use ${name}`);
 }
 
 export async function contextRemove(context: CommandContext, name: string): Promise<void> {
@@ -78,8 +89,4 @@ async function save({ io, options }: CommandContext, { current, contexts }: Conf
   const text = JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2);
   await replaceFile(file, (write) => write(Buffer.from(`${text}\n`)));
   await io.stdout.write(options.output === "json" ? '{"status":"OK"}\n' : "OK\n");
-}
-
-function fromAnywhere(place: string): string {
-  return UNIX_PLACE.test(place) ? `unix:${resolve(place.replace(UNIX_PLACE, ""))}` : place;
 }

@@ -37,6 +37,7 @@ export async function diff(
     const lines: Line[] =
       output === "json" ? [[undefined, JSON.stringify(jsonOf(difference, hex))]] : unified(difference, hex);
     await stdout.write(lines.map(([style, text]) => `${paint(stdout, style, text)}\n`).join(""));
+    if (stdout.isClosed) return;
   }
 }
 

@@ -1,4 +1,5 @@
 import { spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { mkdtemp, readFile, rm, rmdir, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -7,6 +8,7 @@ import { describeSystemError } from "../../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
+import { JobProcesses } from "../job/processes.ts";
 import { failureReport } from "../output/failure-report.ts";
 import { render } from "../output/output-format.ts";
 import type { Table } from "../output/table.ts";
@@ -15,6 +17,7 @@ import { withCondition } from "../write-condition.ts";
 const NEWLINE = 0x0a;
 /** Nobody closes an editor so soon: it has gone into the background. */
 const FORKED_MS = 1_000;
+const WAIT_ADVICE = 'some editors need an option to wait, as in EDITOR="code --wait"';
 
 export async function edit(context: CommandContext, keyText: string): Promise<void> {
   const { hex, output } = context.options;
@@ -33,9 +36,10 @@ export async function edit(context: CommandContext, keyText: string): Promise<vo
   let revision: number | undefined;
   let isTyped = true;
   let isQuiet = false;
+  const processes = JobProcesses.marked(randomUUID());
   const openedMs = performance.now();
   try {
-    const failure = await runEditor(file);
+    const failure = await runEditor(file, processes.variables);
     const value = withoutAddedNewline(await readFile(file).catch(ofFile("the file could not be read")), old);
     isTyped = !value.equals(old);
     isQuiet = !isTyped && failure === undefined;
@@ -59,32 +63,41 @@ export async function edit(context: CommandContext, keyText: string): Promise<vo
     const { exitCode, message, status } = failureReport(error, undefined);
     throw new CommandFailure(exitCode, `${message}; what you typed is in ${file}`, status);
   } finally {
-    if (!isTyped) await clear(context, file, isQuiet && performance.now() - openedMs < FORKED_MS);
+    const mayBeOpen = isQuiet && (performance.now() - openedMs < FORKED_MS || processes.list().length > 0);
+    if (mayBeOpen) await context.note(`the editor may still be open, so ${file} was kept; ${WAIT_ADVICE}`);
+    else if (isQuiet) await clearUnchanged(context, file);
+    else if (!isTyped) await clear(context, file);
   }
+  if (revision !== undefined) context.io.stdout.reportWrite();
   const said = revision === undefined ? "not changed" : "OK";
   const json = (): unknown => ({ status: "OK", changed: revision !== undefined, revision });
   const table = (): Table => ({ titles: ["RESULT"], rows: [[said]] });
   await context.io.stdout.write(await render(output, { simple: () => `${said}\n`, json, table }));
 }
 
+/** The editor may have handed the file to a window that was already open. That window needs the directory to save. */
+async function clearUnchanged({ note }: CommandContext, file: string): Promise<void> {
+  await rm(file, { force: true });
+  await note(`if the editor is still open, it saves to ${file} and not to the store; ${WAIT_ADVICE}`);
+}
+
 /** What else is in the directory, such as a swap file, may hold what was typed. */
-async function clear({ note }: CommandContext, file: string, mayBeOpen: boolean): Promise<void> {
-  if (mayBeOpen)
-    return note(
-      `the editor ended at once, so ${file} stays; some need an option to wait, as in EDITOR="code --wait"`,
-    );
+async function clear({ note }: CommandContext, file: string): Promise<void> {
   await rm(file, { force: true });
   await rmdir(dirname(file)).catch(() => note(`the editor has left files in ${dirname(file)}`));
 }
 
 /** @returns what went wrong, if anything did */
-async function runEditor(file: string): Promise<string | undefined> {
+async function runEditor(file: string, variables: NodeJS.ProcessEnv): Promise<string | undefined> {
   const editor = process.env["VISUAL"] || process.env["EDITOR"] || "vi";
   // Ctrl-C is meant for the editor.
   const ignore = (): void => {};
   process.on("SIGINT", ignore);
   try {
-    const child = spawn("sh", ["-c", `${editor} "$1"`, "sh", file], { stdio: "inherit" });
+    const child = spawn("sh", ["-c", `${editor} "$1"`, "sh", file], {
+      stdio: "inherit",
+      env: { ...process.env, ...variables },
+    });
     const [code, signal] = await once(child, "exit");
     if (code === 127) return `there is no editor "${editor}": name one in EDITOR`;
     return code === 0 ? undefined : `the editor ended with ${signal ?? `exit code ${code}`}`;

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import type { KvHolder } from "../../../kv/client/holders.ts";
-import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../exit-codes.ts";
 import { commandAfterDashes } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
 import { formatData, jsonData, parseData } from "../data-text.ts";
@@ -19,15 +19,22 @@ export async function elect(
   const { io, options } = context;
   const value = parseData(valueText, options.hex);
   const office = await take(context, name, { ttlMs, value });
+  if (office === undefined && toRun.length > 0) throw new CommandEnd(EXIT_INTERRUPTED);
   if (office === undefined) return;
   if (toRun.length > 0) return runHeld(context, toRun, office);
   const holder = { ticket: office.ticket, value: Buffer.from(value) };
-  await io.stdout.write(options.output === "json" ? lineOf(holder, options) : `${office.ticket}\n`);
   const lost = new Promise<"lost">((resolve) => {
     office.signal.addEventListener("abort", () => resolve("lost"));
   });
-  if ((await io.orInterrupted(lost)) === undefined) await office.release();
-  else throw new CommandFailure(ExitCode.LOCK_LOST, (office.signal.reason as Error).message);
+  // Without this line, the caller never learns that it is the leader.
+  io.stdout.requireReader();
+  try {
+    await io.stdout.write(options.output === "json" ? lineOf(holder, options) : `${office.ticket}\n`);
+    if ((await io.orInterrupted(lost)) === "lost")
+      throw new CommandFailure(ExitCode.LOCK_LOST, (office.signal.reason as Error).message);
+  } finally {
+    if (!office.signal.aborted) await office.release();
+  }
 }
 
 export async function observe(
@@ -38,11 +45,12 @@ export async function observe(
   const holders = connect().holders(parseData(name, options.hex), options.limit);
   for (;;) {
     const next = await io.orInterrupted(holders.next());
+    if (next === undefined && isOnce) throw new CommandEnd(EXIT_INTERRUPTED);
     if (next === undefined || next.done === true) break;
     const { value: holder } = next;
     if (isOnce && holder === undefined) throw new CommandFailure(ExitCode.NO, `nobody leads ${name}`);
     await io.stdout.write(lineOf(holder, options));
-    if (isOnce) break;
+    if (isOnce || io.stdout.isClosed) break;
   }
   await holders.return();
 }

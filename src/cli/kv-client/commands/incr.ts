@@ -25,7 +25,12 @@ export async function incr(
     // The cause may be invisible, such as the newline of echo.
     const pair = await kv.get(key).catch(() => undefined);
     const value = pair === undefined ? "" : `: it is ${quoteData(pair.value, hex)}`;
-    throw new CommandFailure(ExitCode.REFUSED, `${error.message}${value}`, error.code);
+    const digits = /^\s*(-?\d+)\s+$/.exec(pair?.value.toString() ?? "")?.[1];
+    const advice =
+      digits === undefined
+        ? ""
+        : `; editors and echo add a newline, so put the value ${digits} again without it`;
+    throw new CommandFailure(ExitCode.REFUSED, `${error.message}${value}${advice}`, error.code);
   });
   const [sum] = results;
   const text = await render(output, {
@@ -36,5 +41,6 @@ export async function incr(
       rows: [[formatData(key, hex), String(sum), String(revision)]],
     }),
   });
+  context.io.stdout.reportWrite();
   await context.io.stdout.write(text);
 }

@@ -5,13 +5,19 @@ import type { CommandContext } from "../command-context.ts";
 import { render } from "../output/output-format.ts";
 
 export async function leaseGrant({ io, options, connect }: CommandContext, ttlMs: number): Promise<void> {
-  const { id } = await connect().leases.grant(ttlMs, { keepAlive: false });
+  const lease = await connect().leases.grant(ttlMs, { keepAlive: false });
+  const { id } = lease;
   const text = await render(options.output, {
     simple: () => `${id}\n`,
     json: () => ({ id, ttlMs }),
     table: () => ({ titles: ["LEASE", ">TIME"], rows: [[id, secondsText(ttlMs)]] }),
   });
-  await io.stdout.write(text);
+  // A lease is useless to a caller that does not receive its ID.
+  io.stdout.requireReader();
+  await io.stdout.write(text).catch(async (error: unknown) => {
+    await lease.end();
+    throw error;
+  });
 }
 
 export async function leaseRenew(
@@ -49,6 +55,7 @@ export async function leaseRevoke({ io, options, connect }: CommandContext, id: 
     json: () => ({ id, deleted }),
     table: () => ({ titles: ["LEASE", ">DELETED"], rows: [[id, String(deleted)]] }),
   });
+  io.stdout.reportWrite();
   await io.stdout.write(text);
 }
 

@@ -1,12 +1,11 @@
-import { constants } from "node:os";
 import type { Command } from "commander";
 import { KvTakenError } from "../../../kv/client/errors.ts";
 import type { KvLock, KvLockOptions } from "../../../kv/client/locks.ts";
-import { CommandEnd, CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../exit-codes.ts";
 import { atDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, parseData } from "../data-text.ts";
-import { JobRunner } from "../job/job-runner.ts";
+import { runJob } from "../job/job-runner.ts";
 
 export interface LockCommandOptions {
   readonly ttl: number;
@@ -15,9 +14,6 @@ export interface LockCommandOptions {
   /** When somebody else has the lock. Default: 1. */
   readonly conflictExitCode?: number;
 }
-
-/** The shell convention: 128 plus the signal number. */
-const INTERRUPTED = 128 + constants.signals.SIGINT;
 
 /**
  * Runs a command while holding a lock, and exits with the command's exit code.
@@ -43,7 +39,7 @@ export async function lock(
       throw new CommandFailure(conflictExitCode as ExitCode, error.message, error.code);
     },
   );
-  if (held === undefined) throw new CommandEnd(INTERRUPTED);
+  if (held === undefined) throw new CommandEnd(EXIT_INTERRUPTED);
   await runHeld(context, toRun, held);
 }
 
@@ -77,7 +73,7 @@ export async function runHeld(
     SUNDIAL_PLACE: formatData(held.place, context.options.hex),
   };
   try {
-    const { code } = await new JobRunner(context, toRun).run({ env, tenure: held });
+    const { code } = await runJob(context, toRun, { env, lock: held });
     const why = (held.signal.reason as Error | undefined)?.message ?? "the lock could not be renewed in time";
     if (held.warning.aborted || !held.isHeld)
       throw new CommandFailure(ExitCode.LOCK_LOST, `${why}; ${toRun[0]} was ended`);

@@ -42,8 +42,6 @@ export async function mount(
     mode: Number.parseInt(mode, 8),
   };
   const files = new StoreFiles(keys, { revision, identity, ...owner });
-  // An exit would leave a mount at which all readers hang.
-  for (const output of [io.stdout, io.stderr]) output.outliveReader();
   const stopped = io.orInterrupted(new Promise<never>(() => {}));
   const mounted = await mountNfs(files, path, {
     port,
@@ -59,7 +57,10 @@ export async function mount(
   const line =
     failure === undefined ? `mounted on ${directory}` : `serving; to mount, run as root:\n  ${command}`;
   const json = { directory, port: mounted.port, mounted: failure === undefined, command };
-  await io.stdout.write(`${options.output === "json" ? JSON.stringify(json) : line}\n`);
+  // The mount works even if this line cannot be printed, and it may already have readers.
+  await io.stdout
+    .write(`${options.output === "json" ? JSON.stringify(json) : line}\n`)
+    .catch((error: Error) => note(error.message));
   await stopped;
   const unmount = await mounted.close();
   if (unmount !== undefined)

@@ -3,7 +3,7 @@ import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvLease } from "../../../kv/client/leases.ts";
 import { CommandEnd, CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { JobRunner } from "../job/job-runner.ts";
+import { runJob } from "../job/job-runner.ts";
 
 /**
  * Keeps a key for as long as a command runs, and exits with the command's exit code. A key whose lease has ended
@@ -38,7 +38,7 @@ export async function runRegistered(
   try {
     await register();
     keep().catch((error: unknown) => lost.abort(error));
-    const { code } = await new JobRunner(context, toRun).run({ stop: lost.signal });
+    const { code } = await runJob(context, toRun, { stop: lost.signal });
     if (lost.signal.aborted)
       throw new CommandFailure(
         ExitCode.LOCK_LOST,

@@ -27,6 +27,7 @@ export async function relay(
   const { certs, server: servers } = options;
   if (certs === undefined)
     throw new CommandFailure(ExitCode.USAGE, "relay needs --certs: a certificate is what it adds to calls");
+  const kv = connect();
   let said = "";
   const relay = new Relay(servers, certificates(certs), {
     onFailed: (problem) => {
@@ -37,12 +38,15 @@ export async function relay(
   const listener = await listenAt(listen, relay);
   const { address } = listener;
   const where = typeof address === "string" ? UNIX + address : formatAddress(address.host, address.port);
-  await io.stdout.write(`listening on ${where}\n`);
   const stopped = new AbortController();
-  await io.orInterrupted(followServing(connect(), stopped.signal, relay.avoid));
-  stopped.abort();
-  listener.close();
-  relay.close();
+  try {
+    await io.stdout.write(`listening on ${where}\n`);
+    await io.orInterrupted(followServing(kv, stopped.signal, relay.avoid));
+  } finally {
+    stopped.abort();
+    listener.close();
+    relay.close();
+  }
 }
 
 async function listenAt(place: string, { accept }: Relay): Promise<Listener<string | HostPort>> {

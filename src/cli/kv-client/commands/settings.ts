@@ -8,7 +8,10 @@ import type { Table } from "../output/table.ts";
 export async function settings(context: CommandContext, words: readonly string[]): Promise<void> {
   const changes = parseSettings(words);
   const client = context.connect();
-  if (words.length > 0) await client.changeSettings(changes);
+  if (words.length > 0) {
+    await client.changeSettings(changes);
+    context.io.stdout.reportWrite();
+  }
   const now = await client.settings();
   const table = (): Table => ({
     titles: ["SETTING", ">LIMIT", ">USED", "NOTE"],

@@ -1,29 +1,34 @@
 import type { Command } from "commander";
 import { CommandEnd, CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { globalOptionsOf } from "../arguments/global-options.ts";
 import type { CommandContext, RunAgain, Session } from "../command-context.ts";
-import type { CommandIo } from "../command-io.ts";
+import type { ProcessIo } from "../command-io.ts";
+import { ambiguousWord } from "../shell/ambiguous-words.ts";
 import { type Completer, LineReader } from "../shell/line-reader.ts";
+import { indentOf, isEnd, type LineSource, ScriptLines } from "../shell/line-source.ts";
 import { shellLine, shellText } from "../shell/shell-words.ts";
-import { suggest } from "../shell/suggestions.ts";
+import { completionState, suggest } from "../shell/suggestions.ts";
 import { textOfFile } from "../txn/words.ts";
 
-/** The next line; undefined: there is none. Of a command's input, null: the user has given up. */
-type NextLine = (isInput: boolean) => Promise<string | null | undefined>;
+/** The commands that store a value from their command line. */
+const STORING_COMMANDS = ["put", "elect"];
 
 export async function shell(context: CommandContext, _options: object, command: Command): Promise<void> {
   const session: Session = { program: command.parent!, clients: new Map() };
   const input: AsyncIterable<Uint8Array> & { readonly isTTY?: boolean } = context.io.stdin();
   const isTyped = input.isTTY === true;
-  const next = isTyped ? typedLines(context, session) : await linesOf(input);
+  const source = isTyped ? typedLines(context, session) : await scriptLines(input);
   try {
-    for (let line = await next(false); line !== undefined; line = await next(false)) {
-      if (line === null || /^\s*(#|$)/.test(line)) continue;
-      const { words, open } = shellLine(line.replace(/^\s*kv_client\s/, "").trimEnd());
+    for (let line = await source.command(); line !== undefined; line = await source.command()) {
+      if (/^\s*(#|$)/.test(line)) continue;
+      const { words, name, problem } = parseLine(session.program, line);
       if (words[0] === "exit" || words[0] === "quit") return;
-      const problem =
-        open === undefined ? words[0] === "shell" && "this is a shell already" : `a ${open} is missing`;
+      // A value may contain an indented `end`, as Lua and Ruby code does.
+      const maxIndent = name === "put" ? indentOf(line) : Number.POSITIVE_INFINITY;
       if (problem) await context.note(problem);
-      const code = problem ? ExitCode.USAGE : await runLine(context, session, words, next);
+      const code = problem
+        ? ExitCode.USAGE
+        : await runLine(context, session, words, () => source.input(maxIndent));
       if (code !== 0 && !isTyped) throw new CommandEnd(code);
     }
   } finally {
@@ -31,35 +36,56 @@ export async function shell(context: CommandContext, _options: object, command: 
   }
 }
 
+interface ParsedLine {
+  readonly words: readonly string[];
+  /** The command's name, with aliases resolved. */
+  readonly name: string;
+  /** Why the line cannot be run. */
+  readonly problem?: string;
+}
+
+function parseLine(program: Command, line: string): ParsedLine {
+  const text = line.replace(/^\s*kv_client\s/, "").trimEnd();
+  const { words: typed, open } = shellLine(text);
+  // Users of redis-cli write SET and GET.
+  const words = typed.map((word, at) => (at === 0 && !word.startsWith("-") ? word.toLowerCase() : word));
+  const name = completionState(program, words).command.name();
+  if (open !== undefined) return { words, name, problem: `the closing ${open} is missing` };
+  if (words[0] === "shell") return { words, name, problem: "cannot start a shell inside a shell" };
+  const ambiguous = STORING_COMMANDS.includes(name) ? ambiguousWord(text) : undefined;
+  if (ambiguous === undefined) return { words, name };
+  const literal = `'${shellText(ambiguous, "'")}'`;
+  return {
+    words,
+    name,
+    problem: `the quotes or backslashes in ${ambiguous} are ambiguous; to store them, write ${literal}`,
+  };
+}
+
 /** Ctrl-C ends what the command waits for, or else its calls. */
 async function runLine(
-  { io, again }: CommandContext,
+  { again }: CommandContext,
   session: Session,
   words: readonly string[],
-  next: NextLine,
+  readInput: () => Promise<string[]>,
 ): Promise<number> {
   let isLasting = false;
   let interrupt = (): void => closeClients(session);
   let wasInterrupted = false;
+  let ctrlCHandler: (() => boolean) | undefined;
   const onInterrupt = (): void => {
+    if (ctrlCHandler?.()) return;
     wasInterrupted = true;
     interrupt();
   };
-  const own: CommandIo = {
-    ...io,
+  const own: Partial<ProcessIo> = {
     async *stdin() {
-      for (
-        let line = await next(true);
-        line !== undefined && line?.trim() !== "end";
-        line = await next(true)
-      ) {
-        if (line === null) throw new CommandFailure(ExitCode.NO, "nothing written");
-        yield Buffer.from(`${line}\n`);
-      }
+      for (const line of await readInput()) yield Buffer.from(`${line}\n`);
     },
-    orInterrupted: (wait) =>
+    orInterrupted: (wait, handleCtrlC) =>
       new Promise((resolve, reject) => {
         isLasting = true;
+        ctrlCHandler = handleCtrlC;
         interrupt = () => resolve(undefined);
         if (wasInterrupted) interrupt();
         wait.then(resolve, reject);
@@ -81,7 +107,7 @@ function closeClients({ clients }: Session): void {
   clients.clear();
 }
 
-function typedLines({ options, again }: CommandContext, session: Session): NextLine {
+function typedLines({ again }: CommandContext, session: Session): LineSource {
   const reader = new LineReader();
   const asking: RunAgain = (words, environment) => again(words, { ...environment, session });
   const completer: Completer = async (line) => {
@@ -92,19 +118,27 @@ function typedLines({ options, again }: CommandContext, session: Session): NextL
       found === "files" ? [] : found.map((text) => typed + shellText(text.slice(words.at(-1)!.length), open));
     return [texts.length === 1 && !texts[0]!.endsWith("/") ? [`${texts[0]}${open ?? ""} `] : texts, typed];
   };
-  return async (isInput) => {
-    if (isInput) return reader.read("... ");
-    const line = await reader.read(`${options.context ?? options.server[0]}> `, completer);
-    if (line) reader.remember(line);
-    return line;
+  return {
+    async command() {
+      const { context, server } = globalOptionsOf(session.program);
+      const line = await reader.read(`${context ?? server[0]}> `, completer);
+      if (line) reader.remember(line);
+      return line === null ? "" : line;
+    },
+    async input(maxIndent) {
+      const lines: string[] = [];
+      for (;;) {
+        const line = await reader.read("... ");
+        if (line === null) throw new CommandFailure(ExitCode.NO, "nothing written: the input was cancelled");
+        if (line === undefined || isEnd(line, maxIndent)) return lines;
+        lines.push(line);
+      }
+    },
   };
 }
 
-async function linesOf(input: AsyncIterable<Uint8Array>): Promise<NextLine> {
+async function scriptLines(input: AsyncIterable<Uint8Array>): Promise<LineSource> {
   const chunks: Uint8Array[] = [];
   for await (const chunk of input) chunks.push(chunk);
-  const lines = textOfFile("standard input", Buffer.concat(chunks))
-    .split(/\r\n|\r|\n/)
-    .values();
-  return async () => lines.next().value;
+  return new ScriptLines(textOfFile("standard input", Buffer.concat(chunks)));
 }

@@ -67,6 +67,7 @@ async function watch(context: CommandContext, client: KvClient): Promise<void> {
     const table = await wholeText(context, look);
     const text = `${table}${diagnose(look.members).sentence}\n`;
     await io.stdout.write(io.stdout.isTerminal ? `${CLEAR}${text}` : `${text}\n`);
+    if (io.stdout.isClosed) return;
     const pause = new Promise<"over">((resolve) => setTimeout(resolve, WATCH_PAUSE_MS, "over"));
     if ((await io.orInterrupted(pause)) === undefined) return;
   }

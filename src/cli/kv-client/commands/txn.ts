@@ -67,6 +67,7 @@ export async function txn(context: CommandContext, file: string | undefined): Pr
       rows: told.flatMap((one) => linesOf(one, hex).map((line) => line.trimEnd().split("\t"))),
     }),
   });
+  if (operations.some(({ kind }) => kind !== "get" && kind !== "range")) context.io.stdout.reportWrite();
   await context.io.stdout.write(text);
   // In JSON, `more` says it.
   if (output !== "json") for (const one of told) await tellOfMore(context, one);

@@ -7,6 +7,7 @@ import { atDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
 import { formatData, jsonData, parseData, quoteData } from "../data-text.ts";
 import { variablesOf } from "../job/change-variables.ts";
+import { debounced } from "../job/debounce.ts";
 import { type JobOptions, JobRunner } from "../job/job-runner.ts";
 import { pairJson } from "../output/pair-views.ts";
 
@@ -17,6 +18,8 @@ export interface WatchOptions {
   readonly after?: string;
   readonly marks?: boolean;
   readonly batch?: boolean;
+  /** The quiet period that ends a burst of changes, in milliseconds. */
+  readonly debounce?: number;
 }
 
 /** One run of the command. */
@@ -38,15 +41,22 @@ export async function watch(
 ): Promise<void> {
   const { keys, toRun: command } = atDashes(words, typedWords(typed), wanted.prefix !== undefined);
   const { io, options } = context;
-  const { prefix, marks, batch: _, ...begin } = checked(wanted, command);
-  const batches = context
+  const {
+    prefix,
+    marks,
+    debounce,
+    batch: isBatched = debounce !== undefined,
+    ...begin
+  } = checked(wanted, command);
+  const source = context
     .connect()
     .watchBatches({ ...parseKeys(keys, prefix, options.hex), ...begin, ...options.limit });
+  const batches = debounce === undefined ? source : debounced(source, debounce);
   const runner = command.length === 0 ? undefined : new JobRunner(context, command);
-  const runsOf = wanted.batch === true ? runsOfBatches(wanted, options) : runsOfChanges;
+  const runsOf = isBatched ? runsOfBatches(wanted, options) : runsOfChanges;
   let position: string | undefined;
   try {
-    for (;;) {
+    while (!io.stdout.isClosed) {
       const { value: batch } = (await io.orInterrupted(batches.next())) ?? {};
       if (batch === undefined) break;
       // In one piece, so that a signal does not end the output within a revision.
@@ -66,25 +76,27 @@ export async function watch(
           );
         position = run.position;
       }
-      if (batch.kind !== "state" || wanted.batch !== true) position = batch.position;
+      if (batch.kind !== "state" || !isBatched) position = batch.position;
     }
   } catch (error) {
     if (position !== undefined && !(error instanceof KvRefusedError || error instanceof CommandFailure))
       await context.note(`--after ${position} resumes where this watch ended`);
     throw error;
   } finally {
-    await batches.return();
+    runner?.close();
+    await source.return();
   }
 }
 
 function checked(wanted: WatchOptions, command: readonly string[]): WatchOptions {
-  const { from, after, withState, batch, marks } = wanted;
+  const { from, after, withState, batch, debounce, marks } = wanted;
   const refuse = (problem: string): never => {
     throw new CommandFailure(ExitCode.USAGE, problem);
   };
   if (from !== undefined && withState === true) refuse("give either --from or --with-state, not both");
   if (from !== undefined && after !== undefined) refuse("give either --from or --after, not both");
   if (batch === true && command.length === 0) refuse("--batch needs a command after --");
+  if (debounce !== undefined && command.length === 0) refuse("--debounce needs a command after --");
   if (marks === true && command.length > 0)
     refuse("--marks is for printed changes; a command has SUNDIAL_POSITION");
   try {

@@ -1,6 +1,8 @@
-import { integerParser } from "../arguments/option-values.ts";
+import { durationParser, integerParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
+
+const DEBOUNCE_MAX_MS = 3_600_000;
 
 export function addWatch(program: Command, run: Runner): void {
   program
@@ -31,6 +33,11 @@ With a command after --, run that for each change instead. It gets the value on 
     .option(
       "--batch",
       "run the command once for the state and once for each revision, with their lines on standard input",
+    )
+    .option(
+      "--debounce <time>",
+      "like --batch, but run the command once for a burst of changes: after no change for this long, or at the latest after ten times this long",
+      durationParser(1, DEBOUNCE_MAX_MS),
     )
     .action(run(() => import("../commands/watch.ts"), "watch"));
 }

@@ -1,24 +1,23 @@
 /**
- * A program of its own, in a session of its own, which kills a job when `kv_client` cannot: since it has ended, or is
- * stopped until its lock runs out. It reads a `Ward` from each line of its input, which ends with `kv_client`.
+ * A separate process, in its own session, that kills a job if `kv_client` exits or stays stopped until its lock
+ * expires. Each line of standard input is a `GuardedJob`. The input ends when `kv_client` exits.
  */
 import { createInterface } from "node:readline";
-import { type JobId, killAll } from "./processes.ts";
+import { type JobIdentity, JobProcesses } from "./processes.ts";
 
-export interface Ward {
-  /** undefined: none runs. */
-  readonly job?: JobId;
-  readonly sinceTicks: number;
-  /** By `process.hrtime`, which all processes share. Default: never. */
+export interface GuardedJob {
+  /** Absent while no job is running. */
+  readonly job?: JobIdentity;
+  /** When to kill the job, on the clock of `process.hrtime`, which all processes share. Defaults to never. */
   readonly deadlineMs?: number;
 }
 
 const LOOK_MS = 20;
 
-let ward: Ward | undefined;
+let guarded: GuardedJob | undefined;
 
 function kill(): void {
-  if (ward?.job !== undefined) killAll(ward.job, ward.sinceTicks);
+  if (guarded?.job !== undefined) new JobProcesses(guarded.job).kill();
 }
 
 // What ends all processes of a terminal or a service must not end this one first.
@@ -27,15 +26,20 @@ for (const name of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR
 
 let timer: NodeJS.Timeout | undefined;
 for await (const line of createInterface({ input: process.stdin })) {
-  ward = JSON.parse(line) as Ward;
+  try {
+    guarded = JSON.parse(line) as GuardedJob;
+  } catch {
+    // kv_client was killed in the middle of a line.
+    break;
+  }
   clearTimeout(timer);
-  if (ward.deadlineMs !== undefined)
+  if (guarded.deadlineMs !== undefined)
     timer = setTimeout(
       kill,
-      Math.min(2 ** 31 - 1, Math.max(LOOK_MS, ward.deadlineMs - Number(process.hrtime.bigint()) / 1e6)),
+      Math.min(2 ** 31 - 1, Math.max(LOOK_MS, guarded.deadlineMs - Number(process.hrtime.bigint()) / 1e6)),
     );
 }
 clearTimeout(timer);
 kill();
 // A command that was just being started has its mark only a moment later.
-if (ward?.job?.pid === 0) setTimeout(kill, LOOK_MS);
+if (guarded?.job !== undefined && guarded.job.target === undefined) setTimeout(kill, LOOK_MS);

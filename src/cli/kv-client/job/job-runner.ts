@@ -1,23 +1,27 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { closeSync, existsSync, openSync } from "node:fs";
+import { closeSync, existsSync } from "node:fs";
 import type { Socket } from "node:net";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
+import { isatty } from "node:tty";
 import { fileURLToPath } from "node:url";
+import { hasControllingTerminal, isUnderNohup } from "../../../base/nohup.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import type { Ward } from "./guardian.ts";
-import { type JobId, killAll, MARK_VARIABLE, processesOf, signal, startTicks } from "./processes.ts";
+import { clusterVariables } from "./cluster-variables.ts";
+import { extraStdio, type MarkFile, openMarkFile } from "./descriptors.ts";
+import type { GuardedJob } from "./guardian.ts";
+import { isInForeground, isProtected, JobProcesses } from "./processes.ts";
 
-/** What a job must not outlive. */
-export interface Tenure {
-  /** Aborted when the job has to finish. */
+/** The lock that a job must not outlive. */
+export interface JobLock {
+  /** Aborted when the job should finish. */
   readonly warning: AbortSignal;
-  /** Aborted when it has to be gone. */
+  /** Aborted when the job must be killed. */
   readonly signal: AbortSignal;
-  /** Until then, unless it is renewed. */
+  /** The time until the lock expires, unless it is renewed. */
   readonly leftMs: number;
 }
 
@@ -27,7 +31,7 @@ export interface JobOptions {
   /** Default: it reads what this process would. */
   readonly input?: Uint8Array | string;
   /** The job lasts until all that the command has started has ended, too. */
-  readonly tenure?: Tenure;
+  readonly lock?: JobLock;
   /** Aborted when the job is to get SIGTERM. */
   readonly stop?: AbortSignal;
 }
@@ -41,7 +45,7 @@ export interface JobEnd {
   readonly wasInterrupted: boolean;
 }
 
-const TELL_MS = 100;
+const TRACK_MS = 100;
 const LOOK_MS = 50;
 const NOTE_MS = 1_000;
 /** From then on: each look reads all processes of the machine, and what is left may run for days. */
@@ -51,7 +55,6 @@ const LATER_LOOK_MS = 500;
 export class JobRunner {
   private readonly context: CommandContext;
   private readonly command: readonly string[];
-  private readonly sinceTicks = startTicks();
   private readonly guardian: Socket;
 
   constructor(context: CommandContext, command: readonly string[]) {
@@ -67,52 +70,106 @@ export class JobRunner {
     this.guardian = (child.stdin as Socket).on("error", () => {}).unref();
   }
 
-  /** @throws CommandFailure (the promise) when it cannot be run */
-  async run({ env, input, tenure, stop }: JobOptions): Promise<JobEnd> {
+  /** Rejects with a `CommandFailure` if the command cannot be started. */
+  async run(options: JobOptions): Promise<JobEnd> {
+    const { lock } = options;
     const mark = randomBytes(8).toString("hex");
-    // A session of its own would cut the command off from a terminal.
-    let job: JobId = { mark, pid: 0, isSession: !hasTerminal() };
-    const tell = (): void => this.tell(job, tenure);
-    tell();
+    const markFile = lock && openMarkFile(mark);
+    const job = JobProcesses.marked(mark, markFile?.inJob);
+    const tracking = this.track(job, lock);
+    try {
+      return await this.supervise(job, this.start(job, markFile, options), options);
+    } finally {
+      clearInterval(tracking);
+      this.sendToGuardian({});
+      if (markFile !== undefined) closeSync(markFile.own);
+    }
+  }
+
+  private start(
+    job: JobProcesses,
+    markFile: MarkFile | undefined,
+    { env, input, lock }: JobOptions,
+  ): ChildProcess {
+    // A new session cuts the command off from the terminal, and so from the terminal's SIGHUP.
+    const leadsSession = isUnderNohup() || !hasControllingTerminal();
     const [file, ...args] = this.command;
-    const marks = `${process.env[MARK_VARIABLE] ?? ""} ${mark}`.trim();
+    this.guard(job, lock);
     const child = spawn(file!, args, {
-      env: { ...process.env, ...env, [MARK_VARIABLE]: marks },
-      stdio: [input === undefined ? "inherit" : "pipe", "inherit", "inherit"],
-      detached: job.isSession,
+      env: { ...process.env, ...clusterVariables(this.context.options), ...env, ...job.variables },
+      stdio: [input === undefined ? "inherit" : "pipe", "inherit", "inherit", ...extraStdio(markFile)],
+      detached: leadsSession,
     });
-    job = { ...job, pid: child.pid ?? 0 };
-    tell();
-    const telling = tenure && setInterval(tell, TELL_MS);
-    // The command need not read it.
+    if (child.pid !== undefined) job.addCommand(child.pid, leadsSession);
+    this.guard(job, lock);
+    // The command does not have to read its input.
     child.stdin?.on("error", () => {}).end(input!);
-    let isEnding = false;
+    return child;
+  }
+
+  /** Waits for the job to end, and signals it if the lock is lost or the user interrupts. */
+  private async supervise(
+    job: JobProcesses,
+    child: ChildProcess,
+    { input, lock, stop }: JobOptions,
+  ): Promise<JobEnd> {
+    let isTerminating = false;
     const terminate = (): void => {
-      isEnding = true;
-      for (const pid of processesOf(job, this.sinceTicks)) signal(pid, "SIGTERM");
+      isTerminating = true;
+      job.terminate();
+    };
+    let gotCtrlC = false;
+    // The terminal has already sent SIGINT to the command. An interpreter, for example, only cancels its line.
+    const leaveCtrlCToCommand = (): boolean => {
+      const isRunning = child.exitCode === null && child.signalCode === null;
+      gotCtrlC = isRunning && input === undefined && isatty(0) && isInForeground();
+      return gotCtrlC;
     };
     const over = new AbortController();
-    for (const cause of [tenure?.warning, stop]) whenAborted(cause, terminate, over.signal);
-    whenAborted(tenure?.signal, () => killAll(job, this.sinceTicks), over.signal);
+    for (const cause of [lock?.warning, stop]) whenAborted(cause, terminate, over.signal);
+    whenAborted(lock?.signal, () => job.kill(), over.signal);
     try {
       const ended = this.endOf(child).then(async (end) => {
-        if (tenure !== undefined || isEnding) await this.rest(job);
+        // A script's background processes ignore SIGINT.
+        if (gotCtrlC) terminate();
+        if (lock !== undefined || isTerminating) await this.waitForRest(job);
         return end;
       });
-      const end = await this.context.io.orInterrupted(ended);
+      const end = await this.context.io.orInterrupted(ended, leaveCtrlCToCommand);
       if (end === undefined) terminate();
       return { ...(end ?? (await ended)), wasInterrupted: end === undefined };
     } finally {
       over.abort();
-      clearInterval(telling);
-      this.tell(undefined, undefined);
     }
   }
 
-  private tell(job: JobId | undefined, tenure: Tenure | undefined): void {
-    const deadline = tenure && { deadlineMs: Number(process.hrtime.bigint()) / 1e6 + tenure.leftMs };
-    const ward: Ward = { ...(job && { job }), sinceTicks: this.sinceTicks, ...deadline };
-    this.guardian.write(`${JSON.stringify(ward)}\n`);
+  /** Periodically records the job's processes, and sends them and the lock's deadline to the guardian. */
+  private track(job: JobProcesses, lock: JobLock | undefined): NodeJS.Timeout {
+    let hasWarned = false;
+    return setInterval(() => {
+      const pids = job.track();
+      this.guard(job, lock);
+      const protectedPid = lock === undefined || hasWarned ? undefined : pids.find(isProtected);
+      if (protectedPid === undefined) return;
+      hasWarned = true;
+      void this.context.note(
+        `process ${protectedPid} belongs to another user and cannot be killed if the lock is lost; run kv_client itself as that user or as root`,
+      );
+    }, TRACK_MS);
+  }
+
+  private guard(job: JobProcesses, lock: JobLock | undefined): void {
+    const deadline = lock && { deadlineMs: Number(process.hrtime.bigint()) / 1e6 + lock.leftMs };
+    this.sendToGuardian({ job: job.identity, ...deadline });
+  }
+
+  private sendToGuardian(guarded: GuardedJob): void {
+    if (this.guardian.writable) this.guardian.write(`${JSON.stringify(guarded)}\n`);
+  }
+
+  /** Lets the guardian exit. Call this after the last run. */
+  close(): void {
+    this.guardian.end();
   }
 
   private endOf(child: ChildProcess): Promise<Omit<JobEnd, "wasInterrupted">> {
@@ -129,9 +186,9 @@ export class JobRunner {
   }
 
   /** Waits for what the command has left running. */
-  private async rest(job: JobId): Promise<void> {
+  private async waitForRest(job: JobProcesses): Promise<void> {
     for (let waitedMs = 0; ; waitedMs += LOOK_MS) {
-      const left = processesOf(job, this.sinceTicks);
+      const left = job.list();
       if (left.length === 0) return;
       if (waitedMs === NOTE_MS)
         void this.context.note(
@@ -153,11 +210,12 @@ function guardianFile(): string {
   return paths.map((path) => fileURLToPath(new URL(path, import.meta.url))).find(existsSync)!;
 }
 
-function hasTerminal(): boolean {
-  try {
-    closeSync(openSync("/dev/tty", "r"));
-    return true;
-  } catch {
-    return false;
-  }
+/** Runs a command once. */
+export function runJob(
+  context: CommandContext,
+  command: readonly string[],
+  options: JobOptions,
+): Promise<JobEnd> {
+  const runner = new JobRunner(context, command);
+  return runner.run(options).finally(() => runner.close());
 }

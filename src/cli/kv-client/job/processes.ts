@@ -1,54 +1,156 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 
 /** Every process of a job inherits this variable, with the job's mark among its words. */
 export const MARK_VARIABLE = "SUNDIAL_JOB";
 
-/** What tells the processes of one run of a command from all others. */
-export interface JobId {
+/** Programs that run a command as another user and forward SIGTERM to it. */
+const SIGNAL_FORWARDERS = ["sudo", "su"];
+
+/** Identifies the processes of one run of a command. It is sent to the guardian as JSON. */
+export interface JobIdentity {
+  /** Random text in the job's environment. */
   readonly mark: string;
-  /** Of the command; 0: it is being started. */
-  readonly pid: number;
-  /** The command leads a session of its own. */
-  readonly isSession: boolean;
+  /** An inherited file descriptor whose file name contains the mark. Unlike the environment, it survives `su -`. */
+  readonly markDescriptor?: number | undefined;
+  /** No process of the job started before this time, in clock ticks since boot. */
+  readonly sinceTicks: number;
+  /** The command's process ID, negated if it leads a process group. Undefined until the command has started. */
+  target?: number;
+  /** The start time of each known process, by process ID. The time guards against reused IDs. */
+  members: Record<number, number>;
+  /** The sessions that the job's processes created. */
+  sessions: number[];
 }
 
-interface Entry {
+interface ProcessEntry {
   readonly pid: number;
+  readonly name: string;
   readonly parent: number;
   readonly session: number;
+  readonly isInForeground: boolean;
   readonly startTicks: number;
 }
 
 /**
- * The command and all that it has started, as far as they run. On Linux these are its session, all that have its mark, and
- * their descendants; elsewhere, its process group (a negative number) or the command alone.
- * @param sinceTicks  no process of the job is older, see `startTicks`
+ * Finds and signals the processes of a job.
+ *
+ * On Linux, a process belongs to the job if it has the job's mark, is in one of the job's sessions, or is the child of
+ * a member. It then stays a member until it exits. Elsewhere, the job is the command or its process group.
  */
-export function processesOf({ mark, pid, isSession }: JobId, sinceTicks: number): number[] {
-  if (process.platform !== "linux") {
-    const target = isSession ? -pid : pid;
-    return pid !== 0 && signal(target, 0) ? [target] : [];
+export class JobProcesses {
+  readonly identity: JobIdentity;
+  /** The IDs of all processes on the machine at the last scan. */
+  private scanned = new Set<number>();
+
+  static marked(mark: string, markDescriptor?: number): JobProcesses {
+    const sinceTicks = entryOf(process.pid)?.startTicks ?? 0;
+    return new JobProcesses({ mark, markDescriptor, sinceTicks, members: {}, sessions: [] });
   }
-  const all = readdirSync("/proc")
-    .filter((name) => /^\d+$/.test(name))
-    .flatMap((name) => entryOf(Number(name)) ?? [])
-    .filter(({ startTicks }) => startTicks >= sinceTicks);
-  const isOfCommand = (one: Entry): boolean => pid !== 0 && (isSession ? one.session : one.pid) === pid;
-  const found = new Set(
-    all.filter((one) => isOfCommand(one) || read(one.pid, "environ").includes(mark)).map((one) => one.pid),
-  );
-  // A set's iterator also visits what is added meanwhile.
-  for (const parent of found) for (const one of all) if (one.parent === parent) found.add(one.pid);
-  return [...found];
+
+  constructor(identity: JobIdentity) {
+    this.identity = identity;
+  }
+
+  /** The environment variable to start the command with. It keeps the marks of enclosing jobs. */
+  get variables(): NodeJS.ProcessEnv {
+    return { [MARK_VARIABLE]: `${process.env[MARK_VARIABLE] ?? ""} ${this.identity.mark}`.trim() };
+  }
+
+  addCommand(pid: number, leadsSession: boolean): void {
+    this.identity.target = leadsSession ? -pid : pid;
+    if (leadsSession) this.identity.sessions.push(pid);
+    const entry = entryOf(pid);
+    if (entry !== undefined) this.identity.members[pid] = entry.startTicks;
+  }
+
+  /** Records new members while their parents still exist. This is cheap, because it skips unrelated processes seen before. */
+  track(): number[] {
+    return this.scan(this.scanned);
+  }
+
+  /** Returns the IDs of the job's running processes. A negative ID is a process group. */
+  list(): number[] {
+    return this.scan(new Set());
+  }
+
+  terminate(): void {
+    for (const pid of this.list()) signal(pid, "SIGTERM");
+  }
+
+  /** Stops all processes before killing them, so that none can start another in between. */
+  kill(): void {
+    const stopped = new Set<number>();
+    for (let count = -1; count < stopped.size; ) {
+      count = stopped.size;
+      for (const pid of this.list()) if (signal(pid, "SIGSTOP")) stopped.add(pid);
+    }
+    const needsForwarder = this.list().some(isProtected);
+    for (const pid of stopped) {
+      if (needsForwarder && SIGNAL_FORWARDERS.includes(entryOf(pid)?.name ?? "")) {
+        // Killing it would remove the only way to reach the other user's command.
+        signal(pid, "SIGTERM");
+        signal(pid, "SIGCONT");
+      } else signal(pid, "SIGKILL");
+    }
+  }
+
+  private scan(skipped: ReadonlySet<number>): number[] {
+    const { identity } = this;
+    if (process.platform !== "linux")
+      return identity.target !== undefined && signal(identity.target, 0) ? [identity.target] : [];
+    const entries = this.readEntries(skipped);
+    const found = new Set(entries.filter((entry) => this.isMember(entry)));
+    // A set's iterator also visits the elements that are added during the loop.
+    for (const { pid } of found)
+      for (const entry of entries) if (entry.parent === pid || entry.session === pid) found.add(entry);
+    const members = [...found];
+    const inOwnSession = members.filter(
+      ({ pid, session }) => pid === session || identity.sessions.includes(session),
+    );
+    identity.sessions = [...new Set(inOwnSession.map(({ session }) => session))];
+    identity.members = Object.fromEntries(members.map(({ pid, startTicks }) => [pid, startTicks]));
+    return members.map(({ pid }) => pid);
+  }
+
+  private readEntries(skipped: ReadonlySet<number>): ProcessEntry[] {
+    const { members, sinceTicks } = this.identity;
+    const entries: ProcessEntry[] = [];
+    this.scanned = new Set();
+    // A process may fork and exit between being listed and being read. A second listing contains its child.
+    for (let listing = 0; listing < 2; listing++) {
+      for (const pid of readdirSync("/proc").map(Number).filter(Number.isInteger)) {
+        if (this.scanned.has(pid)) continue;
+        this.scanned.add(pid);
+        const entry = pid in members || !skipped.has(pid) ? entryOf(pid) : undefined;
+        if (entry !== undefined && entry.startTicks >= sinceTicks) entries.push(entry);
+      }
+    }
+    return entries;
+  }
+
+  private isMember({ pid, session, startTicks }: ProcessEntry): boolean {
+    const { members, sessions, mark, markDescriptor } = this.identity;
+    return (
+      members[pid] === startTicks ||
+      sessions.includes(session) ||
+      readProcessFile(pid, "environ").includes(mark) ||
+      (markDescriptor !== undefined && descriptorTarget(pid, markDescriptor).includes(mark))
+    );
+  }
 }
 
-/** When this process began, in the system's ticks. */
-export function startTicks(): number {
-  return entryOf(process.pid)?.startTicks ?? 0;
+/** Whether Ctrl-C on the terminal reaches this process and its children. Assumed to be true outside Linux. */
+export function isInForeground(): boolean {
+  return entryOf(process.pid)?.isInForeground ?? true;
 }
 
-/** Returns false when there is no such process, or it is another user's. */
-export function signal(pid: number, name: NodeJS.Signals | 0): boolean {
+/** Whether a process is running and this user is not permitted to signal it. */
+export function isProtected(pid: number): boolean {
+  return !signal(pid, 0) && entryOf(pid) !== undefined;
+}
+
+/** Returns false if the process does not exist or belongs to another user. */
+function signal(pid: number, name: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(pid, name);
   } catch {
@@ -56,27 +158,35 @@ export function signal(pid: number, name: NodeJS.Signals | 0): boolean {
   }
 }
 
-/** Stops them first, so that none starts another, or leaves its children without the parent by which they are found. */
-export function killAll(job: JobId, sinceTicks: number): void {
-  const stopped = new Set<number>();
-  for (let count = -1; count < stopped.size; ) {
-    count = stopped.size;
-    for (const pid of processesOf(job, sinceTicks)) if (signal(pid, "SIGSTOP")) stopped.add(pid);
-  }
-  for (const pid of stopped) signal(pid, "SIGKILL");
-}
-
-/** undefined: it has ended. See proc_pid_stat(5). */
-function entryOf(pid: number): Entry | undefined {
-  const stat = read(pid, "stat");
-  const [state, parent, , session, ...rest] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+/** Returns undefined if the process has exited. See proc_pid_stat(5). */
+function entryOf(pid: number): ProcessEntry | undefined {
+  const stat = readProcessFile(pid, "stat");
+  const nameEnd = stat.lastIndexOf(")");
+  const [state, parent, group, session, , foregroundGroup, ...rest] = stat.slice(nameEnd + 2).split(" ");
   if (stat === "" || state === "Z" || state === "X") return undefined;
-  return { pid, parent: Number(parent), session: Number(session), startTicks: Number(rest[15]) };
+  return {
+    pid,
+    name: stat.slice(stat.indexOf("(") + 1, nameEnd),
+    parent: Number(parent),
+    session: Number(session),
+    isInForeground: group === foregroundGroup,
+    startTicks: Number(rest[13]),
+  };
 }
 
-function read(pid: number, file: string): string {
+/** Returns a file below /proc/PID, or an empty string if it cannot be read. */
+export function readProcessFile(pid: number | "self", file: string): string {
   try {
     return readFileSync(`/proc/${pid}/${file}`, "latin1");
+  } catch {
+    return "";
+  }
+}
+
+/** Returns the name of the file that a descriptor refers to, or an empty string if it cannot be read. */
+export function descriptorTarget(pid: number | "self", descriptor: number): string {
+  try {
+    return readlinkSync(`/proc/${pid}/fd/${descriptor}`);
   } catch {
     return "";
   }

@@ -19,7 +19,7 @@ export interface Look<Item> {
 
 /**
  * Prints a list as it arrives. A terminal gets columns under titles.
- * @returns how many items there were
+ * @returns the number of items, which is incomplete if the reader closed the pipe
  */
 export function printList<Item>(
   { io: { stdout, stderr }, options: { output } }: CommandContext,
@@ -33,6 +33,7 @@ export function printList<Item>(
       for await (const page of pages) {
         yield page;
         count += page.items.length;
+        if (stdout.isClosed && count > 0) return;
         if (!stdout.isTerminal) progress.add(page.items.length);
       }
     }

@@ -1,6 +1,6 @@
 import type { Command, Option } from "commander";
 import type { RunAgain } from "../command-context.ts";
-import type { CommandIo, Output } from "../command-io.ts";
+import type { Output, ProcessIo } from "../command-io.ts";
 
 /** What may stand in the place of the last word; `files`: the shell knows that best. */
 export type Suggestions = readonly string[] | "files";
@@ -22,7 +22,7 @@ export async function suggest(
   words: readonly string[],
   again: RunAgain,
 ): Promise<Suggestions> {
-  const { command, position, awaited, hasDashes, passedOn } = placeOf(program, words.slice(0, -1));
+  const { command, position, awaited, hasDashes, passedOn } = completionState(program, words.slice(0, -1));
   const last = words.at(-1) ?? "";
   const [, head = "", flag = ""] = (!hasDashes && /^((--[^=]+)=)/.exec(last)) || [];
   const option = awaited ?? optionsOf(command).find(({ long }) => long === flag);
@@ -57,7 +57,8 @@ export async function suggest(
   return found.filter((text) => text.startsWith(begun) && !/\p{Cc}/u.test(text)).map((text) => head + text);
 }
 
-interface Place {
+/** The result of parsing the words before the cursor. */
+interface CompletionState {
   command: Command;
   /** How many arguments it has. */
   position: number;
@@ -67,25 +68,31 @@ interface Place {
   readonly passedOn: string[];
 }
 
-function placeOf(program: Command, words: readonly string[]): Place {
-  const place: Place = { command: program, position: 0, awaited: undefined, hasDashes: false, passedOn: [] };
+export function completionState(program: Command, words: readonly string[]): CompletionState {
+  const state: CompletionState = {
+    command: program,
+    position: 0,
+    awaited: undefined,
+    hasDashes: false,
+    passedOn: [],
+  };
   for (const word of words) {
-    const { command, awaited, hasDashes } = place;
-    place.awaited = undefined;
+    const { command, awaited, hasDashes } = state;
+    state.awaited = undefined;
     if (PASSED_ON.includes(awaited?.long ?? word.split("=")[0]!) && !hasDashes)
-      place.passedOn.push(word.replace(/^~(?=\/)/, process.env["HOME"] ?? "~"));
+      state.passedOn.push(word.replace(/^~(?=\/)/, process.env["HOME"] ?? "~"));
     if (awaited !== undefined || (word === "help" && command === program)) continue;
     const inner = command.commands.find((one) => [one.name(), ...one.aliases()].includes(word));
-    if (word === "--") place.hasDashes = true;
+    if (word === "--") state.hasDashes = true;
     else if (word.startsWith("-") && !hasDashes)
-      place.awaited = optionsOf(command).find(
+      state.awaited = optionsOf(command).find(
         ({ long, short, required }) => required && (word === long || word === short),
       );
-    else if (inner !== undefined) place.command = inner;
-    else place.position += 1;
+    else if (inner !== undefined) state.command = inner;
+    else state.position += 1;
   }
-  if (PASSED_ON.includes(place.awaited?.long ?? "")) place.passedOn.pop();
-  return place;
+  if (PASSED_ON.includes(state.awaited?.long ?? "")) state.passedOn.pop();
+  return state;
 }
 
 function optionsOf(command: Command): Option[] {
@@ -101,12 +108,9 @@ async function printed(again: RunAgain, words: readonly string[]): Promise<Recor
   let text = "";
   const output = (write: (data: string | Uint8Array) => void): Output => ({
     isTerminal: false,
-    requireReader: () => {},
-    outliveReader: () => {},
-    reportWrite: () => {},
     write: async (data) => write(data),
   });
-  const io: CommandIo = {
+  const io: ProcessIo = {
     stdout: output((data) => {
       text += data;
     }),

@@ -1,13 +1,13 @@
 import type { KvSpanOptions, KvTransaction } from "../../../kv/client/transaction.ts";
 import { parseLease } from "../arguments/option-values.ts";
 import { parseTtl } from "../definitions/shared-options.ts";
-import { type Place, TextError, type Word } from "./words.ts";
+import { TextError, type TextPosition, type Word } from "./words.ts";
 
 /** Any transaction. The types of its results are known only when the text is read. */
 // biome-ignore lint/suspicious/noExplicitAny: as many types as there are texts
 export type AnyTransaction = KvTransaction<any, any, any>;
 
-export interface Condition extends Place {
+export interface Condition extends TextPosition {
   readonly text: string;
   readonly addTo: (txn: AnyTransaction) => void;
 }
@@ -249,7 +249,7 @@ export class TransactionText {
       throw this.wrong(word, "there is one word too many; quote text that contains spaces");
   }
 
-  private wrong(place: Place, problem: string): TextError {
+  private wrong(place: TextPosition, problem: string): TextError {
     return new TextError(this.file, place, problem);
   }
 }

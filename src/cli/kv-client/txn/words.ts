@@ -2,12 +2,12 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { parseData } from "../data-text.ts";
 
 /** A position in a text, counted from 1; columns count characters. */
-export interface Place {
+export interface TextPosition {
   readonly line: number;
   readonly column: number;
 }
 
-export interface Word extends Place {
+export interface Word extends TextPosition {
   /** As it was written, without quotes. */
   readonly text: string;
   readonly isQuoted: boolean;
@@ -21,12 +21,14 @@ export interface Word extends Place {
 
 /** What is wrong with a text that a person wrote, and where. */
 export class TextError extends CommandFailure {
-  constructor(file: string, { line, column }: Place, problem: string) {
+  constructor(file: string, { line, column }: TextPosition, problem: string) {
     super(ExitCode.USAGE, `${file}:${line}:${column}: ${problem}`);
   }
 }
 
 const ESCAPED: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", "\\": "\\", '"': '"' };
+/** Word processors substitute these for straight quotes. */
+export const STARTS_WITH_CURLY_QUOTE: RegExp = /^[\u2018-\u201f]/;
 const UTF_16 = Buffer.of(0xff, 0xfe);
 
 /**
@@ -57,7 +59,7 @@ export function wordsOf(file: string, text: string, isHex: boolean): Word[][] {
 
 function wordsOfLine(file: string, source: string, line: number, isHex: boolean): Word[] {
   const words: Word[] = [];
-  const pattern = /\s*(?:(#.*)|"((?:[^"\\]|\\.)*)"(?=\s|$)|'([^']*)'(?=\s|$)|([^\s"]\S*)|(\S.*))/uy;
+  const pattern = /\s*(?:(#.*)|"((?:[^"\\]|\\.)*)"(?=\s|$)|'([^']*)'(?=\s|$)|([^\s"']\S*)|(\S.*))/uy;
   for (let match = pattern.exec(source); match !== null; match = pattern.exec(source)) {
     const [all, comment, quoted, literal, plain, wrong] = match;
     if (comment !== undefined) {
@@ -66,7 +68,14 @@ function wordsOfLine(file: string, source: string, line: number, isHex: boolean)
     }
     const start = pattern.lastIndex - all.trimStart().length;
     const place = { line, column: [...source.slice(0, start)].length + 1 };
-    if (wrong !== undefined) throw new TextError(file, place, 'a " is missing, or a space after it');
+    if (wrong !== undefined)
+      throw new TextError(file, place, `the closing ${wrong[0]} is missing, or is not followed by a space`);
+    if (plain !== undefined && STARTS_WITH_CURLY_QUOTE.test(plain))
+      throw new TextError(
+        file,
+        place,
+        `${plain[0]} is a typographic quote; replace it with a straight quote, or put the text in straight quotes to keep it`,
+      );
     const text = quoted ?? literal ?? plain!;
     const data = quoted === undefined ? text : unescaped(file, quoted, place);
     words.push({
@@ -79,7 +88,7 @@ function wordsOfLine(file: string, source: string, line: number, isHex: boolean)
   return words;
 }
 
-function bytesOf(file: string, place: Place, data: string | Buffer, isHex: boolean): Uint8Array {
+function bytesOf(file: string, place: TextPosition, data: string | Buffer, isHex: boolean): Uint8Array {
   if (!isHex) return Buffer.from(data as string);
   try {
     return parseData(data.toString(), true);
@@ -89,7 +98,7 @@ function bytesOf(file: string, place: Place, data: string | Buffer, isHex: boole
   }
 }
 
-function unescaped(file: string, quoted: string, place: Place): Buffer {
+function unescaped(file: string, quoted: string, place: TextPosition): Buffer {
   const parts = quoted.split(/(\\x[0-9a-fA-F]{2}|\\.)/u);
   return Buffer.concat(
     parts.map((part) => {

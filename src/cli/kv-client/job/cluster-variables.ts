@@ -1,0 +1,66 @@
+/** Passes the cluster of a `kv_client` to the job that it runs, and reads it in a `kv_client` inside the job. */
+import { resolve } from "node:path";
+import type { Command } from "commander";
+import { absoluteServer } from "../arguments/contexts.ts";
+import type { GlobalOptions } from "../command-context.ts";
+
+/** Lets a `kv_client` in the job distinguish the passed variables from variables that the user set. */
+interface PassedCluster {
+  readonly servers: string;
+  readonly certs: string | undefined;
+  /** The value that SUNDIAL_CERTS had outside the job. */
+  readonly outerCerts: string | undefined;
+  readonly contextOutput: string | undefined;
+}
+
+/** Returns the job's environment variables. Paths are absolute, because the job may change its directory. */
+export function clusterVariables({ server, certs, contextOutput }: GlobalOptions): NodeJS.ProcessEnv {
+  const passed: PassedCluster = {
+    servers: server.map(absoluteServer).join(","),
+    certs: certs === undefined ? undefined : resolve(certs),
+    outerCerts: userCerts(),
+    contextOutput,
+  };
+  return {
+    SUNDIAL_SERVERS: passed.servers,
+    SUNDIAL_CERTS: passed.certs,
+    SUNDIAL_CONTEXT: undefined,
+    SUNDIAL_JOB_CLUSTER: JSON.stringify(passed),
+  };
+}
+
+/** Whether this process is part of a job, and SUNDIAL_SERVERS still names the job's cluster. */
+export function hasJobServers(): boolean {
+  const passed = passedCluster();
+  return passed !== undefined && passed.servers === process.env["SUNDIAL_SERVERS"];
+}
+
+/** Applies the job's certificates and output format only to a command that calls the job's servers. */
+export function applyJobCluster(program: Command): void {
+  const passed = passedCluster();
+  if (passed === undefined) return;
+  const { server } = program.opts<Partial<GlobalOptions>>();
+  if (program.getOptionValueSource("server") === "env" && hasJobServers()) {
+    program.setOptionValue("contextOutput", passed.contextOutput);
+    if (passed.contextOutput !== undefined && program.getOptionValueSource("output") !== "cli")
+      program.setOptionValueWithSource("output", passed.contextOutput, "config");
+  } else if (server?.join(",") !== passed.servers && program.getOptionValueSource("certs") !== "cli") {
+    const certs = userCerts();
+    program.setOptionValueWithSource("certs", certs, certs === undefined ? "default" : "env");
+  }
+}
+
+/** The value that the user gave SUNDIAL_CERTS, inside or outside the job. */
+function userCerts(): string | undefined {
+  const certs = process.env["SUNDIAL_CERTS"] || undefined;
+  const passed = passedCluster();
+  return passed !== undefined && passed.certs === certs ? passed.outerCerts : certs;
+}
+
+function passedCluster(): PassedCluster | undefined {
+  try {
+    return JSON.parse(process.env["SUNDIAL_JOB_CLUSTER"] ?? "") ?? undefined;
+  } catch {
+    return undefined;
+  }
+}

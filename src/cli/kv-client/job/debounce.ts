@@ -1,0 +1,55 @@
+import type { KvBatch } from "../../../kv/client/watch.ts";
+
+/** Changes that never pause are still delivered after this many quiet periods. */
+const MAX_PERIODS = 10;
+/** A burst is delivered early when it uses about this much memory. */
+const MAX_BURST_BYTES = 32 << 20;
+const CHANGE_OVERHEAD_BYTES = 256;
+
+/**
+ * Merges each burst of changes into one batch, which has the revision and position of the burst's end. A burst ends
+ * when no change has arrived for `quietMs`. The caller remains responsible for closing `source`.
+ */
+export async function* debounced(
+  source: AsyncIterator<KvBatch, void>,
+  quietMs: number,
+): AsyncGenerator<KvBatch, void> {
+  let pending: Promise<IteratorResult<KvBatch, void>> | undefined;
+  for (;;) {
+    const { value: first } = await (pending ?? source.next());
+    pending = undefined;
+    if (first === undefined) return;
+    if (first.kind !== "changes") {
+      yield first;
+      continue;
+    }
+    const burst = [first];
+    let bytes = sizeOf(first);
+    let quietAtMs = performance.now() + quietMs;
+    const latestMs = performance.now() + MAX_PERIODS * quietMs;
+    while (bytes < MAX_BURST_BYTES && performance.now() < latestMs) {
+      pending = source.next();
+      const next = await within(pending, Math.min(quietAtMs, latestMs) - performance.now());
+      // After a timeout, an error or the end of the source, the outer loop awaits the same promise again.
+      if (next?.value === undefined) break;
+      pending = undefined;
+      if (next.value.kind !== "changes") continue;
+      burst.push(next.value);
+      bytes += sizeOf(next.value);
+      quietAtMs = performance.now() + quietMs;
+    }
+    yield { ...burst.at(-1)!, changes: burst.flatMap(({ changes }) => changes) };
+  }
+}
+
+function sizeOf({ changes }: KvBatch): number {
+  return changes.reduce((sum, { key, value }) => sum + key.length + value.length + CHANGE_OVERHEAD_BYTES, 0);
+}
+
+/** Resolves with undefined if the promise rejects or takes too long. */
+function within<Result>(promise: Promise<Result>, timeoutMs: number): Promise<Result | undefined> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(() => resolve(undefined), Math.max(0, timeoutMs));
+    void promise.then(resolve, () => resolve(undefined)).finally(() => clearTimeout(timer));
+  });
+}

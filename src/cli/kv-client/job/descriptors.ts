@@ -1,0 +1,77 @@
+/** The file descriptors that a job receives in addition to the standard streams. They are only passed on Linux. */
+import { constants, openSync, readdirSync, unlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { descriptorTarget, readProcessFile } from "./processes.ts";
+
+const FIRST_EXTRA = 3;
+/** Well above the numbers that shells assign, and below 200, which scripts often use with flock. */
+const FIRST_MARK_DESCRIPTOR = 150;
+const OPEN_FILES_NEEDED = 256;
+
+export interface MarkFile {
+  /** The descriptor in this process. The caller closes it. */
+  readonly own: number;
+  /** The descriptor in the job. */
+  readonly inJob: number;
+}
+
+interface Descriptor {
+  readonly number: number;
+  readonly target: string;
+  readonly flags: number;
+}
+
+/** Opens an empty, deleted file whose name contains the mark. Returns undefined if that is not possible. */
+export function openMarkFile(mark: string): MarkFile | undefined {
+  const limit = Number(/^Max open files\s+(\d+)/m.exec(readProcessFile("self", "limits"))?.[1] ?? 0);
+  if (limit < OPEN_FILES_NEEDED) return undefined;
+  for (const directory of ["/dev/shm", tmpdir()]) {
+    const path = join(directory, `sundial-job-${mark}`);
+    try {
+      const own = openSync(path, constants.O_RDONLY | constants.O_CREAT | constants.O_EXCL, 0o400);
+      unlinkSync(path);
+      let inJob = FIRST_MARK_DESCRIPTOR;
+      while (descriptorTarget("self", inJob) !== "") inJob += 1;
+      return { own, inJob };
+    } catch {
+      // Try the next directory. Without the file, processes are still found by environment, session and parent.
+    }
+  }
+  return undefined;
+}
+
+/** Returns the entries of `spawn`'s `stdio` option from descriptor 3 on. */
+export function extraStdio(markFile: MarkFile | undefined): (number | "ignore")[] {
+  const stdio: number[] = [];
+  for (const number of inheritedDescriptors()) if (number !== markFile?.own) stdio[number] = number;
+  if (markFile !== undefined) stdio[markFile.inJob] = markFile.own;
+  return Array.from(stdio, (number) => number ?? "ignore").slice(FIRST_EXTRA);
+}
+
+/** Node sets close-on-exec on inherited descriptors, so that flag does not distinguish them from its own. */
+function inheritedDescriptors(): number[] {
+  if (process.platform !== "linux") return [];
+  const open = readdirSync("/proc/self/fd")
+    .map(Number)
+    .filter((number) => number >= FIRST_EXTRA)
+    .map(describe)
+    .filter(({ target }) => target !== "");
+  return open.filter((descriptor) => !belongsToNode(descriptor, open)).map(({ number }) => number);
+}
+
+function describe(number: number): Descriptor {
+  const octalFlags = /^flags:\s*(\d+)/m.exec(readProcessFile("self", `fdinfo/${number}`))?.[1] ?? "0";
+  return { number, target: descriptorTarget("self", number), flags: Number.parseInt(octalFlags, 8) };
+}
+
+/** Node's own descriptors are event queues, non-blocking sockets, and pipes of which it holds both ends. */
+function belongsToNode({ target, flags }: Descriptor, open: readonly Descriptor[]): boolean {
+  if (target.startsWith("socket:")) return (flags & constants.O_NONBLOCK) !== 0;
+  if (target.startsWith("pipe:"))
+    return open.some(
+      (other) =>
+        other.target === target && (other.flags & constants.O_WRONLY) !== (flags & constants.O_WRONLY),
+    );
+  return target.startsWith("anon_inode:");
+}

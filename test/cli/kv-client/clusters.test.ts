@@ -1,0 +1,106 @@
+/** A cluster that was named is used, or the command fails. */
+
+import { readFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import type { GlobalOptions } from "../../../src/cli/kv-client/command-context.ts";
+import { clusterVariables } from "../../../src/cli/kv-client/job/cluster-variables.ts";
+import { withEnvironment } from "../../support/environment.ts";
+import { withLocalServer } from "../../support/local-server.ts";
+import { runKvClient } from "../../support/run-kv-client.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+
+/** Runs a test with the contexts prod, which is current, and staging. In each, the key `name` holds its name. */
+function withContexts(use: (prod: string, staging: string) => Promise<void>): Promise<void> {
+  return withLocalServer((prod) =>
+    withLocalServer(async (staging) => {
+      await prod.kv.put("name", "prod");
+      await staging.kv.put("name", "staging");
+      const file = join(scratchDirectory(), "config.json");
+      const contexts = { prod: { server: prod.addresses }, staging: { server: staging.addresses } };
+      writeFileSync(file, JSON.stringify({ current: "prod", contexts }));
+      await withEnvironment({ SUNDIAL_CONFIG: file, SUNDIAL_SERVERS: "" }, () =>
+        use(prod.addresses[0]!, staging.addresses[0]!),
+      );
+    }),
+  );
+}
+
+function run(line: string, variables: Record<string, string> = {}, stdin = "") {
+  return withEnvironment(variables, () =>
+    runKvClient({ addresses: [] }, line.split(" "), { isAlone: true, stdin }),
+  );
+}
+
+function jobVariables(options: Partial<GlobalOptions>): Record<string, string> {
+  const variables = Object.entries(clusterVariables(options as GlobalOptions));
+  return Object.fromEntries(variables.map(([name, value]) => [name, value ?? ""]));
+}
+
+test("SUNDIAL_CONTEXT overrides the current context, yields to options, and must agree with SUNDIAL_SERVERS", () =>
+  withContexts(async (prod, staging) => {
+    const variables = { SUNDIAL_CONTEXT: "staging" };
+    assert.is((await run("get name", variables)).stdout, "staging\n");
+    assert.is((await run("get name --context=prod", variables)).stdout, "prod\n");
+    assert.is((await run(`get name --server=${prod}`, variables)).stdout, "prod\n");
+    assert.is((await run("get name", { ...variables, SUNDIAL_SERVERS: staging })).stdout, "staging\n");
+    assert.is((await run("get name", { ...variables, SUNDIAL_SERVERS: prod })).exitCode, 2);
+    assert.is((await run("get name", { SUNDIAL_CONTEXT: "stagign" })).exitCode, 2);
+  }));
+
+test("a missing SUNDIAL_CONFIG file fails only the commands that would fall back to the default servers", () =>
+  withContexts(async (prod) => {
+    const variables = { SUNDIAL_CONFIG: join(scratchDirectory(), "missing.json") };
+    const transport = (): never => assert.unreachable("no server may be called") as never;
+    for (const args of [["get", "name"], ["shell"]]) {
+      const { exitCode, stderr } = await withEnvironment(variables, () =>
+        runKvClient({ addresses: [], transport }, args, { isAlone: true, stdin: "get name" }),
+      );
+      assert.is(exitCode, 2);
+      assert.match(stderr, variables.SUNDIAL_CONFIG);
+    }
+    assert.is((await run("shell", variables, `get name --server=${prod}`)).stdout, "prod\n");
+    assert.is((await run("completion bash", variables)).exitCode, 0);
+  }));
+
+test("context use and context set apply to the following lines of a shell", () =>
+  withContexts(async (prod) => {
+    const script = `get name\ncontext use staging\nget name\ncontext set staging --server=${prod}\nget name`;
+    assert.is(
+      (await run("shell", { SUNDIAL_SERVERS: prod }, script)).stdout,
+      "prod\nOK\nstaging\nOK\nprod\n",
+    );
+  }));
+
+test("every kind of job receives the cluster of its kv_client, and no certificates of another cluster", () =>
+  withContexts(async (prod, staging) => {
+    for (const command of ["lock l", "elect e me", "put p 1 --ttl=1h", "watch name --with-state"]) {
+      const script = join(scratchDirectory(), "job");
+      writeFileSync(script, 'echo "$SUNDIAL_SERVERS,$SUNDIAL_CERTS,$SUNDIAL_CONTEXT" > "$0.out"; exit 1');
+      await run(`--context=staging ${command} -- sh ${script}`, {
+        SUNDIAL_SERVERS: prod,
+        SUNDIAL_CERTS: "prod-certs",
+        SUNDIAL_CONTEXT: "prod",
+      });
+      assert.is(readFileSync(`${script}.out`, "utf8"), `${staging},,\n`, command);
+    }
+  }));
+
+test("a job can name another cluster, which is called without the job's certificates", () =>
+  withContexts(async (prod, staging) => {
+    const job = jobVariables({ server: [staging], certs: "staging-certs" });
+    assert.match((await run("get name", job)).stderr, resolve("staging-certs"));
+    assert.is((await run(`get name --server=${prod}`, job)).stdout, "prod\n");
+    assert.is((await run("get name", { ...job, SUNDIAL_SERVERS: prod })).stdout, "prod\n");
+    assert.is((await run("get name", { ...job, SUNDIAL_CONTEXT: "prod" })).stdout, "prod\n");
+    assert.is((await run("context use prod", job)).exitCode, 2);
+  }));
+
+test("a job keeps the output format of the current context", () =>
+  withContexts(async (prod) => {
+    const { stdout } = await run("get name", jobVariables({ server: [prod], contextOutput: "json" }));
+    assert.is(JSON.parse(stdout).value, "prod");
+  }));
+
+test.run();
