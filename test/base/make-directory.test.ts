@@ -5,7 +5,7 @@ import * as assert from "uvu/assert";
 import { makeDirectory } from "../../src/base/make-directory.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
-test("those above are made, too, with the same rights, and the topmost is told", () => {
+test("makeDirectory creates missing parents with the same mode, and returns the topmost", () => {
   const root = scratchDirectory();
   assert.is(makeDirectory(join(root, "a/b/c"), 0o700), join(root, "a"));
   for (const path of ["a", "a/b", "a/b/c"]) assert.is(statSync(join(root, path)).mode & 0o777, 0o700);
@@ -14,7 +14,7 @@ test("those above are made, too, with the same rights, and the topmost is told",
   assert.is(makeDirectory("."), undefined);
 });
 
-test("it fails, and makes nothing, where a file or a link to nothing is in the way", () => {
+test("makeDirectory fails, and makes nothing, where a file or a link to nothing is in the way", () => {
   const root = scratchDirectory();
   writeFileSync(join(root, "file"), "");
   symlinkSync("none", join(root, "link"));
@@ -24,7 +24,7 @@ test("it fails, and makes nothing, where a file or a link to nothing is in the w
   assert.equal(readdirSync(root).sort(), ["file", "link"]);
 });
 
-test("it fails, and comes to an end, below /proc", () => {
+test("makeDirectory fails, and comes to an end, below /proc", () => {
   assert.throws(() => makeDirectory("/proc/none"), /ENOENT/);
   assert.throws(() => makeDirectory("/proc/none/a/b"), /ENOENT/);
 });

@@ -69,7 +69,7 @@ test("the audit of a follower names the keys that were written; the leader's tho
   });
 });
 
-testWithEtcd("so does the audit of a gateway", {}, async (etcd) => {
+testWithEtcd("a gateway's audit log names the keys that were written", {}, async (etcd) => {
   const path = join(scratchDirectory(), "audit");
   await saysWhatWasWritten((await etcd.gateway([`--audit=${path}`])).kv, path);
 });

@@ -89,7 +89,7 @@ testThatNeeds(
   },
 );
 
-testWithEtcd("so does a gateway", {}, async (etcd) => {
+testWithEtcd("an error in one connection does not stop a gateway", {}, async (etcd) => {
   const plants = planting(
     `plant("in a call", require("node:net").Socket.prototype, "write", (socket) => socket.server);`,
   );

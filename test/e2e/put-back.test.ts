@@ -79,7 +79,7 @@ test("a server that was up all the time does not follow a majority that was put 
     await requireApart(cluster, last);
   }));
 
-test("nor does one that comes back when they have written more than they had lost", () =>
+test("a returning server does not follow a rolled-back majority that has since written more than it lost", () =>
   withCluster({}, async (cluster) => {
     const { last, others } = await writeAfterCopy(cluster);
     await stop([last]);

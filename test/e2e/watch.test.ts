@@ -1,10 +1,12 @@
 // test-limit-ms: 120000
 // test-budget-s: 25
 /** Watching real servers, from the command line and from C. */
+
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { KvStatus, KvV1Client } from "../../src/kv/gen/kv.ts";
 import { KV_CLIENT, ROOT, type RunningProgram, start } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
 import { lackOf, testThatNeeds } from "../support/needs.ts";
@@ -49,10 +51,17 @@ test("a server that is stopped does not wait for those who watch; they go on els
     const watchers = Array.from({ length: 6 }, () => watch(cluster, "k", "--with-state"));
     await client.put("k", "1");
     for (const watcher of watchers) await saying(watcher, "\tk\t1\n");
-    const beganMs = performance.now();
+    const rpc = cluster.servers[0]!.connect(60_000);
+    const stub = new KvV1Client(rpc);
+    const spans = [{ start: Buffer.from("k"), end: Buffer.from("k") }];
+    const waiting = stub
+      .watch({ cluster: 0, from: 2, spans, flags: 0, waitMs: 60_000, gatherMs: 0 })
+      .finally(() => rpc.close());
+    // A response on the same connection proves that the server has received the watch.
+    await stub.status();
     await cluster.servers[0]!.kill("SIGTERM");
-    // Calls in flight are waited for for 5 s, and these would last for 20.
-    assert.ok(performance.now() - beganMs < 4_500);
+    // A server that waited for the watch would close the connection after 5 s, without a response.
+    assert.is((await waiting).result.status, KvStatus.KV_UNAVAILABLE);
     await client.put("k", "2");
     for (const watcher of watchers) {
       await saying(watcher, "\tk\t2\n");
@@ -72,7 +81,7 @@ test("a command is run for each change", () =>
     assert.is((await watcher.ended).code, 0);
   }));
 
-test("it ends without a word when nobody reads its output any more", () =>
+test("kv_client watch exits silently when its output is closed", () =>
   withCluster({ size: 1 }, async (cluster) => {
     const client = cluster.client();
     const command = `"$0" "$1" --server="$2" watch k --from=1 | head -n 1`;

@@ -78,7 +78,7 @@ test("the revisions show nothing wrong in tiny histories of the day that have an
 });
 
 // Always the same ones: the share of another sample is above the limit by chance on one day in eight.
-test("they show nearly all histories that have none", () => {
+test("the revision check detects nearly all tiny histories that have no valid order", () => {
   const { broken, missed } = checkByRevisions(0, SEEDS);
   assert.ok(broken > LEAST_BROKEN, `${broken} of ${SEEDS} were broken`);
   assert.ok(missed * 1000 <= broken * MISSED_PER_MILLE, `missed ${missed} of ${broken}`);

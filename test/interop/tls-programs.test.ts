@@ -139,14 +139,18 @@ testThatNeeds(
   },
 );
 
-testThatNeeds(GNUTLS, "so is gnutls-cli", async () => {
-  await judgeServer({}, (port) => gnutlsCli(port), isRefused);
-  await judgeServer(
-    { clientCertificates: "required" },
-    (port) => gnutlsCli(port, "--alpn=sunrpc"),
-    isRefused,
-  );
-});
+testThatNeeds(
+  GNUTLS,
+  "gnutls-cli is refused without ALPN, or without a required client certificate",
+  async () => {
+    await judgeServer({}, (port) => gnutlsCli(port), isRefused);
+    await judgeServer(
+      { clientCertificates: "required" },
+      (port) => gnutlsCli(port, "--alpn=sunrpc"),
+      isRefused,
+    );
+  },
+);
 
 /** Lets our client call a server that is `openssl s_server`, for which the test answers by hand. */
 async function judgeClient(

@@ -18,7 +18,7 @@ test("listeners are told after the code that resolved, in its order, of the firs
   assert.equal(told, ["early", "late"]);
 });
 
-test("it can be awaited more than once, but a second listener would lose the first, and is refused", async () => {
+test("a pending result can be awaited more than once, but a second listener would lose the first, and is refused", async () => {
   const pending = new PendingResult<number>();
   const both = Promise.all([pending, pending.then((result) => result + 1)]);
   pending.resolve(1);

@@ -96,13 +96,13 @@ test("entries that come while others are on their way go together, as soon as th
   assert.equal(takenFor2(leader), [[3, 4]]);
 });
 
-test("they go to a follower that has answered before", () => {
+test("batched entries go to a follower that has already responded", () => {
   const leader = gathering();
   leader.receive(leader.accept(2, 2));
   assert.equal(takenFor2(leader), [[3, 4]]);
 });
 
-test("they wait for the leader's disk for a tick at most", () => {
+test("batched entries wait for the leader's disk for a tick at most", () => {
   const leader = gathering();
   assert.equal(takenFor2(leader), []);
   leader.tick(1);

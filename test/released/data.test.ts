@@ -184,15 +184,18 @@ for (const release of RELEASED) {
           await requireSameStore(cluster, truth);
         }),
     );
-    testThatNeeds(lack, `and by default it leaps, with all its history: ${basename(file)}`, () =>
-      withServers({ size: 1, flags: [`--restore=${file}`] }, async (cluster) => {
-        await startAll(cluster, truth);
-        const kv = clientOf(cluster);
-        await requireHistory(kv, truth);
-        assert.equal(await pairsOf(kv), pairsAt(truth, truth.revision));
-        assert.ok((await kv.put("new", "value")).revision > Math.max(2 ** 40, truth.revision + 1));
-        if (truth.holdings !== undefined) await requireLeases(kv, truth.holdings);
-      }),
+    testThatNeeds(
+      lack,
+      `a restore skips ahead in revisions by default, and keeps all history: ${basename(file)}`,
+      () =>
+        withServers({ size: 1, flags: [`--restore=${file}`] }, async (cluster) => {
+          await startAll(cluster, truth);
+          const kv = clientOf(cluster);
+          await requireHistory(kv, truth);
+          assert.equal(await pairsOf(kv), pairsAt(truth, truth.revision));
+          assert.ok((await kv.put("new", "value")).revision > Math.max(2 ** 40, truth.revision + 1));
+          if (truth.holdings !== undefined) await requireLeases(kv, truth.holdings);
+        }),
     );
   }
 }

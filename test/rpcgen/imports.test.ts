@@ -36,7 +36,7 @@ function importsOf(
   };
 }
 
-test("without it, the definitions of an included file become part of the code", () => {
+test("by default, the definitions of an included file become part of the code", () => {
   const { imports, declares } = importsOf('#include "types.x"\ntypedef pair a;', {});
   assert.equal(imports, []);
   assert.equal(

@@ -184,7 +184,7 @@ test("a chain of constants may be long", () => {
   assert.ok(type.members.every((member) => member.value === 7));
 });
 
-test("so may one of members without values, of constants, of macros, and of lines for C", () => {
+test("a chain of members without values, of constants, of macros or of lines for C may be long", () => {
   const [implicit] = modelOf(`enum e {\n${chain((own) => `a${own},`)}\n};`).definitions;
   assert.ok(implicit?.kind === "enum");
   assert.is(implicit.members.at(-1)?.value, CHAIN_LENGTH - 1);
@@ -269,7 +269,7 @@ test("a file of 3,000 lines", () => {
   assert.match(code, "export const result199Codec");
 });
 
-test("so may one of types that contain each other, in whichever order they stand", () => {
+test("a chain of types that contain each other may be long, in any order", () => {
   const last = `struct s${CHAIN_LENGTH} { int x; };`;
   const links = chain((own, next) => `struct s${own} { s${next} x; };`);
   const backwards = links.split("\n").reverse().join("\n");

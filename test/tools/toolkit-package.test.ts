@@ -29,7 +29,7 @@ function project(): string {
 const DIRECTORY = project();
 const PACKAGE = join(DIRECTORY, "node_modules", "sundial-rpc");
 
-test("it needs no database, and nothing in it speaks of another package", () => {
+test("the toolkit package needs no database and mentions no other package", () => {
   const { dependencies } = JSON.parse(readFileSync(join(PACKAGE, "package.json"), "utf8"));
   assert.equal(Object.keys(dependencies), ["commander", "debug"]);
   const files = readdirSync(PACKAGE, { recursive: true, encoding: "utf8" }).filter((name) =>

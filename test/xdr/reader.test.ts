@@ -151,7 +151,7 @@ test("an array of elements that take no bytes cannot claim as many as it likes",
   throws("XDR_TOO_LONG", () => reader("ffffffff").arrayLength(UNBOUNDED, 0));
 });
 
-test("nor can many such arrays in one message; the next message starts at none", () => {
+test("the limit on zero-size array elements applies to a whole message, and resets for the next message", () => {
   const items = reader("00000fff 00000001 00000001");
   assert.is(items.arrayLength(UNBOUNDED, 0), 4095);
   assert.is(items.arrayLength(UNBOUNDED, 0), 1);

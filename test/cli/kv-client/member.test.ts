@@ -1,9 +1,12 @@
 /** `kv_client member` and `move-leader`: what they print, and how they end. */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
 import { answering, FakeCluster } from "../../support/fake-kv-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
+import { withStoppedTime } from "../../support/stopped-time.ts";
+import { turns } from "../../support/until.ts";
 
 test("member add prints the command that starts the new server; again, it prints the same", async () => {
   const cluster = new FakeCluster();
@@ -98,11 +101,20 @@ test("member list does not wait for a member that is unreachable, hangs or is do
   newcomer.metrics = () => new Promise(() => {});
   for (const isDown of [false, true]) {
     newcomer.isDown = isDown;
-    const beganMs = performance.now();
-    const { exitCode, stdout, stderr } = await list();
-    assert.equal([exitCode, stderr], [0, ""]);
-    assert.match(stdout, "9 entries behind");
-    assert.ok(performance.now() - beganMs < 5_000);
+    await withStoppedTime(async (pass) => {
+      let isDone = false;
+      const listing = list().finally(() => {
+        isDone = true;
+      });
+      for (let elapsedMs = 0; !isDone; elapsedMs += 10) {
+        assert.ok(elapsedMs < 5_000, "the command is still waiting after 5 s of simulated time");
+        await turns();
+        pass(10);
+      }
+      const { exitCode, stdout, stderr } = await listing;
+      assert.equal([exitCode, stderr], [0, ""]);
+      assert.match(stdout, "9 entries behind");
+    });
   }
 });
 

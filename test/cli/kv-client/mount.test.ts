@@ -217,7 +217,7 @@ test("other users read only if --mode lets them", async () => {
   }
 });
 
-test("it serves on when the reader of its messages has gone", async () => {
+test("a mount keeps serving after the reader of its messages has exited", async () => {
   const program = startMount(scratchDirectory(), "--output=json");
   program.process.stderr!.destroy();
   const nfs = await callerOf(program);

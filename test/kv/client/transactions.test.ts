@@ -23,7 +23,7 @@ async function withClient(body: (kv: KvClient, cluster: FakeCluster) => Promise<
   }
 }
 
-test("it reads like a sentence, and the results have the types of what was asked for", () =>
+test("a transaction is built by chaining, and its results are typed by operation", () =>
   withClient(async (kv) => {
     const sell = (name: string) =>
       kv.txn().if("seat").isMissing().put("seat", name).add("sold").else().get("seat").commit();

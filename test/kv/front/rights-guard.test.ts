@@ -229,7 +229,7 @@ test("a caller who has waited for an answer does not get it when the right was t
   assert.equal([await first, await second], [undefined, undefined]);
 });
 
-test("nor does one whose linearizable read waited on the real way to it, while the server learned of that", async () => {
+test("a linearizable read is denied if its permission is revoked while it waits", async () => {
   const read = granted("user:ann", KV_MAY_READ, "secret/", "secret0");
   const access = new Access([OPERATION_MEMBERS, read]);
   let news = (): void => {};

@@ -68,7 +68,7 @@ test("without a majority of others it waits, also when it is started again and i
   await cluster.converge();
 });
 
-test("it is told that it was removed meanwhile", async () => {
+test("a returning server learns that it was removed", async () => {
   const { cluster, victim } = await start();
   victim.crash();
   cutLog(victim);
@@ -77,7 +77,7 @@ test("it is told that it was removed meanwhile", async () => {
   assert.is(error.code, "REMOVED");
 });
 
-test("it finds a leader that was added while it was away", async () => {
+test("a returning server finds a leader that was added while it was away", async () => {
   const { cluster, victim } = await start();
   victim.crash();
   cutLog(victim);

@@ -72,7 +72,7 @@ test("rights add up, and what is taken back twice is gone once", () => {
   assert.is(access.all.find(({ who }) => who === both.who)?.may, KV_MAY_WRITE);
 });
 
-test("it is the same after a checkpoint", () => {
+test("permissions are unchanged after a checkpoint", () => {
   const access = new Access();
   assert.not(access.takeChanged());
   access.change({ granted: [ADMIN, right("user:ann", KV_MAY_READ, "a", "b")], revoked: [] });

@@ -18,7 +18,7 @@ function isIn({ start, end }: KeySpan, key: Uint8Array): boolean {
   return Buffer.compare(start, key) <= 0 && (end.length === 0 || Buffer.compare(key, end) < 0);
 }
 
-test("it finds those whose spans have the key, and nobody else, however spans came and went", () => {
+test("the index finds exactly the spans that contain a key, after any additions and removals", () => {
   const random = seededRandom(7);
   const below = (limit: number): number => Math.floor(random() * limit);
   const key = (least: number): Uint8Array =>

@@ -50,11 +50,11 @@ function requireSame(bytes: Uint8Array): void {
   );
 }
 
-test("it reads and writes the same calls", () => {
+test("the specialized append codec reads and writes the same calls as the generated codec", () => {
   fc.assert(fc.property(someArgs, (args) => requireSame(encodeXdr(raftAppendArgsCodec, args))));
 });
 
-test("it refuses the same damaged calls, in the same words", () => {
+test("the specialized append codec rejects damaged calls with the generated codec's messages", () => {
   fc.assert(
     fc.property(someArgs, fc.nat(), fc.nat(255), fc.constantFrom(0, 0, 0, 1, 4), (args, at, byte, cut) => {
       const bytes = encodeXdr(raftAppendArgsCodec, args).slice();

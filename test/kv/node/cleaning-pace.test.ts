@@ -34,13 +34,13 @@ test("beside writers, cleaning goes a little faster than they do", () => {
   assert.ok(cleaned > 11_000 && cleaned < 15_000, String(cleaned));
 });
 
-test("it goes at full speed when they have stopped, and not in a short gap", () => {
+test("cleaning runs at full speed once writes have stopped, but not during a short gap", () => {
   const { after } = busy();
   assert.is(after(10, 0), 0);
   assert.is(after(500, 0), ALL);
 });
 
-test("it goes at full speed until it has freed more than was added", () => {
+test("cleaning runs at full speed until it has freed more than was added", () => {
   const { store, after } = busy();
   assert.is(after(1, 1, -500), 0);
   assert.is(after(1, 1, 80), ALL);

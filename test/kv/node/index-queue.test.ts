@@ -4,7 +4,7 @@ import { IndexQueue } from "../../../src/kv/node/index-queue.ts";
 import { firstSeedOfTheDay } from "../../support/day.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 
-test("it holds what a Map would: with gaps, with items that go out of turn, and after it was empty", () => {
+test("IndexQueue holds what a Map would: with gaps, with items that go out of turn, and after it was empty", () => {
   const seed = firstSeedOfTheDay(1);
   const random = seededRandom(seed);
   const [queue, map] = [new IndexQueue<string>(), new Map<number, string>()];

@@ -163,7 +163,7 @@ test("a refusal after a try that may have been applied is KV_UNCERTAIN (idl/kv.x
   }
 });
 
-test("the same of a delete", async () => {
+test("a delete that is refused after an attempt that may have been applied is KV_UNCERTAIN", async () => {
   const bench = new Bench();
   bench.raft.follow(2);
   const args = { ...putArgs("a", true, ""), condition: { when: KvWhen.KV_ALWAYS } };

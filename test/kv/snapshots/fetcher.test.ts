@@ -347,7 +347,7 @@ test("a full disk is told, and it is tried again every second; any other failure
   assert.equal(other.failures, [broken]);
 });
 
-test("it tells how far it is every five seconds", async () => {
+test("the fetcher reports its progress every five seconds", async () => {
   const bench = await Bench.start();
   bench.giver.onRead = (answer) =>
     new Promise((resolve) => {

@@ -133,7 +133,7 @@ test("the log is held behind the oldest that is open, until the server has more"
   assert.is(bench.source.heldIndex(), NOBODY);
 });
 
-test("one that is not asked for any more is closed after a while", async () => {
+test("an unused snapshot is closed after a while", async () => {
   const bench = new Bench();
   await bench.checkpoint(40, 5);
   const { id } = await bench.open(2);

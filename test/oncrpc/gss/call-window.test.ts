@@ -44,7 +44,7 @@ test("the time-out and the signal of a call hold while it waits for the context"
   rpc.close();
 });
 
-test("they hold while it waits for the window, too", async () => {
+test("the timeout and the signal of a call apply while it waits for the window", async () => {
   const held = new AbortController();
   const aborted = once(held.signal, "abort");
   const server = new RpcServer({

@@ -131,14 +131,14 @@ for (const [name, handler] of Object.entries(HANDLERS)) {
     }));
 }
 
-test("so it is on a Unix-domain socket", () =>
+test("an error ends only its own connection on a Unix-domain socket", () =>
   play(HANDLERS["a refusal that cannot be written"]!, {}, async ({ server }) => {
     const path = join(scratchDirectory(), "socket");
     await server.listenUnix(path);
     await isLost(new RpcClient(unixTransport(path)).call(ECHO, BAD));
   }));
 
-test("so it is for a call that had to wait for room, or for its credential to be judged", async () => {
+test("an error is contained when its call had to wait for capacity or for authentication", async () => {
   const handler = HANDLERS["a refusal that cannot be written"]!;
   const services = [
     echoService((data, context) => (data[0] === BAD[0] ? handler(data, context) : pending(data))),

@@ -357,7 +357,7 @@ testThatNeeds(LACK, "over a Unix-domain socket a client may ask for TLS as well"
   }),
 );
 
-testThatNeeds(LACK, "so it may over any Duplex that is served", () =>
+testThatNeeds(LACK, "a client may request TLS over any Duplex that is served", () =>
   serve(async (echo) => {
     const path = join(scratchDirectory(), "pipe.sock");
     // A Duplex that is no socket: JavaScript passes the bytes on.

@@ -57,7 +57,7 @@ async function isRefused(
 
 testThatNeeds(
   LACK,
-  "one that is signed by an authority of `ca`, for the address or the name that is meant, is accepted",
+  "a server certificate that is signed by an authority of `ca`, for the address or the name that is meant, is accepted",
   async () => {
     await isAccepted({ altNames: LOOPBACK });
     await isAccepted({ altNames: "IP:127.0.0.1" });
@@ -69,7 +69,7 @@ testThatNeeds(
 
 testThatNeeds(
   LACK,
-  "one that nobody trusted has signed is not; the error says what to do if it is right",
+  "a server certificate from an untrusted CA is rejected, with advice on how to trust it",
   async () => {
     const stranger = new Authority("Stranger");
     const shown = stranger.issue({ altNames: LOOPBACK });
@@ -84,7 +84,7 @@ testThatNeeds(
   },
 );
 
-testThatNeeds(LACK, "one that is signed by itself is not, unless it is itself trusted", async () => {
+testThatNeeds(LACK, "a self-signed server certificate is rejected unless it is itself trusted", async () => {
   const self = new Authority("Self", LOOPBACK);
   const shown = { cert: self.cert, key: self.key, certFile: self.certFile, keyFile: self.keyFile };
   await isRefused(shown, /signed by nobody but itself .*DEPTH_ZERO_SELF_SIGNED_CERT/);

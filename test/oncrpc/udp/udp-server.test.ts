@@ -310,7 +310,7 @@ test("a result far too large leaves no memory behind", () => {
   listener.close();
 });
 
-test("nor does a reply that throws when it is half written", () => {
+test("a reply that throws when it is half written leaves no memory behind", () => {
   const socket = new FakeSocket(false);
   const refusing = echoService(() => {
     throw new CallRefusal("no", { authStat: 999 as AuthStat });

@@ -29,11 +29,11 @@ function fillAndFind(hashAt: (id: number) => number, reserved: number): void {
 
 test("all ids are found after the parts have split", () => fillAndFind(scattered, 0));
 
-test("so they are in a table that was made for fewer, or for as many", () => {
+test("all ids are found in a table that was sized for fewer ids, or for exactly as many", () => {
   for (const reserved of [1, 10_000, COUNT]) fillAndFind(scattered, reserved);
 });
 
-test("and when all hashes lead to one part, however often it splits", () =>
+test("all ids are found when every hash leads to the same part, however often it splits", () =>
   fillAndFind((id) => (scattered(id) | 0x3ff) >>> 0, 0));
 
 test.run();
