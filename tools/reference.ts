@@ -77,9 +77,9 @@ function rowsOf({ body }: Declared): string[] {
 
 export function reference(root: string): string {
   const lines = [
-    "# Reference of the libraries",
+    "# API reference",
     "",
-    "Every method and option of `KvClient`, `RpcClient` and `RpcServer`. `npm run reference` makes this page from their declarations.",
+    "Every method and option of `KvClient`, `RpcClient` and `RpcServer`. `npm run reference` generates this page from their declarations.",
   ];
   const shown = new Set<string>();
   for (const { from, folder, manual, classes } of CHAPTERS) {
@@ -95,7 +95,8 @@ export function reference(root: string): string {
       const isFirst = name === classes[0];
       lines.push("", `${isFirst ? "##" : "###"} ${name}`);
       if (isFirst) lines.push("", `From \`${from}\`; the [manual](${manual}) has examples.`);
-      else if (one.base) lines.push("", `${rows.length > 0 ? "Also those" : "Those"} of \`${one.base}\`.`);
+      else if (one.base)
+        lines.push("", `${rows.length > 0 ? "Also has the members" : "Has the members"} of \`${one.base}\`.`);
       if (rows.length > 0) lines.push("", "| member | meaning |", "|---|---|", ...rows);
       for (const option of `${one.base} ${rows.map((row) => row.split("` |")[0])}`.match(OPTIONS) ?? [])
         names.add(option);

@@ -1,20 +1,25 @@
 export type FileType = "file" | "directory" | "symlink" | "block" | "character" | "socket" | "fifo";
 
-/** A file as it is at one moment. A file system may add what it needs itself, such as a path. */
+/** The attributes of a file at one moment. A file system may add its own fields, such as a path. */
 export interface FileInfo {
-  /** At most 64 bytes that name this file and never another: the same after a rename, and after a restart. */
+  /**
+   * The file handle, at most 64 bytes. It must survive renames and restarts, and must never refer to another
+   * file.
+   */
   readonly handle: Uint8Array;
-  /** The inode number: 64 bits, as lasting as the handle. */
+  /** The 64-bit inode number. It must be as stable as the handle. */
   readonly id: bigint;
   readonly type: FileType;
-  /** The permissions, `0o7777` at most. The server holds callers to them. */
+  /** The permission bits, at most `0o7777`. The server enforces them. */
   readonly mode: number;
-  /** How many names it has. */
+  /** The number of hard links. */
   readonly links: number;
   readonly uid: number;
   readonly gid: number;
   readonly size: number;
-  /** Nanoseconds since 1970. Clients keep what they have cached until `mtimeNs` or `ctimeNs` changes. */
+  /**
+   * Times are in nanoseconds since 1970. Clients use their cached data until `mtimeNs` or `ctimeNs` changes.
+   */
   readonly atimeNs: bigint;
   readonly mtimeNs: bigint;
   readonly ctimeNs: bigint;
@@ -22,12 +27,15 @@ export interface FileInfo {
 
 export interface DirectoryEntry<File extends FileInfo = FileInfo> {
   readonly name: string;
-  /** From 1 to 2^62. A listing that is given it goes on after this entry, also when the directory has changed. */
+  /**
+   * The entry's position, from 1 to 2^62. A listing with this cookie must continue after this entry, even if
+   * the directory has changed.
+   */
   readonly cookie: bigint;
   readonly file: File;
 }
 
-/** What is undefined stays as it is. */
+/** The attributes to change. An undefined attribute is left unchanged. */
 export interface FileChanges {
   readonly size?: number | undefined;
   readonly uid?: number | undefined;
@@ -49,56 +57,74 @@ export interface Space {
 }
 
 /**
- * What the server serves. A method is given only files of the right type that were found during the same call, and only
- * names of 1 to 255 bytes without `/` and NUL that are neither `.` nor `..`. Bytes that are not UTF-8 are in names as
- * `stringFromBytes` has them.
+ * A file system that the server can export.
  *
- * Methods fail as those of `node:fs` do, with an error whose `code` is such as `ENOENT`: see {@link fileError}.
+ * The server validates arguments first. Each file has the right type and was looked up during the same NFS
+ * call. Each name has 1 to 255 bytes, contains no `/` or NUL, and is not `.` or `..`. Bytes that are not
+ * valid UTF-8 are represented as in `stringFromBytes`.
+ *
+ * Like the functions of `node:fs`, methods fail with an error that has a `code` such as `ENOENT`. See {@link
+ * fileError}.
  */
 export interface FileSystem<File extends FileInfo = FileInfo> {
   root(): Promise<File>;
   /**
-   * @param handle  any bytes that a client has sent
-   * @throws `EBADHANDLE` if they are no handle, `ESTALE` if the file is gone
+   * Returns the file for a handle.
+   * @param handle  unvalidated bytes from a client
+   * @throws `EBADHANDLE` if the handle is malformed, or `ESTALE` if the file no longer exists
    */
   find(handle: Uint8Array): Promise<File>;
   lookup(directory: File, name: string): Promise<File>;
-  /** That of the root is the root. */
+  /** Returns the parent directory. The root is its own parent. */
   parent(directory: File): Promise<File>;
   /**
-   * @param after  the cookie of an entry; 0: from the beginning
-   * @param expected  about how many entries will be taken
+   * Lists a directory.
+   * @param after  the cookie of the entry to continue after, or 0 to start at the beginning
+   * @param expected  an estimate of how many entries the server will read
    */
   list(directory: File, after: bigint, expected: number): AsyncIterable<DirectoryEntry<File>>;
-  /** Fewer than `count` bytes mean that the file ends there. */
+  /** Reads from a file. Returning fewer than `count` bytes signals the end of the file. */
   read(file: File, offset: number, count: number): Promise<Uint8Array>;
   readlink?(link: File): Promise<string>;
   space?(): Promise<Space>;
-  /** Without it, all changes fail with `EROFS`. */
+  /** The write operations. If omitted, the file system is read-only and all changes fail with `EROFS`. */
   readonly writer?: FileWriter<File> | undefined;
 }
 
-/** Changes of one file or directory come one after the other. While `remove`, `rename`, `link` or the making of a symbolic link runs, nothing else does. */
+/**
+ * The write operations of a file system. The server runs changes to the same file or directory one at a time.
+ * No other operation runs during `remove`, `rename`, `link` or the creation of a symbolic link.
+ */
 export interface FileWriter<File extends FileInfo = FileInfo> {
-  /** @throws `EEXIST` if the name is taken */
+  /**
+   * Creates a file of any type.
+   * @throws `EEXIST` if the name already exists
+   */
   create(directory: File, name: string, what: NewFile): Promise<File>;
-  /** When it returns, others read the data. They must outlast a loss of power only if `isDurable`, or after `sync`. */
+  /**
+   * Writes to a file. The data must be visible to readers when the promise resolves. It must survive a power
+   * failure only if `isDurable` is true, or after `sync`.
+   */
   write(file: File, offset: number, data: Uint8Array, isDurable: boolean): Promise<void>;
   sync(file: File): Promise<void>;
   change(file: File, changes: FileChanges): Promise<void>;
-  /** @param file  what has the name; a directory too, if it is empty */
+  /**
+   * Removes a file or an empty directory.
+   * @param file  the file that `name` refers to
+   */
   remove(directory: File, name: string, file: File): Promise<void>;
   /**
-   * Replaces what has the new name.
-   * @throws `ENOTEMPTY` if that is a directory with files, `EINVAL` if a directory would move into itself
+   * Renames a file, replacing any file that has the new name.
+   * @throws `ENOTEMPTY` if the target is a non-empty directory, or `EINVAL` if a directory would move into
+   *   itself
    */
   rename(from: File, name: string, to: File, newName: string): Promise<void>;
   link?(file: File, directory: File, name: string): Promise<void>;
 }
 
 /**
- * An error for a file system to throw.
- * @param code  an errno's name; `EAGAIN` has the client wait and ask again. Also `EBADHANDLE` and `EBADCOOKIE`
+ * Creates an error for a file system to throw.
+ * @param code  an errno name, `EBADHANDLE` or `EBADCOOKIE`. `EAGAIN` makes the client wait and retry
  */
 export function fileError(code: string): Error {
   return Object.assign(new Error(code), { code });

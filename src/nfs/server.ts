@@ -16,30 +16,36 @@ import { TRANSFER_BYTES } from "./reading.ts";
 import { servicesFor } from "./services.ts";
 
 export interface NfsServerOptions {
-  /** Default: 127.0.0.1. Any that others can reach needs `admit`. */
+  /** The address to listen on. A non-loopback address requires `admit`. Default: 127.0.0.1. */
   readonly host?: string | undefined;
-  /** Of both programs. Default: a free one. */
+  /** The TCP port for both NFS and MOUNT. Default: any free port. */
   readonly port?: number | undefined;
   /**
-   * Lets in further connections, beside those of root and of this process's user on this machine. Whoever is let in
-   * is believed when it says for which user it calls, root too.
+   * Decides whether to accept a connection. Local connections from root and from this process's user are
+   * always accepted. An accepted client can claim to be any user, including root.
    */
   readonly admit?: ((client: HostPort) => boolean) | undefined;
-  /** Told what the file system has thrown that NFS has no word for; the client sees EIO. Default: a warning of the process. */
+  /**
+   * Called when the file system throws an error that has no NFS status. The client receives EIO. By default,
+   * the error is emitted as a process warning.
+   */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 
 export interface NfsServer extends HostPort {
-  /** Answers what is under way, and ends. Mounts wait until the port is served again. */
+  /**
+   * Finishes the calls in progress and stops the server. Existing mounts block until the port is served
+   * again.
+   */
   close(): Promise<void>;
 }
 
 const LIMITS = { recordLimitBytes: TRANSFER_BYTES + 4096, callsInFlightLimit: 32, connectionsLimit: 256 };
 
 /**
- * Serves a file system by NFS version 3 and MOUNT (RFC 1813), on one TCP port.
+ * Serves a file system over NFS version 3 and MOUNT (RFC 1813) on one TCP port.
  * @throws RpcTransportError `LISTEN_FAILED`
- * @throws TypeError for options that make no sense
+ * @throws TypeError if an option is invalid
  */
 export async function serveNfs(files: FileSystem, options: NfsServerOptions = {}): Promise<NfsServer> {
   const { host = "127.0.0.1", port = 0, admit, onError = warn, ...unknown } = options;

@@ -1,4 +1,4 @@
-/** Certificates that cannot be used as they are. The message names the file, and says what to do. */
+/** A certificate or key cannot be used. The message names the file and the fix. */
 export class CertificateError extends Error {
   override readonly name: string = "CertificateError";
 }

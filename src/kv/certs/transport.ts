@@ -45,11 +45,10 @@ export function directoryTransport(
 }
 
 /**
- * For `KvClientOptions.transport`: calls servers with the certificates of a directory (`ca.crt`,
- * `client.crt`, `client.key`; or `tls.crt`, `tls.key`), as `kv_client cert client` makes it. Files that are replaced serve the next
- * connection.
- *
- * @throws CertificateError when they cannot be used
+ * Returns a TLS transport for `KvClientOptions.transport`. The directory must contain `ca.crt`, `client.crt`
+ * and `client.key`, as created by `kv_client cert client`. The names `tls.crt` and `tls.key` are also
+ * accepted. If the files are replaced, the next connection uses the new files. ¶
+ * @throws CertificateError if the files cannot be used
  */
 export function certificates(directory: string): (server: HostPort) => ClientTransport {
   const opened = new CertificateDirectory(directory, "client");

@@ -5,7 +5,7 @@ import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
 import type { Clock, Link } from "../ports.ts";
 
-/** How to reach a server; TCP, unless told otherwise. */
+/** Creates the transport for one server. The default transport is TCP. */
 export type TransportFactory = (server: HostPort) => ClientTransport;
 
 /** A connection that takes longer to make will hardly succeed. */

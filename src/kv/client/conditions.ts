@@ -5,12 +5,12 @@ import { type KvBytes, valueBytes } from "./key-value-bytes.ts";
 import { leaseBytes } from "./leases.ts";
 import { checkedInteger } from "./read-arguments.ts";
 
-/** Takes a check, and gives what the sentence goes on with. */
+/** Adds a check and returns the transaction, so that calls can be chained. */
 type Add<Transaction> = (check: Omit<KvCheck, "key" | "end">) => Transaction;
 
 const NO_VALUE = new Uint8Array(0);
 
-/** What a transaction can ask of a key. */
+/** The conditions that a transaction can place on one key. */
 export class KvKeyCondition<Transaction> {
   private readonly add: Add<Transaction>;
 
@@ -18,40 +18,50 @@ export class KvKeyCondition<Transaction> {
     this.add = add;
   }
 
-  /** Its value is this one. */
+  /** Requires that the key has this value. */
   is(value: KvBytes): Transaction {
     return this.ofValue(KvRelation.KV_EQUAL, value);
   }
 
-  /** Its value is another one, or there is no such key. */
+  /** Requires that the key has a different value or does not exist. */
   isNot(value: KvBytes): Transaction {
     return this.ofValue(KvRelation.KV_NOT_EQUAL, value);
   }
 
+  /** Requires that the key exists. */
   exists(): Transaction {
     return this.ofRevision(KvRelation.KV_NOT_EQUAL, 0);
   }
 
+  /** Requires that the key does not exist. */
   isMissing(): Transaction {
     return this.ofRevision(KvRelation.KV_EQUAL, 0);
   }
 
-  /** It is as it was read: `modRevision` of the pair; 0: there was none. */
+  /**
+   * Requires that the key was last changed at `modRevision`. Use 0 to require that the key does not exist.
+   */
   hasRevision(modRevision: number): Transaction {
     return this.ofRevision(KvRelation.KV_EQUAL, checkedInteger("modRevision", modRevision));
   }
 
-  /** Its value is a decimal number, as `add` makes it, and at least this; a missing key counts as 0. */
+  /**
+   * Requires that the value, a decimal integer as written by `add`, is at least `number`. A missing key
+   * counts as 0.
+   */
   isAtLeast(number: number): Transaction {
     return this.ofNumber(KvRelation.KV_AT_LEAST, number);
   }
 
-  /** See `isAtLeast`. */
+  /**
+   * Requires that the value, a decimal integer as written by `add`, is at most `number`. A missing key counts
+   * as 0.
+   */
   isAtMost(number: number): Transaction {
     return this.ofNumber(KvRelation.KV_AT_MOST, number);
   }
 
-  /** It goes away with this lease. */
+  /** Requires that the key is attached to this lease. */
   hasLease(lease: KvLeaseId): Transaction {
     const value = leaseBytes(lease);
     return this.add({ field: KvField.KV_KEY_LEASE, relation: KvRelation.KV_EQUAL, number: 0, value });
@@ -70,7 +80,7 @@ export class KvKeyCondition<Transaction> {
   }
 }
 
-/** What a transaction can ask of a range. */
+/** The conditions that a transaction can place on a key range. */
 export class KvRangeCondition<Transaction> {
   private readonly add: Add<Transaction>;
 
@@ -78,19 +88,25 @@ export class KvRangeCondition<Transaction> {
     this.add = add;
   }
 
+  /** Requires that the range contains no keys. */
   isEmpty(): Transaction {
     return this.ofCount(KvRelation.KV_EQUAL, 0);
   }
 
+  /** Requires that the range contains at least this many keys. */
   hasAtLeast(keys: number): Transaction {
     return this.ofCount(KvRelation.KV_AT_LEAST, checkedInteger("keys", keys));
   }
 
+  /** Requires that the range contains at most this many keys. */
   hasAtMost(keys: number): Transaction {
     return this.ofCount(KvRelation.KV_AT_MOST, checkedInteger("keys", keys));
   }
 
-  /** No key of it was put or deleted since it was read: `revision` of the answer. */
+  /**
+   * Requires that no key in the range was put or deleted after `revision`, usually the `revision` of an
+   * earlier read.
+   */
   isUnchangedSince(revision: number): Transaction {
     const number = checkedInteger("revision", revision);
     return this.add({

@@ -1,13 +1,13 @@
 import { KvStatus } from "../gen/kv.ts";
 
 /**
- * Everything that a call of `KvClient` fails with once its arguments make sense.
+ * The base class of the errors that `KvClient` throws, other than errors for invalid arguments.
  *
- * `code` is stable: programs may switch on it. `message` is for people and may change.
+ * `code` is stable, so programs can rely on it. The wording of `message` may change between releases.
  */
 export abstract class KvError extends Error {
   abstract readonly code: KvErrorCode;
-  /** What the server answered; undefined when the failure is not the answer of a server. */
+  /** The status that the server returned. Undefined if the error did not come from a server's response. */
   readonly status: KvStatus | undefined;
 
   constructor(message: string, status: KvStatus | undefined, cause?: unknown) {
@@ -19,9 +19,9 @@ export abstract class KvError extends Error {
 export type KvErrorCode =
   | KvRefusedErrorCode
   | KvCancelledErrorCode
-  /** What servers sent as their store is damaged. */
+  /** The snapshot that the servers sent is damaged. */
   | "SNAPSHOT_DAMAGED"
-  /** The servers do not let this user do that. */
+  /** The user does not have permission for this call. */
   | "DENIED"
   /** A key or value is outside the limits of `idl/kv.x`; nothing was sent. */
   | "OUT_OF_LIMITS";
@@ -30,7 +30,7 @@ export type KvErrorCode =
 export class KvConflictError extends KvError {
   override readonly name: string = "KvConflictError";
   override readonly code = "CONFLICT";
-  /** The revision that last changed the key; 0: there is no such key. */
+  /** The revision that last changed the key, or 0 if the key does not exist. */
   readonly modRevision: number;
 
   constructor(modRevision: number) {
@@ -40,11 +40,11 @@ export class KvConflictError extends KvError {
   }
 }
 
-/** None of the branches of a transaction has conditions that all hold. Nothing was changed. */
+/** A condition failed in every branch of a transaction. Nothing was changed. */
 export class KvConditionsError extends KvError {
   override readonly name: string = "KvConditionsError";
   override readonly code = "CONFLICT";
-  /** Of each branch, the first condition that does not hold, counted from 0. */
+  /** For each branch, the zero-based index of the first condition that failed. */
   readonly failed: readonly number[];
 
   constructor(failed: readonly number[]) {
@@ -53,17 +53,15 @@ export class KvConditionsError extends KvError {
   }
 }
 
-/** A server, and why it did not carry out a call. */
+/** The reason why a call failed on one server. */
 export interface ServerFailure {
-  /** `host:port` */
+  /** The server's address, as `host:port`. */
   readonly server: string;
-  /** One line for people. */
+  /** A one-line description of the failure. */
   readonly reason: string;
 }
 
-/**
- * No server could carry out the call in the time allowed. Nothing was changed; the call may be made again.
- */
+/** No server could complete the call before the timeout. Nothing was changed, so it is safe to retry. */
 export class KvUnavailableError extends KvError {
   override readonly name: string = "KvUnavailableError";
   override readonly code = "UNAVAILABLE";
@@ -77,8 +75,8 @@ export class KvUnavailableError extends KvError {
 }
 
 /**
- * A write may or may not have been applied: it was sent, and no server could say in the time allowed what
- * became of it. Read the key to find out.
+ * A write may or may not have been applied: it was sent, but no server confirmed its outcome before the
+ * timeout. Read the key to find out.
  */
 export class KvUncertainError extends KvError {
   override readonly name: string = "KvUncertainError";
@@ -98,12 +96,12 @@ type WithoutPrefix<Name> = Name extends `KV_${infer Rest}` ? Rest : never;
 /** The name of the status without `KV_`, for example `TOO_LARGE`. */
 export type KvRefusedErrorCode = WithoutPrefix<Exclude<StatusName, "KV_OK">>;
 
-/** A server refused the call, and asking again would be of no use. Nothing was changed. */
+/** A server rejected the call, and a retry would not help. Nothing was changed. */
 export class KvRefusedError extends KvError {
   override readonly name: string = "KvRefusedError";
   override readonly code: KvRefusedErrorCode;
 
-  /** @param reason  the server's own words */
+  /** @param reason  the server's message */
   constructor(server: string, status: Exclude<KvStatus, typeof KvStatus.KV_OK>, reason: string) {
     super(`${server} refused: ${reason}`, status);
     const names = Object.keys(KvStatus) as StatusName[];
@@ -117,11 +115,11 @@ export type KvCancelledErrorCode =
   /** `close()` was called on the client. */
   | "CLOSED";
 
-/** The caller itself has cancelled the call. */
+/** The call was cancelled by its `signal` or by `close()`. */
 export class KvCancelledError extends KvError {
   override readonly name: string = "KvCancelledError";
   override readonly code: KvCancelledErrorCode;
-  /** True: the call is a write, and it may or may not have been applied. */
+  /** True if the call is a write that may or may not have been applied. */
   readonly uncertain: boolean;
 
   constructor(code: KvCancelledErrorCode, uncertain: boolean, cause?: unknown) {
@@ -132,12 +130,12 @@ export class KvCancelledError extends KvError {
   }
 }
 
-/** The user of this client's certificate has no right to do that. Nothing was changed. */
+/** The user in the client certificate does not have permission for this call. Nothing was changed. */
 export class KvDeniedError extends KvError {
   override readonly name: string = "KvDeniedError";
   override readonly code = "DENIED";
 
-  /** @param missing  which right it would take */
+  /** @param missing  a description of the required permission */
   constructor(missing: string, cause: unknown) {
     super(`denied: ${missing}`, undefined, cause);
   }
@@ -153,7 +151,7 @@ export class KvLimitError extends KvError {
   }
 }
 
-/** The snapshot that the servers sent is damaged. The part that was read is of no use. */
+/** The snapshot that the servers sent is damaged. Discard the part that was already read. */
 export class KvSnapshotError extends KvError {
   override readonly name: string = "KvSnapshotError";
   override readonly code = "SNAPSHOT_DAMAGED";
@@ -163,7 +161,7 @@ export class KvSnapshotError extends KvError {
   }
 }
 
-/** A lock did not become free in the time that the caller was ready to wait. */
+/** The lock did not become free within `waitMs`. */
 export class KvTakenError extends KvError {
   override readonly name: string = "KvTakenError";
   override readonly code = "CONFLICT";
@@ -173,7 +171,9 @@ export class KvTakenError extends KvError {
   }
 }
 
-/** A lock or a lease that this program held may be somebody else's, or have ended. */
+/**
+ * This client has lost a lock or a lease. The lease may have expired, and another client may hold the lock.
+ */
 export class KvLostError extends KvError {
   override readonly name: string = "KvLostError";
   override readonly code = "GONE";

@@ -5,7 +5,7 @@ import { KvLimitError } from "./errors.ts";
 
 export { endOfPrefix };
 
-/** The bytes of a key or of a value: as they are, or text, which is sent as UTF-8. */
+/** A key or a value. Strings are encoded as UTF-8, and bytes are sent unchanged. */
 export type KvBytes = string | Uint8Array;
 
 /** @throws TypeError, KvLimitError */

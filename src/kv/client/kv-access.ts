@@ -13,9 +13,11 @@ import type { KvCall } from "../procedures.ts";
 import type { KvCallOptions } from "./call-options.ts";
 import type { Delivery } from "./delivery.ts";
 
-/** Rights to add, and rights to take back. See KV_CHANGE_ACCESS in `idl/kv.x`. */
+/** The permissions (rights) to grant and to revoke. See KV_CHANGE_ACCESS in `idl/kv.x`. */
 export interface KvAccessChange {
+  /** The permissions to grant. */
   readonly granted?: readonly KvRight[];
+  /** The permissions to revoke. */
   readonly revoked?: readonly KvRight[];
 }
 
@@ -30,7 +32,7 @@ export class KvAccess {
     this.deliver = deliver;
   }
 
-  /** All rights. */
+  /** Returns the permissions of all users and groups. */
   async list(options: KvCallOptions = {}): Promise<KvAccessOk> {
     const delivery = this.deliver(KV_ACCESS, options);
     const { result } = await delivery.carryOut(KV_ACCESS, { consistency: KvConsistency.KV_LINEARIZABLE });
@@ -38,7 +40,7 @@ export class KvAccess {
     throw delivery.refusal(result);
   }
 
-  /** Who the caller is, and the rights that apply. Everybody may ask that. */
+  /** Returns the caller's identity and permissions. Any user may call this method. */
   async whoami(options: KvCallOptions = {}): Promise<KvWhoamiOk> {
     const delivery = this.deliver(KV_WHOAMI, options);
     const { result } = await delivery.carryOut(KV_WHOAMI, { consistency: KvConsistency.KV_LINEARIZABLE });
@@ -46,7 +48,7 @@ export class KvAccess {
     throw delivery.refusal(result);
   }
 
-  /** Grants and revokes rights atomically. Safe to repeat. */
+  /** Grants and revokes permissions atomically. The call is idempotent. */
   async change({ granted = [], revoked = [] }: KvAccessChange, options: KvCallOptions = {}): Promise<void> {
     const delivery = this.deliver({ ...KV_CHANGE_ACCESS, since: ACCESS_LEVEL }, options);
     const { result } = await delivery.carryOut(KV_CHANGE_ACCESS, { granted, revoked });

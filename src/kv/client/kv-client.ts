@@ -97,22 +97,28 @@ import { type KvBatch, type KvChange, type KvWatchOptions, watchBatches, watchCh
 import { WatchLines } from "./watch-lines.ts";
 
 export interface KvClientOptions {
-  /** The servers of the cluster, `host:port`; all of them or some, since each one answers every call. */
+  /**
+   * The addresses of the servers, as `host:port`. A subset of the cluster is enough, because any server can
+   * handle any call.
+   */
   readonly servers: readonly string[];
-  /** How long a call may take, all its tries included, in milliseconds. Default: 10 000; at most 240 000. */
+  /** The timeout for a call, including all retries, in milliseconds. Default: 10,000. Maximum: 240,000. */
   readonly timeoutMs?: number;
   /**
-   * How long one server may take to answer before the call goes to the next one, in milliseconds. Doubles
-   * with each round over all servers. Default: 3 500. Keep it longer than the servers' own
-   * `--request-timeout-ms`: a server that finds no majority says so after that time, and only then is it
-   * certain that a write was not applied. Servers that hang are noticed sooner.
+   * How long to wait for one server before trying the next, in milliseconds. The time doubles after each
+   * round through all servers. Default: 3,500.
+   *
+   * Keep it longer than the servers' `--request-timeout-ms`. A server without a quorum responds after that
+   * time, and only its response proves that a write was not applied. A hung server is detected sooner.
    */
   readonly tryTimeoutMs?: number;
-  /** How servers are reached. Default: over TCP. */
+  /**
+   * Creates the transport for each server. Use `certificates(directory)` for TLS. Default: unencrypted TCP.
+   */
   readonly transport?: TransportFactory;
   /**
-   * Watches, `holders` and waiters for locks outlast times in which no server answers. This is called with the reason
-   * when such a time begins, and with undefined when it is over.
+   * Called with the error when no server responds, and with undefined when a server responds again. Watches,
+   * `holders` and calls that wait for a lock keep retrying during such an outage.
    */
   readonly onOutage?: OnOutage;
   /** @internal Default: the real one. */
@@ -137,21 +143,25 @@ const NO_OPTIONS = {};
  * kv.close();
  * ```
  *
- * Any number of calls may be under way at a time; they share one connection to one server, the first of `servers`
- * that works, until it fails. Each write is applied exactly once, however often it had to be sent. Keys and values
- * given as bytes must not change before the call has ended.
+ * Any number of calls can run concurrently. They share one connection to the first working server in
+ * `servers`, and fail over automatically. Each write is applied exactly once, even if the client has to
+ * resend it. Do not modify a key or value buffer until its call has finished.
  *
- * Calls fail with a {@link KvError}: `KvLimitError` before anything is sent; `KvConflictError`, `KvRefusedError`;
- * `KvUnavailableError` when no server could do it in time, `KvUncertainError` when a write may have happened
- * nevertheless; `KvCancelledError`. Options that make no sense are a `RangeError`, and misspelled ones a
- * `TypeError`.
+ * A failed call rejects with a {@link KvError}:
+ * - `KvLimitError`: a key or value has an invalid size, and nothing was sent.
+ * - `KvConflictError` or `KvRefusedError`: a condition failed, or the server rejected the call.
+ * - `KvUnavailableError`: no server completed the call in time.
+ * - `KvUncertainError`: a write timed out, but may have been applied.
+ * - `KvCancelledError`: the call was aborted, or the client was closed.
+ *
+ * An invalid option value causes a `RangeError`. A misspelled option causes a `TypeError`.
  */
 export class KvClient {
-  /** The members of the cluster. */
+  /** Lists and changes the members of the cluster. */
   readonly cluster: KvCluster = new KvCluster((procedure, options) => this.delivery(procedure, options));
-  /** Keys that go away with their owner. */
+  /** Manages leases, which delete their keys when their owner stops renewing them. */
   readonly leases: KvLeases;
-  /** The rights of users and groups. */
+  /** Manages the permissions of users and groups. */
   readonly access: KvAccess = new KvAccess((procedure, options) => this.delivery(procedure, options));
   private readonly servers: ServerList;
   private readonly timeoutMs: number;
@@ -161,10 +171,10 @@ export class KvClient {
   private readonly parts: LockParts & HolderParts;
 
   /**
-   * Connections are made with the first call.
-   * @throws RpcAddressError for a server that is not `host:port`
-   * @throws RangeError when there is none, or for times out of range
-   * @throws TypeError when `servers` is not an array of strings
+   * Creates a client. It does not connect until the first call.
+   * @throws RpcAddressError if an address is not `host:port`
+   * @throws RangeError if `servers` is empty or a timeout is out of range
+   * @throws TypeError if `servers` is not an array of strings
    */
   constructor(options: KvClientOptions) {
     if (typeof options !== "object" || options === null || Array.isArray(options))
@@ -227,7 +237,7 @@ export class KvClient {
       : put(lease);
   }
 
-  /** Removes `key`. Undefined: there was no such key, and nothing was changed. */
+  /** Deletes `key`. Returns undefined, and changes nothing, if the key does not exist. */
   delete(key: KvBytes, options: KvWriteOptions = NO_OPTIONS): Promise<KvDeleteOk | undefined> {
     return this.write(options, KV_DELETE, deleteOutcome, () => ({
       session: NO_SESSION,
@@ -238,8 +248,9 @@ export class KvClient {
   }
 
   /**
-   * Adds to the decimal number that is the key's value, exactly once; a missing key counts as 0.
-   * @returns the sum
+   * Atomically adds `number` to the key's value, a decimal integer. The addition is applied exactly once. A
+   * missing key counts as 0.
+   * @returns the new value
    */
   async add(key: KvBytes, number: number = 1, options: KvAddOptions = NO_OPTIONS): Promise<number> {
     const { results } = await addExpiring(this, key, number, OF_ADD.check(options));
@@ -247,8 +258,8 @@ export class KvClient {
   }
 
   /**
-   * Deletes a range of keys: a thousand at a time, so others may see some of them gone and some not.
-   * @returns how many there were
+   * Deletes a key range in batches of 1,000 keys. Other clients may see a larger range partly deleted.
+   * @returns the number of deleted keys
    */
   async deleteRange(range: KvSpanOptions, options: KvCallOptions = NO_OPTIONS): Promise<number> {
     let sum = 0;
@@ -262,13 +273,16 @@ export class KvClient {
     return deleteKeys((branches) => this.transact(branches, options), range);
   }
 
-  /** Changes several keys together or not at all, perhaps under conditions: see {@link KvTransaction}. */
+  /**
+   * Starts a transaction, which changes several keys atomically and can have conditions. See {@link
+   * KvTransaction}.
+   */
   txn(options: KvCallOptions = NO_OPTIONS): KvTransaction {
     OF_TRANSACTION.check(options);
     return new KvTransaction((branches) => this.transact(branches, options));
   }
 
-  /** Reads `key`. Undefined: there is no such key. */
+  /** Reads `key`. Returns undefined if the key does not exist. */
   async get(key: KvBytes, options: KvReadOptions = NO_OPTIONS): Promise<KvPair | undefined> {
     // As the callback of `map` it is given an index.
     if (typeof options !== "number") OF_GET.check(options);
@@ -280,7 +294,10 @@ export class KvClient {
     throw delivery.refusal(result);
   }
 
-  /** Reads pairs, as many as one answer holds; see {@link pages} and {@link scan} for all. */
+  /**
+   * Reads as many pairs of a key range as fit in one response. Use {@link pages} or {@link scan} to read the
+   * whole range.
+   */
   async range(options: KvRangeOptions = NO_OPTIONS): Promise<KvRange> {
     if (OF_RANGE.check(options).reverse === true) return (await this.pages(options).next()).value!;
     const { start, end } = boundsOf(options);
@@ -298,7 +315,7 @@ export class KvClient {
     return { pairs: pairs.map(ownPair), more, revision };
   }
 
-  /** Reads pairs in answers of bounded size, all at the revision of the first. */
+  /** Reads a key range page by page. All pages are read at the revision of the first page. */
   async *pages(options: KvRangeOptions = NO_OPTIONS): AsyncGenerator<KvRange, void> {
     if (OF_RANGE.check(options).reverse === true)
       return yield* pagesBackwards(() => this.delivery(KV_LIST, options), options);
@@ -311,7 +328,8 @@ export class KvClient {
   }
 
   /**
-   * Reads keys without their values, in answers of bounded size: all of them, or by level, as `ls` shows files.
+   * Lists keys without their values, page by page. With `separator`, keys are grouped into levels, as `ls`
+   * shows directories.
    *
    * ```ts
    * for await (const { entries } of kv.list({ prefix: "user/", separator: "/" }))
@@ -322,30 +340,37 @@ export class KvClient {
     return listKeys(() => this.delivery(KV_LIST, options), options);
   }
 
-  /** Reads the size, the revisions and the lease of `key`; with `values`, its value too. Undefined: there is no such key. */
+  /**
+   * Reads the size, revisions and lease of `key`, and also its value if `values` is set. Returns undefined if
+   * the key does not exist.
+   */
   entry(key: KvBytes, options: KvEntryOptions = NO_OPTIONS): Promise<KvEntry | undefined> {
     return readEntry(() => this.delivery(KV_ENTRIES, options), key, options);
   }
 
-  /** Like {@link list}, with all that {@link entry} tells of each key. */
+  /** Lists keys like {@link list}, and includes the metadata that {@link entry} returns. */
   entries(options: KvEntriesOptions = NO_OPTIONS): AsyncGenerator<KvEntryList, void> {
     return listEntries(() => this.delivery(KV_ENTRIES, options), options);
   }
 
-  /** Reads the changes of `key` up to `revision`, newest first and deletions included, in answers of bounded size. */
+  /** Reads the changes of `key` up to `revision`, page by page and newest first. Deletions are included. */
   history(key: KvBytes, options: KvHistoryOptions = NO_OPTIONS): AsyncGenerator<KvHistoryPage, void> {
     return listHistory(() => this.delivery(KV_HISTORY, options), key, options);
   }
 
-  /** Counts keys. At the current revision, millions take no longer than a few. */
+  /**
+   * Counts the keys in a range. At the current revision, counting millions of keys is as fast as counting a
+   * few.
+   */
   count(options: KvCountOptions = NO_OPTIONS): Promise<number> {
     return countKeys(() => this.delivery(KV_LIST, options), options);
   }
 
   /**
-   * Yields each change once and in order, until the caller leaves the loop. If a server fails, the watch
-   * continues on another; while none answers it waits, unless it was given a `timeoutMs` of its own. Throws a
-   * `KvRefusedError` `COMPACTED` when changes were compacted before they could be delivered.
+   * Yields each change exactly once and in order, until the caller leaves the loop. If a server fails, the
+   * watch continues on another server. If no server responds, the watch keeps retrying unless the call sets
+   * `timeoutMs`. Throws `KvRefusedError` (code `COMPACTED`) if changes were compacted before they could be
+   * delivered.
    *
    * ```ts
    * for await (const { kind, key, value } of kv.watch({ prefix: "user/", withState: true })) …
@@ -356,7 +381,8 @@ export class KvClient {
   }
 
   /**
-   * The same changes a revision at a time. It also says when the watch stands, and gives positions to resume from.
+   * Like {@link watch}, but yields one batch per revision. It also reports when the watch is established, and
+   * provides positions from which a later watch can resume.
    *
    * ```ts
    * for await (const { changes, position } of kv.watchBatches({ prefix: "user/", withState: true, after: stored })) …
@@ -367,8 +393,8 @@ export class KvClient {
   }
 
   /**
-   * Waits for the lock `name`, which is then renewed until it is released. Read first what a lock cannot do:
-   * {@link KvLock}.
+   * Acquires the lock `name`, waiting if necessary. The lock is renewed automatically until it is released.
+   * See {@link KvLock} for why the protected resource should check the fencing token.
    *
    * ```ts
    * await using lock = await kv.lock("jobs"); // a KvTakenError when `waitMs` has passed
@@ -378,7 +404,7 @@ export class KvClient {
     return takeLock(this.parts, name, OF_LOCK.check(options));
   }
 
-  /** Runs `work` while holding the lock. `lock.signal` tells `work` that it has to stop. */
+  /** Runs `work` while holding the lock. `work` must stop when `lock.signal` is aborted. */
   async withLock<T>(
     name: KvBytes,
     work: (lock: KvLock) => Promise<T>,
@@ -392,12 +418,15 @@ export class KvClient {
     }
   }
 
-  /** Yields the holder of the lock `name`, then each successor. An election is a lock with a value. */
+  /**
+   * Yields the current holder of the lock `name`, and then each new holder. Yields undefined when the lock is
+   * free. Use this to observe an election, which is a lock with a value.
+   */
   holders(name: KvBytes, options: KvCallOptions = NO_OPTIONS): AsyncGenerator<KvHolder | undefined, void> {
     return holdersOf(this.parts, name, OF_CALL.check(options));
   }
 
-  /** On how many disks is `revision`? A write that was acknowledged is on a majority of them. */
+  /** Returns how many servers have `revision` on disk. An acknowledged write is always on a majority. */
   async replicas(revision: number, options: KvReplicasOptions = NO_OPTIONS): Promise<KvReplicasOk> {
     const waitMs = checkedInteger("waitMs", OF_REPLICAS.check(options).waitMs ?? 0);
     if (waitMs > KV_WAIT_MAX_MS)
@@ -410,9 +439,10 @@ export class KvClient {
   }
 
   /**
-   * Discards history: from now on the store can be read only at `revision` and later. The servers free the
-   * space of changes that are no longer visible.
-   * @returns the oldest revision that can be read: more may have been compacted before
+   * Discards the history before `revision`, so that older revisions can no longer be read. The servers then
+   * reclaim the space.
+   * @returns the oldest readable revision, which is higher than `revision` if an earlier compaction went
+   *   further
    */
   async compact(revision: number, options: KvCallOptions = NO_OPTIONS): Promise<number> {
     const delivery = this.delivery(KV_COMPACT, OF_CALL.check(options));
@@ -423,19 +453,19 @@ export class KvClient {
     throw delivery.refusal(result);
   }
 
-  /** The limits that belong to the cluster, and what is used of each. */
+  /** Returns the cluster-wide limits and the current usage of each. */
   settings(options: Omit<KvReadOptions, "revision"> = NO_OPTIONS): Promise<KvSettings> {
     return readSettings(this.delivery(KV_SETTINGS, options), consistencyOf(options));
   }
 
-  /** Changes some of the limits, while the cluster runs. */
+  /** Changes cluster-wide limits without a restart. */
   changeSettings(changes: KvSettingChanges, options: KvCallOptions = NO_OPTIONS): Promise<void> {
     return this.write(options, KV_CHANGE_SETTINGS, emptyOutcome, () => settingsArgs(changes));
   }
 
   /**
-   * The whole store as it is now, to be kept as a file; see {@link KvSnapshot}. The time limit holds for each
-   * piece. `serializable`: as the server that answers has it, also when there is no majority any more.
+   * Opens a snapshot of the whole store for a backup; see {@link KvSnapshot}. The timeout applies to each
+   * chunk. With `serializable`, the snapshot has one server's data and does not require a quorum.
    */
   async snapshot(options: Omit<KvReadOptions, "revision"> = NO_OPTIONS): Promise<KvSnapshot> {
     const { KvSnapshot } = await import("./kv-snapshot.ts");
@@ -443,8 +473,9 @@ export class KvClient {
   }
 
   /**
-   * Asks each server for its own state, one try each. A server that is down has an entry too.
-   * @throws KvCancelledError (the promise) when the call is cancelled
+   * Requests the status of each server, without retries. The result also has an entry for each server that is
+   * down.
+   * @throws KvCancelledError if the call is cancelled
    */
   async status({ timeoutMs, signal }: KvCallOptions = NO_OPTIONS): Promise<KvServerReport[]> {
     const limitMs = checkedTimeout(timeoutMs ?? Math.min(this.tryTimeoutMs, this.timeoutMs));
@@ -453,8 +484,8 @@ export class KvClient {
   }
 
   /**
-   * Ends all that the client has begun. Calls under way, and later ones, fail with `KvCancelledError` `CLOSED`. Locks and
-   * leases are not renewed any more: their signals are aborted, and they end with their time.
+   * Closes the client. Pending and later calls fail with `KvCancelledError` (code `CLOSED`). Locks and leases
+   * are no longer renewed: their signals are aborted, and they expire after their TTL.
    */
   close(): void {
     for (const alive of this.parts.kept) alive.lose("the client is closed");

@@ -68,15 +68,16 @@ class SnapshotCalls {
 }
 
 /**
- * The whole store as of one revision, as the bytes of a file (`idl/snapshot.x`); to be read once.
+ * A backup of the whole store at one revision, as a stream of bytes in the format of `idl/snapshot.x`. The
+ * stream can be read only once.
  *
  * ```ts
  * await pipeline(await kv.snapshot(), createWriteStream("backup.sundial"));
  * ```
  *
- * One piece of about a MiB is in memory while the next one is on its way; besides, the sessions of all clients are.
- * When a server goes down, another one goes on with the next record. Reading fails with a `KvError`; what was read
- * until then is no snapshot.
+ * The client holds one chunk of about 1 MiB in memory while it fetches the next chunk. It also holds the
+ * store's session table. If a server fails, the download continues from another server. If reading fails with
+ * a `KvError`, the bytes read so far are not a valid snapshot.
  */
 export class KvSnapshot implements AsyncIterable<Uint8Array> {
   /** The revision of the store in the snapshot. */
@@ -116,7 +117,7 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
     this.beginning = beginning;
   }
 
-  /** What was read so far: up to which revision, and how many keys there were then. */
+  /** The last revision read so far, and the number of keys at that revision. */
   get progress(): Pick<SnapshotTally, "revision" | "keys"> {
     return this.file.tally;
   }

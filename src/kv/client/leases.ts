@@ -15,9 +15,9 @@ import { type Held, KeepAlive, type Keeping, now, type Renew } from "./keep-aliv
 import { OF_LEASE } from "./known-options.ts";
 import type { Outages } from "./outages.ts";
 
-/** A lease as the servers know it. */
+/** The state of a lease on the servers. */
 export interface KvLeaseState {
-  /** 16 hex digits. */
+  /** The lease id, as 16 hex digits. */
   readonly id: string;
   readonly ttlMs: number;
   /** The time until the lease expires, unless it is renewed. */
@@ -27,9 +27,11 @@ export interface KvLeaseState {
 }
 
 export interface KvLeaseOptions extends KvCallOptions {
-  /** False: it is not renewed, and ends by itself. Default: true. */
+  /** If false, the lease is not renewed automatically and expires after its TTL. Default: true. */
   readonly keepAlive?: boolean;
-  /** True: it ends when the last of its keys is deleted or bound to another lease. Default: false. */
+  /**
+   * If true, the lease is revoked when its last key is deleted or attached to another lease. Default: false.
+   */
   readonly endsWithKeys?: boolean;
 }
 
@@ -55,7 +57,8 @@ export function leaseBytes(lease: KvLeaseId): Uint8Array {
 }
 
 /**
- * Keys that go away with their owner, such as the address of a service.
+ * Manages leases. A key that is attached to a lease is deleted when the owner stops renewing the lease. A
+ * typical use is to register the address of a service.
  *
  * ```ts
  * await using lease = await kv.leases.grant(10_000);
@@ -72,7 +75,10 @@ export class KvLeases {
     this.renewals = new Renewals(parts);
   }
 
-  /** Creates a lease, and keeps renewing it until it is ended. `ttlMs` ranges from 2 seconds to 30 days. */
+  /**
+   * Creates a lease and renews it automatically until `end()` is called. `ttlMs` must be between 2 seconds
+   * and 30 days.
+   */
   async grant(ttlMs: number, options: KvLeaseOptions = {}): Promise<KvLease> {
     const { world, deliver } = this.parts;
     OF_LEASE.check(options);
@@ -88,7 +94,10 @@ export class KvLeases {
     return this.leaseOf(id, ttlMs, keepAlive ? since : undefined);
   }
 
-  /** Renews a lease that was created elsewhere, until it is ended. Undefined: there is no such lease. */
+  /**
+   * Renews an existing lease automatically until `end()` is called. Returns undefined if the lease does not
+   * exist.
+   */
   async keep(id: string): Promise<KvLease | undefined> {
     const since = now(this.parts.world);
     const ttlMs = await this.renew(id);
@@ -112,7 +121,7 @@ export class KvLeases {
       await outages.pause(Math.min(ttlMs / 3, RENEW_EVERY_MAX_MS), signal);
   }
 
-  /** Restarts the timer of a lease. Returns its time to live; undefined: the lease has ended. */
+  /** Renews a lease once. Returns its TTL in milliseconds, or undefined if it has expired or was revoked. */
   async renew(id: string, options: KvCallOptions = {}): Promise<number | undefined> {
     leaseBytes(id);
     const ttlMs = await this.renewals.add(id, options.timeoutMs);
@@ -120,7 +129,8 @@ export class KvLeases {
   }
 
   /**
-   * Ends a lease now, and deletes its keys. Returns how many there were; undefined: there was no such lease.
+   * Revokes a lease and deletes its keys. Returns the number of deleted keys, or undefined if the lease does
+   * not exist.
    */
   async revoke(id: string, options: KvCallOptions = {}): Promise<number | undefined> {
     const delivery = this.parts.deliver(KV_LEASE_REVOKE, options);
@@ -130,7 +140,7 @@ export class KvLeases {
     return result.ok.ended === 0 ? undefined : result.ok.deleted;
   }
 
-  /** All leases. */
+  /** Lists all leases. */
   async *list(options: KvCallOptions = {}): AsyncGenerator<KvLeaseState, void> {
     const consistency = KvConsistency.KV_LINEARIZABLE;
     let from: Uint8Array = NONE;
@@ -155,10 +165,11 @@ export class KvLeases {
   }
 }
 
-/** A lease of this program. */
+/** A lease that this client holds. */
 export class KvLease {
-  /** 16 hex digits. */
+  /** The lease id, as 16 hex digits. */
   readonly id: string;
+  /** The TTL of the lease in milliseconds. */
   readonly ttlMs: number;
   private readonly alive: KeepAlive | undefined;
   private readonly revoke: () => Promise<unknown>;
@@ -171,17 +182,18 @@ export class KvLease {
     this.revoke = revoke;
   }
 
-  /** Aborted when the lease could not be renewed: its keys are gone, or soon will be. */
+  /** Aborted if the lease cannot be renewed. Its keys have then been deleted, or soon will be. */
   get signal(): AbortSignal {
     return this.alive?.signal ?? new AbortController().signal;
   }
 
-  /** Ends the lease and deletes its keys. If no server answers, the lease expires by itself. */
+  /** Revokes the lease and deletes its keys. If no server responds, the lease expires after its TTL. */
   async end(): Promise<void> {
     this.alive?.end();
     await this.revoke().catch(() => {});
   }
 
+  /** Calls `end()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.end();
   }

@@ -11,11 +11,17 @@ import { REFUSED } from "./session-writes.ts";
 import type { WatchLine, WatchLines } from "./watch-lines.ts";
 
 export interface KvLockOptions extends KvCallOptions {
-  /** A holder that is silent for this many milliseconds loses the lock. Default: 10 000; at least 2 000. */
+  /**
+   * The lock expires if its holder does not renew it for this many milliseconds. Default: 10,000. Minimum:
+   * 2,000.
+   */
   readonly ttlMs?: number;
-  /** How long to wait for the lock, in milliseconds; 0: not at all. Default: indefinitely. */
+  /**
+   * How long to wait for the lock, in milliseconds. Use 0 to fail immediately if the lock is held. Default:
+   * no limit.
+   */
   readonly waitMs?: number;
-  /** What others can read about the holder, such as the leader's name in an election. Default: empty. */
+  /** A value that other clients can read, such as the leader's name in an election. Default: empty. */
   readonly value?: KvBytes;
 }
 
@@ -50,17 +56,18 @@ const LAST_WORD_MS = 2_000;
 const PAUSE_MS = 200;
 
 /**
- * A held lock, which is renewed until it is released.
+ * A held lock, which is renewed automatically until it is released.
  *
- * A process that was paused may carry on without knowing that it has lost the lock. The protected resource
- * must therefore reject any `ticket` lower than the highest it has seen. Within this store, have each
- * transaction check that the key `place` exists.
+ * A paused process may resume without knowing that it has lost the lock. The protected resource must
+ * therefore reject any fencing token (`ticket`) lower than the highest it has seen. To protect keys in this
+ * store, make each transaction check that the key `place` exists.
  */
 export class KvLock {
+  /** The name of the lock. */
   readonly name: Buffer;
-  /** Greater than the ticket of every earlier holder. */
+  /** The fencing token. It is greater than the token of every earlier holder. */
   readonly ticket: number;
-  /** The key that stands for the lock as long as it is held. */
+  /** The key of this holder's entry in the lock's queue. It exists as long as the lock is held. */
   readonly place: Buffer;
   private readonly parts: LockParts;
   private readonly line: WatchLine;
@@ -100,12 +107,13 @@ export class KvLock {
     return this.alive.isHeld;
   }
 
-  /** Releases the lock. If no server answers, the lock expires by itself. */
+  /** Releases the lock. If no server responds, the lock expires after its TTL. */
   release(): Promise<void> {
     this.released ??= this.leave();
     return this.released;
   }
 
+  /** Calls `release()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }

@@ -3,7 +3,7 @@ import { KvUnavailableError, KvUncertainError } from "./errors.ts";
 import type { ServerList } from "./server-list.ts";
 import { isHopeless } from "./try-failure.ts";
 
-/** Is told why no server answers, once; and undefined when one does again. */
+/** Called once with the error when no server responds, and with undefined when a server responds again. */
 export type OnOutage = (error: KvUnavailableError | KvUncertainError | undefined) => void;
 
 /** A call pauses between its rounds over the servers, too. */

@@ -13,33 +13,31 @@ import type { Delivery } from "./delivery.ts";
 import { OF_SETTINGS } from "./known-options.ts";
 import { NO_SESSION } from "./session-writes.ts";
 
-/** A setting of the cluster, and what the server that answers knows to be used of it. */
+/** A cluster-wide limit, and its current usage on the responding server. */
 export interface KvLimit {
-  /** null: there is none. */
+  /** The limit, or null if there is no limit. */
   readonly limit: number | null;
   readonly used: number;
-  /** Nobody has set it. */
+  /** True if the limit has never been set explicitly. */
   readonly isDefault: boolean;
 }
 
-/** Limits that belong to the cluster, whichever server leads. */
+/** Cluster-wide limits. They are replicated, so they do not depend on which server is the leader. */
 export interface KvSettings {
   /**
-   * What earlier values and deleted keys take on a server's disk; with more, the oldest history is compacted.
+   * The disk space that old values and deleted keys may use on each server. Above this limit, the oldest
+   * history is compacted automatically.
    */
   readonly historyBytes: KvLimit;
-  /**
-   * How far back the store can be read, in milliseconds; 300 000 at least. Time without a leader does not
-   * count.
-   */
+  /** How long history is kept, in milliseconds. Minimum: 300,000. Time without a leader does not count. */
   readonly historyMs: KvLimit;
-  /** How many revisions back the store can be read. */
+  /** How many revisions of history are kept. */
   readonly historyChanges: KvLimit;
-  /** The room for keys and their values; when it is used up, nothing can be put until some are deleted. */
+  /** The total size of current keys and values. At this limit, puts are rejected until keys are deleted. */
   readonly quotaBytes: KvLimit;
 }
 
-/** Changes of some limits; the others stay as they are. null removes a limit. */
+/** New values for limits. An omitted limit is unchanged, and null removes a limit. */
 export type KvSettingChanges = { readonly [Name in keyof KvSettings]?: number | null };
 
 export const SETTING_NUMBERS: Readonly<Record<keyof KvSettings, number>> = {

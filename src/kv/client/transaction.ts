@@ -21,19 +21,20 @@ import { leaseBytes } from "./leases.ts";
 import { boundsOf, limitOf } from "./read-arguments.ts";
 import { type KvPair, ownPair } from "./results.ts";
 
-/** Which keys: all that begin with `prefix`, or those from `start` up to `end`. */
+/** A key range: either all keys with `prefix`, or the keys from `start` (inclusive) to `end` (exclusive). */
 export type KvSpanOptions = Pick<KvRangeOptions, "prefix" | "start" | "end">;
 
-/** With which lease a key that is put goes away. */
+/** The lease options of a put in a transaction. */
 export type Binding = Pick<KvPutOptions, "lease" | "keepLease">;
 
 /** The outcome of a transaction: the branch that was executed, counted from 0, and its results. */
 export interface KvTransactionOutcome<Branch extends number, Results extends readonly unknown[]> {
   readonly branch: Branch;
-  /** The revision created; if nothing changed, the revision that was read. */
+  /** The revision that the transaction created. If it changed nothing, this is the revision that it read. */
   readonly revision: number;
   /**
-   * One for each `get`, `range`, `delete`, `deleteRange`, `add` and `putNumbered` of the branch, in order.
+   * One result for each `get`, `range`, `delete`, `deleteRange`, `add` and `putNumbered` of the branch, in
+   * order.
    */
   readonly results: Results;
 }
@@ -41,7 +42,7 @@ export interface KvTransactionOutcome<Branch extends number, Results extends rea
 /** The pairs that a transaction has read. */
 export interface KvTransactionRange {
   readonly pairs: readonly KvPair[];
-  /** The range has more pairs than fitted into the answer. */
+  /** True if the range has more pairs than were returned. */
   readonly more: boolean;
 }
 
@@ -65,7 +66,7 @@ const NO_LEASE = new Uint8Array(8);
 const LAST_KEY = Buffer.alloc(KV_KEY_MAX, 0xff);
 
 /**
- * Several changes that happen together or not at all, and exactly once.
+ * A builder for a transaction, whose operations are applied atomically and exactly once.
  *
  * ```ts
  * const taken = await kv.txn()
@@ -77,7 +78,7 @@ const LAST_KEY = Buffer.alloc(KV_KEY_MAX, 0xff);
  * console.log(taken.branch === 0 ? `${taken.results[0]} are sold` : `taken by ${taken.results[0]?.value}`);
  * ```
  *
- * Its methods can be called in a loop, too. Nothing is sent before `commit`.
+ * The methods can also be called in a loop. Nothing is sent until `commit` is called.
  */
 export class KvTransaction<
   Outcome = never,
@@ -93,8 +94,9 @@ export class KvTransaction<
     this.send = send;
   }
 
-  /** The following operations run only if this condition and all preceding ones hold. */
+  /** Adds a condition on a key. The branch's operations run only if all of its conditions hold. */
   if(key: KvBytes): KvKeyCondition<this>;
+  /** Adds a condition on a key range. */
   if(range: KvSpanOptions): KvRangeCondition<this>;
   if(what: KvBytes | KvSpanOptions): KvKeyCondition<this> | KvRangeCondition<this> {
     this.requireWhole();
@@ -112,14 +114,18 @@ export class KvTransaction<
     return isKey ? new KvKeyCondition(add) : new KvRangeCondition(add);
   }
 
-  /** The same as `if`, for a second condition. */
+  /** Adds another condition on a key. This is an alias of `if`. */
   and(key: KvBytes): KvKeyCondition<this>;
+  /** Adds another condition on a key range. This is an alias of `if`. */
   and(range: KvSpanOptions): KvRangeCondition<this>;
   and(what: KvBytes | KvSpanOptions): KvKeyCondition<this> | KvRangeCondition<this> {
     return this.if(what as KvBytes);
   }
 
-  /** What follows is done if the conditions before do not all hold. It can have conditions of its own. */
+  /**
+   * Starts a new branch, which is tried if a condition of the previous branch fails. It can have its own
+   * conditions.
+   */
   else(): KvTransaction<
     Outcome | KvTransactionOutcome<Earlier["length"], Results>,
     [...Earlier, unknown],
@@ -132,13 +138,14 @@ export class KvTransaction<
     return this as never;
   }
 
+  /** Sets `key` to `value`. This operation adds no entry to `results`. */
   put(key: KvBytes, value: KvBytes, options: Binding = {}): this {
     return this.step([putOf(KvOpKind.KV_OP_PUT, key, value, options)], undefined);
   }
 
   /**
-   * Puts a new key: `key` followed by an ever-increasing number in 16 hex digits. This lets many clients
-   * append to one queue. Its result: the new key.
+   * Creates a key that consists of `key` and an increasing number in 16 hex digits. This lets many clients
+   * append to one queue. The result is the new key.
    */
   putNumbered(
     key: KvBytes,
@@ -149,27 +156,30 @@ export class KvTransaction<
     return this.step([op], ([result]) => numberedKey(op.key, result!.number));
   }
 
-  /** Its result: whether there was such a key. */
+  /** Deletes `key`. The result is true if the key existed. */
   delete(key: KvBytes, ...mistaken: never[]): KvTransaction<Outcome, Earlier, [...Results, boolean]> {
     refuseConditions(mistaken[0]);
     return this.step([opOf(KvOpKind.KV_OP_DELETE, keyBytes(key))], ([result]) => result!.number === 1);
   }
 
-  /** Deletes a range of keys, 1000 at most. Its result: how many there were. */
+  /** Deletes a range of at most 1,000 keys. The result is the number of deleted keys. */
   deleteRange(range: KvSpanOptions): KvTransaction<Outcome, Earlier, [...Results, number]> {
     return this.step(deletionsOf(range), keysGone);
   }
 
   /**
-   * Adds to the decimal number that is the key's value; a missing key counts as 0.
-   * Its result: the sum.
+   * Adds `number` to the key's value, a decimal integer. A missing key counts as 0. The result is the new
+   * value.
    */
   add(key: KvBytes, number: number = 1): KvTransaction<Outcome, Earlier, [...Results, number]> {
     const op = { ...opOf(KvOpKind.KV_OP_ADD, keyBytes(key)), number: wholeNumber(number) };
     return this.step([op], ([result]) => result!.number);
   }
 
-  /** Its result: the pair, including the effects of earlier operations; undefined: there is no such key. */
+  /**
+   * Reads `key`, including the effects of earlier operations. The result is the pair, or undefined if the key
+   * does not exist.
+   */
   get(key: KvBytes): KvTransaction<Outcome, Earlier, [...Results, KvPair | undefined]> {
     return this.step([opOf(KvOpKind.KV_OP_GET, keyBytes(key))], ([result]) => {
       const pair = result!.pairs[0];
@@ -177,7 +187,7 @@ export class KvTransaction<
     });
   }
 
-  /** Its result: the pairs of a range, `limit` at most. */
+  /** Reads a key range. The result has at most `limit` pairs. */
   range(
     range: KvSpanOptions & Pick<KvRangeOptions, "limit">,
   ): KvTransaction<Outcome, Earlier, [...Results, KvTransactionRange]> {
@@ -187,8 +197,9 @@ export class KvTransaction<
   }
 
   /**
-   * Atomically executes the first branch whose conditions all hold.
-   * @throws KvConditionsError (the promise) when there is none; else as `KvClient.put`
+   * Atomically executes the first branch whose conditions all hold. It can fail in the same ways as
+   * `KvClient.put`.
+   * @throws KvConditionsError if a condition fails in every branch
    */
   async commit(...mistaken: never[]): Promise<Outcome | KvTransactionOutcome<Earlier["length"], Results>> {
     refuseConditions(mistaken[0]);

@@ -12,13 +12,13 @@ import { type KvPair, type KvRange, ownBytes } from "./results.ts";
 import type { KvWatched, WatchLine, WatchLines } from "./watch-lines.ts";
 import { parsePosition, positionText, type WatchPosition } from "./watch-position.ts";
 
-/** Which changes to watch. Default: all. */
+/** Selects the changes to watch. By default, all keys are watched. */
 export interface KvWatchOptions extends KvCallOptions {
-  /** Only changes of this key. */
+  /** Watches only this key. */
   readonly key?: KvBytes;
-  /** Only changes of keys that begin with this. */
+  /** Watches the keys with this prefix. */
   readonly prefix?: KvBytes;
-  /** Only changes of this key and the keys after it. */
+  /** The start of the watched range, inclusive. */
   readonly start?: KvBytes;
   /** The end of the watched range, exclusive. */
   readonly end?: KvBytes;
@@ -27,31 +27,39 @@ export interface KvWatchOptions extends KvCallOptions {
    * iteration starts.
    */
   readonly from?: number;
-  /** Continue after this `position` of an earlier watch of the same keys. Another cluster refuses it. */
+  /**
+   * Resumes after this `position`, which must come from an earlier watch of the same keys on the same
+   * cluster.
+   */
   readonly after?: string | undefined;
-  /** Start with the current pairs, in key order, then continue with changes. */
+  /** If true, the watch first yields the current pairs in key order, and then the changes. */
   readonly withState?: boolean;
 }
 
-/** A change of a key; `modRevision` is the store's revision that it made. */
+/** A change of a key. `modRevision` is the revision at which the change happened. */
 export interface KvChange extends KvPair {
-  /** `state`: a pair that existed at the start (`withState`). A `delete` has only a key and `modRevision`. */
+  /**
+   * The kind of change. `state` is a pair that existed at the start (see `withState`). A `delete` has only
+   * `key` and `modRevision`.
+   */
   readonly kind: "state" | "put" | "delete";
 }
 
-/** Changes that belong together. */
+/** A batch of changes from `watchBatches`. */
 export interface KvBatch {
   /**
-   * - `state`: some of the pairs that existed at the start (`withState`).
-   * - `ready`: the state is complete, and the watch stands: no later change is missed. It comes once, without changes.
-   * - `changes`: all that one revision has changed.
-   * - `progress`: nothing that is watched has changed up to this revision.
+   * The kind of batch:
+   * - `state` contains some of the pairs that existed at the start (see `withState`).
+   * - `ready` means that the initial state is complete and the watch is established, so no later change will
+   *   be missed. It is yielded once and has no changes.
+   * - `changes` contains all watched changes of one revision.
+   * - `progress` means that no watched key has changed up to this revision.
    */
   readonly kind: "state" | "ready" | "changes" | "progress";
   readonly revision: number;
-  /** Each with the position after it. */
+  /** The changes. Each has a `position` from which a watch resumes after that change. */
   readonly changes: readonly (KvChange & { readonly position: string })[];
-  /** Keep it once the batch is dealt with, and give it to the next watch as `after`. */
+  /** The position after this batch. Save it once the batch is processed, and pass it as `after` to resume. */
   readonly position: string;
 }
 

@@ -21,9 +21,9 @@ const OVERLAYFS_MAGIC = 0x794c_7630;
 const HOLE_MAX_BYTES = 256 * 1024 * 1024;
 
 /**
- * A directory of anything that is shaped like `fs.promises`, as a file system for `serveNfs` and `mountNfs`.
- * Symbolic links in it are shown to clients, and never followed.
- * @throws Error of `fs`, if `path` is no directory
+ * Adapts a directory of any `fs.promises`-compatible object to a file system for `serveNfs` and `mountNfs`.
+ * Clients see symbolic links, but the server never follows them.
+ * @throws Error from `fs` if `path` is not a directory
  */
 export async function fromPromises(
   fs: PromisesFs,

@@ -5,8 +5,8 @@ import type { PromisesFs } from "./promises-fs.ts";
 const fsync = promisify(fs.fsync);
 
 /**
- * The machine's files, for `fromPromises`. It calls the system on the main thread, but for fsync. That is several times as
- * fast as `fs.promises`, and stops the whole process while a disk makes it wait.
+ * The local file system, for use with `fromPromises`. All system calls except fsync run on the main thread.
+ * This is several times faster than `fs.promises`, but a slow disk blocks the whole process.
  */
 export const blockingFs: PromisesFs = {
   realpath: async (path) => fs.realpathSync(path),

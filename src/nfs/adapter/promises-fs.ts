@@ -3,13 +3,13 @@ import { stringFromBytes, stringToBytes } from "../../xdr/index.ts";
 type Path = string | Buffer;
 type Numeric = number | bigint;
 
-/** As `fs.Stats`, of numbers or of bigints. */
+/** The required subset of `fs.Stats`. The fields can be numbers or bigints. */
 export interface PromisesStats
   extends Readonly<Record<"dev" | "ino" | "mode" | "nlink" | "uid" | "gid" | "size", Numeric>>,
     Readonly<Record<`${"a" | "m" | "c" | "birth"}timeMs`, Numeric>>,
     Partial<Readonly<Record<`${"a" | "m" | "c" | "birth"}timeNs`, Numeric | undefined>>> {}
 
-/** As `fs.promises.FileHandle`. */
+/** The required subset of `fs.promises.FileHandle`. */
 export interface PromisesFile {
   stat(options: { bigint: true }): Promise<PromisesStats>;
   read(buffer: Buffer, offset: number, length: number, position: number): Promise<{ bytesRead: number }>;
@@ -24,7 +24,7 @@ export interface PromisesFile {
   close(): Promise<void>;
 }
 
-/** What is used of `fs.promises`. Inode numbers must tell files apart. */
+/** The required subset of `fs.promises`. Each file must have a unique inode number. */
 export interface PromisesFs {
   realpath(path: string): Promise<Path>;
   lstat(path: Path, options: { bigint: true }): Promise<PromisesStats>;
