@@ -6,4 +6,5 @@
  * rpcbind.register({ prog: CALC, vers: CALC_V1, netid: "tcp", at: await server.listen({ host: "0.0.0.0" }) });
  * ```
  */
-export { RpcbindServer, type RpcbindServerOptions } from "./rpcbind-server.ts";
+export { RpcbindServer } from "./rpcbind-server.ts";
+export type { RpcbindServerOptions } from "./server-options.ts";

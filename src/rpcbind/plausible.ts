@@ -1,6 +1,5 @@
-import { isIPv4, isIPv6 } from "node:net";
 import { type BoundProgram, parseUniversalAddress, RpcAddressError } from "../oncrpc/index.ts";
-import { transportOf } from "../oncrpc/rpcbind/netid.ts";
+import { addressMismatch, transportOf } from "../oncrpc/rpcbind/netid.ts";
 
 /*
  * What is registered is told to others, who print it and connect to it. So it must be what it is said to be.
@@ -16,15 +15,9 @@ const ADDRESS = /^[\x21-\x7e]{1,107}$/;
 /** Whether the address is one of the transport. Transports that are not known here may have any. */
 export function isPlausible({ netid, address }: BoundProgram & { readonly address: string }): boolean {
   if (!NETID.test(netid) || !ADDRESS.test(address)) return false;
-  const transport = transportOf(netid);
-  if (transport === undefined) return true;
+  if (transportOf(netid) === undefined) return true;
   try {
-    const service = parseUniversalAddress(address);
-    if ("path" in service) return transport.family === "loopback";
-    if (service.port === 0) return false;
-    return transport.family === "inet"
-      ? isIPv4(service.host)
-      : transport.family === "inet6" && isIPv6(service.host);
+    return addressMismatch(netid, parseUniversalAddress(address)) === undefined;
   } catch (error) {
     if (error instanceof RpcAddressError) return false;
     throw error;

@@ -32,7 +32,13 @@ export class Registry {
    */
   set(entry: Entry): boolean {
     const present = this.findExact(entry);
-    if (present !== undefined) return present.address === entry.address;
+    if (present !== undefined) {
+      if (present.address !== entry.address) return false;
+      // A restarted server takes over the entry, so that its predecessor no longer recognizes it as its own.
+      if (present.owner.name === entry.owner.name && present.owner.isProven === entry.owner.isProven)
+        this.entries[this.entries.indexOf(present)] = entry;
+      return true;
+    }
     if (this.entries.length >= this.entriesLimit || !isPlausible(entry)) return false;
     this.entries.push(entry);
     return true;

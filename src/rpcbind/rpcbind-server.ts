@@ -1,5 +1,5 @@
 import { chmod } from "node:fs/promises";
-import { isIP, isIPv6 } from "node:net";
+import { isIPv6 } from "node:net";
 import { logFor } from "../base/debug-log.ts";
 import { errnoOf } from "../base/system-error.ts";
 import { PMAP_V2, RPCB_PORT, RPCB_V3, RPCB_V4, RPCBPROG } from "../oncrpc/gen/rpcbind.ts";
@@ -13,6 +13,7 @@ import {
   type ServedProgram,
   toUniversalAddress,
 } from "../oncrpc/index.ts";
+import { checkedAddress } from "../oncrpc/rpcbind/register.ts";
 import type { Listener } from "../oncrpc/stream/listener.ts";
 import { listenUnix } from "../oncrpc/stream/unix-listener.ts";
 import { UDP_MESSAGE_MAX } from "../oncrpc/udp/udp-socket.ts";
@@ -22,27 +23,11 @@ import { callerOf } from "./caller.ts";
 import { CallerIdentity } from "./caller-identity.ts";
 import { type Owner, ownerOfUid } from "./owner.ts";
 import { Registry } from "./registry.ts";
+import { checkOptions, type RpcbindServerOptions, requestedHosts } from "./server-options.ts";
 import { rpcbindServices } from "./services.ts";
 import { loadState, saveState } from "./state-file.ts";
 
 const log = logFor("rpcbind");
-
-export interface RpcbindServerOptions {
-  /**
-   * IP addresses to listen on, besides the loopback ones; `0.0.0.0` and `::` are all of a family. Default: none.
-   */
-  readonly hosts?: readonly string[];
-  /** For TCP and UDP; 0: any that is free. Default: 111, where clients look, and which takes root. */
-  readonly port?: number;
-  /** The Unix-domain socket, which programs in C expect at `RPCBIND_SOCKET`. Default: none. */
-  readonly socketPath?: string | undefined;
-  /** Passes calls on for other machines, too. Default: false. */
-  readonly remoteCalls?: boolean;
-  /** Where registrations are kept from one run to the next; undefined: nowhere. */
-  readonly stateFile?: string | undefined;
-  /** Told what an operator should know, in one line. */
-  readonly onWarning?: (text: string) => void;
-}
 
 const PORT_TRIES = 5;
 const LOOPBACK_4 = "127.0.0.1";
@@ -76,13 +61,13 @@ export class RpcbindServer {
   });
 
   /**
-   * Starts one.
+   * Starts a server.
+   * @throws TypeError if an option is unknown
    * @throws RpcTransportError `LISTEN_FAILED`
    */
   static async start(options: RpcbindServerOptions = {}): Promise<RpcbindServer> {
-    const { port = RPCB_PORT, hosts = [] } = options;
-    const name = hosts.find((host) => isIP(host) === 0);
-    if (name !== undefined) throw new RangeError(`hosts: "${name}" is not an IP address`);
+    checkOptions(options);
+    const { port = RPCB_PORT } = options;
     for (let tries = 1; ; tries++) {
       try {
         return await RpcbindServer.startAt(port || (await freeTcpPort()), options);
@@ -143,8 +128,9 @@ export class RpcbindServer {
    * @returns what unregisters it
    * @throws RpcBindingError `REGISTRATION_REFUSED`, RpcAddressError
    */
-  register({ prog, vers, netid, at }: ServedProgram): () => void {
-    const entry = { prog, vers, netid, address: toUniversalAddress(at), owner: ownOwner() };
+  register(program: ServedProgram): () => void {
+    const { prog, vers, netid } = program;
+    const entry = { prog, vers, netid, address: checkedAddress(program), owner: ownOwner() };
     if (prog !== prog >>> 0 || vers !== vers >>> 0)
       throw new RangeError("prog and vers: expected unsigned ints");
     const unregister = (): void => {
@@ -179,11 +165,12 @@ export class RpcbindServer {
   private async listen(): Promise<void> {
     const { port } = this;
     const { socketPath } = this.options;
-    const wanted = new Set(this.options.hosts ?? []);
+    const requested = requestedHosts(this.options);
+    const wanted = new Set(requested);
     if (!wanted.has(ANY_4)) wanted.add(LOOPBACK_4);
     if (!wanted.has(ANY_6)) wanted.add(LOOPBACK_6);
     for (const host of wanted) {
-      const isAskedFor = this.options.hosts?.includes(host) === true;
+      const isAskedFor = requested.includes(host);
       await this.listenOn({ host, port }).catch((error: RpcTransportError) => {
         // A machine without IPv6 has no such address, and no need of one.
         if (isAskedFor || host !== LOOPBACK_6 || !isLackOfIpv6(error)) throw error;

@@ -91,9 +91,7 @@ for (const kind of KINDS) {
       const address = `127.0.0.1.${first.port >> 8}.${first.port & 255}`;
       assert.match(
         stderr,
-        new RegExp(
-          `server 2: program ${PROG} version 1 is not registered for tcp: another server, at ${address}, is registered, and answers; one server of a machine can be registered: leave --rpcbind away for the others\n$`,
-        ),
+        new RegExp(`server 2: cannot register program ${PROG} version 1 .*${address}.*--rpcbind.*\n$`),
       );
       assert.match(await said("-p"), new RegExp(`^ ${PROG} {4}1 {3}tcp +${first.port}$`, "m"));
     }),

@@ -13,6 +13,7 @@ import {
   type ServedProgram,
   tcpTransport,
 } from "../../src/oncrpc/index.ts";
+import { RpcbindServer } from "../../src/rpcbind/index.ts";
 import { ECHO_PROG, ECHO_VERS, echoService } from "../support/echo-service.ts";
 import { failureOfClass } from "../support/failure.ts";
 import { freePorts } from "../support/free-ports.ts";
@@ -78,22 +79,16 @@ test("a server that answers keeps its registration, and nothing is left of an at
     const error = await failureOfClass(RpcBindingError, registerWithRpcbind([other, at(9001)], rpcbind));
     assert.is(error.code, "REGISTRATION_REFUSED");
     const address = `0.0.0.0.${port >> 8}.${port & 255}`;
-    assert.is(
-      error.message,
-      `program ${ECHO_PROG} version ${ECHO_VERS} is not registered for tcp: another server, at ${address}, is registered, and answers`,
-    );
+    assert.match(error.message, address);
     assert.equal(await registered(rpcbind), [`${ECHO_VERS} tcp ${address}`]);
     await server.close();
   }));
 
 test("an rpcbind that refuses is said to do so", () =>
   withRpcbind({}, async (rpcbind) => {
-    // An address of another transport is refused like one that is not allowed.
-    const error = await failureOfClass(RpcBindingError, registerWithRpcbind([at(9001, "::1")], rpcbind));
-    assert.is(
-      error.message,
-      `program ${ECHO_PROG} version ${ECHO_VERS} is not registered for tcp: rpcbind refuses it`,
-    );
+    const invalid = { ...at(9001), netid: "no such netid" };
+    const error = await failureOfClass(RpcBindingError, registerWithRpcbind([invalid], rpcbind));
+    assert.match(error.message, "rpcbind rejected");
   }));
 
 test("an rpcbind that refuses, and has addresses that are none, is said to do so", async () => {
@@ -111,7 +106,7 @@ test("an rpcbind that refuses, and has addresses that are none, is said to do so
   const place = { port, socketPath: join(scratchDirectory(), "rpcbind.sock") };
   const { code, message } = await failureOfClass(RpcBindingError, registerWithRpcbind([at(9001)], place));
   assert.is(code, "REGISTRATION_REFUSED");
-  assert.match(message, /rpcbind refuses it, and what it has registered makes no sense: port 70000 is not/);
+  assert.match(message, /invalid address: .*70000/);
   const client = new RpcClient(tcpTransport({ host, port }));
   await failureOfClass(RpcAddressError, new RpcbindClient(client).getPort(ECHO_TCP));
   client.close();
@@ -124,7 +119,7 @@ test("a registration that has become another user's is not taken back, and that 
     set: () => true,
     unset: () => false,
     getport: () => 0,
-    dump: () => null,
+    dump: () => ({ map: { prog: ECHO_PROG, vers: ECHO_VERS, prot: 6, port: 9001 }, next: null }),
     callit: ({ args }) => ({ port: 0, res: args }),
   });
   const server = new RpcServer({ services: [service] });
@@ -148,6 +143,54 @@ test("without an rpcbind it fails, and says where it looked", async () => {
     error.message,
     `no rpcbind on this machine: ${socketPath}: no such file or directory (ENOENT); localhost:${port}: connection refused (ECONNREFUSED)`,
   );
+});
+
+test("an address that does not match its netid is rejected, and the error names the right netid", () =>
+  withRpcbind({}, async (rpcbind) => {
+    const mismatches: [ServedProgram, RegExp][] = [
+      [at(9001, "::"), /"tcp6".*0\.0\.0\.0/],
+      [{ ...at(9001), netid: "udp6" }, /"udp"/],
+      [{ ...at(9001), netid: "local" }, /"tcp"/],
+      [{ ...ECHO_TCP, at: { path: "/tmp/echo.sock" } }, /"local"/],
+      [at(0), /port is 0/],
+    ];
+    for (const [program, advice] of mismatches) {
+      const error = await failureOfClass(RpcBindingError, registerWithRpcbind([program], rpcbind));
+      assert.match(error.message, advice);
+      assert.throws(() => rpcbind.server.register(program), advice);
+    }
+  }));
+
+test("unregister keeps the entry that another process has taken over, and removes the rest", () =>
+  withRpcbind({}, async (rpcbind) => {
+    const old = await registerWithRpcbind([at(9001), { ...at(9001), netid: "udp" }], rpcbind);
+    const successor = new RpcbindClient(rpcbind.overUnix());
+    await successor.unset(ECHO_TCP);
+    await successor.set({ ...ECHO_TCP, address: "127.0.0.1.35.42" });
+    await old.unregister();
+    assert.equal(await registered(rpcbind), [`${ECHO_VERS} tcp 127.0.0.1.35.42`]);
+  }));
+
+test("a successor in the same process keeps its registration even at the same address", () =>
+  withRpcbind({}, async (rpcbind) => {
+    const remotely = async () => (await registerWithRpcbind([at(9001)], rpcbind)).unregister;
+    const directly = () => rpcbind.server.register(at(9001));
+    for (const register of [remotely, directly]) {
+      const unregisterOld = await register();
+      const unregisterNew = await register();
+      await unregisterOld();
+      assert.is((await registered(rpcbind)).length, 1);
+      await unregisterNew();
+      assert.equal(await registered(rpcbind), []);
+    }
+  }));
+
+test("RpcbindServer.start listens on host, and rejects unknown options", async () => {
+  await withRpcbind({ host: "127.0.0.2" }, async ({ server, port }) => {
+    assert.ok(server.listensOn.includes(`127.0.0.2:${port}`));
+  });
+  const misspelled = { port: 0, socket: "/tmp/rpcbind.sock" };
+  assert.match((await failureOfClass(TypeError, RpcbindServer.start(misspelled))).message, '"socket"');
 });
 
 test.run();

@@ -9,7 +9,7 @@ import {
   tcpTransport,
   unixTransport,
 } from "../../src/oncrpc/index.ts";
-import { RpcbindServer, type RpcbindServerOptions } from "../../src/rpcbind/rpcbind-server.ts";
+import { RpcbindServer, type RpcbindServerOptions } from "../../src/rpcbind/index.ts";
 import { freePorts } from "./free-ports.ts";
 import { scratchDirectory } from "./scratch-directory.ts";
 

@@ -4,7 +4,7 @@ import { Command, CommanderError, InvalidArgumentError } from "commander";
 import { sendLogTo } from "../../base/debug-log.ts";
 import { SOFTWARE } from "../../base/version.ts";
 import { RPCBIND_SOCKET } from "../../oncrpc/rpcbind/well-known.ts";
-import type { RpcbindServer, RpcbindServerOptions } from "../../rpcbind/rpcbind-server.ts";
+import type { RpcbindServer, RpcbindServerOptions } from "../../rpcbind/index.ts";
 import { endWithHelpReader } from "../help-output.ts";
 import { sayLine } from "../operator-output.ts";
 import { onStop } from "../signals.ts";

@@ -18,7 +18,10 @@ import { RPCBIND_SOCKET } from "./well-known.ts";
 export interface BoundTarget extends LocalEnd {
   readonly prog: number;
   readonly vers: number;
-  /** The machine that serves it; without one it is found on the Unix-domain sockets of this machine. */
+  /**
+   * The machine that serves the program. Default: the local machine, over Unix-domain sockets, or over TCP if
+   * only `rpcbindPort` identifies the rpcbind.
+   */
   readonly host?: string;
   /** TCP port of rpcbind there. Default: 111. */
   readonly rpcbindPort?: number;
@@ -35,7 +38,9 @@ export interface BoundTarget extends LocalEnd {
  * registered.
  */
 export function boundTransport(target: BoundTarget): ClientTransport {
-  const { host } = target;
+  const { rpcbindPort = RPCB_PORT, rpcbindSocket = RPCBIND_SOCKET } = target;
+  const isNamedByPort = rpcbindPort !== RPCB_PORT && rpcbindSocket === RPCBIND_SOCKET;
+  const host = target.host ?? (isNamedByPort ? "localhost" : undefined);
   return {
     target: nameOf(target),
     connect: (signal) =>

@@ -8,14 +8,17 @@ import { unixTransport } from "../stream/unix-stream.ts";
 import { RpcbindClient, type RpcbindClientOptions } from "./rpcbind-client.ts";
 import { RPCBIND_SOCKET } from "./well-known.ts";
 
-/** Where an rpcbind is. */
+/**
+ * The address of an rpcbind. On the local machine, the socket is tried first and then the port. If only one of
+ * the two differs from its default, only that one is used, because the default leads to another rpcbind.
+ */
 export interface RpcbindAddress {
-  /** Default: this machine. */
-  readonly host?: string;
-  /** TCP port. Default: 111. */
-  readonly port?: number;
-  /** Its Unix-domain socket on this machine. Default: `/run/rpcbind.sock`. */
-  readonly socketPath?: string;
+  /** The host name or IP address. Default: the local machine. */
+  readonly host?: string | undefined;
+  /** The TCP port. Default: 111. */
+  readonly port?: number | undefined;
+  /** The Unix-domain socket on the local machine. Default: `/run/rpcbind.sock`. */
+  readonly socketPath?: string | undefined;
 }
 
 /** An {@link RpcbindClient} with a connection of its own. */
@@ -63,6 +66,10 @@ export function rpcbindTransport(address: RpcbindAddress = {}): ClientTransport 
   const overTcp = tcpTransport({ host, port });
   if (!isThisMachine(host)) return overTcp;
   const overUnix = unixTransport(socketPath);
+  const hasOwnPort = port !== RPCB_PORT;
+  const hasOwnSocket = socketPath !== RPCBIND_SOCKET;
+  if (hasOwnPort && !hasOwnSocket) return overTcp;
+  if (hasOwnSocket && !hasOwnPort) return overUnix;
   return {
     target: overTcp.target,
     connect: (signal) => connectEither(overUnix, overTcp, signal),
@@ -95,6 +102,6 @@ async function connectEither(
 }
 
 /** Whether the name of a host already says that it is this machine. */
-export function isThisMachine(host: string): boolean {
+function isThisMachine(host: string): boolean {
   return host === "localhost" || host === "::1" || /^127\.\d+\.\d+\.\d+$/.test(host);
 }

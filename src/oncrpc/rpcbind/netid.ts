@@ -1,4 +1,6 @@
+import { isIPv6 } from "node:net";
 import { RPCB_TPI_CLTS, RPCB_TPI_COTS_ORD } from "../gen/rpcbind.ts";
+import type { ServiceAddress } from "./universal-address.ts";
 
 /** A transport that rpcbind knows, under the names that RFC 5665 §5.1 and `/etc/netconfig` give it. */
 export interface Transport {
@@ -24,4 +26,23 @@ const BY_NETID: ReadonlyMap<string, Transport> = new Map(TRANSPORTS.map((one) =>
 /** The transport of a netid; undefined for one that is not served here. */
 export function transportOf(netid: string): Transport | undefined {
   return BY_NETID.get(netid);
+}
+
+/**
+ * Explains why clients of the transport `netid` could not connect to an address. Returns undefined if they
+ * can, or if the netid is unknown.
+ */
+export function addressMismatch(netid: string, at: ServiceAddress): string | undefined {
+  const transport = transportOf(netid);
+  if (transport === undefined) return undefined;
+  if ("path" in at)
+    return netid === "local" ? undefined : `${at.path} is a Unix-domain socket; use the netid "local"`;
+  if (at.port === 0) return "the port is 0; use the address that listen() returned";
+
+  const protocol = transport.protocol === "udp" ? "udp" : "tcp";
+  if (!isIPv6(at.host))
+    return netid === protocol ? undefined : `${at.host} is an IPv4 address; use the netid "${protocol}"`;
+  if (transport.family === "inet6") return undefined;
+  const problem = `${at.host} is an IPv6 address; use the netid "${protocol}6"`;
+  return at.host === "::" ? `${problem}, and register 0.0.0.0 as "${protocol}" for IPv4 clients` : problem;
 }

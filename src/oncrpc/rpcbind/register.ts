@@ -2,24 +2,27 @@ import { voidCodec } from "../../xdr/index.ts";
 import { RpcAddressError, RpcBindingError, RpcError, RpcTransportError } from "../errors.ts";
 import type { Procedure } from "../procedure.ts";
 import { connectRpcbind, type RpcbindAddress } from "./connect-rpcbind.ts";
-import type { BoundProgram } from "./registration.ts";
+import { addressMismatch } from "./netid.ts";
+import type { BoundProgram, Registration } from "./registration.ts";
 import type { RpcbindClient } from "./rpcbind-client.ts";
 import { serviceClient } from "./service-client.ts";
 import { parseUniversalAddress, type ServiceAddress, toUniversalAddress } from "./universal-address.ts";
 
-/** A program that this process serves, and where. */
+/** A program that this process serves, with its address. */
 export interface ServedProgram extends BoundProgram {
   readonly at: ServiceAddress;
 }
 
-/** Programs that stay registered until they are unregistered. */
+/** The registrations made by one call of {@link registerWithRpcbind}. */
 export interface RpcbindRegistration {
   /**
-   * Unregisters all the programs. A port mapper, which has version 2 only, then also forgets what else is
-   * registered for the same programs and versions.
+   * Removes the registrations, except those that a newer server has taken over. Call it before closing the
+   * server: rpcbind cannot distinguish this server from another process that later uses the same address.
    *
-   * @throws RpcTransportError when rpcbind cannot be reached
-   * @throws RpcBindingError `REGISTRATION_REFUSED` when rpcbind denies this user
+   * A port mapper that supports only version 2 removes a program version from all transports at once.
+   *
+   * @throws RpcTransportError if rpcbind cannot be reached
+   * @throws RpcBindingError `REGISTRATION_REFUSED` if rpcbind denies this user
    */
   unregister(): Promise<void>;
 }
@@ -28,40 +31,80 @@ const RPCBIND_TIMEOUT_MS = 5_000;
 /** A server on this machine answers within this time. */
 const PING_TIMEOUT_MS = 1_000;
 
+/** This process's newest registration of each entry, for servers that restart at the same address. */
+const newest = new Map<string, RpcbindRegistration>();
+
 /**
- * Registers programs with an rpcbind, usually that of this machine, so that others find them by their number:
- * all, or none. What a server that has ended left behind at another address is replaced.
+ * Registers programs with an rpcbind, by default the local one, so that clients can find them by number.
+ * Either all programs are registered or none. A stale registration of a server that has stopped is replaced.
  *
- * @throws RpcAddressError when one of the addresses in `programs` is invalid
- * @throws RpcTransportError when there is no rpcbind
- * @throws RpcBindingError `REGISTRATION_REFUSED` when another server has registered one of them, or rpcbind
- *   denies this user
+ * @throws RpcAddressError if an address in `programs` is invalid
+ * @throws RpcTransportError if rpcbind cannot be reached
+ * @throws RpcBindingError `REGISTRATION_REFUSED` if an address does not match its netid, a running server has
+ *   registered one of the programs, or rpcbind denies this user
  */
 export async function registerWithRpcbind(
   programs: readonly ServedProgram[],
   rpcbind: RpcbindAddress = {},
 ): Promise<RpcbindRegistration> {
-  const done: ServedProgram[] = [];
-  await withRpcbind(rpcbind, async (client) => {
-    try {
-      for (const program of programs) {
-        await register(program, client);
-        done.push(program);
-      }
-    } catch (error) {
-      // Even if that fails, too, the first error is the one to report.
-      await Promise.allSettled(done.map((program) => client.unset(program)));
-      throw error;
-    }
-  });
-  return {
+  for (const program of programs) checkedAddress(program);
+  await withRpcbind(rpcbind, (client) => registerAll(programs, client));
+
+  const keyOf = ({ prog, vers, netid }: BoundProgram): string =>
+    JSON.stringify([rpcbind.host, rpcbind.port, rpcbind.socketPath, prog, vers, netid]);
+  const isNewest = (program: BoundProgram): boolean => newest.get(keyOf(program)) === registration;
+  const registration: RpcbindRegistration = {
     unregister: () =>
       withRpcbind(rpcbind, async (client) => {
-        const results = await Promise.all(programs.map((program) => client.unset(program)));
-        const refused = programs[results.indexOf(false)];
-        if (refused !== undefined) throw refusal(refused, "its registration belongs to another user");
+        const entries = await client.dump();
+        const own = programs.filter(
+          (program) => isNewest(program) && entries.some((entry) => isEntryOf(program, entry)),
+        );
+        const results = await Promise.all(own.map((program) => client.unset(program)));
+        const refused = own[results.indexOf(false)];
+        if (refused !== undefined)
+          throw refusal(refused, "its registration belongs to another user", "unregister");
+        for (const program of programs.filter(isNewest)) newest.delete(keyOf(program));
       }),
   };
+  for (const program of programs) newest.set(keyOf(program), registration);
+  return registration;
+}
+
+/**
+ * Returns the universal address under which a program can be registered. The standard rpcbind accepts an
+ * address of the wrong family, and clients then fail with "Unknown host".
+ */
+export function checkedAddress(program: ServedProgram): string {
+  const address = toUniversalAddress(program.at);
+  const mismatch = addressMismatch(program.netid, program.at);
+  if (mismatch !== undefined) throw refusal(program, mismatch);
+  return address;
+}
+
+function isEntryOf({ prog, vers, netid, at }: ServedProgram, entry: Registration): boolean {
+  if (entry.prog !== prog || entry.vers !== vers || entry.netid !== netid) return false;
+  if (entry.address === toUniversalAddress(at)) return true;
+  // A version 2 port mapper stores neither the host nor the owner.
+  return (
+    entry.owner === "unknown" &&
+    "port" in at &&
+    entry.address === toUniversalAddress({ host: "0.0.0.0", port: at.port })
+  );
+}
+
+async function registerAll(programs: readonly ServedProgram[], rpcbind: RpcbindClient): Promise<void> {
+  const done: ServedProgram[] = [];
+  try {
+    for (const program of programs) {
+      await register(program, rpcbind);
+      done.push(program);
+    }
+  } catch (error) {
+    // Report the original error even if the rollback fails too.
+    await Promise.allSettled(done.map((program) => rpcbind.unset(program)));
+    throw error;
+  }
 }
 
 async function withRpcbind<T>(
@@ -85,11 +128,14 @@ async function register(program: ServedProgram, rpcbind: RpcbindClient): Promise
     const found = all.find((one) => one.prog === prog && one.vers === vers && one.netid === netid);
     return found && { address: found.address, at: parseUniversalAddress(found.address) };
   });
-  if (present === undefined) throw refusal(program, "rpcbind refuses it");
+  if (present === undefined) throw refusal(program, "rpcbind rejected the request");
   if (await isServed({ ...program, at: present.at }))
-    throw refusal(program, `another server, at ${present.address}, is registered, and answers`);
+    throw refusal(program, `another server is registered at ${present.address} and is still running`);
   if (!(await rpcbind.unset(program)) || !(await rpcbind.set(registration)))
-    throw refusal(program, `a server that has ended, at ${present.address}, is registered for another user`);
+    throw refusal(
+      program,
+      `another user owns a stale registration at ${present.address}; remove it as root with rpcinfo -d`,
+    );
 }
 
 /** What `read` makes of the answer of an rpcbind that refuses `program`. */
@@ -98,7 +144,7 @@ async function makingSense<T>(program: ServedProgram, read: () => Promise<T>): P
     return await read();
   } catch (error) {
     if (!(error instanceof RpcAddressError)) throw error;
-    throw refusal(program, `rpcbind refuses it, and what it has registered makes no sense: ${error.message}`);
+    throw refusal(program, `rpcbind rejected the request, and lists an invalid address: ${error.message}`);
   }
 }
 
@@ -118,9 +164,13 @@ async function isServed({ prog, vers, netid, at }: ServedProgram): Promise<boole
   }
 }
 
-function refusal({ prog, vers, netid }: ServedProgram, problem: string): RpcBindingError {
+function refusal(
+  { prog, vers, netid }: ServedProgram,
+  problem: string,
+  action: "register" | "unregister" = "register",
+): RpcBindingError {
   return new RpcBindingError(
     "REGISTRATION_REFUSED",
-    `program ${prog} version ${vers} is not registered for ${netid}: ${problem}`,
+    `cannot ${action} program ${prog} version ${vers} for ${netid}: ${problem}`,
   );
 }
