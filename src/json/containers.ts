@@ -180,7 +180,7 @@ export function optionalPart(element: Part, isBoxed: boolean): Part {
 }
 
 /** Deeper JSON would overflow the stack. */
-const DEPTH_MAX = 512;
+export const DEPTH_MAX = 512;
 let depth = 0;
 
 /** Where a type contains itself. */

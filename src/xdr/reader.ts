@@ -24,7 +24,7 @@ export interface XdrReaderOptions {
  * the total of all such arrays in a message.
  */
 const ZERO_WIDTH_ELEMENTS_LIMIT = 4096;
-const DEFAULT_DEPTH_LIMIT = 128;
+export const DEFAULT_DEPTH_LIMIT = 128;
 const TWO_32 = 0x1_0000_0000;
 /** The upper half of 2^53 − 1. */
 const SAFE_HIGH_MAX = 0x1f_ffff;
@@ -323,7 +323,11 @@ export class XdrReader {
   enter(field?: string): void {
     this.depth += 1;
     if (this.depth > this.depthLimit) {
-      throw new XdrError("XDR_TOO_DEEP", `nested deeper than ${this.depthLimit}`, field);
+      throw new XdrError(
+        "XDR_TOO_DEEP",
+        `nested deeper than ${this.depthLimit} levels; raise depthLimit to accept it`,
+        field,
+      );
     }
   }
 

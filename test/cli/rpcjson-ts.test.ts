@@ -151,4 +151,21 @@ test("the store takes a put and a get that are made of kv.x alone", async () => 
   }
 });
 
+test("the .x file of an included header is read, and --with is advised if it is not found", async () => {
+  writeFileSync(join(DIRECTORY, "block.x"), '%#include "types.h"\nstruct block { hash parent; };\n');
+  const { stderr } = await rpcjson("template", "block.x", "block");
+  assert.match(stderr, "--with types.x");
+  assert.not.match(stderr, "--import");
+  writeFileSync(join(DIRECTORY, "types.x"), "typedef opaque hash[2];");
+  assert.equal(JSON.parse((await rpcjson("template", "block.x", "block")).stdout), { parent: "0000" });
+});
+
+test("the error for a deeply nested value names --depth-limit, which accepts it", async () => {
+  writeFileSync(join(DIRECTORY, "deep.x"), "struct deep { deep *next; int value; };");
+  writeFileSync(join(DIRECTORY, "deep.hex"), "00000001".repeat(199) + "00000000".repeat(201));
+  const decode = ["decode", "deep.x", "deep", "deep.hex", "--format=hex"];
+  assert.match((await rpcjson(...decode)).stderr, "--depth-limit");
+  assert.is((await rpcjson(...decode, "--depth-limit=200")).stdout.match(/value/g)?.length, 200);
+});
+
 test.run();

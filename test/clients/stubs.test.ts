@@ -146,10 +146,11 @@ function extremeCases(): Case[] {
     of("any_points", "ffffffff"),
     of("any_bytes", "ffffffff"),
     of("any_text", "00000002ff800000"),
+    of("link_first", `${"00000001".repeat(199)}00000000${"00000007".repeat(200)}`),
   ];
   assert.equal(
     cases.map(({ answer }) => /^XDR_(\w+)/.exec(answer)?.[1]),
-    [undefined, "TOO_DEEP", "TOO_DEEP", "TRUNCATED", "TRUNCATED", undefined],
+    [undefined, "TOO_DEEP", "TOO_DEEP", "TRUNCATED", "TRUNCATED", undefined, undefined],
   );
   return cases;
 }

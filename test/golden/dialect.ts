@@ -283,46 +283,51 @@ export interface Later {
 }
 export const laterCodec: Codec<Later> = {
   encode(writer, value) {
-    writer.bool(value.next !== null, "later.next");
-    if (value.next !== null) laterCodec.encode(writer, value.next);
-    includedHeadCodec.encode(writer, value.texts);
-    wordsCodec.encode(writer, value.w);
-    impliedCodec.encode(writer, value.i);
-    writer.arrayLength(value.numbers, MAXNAME, "later.numbers");
-    writer.uint32Array(value.numbers, "later.numbers");
-    writer.string(value.half, HALF, "later.half");
-    writer.fixedOpaque(value.fixed, FROM_C, "later.fixed");
-    chainCodec.encode(writer, value.links);
-    writer.fixedArrayLength(value.summed, SUM, "later.summed");
-    writer.int32Array(value.summed, "later.summed");
-    writer.varOpaque(value.object, 1024, "later.object");
-    writer.arrayLength(value.keys, MAXNETNAMELEN, "later.keys");
-    for (const item of value.keys) writer.fixedOpaque(item, 8, "later.keys");
+    const items: Later[] = [];
+    for (let link: Later | null = value; link !== null; link = link.next) {
+      writer.bool(link.next !== null, "later.next");
+      items.push(link);
+    }
+    for (const link of items.reverse()) {
+      includedHeadCodec.encode(writer, link.texts);
+      wordsCodec.encode(writer, link.w);
+      impliedCodec.encode(writer, link.i);
+      writer.arrayLength(link.numbers, MAXNAME, "later.numbers");
+      writer.uint32Array(link.numbers, "later.numbers");
+      writer.string(link.half, HALF, "later.half");
+      writer.fixedOpaque(link.fixed, FROM_C, "later.fixed");
+      chainCodec.encode(writer, link.links);
+      writer.fixedArrayLength(link.summed, SUM, "later.summed");
+      writer.int32Array(link.summed, "later.summed");
+      writer.varOpaque(link.object, 1024, "later.object");
+      writer.arrayLength(link.keys, MAXNETNAMELEN, "later.keys");
+      for (const item of link.keys) writer.fixedOpaque(item, 8, "later.keys");
+    }
   },
   decode(reader) {
-    reader.enter("later");
-    const value = decodeLater(reader);
-    reader.leave();
-    return value;
+    const items: object[] = [];
+    do {
+      items.push({});
+    } while (reader.bool("later.next"));
+    let next: Later | null = null;
+    for (let left = items.length; left > 0; left--) {
+      const texts = includedHeadCodec.decode(reader);
+      const w = wordsCodec.decode(reader);
+      const i = impliedCodec.decode(reader);
+      const numbers = reader.uint32Array(reader.arrayLength(MAXNAME, 4, "later.numbers"), "later.numbers");
+      const half = reader.string(HALF, "later.half");
+      const fixed = reader.fixedOpaque(FROM_C, "later.fixed");
+      const links = chainCodec.decode(reader);
+      const summed = reader.int32Array(SUM, "later.summed");
+      const object = reader.varOpaque(1024, "later.object");
+      const keys: DesBlock[] = [];
+      for (let left = reader.arrayLength(MAXNETNAMELEN, 8, "later.keys"); left > 0; left--)
+        keys.push(reader.fixedOpaque(8, "later.keys"));
+      next = { next, texts, w, i, numbers, half, fixed, links, summed, object, keys };
+    }
+    return next!;
   },
 };
-
-function decodeLater(reader: XdrReader): Later {
-  const next_ = reader.bool("later.next") ? laterCodec.decode(reader) : null;
-  const texts = includedHeadCodec.decode(reader);
-  const w = wordsCodec.decode(reader);
-  const i = impliedCodec.decode(reader);
-  const numbers = reader.uint32Array(reader.arrayLength(MAXNAME, 4, "later.numbers"), "later.numbers");
-  const half = reader.string(HALF, "later.half");
-  const fixed = reader.fixedOpaque(FROM_C, "later.fixed");
-  const links = chainCodec.decode(reader);
-  const summed = reader.int32Array(SUM, "later.summed");
-  const object = reader.varOpaque(1024, "later.object");
-  const keys: DesBlock[] = [];
-  for (let left = reader.arrayLength(MAXNETNAMELEN, 8, "later.keys"); left > 0; left--)
-    keys.push(reader.fixedOpaque(8, "later.keys"));
-  return { next: next_, texts, w, i, numbers, half, fixed, links, summed, object, keys };
-}
 
 /** struct chain_item */
 export interface ChainItem {

@@ -318,6 +318,54 @@ export const ownCodec: Codec<Own> = {
   },
 };
 
+/** Names of TypeScript's global types, and of methods that every object inherits. */
+export interface Partial {
+  readonly part: number;
+}
+export const partialCodec: Codec<Partial> = {
+  encode(writer, value) {
+    writer.int32(value.part, "partial.part");
+  },
+  decode(reader) {
+    return { part: reader.int32("partial.part") };
+  },
+};
+
+/** struct omit */
+export interface Omit {
+  readonly part: number;
+}
+export const omitCodec: Codec<Omit> = {
+  encode(writer, value) {
+    writer.int32(value.part, "omit.part");
+  },
+  decode(reader) {
+    return { part: reader.int32("omit.part") };
+  },
+};
+
+/** `typedef string CONVERT_TO_STRING_result<>` */
+export type ConvertToStringResult = string;
+export const convertToStringResultCodec: Codec<ConvertToStringResult> = {
+  encode(writer, value) {
+    writer.string(value, UNBOUNDED, "CONVERT_TO_STRING_result");
+  },
+  decode(reader) {
+    return reader.string(UNBOUNDED, "CONVERT_TO_STRING_result");
+  },
+};
+
+/** `typedef string CONVERT_LENGTH_arg<>` */
+export type ConvertLengthArg = string;
+export const convertLengthArgCodec: Codec<ConvertLengthArg> = {
+  encode(writer, value) {
+    writer.string(value, UNBOUNDED, "CONVERT_LENGTH_arg");
+  },
+  decode(reader) {
+    return reader.string(UNBOUNDED, "CONVERT_LENGTH_arg");
+  },
+};
+
 export const constructors = 0x20000002;
 export const constructors_v1 = 1;
 
@@ -395,7 +443,7 @@ export interface ConstructorsV1Handlers {
  * The dispatch table of version v1, for a server.
  * A procedure without a handler is answered PROC_UNAVAIL.
  */
-export function constructorsV1Service(handlers: Partial<ConstructorsV1Handlers>): RpcService {
+export function constructorsV1Service(handlers: globalThis.Partial<ConstructorsV1Handlers>): RpcService {
   return {
     name: "v1",
     prog: constructors,
@@ -446,7 +494,7 @@ export interface V2Handlers {
  * The dispatch table of version v2, for a server.
  * A procedure without a handler is answered PROC_UNAVAIL.
  */
-export function v2Service(handlers: Partial<V2Handlers>): RpcService {
+export function v2Service(handlers: globalThis.Partial<V2Handlers>): RpcService {
   return {
     name: "v2",
     prog: constructors,
@@ -504,7 +552,7 @@ export interface O1Handlers {
  * The dispatch table of version o1, for a server.
  * A procedure without a handler is answered PROC_UNAVAIL.
  */
-export function o1Service(handlers: Partial<O1Handlers>): RpcService {
+export function o1Service(handlers: globalThis.Partial<O1Handlers>): RpcService {
   return {
     name: "o1",
     prog: objects,
@@ -614,7 +662,7 @@ export interface O2Handlers {
  * The dispatch table of version o2, for a server.
  * A procedure without a handler is answered PROC_UNAVAIL.
  */
-export function o2Service(handlers: Partial<O2Handlers>): RpcService {
+export function o2Service(handlers: globalThis.Partial<O2Handlers>): RpcService {
   return {
     name: "o2",
     prog: objects,
@@ -662,13 +710,97 @@ export interface OthersV1Handlers {
  * The dispatch table of version v1, for a server.
  * A procedure without a handler is answered PROC_UNAVAIL.
  */
-export function othersV1Service(handlers: Partial<OthersV1Handlers>): RpcService {
+export function othersV1Service(handlers: globalThis.Partial<OthersV1Handlers>): RpcService {
   return {
     name: "v1",
     prog: others,
     vers: others_v1,
     handlers,
     procedures: new Map([dispatch(others_only, undefined, (_args, context) => handlers.only?.(context))]),
+  };
+}
+
+export const CONVERT = 0x20000777;
+export const CONVERT_V1 = 1;
+
+export const CONVERT_TO_STRING: Procedure<Partial, string> = {
+  name: "CONVERT_TO_STRING",
+  prog: CONVERT,
+  vers: CONVERT_V1,
+  proc: 1,
+  args: partialCodec,
+  result: convertToStringResultCodec,
+};
+
+export const CONVERT_VALUE_OF: Procedure<Omit, number> = {
+  name: "CONVERT_VALUE_OF",
+  prog: CONVERT,
+  vers: CONVERT_V1,
+  proc: 2,
+  args: omitCodec,
+  result: int32Codec,
+};
+
+export const CONVERT_LENGTH: Procedure<string, number> = {
+  name: "CONVERT_LENGTH",
+  prog: CONVERT,
+  vers: CONVERT_V1,
+  proc: 3,
+  args: convertLengthArgCodec,
+  result: int32Codec,
+};
+
+/** Calls version CONVERT_V1 of CONVERT. */
+export class ConvertV1Client {
+  readonly #caller: RpcCaller;
+
+  constructor(caller: RpcCaller) {
+    this.#caller = caller;
+  }
+
+  toString(args: Partial, options?: CallOptions): Promise<string> {
+    return this.#caller.call(CONVERT_TO_STRING, args, options);
+  }
+
+  valueOf(args: Omit, options?: CallOptions): Promise<number> {
+    return this.#caller.call(CONVERT_VALUE_OF, args, options);
+  }
+
+  length(args: string, options?: CallOptions): Promise<number> {
+    return this.#caller.call(CONVERT_LENGTH, args, options);
+  }
+}
+
+/** What a server of version CONVERT_V1 of CONVERT answers. */
+export interface ConvertV1Handlers {
+  toString(args: Partial, context: CallContext): string | Promise<string>;
+  valueOf(args: Omit, context: CallContext): number | Promise<number>;
+  length(args: string, context: CallContext): number | Promise<number>;
+}
+
+/**
+ * The dispatch table of version CONVERT_V1, for a server.
+ * A procedure without a handler is answered PROC_UNAVAIL.
+ */
+export function convertV1Service(
+  handlers:
+    | globalThis.Partial<ConvertV1Handlers>
+    | (globalThis.Omit<globalThis.Partial<ConvertV1Handlers>, "toString" | "valueOf"> & object),
+): RpcService {
+  return {
+    name: "CONVERT_V1",
+    prog: CONVERT,
+    vers: CONVERT_V1,
+    handlers,
+    procedures: new Map([
+      dispatch(CONVERT_TO_STRING, "toString", (args, context) =>
+        (handlers as ConvertV1Handlers).toString!(args, context),
+      ),
+      dispatch(CONVERT_VALUE_OF, "valueOf", (args, context) =>
+        (handlers as ConvertV1Handlers).valueOf!(args, context),
+      ),
+      dispatch(CONVERT_LENGTH, "length", (args, context) => handlers.length!(args, context)),
+    ]),
   };
 }
 

@@ -1502,6 +1502,74 @@ function decodeEntry(reader: XdrReader): Writable<Entry> {
   return { names, rest: null };
 }
 
+/** struct link_first */
+export interface LinkFirst {
+  readonly next: LinkFirst | null;
+  readonly value: number;
+}
+export const linkFirstCodec: Codec<LinkFirst> = {
+  encode(writer, value) {
+    const items: LinkFirst[] = [];
+    for (let link: LinkFirst | null = value; link !== null; link = link.next) {
+      writer.bool(link.next !== null, "link_first.next");
+      items.push(link);
+    }
+    for (const link of items.reverse()) {
+      writer.int32(link.value, "link_first.value");
+    }
+  },
+  decode(reader) {
+    const items: object[] = [];
+    do {
+      items.push({});
+    } while (reader.bool("link_first.next"));
+    let next: LinkFirst | null = null;
+    for (let left = items.length; left > 0; left--) {
+      next = { next, value: reader.int32("link_first.value") };
+    }
+    return next!;
+  },
+};
+
+/** struct link_inside */
+export interface LinkInside {
+  readonly opening: number;
+  readonly rest: LinkInside | null;
+  readonly marks: readonly boolean[];
+  readonly closing: number;
+}
+export const linkInsideCodec: Codec<LinkInside> = {
+  encode(writer, value) {
+    const items: LinkInside[] = [];
+    for (let link: LinkInside | null = value; link !== null; link = link.rest) {
+      writer.int32(link.opening, "link_inside.opening");
+      writer.bool(link.rest !== null, "link_inside.rest");
+      items.push(link);
+    }
+    for (const link of items.reverse()) {
+      writer.arrayLength(link.marks, 2, "link_inside.marks");
+      for (const item of link.marks) writer.bool(item, "link_inside.marks");
+      writer.int32(link.closing, "link_inside.closing");
+    }
+  },
+  decode(reader) {
+    const items: {
+      opening: number;
+    }[] = [];
+    do {
+      items.push({ opening: reader.int32("link_inside.opening") });
+    } while (reader.bool("link_inside.rest"));
+    let next: LinkInside | null = null;
+    for (const item of items.reverse()) {
+      const marks: boolean[] = [];
+      for (let left = reader.arrayLength(2, 4, "link_inside.marks"); left > 0; left--)
+        marks.push(reader.bool("link_inside.marks"));
+      next = { opening: item.opening, rest: next, marks, closing: reader.int32("link_inside.closing") };
+    }
+    return next!;
+  },
+};
+
 /** struct tree */
 export interface Tree {
   readonly value: number;

@@ -273,6 +273,18 @@ struct entry {
     entries rest;
 };
 
+struct link_first {
+    link_first *next;
+    int value;
+};
+
+struct link_inside {
+    int opening;
+    link_inside *rest;
+    bool marks<2>;
+    int closing;
+};
+
 struct tree {
     int value;
     tree *left;

@@ -30,6 +30,8 @@ import {
   fixedCodec,
   forestCodec,
   gridCodec,
+  linkFirstCodec,
+  linkInsideCodec,
   type Nest,
   type Node,
   nestCodec,
@@ -210,16 +212,35 @@ test("a tree may be wide through its last field, and deep through the others up 
   const atLimit = encodeXdr(treeCodec, deep);
   assert.equal(decodeXdr(treeCodec, atLimit), deep);
   const beyond = encodeXdr(treeCodec, { value: 1, left: deep, right: null });
-  throwsXdrError(() => decodeXdr(treeCodec, beyond), "XDR_TOO_DEEP", "tree: nested deeper than 128");
+  throwsXdrError(
+    () => decodeXdr(treeCodec, beyond),
+    "XDR_TOO_DEEP",
+    "tree: nested deeper than 128 levels; raise depthLimit to accept it",
+  );
   decodeXdr(treeCodec, beyond, { depthLimit: 129 });
 });
 
 test("however a type contains itself, bytes that nest without end are refused", () => {
   const endless = "00000001".repeat(10_000);
-  decodeFails(forestCodec, endless, "XDR_TOO_DEEP", "forest: nested deeper than 128");
-  decodeFails(nestCodec, endless, "XDR_TOO_DEEP", "nest: nested deeper than 128");
+  decodeFails(
+    forestCodec,
+    endless,
+    "XDR_TOO_DEEP",
+    "forest: nested deeper than 128 levels; raise depthLimit to accept it",
+  );
+  decodeFails(
+    nestCodec,
+    endless,
+    "XDR_TOO_DEEP",
+    "nest: nested deeper than 128 levels; raise depthLimit to accept it",
+  );
   const strings = "00000001 00000000".repeat(1000);
-  decodeFails(stringlistCodec, strings, "XDR_TOO_DEEP", "stringlist: nested deeper than 128");
+  decodeFails(
+    stringlistCodec,
+    strings,
+    "XDR_TOO_DEEP",
+    "stringlist: nested deeper than 128 levels; raise depthLimit to accept it",
+  );
 });
 
 test("a decoder that failed deep inside does not count that depth the next time", () => {
@@ -247,6 +268,25 @@ test("allowUnknownEnums: a value that the enum lacks is read, selects the defaul
   assert.throws(() => encodeXdr(acceptedReplyDataCodec, value), /not a member/);
   assert.throws(() => decodeXdr(rejectedReplyCodec, unknown, lenient), /no arm for 116/);
   assert.is(decodeXdr(boolCodec, unknown, lenient), true);
+});
+
+test("a linked list can have any length even if the link is not its last field", () => {
+  const indexes = Array.from({ length: 50_000 }, (_, index) => index);
+  const hasNext = (index: number): number => Number(index < indexes.length - 1);
+  const bigEndian = (numbers: number[]): Buffer => Buffer.from(Int32Array.from(numbers).buffer).swap32();
+
+  const firstBytes = bigEndian([...indexes.map(hasNext), ...indexes.toReversed()]);
+  const first = decodeXdr(linkFirstCodec, firstBytes);
+  assert.equal([first.value, first.next?.value], [0, 1]);
+  assert.ok(firstBytes.equals(encodeXdr(linkFirstCodec, first)));
+
+  const insideBytes = bigEndian([
+    ...indexes.flatMap((index) => [index, hasNext(index)]),
+    ...indexes.toReversed().flatMap((index) => [0, -index]),
+  ]);
+  const inside = decodeXdr(linkInsideCodec, insideBytes);
+  assert.equal([inside.rest?.opening, inside.rest?.closing], [1, -1]);
+  assert.ok(insideBytes.equals(encodeXdr(linkInsideCodec, inside)));
 });
 
 test.run();

@@ -58,7 +58,7 @@ test("the headers that a file includes into C say which of two files is meant, a
       user.x:1:9: "s" is not defined
       typedef s t;
               ^
-      one.x:1:8: it is here and in two.x: --import one.x=MODULE says which is meant
+      one.x:1:8: it is defined here and in two.x: choose one with --import one.x=MODULE
       struct s { int a; };
              ^
     `,

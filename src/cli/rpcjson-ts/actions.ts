@@ -20,6 +20,7 @@ export interface Flags extends CallFlags {
   readonly format: "binary" | "hex" | "base64";
   readonly records?: true;
   readonly lenient?: true;
+  readonly depthLimit: number;
   readonly text?: true;
   readonly pretty?: true;
 }
@@ -31,6 +32,10 @@ const LENIENT: XdrReaderOptions = {
 };
 /** JSON takes about this many times the bytes of its XDR form, at most. */
 const JSON_GROWTH = 4;
+
+function readerOptions({ lenient, depthLimit }: Flags): XdrReaderOptions {
+  return lenient ? { ...LENIENT, depthLimit } : { depthLimit };
+}
 
 async function schemaOf(file: string, flags: Flags): Promise<Schema> {
   const files = new SourceFiles(() => buffer(process.stdin));
@@ -92,7 +97,7 @@ export async function decode(file: string, name: string, input: string, flags: F
   const pause = (): Promise<void> => write(lines.splice(0).join(""));
   await (flags.records ? decodeRecords : decodeValues)(chunks, {
     codec,
-    xdr: flags.lenient ? LENIENT : {},
+    xdr: readerOptions(flags),
     limitBytes: flags.limitMib * 2 ** 20,
     take: (value) => lines.push(lineOf(value, flags.pretty)),
     pause,
@@ -130,7 +135,7 @@ export async function call(
 ): Promise<void> {
   const procedure = (await schemaOf(file, flags)).procedure(name);
   const input = json === "-" || json.startsWith("@") ? inputAt(json.replace(/^@/, "")) : [Buffer.from(json)];
-  const { caller, close } = await connect(server, procedure, flags, flags.lenient ? LENIENT : {});
+  const { caller, close } = await connect(server, procedure, flags, readerOptions(flags));
   let calls = 0;
   try {
     for await (const { value } of jsonIn(input, JSON_GROWTH * flags.limitMib * 2 ** 20)) {

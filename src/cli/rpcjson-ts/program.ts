@@ -2,10 +2,12 @@ import { writeSync } from "node:fs";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { describeSystemError } from "../../base/system-error.ts";
 import { SOFTWARE } from "../../base/version.ts";
+import { DEPTH_MAX } from "../../json/containers.ts";
 import { SchemaError } from "../../json/index.ts";
 import { GssError, RpcAddressError, RpcError, RpcTlsOptionsError } from "../../oncrpc/index.ts";
 import { RpcgenError } from "../../rpcgen/index.ts";
 import { XdrError } from "../../xdr/index.ts";
+import { DEFAULT_DEPTH_LIMIT } from "../../xdr/reader.ts";
 import { Failures } from "../rpcgen-ts/failures.ts";
 import { toDefines, toList } from "../rpcgen-ts/flags.ts";
 import { UnreadableFile } from "../rpcgen-ts/source-files.ts";
@@ -37,7 +39,16 @@ const FLAGS: readonly (readonly [RegExp, string])[] = [
   [/another credential, TLS, (.*)\(reservedPort\)/, "--auth, --tls, $1(--reserved-port)"],
   [/the option (ca|cert|key)\b/, "--$1"],
   [/recordLimitBytes/, "--limit-mib"],
+  [/depthLimit/, "--depth-limit"],
 ];
+
+/** Replaces the compiler's advice to use `--import`, a flag that this program does not have. */
+function withoutImportFlag(message: string): string {
+  return message
+    .replace(/choose one with --import \S+/g, "pass only one of these files")
+    .replaceAll("--import NAME=MODULE", "--with FILE.x")
+    .replace(/--import (\S+\.x)=\S+/g, "--with $1");
+}
 
 function whole(least: number, most: number): (text: string) => number {
   return (text) => {
@@ -80,6 +91,12 @@ function buildProgram(): Command {
   const showing = (one: Command): Command =>
     one
       .option("--text", 'show opaque data that is readable as {"text": "…"}')
+      .option(
+        "--depth-limit <number>",
+        "maximum nesting of recursive types",
+        whole(1, DEPTH_MAX),
+        DEFAULT_DEPTH_LIMIT,
+      )
       .option("--pretty", "indent, as on a terminal; otherwise a value is a line")
       .option(
         "--lenient",
@@ -124,7 +141,7 @@ function failureOf(error: unknown): Failure {
   if (error instanceof RpcgenError) {
     const failures = new Failures();
     failures.addErrors(error);
-    return new Failure(Exit.MISFIT, failures.toString().replace("--import NAME=MODULE", "--with FILE.x"));
+    return new Failure(Exit.MISFIT, withoutImportFlag(failures.toString()));
   }
   if (error instanceof XdrError) return new Failure(Exit.MISFIT, error.message);
   if (

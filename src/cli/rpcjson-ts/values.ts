@@ -24,7 +24,10 @@ export async function decodeValues(
   { codec, xdr, limitBytes, take, pause }: Reading,
 ): Promise<void> {
   let parts: Uint8Array[] = [];
-  let [held, wanted, offset, count] = [0, 0, 0, 0];
+  let held = 0;
+  let wanted = 0;
+  let offset = 0;
+  let count = 0;
   const decodeHeld = (isAll: boolean): void => {
     const bytes = Buffer.concat(parts);
     const reader = new XdrReader(bytes, xdr);
@@ -101,5 +104,6 @@ function misfit(
 ): Failure {
   const isLenient = code === "XDR_BAD_ENUM" || code === "XDR_BAD_BOOL" || code === "XDR_BAD_PADDING";
   const hint = isLenient ? "; --lenient may accept that" : more;
-  return new Failure(Exit.MISFIT, `${which}: ${field}: ${problem}, at byte ${before + offset}${hint}`);
+  const reason = problem.replace("depthLimit", "--depth-limit");
+  return new Failure(Exit.MISFIT, `${which}: ${field}: ${reason}, at byte ${before + offset}${hint}`);
 }

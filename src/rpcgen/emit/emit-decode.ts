@@ -80,16 +80,27 @@ interface KnownEntries {
   readonly behind?: readonly Printable[];
 }
 
-/**
- * The statements that read `fields` and return them in an object, between the known entries. An array cannot
- * be read inside the object, so it and the fields in front of it are read into variables first.
- */
+/** The statements that read `fields` and return them in an object, between the known entries. */
 export function decodeFields(
   owner: string,
   fields: readonly FieldModel[],
   context: EmitContext,
-  { ahead = [], behind = [] }: KnownEntries = {},
+  known: KnownEntries = {},
 ): Printable[] {
+  const { statements, value } = decodeObject(owner, fields, context, known);
+  return [...statements, ["return ", value, ";"]];
+}
+
+/**
+ * An object literal that reads `fields`, and the statements that must precede it. An array cannot be read
+ * inside the literal, so it and the fields before it are read into variables first.
+ */
+export function decodeObject(
+  owner: string,
+  fields: readonly FieldModel[],
+  context: EmitContext,
+  { ahead = [], behind = [] }: KnownEntries = {},
+): { statements: Printable[]; value: Printable } {
   const { names } = context;
   const statements: Printable[] = [];
   const entries = [...ahead];
@@ -109,7 +120,7 @@ export function decodeFields(
     }
     entries.push(property(names.field(field), local));
   }
-  return [...statements, ["return ", object([...entries, ...behind]), ";"]];
+  return { statements, value: object([...entries, ...behind]) };
 }
 
 /** `key: value`, or only `key` where they are the same. */

@@ -38,15 +38,19 @@ function emitHandlers(program: ProgramModel, version: VersionModel, context: Emi
 
 function emitService(program: ProgramModel, version: VersionModel, context: EmitContext): Printable {
   const { names, imports } = context;
-  const { service, handlers, constant } = names.version(version);
+  const { service, constant } = names.version(version);
   context.helpers.add(ROW);
-  const rows = version.procedures.map((procedure) => emitRow(procedure, context));
+  const rows = version.procedures.map((procedure) => emitRow(version, procedure, context));
   return [
     docComment([
       `The dispatch table of version ${version.name}, for a server.`,
       "A procedure without a handler is answered PROC_UNAVAIL.",
     ]),
-    `export function ${service}(handlers: Partial<${handlers}>): ${imports.oncrpc("RpcService")} `,
+    [
+      `export function ${service}(`,
+      handlersParameter(version, context),
+      `): ${imports.oncrpc("RpcService")} `,
+    ],
     block([
       [
         "return ",
@@ -63,14 +67,36 @@ function emitService(program: ProgramModel, version: VersionModel, context: Emit
   ];
 }
 
+/**
+ * The parameter that takes some of the handlers. `Partial` alone would not allow omitting a handler such as
+ * `valueOf`, because every object inherits a method of that name with another type.
+ */
+function handlersParameter(version: VersionModel, { names }: EmitContext): Printable {
+  const partial = `${names.globalType("Partial")}<${names.version(version).handlers}>`;
+  const inherited = version.procedures
+    .map((procedure) => names.procedure(procedure).method)
+    .filter(isInherited);
+  if (inherited.length === 0) return `handlers: ${partial}`;
+  const keys = inherited.map((method) => JSON.stringify(method)).join(" | ");
+  // Without `& object`, TypeScript would require at least one of the remaining handlers.
+  const others = `(${names.globalType("Omit")}<${partial}, ${keys}> & object)`;
+  const union = group(indent(line, whenBroken("| "), partial, line, "| ", others));
+  return group(indent(softLine, "handlers:", union, whenBroken(",")), softLine);
+}
+
+function isInherited(method: string): boolean {
+  return method in Object.prototype;
+}
+
 /** `dispatch(KV_PUT, "put", (args, context) => handlers.put!(args, context)),` */
-function emitRow(procedure: ProcedureModel, context: EmitContext): Printable {
+function emitRow(version: VersionModel, procedure: ProcedureModel, context: EmitContext): Printable {
   const { constant, method, parameters } = context.names.procedure(procedure);
   const [only, ...others] = parameters;
   const parameter = only === undefined ? "_args" : "args";
   const values = others.length > 0 ? parameters.map((name) => `args.${name}`) : parameters.map(() => "args");
   const isForAll = isPing(procedure);
-  const result = call(`handlers.${method}${isForAll ? "?." : "!"}`, [...values, "context"]);
+  const owner = isInherited(method) ? `(handlers as ${context.names.version(version).handlers})` : "handlers";
+  const result = call(`${owner}.${method}${isForAll ? "?." : "!"}`, [...values, "context"]);
   const handler = [`(${parameter}, context) =>`, indent(line, result), whenBroken(","), softLine];
   const needed = isForAll ? "undefined" : JSON.stringify(method);
   return group(`${ROW}(${constant}, ${needed}, `, handler, ")");

@@ -1,8 +1,8 @@
 import type { FieldModel, StructModel } from "../resolve/model.ts";
-import { tailLink } from "../resolve/recursion.ts";
+import { type LinkedList, linkedList } from "../resolve/recursion.ts";
 import { type CodecBodies, codec, codecConstant } from "./emit-codec.ts";
 import type { EmitContext } from "./emit-context.ts";
-import { decodeFields, fieldLabel } from "./emit-decode.ts";
+import { decodeFields, decodeObject, fieldLabel, property } from "./emit-decode.ts";
 import { docComment } from "./emit-doc.ts";
 import { encodeStatements } from "./emit-encode.ts";
 import { typeText } from "./emit-type.ts";
@@ -14,8 +14,9 @@ export function emitStruct(type: StructModel, context: EmitContext): Printable[]
   const members = type.fields.map((field) => member(field, context));
   const doc = docComment(type.doc.length === 0 ? [`struct ${type.name}`] : type.doc);
   const definition = [doc, `export interface ${context.names.type(type)} `, block(members)];
-  const link = tailLink(type);
-  if (link !== undefined) return [definition, ...listCodec(type, link, context)];
+  const list = linkedList(type);
+  if (list?.after.length === 0) return [definition, ...listCodec(type, list.link, context)];
+  if (list !== undefined) return [definition, ...twoPassListCodec(type, list, context)];
   const encode = encodeFields(type, type.fields, "value", context);
   const decode = decodeFields(type.name, type.fields, context);
   return [definition, ...codec(type, { encode, decode, isEmpty: type.fields.length === 0 }, context)];
@@ -82,4 +83,49 @@ function listDecoder(type: StructModel, next: string, label: string, context: Em
   ];
   if (!context.recursion.isRecursive(type)) return [...loop, "return head;"];
   return [`reader.enter(${JSON.stringify(type.name)});`, ...loop, "reader.leave();", "return head;"];
+}
+
+/** The codec of a linked list with fields after the link: one loop goes down the list, and one comes back. */
+function twoPassListCodec(
+  type: StructModel,
+  { before, link, after }: LinkedList,
+  context: EmitContext,
+): Printable[] {
+  const { names } = context;
+  const name = names.type(type);
+  const next = names.field(link);
+  const label = fieldLabel(type.name, link);
+  const encode = [
+    `const items: ${name}[] = [];`,
+    [
+      `for (let link: ${name} | null = value; link !== null; link = link.${next}) `,
+      block([
+        ...encodeFields(type, before, "link", context),
+        `writer.bool(link.${next} !== null, ${label});`,
+        "items.push(link);",
+      ]),
+    ],
+    ["for (const link of items.reverse()) ", block(encodeFields(type, after, "link", context))],
+  ];
+
+  const members = before.map((field) => `${names.field(field)}: ${typeText(field.type, context)};`);
+  const start = decodeObject(type.name, before, context);
+  const copied = before.map((field) => `${names.field(field)}: item.${names.field(field)}`);
+  const backward =
+    before.length === 0
+      ? "for (let left = items.length; left > 0; left--) "
+      : "for (const item of items.reverse()) ";
+  const node = decodeObject(type.name, after, context, { ahead: [...copied, property(next, "next")] });
+  const decode = [
+    ["const items: ", members.length === 0 ? "object" : block(members), "[] = [];"],
+    [
+      "do ",
+      block([...start.statements, ["items.push(", start.value, ");"]]),
+      ` while (reader.bool(${label}));`,
+    ],
+    `let next: ${name} | null = null;`,
+    [backward, block([...node.statements, ["next = ", node.value, ";"]])],
+    "return next!;",
+  ];
+  return codec(type, { encode, decode }, context);
 }

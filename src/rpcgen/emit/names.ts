@@ -166,6 +166,11 @@ export class Names {
     return this.procedures.get(procedure)!;
   }
 
+  /** Refers to a global type whose name the `.x` file is free to use for a type of its own. */
+  globalType(name: "Omit" | "Partial"): string {
+    return this.module.has(name) ? `globalThis.${name}` : name;
+  }
+
   private used(name: string, as: "type" | "value"): string {
     this.imports.use(name, as);
     return name;

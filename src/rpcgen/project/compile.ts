@@ -73,11 +73,16 @@ function emit({ model, source }: Unit, options: CompileOptions, names: Map<Model
 }
 
 /**
- * What files mean that may use each other's names, without any code.
- * @throws RpcgenError of the first that has errors
+ * Resolves files that may use each other's names, without generating code. If the given files are not enough,
+ * the `.x` files of the headers that they include are read too.
+ *
+ * @throws RpcgenError for the first file that has errors
  */
 export function resolveModules(sources: readonly Source[], options: CompileOptions): Model[] {
-  return new Project(sources, options).analyze().map((unit) => {
+  const given = new Project(sources, options).analyze();
+  const isComplete = given.every((unit) => errorOf(unit) === undefined);
+  const units = isComplete ? given : new Project(sources, options, true).analyze();
+  return units.map((unit) => {
     const error = errorOf(unit);
     if (error !== undefined) throw error;
     return unit.model;

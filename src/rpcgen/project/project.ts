@@ -16,6 +16,7 @@ const HEADER = /["<]([^">]+)\.h[">]/;
  */
 export class Project implements UnitHost {
   private readonly options: CompileOptions;
+  private readonly followsHeaders: boolean;
   private readonly importMap: ImportMap;
   /** The files that are compiled, by path. */
   private readonly sources: ReadonlyMap<string, Source>;
@@ -27,7 +28,9 @@ export class Project implements UnitHost {
   /** Files that the options name and that are not there, with where they were looked for. */
   private readonly missing = new Map<string, readonly string[]>();
 
-  constructor(sources: readonly Source[], options: CompileOptions) {
+  /** @param followsHeaders  whether to use the `.x` file of an included header even if it has no module */
+  constructor(sources: readonly Source[], options: CompileOptions, followsHeaders: boolean = false) {
+    this.followsHeaders = followsHeaders;
     this.options = options;
     this.importMap = new ImportMap(options.imports ?? {});
     this.sources = new Map(sources.map((source) => [source.name, source]));
@@ -113,8 +116,9 @@ export class Project implements UnitHost {
     const [first, second] = ownersOf([name], this.others(user)).map(({ unit }) => unit);
     const span = first?.names.get(name)?.span;
     if (first === undefined || second === undefined || span === undefined) return undefined;
-    const [one, other] = [lastName(first.source.name), lastName(second.source.name)];
-    return { message: `it is here and in ${other}: --import ${one}=MODULE says which is meant`, span };
+    const one = lastName(first.source.name);
+    const other = lastName(second.source.name);
+    return { message: `it is defined here and in ${other}: choose one with --import ${one}=MODULE`, span };
   }
 
   importFor(keys: readonly string[], user: Unit): string | undefined {
@@ -230,7 +234,8 @@ export class Project implements UnitHost {
 
   /** Files that are compiled together are written beside each other. */
   private specifierOf({ name }: Source): string | undefined {
-    return this.importMap.moduleOf(name) ?? (this.sources.has(name) ? moduleBeside(name) : undefined);
+    const isUsable = this.followsHeaders || this.sources.has(name);
+    return this.importMap.moduleOf(name) ?? (isUsable ? moduleBeside(name) : undefined);
   }
 }
 

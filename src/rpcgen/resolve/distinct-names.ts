@@ -30,7 +30,7 @@ export class NameSpace {
     return new NameSpace([], this);
   }
 
-  private has(name: string): boolean {
+  has(name: string): boolean {
     return this.taken.has(name) || this.outer?.has(name) === true;
   }
 }

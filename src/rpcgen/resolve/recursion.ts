@@ -31,14 +31,33 @@ export class Recursion {
 }
 
 /**
- * The last field of a struct that is a linked list through it, `struct node { …; node *next; }`. Such a list
- * is decoded and encoded in a loop, so that its length costs no stack.
+ * The fields of a linked list's node, `struct node { …; node *next; …; }`. XDR encodes the `before` fields
+ * from the first node to the last, and then the `after` fields from the last node back to the first.
  */
+export interface LinkedList {
+  readonly before: readonly FieldModel[];
+  readonly link: FieldModel;
+  readonly after: readonly FieldModel[];
+}
+
+/**
+ * Splits a struct at its last pointer to its own type, or returns undefined if it has none. Generated code
+ * follows this pointer in a loop, so that the length of a list costs no stack.
+ */
+export function linkedList(struct: StructModel): LinkedList | undefined {
+  const { fields } = struct;
+  const index = fields.findLastIndex((field) => {
+    const type = withoutTypedefs(field.type);
+    return type.kind === "optional" && withoutTypedefs(type.element) === struct;
+  });
+  if (index === -1) return undefined;
+  return { before: fields.slice(0, index), link: fields[index]!, after: fields.slice(index + 1) };
+}
+
+/** Returns the link of a linked list if it is the struct's last field. */
 export function tailLink(struct: StructModel): FieldModel | undefined {
-  const last = struct.fields.at(-1);
-  if (last === undefined) return undefined;
-  const type = withoutTypedefs(last.type);
-  return type.kind === "optional" && withoutTypedefs(type.element) === struct ? last : undefined;
+  const list = linkedList(struct);
+  return list?.after.length === 0 ? list.link : undefined;
 }
 
 /** Whether an optional's value needs a box, because null would be one of the values inside as well. */
@@ -62,8 +81,8 @@ function fieldTypes(type: NamedType): Type[] {
     case "typedef":
       return [type.target];
     case "struct": {
-      const tail = tailLink(type);
-      return type.fields.filter((field) => field !== tail).map((field) => field.type);
+      const link = linkedList(type)?.link;
+      return type.fields.filter((field) => field !== link).map((field) => field.type);
     }
     case "union": {
       const fields = [...type.arms.map((arm) => arm.field), type.otherwise?.field];

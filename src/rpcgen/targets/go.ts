@@ -16,7 +16,7 @@ import {
   type UnionModel,
   withoutTypedefs,
 } from "../resolve/model.ts";
-import { tailLink } from "../resolve/recursion.ts";
+import { linkedList } from "../resolve/recursion.ts";
 import type { Doc } from "../syntax/ast.ts";
 import { armsOf, type Method, type Spelling, Standalone, typeName } from "./standalone.ts";
 
@@ -176,21 +176,34 @@ class GoEmitter {
 
   private struct(type: StructModel): string[] {
     const { module } = this;
-    const link = tailLink(type);
-    const each = (verb: "read" | "write", value: string): string[] =>
-      type.fields
-        .filter((field) => field !== link)
-        .map((field) =>
-          this[verb](field.type, `${value}.${module.name(field)}`, `${type.name}.${field.name}`),
-        );
+    const name = module.name(type);
+    const each = (verb: "read" | "write", fields: readonly FieldModel[], value: string): string[] =>
+      fields.map((field) =>
+        this[verb](field.type, `${value}.${module.name(field)}`, `${type.name}.${field.name}`),
+      );
     const rows = type.fields.map((field): Row => [field.doc, module.name(field), this.type(field.type)]);
-    const declared = block(`type ${module.name(type)} struct`, aligned(rows));
-    if (link === undefined) return [...declared, ...this.codec(type, each("read", "v"), each("write", "v"))];
-    const next = `link.${module.name(link)}`;
-    const loop = `for link := &v; link != nil; link = ${next}`;
-    const read = [...each("read", "link"), ...block("if r.Bool()", [`${next} = new(${module.name(type)})`])];
-    const write = [...each("write", "link"), `w.Bool(${next} != nil)`];
-    return [...declared, ...this.codec(type, block(loop, read), block(loop, write))];
+    const declared = block(`type ${name} struct`, aligned(rows));
+    const list = linkedList(type);
+    if (list === undefined)
+      return [
+        ...declared,
+        ...this.codec(type, each("read", type.fields, "v"), each("write", type.fields, "v")),
+      ];
+
+    const next = `link.${module.name(list.link)}`;
+    const loops = (verb: "read" | "write", linkSteps: readonly string[]): string[] => {
+      const forward = `for link := &v; link != nil; link = ${next}`;
+      const steps = [...each(verb, list.before, "link"), ...linkSteps];
+      if (list.after.length === 0) return block(forward, steps);
+      return [
+        `var nodes []*${name}`,
+        ...block(forward, [...steps, "nodes = append(nodes, link)"]),
+        ...block("for n := len(nodes) - 1; n >= 0; n--", each(verb, list.after, "nodes[n]")),
+      ];
+    };
+    const read = loops("read", block("if r.Bool()", [`${next} = new(${name})`]));
+    const write = loops("write", [`w.Bool(${next} != nil)`]);
+    return [...declared, ...this.codec(type, read, write)];
   }
 
   /** One struct with a field for each arm; those that are not chosen are zero. */

@@ -14,7 +14,7 @@ import {
   type UnionModel,
   withoutTypedefs,
 } from "../resolve/model.ts";
-import { isBoxed, tailLink } from "../resolve/recursion.ts";
+import { isBoxed, type LinkedList, linkedList } from "../resolve/recursion.ts";
 import type { Doc } from "../syntax/ast.ts";
 import { armsOf, type Method, type Spelling, Standalone, snakeCase, typeName } from "./standalone.ts";
 
@@ -169,7 +169,8 @@ class PythonEmitter {
   private struct(type: StructModel): string[] {
     const { module } = this;
     const name = module.name(type);
-    const link = tailLink(type);
+    const list = linkedList(type);
+    const link = list?.link;
     const fields = type.fields.filter((field) => field !== link);
     const reads = fields.map((field) => this.read(field.type, `${type.name}.${field.name}`));
     const writes = (value: string): string[] =>
@@ -181,6 +182,7 @@ class PythonEmitter {
         `${module.name(field)}: ${this.type(field.type)}`,
       ]),
     );
+    if (list !== undefined && list.after.length > 0) return [...declared, ...this.twoPassList(type, list)];
     if (link === undefined)
       return [...declared, ...this.codec(type, call(`return ${name}`, reads), writes("v"))];
     const next = `link.${module.name(link)}`;
@@ -192,6 +194,37 @@ class PythonEmitter {
     const steps = [...writes("link"), `w.boolean(${next} is not None)`, `link = ${next}`];
     const write = [`link: ${name} | None = v`, ...suite("while link is not None", steps)];
     return [...declared, ...this.codec(type, read, write)];
+  }
+
+  /** The codec of a linked list with fields after the link: one loop goes down the list, and one comes back. */
+  private twoPassList(type: StructModel, { before, link, after }: LinkedList): string[] {
+    const name = this.module.name(type);
+    const next = `link.${this.module.name(link)}`;
+    const reads = (fields: readonly FieldModel[]): string[] =>
+      fields.map((field) => this.read(field.type, `${type.name}.${field.name}`));
+    const writes = (fields: readonly FieldModel[]): string[] =>
+      fields.flatMap((field) => this.writeField(type, field, "link"));
+    const tuple = `(${reads(before).join(", ")}${before.length === 1 ? "," : ""})`;
+    const read = [
+      `_nodes = [${tuple}]`,
+      ...suite("while r.boolean()", [`_nodes.append(${tuple})`]),
+      ...call(`head = ${name}`, ["*_nodes.pop()", "None", ...reads(after)]),
+      ...suite("while _nodes", call(`head = ${name}`, ["*_nodes.pop()", "head", ...reads(after)])),
+      "return head",
+    ];
+    const steps = [
+      ...writes(before),
+      `w.boolean(${next} is not None)`,
+      "_nodes.append(link)",
+      `link = ${next}`,
+    ];
+    const write = [
+      "_nodes = []",
+      `link: ${name} | None = v`,
+      ...suite("while link is not None", steps),
+      ...suite("while _nodes", ["link = _nodes.pop()", ...writes(after)]),
+    ];
+    return this.codec(type, read, write);
   }
 
   /** One class with a field for each arm; those that are not chosen are None. */
