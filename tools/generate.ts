@@ -40,6 +40,7 @@ const CONTRACTS: Contracts = new Map<string, string | string[]>([
   ["idl/gateway.x", "src/kv/gen/gateway.ts"],
   ["idl/etcd.proto", "src/kv/gen/etcd.ts"],
   ["bench/peers/libtirpc-echo/echo.x", "bench/gen/echo.ts"],
+  ["examples/porting/tally.x", "examples/porting/tally.ts"],
   ["examples/calculator/calc.x", "examples/calculator/calc.ts"],
   ["examples/mount/mount.x", "examples/mount/mount.ts"],
   ["test/support/gauntlet/gauntlet.x", "test/support/gauntlet/gen/gauntlet.ts"],

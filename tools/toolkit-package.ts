@@ -28,12 +28,14 @@ const PROGRAMS: readonly string[] = ["rpcgen-ts", "rpcbind-ts", "rpcinfo-ts", "r
 const COPIED: readonly string[] = [
   "LICENSE",
   "docs/nfs.md",
+  "docs/porting.md",
   "docs/toolkit.md",
   "docs/wire.md",
   "examples/README.md",
   "examples/calculator",
   "examples/list-programs.ts",
   "examples/mount",
+  "examples/porting",
   "examples/tracing.ts",
   "examples/nfs-memory.ts",
   "idl/mount.x",
@@ -141,11 +143,12 @@ export function packToolkit(destination: string): string {
       text.replace(/## With the store\n[\s\S]*?(?=## )/, ""),
     );
     edit(join(directory, "docs/nfs.md"), (text) => text.replace(/## Mounting the store\n[\s\S]*/, ""));
+    edit(join(directory, "docs/porting.md"), (text) => text.replaceAll("](toolkit.md", "](../README.md"));
     const manual = readFileSync(join(directory, "docs/toolkit.md"), "utf8");
     const readme = manual
       .replace(/## The toolkit without the store\n[\s\S]*?(?=## )/, "")
       .replace("npm ci && npm pack`", "npm ci && npm run pack:toolkit`")
-      .replace(/\]\((wire|nfs)\.md\)/g, "](docs/$1.md)")
+      .replace(/\]\((wire|nfs|porting)\.md\)/g, "](docs/$1.md)")
       .replaceAll("](../", "](");
     writeFileSync(join(directory, "README.md"), readme);
     rmSync(join(directory, "docs/toolkit.md"));

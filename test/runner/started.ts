@@ -46,6 +46,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/e2e/rpcbind-ts.test.ts": [RPCBIND],
   "test/e2e/server-flags.test.ts": [KV_SERVER],
   "test/e2e/watch.test.ts": [KV_SERVER, KV_CLIENT],
+  "test/interop/porting.test.ts": ["examples/porting/client.ts", "examples/porting/server.ts"],
   "test/interop/xdr-bytes.test.ts": ["src/xdr/index.ts"],
   "test/kv/client/manual.test.ts": ["src/kv/index.ts"],
   "test/kv/etcd/gateway.test.ts": [KV_CLIENT],
