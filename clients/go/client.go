@@ -5,8 +5,8 @@
 //	revision, err := client.Put(ctx, "mykey", []byte("Hello World"))
 //	pair, err := client.Get(ctx, "mykey")
 //
-// A call goes from server to server until one answers, its context ends, or Config.Timeout is over.
-// A write that arrives twice is applied once, so there is no need to retry.
+// A call tries the servers in turn until one responds, its context is canceled, or Config.Timeout expires.
+// The client retries automatically, and a write is applied only once even if it is resent.
 package kv
 
 import (

@@ -8,33 +8,33 @@ import (
 	wire "sundial.example/kv/gen/kv"
 )
 
-// Code says why a call has failed, for errors.Is. It is the same in the clients of all languages.
-// A call that fails has written nothing, unless its error is ErrUncertain.
+// Code identifies why a call failed; test for it with errors.Is. The clients for all languages use the same codes. A
+// failed call has written nothing, unless its error is ErrUncertain.
 type Code string
 
 func (c Code) Error() string { return string(c) }
 
 const (
 	ErrNotFound       Code = "NOT_FOUND"
-	ErrConflict       Code = "CONFLICT"    // a condition does not hold (see ConflictError), or a lock is taken
-	ErrUnavailable    Code = "UNAVAILABLE" // no server answered in time, or none has a majority
-	ErrUncertain      Code = "UNCERTAIN"   // the write was sent and no answer came
+	ErrConflict       Code = "CONFLICT"    // a condition failed (see ConflictError), or a lock is held
+	ErrUnavailable    Code = "UNAVAILABLE" // no server responded in time, or there is no quorum
+	ErrUncertain      Code = "UNCERTAIN"   // the write may or may not have been applied
 	ErrDenied         Code = "DENIED"
 	ErrClosed         Code = "CLOSED"
-	ErrLost           Code = "GONE" // a lock or a lease can no longer be relied on
+	ErrLost           Code = "GONE" // a lock or a lease may have expired
 	ErrInvalid        Code = "INVALID"
 	ErrTooLarge       Code = "TOO_LARGE"
 	ErrNoSpace        Code = "NO_SPACE"
 	ErrCompacted      Code = "COMPACTED"
 	ErrFutureRevision Code = "FUTURE_REVISION"
-	ErrOtherCluster   Code = "OTHER_CLUSTER" // such as one that was restored from a backup; make a new client
+	ErrOtherCluster   Code = "OTHER_CLUSTER" // the cluster id changed, as after a restore; create a new client
 )
 
-// ConflictError is the ErrConflict of a write.
+// ConflictError describes the failed condition of a write. It matches ErrConflict.
 type ConflictError struct {
-	// ModRevision is that of the key now, for a put or delete; 0: there is no such key.
+	// ModRevision is the key's current ModRevision, or 0 if the key does not exist. It is set for a put or delete.
 	ModRevision uint64
-	// Failed has the index of the first check that does not hold, for each branch of a transaction.
+	// Failed holds the index of the first failed check in each branch of a transaction.
 	Failed []uint32
 }
 

@@ -48,17 +48,19 @@ func (c *Client) keep(what string, since, ttl time.Duration, renew renewal, give
 	return k
 }
 
-// Context ends before anybody else can have the lock or lease, with ErrLost as its cause; and with Release.
+// Context returns a context that is canceled, with ErrLost as its cause, before the lock or lease can expire on the
+// servers. Release also cancels it.
 func (k *kept) Context() context.Context { return k.ctx }
 
-// Err is nil only while nobody else can have the lock or lease, and ErrLost from then on.
-// It asks the clock, so it is right even at the first moment after a pause of the process.
+// Err returns nil while the lock or lease is certain to be held, and ErrLost afterwards. It reads the clock, so it is
+// correct even immediately after the process resumes from a pause.
 func (k *kept) Err() error {
 	k.left()
 	return context.Cause(k.ctx)
 }
 
-// Release gives up the lock or lease, even if ctx has ended. If that fails, it ends with its time.
+// Release releases the lock or revokes the lease, even if ctx is already canceled. If the request fails, the lock or
+// lease expires after its TTL.
 func (k *kept) Release(ctx context.Context) error {
 	k.lose("it was released")
 	ctx, cancel := withLastWord(ctx)
@@ -117,14 +119,14 @@ func withLastWord(ctx context.Context) (context.Context, func()) {
 	}
 }
 
-// Lease is for keys that go away with their owner: they are deleted when it ends.
+// Lease ties keys to the lifetime of their owner. The keys are deleted when the lease expires or is released.
 type Lease struct {
 	*kept
 	ID [8]byte
 }
 
-// Lease makes a lease and renews it until it is released; ctx is only for making it.
-// It ends when its owner is silent for ttl: 2 seconds to 30 days.
+// Lease creates a lease and renews it automatically until it is released. The context applies only to the creation.
+// The lease expires if it is not renewed for ttl, which must be between 2 seconds and 30 days.
 func (c *Client) Lease(ctx context.Context, ttl time.Duration) (*Lease, error) {
 	since := now()
 	id, err := c.grant(ctx, ttl, false)

@@ -7,10 +7,10 @@ import (
 	wire "sundial.example/kv/gen/kv"
 )
 
-// Span is the keys with Start <= key < End, in the order of their bytes. An empty bound is none.
+// Span is a key range: the keys with Start <= key < End in byte order. An empty bound means no limit on that side.
 type Span struct{ Start, End string }
 
-// Prefix is the keys that begin so.
+// Prefix returns the range of all keys with this prefix.
 func Prefix(prefix string) Span {
 	end := []byte(prefix)
 	for len(end) > 0 && end[len(end)-1] == 0xff {
@@ -22,7 +22,7 @@ func Prefix(prefix string) Span {
 	return Span{prefix, string(end)}
 }
 
-// Key is one key.
+// Key returns the range that contains only this key.
 func Key(key string) Span {
 	if len(key) >= wire.KV_KEY_MAX {
 		return Prefix(key)
@@ -30,26 +30,27 @@ func Key(key string) Span {
 	return Span{key, key + "\x00"}
 }
 
-// ReadOption changes what a read sees. Without any, that is all that was acknowledged before it.
+// ReadOption configures a read. By default, reads are linearizable: they reflect every write that completed before
+// the call.
 type ReadOption func(*wire.KvListArgs)
 
-// AtRevision reads the store as it was then.
+// AtRevision reads the store as it was at this revision.
 func AtRevision(revision uint64) ReadOption {
 	return func(args *wire.KvListArgs) { args.Revision = revision }
 }
 
-// Serializable reads what the server that answers has, which works without a majority.
+// Serializable reads one server's own data. It works without a quorum, but the result may be stale.
 func Serializable() ReadOption {
 	return func(args *wire.KvListArgs) { args.Consistency = wire.KV_SERIALIZABLE }
 }
 
-// Reverse begins with the last key.
+// Reverse returns keys in descending order.
 func Reverse() ReadOption { return func(args *wire.KvListArgs) { args.Backwards = true } }
 
-// Limit ends after so many keys; 0: no limit.
+// Limit sets the maximum number of keys. Zero means no limit.
 func Limit(keys uint32) ReadOption { return func(args *wire.KvListArgs) { args.Limit = keys } }
 
-// Levels makes Keys list by level, as ls shows files.
+// Levels makes Keys group keys by their prefix up to the separator, as ls shows directories.
 func Levels(separator byte) ReadOption {
 	return func(args *wire.KvListArgs) { args.What, args.Separator = wire.KV_LIST_LEVELS, uint32(separator) }
 }
@@ -57,23 +58,24 @@ func Levels(separator byte) ReadOption {
 // Page has up to 1000 Pairs, and the Revision that was read.
 type Page = wire.KvListOk
 
-// Pages reads a span, all at one revision. Like each sequence of this package, it ends with its first error.
+// Pages reads a key range page by page, all at one revision. Like every iterator in this package, it stops after its
+// first error.
 func (c *Client) Pages(ctx context.Context, span Span, options ...ReadOption) iter.Seq2[Page, error] {
 	return c.pages(ctx, listArgs(span, wire.KV_LIST_PAIRS, options), false)
 }
 
-// Scan is the pairs of Pages, one by one.
+// Scan is like Pages, but yields the pairs one by one.
 func (c *Client) Scan(ctx context.Context, span Span, options ...ReadOption) iter.Seq2[Pair, error] {
 	return flatten(c.Pages(ctx, span, options...), func(page Page) []Pair { return page.Pairs })
 }
 
-// Keys is Scan without values.
+// Keys is like Scan, but does not read values.
 func (c *Client) Keys(ctx context.Context, span Span, options ...ReadOption) iter.Seq2[[]byte, error] {
 	pages := c.pages(ctx, listArgs(span, wire.KV_LIST_KEYS, options), false)
 	return flatten(pages, func(page Page) [][]byte { return page.Keys })
 }
 
-// Count says how many keys a span has.
+// Count returns the number of keys in a range.
 func (c *Client) Count(ctx context.Context, span Span, options ...ReadOption) (count uint64, _ error) {
 	for page, err := range c.pages(ctx, listArgs(span, wire.KV_LIST_COUNT, options), false) {
 		if err != nil {

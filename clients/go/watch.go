@@ -19,37 +19,38 @@ const watchWait = 2 * time.Second
 // Cluster, revision, and how many pairs of its state or of its changes were seen, unless all were.
 var positionText = regexp.MustCompile(`^([0-9a-f]{1,14}):(\d{1,16})(?::([sc])(\d{1,9}))?$`)
 
-// WatchOptions say where a watch begins. Default: when the loop over it does.
+// WatchOptions sets where a watch starts. By default, it reports the changes made after iteration begins.
 type WatchOptions struct {
-	// From is the first revision.
+	// From is the first revision to report.
 	From uint64
-	// After is a Position of an earlier watch of the same span.
+	// After resumes after a Position from an earlier watch of the same range.
 	After string
-	// WithState begins with the current pairs, unless there is an After.
+	// WithState yields the current pairs first. It is ignored if After is set.
 	WithState bool
 }
 
-// Kind is that of a Change or a Batch.
+// Kind is the type of a Change or a Batch.
 type Kind string
 
 const (
-	KindState    Kind = "state" // pairs that were there at the start
+	KindState    Kind = "state" // pairs that existed when the watch started
 	KindPut      Kind = "put"
-	KindDelete   Kind = "delete"   // it has only a Key and a ModRevision
-	KindReady    Kind = "ready"    // once: the state is complete, and no later change is missed
-	KindChanges  Kind = "changes"  // all that one revision has changed
-	KindProgress Kind = "progress" // every few seconds: nothing has changed up to here
+	KindDelete   Kind = "delete"   // a deletion, which has only a Key and a ModRevision
+	KindReady    Kind = "ready"    // sent once: the initial state is complete and the watch is established
+	KindChanges  Kind = "changes"  // all watched changes of one revision
+	KindProgress Kind = "progress" // sent every few seconds: no watched key changed up to this revision
 )
 
-// Change is of KindState, KindPut or KindDelete.
+// Change is a change of one key, or a pair of the initial state. Its Kind is KindState, KindPut or KindDelete.
 type Change struct {
 	Pair
 	Kind Kind
-	// Position is to be kept once the change is dealt with, for WatchOptions.After.
+	// Position is the point after this change. Save it once the change is processed, and pass it as
+	// WatchOptions.After to resume.
 	Position string
 }
 
-// Batch is of KindState, KindReady, KindChanges or KindProgress.
+// Batch is a group of changes. Its Kind is KindState, KindReady, KindChanges or KindProgress.
 type Batch struct {
 	Kind     Kind
 	Revision uint64
@@ -57,12 +58,13 @@ type Batch struct {
 	Position string
 }
 
-// Watch is the changes of WatchBatches, one by one.
+// Watch is like WatchBatches, but yields the changes one by one.
 func (c *Client) Watch(ctx context.Context, span Span, options WatchOptions) iter.Seq2[Change, error] {
 	return flatten(c.WatchBatches(ctx, span, options), func(batch Batch) []Change { return batch.Changes })
 }
 
-// WatchBatches is each change once and in order, a revision at a time, through outages of any length.
+// WatchBatches yields each change exactly once and in order, in one batch per revision. It keeps retrying during
+// outages.
 func (c *Client) WatchBatches(ctx context.Context, span Span, options WatchOptions) iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
 		w := watch{client: c, span: span, yield: yield}

@@ -9,21 +9,24 @@ import { type NfsServer, type NfsServerOptions, serveNfs } from "./server.ts";
 import { ignoring } from "./status.ts";
 
 export interface NfsMountOptions extends Pick<NfsServerOptions, "onError"> {
-  /** Default: one from 20000 to 29999 that follows from the directory's path, or else a free one. */
+  /**
+   * The TCP port. By default, a port from 20000 to 29999 is derived from the directory's path, with any free
+   * port as the fallback.
+   */
   readonly port?: number | undefined;
 }
 
 export interface NfsMount {
-  /** Absolute, and without links. */
+  /** The absolute path of the mount point, with symbolic links resolved. */
   readonly directory: string;
   readonly port: number;
-  /** What mounts the directory, for a shell of root. */
+  /** The shell command that root can run to mount the directory. */
   readonly command: string;
-  /** What `mount` said if it failed. The file system is served all the same, so that root can run `command`. */
+  /** The error message of `mount`, if it failed. The server keeps running, so that root can run `command`. */
   readonly failure: string | undefined;
   /**
-   * Unmounts, and ends the server.
-   * @returns if the directory is still mounted, what unmounts it, for a shell of root
+   * Unmounts the directory and stops the server.
+   * @returns the shell command that root can run to unmount the directory, if it is still mounted
    */
   close(): Promise<string | undefined>;
 }

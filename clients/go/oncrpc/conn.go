@@ -18,8 +18,8 @@ import (
 	"sundial.example/kv/xdr"
 )
 
-// Conn is one connection. Goroutines may share it, and their calls do not wait for each other.
-// Once it has ended, all calls fail with ErrConnectionLost.
+// Conn is a connection to one server. It is safe for concurrent use, and calls do not wait for each other. After the
+// connection closes, all calls fail with ErrConnectionLost.
 type Conn struct {
 	socket      net.Conn
 	credential  []byte
@@ -46,7 +46,7 @@ func newConn(socket net.Conn, credential []byte, recordLimit int) *Conn {
 	return c
 }
 
-// Close ends the connection and its calls.
+// Close closes the connection. Pending calls fail.
 func (c *Conn) Close() error {
 	c.end(net.ErrClosed)
 	return nil
@@ -55,8 +55,8 @@ func (c *Conn) Close() error {
 // IsOpen reports whether neither side has closed the connection, as far as is known.
 func (c *Conn) IsOpen() bool { return c.ended.Err() == nil }
 
-// Call calls a procedure, once. Its error is an *Error, or one of the package xdr for arguments that do not fit
-// their types.
+// Call calls a procedure without retrying. It returns an *Error, or an error from package xdr if the arguments cannot
+// be encoded.
 func Call[T any](
 	ctx context.Context, c *Conn, prog, vers, proc uint32, write func(*xdr.Writer), read func(*xdr.Reader) T,
 ) (result T, err error) {

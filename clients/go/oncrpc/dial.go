@@ -23,17 +23,17 @@ var (
 	portAtEnd   = regexp.MustCompile(`\.\d+\.\d+$`)
 )
 
-// Options are those of a connection. The zero value is plain text without a credential.
+// Options configures a connection. The zero value means no encryption and no credential.
 type Options struct {
-	// TLS requires RPC-with-TLS (RFC 9289). Its ServerName is the host, unless it has one.
+	// TLS, if set, requires RPC-with-TLS (RFC 9289). Its ServerName defaults to the host.
 	TLS        *tls.Config
 	Credential *AuthSys
-	// RecordLimit bounds the bytes of a call and of a reply. Default: 4 MiB.
+	// RecordLimit is the maximum size of a call or a reply in bytes. The default is 4 MiB.
 	RecordLimit int
 }
 
-// Dial connects to "host:port", to "unix:PATH", or to the port that rpcbind on "host" has for the program.
-// The context bounds connecting, not the connection.
+// Dial connects to "host:port" or "unix:PATH". Given only "host", it looks up the program's port with that host's
+// rpcbind. The context applies only to connecting.
 func Dial(ctx context.Context, address string, prog, vers uint32, options Options) (*Conn, error) {
 	credential, err := xdr.Marshal(writeCredential, options.Credential)
 	if err != nil {
@@ -63,7 +63,7 @@ func Dial(ctx context.Context, address string, prog, vers uint32, options Option
 	return newConn(socket, credential, cmp.Or(options.RecordLimit, 4<<20)), nil
 }
 
-// SplitAddress returns the host of an address that Dial takes, and its port if it has one.
+// SplitAddress splits an address for Dial into host and port. The port is empty if the address has none.
 func SplitAddress(address string) (host, port string, err error) {
 	if strings.HasPrefix(address, "unix:") {
 		return "localhost", "", nil

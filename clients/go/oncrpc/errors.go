@@ -5,7 +5,7 @@ import (
 	"net"
 )
 
-// Code says why a call or a connection has failed, for errors.Is.
+// Code identifies why a call or a connection failed; test for it with errors.Is.
 type Code string
 
 func (c Code) Error() string { return string(c) }
@@ -15,11 +15,11 @@ const (
 	ErrNotRegistered  Code = "NOT_REGISTERED"
 	ErrTLSFailed      Code = "TLS_FAILED"
 	ErrConnectionLost Code = "CONNECTION_LOST"
-	ErrCanceled       Code = "CANCELED" // the context has ended, whose error is wrapped too
+	ErrCanceled       Code = "CANCELED" // the context is done; its error is also wrapped
 	ErrBadReply       Code = "BAD_REPLY"
 	ErrTooLarge       Code = "TOO_LARGE"
 
-	// What a server says, in the words of RFC 5531 §9.
+	// Errors that a server returns, named as in RFC 5531 §9.
 
 	ErrProgUnavail  Code = "PROG_UNAVAIL"
 	ErrProgMismatch Code = "PROG_MISMATCH"
@@ -35,7 +35,7 @@ const (
 // Error is the failure of a call or a connection.
 type Error struct {
 	Code Code
-	// MayHaveRun is false if the procedure was certainly not carried out.
+	// MayHaveRun is false if it is certain that the server did not execute the procedure.
 	MayHaveRun bool
 	// Err is the cause, or nil.
 	Err error

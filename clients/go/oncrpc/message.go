@@ -33,7 +33,7 @@ type AuthSys struct {
 	GIDs     []uint32
 }
 
-// AuthSysOfProcess says who this process is.
+// AuthSysOfProcess returns an AUTH_SYS credential with the identity of this process.
 func AuthSysOfProcess() *AuthSys {
 	auth := &AuthSys{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
 	// A system that does not tell these has none.

@@ -14,8 +14,8 @@ const (
 
 var zeros [8]byte
 
-// Reader reads bytes that may be wrong or hostile: each length is checked before anything is allocated.
-// After an error it returns zero values.
+// Reader decodes untrusted input. It checks each length before allocating memory. After an error, it returns zero
+// values.
 type Reader struct {
 	checks
 	rest          []byte
@@ -25,7 +25,7 @@ type Reader struct {
 
 func NewReader(data []byte) *Reader { return &Reader{rest: data} }
 
-// Has reports whether so many bytes are left, and fails if not.
+// Has reports whether count bytes remain, and records an error if not.
 func (r *Reader) Has(count uint64, field string) bool {
 	if count > uint64(len(r.rest)) {
 		r.fail(ErrTruncated, "%s: unexpected end of data", field)
@@ -92,7 +92,7 @@ func (r *Reader) Opaque(limit uint32, field string) []byte {
 
 func (r *Reader) Text(limit uint32, field string) string { return string(r.counted(limit, field)) }
 
-// Enter begins a value that may contain itself. If it reports true, Leave must follow.
+// Enter starts reading a recursive type and enforces the depth limit. If it returns true, the caller must call Leave.
 func (r *Reader) Enter() bool {
 	if r.depth++; r.depth > depthLimit {
 		r.fail(ErrTooDeep, "nested deeper than %d", depthLimit)
@@ -102,7 +102,7 @@ func (r *Reader) Enter() bool {
 
 func (r *Reader) Leave() { r.depth-- }
 
-// ReadOptional reads a value of at least size bytes, or none.
+// ReadOptional reads an optional value whose encoding has at least size bytes.
 func ReadOptional[T any](r *Reader, size uint64, read func(*Reader) T, field string) *T {
 	if !r.Bool() || !r.Has(size, field) {
 		return nil
@@ -135,7 +135,7 @@ func ReadFixedArray[T any](r *Reader, length uint32, size uint64, read func(*Rea
 	return items
 }
 
-// ReadLast reads a value that must take all bytes that are left.
+// ReadLast reads a value that must consume all remaining bytes.
 func ReadLast[T any](r *Reader, read func(*Reader) T) (T, error) {
 	value := read(r)
 	if len(r.rest) > 0 {

@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// Writer appends to Data, which means nothing after an error.
+// Writer appends encoded values to Data. After an error, Data is invalid.
 type Writer struct {
 	checks
 	Data []byte
@@ -42,7 +42,7 @@ func (w *Writer) Text(value string, limit uint32, field string) {
 	w.Opaque([]byte(value), limit, field)
 }
 
-// Chosen reports whether the arm of a union that its discriminant selects is there, and fails if not.
+// Chosen reports whether the selected arm of a union is set, and records an error if not.
 func (w *Writer) Chosen(isThere bool, field string) bool {
 	if !isThere {
 		w.fail(ErrBadUnion, "%s is the selected union arm, but is nil", field)
@@ -50,7 +50,7 @@ func (w *Writer) Chosen(isThere bool, field string) bool {
 	return isThere
 }
 
-// Within writes an int that C keeps in a narrower type.
+// Within returns a writer that checks the range of an integer which C stores in a narrower type.
 func Within[T int32 | uint32](low, high T) func(*Writer, T) {
 	return func(w *Writer, value T) {
 		if value < low || value > high {

@@ -11,7 +11,8 @@ import (
 	"strconv"
 )
 
-// Code says what is wrong with bytes or with a value. Each error of this package wraps one, for errors.Is.
+// Code identifies an encoding or decoding error. Every error from this package wraps a Code; test for it with
+// errors.Is.
 type Code string
 
 func (c Code) Error() string { return string(c) }
@@ -29,7 +30,7 @@ const (
 	ErrOutOfRange Code = "XDR_OUT_OF_RANGE"
 )
 
-// Marshal returns the bytes of a value.
+// Marshal returns the XDR encoding of a value.
 func Marshal[T any](write func(*Writer, T), value T) ([]byte, error) {
 	var w Writer
 	write(&w, value)
@@ -39,12 +40,12 @@ func Marshal[T any](write func(*Writer, T), value T) ([]byte, error) {
 	return w.Data, nil
 }
 
-// Unmarshal reads one value, which must take all of data. The value shares no memory with data.
+// Unmarshal decodes one value, which must consume all of data. The value shares no memory with data.
 func Unmarshal[T any](read func(*Reader) T, data []byte) (T, error) {
 	return ReadLast(NewReader(data), read)
 }
 
-// EnumText is the name of a member of an enum, or the number of what has none.
+// EnumText returns the name of an enum member, or its number if it has no name.
 func EnumText(name string, value int32) string {
 	if name == "" {
 		return strconv.Itoa(int(value))
@@ -71,14 +72,14 @@ func (c *checks) bounded(length, limit uint64, field string) bool {
 	return c.err == nil
 }
 
-// Member refuses a number that is not in its enum (RFC 4506 §4.3).
+// Member records an error if a number is not a member of its enum (RFC 4506 §4.3).
 func (c *checks) Member(isMember bool, value int32, enum string) {
 	if !isMember {
 		c.fail(ErrBadEnum, "%d is not a member of %s", value, enum)
 	}
 }
 
-// NoArm refuses a discriminant.
+// NoArm records an error for a discriminant that selects no arm of the union.
 func (c *checks) NoArm(tag any, union string) {
 	c.fail(ErrBadUnion, "%s has no arm for %v", union, tag)
 }

@@ -137,7 +137,9 @@ class Client:
         ops = args.branches[done.branch].ops
         if len(done.results) < len(ops):
             if any(one.kind != kv.KvOpKind.KV_OP_PUT for one in ops):
-                raise UncertainError(f"the transaction was applied at revision {done.revision}, but its results are lost")
+                raise UncertainError(
+                    f"the transaction was applied at revision {done.revision}, but its results are lost"
+                )
             done.results = [kv.KvOpResult([], False, 0) for _ in ops]
         return done
 

@@ -7,16 +7,16 @@ from .gen.kv import KvStatus
 
 
 class Error(Exception):
-    """What a call of the store raises. Unless it is an UncertainError, the call has written nothing.
+    """The base class of the client's errors. Except for UncertainError, the failed call has written nothing.
 
-    `code` is the same in the clients of all languages, and never changes its meaning; the message may.
+    `code` is stable, and is the same in the clients for all languages. The wording of the message may change.
     """
 
     code = ""
 
 
 class UnavailableError(Error):
-    """No server answered in time, or none has a majority."""
+    """No server responded in time, or the cluster has no quorum."""
 
     code = "UNAVAILABLE"
     #: Every try would fail in the same way, as with a certificate that is not trusted.
@@ -24,13 +24,13 @@ class UnavailableError(Error):
 
 
 class UncertainError(Error):
-    """The write was sent and no answer came: it may or may not have been applied."""
+    """The write was sent but no response arrived, so it may or may not have been applied."""
 
     code = "UNCERTAIN"
 
 
 class DeniedError(Error):
-    """The caller has no right to this call."""
+    """The caller does not have permission for this call."""
 
     code = "DENIED"
 
@@ -40,13 +40,13 @@ class ClosedError(Error):
 
 
 class LostError(Error):
-    """A lock or a lease can no longer be relied on."""
+    """A lock or a lease is lost: it may have expired, and another client may hold the lock."""
 
     code = "GONE"
 
 
 class ConflictError(Error):
-    """A condition does not hold."""
+    """The condition of a write or a transaction failed."""
 
     code = "CONFLICT"
 
@@ -59,21 +59,21 @@ class ConflictError(Error):
 
 
 class TakenError(ConflictError):
-    """Somebody else holds the lock."""
+    """Another client holds the lock."""
 
 
 class RefusedError(Error):
-    """The servers refuse the call. `code` is a kv_status without its KV_, such as NO_SPACE or INVALID."""
+    """A server rejected the call. `code` is a kv_status without the KV_ prefix, such as NO_SPACE or INVALID."""
 
 
 class CompactedError(RefusedError):
-    """The history that was asked for is no longer kept."""
+    """The requested revision has been compacted."""
 
     code = "COMPACTED"
 
 
 class OtherClusterError(RefusedError):
-    """The servers belong to another cluster than before, such as one that was restored from a backup."""
+    """The servers' cluster id has changed, for example after a restore from a backup."""
 
     code = "OTHER_CLUSTER"
 

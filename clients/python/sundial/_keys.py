@@ -15,7 +15,7 @@ def to_bytes(value: Bytes) -> bytes:
 
 
 class Span:
-    """The keys with start <= key < end, in the order of their bytes. An empty bound is none."""
+    """A key range: the keys with start <= key < end in byte order. An empty bound means no limit on that side."""
 
     __slots__ = ("end", "start")
 

@@ -1,4 +1,4 @@
-"""What is renewed until it ends: leases, and locks."""
+"""Leases and locks, which are renewed automatically until they are released."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ class _Kept:
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
-        """Raises LostError if it was lost inside the block, unless that has raised something else."""
+        """Raises LostError if the lock or lease was lost inside the block, unless the block raised an exception."""
         try:
             if kind is None and not self._is_released:
                 self.check()
@@ -61,23 +61,23 @@ class _Kept:
 
     @property
     def held(self) -> bool:
-        """True only while nobody else can have it. Once False, it stays so."""
+        """True while the lock or lease is certain to be held. Once False, it never becomes True again."""
         return self._left() > 0
 
     def check(self) -> None:
-        """Raises LostError unless it is held."""
+        """Raises LostError unless the lock or lease is still held."""
         if not self.held:
             raise LostError(f"{self._what} is lost: {self._why or 'it belongs to the parent process'}")
 
     def wait_lost(self, timeout: float = math.inf) -> bool:
-        """Sleeps for `timeout` seconds, but only while it is held. True: it is not held any more."""
+        """Waits up to `timeout` seconds for the lock or lease to be lost. Returns True if it is no longer held."""
         deadline = time.monotonic() + timeout
         while (pause := min(self._left(), deadline - time.monotonic(), _LOOK)) > 0:
             self._ended.wait(pause)
         return not self.held
 
     def release(self) -> None:
-        """Gives it up. If no server answers, it ends with its time."""
+        """Releases the lock or revokes the lease. If no server responds, it expires after its TTL."""
         # A forked child leaves its parent's `with` blocks, too.
         if self._pid != os.getpid():
             return
@@ -128,7 +128,7 @@ class _Kept:
 
 
 class Lease(_Kept):
-    """The keys that are put with it are deleted when it ends. It is renewed until it is released."""
+    """A lease, which is renewed automatically. Its keys are deleted when it expires or is released."""
 
     def __init__(self, servers: Servers, lease_id: bytes, since: float, ttl: float) -> None:
         self.id = lease_id
@@ -146,11 +146,11 @@ class Lease(_Kept):
 
 
 class Lock(_Kept):
-    """A lock that is held, and renewed until it is released.
+    """A held lock, which is renewed automatically until it is released.
 
-    A process that was paused may go on without knowing that it has lost the lock. So what the lock protects must
-    reject any `ticket` lower than the highest it has seen. Within the store, have each transaction check that the
-    key `place` exists.
+    A paused process may resume without knowing that it has lost the lock. The protected resource must therefore
+    reject any fencing token (`ticket`) lower than the highest it has seen. To protect keys in this store, make
+    each transaction check that the key `place` exists.
     """
 
     def __init__(self, servers: Servers, ok: kv.KvLockOk, since: float) -> None:

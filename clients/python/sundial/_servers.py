@@ -291,5 +291,6 @@ class Servers:
                 self.cluster = self.cluster or cluster
             if cluster != self.cluster:
                 raise RpcError(
-                    "OTHER_CLUSTER", "the server's cluster id has changed, for example after a restore from a backup; create a new client to use that cluster"
+                    "OTHER_CLUSTER",
+                    "the server's cluster id has changed, for example after a restore from a backup; create a new client to use that cluster",
                 )

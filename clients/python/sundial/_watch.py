@@ -20,7 +20,7 @@ _POSITION = re.compile(r"([0-9a-f]{1,14}):([0-9]{1,16})(?::([sc])([0-9]{1,15}))?
 
 @dataclass(slots=True)
 class Change(kv.KvPair):
-    """A pair that was there at the start ("state"), or a change. A "delete" has only a key and `mod_revision`."""
+    """A change of one key, or a pair of the initial "state". A "delete" has only `key` and `mod_revision`."""
 
     kind: Literal["state", "put", "delete"]
     #: Keep it once the change is dealt with, and give it to the next watch as `after`.
@@ -29,11 +29,12 @@ class Change(kv.KvPair):
 
 @dataclass(slots=True)
 class Batch:
-    """Changes that belong together.
+    """A group of changes from `watch_batches`. There are four kinds:
 
-    "state": some of the pairs that were there at the start. "ready": the state is complete, and no later change is
-    missed; it comes once. "changes": all that one revision has changed. "progress": nothing has changed up to here;
-    it comes every few seconds.
+    - "state" contains some of the pairs that existed when the watch started.
+    - "ready" is yielded once, when the initial state is complete. No later change will be missed.
+    - "changes" contains all watched changes of one revision.
+    - "progress" is yielded every few seconds, and means that no watched key changed up to this revision.
     """
 
     kind: Literal["state", "ready", "changes", "progress"]
@@ -47,7 +48,7 @@ def _change(pair: kv.KvPair, kind: Literal["state", "put", "delete"], position: 
 
 
 class Watch:
-    """It stands when it is made, not only when it is first read."""
+    """A watch. It is established when it is created, before iteration starts."""
 
     def __init__(self, servers: Servers, span: Span, from_revision: int, after: str | None, with_state: bool) -> None:
         start, end = bounds(span)

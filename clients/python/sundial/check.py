@@ -14,7 +14,7 @@ def equals(key: Bytes, value: Bytes) -> KvCheck:
 
 
 def differs(key: Bytes, value: Bytes) -> KvCheck:
-    """The key has another value, or there is no such key."""
+    """Holds if the key has a different value or does not exist."""
     return _of_key(KvField.KV_VALUE, KvRelation.KV_NOT_EQUAL, key, value=value)
 
 
@@ -27,12 +27,12 @@ def missing(key: Bytes) -> KvCheck:
 
 
 def has_revision(key: Bytes, mod_revision: int) -> KvCheck:
-    """The key is as it was read; 0: there was none."""
+    """Holds if the key was last changed at `mod_revision`. With 0, holds if the key does not exist."""
     return _of_key(KvField.KV_MOD_REVISION, KvRelation.KV_EQUAL, key, mod_revision)
 
 
 def at_least(key: Bytes, number: int) -> KvCheck:
-    """Of a decimal number, as `add` makes it. A missing key counts as 0."""
+    """Holds if the key's value, a decimal integer, is at least `number`. A missing key counts as 0."""
     return _of_key(KvField.KV_NUMBER, KvRelation.KV_AT_LEAST, key, number)
 
 
@@ -53,5 +53,5 @@ def count_at_most(span: Span, keys: int) -> KvCheck:
 
 
 def unchanged_since(span: Span, revision: int) -> KvCheck:
-    """No key of the span was put or deleted since the `revision` of a page."""
+    """Holds if no key in the range was put or deleted after `revision`, usually the revision of a page."""
     return KvCheck(KvField.KV_SPAN_CHANGE, KvRelation.KV_AT_MOST, *bounds(span), revision, b"")

@@ -37,9 +37,9 @@ _RPCBIND, _RPCBIND_PORT = 100000, 111
 class RpcError(Exception):
     """A call or a connection has failed.
 
-    `code` is CONNECT_FAILED, NOT_REGISTERED, TLS_FAILED, CONNECTION_LOST, TIMEOUT, BAD_REPLY, TOO_LARGE, or what
-    the server says in the words of RFC 5531, such as PROC_UNAVAIL or AUTH_TOOWEAK. Unless `may_have_run`, the
-    procedure was certainly not carried out.
+    `code` is CONNECT_FAILED, NOT_REGISTERED, TLS_FAILED, CONNECTION_LOST, TIMEOUT, BAD_REPLY, TOO_LARGE, or a
+    server error named as in RFC 5531, such as PROC_UNAVAIL or AUTH_TOOWEAK. If `may_have_run` is False, it is
+    certain that the server did not execute the procedure.
     """
 
     def __init__(self, code: str, detail: object = "", may_have_run: bool = False) -> None:
@@ -78,9 +78,9 @@ class AuthSys:
 
 
 class Connection:
-    """One connection, made by `connect`. Threads may share it; their calls take turns.
+    """A connection created by `connect`. It is thread-safe, and runs one call at a time.
 
-    A call that ends without a reply closes it, and later calls fail with CONNECTION_LOST.
+    A call that gets no reply closes the connection. Later calls then fail with CONNECTION_LOST.
     """
 
     def __init__(self, sock: socket.socket, credential: bytes, timeout: float, record_limit: int) -> None:
@@ -100,7 +100,7 @@ class Connection:
         self.close()
 
     def close(self) -> None:
-        """Also ends the call of another thread."""
+        """Closes the connection. A call in progress on another thread fails."""
         with contextlib.suppress(OSError):
             # Not the method of an SSLSocket, which would let that thread go on in plain text.
             socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
@@ -108,7 +108,7 @@ class Connection:
             self._socket.close()
 
     def is_open(self) -> bool:
-        """Whether neither side has closed it, as far as is known without sending anything."""
+        """Whether the connection is still open, as far as can be determined without sending data."""
         with self._turn:
             try:
                 self._socket.setblocking(False)
@@ -129,7 +129,7 @@ class Connection:
         read: Callable[[xdr.Reader], T],
         timeout: float | None = None,
     ) -> T:
-        """Calls a procedure, once. `timeout` is in seconds."""
+        """Calls a procedure without retrying. `timeout` is in seconds."""
         timeout = self._timeout if timeout is None else timeout
         deadline = time.monotonic() + timeout
         length = _CALL.size - 4 + len(self._credential) + len(_AUTH_NONE) + len(args.data)
@@ -242,9 +242,9 @@ def connect(
     timeout: float = 25,
     record_limit: int = 4 << 20,
 ) -> Connection:
-    """Connects to "host:port", to "unix:PATH", or to the port that rpcbind on "host" has for the program.
+    """Connects to "host:port" or "unix:PATH". Given only "host", looks up the port with that host's rpcbind.
 
-    `timeout` is in seconds, for connecting and for each call that has none of its own.
+    `timeout` is in seconds. It applies to connecting, and is the default for each call.
     """
     deadline = time.monotonic() + timeout
     auth = _AUTH_NONE if credential is None else credential.encode()
@@ -267,7 +267,7 @@ def connect(
 
 
 def parse_address(address: str) -> tuple[str, int]:
-    """The host, and the port or 0."""
+    """Splits an address into host and port. The port is 0 if the address has none."""
     if address.startswith("unix:"):
         return "localhost", 0
     match = _ADDRESS.fullmatch(address)

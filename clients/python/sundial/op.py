@@ -16,30 +16,33 @@ def put(key: Bytes, value: Bytes, *, lease: Lease | None = None) -> KvOp:
 
 
 def put_numbered(prefix: Bytes, value: Bytes, *, lease: Lease | None = None) -> KvOp:
-    """Puts a new key: the prefix and `number`, which is greater than all before it, in 16 hex digits."""
+    """Creates a key from the prefix and an increasing number in 16 hex digits. The result has that `number`."""
     return _of_key(KvOpKind.KV_OP_PUT_NUMBERED, prefix, value, lease=lease)
 
 
 def get(key: Bytes) -> KvOp:
-    """`pairs` has one or none."""
+    """Reads a key. The result's `pairs` is empty if the key does not exist."""
     return _of_key(KvOpKind.KV_OP_GET, key)
 
 
 def delete(key: Bytes) -> KvOp:
-    """`number` is 1 if there was such a key."""
+    """Deletes a key. The result's `number` is 1 if the key existed."""
     return _of_key(KvOpKind.KV_OP_DELETE, key)
 
 
 def add(key: Bytes, number: int) -> KvOp:
-    """`number` is the sum."""
+    """Adds `number` to the key's value, a decimal integer. The result's `number` is the new value."""
     return _of_key(KvOpKind.KV_OP_ADD, key, number=number)
 
 
 def get_span(span: Span, *, limit: int = 0) -> KvOp:
-    """`pairs` has up to 1000, and `more` says whether there are more."""
+    """Reads up to 1000 `pairs` of a key range. The result's `more` is True if the range has more pairs."""
     return KvOp(KvOpKind.KV_OP_RANGE, *bounds(span), b"", limit, _NO_LEASE)
 
 
 def delete_span(span: Span, *, limit: int = 0) -> KvOp:
-    """`number` is how many keys are gone. The span must have an end, so an empty prefix deletes nothing."""
+    """Deletes a key range. The result's `number` is the number of deleted keys.
+
+    The range must have an end, so an empty prefix cannot delete the whole store by accident.
+    """
     return KvOp(KvOpKind.KV_OP_DELETE_SPAN, *bounds(span), b"", limit, _NO_LEASE)

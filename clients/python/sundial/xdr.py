@@ -22,7 +22,7 @@ _PADDING = (b"", b"\0\0\0", b"\0\0", b"\0")
 
 
 class XdrError(ValueError):
-    """Bytes that are no value of their type, or a value that its type does not allow."""
+    """The input cannot be decoded as its type, or a value cannot be encoded as its type."""
 
     def __init__(self, code: str, message: str) -> None:
         super().__init__(code, message)
@@ -69,7 +69,7 @@ def _writes(kind: type[T], layout: str) -> Callable[[Writer, T], None]:
 
 
 class Reader:
-    """Reads bytes that may be wrong or hostile: each length is checked before anything is allocated."""
+    """Decodes untrusted input. Each length is checked before memory is allocated."""
 
     __slots__ = ("at", "data", "depth", "empty_elements")
 
@@ -113,11 +113,11 @@ class Reader:
         return self.fixed_opaque(length, field)
 
     def string(self, limit: int, field: str) -> str:
-        """Bytes that are not UTF-8 are kept, as in the names of files."""
+        """Reads a string. Bytes that are not valid UTF-8 are preserved, as Python does for file names."""
         return self.opaque(limit, field).decode("utf-8", "surrogateescape")
 
     def count(self, limit: int, element_bytes_min: int, field: str) -> int:
-        """The length of an array."""
+        """Reads and validates the length of an array."""
         length = self.uint32()
         if length > limit:
             raise _too_long(length, limit, field)
@@ -135,7 +135,7 @@ class Reader:
 
 
 class Writer:
-    """Appends to `data`."""
+    """Appends encoded values to `data`."""
 
     __slots__ = ("data",)
 
@@ -204,7 +204,7 @@ class Members(dict[int, E]):
 
 
 def nested(read: Callable[[Reader], T]) -> Callable[[Reader], T]:
-    """For a type that may contain itself: bounds how deep."""
+    """Wraps the reader of a recursive type to enforce the depth limit."""
 
     @functools.wraps(read)
     def bounded(r: Reader) -> T:
@@ -219,7 +219,7 @@ def nested(read: Callable[[Reader], T]) -> Callable[[Reader], T]:
 
 
 def chosen(arm: T | None, field: str) -> T:
-    """The arm of a union that its discriminant selects."""
+    """Returns the selected arm of a union. Raises XdrError if it is None."""
     if arm is None:
         raise XdrError("XDR_BAD_UNION", f"{field} is the selected union arm, but is None")
     return arm
@@ -230,7 +230,7 @@ def no_arm(tag: int, union: str) -> XdrError:
 
 
 def within(value: int, low: int, high: int, field: str) -> int:
-    """For an int that C keeps in a narrower type."""
+    """Checks the range of an integer that C stores in a narrower type."""
     if not low <= value <= high:
         raise XdrError("XDR_OUT_OF_RANGE", f"{field}: {value} is outside the range {low} to {high}")
     return value
@@ -243,7 +243,7 @@ def encode(write: Callable[[Writer, T], None], value: T) -> bytes:
 
 
 def decode(read: Callable[[Reader], T], data: bytes) -> T:
-    """Reads one value, which must take all of `data`."""
+    """Decodes one value, which must consume all of `data`."""
     r = Reader(data)
     value = read(r)
     r.finish()
