@@ -19,7 +19,7 @@ class UnavailableError(Error):
     """No server responded in time, or the cluster has no quorum."""
 
     code = "UNAVAILABLE"
-    #: Every try would fail in the same way, as with a certificate that is not trusted.
+    #: True if a retry would fail in the same way, as with an untrusted certificate.
     is_lasting = False
 
 
@@ -52,9 +52,9 @@ class ConflictError(Error):
 
     def __init__(self, message: str, mod_revision: int | None = None, failed: Sequence[int] = ()) -> None:
         super().__init__(message)
-        #: Of a put or delete: that of the key now; 0: there is no such key.
+        #: For a put or delete, the key's current `mod_revision`, or 0 if the key does not exist.
         self.mod_revision = mod_revision
-        #: Of a transaction: for each branch, the index of its first check that does not hold.
+        #: For a transaction, the index of the first failed check in each branch.
         self.failed = failed
 
 

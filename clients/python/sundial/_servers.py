@@ -292,5 +292,5 @@ class Servers:
             if cluster != self.cluster:
                 raise RpcError(
                     "OTHER_CLUSTER",
-                    "the server's cluster id has changed, for example after a restore from a backup; create a new client to use that cluster",
+                    "the server's cluster id has changed; create a new client to use that cluster",
                 )

@@ -23,7 +23,7 @@ class Change(kv.KvPair):
     """A change of one key, or a pair of the initial "state". A "delete" has only `key` and `mod_revision`."""
 
     kind: Literal["state", "put", "delete"]
-    #: Keep it once the change is dealt with, and give it to the next watch as `after`.
+    #: The position after this change. Save it once the change is processed, and pass it as `after` to resume.
     position: str
 
 

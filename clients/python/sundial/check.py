@@ -10,6 +10,7 @@ def _of_key(field: KvField, relation: KvRelation, key: Bytes, number: int = 0, v
 
 
 def equals(key: Bytes, value: Bytes) -> KvCheck:
+    """Holds if the key has this value."""
     return _of_key(KvField.KV_VALUE, KvRelation.KV_EQUAL, key, value=value)
 
 
@@ -19,10 +20,12 @@ def differs(key: Bytes, value: Bytes) -> KvCheck:
 
 
 def exists(key: Bytes) -> KvCheck:
+    """Holds if the key exists."""
     return _of_key(KvField.KV_MOD_REVISION, KvRelation.KV_NOT_EQUAL, key)
 
 
 def missing(key: Bytes) -> KvCheck:
+    """Holds if the key does not exist."""
     return has_revision(key, 0)
 
 
@@ -37,18 +40,22 @@ def at_least(key: Bytes, number: int) -> KvCheck:
 
 
 def at_most(key: Bytes, number: int) -> KvCheck:
+    """Holds if the key's value, a decimal integer, is at most `number`. A missing key counts as 0."""
     return _of_key(KvField.KV_NUMBER, KvRelation.KV_AT_MOST, key, number)
 
 
 def has_lease(key: Bytes, lease: Lease | None) -> KvCheck:
+    """Holds if the key is attached to this lease. With None, holds if the key has no lease."""
     return _of_key(KvField.KV_KEY_LEASE, KvRelation.KV_EQUAL, key, value=lease.id if lease else b"")
 
 
 def count_at_least(span: Span, keys: int) -> KvCheck:
+    """Holds if the range contains at least this many keys."""
     return KvCheck(KvField.KV_SPAN_COUNT, KvRelation.KV_AT_LEAST, *bounds(span), keys, b"")
 
 
 def count_at_most(span: Span, keys: int) -> KvCheck:
+    """Holds if the range contains at most this many keys."""
     return KvCheck(KvField.KV_SPAN_COUNT, KvRelation.KV_AT_MOST, *bounds(span), keys, b"")
 
 

@@ -12,6 +12,7 @@ def _of_key(kind: KvOpKind, key: Bytes, value: Bytes = b"", number: int = 0, lea
 
 
 def put(key: Bytes, value: Bytes, *, lease: Lease | None = None) -> KvOp:
+    """Sets a key to a value, and attaches it to `lease` if given."""
     return _of_key(KvOpKind.KV_OP_PUT, key, value, lease=lease)
 
 
