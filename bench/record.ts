@@ -1,6 +1,6 @@
 /**
- * `npm run record -- NAME COMMAND…`: runs a command that measures something, and puts what it came to into docs/figures.md,
- * with the command, the date, the commit and the machine. What stood under the same name is replaced.
+ * `npm run record -- NAME COMMAND…`: runs a measurement and writes its results to the docs, with the command, the date,
+ * the commit and the machine. An existing section of the same name is replaced.
  *
  * npm run record -- codec npm run bench -- codec
  */
@@ -11,7 +11,13 @@ import { fileURLToPath } from "node:url";
 import { describeMachine } from "./harness/machine.ts";
 import { ROOT } from "./harness/workers.ts";
 
-const PAGE = join(ROOT, "docs", "figures.md");
+const STORE_PAGE = join(ROOT, "docs", "figures.md");
+const TOOLKIT_PAGE = join(ROOT, "docs", "toolkit-figures.md");
+
+/** Returns the path of the page that has the section `name`. A new section goes to the store's page. */
+export function pageFor(name: string): string {
+  return readFileSync(TOOLKIT_PAGE, "utf8").includes(`\n## ${name}\n`) ? TOOLKIT_PAGE : STORE_PAGE;
+}
 
 /** What a run came to. */
 export interface Recording {
@@ -87,7 +93,8 @@ async function main([name, ...command]: readonly string[]): Promise<void> {
   const output = await run(command);
   const date = new Date().toISOString().slice(0, "2026-12-20".length);
   const recording = { name, command: command.join(" "), date, commit, machine: describeMachine(), output };
-  writeFileSync(PAGE, withRecording(readFileSync(PAGE, "utf8"), recording));
+  const page = pageFor(name);
+  writeFileSync(page, withRecording(readFileSync(page, "utf8"), recording));
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

@@ -1,6 +1,7 @@
+import { basename } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { type Recording, resultsIn, withRecording } from "../../bench/record.ts";
+import { pageFor, type Recording, resultsIn, withRecording } from "../../bench/record.ts";
 
 const RUN: Recording = {
   name: "torture",
@@ -45,6 +46,12 @@ What was measured.
   const again = withRecording(both, { ...RUN, output: "5 faults" });
   assert.ok(again.indexOf("5 faults") < again.indexOf("## codec"));
   assert.not.match(again, "4 faults");
+});
+
+test("a run is recorded on the page that already has its section, or else in figures.md", () => {
+  assert.is(basename(pageFor("codec")), "toolkit-figures.md");
+  assert.is(basename(pageFor("cluster")), "figures.md");
+  assert.is(basename(pageFor("a-new-benchmark")), "figures.md");
 });
 
 test.run();
