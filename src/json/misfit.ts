@@ -3,9 +3,12 @@ import { XdrError, type XdrErrorCode } from "../xdr/index.ts";
 const SHOWN_MAX = 40;
 const NAMES_MAX = 20;
 
-/** Bytes or JSON that are no value of their type. `field` is the whole path: `args.entries[3].name`. */
+/**
+ * Thrown when bytes or JSON do not match their type. `field` is the full path, such as
+ * `args.entries[3].name`.
+ */
 export class JsonPathError extends XdrError {
-  /** Where the item begins in the bytes; undefined: JSON was encoded. */
+  /** The byte offset of the item when decoding, or undefined when encoding. */
   readonly offset: number | undefined;
   /** The message without path and offset. */
   readonly problem: string;

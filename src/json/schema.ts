@@ -11,19 +11,19 @@ import type { Json, Part } from "./part.ts";
 import { templateOf } from "./template.ts";
 
 export interface SchemaOptions extends Pick<CompileOptions, "defines" | "includeDirectories" | "readFile"> {
-  /** Opaque data that is readable text comes out as `{"text": …}`, not in hex. Default: false. */
+  /** Whether to decode readable opaque data as `{"text": …}` instead of hex. Default: false. */
   readonly showText?: boolean;
 }
 
-/** A name is not that of one type or procedure. */
+/** Thrown when the name of a type or procedure is unknown or ambiguous. */
 export class SchemaError extends Error {
   override readonly name: string = "SchemaError";
   readonly code = "UNKNOWN_NAME";
 }
 
-/** A codec whose values are JSON: for `decodeXdr`, `encodeXdr` and calls. It fails with `JsonPathError`. */
+/** A codec for JSON values, usable with `decodeXdr`, `encodeXdr` and calls. It throws `JsonPathError`. */
 export class JsonCodec implements Codec<Json> {
-  /** What paths in errors begin with. */
+  /** The first component of the paths in error messages. */
   readonly name: string;
   private readonly types: readonly Type[];
   private readonly part: Part;
@@ -53,7 +53,7 @@ export class JsonCodec implements Codec<Json> {
     }
   }
 
-  /** The JSON form of a value of generated code. */
+  /** Converts a value of a generated type to JSON. */
   toJson<T>(codec: Codec<T>, value: T): Json {
     return decodeXdr(this, encodeXdr(codec, value));
   }
@@ -62,7 +62,7 @@ export class JsonCodec implements Codec<Json> {
     return decodeXdr(codec, encodeXdr(this, json));
   }
 
-  /** A value that shows the shape of the type, to be filled in. */
+  /** Returns a placeholder value that shows the structure of the type. */
   template(): Json {
     const values = this.types.map((type) => templateOf(type) ?? null);
     return values.length === 1 ? values[0]! : values;
@@ -74,7 +74,7 @@ export interface JsonProcedure extends Procedure<Json, Json> {
   readonly result: JsonCodec;
   readonly program: string;
   readonly version: string;
-  /** As in the `.x` file: `fhstatus MOUNTPROC_MNT(dirpath)`. */
+  /** The declaration in `.x` syntax, such as `fhstatus MOUNTPROC_MNT(dirpath)`. */
   readonly signature: string;
 }
 
@@ -105,7 +105,10 @@ export class Schema {
     return [...new Set(this.types.map(({ name }) => name))];
   }
 
-  /** @throws SchemaError */
+  /**
+   * Returns the JSON codec of a type.
+   * @throws SchemaError if the type does not exist
+   */
   type(name: string): JsonCodec {
     const type = this.types.find((one) => one.name === name);
     if (type === undefined) throw unknown("type", name, this.typeNames);
@@ -113,8 +116,9 @@ export class Schema {
   }
 
   /**
-   * @param name  `PROCEDURE`, or `VERSION.PROCEDURE` where several versions have it
-   * @throws SchemaError
+   * Returns a procedure whose arguments and result are JSON.
+   * @param name  `PROCEDURE`, or `VERSION.PROCEDURE` if several versions define it
+   * @throws SchemaError if the name is unknown or ambiguous
    */
   procedure(name: string): JsonProcedure {
     const fullName = (one: JsonProcedure): string => `${one.version}.${one.name}`;

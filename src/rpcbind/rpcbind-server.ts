@@ -45,7 +45,7 @@ const LIMITS = { idleTimeoutMs: 120_000, connectionsLimit: 1024, recordLimitByte
  */
 const UDP_LIMITS = { replyLimitBytes: UDP_MESSAGE_MAX };
 
-/** rpcbind: tells callers where programs are, by what the programs have told it (RFC 1833). */
+/** An rpcbind server (RFC 1833). Programs register their addresses with it, and clients look them up. */
 export class RpcbindServer {
   readonly port: number;
   private readonly options: RpcbindServerOptions;
@@ -111,22 +111,24 @@ export class RpcbindServer {
     });
   }
 
-  /** Where it listens, for people. */
+  /** The addresses that the server listens on, formatted for display. */
   get listensOn(): string[] {
     const { socketPath } = this.options;
     const addresses = this.addresses.map(({ host, port }) => formatAddress(host, port));
     return socketPath === undefined ? addresses : [...addresses, socketPath];
   }
 
-  /** Whether the owners of what is registered over the Unix-domain socket can be more than claims. */
+  /** Whether the server can verify the user IDs of callers on the Unix-domain socket. */
   get provesOwners(): boolean {
     return this.identity.provesUnixPeers;
   }
 
   /**
-   * Registers a program of this process.
-   * @returns what unregisters it
-   * @throws RpcBindingError `REGISTRATION_REFUSED`, RpcAddressError
+   * Registers a program that this process serves.
+   * @returns a function that removes the registration, unless a newer server has taken it over
+   * @throws RpcBindingError `REGISTRATION_REFUSED` if the program is registered at another address, or the
+   *   address does not match the netid
+   * @throws RpcAddressError if the address is invalid
    */
   register(program: ServedProgram): () => void {
     const { prog, vers, netid } = program;
@@ -141,12 +143,12 @@ export class RpcbindServer {
     throw new RpcBindingError("REGISTRATION_REFUSED", `program ${prog} version ${vers}: ${problem}`);
   }
 
-  /** Serves one more connection, however it was made. */
+  /** Serves a connection that the caller has already opened. */
   serve(stream: ByteStream): void {
     this.rpc.serve(stream);
   }
 
-  /** Answers the calls in flight, and ends. */
+  /** Finishes the calls in progress, stops the server and saves the state file, if there is one. */
   async stop(): Promise<void> {
     await this.close();
     const { stateFile } = this.options;

@@ -16,7 +16,7 @@ export interface RelatedPlace {
   readonly span: Span;
 }
 
-/** One thing that is wrong with a `.x` file. */
+/** One error in a `.x` file. */
 export interface Diagnostic {
   readonly message: string;
   readonly span: Span;
@@ -24,17 +24,14 @@ export interface Diagnostic {
 }
 
 /**
- * The errors of one `.x` file and of those that it includes, all that were found, in the order in which they
- * are read. `message` is the report, as {@link formatDiagnostic} makes it, of the first hundred.
+ * All errors found in a `.x` file and the files that it includes, in source order. `message` contains the
+ * first hundred, formatted by {@link formatDiagnostic}.
  */
 export class RpcgenError extends Error {
   override readonly name: string = "RpcgenError";
   readonly source: Source;
   readonly diagnostics: readonly Diagnostic[];
-  /**
-   * Flags of `rpcgen-ts` that would define the names that nothing defines, one for each; TYPE or VALUE stands
-   * in them where only the user knows.
-   */
+  /** One `rpcgen-ts` flag for each undefined name. The user must replace the placeholders TYPE and VALUE. */
   readonly flags: ReadonlySet<string>;
 
   constructor(source: Source, diagnostics: readonly Diagnostic[], flags: ReadonlySet<string> = new Set()) {
@@ -49,8 +46,8 @@ export class RpcgenError extends Error {
 }
 
 /**
- * `file:line:column: message`, the line, and a caret below the place; the same again for the macro that
- * stands there and for a related place; and the `#include` lines that led to the file.
+ * Formats an error as `file:line:column: message`, followed by the source line and a caret. It also shows any
+ * macro definition or related location, and the `#include` lines that led to the file.
  */
 export function formatDiagnostic({ message, span, related }: Diagnostic): string {
   const parts = [formatPlace(message, span)];

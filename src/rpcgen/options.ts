@@ -1,35 +1,31 @@
-/** What `compile` takes and makes, and what the code that it makes relies on. */
+/** The options of `compile`, `compileModule` and `compileModules`. */
 export interface CompileOptions {
   /**
-   * The language of the code. Python and Go get types, codecs and clients, in a module that has its own copy of the
-   * types of other `.x` files; `hyper` and `server` mean nothing to them. Default: "typescript".
+   * The language to generate. For Python and Go, the output has types, codecs and clients, with its own copy
+   * of the types from other `.x` files. These targets ignore `hyper` and `server`. Default: "typescript".
    */
   readonly target?: "typescript" | "python" | "go";
-  /** The type of a 64-bit integer. Numbers are checked to be exact: up to 2^53 − 1. Default: "bigint". */
+  /** The type for 64-bit integers. "number" rejects values beyond 2^53 − 1. Default: "bigint". */
   readonly hyper?: "bigint" | "number";
   /**
-   * What strings are: text, or the bytes that they have on the wire. By the name of a type (`filename`), of a
-   * field (`entry.name`), or `*` for all others. Default: text, in which bytes that are not UTF-8 are kept as
-   * well.
+   * Selects text or raw bytes for strings. Each key is a type (`filename`), a field (`entry.name`), or `*`
+   * for all other strings. Default: text, which also preserves bytes that are not UTF-8.
    */
   readonly strings?: Readonly<Record<string, "text" | "bytes">>;
-  /** Procedure constants and client classes. Default: true. */
+  /** Whether to generate procedure constants and client classes. Default: true. */
   readonly client?: boolean;
-  /** Procedure constants, handler interfaces and dispatch tables. Default: true. */
+  /** Whether to generate procedure constants, handler interfaces and dispatch tables. Default: true. */
   readonly server?: boolean;
-  /** The module from which the code imports the XDR runtime. Default: "sundial-kv/xdr", or that of the target. */
+  /** The module path of the XDR runtime. Default: "sundial-kv/xdr", or the target's equivalent. */
   readonly importXdr?: string;
-  /** The module from which the code imports the types of the RPC runtime. Default: "sundial-kv/oncrpc", likewise. */
+  /** The module path of the RPC runtime. Default: "sundial-kv/oncrpc", or the target's equivalent. */
   readonly importOncrpc?: string;
   /**
    * Accept only the languages of RFC 4506 and RFC 5531; an extension is an error that suggests a replacement.
    * Default: false.
    */
   readonly strict?: boolean;
-  /**
-   * Macros of the preprocessor, by name, as `-D` of a C compiler has them. RPC_HDR is 1 unless this says
-   * otherwise.
-   */
+  /** Preprocessor macros by name, like a C compiler's `-D`. RPC_HDR is 1 unless you override it. */
   readonly defines?: Readonly<Record<string, string>>;
   /**
    * Where `#include` looks for files; for `#include "file"` the directory of the including file comes first.
@@ -43,15 +39,17 @@ export interface CompileOptions {
    */
   readonly readFile?: (path: string) => string | undefined;
   /**
-   * Definitions to import from other modules instead of declaring them. Each value is a module, and each key
-   * is one of:
+   * Definitions to import from other modules instead of generating them. Each value is a module path. There
+   * are three kinds of key.
    *
-   * - A `.x` file (`"nfs.x"`, `"rpcsvc/nis.x"`): its definitions, with those of the files that it includes,
-   *   where the source includes it or uses a name that is defined nowhere else. It is read to know them.
-   * - A pattern with a `*` for such files (`{ "*.x": "./*.ts" }`), for those that the source includes.
-   * - A name (`des_block`): a type of which nothing else is known. The module exports the type and its codec
-   *   by the names that a `.x` file with it would give them (`DesBlock`, `desBlockCodec`); it must not
-   *   contain null.
+   * A `.x` file, such as `"rpcsvc/nis.x"`, imports the definitions of that file and of the files that it
+   * includes. The compiler reads the file if the source includes it or uses an otherwise undefined name.
+   *
+   * A pattern, as in `{ "*.x": "./*.ts" }`, does the same for every matching file that the source includes.
+   *
+   * A type name, such as `des_block`, imports a hand-written type. The module must export the type and its
+   * codec under the names that the compiler would use (`DesBlock`, `desBlockCodec`). The type must not
+   * include null.
    */
   readonly imports?: Readonly<Record<string, string>>;
 }

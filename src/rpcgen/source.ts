@@ -1,4 +1,4 @@
-/** A stretch of source text: offsets of its first character and of the one past its last. */
+/** A range of source text. `start` is inclusive and `end` is exclusive. */
 export interface Span {
   readonly source: Source;
   readonly start: number;
@@ -7,16 +7,16 @@ export interface Span {
   readonly macro?: MacroOrigin;
 }
 
-/** The macro that a piece of code came out of. */
+/** The macro whose expansion produced a piece of code. */
 export interface MacroOrigin {
   readonly name: string;
-  /** Its name in its `#define`. */
+  /** The location of the macro's name in its `#define`. */
   readonly span: Span;
-  /** What the comments at its `#define` say, a string a line. */
+  /** The lines of the comments on the `#define`. */
   readonly doc: readonly string[];
 }
 
-/** A place for people: line and column count from 1. */
+/** A location to show to the user. Lines and columns start at 1. */
 export interface Position {
   readonly file: string;
   readonly line: number;
@@ -32,13 +32,13 @@ interface LineMarker {
 }
 
 /**
- * The text of one `.x` file, and the name by which errors call it; generated headers have the last part of
- * that. A file that is included twice is two sources.
+ * The text of one `.x` file, with the name to use in errors. The header comment of generated code contains
+ * the name without its directory. A file that is included twice has two `Source` objects.
  */
 export class Source {
   readonly text: string;
   readonly name: string;
-  /** The `#include` that brought it here; undefined for a file that is compiled itself. */
+  /** The `#include` that loaded this file, or undefined for a top-level file. */
   readonly includedFrom: Span | undefined;
   private readonly lineStarts: readonly number[];
   private readonly markers: LineMarker[] = [];
@@ -57,12 +57,12 @@ export class Source {
     return lastAtMost(this.lineStarts, offset, (start) => start) + 1;
   }
 
-  /** Which character of its line the one at `offset` is, from 1. */
+  /** Returns the column of the character at `offset`, starting at 1. */
   columnAt(offset: number): number {
     return offset - this.lineStarts[this.lineAt(offset) - 1]! + 1;
   }
 
-  /** The place that people look for: what `#line` says, if there is one above. */
+  /** Returns the location of `offset`, taking `#line` directives into account. */
   position(offset: number): Position {
     const line = this.lineAt(offset);
     const column = this.columnAt(offset);
@@ -71,13 +71,13 @@ export class Source {
     return { file: marker.file, line: marker.line + line - marker.behind - 1, column };
   }
 
-  /** The line after the one at `offset` is line `line` of `file`, or of the file that was said before. */
+  /** Applies a `#line` directive at `offset`. If `file` is undefined, the file name stays the same. */
   renumber(offset: number, line: number, file: string | undefined): void {
     const behind = this.lineAt(offset);
     this.markers.push({ behind, line, file: file ?? this.position(offset).file });
   }
 
-  /** The text of a line, without its end. */
+  /** Returns the text of a line, without the line terminator. */
   line(line: number): string {
     const start = this.lineStarts[line - 1]!;
     const next = this.lineStarts[line];

@@ -1,11 +1,17 @@
 import { XdrReader, type XdrReaderOptions } from "./reader.ts";
 import { XdrWriter } from "./writer.ts";
 
-/** How values of one XDR type become bytes and come back. */
+/** Encodes and decodes the values of one XDR type. */
 export interface Codec<T> {
-  /** @throws XdrError when `value` is not a value of the type; the writer then holds part of it */
+  /**
+   * Appends `value` to the writer.
+   * @throws XdrError if `value` does not match the type; the writer may then contain part of it
+   */
   encode(writer: XdrWriter, value: T): void;
-  /** @throws XdrError when the bytes are not a value of the type */
+  /**
+   * Reads the next value.
+   * @throws XdrError if the bytes are not a valid encoding of the type
+   */
   decode(reader: XdrReader): T;
 }
 
@@ -13,7 +19,7 @@ export interface Codec<T> {
 let idleWriter: XdrWriter | undefined;
 const KEPT_BYTES = 128 * 1024;
 
-/** The XDR form of `value`, in memory of its own: the caller may keep, change or transfer it. */
+/** Encodes `value` into a new buffer, which the caller may keep, modify or transfer. */
 export function encodeXdr<T>(codec: Codec<T>, value: T): Uint8Array {
   const writer = idleWriter ?? new XdrWriter();
   idleWriter = undefined;
@@ -29,8 +35,8 @@ let idleReader: XdrReader | undefined;
 const NOTHING = new Uint8Array(0);
 
 /**
- * Decodes one value. Opaque data in the result are views of `bytes`.
- * @throws XdrError
+ * Decodes one value. Opaque data in the result shares memory with `bytes`.
+ * @throws XdrError if `bytes` is not a valid encoding of the type
  */
 export function decodeXdr<T>(codec: Codec<T>, bytes: Uint8Array, options?: XdrReaderOptions): T {
   if (options !== undefined) return decodeAll(codec, new XdrReader(bytes, options));
@@ -109,7 +115,7 @@ export const quadrupleCodec: Codec<Uint8Array> = {
   decode: (reader) => reader.quadruple(),
 };
 
-/** string<limit>; `limit` in bytes. */
+/** Returns a codec for `string<limit>`. The limit counts bytes. */
 export function stringCodec(limit: number = UNBOUNDED): Codec<string> {
   return {
     encode: (writer, value) => writer.string(value, limit),
@@ -117,7 +123,7 @@ export function stringCodec(limit: number = UNBOUNDED): Codec<string> {
   };
 }
 
-/** opaque<limit>. */
+/** Returns a codec for `opaque<limit>`. */
 export function varOpaqueCodec(limit: number = UNBOUNDED): Codec<Uint8Array> {
   return {
     encode: (writer, value) => writer.varOpaque(value, limit),

@@ -1,4 +1,4 @@
-/** Why bytes are not the XDR form of a type, or a value has none. Stable: programs may switch on it. */
+/** The reason why encoding or decoding failed. These codes are stable, so programs can test for them. */
 export type XdrErrorCode =
   /** The bytes end before the value does. */
   | "XDR_TRUNCATED"
@@ -6,7 +6,7 @@ export type XdrErrorCode =
   | "XDR_TRAILING"
   /** A variable-length item is longer than its bound, or than the bytes that remain. */
   | "XDR_TOO_LONG"
-  /** A fixed-length item has another length. */
+  /** A fixed-length item has the wrong length. */
   | "XDR_BAD_LENGTH"
   /** Padding bytes are not zero (RFC 4506 §3). */
   | "XDR_BAD_PADDING"
@@ -16,7 +16,7 @@ export type XdrErrorCode =
   | "XDR_BAD_ENUM"
   /** A discriminant selects no arm of its union (RFC 4506 §4.15). */
   | "XDR_BAD_UNION"
-  /** A string has half a surrogate pair in it, which has no UTF-8 and stands for no byte. */
+  /** A string contains a lone surrogate that does not represent a preserved byte. */
   | "XDR_BAD_STRING"
   /** A number does not fit its type, or a value has the wrong JavaScript type. */
   | "XDR_OUT_OF_RANGE"
@@ -26,9 +26,8 @@ export type XdrErrorCode =
 const SHOWN_MAX = 40;
 
 /**
- * The only error that this codec throws for bad bytes or bad values.
- *
- * `field` names what was being read or written, as `type.field` of the `.x` file, e.g. `put_args.key`.
+ * The error thrown for invalid bytes or values. `field` identifies the item by its name in the `.x` file, for
+ * example `put_args.key`.
  */
 export class XdrError extends Error {
   override readonly name: string = "XdrError";

@@ -1,6 +1,6 @@
 /**
- * XDR (RFC 4506): a strict reader, a checking writer, and codecs for the types that need no declaration.
- * Codecs for declared types come out of `rpcgen-ts`.
+ * XDR (RFC 4506): a strict reader, a validating writer, and codecs for the primitive types. `rpcgen-ts`
+ * generates codecs for the types of a `.x` file.
  */
 export * from "./codec.ts";
 export * from "./errors.ts";

@@ -12,7 +12,7 @@ const FRACTION_BITS_DROPPED = 60n;
 
 const scratch = new DataView(new ArrayBuffer(16));
 
-/** The 16 bytes of the quadruple that equals `value`. Exact, subnormals, infinities and NaN included. */
+/** Converts a number to a 16-byte quadruple. This is exact, even for subnormals, infinities and NaN. */
 export function quadrupleFromNumber(value: number): Uint8Array {
   scratch.setFloat64(0, value);
   const bits = scratch.getBigUint64(0);
@@ -37,7 +37,7 @@ export function quadrupleFromNumber(value: number): Uint8Array {
   return new Uint8Array(scratch.buffer.slice(0, 16));
 }
 
-/** The number nearest to a quadruple, ties to even; ±Infinity where the quadruple is beyond the numbers. */
+/** Rounds a quadruple to the nearest number, with ties to even. Returns ±Infinity on overflow. */
 export function quadrupleToNumber(bytes: Uint8Array): number {
   if (bytes.length !== 16) throw new RangeError(`a quadruple has 16 bytes, not ${bytes.length}`);
   new Uint8Array(scratch.buffer).set(bytes);

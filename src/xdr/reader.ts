@@ -11,11 +11,11 @@ export interface XdrReaderOptions {
   /** Let {@link XdrReader.finish} pass when bytes are left over. Default: false. */
   readonly allowTrailingBytes?: boolean;
   /**
-   * Accept values of enums that the `.x` file lacks, as C does: they are plain numbers, which select the default arm of a
-   * union. Any bool but 0 is true. Default: false.
+   * Accept enum values that the `.x` file does not define, as C does. They are decoded as plain numbers, and
+   * select the default arm of a union. Any nonzero bool is decoded as true. Default: false.
    */
   readonly allowUnknownEnums?: boolean;
-  /** How deep values may nest through optionals and recursive types. Default: 128. */
+  /** The maximum nesting of recursive types. The length of a linked list does not count. Default: 128. */
   readonly depthLimit?: number;
 }
 
@@ -36,11 +36,11 @@ const MANY = 64;
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Reads XDR items (RFC 4506) from bytes that may be wrong or hostile.
+ * Reads XDR items (RFC 4506) from untrusted input.
  *
- * Each length is checked against its bound and against the bytes that remain before anything is allocated.
- * Opaque data comes back as a view of the input: whoever keeps it longer than the input copies it.
- * The last parameter of each method, `field`, is only for the error text.
+ * Each length is checked against its bound and the remaining input before anything is allocated. Opaque data
+ * is returned as a view of the input; copy it if it must outlive the input. The last parameter of each
+ * method, `field`, is used only in error messages.
  */
 export class XdrReader {
   readonly allowsUnknownEnums: boolean;
@@ -67,7 +67,7 @@ export class XdrReader {
     this.depthLimit = options.depthLimit ?? DEFAULT_DEPTH_LIMIT;
   }
 
-  /** Starts over on other bytes, from `start` to `end`, so that one reader serves many messages. */
+  /** Switches to new input, from `start` to `end`, so that one reader can decode many messages. */
   reset(bytes: Uint8Array, start: number = 0, end: number = bytes.length): void {
     if (bytes !== this.bytes) this.buffer = undefined;
     this.bytes = checked(bytes);
@@ -77,7 +77,7 @@ export class XdrReader {
     this.zeroWidthElements = 0;
   }
 
-  /** Where the next item begins, counted from the first byte. */
+  /** The byte offset of the next item. */
   get position(): number {
     return this.offset;
   }
@@ -97,7 +97,7 @@ export class XdrReader {
     }
   }
 
-  /** int, −2^31 to 2^31 − 1 (RFC 4506 §4.1). */
+  /** Reads an int, −2^31 to 2^31 − 1 (RFC 4506 §4.1). */
   int32(field?: string): number {
     const at = this.offset;
     const next = at + 4;
@@ -107,12 +107,12 @@ export class XdrReader {
     return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
   }
 
-  /** unsigned int, 0 to 2^32 − 1 (RFC 4506 §4.2). */
+  /** Reads an unsigned int, 0 to 2^32 − 1 (RFC 4506 §4.2). */
   uint32(field?: string): number {
     return this.int32(field) >>> 0;
   }
 
-  /** bool: 0 or 1, nothing else (RFC 4506 §4.4). */
+  /** Reads a bool: 0 or 1, nothing else (RFC 4506 §4.4). */
   bool(field?: string): boolean {
     const value = this.int32(field);
     if (value >>> 0 > 1 && !this.allowsUnknownEnums)
@@ -121,7 +121,7 @@ export class XdrReader {
   }
 
   /**
-   * enum (RFC 4506 §4.3).
+   * Reads an enum (RFC 4506 §4.3).
    * @param member  throws for a value that is no member
    */
   enumValue<T extends number>(member: (value: number) => T, field?: string): T {
@@ -129,20 +129,20 @@ export class XdrReader {
     return this.allowsUnknownEnums ? (value as T) : member(value);
   }
 
-  /** hyper as bigint (RFC 4506 §4.5). */
+  /** Reads a hyper as bigint (RFC 4506 §4.5). */
   hyper(field?: string): bigint {
     this.toScratch(field);
     return bigints[0]!;
   }
 
-  /** unsigned hyper as bigint (RFC 4506 §4.5). */
+  /** Reads an unsigned hyper as bigint (RFC 4506 §4.5). */
   uhyper(field?: string): bigint {
     this.toScratch(field);
     return biguints[0]!;
   }
 
   /**
-   * hyper as number.
+   * Reads a hyper as number.
    * @throws XdrError `XDR_OUT_OF_RANGE` beyond ±(2^53 − 1), where numbers stop being exact
    */
   hyperNumber(field?: string): number {
@@ -153,7 +153,7 @@ export class XdrReader {
   }
 
   /**
-   * unsigned hyper as number.
+   * Reads an unsigned hyper as number.
    * @throws XdrError `XDR_OUT_OF_RANGE` beyond 2^53 − 1, where numbers stop being exact
    */
   uhyperNumber(field?: string): number {
@@ -166,29 +166,29 @@ export class XdrReader {
     return high * TWO_32 + low;
   }
 
-  /** float: IEEE 754 single precision (RFC 4506 §4.6). */
+  /** Reads a float: IEEE 754 single precision (RFC 4506 §4.6). */
   float(field?: string): number {
     words[0] = this.word(this.advance(4, field));
     return floats[0]!;
   }
 
-  /** double: IEEE 754 double precision (RFC 4506 §4.7). */
+  /** Reads a double: IEEE 754 double precision (RFC 4506 §4.7). */
   double(field?: string): number {
     this.toScratch(field);
     return doubles[0]!;
   }
 
-  /** quadruple: the 16 bytes of an IEEE 754 binary128 (RFC 4506 §4.8), as a view; see `quadrupleToNumber`. */
+  /** Reads a quadruple: the 16 bytes of an IEEE 754 binary128 (RFC 4506 §4.8), as a view; see `quadrupleToNumber`. */
   quadruple(field?: string): Uint8Array {
     return this.fixedOpaque(16, field);
   }
 
-  /** opaque[length] (RFC 4506 §4.9), as a view of the input. */
+  /** Reads an opaque[length] (RFC 4506 §4.9), as a view of the input. */
   fixedOpaque(length: number, field?: string): Uint8Array {
     return this.view(this.advancePadded(length, field), length);
   }
 
-  /** opaque<limit> (RFC 4506 §4.10), as a view of the input. */
+  /** Reads an opaque<limit> (RFC 4506 §4.10), as a view of the input. */
   varOpaque(limit: number, field?: string): Uint8Array {
     const length = this.byteLength(limit, field);
     return this.view(this.advancePadded(length, field), length);
@@ -200,7 +200,7 @@ export class XdrReader {
   }
 
   /**
-   * string<limit> (RFC 4506 §4.11), as UTF-8, of which the RFC's ASCII is a part; `limit` counts bytes. Other
+   * Reads a string<limit> (RFC 4506 §4.11), as UTF-8, of which the RFC's ASCII is a part; `limit` counts bytes. Other
    * bytes are kept, too: see `stringFromBytes`.
    */
   string(limit: number, field?: string): string {
@@ -212,7 +212,7 @@ export class XdrReader {
   }
 
   /**
-   * The element count of a variable-length array (RFC 4506 §4.13).
+   * Reads the element count of a variable-length array (RFC 4506 §4.13).
    *
    * @param limit  the declared bound
    * @param elementBytesMin  the minimum size of an element; a count that cannot fit the remaining bytes is
@@ -231,7 +231,7 @@ export class XdrReader {
     return length;
   }
 
-  /** `count` ints; the caller has checked the count (RFC 4506 §4.12, §4.13). */
+  /** Reads `count` ints; the caller has checked the count (RFC 4506 §4.12, §4.13). */
   int32Array(count: number, field?: string): number[] {
     this.require(4 * count, field);
     const values = new Array<number>(count);
@@ -244,7 +244,7 @@ export class XdrReader {
     return values;
   }
 
-  /** `count` unsigned ints. */
+  /** Reads `count` unsigned ints. */
   uint32Array(count: number, field?: string): number[] {
     this.require(4 * count, field);
     const values = new Array<number>(count);
@@ -257,7 +257,7 @@ export class XdrReader {
     return values;
   }
 
-  /** `count` hypers as bigints. */
+  /** Reads `count` hypers as bigints. */
   hyperArray(count: number, field?: string): bigint[] {
     this.require(8 * count, field);
     const values = new Array<bigint>(count);
@@ -265,7 +265,7 @@ export class XdrReader {
     return values;
   }
 
-  /** `count` unsigned hypers as bigints. */
+  /** Reads `count` unsigned hypers as bigints. */
   uhyperArray(count: number, field?: string): bigint[] {
     this.require(8 * count, field);
     const values = new Array<bigint>(count);
@@ -273,7 +273,7 @@ export class XdrReader {
     return values;
   }
 
-  /** `count` hypers as numbers. */
+  /** Reads `count` hypers as numbers. */
   hyperNumberArray(count: number, field?: string): number[] {
     this.require(8 * count, field);
     const values = new Array<number>(count);
@@ -281,7 +281,7 @@ export class XdrReader {
     return values;
   }
 
-  /** `count` unsigned hypers as numbers. */
+  /** Reads `count` unsigned hypers as numbers. */
   uhyperNumberArray(count: number, field?: string): number[] {
     this.require(8 * count, field);
     const values = new Array<number>(count);
@@ -289,7 +289,7 @@ export class XdrReader {
     return values;
   }
 
-  /** `count` floats. */
+  /** Reads `count` floats. */
   floatArray(count: number, field?: string): number[] {
     this.require(4 * count, field);
     const values = new Array<number>(count);
@@ -297,7 +297,7 @@ export class XdrReader {
     return values;
   }
 
-  /** `count` doubles. */
+  /** Reads `count` doubles. */
   doubleArray(count: number, field?: string): number[] {
     this.require(8 * count, field);
     const values = new Array<number>(count);
@@ -305,7 +305,7 @@ export class XdrReader {
     return values;
   }
 
-  /** Everything that is left, as a view, for a caller that passes bytes on without decoding them. */
+  /** Consumes the remaining bytes without decoding them, and returns them as a view. */
   rest(): Uint8Array {
     const length = this.remaining;
     return this.view(this.advance(length), length);

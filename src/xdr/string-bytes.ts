@@ -25,7 +25,7 @@ export function stringFromBytes(bytes: Uint8Array): string {
 
 /**
  * Encodes a string as UTF-8, restoring the invalid bytes that {@link stringFromBytes} preserved.
- * @throws XdrError `XDR_BAD_STRING` for half a surrogate pair that stands for no byte
+ * @throws XdrError `XDR_BAD_STRING` for a lone surrogate that does not represent such a byte
  */
 export function stringToBytes(text: string, field?: string): Uint8Array {
   // No code unit takes more than three bytes.

@@ -17,9 +17,9 @@ const INITIAL_BYTES = 1024;
 /**
  * Writes XDR items (RFC 4506) into one growable buffer.
  *
- * Values are checked as they are written, so that what leaves is what a strict reader accepts, but for the
- * reader's own limits on how deep values nest. A value of another JavaScript type is refused, not converted.
- * The last parameter of each method, `field`, is only for the error text.
+ * Each value is validated, so a strict reader accepts the output unless it exceeds the reader's depth limit.
+ * A value of the wrong JavaScript type is rejected, not converted. The last parameter of each method,
+ * `field`, is used only in error messages.
  */
 export class XdrWriter {
   private bytes: Buffer;
@@ -39,7 +39,7 @@ export class XdrWriter {
     this.numbers = new DataView(this.bytes.buffer);
   }
 
-  /** How many bytes the buffer has room for, before it is exchanged for a larger one. */
+  /** The current size of the buffer, in bytes. */
   get capacityBytes(): number {
     return this.capacity;
   }
@@ -54,23 +54,23 @@ export class XdrWriter {
     return this.offset - this.start;
   }
 
-  /** What was written, as a view that is valid until the next write. */
+  /** Returns a view of the written bytes, which is valid until the next write. */
   view(): Uint8Array {
     return this.bytes.subarray(this.start, this.offset);
   }
 
-  /** What was written from `position` on, as a view that is valid until what is in it is written over. */
+  /** Returns a view of the bytes from `position` onwards, which is valid until they are overwritten. */
   viewFrom(position: number): Uint8Array {
     const from = this.start + position;
     return new Uint8Array(this.numbers.buffer, from, this.offset - from);
   }
 
-  /** What was written, as a copy that is the caller's. */
+  /** Returns a copy of the written bytes. */
   copy(): Uint8Array {
     return new Uint8Array(this.view());
   }
 
-  /** Hands the buffer over without a copy and starts on a new one of `capacityBytes`. */
+  /** Returns the written bytes without copying them, and starts a new buffer of `capacityBytes`. */
   take(capacityBytes: number = INITIAL_BYTES): PlatformBytes {
     const written = this.bytes.subarray(this.start, this.offset);
     this.allocate(capacityBytes);
@@ -80,8 +80,7 @@ export class XdrWriter {
   }
 
   /**
-   * Hands out what was written, as bytes that do not change any more, and continues after them in the same
-   * buffer.
+   * Returns the written bytes, which will not be modified again. Writing continues in the rest of the buffer.
    */
   handOut(): Uint8Array {
     const written = new Uint8Array(this.numbers.buffer, this.start, this.offset - this.start);
@@ -89,7 +88,7 @@ export class XdrWriter {
     return written;
   }
 
-  /** Forgets all that was written after `position`, for example the first half of a value that failed. */
+  /** Discards the bytes after `position`, for example a partly encoded value. */
   truncate(position: number): void {
     const end = this.start + position;
     // What lies before `start` is no longer this writer's.
@@ -104,28 +103,28 @@ export class XdrWriter {
     this.numbers.setUint32(this.start + position, value);
   }
 
-  /** int, −2^31 to 2^31 − 1 (RFC 4506 §4.1). */
+  /** Writes an int, −2^31 to 2^31 − 1 (RFC 4506 §4.1). */
   int32(value: number, field?: string): void {
     if (typeof value !== "number" || value !== (value | 0)) throw outOfRange(value, "int", field);
     const at = this.advance(4);
     this.numbers.setInt32(at, value);
   }
 
-  /** unsigned int, 0 to 2^32 − 1 (RFC 4506 §4.2). */
+  /** Writes an unsigned int, 0 to 2^32 − 1 (RFC 4506 §4.2). */
   uint32(value: number, field?: string): void {
     if (typeof value !== "number" || value !== value >>> 0) throw outOfRange(value, "unsigned int", field);
     const at = this.advance(4);
     this.numbers.setInt32(at, value);
   }
 
-  /** bool (RFC 4506 §4.4). */
+  /** Writes a bool (RFC 4506 §4.4). */
   bool(value: boolean, field?: string): void {
     if (value !== true && value !== false) throw outOfRange(value, "bool", field);
     const at = this.advance(4);
     this.numbers.setInt32(at, value ? 1 : 0);
   }
 
-  /** hyper from bigint (RFC 4506 §4.5). */
+  /** Writes a hyper from bigint (RFC 4506 §4.5). */
   hyper(value: bigint, field?: string): void {
     if (typeof value !== "bigint") throw outOfRange(value, "hyper", field);
     bigints[0] = value;
@@ -133,7 +132,7 @@ export class XdrWriter {
     this.fromScratch();
   }
 
-  /** unsigned hyper from bigint (RFC 4506 §4.5). */
+  /** Writes an unsigned hyper from bigint (RFC 4506 §4.5). */
   uhyper(value: bigint, field?: string): void {
     if (typeof value !== "bigint") throw outOfRange(value, "unsigned hyper", field);
     biguints[0] = value;
@@ -141,7 +140,7 @@ export class XdrWriter {
     this.fromScratch();
   }
 
-  /** hyper from a number that is a safe integer. */
+  /** Writes a hyper from a number that is a safe integer. */
   hyperNumber(value: number, field?: string): void {
     if (!Number.isSafeInteger(value)) throw outOfRange(value, "hyper of at most 2^53 - 1", field);
     const at = this.advance(8);
@@ -150,32 +149,32 @@ export class XdrWriter {
     this.numbers.setInt32(at + 4, low);
   }
 
-  /** unsigned hyper from a number that is a safe integer and not negative. */
+  /** Writes an unsigned hyper from a number that is a safe integer and not negative. */
   uhyperNumber(value: number, field?: string): void {
     if (value < 0) throw outOfRange(value, "unsigned hyper", field);
     this.hyperNumber(value, field);
   }
 
-  /** float: rounds to IEEE 754 single precision (RFC 4506 §4.6). */
+  /** Writes a float: rounds to IEEE 754 single precision (RFC 4506 §4.6). */
   float(value: number, field?: string): void {
     if (typeof value !== "number") throw outOfRange(value, "float", field);
     const at = this.advance(4);
     this.numbers.setFloat32(at, value);
   }
 
-  /** double (RFC 4506 §4.7). */
+  /** Writes a double (RFC 4506 §4.7). */
   double(value: number, field?: string): void {
     if (typeof value !== "number") throw outOfRange(value, "double", field);
     const at = this.advance(8);
     this.numbers.setFloat64(at, value);
   }
 
-  /** quadruple: the 16 bytes of an IEEE 754 binary128 (RFC 4506 §4.8); see `quadrupleFromNumber`. */
+  /** Writes a quadruple: the 16 bytes of an IEEE 754 binary128 (RFC 4506 §4.8); see `quadrupleFromNumber`. */
   quadruple(value: Uint8Array, field?: string): void {
     this.fixedOpaque(value, 16, field);
   }
 
-  /** opaque[length] (RFC 4506 §4.9). */
+  /** Writes an opaque[length] (RFC 4506 §4.9). */
   fixedOpaque(value: Uint8Array, length: number, field?: string): void {
     if (!isUint8Array(value)) throw outOfRange(value, "opaque", field);
     if (value.length !== length) {
@@ -184,7 +183,7 @@ export class XdrWriter {
     this.padded(value);
   }
 
-  /** opaque<limit> (RFC 4506 §4.10). */
+  /** Writes an opaque<limit> (RFC 4506 §4.10). */
   varOpaque(value: Uint8Array, limit: number, field?: string): void {
     if (!isUint8Array(value)) throw outOfRange(value, "opaque", field);
     const length = value.length;
@@ -195,9 +194,9 @@ export class XdrWriter {
   }
 
   /**
-   * string<limit> (RFC 4506 §4.11), as UTF-8; `limit` counts bytes. Invalid bytes that a reader preserved are
-   * restored.
-   * @throws XdrError `XDR_BAD_STRING` for half a surrogate pair that stands for no byte
+   * Writes a string<limit> (RFC 4506 §4.11) as UTF-8. The limit counts bytes. Invalid bytes that a reader
+   * preserved are restored.
+   * @throws XdrError `XDR_BAD_STRING` for a lone surrogate that does not represent such a byte
    */
   string(value: string, limit: number, field?: string): void {
     if (typeof value !== "string") throw outOfRange(value, "string", field);
@@ -206,7 +205,7 @@ export class XdrWriter {
     }
   }
 
-  /** The element count of a variable-length array (RFC 4506 §4.13). */
+  /** Writes the element count of a variable-length array (RFC 4506 §4.13). */
   arrayLength(values: readonly unknown[], limit: number, field?: string): void {
     if (!Array.isArray(values)) throw outOfRange(values, "array", field);
     const { length } = values;
@@ -223,7 +222,7 @@ export class XdrWriter {
     }
   }
 
-  /** Ints, one after the other. */
+  /** Writes ints without a length prefix. */
   int32Array(values: readonly number[], field?: string): void {
     const { length } = values;
     const start = this.advance(4 * length);
@@ -235,7 +234,7 @@ export class XdrWriter {
     }
   }
 
-  /** Unsigned ints, one after the other. */
+  /** Writes unsigned ints without a length prefix. */
   uint32Array(values: readonly number[], field?: string): void {
     const { length } = values;
     const start = this.advance(4 * length);
@@ -247,37 +246,37 @@ export class XdrWriter {
     }
   }
 
-  /** Hypers from bigints, one after the other. */
+  /** Writes hypers from bigints without a length prefix. */
   hyperArray(values: readonly bigint[], field?: string): void {
     for (const value of values) this.hyper(value, field);
   }
 
-  /** Unsigned hypers from bigints, one after the other. */
+  /** Writes unsigned hypers from bigints without a length prefix. */
   uhyperArray(values: readonly bigint[], field?: string): void {
     for (const value of values) this.uhyper(value, field);
   }
 
-  /** Hypers from numbers, one after the other. */
+  /** Writes hypers from numbers without a length prefix. */
   hyperNumberArray(values: readonly number[], field?: string): void {
     for (const value of values) this.hyperNumber(value, field);
   }
 
-  /** Unsigned hypers from numbers, one after the other. */
+  /** Writes unsigned hypers from numbers without a length prefix. */
   uhyperNumberArray(values: readonly number[], field?: string): void {
     for (const value of values) this.uhyperNumber(value, field);
   }
 
-  /** Floats, one after the other. */
+  /** Writes floats without a length prefix. */
   floatArray(values: readonly number[], field?: string): void {
     for (const value of values) this.float(value, field);
   }
 
-  /** Doubles, one after the other. */
+  /** Writes doubles without a length prefix. */
   doubleArray(values: readonly number[], field?: string): void {
     for (const value of values) this.double(value, field);
   }
 
-  /** Bytes that already are XDR, hence a multiple of four. */
+  /** Appends bytes that are already XDR-encoded. Their length must be a multiple of four. */
   encoded(bytes: Uint8Array): void {
     if (bytes.length % 4 !== 0) throw new RangeError(`${bytes.length} bytes are not a multiple of four`);
     this.padded(bytes);

@@ -14,7 +14,7 @@ import { AS_DEVICES_ANSWER, findAddress, PORT_REPLY_BYTES } from "./find-port.ts
 import { parseUniversalAddress, type ServiceAddress } from "./universal-address.ts";
 import { RPCBIND_SOCKET } from "./well-known.ts";
 
-/** A program, to be found by rpcbind. */
+/** A program to look up with rpcbind. */
 export interface BoundTarget extends LocalEnd {
   readonly prog: number;
   readonly vers: number;
@@ -23,19 +23,19 @@ export interface BoundTarget extends LocalEnd {
    * only `rpcbindPort` identifies the rpcbind.
    */
   readonly host?: string;
-  /** TCP port of rpcbind there. Default: 111. */
+  /** The TCP port of the host's rpcbind. Default: 111. */
   readonly rpcbindPort?: number;
-  /** Unix-domain socket of rpcbind here. Default: `/run/rpcbind.sock`. */
+  /** The Unix-domain socket of the local rpcbind. Default: `/run/rpcbind.sock`. */
   readonly rpcbindSocket?: string;
 }
 
 /**
- * Reaches a program that is known by its number only. Each time a connection is made, the rpcbind of the host
- * is asked where the program is, so that a server that moved to another port when it was started again is
- * found. The connection goes to the address at which rpcbind answered.
+ * Returns a transport that looks up a program's port with rpcbind. It repeats the lookup for each connection,
+ * so it finds a server that has restarted on another port. It connects to the IP address at which rpcbind
+ * replied.
  *
- * It fails with `RpcBindingError`, as the cause of an `RpcTransportError`, when the program is not
- * registered.
+ * If the program is not registered, calls fail with an `RpcTransportError` whose cause is an
+ * `RpcBindingError`.
  */
 export function boundTransport(target: BoundTarget): ClientTransport {
   const { rpcbindPort = RPCB_PORT, rpcbindSocket = RPCBIND_SOCKET } = target;

@@ -7,25 +7,25 @@ import { hostAddresses, type UdpOrigin, type UdpTarget } from "../udp/udp-target
 import { AS_DEVICES_ANSWER, findAddress } from "./find-port.ts";
 import { parseUniversalAddress } from "./universal-address.ts";
 
-/** A program that is served over UDP, to be found by rpcbind. */
+/** A UDP program to look up with rpcbind. */
 export interface BoundUdpTarget {
   readonly prog: number;
   readonly vers: number;
-  /** The machine that serves it. Default: this one. */
+  /** The machine that serves the program. Default: the local machine. */
   readonly host?: string;
-  /** UDP port of rpcbind there. Default: 111. */
+  /** The UDP port of the host's rpcbind. Default: 111. */
   readonly rpcbindPort?: number;
 }
 
 const LOOKUP_TIMEOUT_MS = 10_000;
 
 /**
- * Finds a program that is known by its number only, for a client over UDP:
- * `new RpcUdpClient(boundUdp({ host, prog, vers }))` is what `clnt_create(host, prog, vers, "udp")` is in C.
+ * Returns a UDP target that looks up a program's port with rpcbind.
+ * `new RpcUdpClient(boundUdp({ host, prog, vers }))` corresponds to `clnt_create(host, prog, vers, "udp")`.
  *
- * The rpcbind of the host is asked at the first call, over UDP, and again at the next call after the system
- * said that nobody is at the port any more. Calls fail with `RpcBindingError`, as the cause of an
- * `RpcTransportError`, when the program is not registered.
+ * The first call performs the lookup, over UDP. The lookup is repeated after a call times out or the port
+ * becomes unreachable. If the program is not registered, calls fail with an `RpcTransportError` whose cause
+ * is an `RpcBindingError`.
  */
 export function boundUdp(target: BoundUdpTarget): UdpTarget {
   const { prog, vers, host = "localhost" } = target;

@@ -11,18 +11,16 @@ import type { Procedure } from "../procedure.ts";
 import { type BroadcastOptions, type BroadcastReply, broadcastCall } from "../udp/broadcast-call.ts";
 
 /**
- * Calls a procedure on all machines of the networks that this one is on, as `clnt_broadcast` does in C: the
- * rpcbind of each passes the call on to its program, over UDP. An rpcbind does so for others only when it is
- * started with `-r`.
+ * Calls a procedure on every machine of the local networks, like `clnt_broadcast` in C. Each machine's
+ * rpcbind forwards the call over UDP, but only if it was started with `-r`.
  *
- * Replies are given out as they come, one from each server; `from` is where the program is. It ends when the
- * time is up, or the loop over it is left. Servers that fail or refuse the call are passed over.
+ * Yields one reply per server as the replies arrive; `from` is the program's address. Servers that fail or
+ * deny the call are skipped. The iteration ends at the timeout, or when the caller leaves the loop.
  *
- * @param options  `port`: programs are called at this port, without rpcbind
- * @throws RpcTransportError `CONNECT_FAILED` when the call cannot be sent, or the machine is on no such
- *   network
- * @throws RpcProtocolError `RECORD_TOO_LARGE`
- * @throws XdrError when `args` have no XDR form
+ * @param options  set `port` to call the programs directly at that port, without rpcbind
+ * @throws RpcTransportError `CONNECT_FAILED` if the call cannot be sent, or there is no broadcast network
+ * @throws RpcProtocolError `RECORD_TOO_LARGE` if the call is too large
+ * @throws XdrError if `args` do not match their type
  */
 export async function* broadcast<Args, Result>(
   procedure: Procedure<Args, Result>,
@@ -47,11 +45,11 @@ export async function* broadcast<Args, Result>(
 }
 
 /**
- * Finds all machines that serve a program on the networks that this one is on: asks their rpcbinds. This is
- * how VXI-11 instruments are found.
- * @param program  `netid`: over what it is served, `tcp` or `udp`
- * @throws RpcTransportError `CONNECT_FAILED` when the question cannot be sent, or the machine is on no such
- *   network
+ * Finds the machines on the local networks that serve a program, by broadcasting an rpcbind lookup. VXI-11
+ * instruments are discovered in this way.
+ *
+ * @param program  the program, its version and the transport that it uses
+ * @throws RpcTransportError `CONNECT_FAILED` if the lookup cannot be sent, or there is no broadcast network
  */
 export async function* discover(
   program: { readonly prog: number; readonly vers: number; readonly netid: "tcp" | "udp" },

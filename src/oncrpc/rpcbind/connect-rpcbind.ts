@@ -30,7 +30,7 @@ export class RpcbindConnection extends RpcbindClient {
     this.rpc = rpc;
   }
 
-  /** What it is connected to, for messages. */
+  /** A description of the rpcbind's address, for messages. */
   get target(): string {
     return this.rpc.target;
   }
@@ -41,10 +41,10 @@ export class RpcbindConnection extends RpcbindClient {
 }
 
 /**
- * Connects to an rpcbind: to that of this machine over its Unix-domain socket, where rpcbind learns who the
- * caller is, or else over TCP; to another over TCP.
+ * Connects to an rpcbind. For the local machine, it prefers the Unix-domain socket, over which rpcbind can
+ * identify the caller; see {@link RpcbindAddress}. For other hosts, it uses TCP.
  *
- * @throws RpcTransportError with what was tried, and why it failed
+ * @throws RpcTransportError with the addresses that were tried and the reason for each failure
  */
 export async function connectRpcbind(
   address: RpcbindAddress = {},
@@ -60,7 +60,7 @@ export async function connectRpcbind(
   return new RpcbindConnection(rpc, options);
 }
 
-/** Reaches an rpcbind, in the way of {@link connectRpcbind}. */
+/** Returns the transport that {@link connectRpcbind} uses. */
 export function rpcbindTransport(address: RpcbindAddress = {}): ClientTransport {
   const { host = "localhost", port = RPCB_PORT, socketPath = RPCBIND_SOCKET } = address;
   const overTcp = tcpTransport({ host, port });

@@ -1,4 +1,4 @@
-/** A program and version on one transport: what rpcbind keeps one registration for. */
+/** A program version on one transport. rpcbind stores one registration for each such combination. */
 export interface BoundProgram {
   readonly prog: number;
   readonly vers: number;
@@ -6,11 +6,11 @@ export interface BoundProgram {
   readonly netid: string;
 }
 
-/** A program that is registered, and where it is served. */
+/** A registered program, with its address and owner. */
 export interface Registration extends BoundProgram {
-  /** Universal address, see `parseUniversalAddress`. The port mapper knows ports only: `0.0.0.0.35.41`. */
+  /** The universal address; see `parseUniversalAddress`. Version 2 reports every host as 0.0.0.0. */
   readonly address: string;
-  /** Who registered it, in the words of rpcbind: `superuser`, a user id, or `unknown`. */
+  /** The owner as rpcbind reports it: `superuser`, a user ID or `unknown`. */
   readonly owner: string;
 }
 
@@ -26,7 +26,7 @@ export interface TransportAddress {
   readonly protocol: string;
 }
 
-/** What a program replied to a call that rpcbind passed on. */
+/** A program's reply to a call that rpcbind forwarded. */
 export interface PassedReply<Result> {
   /** Universal address of the program. */
   readonly address: string;

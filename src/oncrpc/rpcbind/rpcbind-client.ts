@@ -26,25 +26,24 @@ const UNKNOWN_OWNER = "unknown";
 
 export interface RpcbindClientOptions {
   /**
-   * Who the program claims to be when it registers; rpcbind goes by what it knows itself. Default: the user
-   * id.
+   * The owner to claim when registering. rpcbind prefers the identity that it can verify. Default: the user
+   * ID.
    */
   readonly owner?: string;
-  /** The versions to ask in. Default: all, 2 to 4. */
+  /** The protocol versions to use. Default: 2, 3 and 4. */
   readonly versions?: readonly RpcbindVersion[];
 }
 
 /**
- * Asks an rpcbind, or a port mapper, for the addresses of programs (RFC 1833): in version 4, or else 3, or
- * else 2.
+ * A client for rpcbind and the older port mapper (RFC 1833). It tries protocol version 4, then 3, then 2.
  *
- * It is the transport of the call that decides what most answers are about: over TCP, `getAddr` finds
- * programs that are served over TCP, and nothing else (RFC 1833 §2.2.1).
+ * Most results depend on the transport of the call. For example, `getAddr` over TCP finds only TCP programs
+ * (RFC 1833 §2.2.1).
  *
- * All methods reject as `RpcCaller.call` does: with `RpcAcceptedError` `PROG_MISMATCH` or `PROC_UNAVAIL` when
- * none of the versions that have such a procedure is served, and with `RpcDeniedError` when rpcbind denies
- * the caller. Addresses are returned unchecked and may be invalid; an invalid port from a port mapper is an
- * `RpcAddressError`.
+ * All methods reject with the errors of `RpcCaller.call`. If the server supports no version that has the
+ * procedure, the error is an `RpcAcceptedError` with the code `PROG_MISMATCH` or `PROC_UNAVAIL`. If rpcbind
+ * denies the caller, it is an `RpcDeniedError`. Returned addresses are not validated, except that an invalid
+ * port from version 2 causes an `RpcAddressError`.
  */
 export class RpcbindClient {
   private readonly owner: string;
@@ -53,7 +52,7 @@ export class RpcbindClient {
   private readonly v4: RpcbV4Client;
   private readonly versions: VersionFallback;
 
-  /** @param caller  a client of rpcbind, over any transport; the owner of it closes it */
+  /** @param caller  a client connected to rpcbind over any transport; this class does not close it */
   constructor(caller: RpcCaller, options: RpcbindClientOptions = {}) {
     this.owner = options.owner ?? String(process.getuid?.() ?? UNKNOWN_OWNER);
     this.versions = new VersionFallback(options.versions);
@@ -63,11 +62,10 @@ export class RpcbindClient {
   }
 
   /**
-   * Registers a program that is served on the machine of rpcbind. The port mapper only takes `tcp` and `udp`.
+   * Registers a program that runs on the same machine as rpcbind. Version 2 supports only `tcp` and `udp`.
    *
-   * @returns false: it is registered already, at another address; or rpcbind does not let the caller register
-   *   it
-   * @throws RpcAddressError when the address is no universal address
+   * @returns false if the program is already registered at another address, or rpcbind rejects the request
+   * @throws RpcAddressError if the address is not a universal address
    */
   async set(
     registration: BoundProgram & { readonly address: string },
@@ -86,10 +84,10 @@ export class RpcbindClient {
   }
 
   /**
-   * Unregisters a program version on one transport, or on all if `netid` is omitted. The port mapper always
-   * unregisters on all.
+   * Unregisters a program version from one transport, or from all transports if `netid` is omitted. Version 2
+   * always removes it from all transports.
    *
-   * @returns false: they belong to another owner. Most rpcbinds report success if there were none
+   * @returns false if another user owns the registration. Most servers return true if none existed.
    */
   unset(
     program: Omit<BoundProgram, "netid"> & { readonly netid?: string },
@@ -105,10 +103,10 @@ export class RpcbindClient {
   }
 
   /**
-   * Finds a program on the transport of this call; `netid` is heeded by the port mapper alone.
+   * Looks up a program on the transport of this call. Only version 2 uses `netid`.
    *
-   * @returns its universal address, or that of another version of it where this one is not registered, so
-   *   that calling it tells which versions there are; undefined when there is none
+   * @returns the universal address, or undefined if the program is not registered. If only another version is
+   *   registered, returns that version's address, where a call reports the supported versions.
    */
   async getAddr(program: BoundProgram, options?: CallOptions): Promise<string | undefined> {
     const args = this.rpcb(program, "");
@@ -121,7 +119,7 @@ export class RpcbindClient {
     return address === "" ? undefined : address;
   }
 
-  /** The same, for exactly this version. Only version 4 has it. */
+  /** Like {@link getAddr}, but only finds the exact program version. Requires protocol version 4. */
   async getVersAddr(program: BoundProgram, options?: CallOptions): Promise<string | undefined> {
     const args = this.rpcb(program, "");
     const address = await this.versions.first({ 4: () => this.v4.getversaddr(args, options) });
@@ -129,8 +127,8 @@ export class RpcbindClient {
   }
 
   /**
-   * The addresses of exactly this version of a program, on all transports of the family of this call: over
-   * IPv4, for example, those over TCP and UDP. Only version 4 has it.
+   * Returns the addresses of one program version on all transports in this call's address family. For
+   * example, a call over IPv4 returns the `tcp` and `udp` addresses. Requires protocol version 4.
    */
   async getAddrList(
     program: Pick<BoundProgram, "prog" | "vers">,
@@ -152,9 +150,9 @@ export class RpcbindClient {
   }
 
   /**
-   * The port of a program, over whatever transport this client calls.
-   * @returns undefined when it is not registered, or not on a port
-   * @throws RpcAddressError when rpcbind answers with an invalid address or port
+   * Looks up a program's port for `netid`, regardless of the transport that this client uses.
+   * @returns undefined if the program is not registered, or its address has no port
+   * @throws RpcAddressError if rpcbind returns an invalid address or port
    */
   async getPort(program: BoundProgram, options?: CallOptions): Promise<number | undefined> {
     const pmap = pmapOf(program, 0);
@@ -166,7 +164,7 @@ export class RpcbindClient {
     return "port" in service ? service.port : undefined;
   }
 
-  /** All registrations, in the order of rpcbind. */
+  /** Returns all registrations, in the order in which rpcbind lists them. */
   dump(options?: CallOptions): Promise<Registration[]> {
     return this.versions.first({
       4: async () => registrationsOf(await this.v4.dump(options)),
@@ -176,8 +174,8 @@ export class RpcbindClient {
   }
 
   /**
-   * Has rpcbind call a procedure of a program on its machine, over UDP. A failed call gets no reply, and so
-   * ends in `RpcTimeoutError`.
+   * Calls a procedure through rpcbind, which forwards it to a local program over UDP. A failed call gets no
+   * reply, and therefore rejects with `RpcTimeoutError`.
    */
   callIt<Args, Result>(
     procedure: Procedure<Args, Result>,
@@ -195,7 +193,7 @@ export class RpcbindClient {
     });
   }
 
-  /** The same, but a failure is reported (`RpcAcceptedError`). Only version 4 has it. */
+  /** Like {@link callIt}, but a failed call rejects with `RpcAcceptedError`. Requires protocol version 4. */
   async indirect<Args, Result>(
     procedure: Procedure<Args, Result>,
     args: Args,
@@ -205,7 +203,7 @@ export class RpcbindClient {
     return passedReply(procedure, await this.v4.indirect(passedCall(procedure, args), options));
   }
 
-  /** The time on the machine of rpcbind, to the second. */
+  /** Returns the time on rpcbind's machine, with a resolution of one second. */
   async getTime(options?: CallOptions): Promise<Date> {
     const seconds = await this.versions.first({
       4: () => this.v4.gettime(options),
@@ -215,8 +213,8 @@ export class RpcbindClient {
   }
 
   /**
-   * A universal address as the system of rpcbind has it: a `struct sockaddr` of the transport of this call.
-   * @returns 0 bytes if the address is invalid for that transport
+   * Converts a universal address to the server's `struct sockaddr` for the transport of this call.
+   * @returns an empty array if the address is invalid for that transport
    */
   async uaddr2taddr(address: string, options?: CallOptions): Promise<Uint8Array> {
     const { buf } = await this.versions.first({
@@ -239,7 +237,7 @@ export class RpcbindClient {
     return found === "" ? undefined : found;
   }
 
-  /** What was asked of this rpcbind since it started. Only version 4 has it. */
+  /** Returns rpcbind's request counts since it started. Requires protocol version 4. */
   async getStat(options?: CallOptions): Promise<RpcbindStatistics> {
     return statisticsOf(await this.versions.first({ 4: () => this.v4.getstat(options) }));
   }

@@ -2,7 +2,7 @@ import type { RpcbStat, RpcbStatByvers } from "../gen/rpcbind.ts";
 import { RPCBVERS_2_STAT, RPCBVERS_3_STAT, RPCBVERS_4_STAT } from "../gen/rpcbind.ts";
 import { listOf } from "./linked-list.ts";
 
-/** How often the address of a program was asked for. */
+/** The number of address lookups for one program. */
 export interface LookupCount {
   readonly prog: number;
   readonly vers: number;
@@ -11,26 +11,26 @@ export interface LookupCount {
   readonly failure: number;
 }
 
-/** How often a call was to be passed on to a program. */
+/** The number of requests to forward a call to one program. */
 export interface PassedCallCount extends LookupCount {
   readonly proc: number;
-  /** How many of them by RPCBPROC_INDIRECT. */
+  /** The number of these requests that used RPCBPROC_INDIRECT. */
   readonly indirect: number;
 }
 
-/** What was asked of rpcbind in one version, since it started. */
+/** The request counts of one protocol version since rpcbind started. */
 export interface VersionStatistics {
   /** Calls, by procedure number. */
   readonly calls: readonly number[];
   /** Registrations that succeeded. */
   readonly set: number;
-  /** Their removals. */
+  /** Removals that succeeded. */
   readonly unset: number;
   readonly lookups: readonly LookupCount[];
   readonly passedCalls: readonly PassedCallCount[];
 }
 
-/** What RPCBPROC_GETSTAT tells, by version. */
+/** The result of RPCBPROC_GETSTAT, by protocol version. */
 export interface RpcbindStatistics {
   readonly 2: VersionStatistics;
   readonly 3: VersionStatistics;

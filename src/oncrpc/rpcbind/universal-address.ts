@@ -2,23 +2,22 @@ import { isIPv4, isIPv6 } from "node:net";
 import type { HostPort } from "../address.ts";
 import { RpcAddressError } from "../errors.ts";
 
-/** Where a program is served on this machine alone: a Unix-domain socket. */
+/** The address of a Unix-domain socket. */
 export interface LocalPath {
   readonly path: string;
 }
 
-/** What a universal address says; the host is an IPv4 or IPv6 address, without brackets. */
+/** A parsed universal address. The host is an IPv4 or IPv6 address without brackets. */
 export type ServiceAddress = HostPort | LocalPath;
 
 const PORT_MAX = 65535;
 const BYTE = /^(?:0|[1-9][0-9]{0,2})$/;
 
 /**
- * The universal address of a service (RFC 5665 §5.2.3): for a port the address, the port's high byte and its
- * low byte, with dots between them, as in `127.0.0.1.35.41` or `::1.35.41`; for a Unix-domain socket its
- * path, as rpcbind on Linux has it.
+ * Formats a universal address (RFC 5665 §5.2.3). It consists of the IP address and the high and low bytes of
+ * the port, as in `127.0.0.1.35.41` or `::1.35.41`. For a Unix-domain socket it is the path, as on Linux.
  *
- * @throws RpcAddressError when the host is a name, the port is invalid, or the path is not absolute
+ * @throws RpcAddressError if the host is a name, the port is invalid, or the path is not absolute
  */
 export function toUniversalAddress(address: ServiceAddress): string {
   if ("path" in address) {
@@ -36,8 +35,8 @@ export function toUniversalAddress(address: ServiceAddress): string {
 }
 
 /**
- * What {@link toUniversalAddress} writes, in every form of IPv6 address that RFC 5665 §5.2.3.4 allows.
- * @throws RpcAddressError `BAD_ADDRESS`
+ * Parses a universal address. It accepts every IPv6 notation that RFC 5665 §5.2.3.4 allows.
+ * @throws RpcAddressError `BAD_ADDRESS` if the text is not a universal address
  */
 export function parseUniversalAddress(text: string): ServiceAddress {
   if (text.startsWith("/")) return { path: text };

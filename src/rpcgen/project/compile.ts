@@ -10,34 +10,32 @@ import { emitPython } from "../targets/python.ts";
 import { Project, withUsed } from "./project.ts";
 import type { Unit } from "./unit.ts";
 
-/** What a `.x` file is compiled to. */
+/** The result of compiling one `.x` file. */
 export interface Compilation {
   /** The text of the module. */
   readonly code: string;
   /**
-   * The keys of the option `imports` that were of use: names of types that the source has from there, files
-   * that it includes, needs a name of, or is itself. Patterns are not among them.
+   * The keys of the `imports` option that were used, except patterns. They name imported types, files that
+   * the source includes or takes a definition from, and the source file itself.
    */
   readonly importsUsed: ReadonlySet<string>;
 }
 
 /**
- * Compiles a `.x` file to one module: source → (preprocess) → tokens → syntax tree → model → TypeScript,
- * Python or Go.
+ * Compiles a `.x` file to a TypeScript, Python or Go module.
  *
- * The language is that of RFC 4506 §6 and RFC 5531 §12 with all that stock rpcgen takes besides, and some
- * more that is found in `.x` files; with the option `strict` that of the RFCs alone. Nothing is read or
- * written but by the option `readFile`.
+ * It accepts the languages of RFC 4506 §6 and RFC 5531 §12. Unless `strict` is set, it also accepts the
+ * extensions of rpcgen and other compilers. It accesses files only through the `readFile` option.
  *
- * @param source  or its text alone, which errors and the code then call `input.x`
- * @returns the text of the module
- * @throws RpcgenError with everything that is wrong with the file and with those that it includes
+ * @param source  the file, or just its text, which is then named `input.x`
+ * @returns the generated code
+ * @throws RpcgenError with all errors in the file and the files that it includes
  */
 export function compile(source: Source | string, options: CompileOptions = {}): string {
   return compileModule(source, options).code;
 }
 
-/** The same as {@link compile}, with more about it. */
+/** Like {@link compile}, but also reports which imports were used. */
 export function compileModule(source: Source | string, options: CompileOptions = {}): Compilation {
   const [result] = compileModules([typeof source === "string" ? new Source(source) : source], options);
   if (result instanceof RpcgenError) throw result;
@@ -45,12 +43,10 @@ export function compileModule(source: Source | string, options: CompileOptions =
 }
 
 /**
- * Compiles `.x` files that may use each other's names, each to a module of its own, in whatever order they
- * are. A name that a file does not define is imported from the module of the one that does, which is taken to
- * be beside it, as `./other.js` for `other.x`, unless the option `imports` has it elsewhere.
+ * Compiles `.x` files that may use each other's definitions, in any order. Each file becomes one module. A
+ * definition from `other.x` is imported from `./other.js`, unless the `imports` option gives another path.
  *
- * @returns what each file is compiled to, in their order, or what is wrong with it or with those that it
- *   needs
+ * @returns for each source, in order, its compilation or the errors in it and its dependencies
  */
 export function compileModules(
   sources: readonly Source[],
