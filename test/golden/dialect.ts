@@ -305,12 +305,15 @@ export const laterCodec: Codec<Later> = {
     }
   },
   decode(reader) {
-    const items: object[] = [];
+    interface Later$Start {
+      next: Later$Start | null;
+    }
+    let item: Later$Start | null = null;
     do {
-      items.push({});
+      item = { next: item };
     } while (reader.bool("later.next"));
     let next: Later | null = null;
-    for (let left = items.length; left > 0; left--) {
+    do {
       const texts = includedHeadCodec.decode(reader);
       const w = wordsCodec.decode(reader);
       const i = impliedCodec.decode(reader);
@@ -324,8 +327,9 @@ export const laterCodec: Codec<Later> = {
       for (let left = reader.arrayLength(MAXNETNAMELEN, 8, "later.keys"); left > 0; left--)
         keys.push(reader.fixedOpaque(8, "later.keys"));
       next = { next, texts, w, i, numbers, half, fixed, links, summed, object, keys };
-    }
-    return next!;
+      item = item.next;
+    } while (item !== null);
+    return next;
   },
 };
 

@@ -331,16 +331,16 @@ export const partialCodec: Codec<Partial> = {
   },
 };
 
-/** struct omit */
-export interface Omit {
+/** struct pick */
+export interface Pick {
   readonly part: number;
 }
-export const omitCodec: Codec<Omit> = {
+export const pickCodec: Codec<Pick> = {
   encode(writer, value) {
-    writer.int32(value.part, "omit.part");
+    writer.int32(value.part, "pick.part");
   },
   decode(reader) {
-    return { part: reader.int32("omit.part") };
+    return { part: reader.int32("pick.part") };
   },
 };
 
@@ -732,12 +732,12 @@ export const CONVERT_TO_STRING: Procedure<Partial, string> = {
   result: convertToStringResultCodec,
 };
 
-export const CONVERT_VALUE_OF: Procedure<Omit, number> = {
+export const CONVERT_VALUE_OF: Procedure<Pick, number> = {
   name: "CONVERT_VALUE_OF",
   prog: CONVERT,
   vers: CONVERT_V1,
   proc: 2,
-  args: omitCodec,
+  args: pickCodec,
   result: int32Codec,
 };
 
@@ -762,7 +762,7 @@ export class ConvertV1Client {
     return this.#caller.call(CONVERT_TO_STRING, args, options);
   }
 
-  valueOf(args: Omit, options?: CallOptions): Promise<number> {
+  valueOf(args: Pick, options?: CallOptions): Promise<number> {
     return this.#caller.call(CONVERT_VALUE_OF, args, options);
   }
 
@@ -774,7 +774,7 @@ export class ConvertV1Client {
 /** What a server of version CONVERT_V1 of CONVERT answers. */
 export interface ConvertV1Handlers {
   toString(args: Partial, context: CallContext): string | Promise<string>;
-  valueOf(args: Omit, context: CallContext): number | Promise<number>;
+  valueOf(args: Pick, context: CallContext): number | Promise<number>;
   length(args: string, context: CallContext): number | Promise<number>;
 }
 
@@ -782,23 +782,19 @@ export interface ConvertV1Handlers {
  * The dispatch table of version CONVERT_V1, for a server.
  * A procedure without a handler is answered PROC_UNAVAIL.
  */
-export function convertV1Service(
-  handlers:
-    | globalThis.Partial<ConvertV1Handlers>
-    | (globalThis.Omit<globalThis.Partial<ConvertV1Handlers>, "toString" | "valueOf"> & object),
-): RpcService {
+export function convertV1Service(handlers: globalThis.Partial<ConvertV1Handlers>): RpcService;
+export function convertV1Service<Given, Method extends keyof ConvertV1Handlers = never>(
+  handlers: Given & globalThis.Pick<ConvertV1Handlers, Method>,
+): RpcService;
+export function convertV1Service(handlers: globalThis.Partial<ConvertV1Handlers>): RpcService {
   return {
     name: "CONVERT_V1",
     prog: CONVERT,
     vers: CONVERT_V1,
     handlers,
     procedures: new Map([
-      dispatch(CONVERT_TO_STRING, "toString", (args, context) =>
-        (handlers as ConvertV1Handlers).toString!(args, context),
-      ),
-      dispatch(CONVERT_VALUE_OF, "valueOf", (args, context) =>
-        (handlers as ConvertV1Handlers).valueOf!(args, context),
-      ),
+      dispatch(CONVERT_TO_STRING, "toString", (args, context) => handlers.toString!(args, context)),
+      dispatch(CONVERT_VALUE_OF, "valueOf", (args, context) => handlers.valueOf!(args, context)),
       dispatch(CONVERT_LENGTH, "length", (args, context) => handlers.length!(args, context)),
     ]),
   };

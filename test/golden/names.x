@@ -90,12 +90,12 @@ program others {
 
 /* Names of TypeScript's global types, and of methods that every object inherits. */
 struct partial { int part; };
-struct omit { int part; };
+struct pick { int part; };
 
 program CONVERT {
     version CONVERT_V1 {
         string CONVERT_TO_STRING(partial) = 1;
-        int CONVERT_VALUE_OF(omit) = 2;
+        int CONVERT_VALUE_OF(pick) = 2;
         int CONVERT_LENGTH(string) = 3;
     } = 1;
 } = 0x20000777;

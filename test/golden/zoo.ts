@@ -1519,15 +1519,19 @@ export const linkFirstCodec: Codec<LinkFirst> = {
     }
   },
   decode(reader) {
-    const items: object[] = [];
+    interface LinkFirst$Start {
+      next: LinkFirst$Start | null;
+    }
+    let item: LinkFirst$Start | null = null;
     do {
-      items.push({});
+      item = { next: item };
     } while (reader.bool("link_first.next"));
     let next: LinkFirst | null = null;
-    for (let left = items.length; left > 0; left--) {
+    do {
       next = { next, value: reader.int32("link_first.value") };
-    }
-    return next!;
+      item = item.next;
+    } while (item !== null);
+    return next;
   },
 };
 
@@ -1553,20 +1557,23 @@ export const linkInsideCodec: Codec<LinkInside> = {
     }
   },
   decode(reader) {
-    const items: {
+    interface LinkInside$Start {
       opening: number;
-    }[] = [];
+      rest: LinkInside$Start | null;
+    }
+    let item: LinkInside$Start | null = null;
     do {
-      items.push({ opening: reader.int32("link_inside.opening") });
+      item = { opening: reader.int32("link_inside.opening"), rest: item };
     } while (reader.bool("link_inside.rest"));
     let next: LinkInside | null = null;
-    for (const item of items.reverse()) {
+    do {
       const marks: boolean[] = [];
       for (let left = reader.arrayLength(2, 4, "link_inside.marks"); left > 0; left--)
         marks.push(reader.bool("link_inside.marks"));
       next = { opening: item.opening, rest: next, marks, closing: reader.int32("link_inside.closing") };
-    }
-    return next!;
+      item = item.rest;
+    } while (item !== null);
+    return next;
   },
 };
 

@@ -9,6 +9,7 @@ import {
   call,
   callWithArray,
   group,
+  hardLine,
   indent,
   line,
   type Printable,
@@ -38,19 +39,17 @@ function emitHandlers(program: ProgramModel, version: VersionModel, context: Emi
 
 function emitService(program: ProgramModel, version: VersionModel, context: EmitContext): Printable {
   const { names, imports } = context;
-  const { service, constant } = names.version(version);
+  const { service, handlers, constant } = names.version(version);
+  const partial = `${names.globalType("Partial")}<${handlers}>`;
   context.helpers.add(ROW);
-  const rows = version.procedures.map((procedure) => emitRow(version, procedure, context));
+  const rows = version.procedures.map((procedure) => emitRow(procedure, context));
   return [
     docComment([
       `The dispatch table of version ${version.name}, for a server.`,
       "A procedure without a handler is answered PROC_UNAVAIL.",
     ]),
-    [
-      `export function ${service}(`,
-      handlersParameter(version, context),
-      `): ${imports.oncrpc("RpcService")} `,
-    ],
+    inheritedMethodsOverloads(version, partial, context),
+    `export function ${service}(handlers: ${partial}): ${imports.oncrpc("RpcService")} `,
     block([
       [
         "return ",
@@ -68,35 +67,35 @@ function emitService(program: ProgramModel, version: VersionModel, context: Emit
 }
 
 /**
- * The parameter that takes some of the handlers. `Partial` alone would not allow omitting a handler such as
- * `valueOf`, because every object inherits a method of that name with another type.
+ * The overloads of a service function that has a handler such as `valueOf`. `Partial` alone would not
+ * allow omitting that handler, because every object inherits a method of the same name with another type.
  */
-function handlersParameter(version: VersionModel, { names }: EmitContext): Printable {
-  const partial = `${names.globalType("Partial")}<${names.version(version).handlers}>`;
-  const inherited = version.procedures
-    .map((procedure) => names.procedure(procedure).method)
-    .filter(isInherited);
-  if (inherited.length === 0) return `handlers: ${partial}`;
-  const keys = inherited.map((method) => JSON.stringify(method)).join(" | ");
-  // Without `& object`, TypeScript would require at least one of the remaining handlers.
-  const others = `(${names.globalType("Omit")}<${partial}, ${keys}> & object)`;
-  const union = group(indent(line, whenBroken("| "), partial, line, "| ", others));
-  return group(indent(softLine, "handlers:", union, whenBroken(",")), softLine);
-}
-
-function isInherited(method: string): boolean {
-  return method in Object.prototype;
+function inheritedMethodsOverloads(
+  version: VersionModel,
+  partial: string,
+  { names, imports }: EmitContext,
+): Printable {
+  const methods = version.procedures.map((procedure) => names.procedure(procedure).method);
+  if (!methods.some((method) => method in Object.prototype)) return [];
+  const { service, handlers } = names.version(version);
+  const result = `: ${imports.oncrpc("RpcService")};`;
+  // Without the parameter Given, TypeScript finds this overload incompatible with the implementation.
+  const generic = `export function ${service}<Given, Method extends keyof ${handlers} = never>`;
+  const picked = `handlers: Given & ${names.globalType("Pick")}<${handlers}, Method>`;
+  return [
+    [call(`export function ${service}`, [`handlers: ${partial}`]), result, hardLine],
+    [call(generic, [picked]), result, hardLine],
+  ];
 }
 
 /** `dispatch(KV_PUT, "put", (args, context) => handlers.put!(args, context)),` */
-function emitRow(version: VersionModel, procedure: ProcedureModel, context: EmitContext): Printable {
+function emitRow(procedure: ProcedureModel, context: EmitContext): Printable {
   const { constant, method, parameters } = context.names.procedure(procedure);
   const [only, ...others] = parameters;
   const parameter = only === undefined ? "_args" : "args";
   const values = others.length > 0 ? parameters.map((name) => `args.${name}`) : parameters.map(() => "args");
   const isForAll = isPing(procedure);
-  const owner = isInherited(method) ? `(handlers as ${context.names.version(version).handlers})` : "handlers";
-  const result = call(`${owner}.${method}${isForAll ? "?." : "!"}`, [...values, "context"]);
+  const result = call(`handlers.${method}${isForAll ? "?." : "!"}`, [...values, "context"]);
   const handler = [`(${parameter}, context) =>`, indent(line, result), whenBroken(","), softLine];
   const needed = isForAll ? "undefined" : JSON.stringify(method);
   return group(`${ROW}(${constant}, ${needed}, `, handler, ")");

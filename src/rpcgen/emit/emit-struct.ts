@@ -107,25 +107,31 @@ function twoPassListCodec(
     ],
     ["for (const link of items.reverse()) ", block(encodeFields(type, after, "link", context))],
   ];
+  return codec(type, { encode, decode: twoPassListDecoder(type, { before, link, after }, context) }, context);
+}
 
+/** Reads the start of each node into a reversed list, and then completes the nodes from last to first. */
+function twoPassListDecoder(
+  type: StructModel,
+  { before, link, after }: LinkedList,
+  context: EmitContext,
+): Printable[] {
+  const { names } = context;
+  const next = names.field(link);
+  // No name from a `.x` file contains a dollar sign, so this local type hides no other.
+  const startType = `${names.type(type)}$Start`;
   const members = before.map((field) => `${names.field(field)}: ${typeText(field.type, context)};`);
-  const start = decodeObject(type.name, before, context);
   const copied = before.map((field) => `${names.field(field)}: item.${names.field(field)}`);
-  const backward =
-    before.length === 0
-      ? "for (let left = items.length; left > 0; left--) "
-      : "for (const item of items.reverse()) ";
+  const start = decodeObject(type.name, before, context, { behind: [property(next, "item")] });
   const node = decodeObject(type.name, after, context, { ahead: [...copied, property(next, "next")] });
-  const decode = [
-    ["const items: ", members.length === 0 ? "object" : block(members), "[] = [];"],
-    [
-      "do ",
-      block([...start.statements, ["items.push(", start.value, ");"]]),
-      ` while (reader.bool(${label}));`,
-    ],
-    `let next: ${name} | null = null;`,
-    [backward, block([...node.statements, ["next = ", node.value, ";"]])],
-    "return next!;",
+  const forward = block([...start.statements, ["item = ", start.value, ";"]]);
+  const backward = block([...node.statements, ["next = ", node.value, ";"], `item = item.${next};`]);
+  return [
+    [`interface ${startType} `, block([...members, `${next}: ${startType} | null;`])],
+    `let item: ${startType} | null = null;`,
+    ["do ", forward, ` while (reader.bool(${fieldLabel(type.name, link)}));`],
+    `let next: ${names.type(type)} | null = null;`,
+    ["do ", backward, " while (item !== null);"],
+    "return next;",
   ];
-  return codec(type, { encode, decode }, context);
 }

@@ -167,7 +167,7 @@ export class Names {
   }
 
   /** Refers to a global type whose name the `.x` file is free to use for a type of its own. */
-  globalType(name: "Omit" | "Partial"): string {
+  globalType(name: "Partial" | "Pick"): string {
     return this.module.has(name) ? `globalThis.${name}` : name;
   }
 
