@@ -124,7 +124,7 @@ export class Schema {
     const fullName = (one: JsonProcedure): string => `${one.version}.${one.name}`;
     const found = this.procedures.filter((one) => one.name === name || fullName(one) === name);
     if (new Set(found.map(fullName)).size > 1)
-      throw new SchemaError(`several versions have ${name}: say one of ${listed(found.map(fullName))}`);
+      throw new SchemaError(`several versions have ${name}: use one of ${listed(found.map(fullName))}`);
     if (found.length === 0)
       throw unknown("procedure", name, [...new Set(this.procedures.map((one) => one.name))]);
     return found[0]!;

@@ -82,7 +82,7 @@ export class Binder {
       .map((netid) => this.registry.unset({ prog, vers, netid }, owner))
       .includes(true);
     if (isDone) this.statistics.of(version).takenBack();
-    log("%d version %d is %s for %o", prog, vers, isDone ? "taken back" : "not taken back", owner);
+    log("%d version %d is %s for %o", prog, vers, isDone ? "unregistered" : "not unregistered", owner);
     return isDone;
   }
 
@@ -144,7 +144,7 @@ export class Binder {
     isIndirect: boolean,
   ): Promise<Passed> {
     if (!mayBeCalledFor(caller, call, this.remoteCalls)) {
-      throw new CallRefusal("not passed on", { authStat: AuthStat.AUTH_TOOWEAK });
+      throw new CallRefusal("this call may not be forwarded", { authStat: AuthStat.AUTH_TOOWEAK });
     }
     const { prog, vers, proc } = call;
     const program = { prog, vers, netid: caller.netid };

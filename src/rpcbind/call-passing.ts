@@ -34,7 +34,7 @@ export class CallPassing {
   /** @throws RpcError, or CallRefusal when too many calls are under way */
   async pass(entry: Entry, { prog, vers, proc, args }: PassedCall): Promise<Uint8Array> {
     if (this.callsUnderWay >= CALLS_LIMIT) {
-      throw new CallRefusal("too many calls are being passed on", { acceptStat: AcceptStat.SYSTEM_ERR });
+      throw new CallRefusal("too many calls are being forwarded", { acceptStat: AcceptStat.SYSTEM_ERR });
     }
     const procedure: Procedure<Uint8Array, Uint8Array> = {
       name: `procedure ${proc} of program ${prog} version ${vers}`,

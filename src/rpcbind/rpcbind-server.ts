@@ -134,12 +134,12 @@ export class RpcbindServer {
     const { prog, vers, netid } = program;
     const entry = { prog, vers, netid, address: checkedAddress(program), owner: ownOwner() };
     if (prog !== prog >>> 0 || vers !== vers >>> 0)
-      throw new RangeError("prog and vers: expected unsigned ints");
+      throw new RangeError("prog and vers must be unsigned 32-bit integers");
     const unregister = (): void => {
       if (this.registry.findExact(entry) === entry) this.registry.unset(entry, entry.owner);
     };
     if (this.registry.set(entry)) return unregister;
-    const problem = `it is registered at another address, or ${entry.address} is none for "${netid}"`;
+    const problem = `cannot register ${entry.address} for "${netid}": the program has another address, the entry is invalid, or the table is full`;
     throw new RpcBindingError("REGISTRATION_REFUSED", `program ${prog} version ${vers}: ${problem}`);
   }
 
@@ -155,7 +155,7 @@ export class RpcbindServer {
     if (stateFile === undefined) return;
     const entries = this.registry.list().filter(({ prog }) => prog !== RPCBPROG);
     await saveState(stateFile, entries).catch((error: Error) =>
-      this.warn(`the registrations are not kept: ${error.message}`),
+      this.warn(`cannot save the registrations: ${error.message}`),
     );
   }
 

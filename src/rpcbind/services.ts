@@ -164,7 +164,7 @@ function lookUp(
   // A string is its length, its bytes, and padding (RFC 4506 §4.11).
   const resultBytes = 4 + Math.ceil(address.length / 4) * 4;
   if (mayBeAnswered(caller, context.argBytes.length, resultBytes)) return address;
-  throw new CallRefusal("longer than the call", { authStat: AuthStat.AUTH_TOOWEAK });
+  throw new CallRefusal("the reply would be larger than the call", { authStat: AuthStat.AUTH_TOOWEAK });
 }
 
 async function passOn(

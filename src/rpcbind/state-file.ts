@@ -65,7 +65,7 @@ export async function loadState(path: string): Promise<Entry[]> {
     // It may be somebody's, and the next list would take its place.
     const aside = `${path}.unreadable`;
     await rename(path, aside);
-    throw new Error(`${path} is no list of registrations: ${error.message}; it is called ${aside} now`, {
+    throw new Error(`${path} is not a valid state file: ${error.message}; it was renamed to ${aside}`, {
       cause: error,
     });
   }

@@ -41,7 +41,11 @@ export function stringToBytes(text: string, field?: string): Uint8Array {
     } else if (code >= BYTES + 0x80 && code <= BYTES + 0xff) {
       bytes[end++] = code - BYTES;
     } else if (code >= 0xd800 && code <= 0xdfff) {
-      throw new XdrError("XDR_BAD_STRING", "string has no UTF-8 form", field);
+      throw new XdrError(
+        "XDR_BAD_STRING",
+        "string contains a lone surrogate and cannot be encoded as UTF-8",
+        field,
+      );
     } else if (code < 0x1_0000) {
       bytes[end++] = 0xe0 | (code >> 12);
       bytes[end++] = continuation(code >> 6);

@@ -42,7 +42,7 @@ test("what only this one has: another port, another socket or none, another stat
 });
 
 const WRONG: readonly (readonly [args: string[], message: string])[] = [
-  [["-i"], "error: -i is not offered: others than this machine cannot register programs here"],
+  [["-i"], "error: -i is not supported: other machines can never register programs"],
   [
     ["-h", "localhost"],
     "error: option '-h, --bind <address>' argument 'localhost' is invalid. It must be an IP address, such as 10.0.0.7 or ::.",

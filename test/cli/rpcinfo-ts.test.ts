@@ -64,7 +64,7 @@ test("rpcinfo -T transport host prog [vers]: where the rpcbind of the host says 
     assert.equal(await ask("-T", "tcp", "localhost", PROG), {
       status: 1,
       output: `${ready(3).output}program ${ECHO_PROG} version 4 is not available\n${ready(5).output}`,
-      error: `rpcinfo-ts: the program has no such version, but versions 3 to 5\n`,
+      error: `rpcinfo-ts: version mismatch: the program supports versions 3 to 5\n`,
     });
     assert.equal(await ask("-T", "local", "anything", PROG, "5"), ready(5));
     assert.equal(await ask("-T", "tcp", "127.0.0.1", "0x20000e40", "3"), ready(3));
@@ -103,7 +103,7 @@ test("a program that says it has every version is not asked about each", () => {
   return withEcho(async (ask) => {
     const { status, output, error } = await ask("-t", "127.0.0.1", PROG);
     assert.equal([status, output], [1, ""]);
-    assert.is(error, `rpcinfo-ts: program ${PROG} says that it has versions 0 to 4294967295: name one\n`);
+    assert.is(error, `rpcinfo-ts: program ${PROG} reports versions 0 to 4294967295: specify a version\n`);
   }, allVersions);
 });
 
@@ -163,27 +163,24 @@ test("no rpcbind: the line says where it was looked for", async () => {
 
 const HELP = " (see rpcinfo-ts --help)\n";
 const WRONG: readonly (readonly [args: string[], line: string])[] = [
-  [["-p", "-s"], "-p and -s contradict each other"],
-  [["-t", "-u", "localhost", "1"], "-t and -u contradict each other"],
-  [["-b", "100000", "2"], "broadcasting is not offered"],
+  [["-p", "-s"], "-p and -s cannot be used together"],
+  [["-t", "-u", "localhost", "1"], "-t and -u cannot be used together"],
+  [["-b", "100000", "2"], "broadcasting is not supported"],
   [["-x"], "unknown option '-x'"],
-  [["-p", "a", "b"], "there are too many arguments for a host"],
-  [["localhost", "100000"], "say over which transport, with -T, -t or -u"],
-  [["-t", "localhost"], "say which: a host, a program and, if one is meant, a version"],
+  [["-p", "a", "b"], "too many arguments: expected a host"],
+  [["localhost", "100000"], "choose a transport with -T, -t or -u"],
+  [["-t", "localhost"], "missing arguments: expected a host, a program and an optional version"],
   [
     ["-t", "localhost", "1", "2", "3"],
-    "there are too many arguments for a host, a program and, if one is meant, a version",
+    "too many arguments: expected a host, a program and an optional version",
   ],
-  [["-l", "localhost", "100000"], "say which: a host, a program and a version"],
-  [["-d", "100000"], "say which: a program and a version"],
-  [["-a", "127.0.0.1.0.111", "100000"], "-a needs -T, the transport that the address is of"],
-  [["-T", "xxx", "localhost", "100000"], "there is no transport xxx, but tcp, udp, tcp6, udp6 and local"],
-  [["-t", "127.0.0.1", "nosuch"], `"nosuch" is neither the number of a program nor a name of /etc/rpc`],
-  [
-    ["-t", "127.0.0.1", "4294967296"],
-    `"4294967296" is neither the number of a program nor a name of /etc/rpc`,
-  ],
-  [["-t", "127.0.0.1", "1", "x"], `"x" is not the number of a version`],
+  [["-l", "localhost", "100000"], "missing arguments: expected a host, a program and a version"],
+  [["-d", "100000"], "missing arguments: expected a program and a version"],
+  [["-a", "127.0.0.1.0.111", "100000"], "-a needs -T to specify the transport of the address"],
+  [["-T", "xxx", "localhost", "100000"], "unknown transport xxx; use tcp, udp, tcp6, udp6 or local"],
+  [["-t", "127.0.0.1", "nosuch"], `"nosuch" is neither a program number nor a name in /etc/rpc`],
+  [["-t", "127.0.0.1", "4294967296"], `"4294967296" is neither a program number nor a name in /etc/rpc`],
+  [["-t", "127.0.0.1", "1", "x"], `"x" is not a version number`],
   [
     ["-n", "0", "-t", "127.0.0.1", "1"],
     "option '-n <port>' argument '0' is invalid. It must be a whole number from 1 to 65535.",
@@ -204,7 +201,7 @@ test("an address that is none, or none of the transport", async () => {
     /^rpcinfo-ts: universal address "127\.0\.0\.1": it must be an address and the two bytes/,
   );
   const path = await rpcinfo("-a", "/run/x", "-T", "tcp", "1");
-  assert.is(path.error, `rpcinfo-ts: universal address "/run/x" is none of transport tcp\n`);
+  assert.is(path.error, `rpcinfo-ts: universal address "/run/x" is not valid for transport tcp\n`);
 });
 
 test("--help names every form", async () => {

@@ -129,7 +129,7 @@ testThatNeeds(LACK, "-w with a file that is no list: it starts without, and says
     assert.equal(await registered(), []);
     await line(
       stderr,
-      /^rpcbind-ts: starting without earlier registrations: .* is no list of registrations: /m,
+      /^rpcbind-ts: starting without earlier registrations: .* is not a valid state file: /m,
     );
     await register();
   });
@@ -168,7 +168,7 @@ testThatNeeds(LACK, "port 111 takes the superuser: the error says so, and what e
   assert.is(code, EXIT_CANNOT_LISTEN);
   assert.is(
     stderr,
-    "rpcbind-ts: cannot listen on 127.0.0.1:111: permission denied (EACCES); ports below 1024 are the superuser's: start it as root, or choose another --port\n",
+    "rpcbind-ts: cannot listen on 127.0.0.1:111: permission denied (EACCES); ports below 1024 are privileged: start it as root, or choose another --port\n",
   );
   const [port] = await freePorts(1);
   const socket = await rpcbindTs(["--port", String(port)], SOMEBODY_ELSE);
@@ -231,7 +231,7 @@ testThatNeeds(LACK, "-s with a user that there is not is wrong usage, and opens 
     [code, stderr],
     [
       EXIT_USAGE,
-      "rpcbind-ts: cannot become nosuchuser: there is no such user in /etc/passwd (say another --user)\n",
+      "rpcbind-ts: cannot become nosuchuser: there is no such user in /etc/passwd (choose another --user)\n",
     ],
   );
 });
@@ -241,7 +241,7 @@ testThatNeeds(LACK, "a flag that makes no sense is one line and exit code 2", as
   assert.equal([code, stdout], [EXIT_USAGE, ""]);
   assert.is(
     stderr,
-    "rpcbind-ts: -i is not offered: others than this machine cannot register programs here (see rpcbind-ts --help)\n",
+    "rpcbind-ts: -i is not supported: other machines can never register programs (see rpcbind-ts --help)\n",
   );
 });
 

@@ -109,7 +109,7 @@ testThatNeeds(
       assert.is(code, EXIT_NOT_REGISTERED);
       assert.match(
         stderr,
-        /^server 1: no rpcbind on this machine: \/run\/rpcbind\.sock: no such file or directory \(ENOENT\); localhost:111: connection refused \(ECONNREFUSED\); start rpcbind, or leave --rpcbind away\n/m,
+        /^server 1: no rpcbind on this machine: \/run\/rpcbind\.sock: no such file or directory \(ENOENT\); localhost:111: connection refused \(ECONNREFUSED\); start rpcbind, or omit --rpcbind\n/m,
       );
       // It left nothing behind that would be in the way.
       const again = cluster.variant(cluster.servers[0]!, { flags: [] });
@@ -130,7 +130,7 @@ testThatNeeds(LACK, "an rpcbind that has gone is no reason not to stop", () =>
     rpc.close();
     const { code, stderr } = await server.kill("SIGTERM");
     assert.is(code, 0, stderr);
-    assert.match(stderr, /^server 1: not unregistered: no rpcbind on this machine: /m);
+    assert.match(stderr, /^server 1: cannot unregister from rpcbind: no rpcbind on this machine: /m);
     assert.match(stderr, /^server 1: stopped$/m);
   }),
 );

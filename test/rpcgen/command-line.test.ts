@@ -125,7 +125,7 @@ test("--check is content with what --out-dir wrote, and names a file that differ
     const other = await rpcgen(["good.x", "--out-dir", "gen", "--check", "--types-only"]);
     assert.equal(
       [other.status, other.error],
-      [1, `${join("gen", "good.ts")} is not what good.x compiles to\n`],
+      [1, `${join("gen", "good.ts")} is out of date: regenerate it from good.x\n`],
     );
     const missing = await rpcgen(["good.x", "-o", "none.ts", "--check"]);
     assert.equal(
@@ -177,7 +177,7 @@ test("--target says the language, and where --out-dir puts the code; what is Typ
     }
   }));
 
-test("-I says where included files are, besides the directory of the file; both may be said again", () =>
+test("-I says where included files are, besides the directory of the file; both can be repeated", () =>
   inDirectory(async () => {
     for (const directory of ["sub", "lib", "lib2"]) mkdirSync(directory);
     writeFileSync("sub/main.x", '#include "near.x"\n#include <far.x>\n#include "far2.x"\nconst D = SIZE;\n');
@@ -193,7 +193,7 @@ test("-I says where included files are, besides the directory of the file; both 
     assert.is(missing.status, 1);
     assert.match(
       missing.error,
-      'sub/main.x:3:10: cannot find "far2.x": there is no sub/far2.x and no lib/far2.x; -I says where else to look',
+      'sub/main.x:3:10: cannot find "far2.x": there is no sub/far2.x and no lib/far2.x; use -I to search other directories',
     );
     const fromStandardInput = await rpcgen(["-", "--include=lib"], '#include "sub/near.x"\n#include <far.x>');
     assert.match(fromStandardInput.output, "export const A = 1;\nexport const B = 2;");
@@ -234,9 +234,9 @@ test("--import says which module has what", () =>
     assert.match(
       without.error,
       lines`
-        Say what is not defined, if it is C's or another file's:
+        If the undefined names come from a C header or another file, add these flags:
           -D foo=TYPE
-        TYPE is one such as u_int or 'unsigned hyper'. For others say --import NAME=MODULE instead.
+        Replace TYPE with a type such as u_int or 'unsigned hyper'. For other types, use --import NAME=MODULE instead.
       `,
     );
   }));
@@ -248,7 +248,7 @@ test("--import of what a FILE does not need does no harm; of a file that is not 
     assert.equal(await rpcgen(["good.x", ...unused, "-o", "good.ts"]), { status: 0, output: "", error: "" });
     assert.equal(await rpcgen(["user.x", ...unused, "-o", "user.ts"]), { status: 0, output: "", error: "" });
     const misspelled = await rpcgen(["good.x", "--import", "goood.x=./good.ts", "-o", "good.ts"]);
-    const error = "rpcgen-ts: --import goood.x=./good.ts is of no use: there is no goood.x\n";
+    const error = "rpcgen-ts: --import goood.x=./good.ts has no effect: cannot find goood.x\n";
     assert.equal(misspelled, { status: 0, output: "", error });
   }));
 
@@ -313,7 +313,7 @@ test("a file may have lines that end with CR, be in UTF-16 if it says so, and ha
     assert.is((await rpcgen(["-"], Buffer.from(`\uFEFF${text}`, "utf16le").swap16())).output, output);
     assert.is((await rpcgen(["-"], text.replaceAll("\n", "\r"))).output, output);
     writeFileSync("unmarked.x", Buffer.from(text, "utf16le"));
-    const error = "rpcgen-ts: cannot read unmarked.x: it is no text in UTF-8 (iconv can make it so)\n";
+    const error = "rpcgen-ts: cannot read unmarked.x: it is not UTF-8 text; convert it with iconv\n";
     assert.equal(await rpcgen(["unmarked.x"]), { status: 2, output: "", error });
     assert.equal(await rpcgen(["-"], '#include "unmarked.x"'), { status: 2, output: "", error });
   }));
@@ -323,7 +323,10 @@ test("included files are files: a directory or a device is none, and one that ca
     mkdirSync("dir.x");
     const { status, error } = await rpcgen(["-"], '#include "dir.x"\n#include "/dev/zero"');
     assert.is(status, 1);
-    assert.match(error, '<stdin>:1:10: cannot find "dir.x": there is no dir.x; -I says where else to look\n');
+    assert.match(
+      error,
+      '<stdin>:1:10: cannot find "dir.x": there is no dir.x; use -I to search other directories\n',
+    );
     assert.match(error, '<stdin>:2:10: cannot find "/dev/zero": there is no /dev/zero\n');
   }));
 
@@ -335,10 +338,13 @@ test("wrong usage ends with status 2 and one line that says what is wrong", () =
       [[], `rpcgen-ts: no FILE is given (- is standard input)${HELP}\n`],
       [["--nonsense"], `rpcgen-ts: unknown option '--nonsense'${HELP}\n`],
       [["good.x", "bad.x"], `rpcgen-ts: several files need --out-dir${HELP}\n`],
-      [["good.x", "-o", "a.ts", "--out-dir", "b"], `rpcgen-ts: --output or --out-dir, not both${HELP}\n`],
+      [
+        ["good.x", "-o", "a.ts", "--out-dir", "b"],
+        `rpcgen-ts: --output and --out-dir cannot be used together${HELP}\n`,
+      ],
       [
         ["good.x", "--check"],
-        `rpcgen-ts: --check needs --output or --out-dir, to know what to compare with${HELP}\n`,
+        `rpcgen-ts: --check needs --output or --out-dir to locate the generated files${HELP}\n`,
       ],
       [["-", "--out-dir", "gen"], `rpcgen-ts: standard input has no name for --out-dir: use -o${HELP}\n`],
       [
@@ -360,11 +366,11 @@ test("wrong usage ends with status 2 and one line that says what is wrong", () =
       [["good.x", "-o", ""], `rpcgen-ts: --output is empty${HELP}\n`],
       [
         ["good.x", "-D", "1X=2"],
-        `rpcgen-ts: option '-D, --define <name[=value]>' argument '1X=2' is invalid. Say NAME or NAME=VALUE.${HELP}\n`,
+        `rpcgen-ts: option '-D, --define <name[=value]>' argument '1X=2' is invalid. Expected NAME or NAME=VALUE.${HELP}\n`,
       ],
       [
         ["good.x", "--import", "foo"],
-        `rpcgen-ts: option '--import <what=module>' argument 'foo' is invalid. Say FILE.x=MODULE or NAME=MODULE.${HELP}\n`,
+        `rpcgen-ts: option '--import <what=module>' argument 'foo' is invalid. Expected FILE.x=MODULE or NAME=MODULE.${HELP}\n`,
       ],
       [
         ["good.x", "-I", ""],
@@ -419,7 +425,7 @@ test("what somebody wrote is not replaced, what was generated is", () =>
   inDirectory(async () => {
     writeFileSync("mine.ts", "const mine = 1;\n");
     const error =
-      "rpcgen-ts: mine.ts is there, and was not made by rpcgen-ts: remove it, or name another file with -o\n";
+      "rpcgen-ts: mine.ts exists and was not generated by rpcgen-ts: remove it, or name another file with -o\n";
     assert.equal(await rpcgen(["good.x", "-o", "mine.ts"]), { status: 2, output: "", error });
     assert.is(readFileSync("mine.ts", "utf8"), "const mine = 1;\n");
     for (let time = 1; time <= 2; time++)
@@ -447,7 +453,7 @@ test("--help names each flag and each exit status, --version the version of the 
   const others = ["-I, --include", "-D, --define", "--strict", "--import <what=module>", "--import-xdr"];
   for (const flag of [...flags, ...others, "--import-oncrpc"])
     assert.match(output, `  ${flag}`.replace("  --output", "-o, --output"));
-  assert.match(output, "Exit status: 0 done, 1");
+  assert.match(output, /Exit status:\n +0 .+\n +1 .+\n +2 /);
   const manifest: { version: string } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
   assert.equal(await rpcgen(["--version"]), { status: 0, output: `${manifest.version}\n`, error: "" });
 });

@@ -20,11 +20,11 @@ test("characters and texts end on their line, and a character is one of ASCII", 
       const C = '\xff';
                 ^^^^^^
 
-      test.x:4:11: this character has no end on its line
+      test.x:4:11: this character is not closed on its line
       const D = 'a;
                 ^
 
-      test.x:5:11: this text has no end on its line
+      test.x:5:11: this string is not closed on its line
       const E = "a;
                 ^
 
@@ -44,14 +44,14 @@ test("a text is no number", () => {
       enum e { D = A };
     `),
     lines`
-      test.x:3:15: "B" is a text, not a number
+      test.x:3:15: "B" is a string, not a number
       typedef int c<B>;
                     ^
       test.x:2:7: declared here
       const B = A;
             ^
 
-      test.x:4:14: "A" is a text, not a number
+      test.x:4:14: "A" is a string, not a number
       enum e { D = A };
                    ^
       test.x:1:7: declared here
@@ -101,7 +101,7 @@ test("a header that rpcgen makes is imported by the name of its .x file", () => 
     ['"sub/foo.h"', "sub/foo.x"],
     ["<rpcsvc/nis.h>", "rpcsvc/nis.x"],
   ]) {
-    const place = `it may come from this header: if ${file} has it, say --import ${file}=MODULE\n`;
+    const place = `it may come from this header: if ${file} defines it, pass --import ${file}=MODULE\n`;
     assert.match(reportOn(header!), `\ntest.x:1:1: ${place}`);
   }
 });
@@ -117,7 +117,7 @@ test("what is not defined may come from a line for C that says no number, or fro
       test.x:3:22: "LENGTH" is not defined
       struct s { char name[LENGTH]; ifreq request; opaque data<OTHER>; };
                            ^^^^^^
-      test.x:2:10: what this line for C says cannot be computed
+      test.x:2:10: this C definition cannot be evaluated
       %#define LENGTH sizeof(struct ifreq)
                ^^^^^^
 
@@ -285,7 +285,10 @@ test("namespaces stand 16 deep at most, and names have 16 qualifiers at most", (
     `${"namespace n { ".repeat(depth)}const A = 1;${" }".repeat(depth)}`;
   assert.is(errorsOf(nested(16)), "");
   assert.match(errorsOf(nested(17)), "test.x:1:225: at most 16 namespaces may be nested\n");
-  assert.match(errorsOf(`typedef ${"n::".repeat(17)}a b;`), "test.x:1:9: a name has at most 16 qualifiers\n");
+  assert.match(
+    errorsOf(`typedef ${"n::".repeat(17)}a b;`),
+    "test.x:1:9: a name can have at most 16 qualifiers\n",
+  );
 });
 
 test("arguments of one procedure differ in name", () => {

@@ -200,7 +200,7 @@ test("a type of which only the name is known tells no union apart", () => {
   assert.is(
     errorsOf("union u switch (foo k) { case 1: void; };", { imports: { foo: "./foo.ts" } }),
     lines`
-      test.x:1:17: what "foo" is must be known for a union: say --import FILE.x=MODULE of the file that has it
+      test.x:1:17: the definition of "foo" must be known for a union: pass --import FILE.x=MODULE for the file that defines it
       union u switch (foo k) { case 1: void; };
                       ^^^^^
     `,

@@ -8,7 +8,10 @@ function tokensOf(text: string): string[] {
 }
 
 test("a blank of another kind, as web pages have them, is told by its number", () => {
-  assert.match(errorsOf("const\u00a0A = 1;"), "test.x:1:6: U+00A0 only looks like a blank\n");
+  assert.match(
+    errorsOf("const\u00a0A = 1;"),
+    "test.x:1:6: U+00A0 looks like a space but is not allowed here\n",
+  );
 });
 
 test("RFC 4506 §6.4 (1): all eighteen keywords are keywords, and so are program and version of RFC 5531 §12.3", () => {
@@ -133,7 +136,7 @@ test("a comment without an end is reported where it begins", () => {
   assert.is(
     errorsOf("const A = 1;\n  /* and so on\nconst B = 2;"),
     lines`
-      test.x:2:3: this comment has no end
+      test.x:2:3: this comment is not closed
         /* and so on
         ^^
     `,

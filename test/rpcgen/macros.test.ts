@@ -164,14 +164,14 @@ test("arguments end before the next line for the preprocessor, and words fit tog
   assert.is(
     errorsOf("#define F(x) x\n#define J(a, b) a ## b\nconst A = J(<, x);\nF(const B = 1;\n#undef F\n"),
     lines`
-      test.x:3:11: "##" cannot make one word of "<" and "x"
+      test.x:3:11: "##" cannot form a single token from "<" and "x"
       const A = J(<, x);
                 ^
       test.x:2:9: "J" is defined here
       #define J(a, b) a ## b
               ^
 
-      test.x:4:1: the arguments of "F" have no end
+      test.x:4:1: the arguments of "F" have no closing parenthesis
       F(const B = 1;
       ^
       test.x:1:9: "F" is defined here
@@ -195,7 +195,7 @@ test("#define: parameters are names, each once; # and ## have something beside t
       #define I x ##
     `),
     lines`
-      test.x:1:10: the parameters of "A" have no end
+      test.x:1:10: the parameters of "A" have no closing parenthesis
       #define A(x
                ^
 
@@ -219,15 +219,15 @@ test("#define: parameters are names, each once; # and ## have something beside t
       #define F(..., x) x
                    ^
 
-      test.x:7:14: "#" needs a parameter behind it
+      test.x:7:14: "#" must be followed by a parameter
       #define G(x) #y
                    ^
 
-      test.x:8:14: "##" needs something before it and behind it
+      test.x:8:14: "##" needs a token on each side
       #define H(x) ## x
                    ^^
 
-      test.x:9:13: "##" needs something before it and behind it
+      test.x:9:13: "##" needs a token on each side
       #define I x ##
                   ^^
     `,

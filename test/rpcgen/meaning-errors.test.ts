@@ -260,15 +260,15 @@ test("RFC 4506 §4.19: a type that contains itself can end", () => {
       struct harmless { s a; };
     `),
     lines`
-      test.x:1:8: "s" contains itself without end: s, s
+      test.x:1:8: "s" contains itself and would have infinite size: s, s
       struct s { s a; };
              ^
 
-      test.x:2:8: "t" contains itself without end: t, u, t
+      test.x:2:8: "t" contains itself and would have infinite size: t, u, t
       struct t { int n; u x[2]; };
              ^
 
-      test.x:4:7: "z" contains itself without end: z, z
+      test.x:4:7: "z" contains itself and would have infinite size: z, z
       union z switch (int k) { case 1: z again; };
             ^
     `,
@@ -284,7 +284,7 @@ test("typedefs do not run in a circle", () => {
       union u switch (a k) { case 1: void; };
     `),
     lines`
-      test.x:1:11: "b" contains itself without end: b, a, c, b
+      test.x:1:11: "b" contains itself and would have infinite size: b, a, c, b
       typedef a b;
                 ^
     `,
@@ -322,11 +322,11 @@ test("a type that cannot end, or typedefs in a circle, hide no mistake in the la
       union v switch (a d) { case 1: int a; case 1: int b; };
     `),
     lines`
-      test.x:1:8: "rec" contains itself without end: rec, rec
+      test.x:1:8: "rec" contains itself and would have infinite size: rec, rec
       struct rec { rec r; };
              ^^^
 
-      test.x:2:11: "b" contains itself without end: b, a, b
+      test.x:2:11: "b" contains itself and would have infinite size: b, a, b
       typedef a b;
                 ^
 

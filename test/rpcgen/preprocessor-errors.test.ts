@@ -7,7 +7,7 @@ test("a directive that there is not", () => {
   assert.is(
     errorsOf("#inculde <a.x>\n  # 3x\n#if 0\n#nor this\n#endif"),
     lines`
-      test.x:1:1: there is no directive #inculde
+      test.x:1:1: unknown directive #inculde
       #inculde <a.x>
       ^^^^^^^^
 
@@ -148,11 +148,11 @@ test("#if needs a number", () => {
       #elif "text"
             ^^^^^^
 
-      test.x:7:6: this divides by zero, or comes to a number that is too large
+      test.x:7:6: this expression divides by zero or overflows
       #elif 1 / 0
            ^^^^^^
 
-      test.x:8:6: this divides by zero, or comes to a number that is too large
+      test.x:8:6: this expression divides by zero or overflows
       #elif 1 << 200
            ^^^^^^^^^
 
@@ -232,11 +232,11 @@ test("#if, #elif, #else and #endif belong together, in one file", () => {
       #else
       ^^^^^
 
-      test.x:9:1: this has no #endif in its file
+      test.x:9:1: this conditional has no matching #endif in its file
       #if 1
       ^^^
 
-      test.x:10:1: this has no #endif in its file
+      test.x:10:1: this conditional has no matching #endif in its file
       # ifdef X
       ^^^^^^^
     `,
@@ -281,11 +281,11 @@ test("#include needs a file", () => {
   assert.is(
     errorsOf('#include "a.x"\n#include <rpc/types.h>\n#include "/b.x"', files),
     lines`
-      test.x:1:10: cannot find "a.x": there is no a.x; -I says where else to look
+      test.x:1:10: cannot find "a.x": there is no a.x; use -I to search other directories
       #include "a.x"
                ^^^^^
 
-      test.x:2:10: cannot find <rpc/types.h>: no -I says where to look; for a header of C write "%#include", and say -D NAME=VALUE for what is used of it
+      test.x:2:10: cannot find <rpc/types.h>: use -I to name a directory to search; for a C header, write "%#include" and pass -D NAME=VALUE for each name that you use
       #include <rpc/types.h>
                ^^^^^^^^^^^^^
 
@@ -297,11 +297,11 @@ test("#include needs a file", () => {
   assert.is(
     errorsOf('#include "a.x"\n#include <b.h>', { ...files, includeDirectories: ["lib", "../more"] }),
     lines`
-      test.x:1:10: cannot find "a.x": there is no a.x and no lib/a.x and no ../more/a.x; -I says where else to look
+      test.x:1:10: cannot find "a.x": there is no a.x and no lib/a.x and no ../more/a.x; use -I to search other directories
       #include "a.x"
                ^^^^^
 
-      test.x:2:10: cannot find <b.h>: there is no lib/b.h and no ../more/b.h; -I says where else to look; for a header of C write "%#include", and say -D NAME=VALUE for what is used of it
+      test.x:2:10: cannot find <b.h>: there is no lib/b.h and no ../more/b.h; use -I to search other directories; for a C header, write "%#include" and pass -D NAME=VALUE for each name that you use
       #include <b.h>
                ^^^^^
     `,
@@ -379,7 +379,7 @@ test("a file that includes itself without end is the only error, where it does s
   assert.is(
     errorsOf('struct a { nope b; };\n#include "test.x"\n#include "test.x"\n@', files),
     lines`
-      test.x:2:10: "test.x" includes itself, and that has no end
+      test.x:2:10: "test.x" includes itself recursively
       #include "test.x"
                ^^^^^^^^
     `,
@@ -387,7 +387,7 @@ test("a file that includes itself without end is the only error, where it does s
   assert.is(
     errorsOf('@\n#include "one.x"', files),
     lines`
-      two.x:2:10: "one.x" includes itself, and that has no end
+      two.x:2:10: "one.x" includes itself recursively
       #include "one.x"
                ^^^^^^^
       one.x:2: included from here
@@ -410,7 +410,7 @@ test("no more than 1000 files are included, nor more than 16 million characters"
   assert.is(
     many,
     lines`
-      test.x:1001:10: too many files are included, up to this one
+      test.x:1001:10: this #include exceeds the limit on the number of included files
       #include "a.x"
                ^^^^^
     `,
@@ -419,7 +419,7 @@ test("no more than 1000 files are included, nor more than 16 million characters"
   assert.is(
     long,
     lines`
-      test.x:17:10: the files that are included are too long, up to this one
+      test.x:17:10: this #include exceeds the limit on the total size of included files
       #include "a.x"
                ^^^^^
     `,
@@ -491,7 +491,7 @@ test("a comment in a directive ends somewhere", () => {
   assert.is(
     errorsOf("#define A /* and so on\nconst B = 1;"),
     lines`
-      test.x:1:11: this comment has no end
+      test.x:1:11: this comment is not closed
       #define A /* and so on
                 ^^
     `,
@@ -502,7 +502,7 @@ test("a comment in lines for C ends in one of them", () => {
   assert.is(
     errorsOf("%/* old:\nstruct a { int b; };\n */\nstruct a { int c; };"),
     lines`
-      test.x:1:1: this comment has no end in a line that begins with "%"
+      test.x:1:1: this comment is not closed in a line that begins with "%"
       %/* old:
       ^^^^^^^^
     `,

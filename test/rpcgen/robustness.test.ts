@@ -283,7 +283,7 @@ test("a chain of types that contain each other may be long, in any order", () =>
 test("a circle of types may be large, and its report is not", () => {
   const ring = chain((own, next) => `struct s${own} { s${next % CHAIN_LENGTH} x; };`);
   const names = Array.from({ length: 21 }, (_, n) => `s${n}`).join(", ");
-  const report = `test.x:1:8: "s0" contains itself without end: ${names}, … (${CHAIN_LENGTH - 21} more), s0`;
+  const report = `test.x:1:8: "s0" contains itself and would have infinite size: ${names}, … (${CHAIN_LENGTH - 21} more), s0`;
   assert.is(errorsOf(ring).split("\n")[0], report);
 });
 

@@ -27,31 +27,31 @@ test("RFC 4506 §6.2: comments, names and numbers", () => {
         F = 1;
     `),
     lines`
-      test.x:1:1: a comment stands between "/*" and "*/" (RFC 4506 §6.2)
+      test.x:1:1: a comment must be enclosed in "/*" and "*/" (RFC 4506 §6.2)
       // a comment
       ^^^^^^^^^^^^
 
-      test.x:2:11: a hexadecimal number begins with "0x" (RFC 4506 §6.2): write 0x1F
+      test.x:2:11: a hexadecimal number must begin with "0x" (RFC 4506 §6.2): write 0x1F
       const A = 0X1F; // again
                 ^^^^
 
-      test.x:2:17: a comment stands between "/*" and "*/" (RFC 4506 §6.2)
+      test.x:2:17: a comment must be enclosed in "/*" and "*/" (RFC 4506 §6.2)
       const A = 0X1F; // again
                       ^^^^^^^^
 
-      test.x:3:11: only a decimal number has a "-" (RFC 4506 §6.2): write -16
+      test.x:3:11: only a decimal number can have a "-" (RFC 4506 §6.2): write -16
       const B = -0x10;
                 ^^^^^
 
-      test.x:4:11: only a decimal number has a "-" (RFC 4506 §6.2): write -15
+      test.x:4:11: only a decimal number can have a "-" (RFC 4506 §6.2): write -15
       const C = -017;
                 ^^^^
 
-      test.x:5:8: a name begins with a letter (RFC 4506 §6.2): choose another one
+      test.x:5:8: a name must begin with a letter (RFC 4506 §6.2): choose another one
       struct _d { int e; };
              ^^
 
-      test.x:6:7: a "\" at the end of a line means nothing (RFC 4506 §6.2): leave it out
+      test.x:6:7: a "\" is not allowed at the end of a line (RFC 4506 §6.2): remove it
       const \
             ^
     `,
@@ -79,27 +79,27 @@ test("RFC 4506 §6: there is no preprocessor", () => {
       #define N 16
       ^^^^^^^
 
-      test.x:2:1: there is no preprocessor in RFC 4506 §6: write out what this stands for
+      test.x:2:1: there is no preprocessor in RFC 4506 §6: replace the macro with its expansion
       #define T unsigned int
       ^^^^^^^
 
-      test.x:3:1: there is no preprocessor in RFC 4506 §6: leave this line out
+      test.x:3:1: there is no preprocessor in RFC 4506 §6: remove this line
       #undef T
       ^^^^^^
 
-      test.x:4:1: there is no preprocessor in RFC 4506 §6: keep the lines that are meant, without the directives
+      test.x:4:1: there is no preprocessor in RFC 4506 §6: remove the directives and keep the lines that you need
       #if N == 16
       ^^^
 
-      test.x:5:1: there is no preprocessor in RFC 4506 §6: keep the lines that are meant, without the directives
+      test.x:5:1: there is no preprocessor in RFC 4506 §6: remove the directives and keep the lines that you need
       #ifdef X
       ^^^^^^
 
-      test.x:10:1: there is no preprocessor in RFC 4506 §6: leave this line out
+      test.x:10:1: there is no preprocessor in RFC 4506 §6: remove this line
       #pragma once
       ^^^^^^^
 
-      test.x:11:1: there is no preprocessor in RFC 4506 §6: leave this line out
+      test.x:11:1: there is no preprocessor in RFC 4506 §6: remove this line
       #line 20
       ^^^^^
     `,
@@ -118,11 +118,11 @@ test("RFC 4506 §6: there are no lines for C; of those that stand together the f
   assert.is(
     strictErrorsOf("%#include <a.h>\n%\n  %int x;\nconst A = 1;\n%#define B 2"),
     lines`
-      test.x:1:1: a line that begins with "%" is for rpcgen (not in RFC 4506 §6): leave it out
+      test.x:1:1: a line that begins with "%" is for rpcgen (not in RFC 4506 §6): remove it
       %#include <a.h>
       ^^^^^^^^^^^^^^^
 
-      test.x:5:1: a line that begins with "%" is for rpcgen (not in RFC 4506 §6): leave it out
+      test.x:5:1: a line that begins with "%" is for rpcgen (not in RFC 4506 §6): remove it
       %#define B 2
       ^^^^^^^^^^^^
     `,
@@ -133,19 +133,19 @@ test("RFC 4506 §6.3 enum-body: members have values, and commas between them", (
   assert.is(
     strictErrorsOf("enum e { A, B = 7, C, D = C, E, };"),
     lines`
-      test.x:1:10: a member has a value (RFC 4506 §6.3): write "A = 0"
+      test.x:1:10: an enum member needs a value (RFC 4506 §6.3): write "A = 0"
       enum e { A, B = 7, C, D = C, E, };
                ^
 
-      test.x:1:20: a member has a value (RFC 4506 §6.3): write "C = 8"
+      test.x:1:20: an enum member needs a value (RFC 4506 §6.3): write "C = 8"
       enum e { A, B = 7, C, D = C, E, };
                          ^
 
-      test.x:1:30: a member has a value (RFC 4506 §6.3): write "E = 9"
+      test.x:1:30: an enum member needs a value (RFC 4506 §6.3): write "E = 9"
       enum e { A, B = 7, C, D = C, E, };
                                    ^
 
-      test.x:1:31: no comma stands before the "}" (RFC 4506 §6.3): leave it out
+      test.x:1:31: a comma is not allowed before "}" (RFC 4506 §6.3): remove it
       enum e { A, B = 7, C, D = C, E, };
                                     ^
     `,
@@ -156,7 +156,7 @@ test("RFC 4506 §4.3: the value of a member of an enum is an int, not one with t
   assert.is(
     strictErrorsOf("enum e { X = 0xffffffff };"),
     lines`
-      test.x:1:14: the value of "X" is an int (RFC 4506 §4.1): write -1
+      test.x:1:14: the value of "X" must be an int (RFC 4506 §4.1): write -1
       enum e { X = 0xffffffff };
                    ^^^^^^^^^^
     `,
@@ -173,19 +173,19 @@ test("RFC 4506 §6.3 constant-def: a constant is a number, in digits", () => {
       const E = 'x';
     `),
     lines`
-      test.x:2:11: a constant is a number (RFC 4506 §6.3): write 7
+      test.x:2:11: a constant must be a number (RFC 4506 §6.3): write 7
       const B = A;
                 ^
 
-      test.x:3:11: a constant is a number (RFC 4506 §6.3): say it in a comment
+      test.x:3:11: a constant must be a number (RFC 4506 §6.3): move the text to a comment
       const C = "text";
                 ^^^^^^
 
-      test.x:4:11: a constant is a number (RFC 4506 §6.3): say it in a comment
+      test.x:4:11: a constant must be a number (RFC 4506 §6.3): move the text to a comment
       const D = C;
                 ^
 
-      test.x:5:11: a value is a number or a name (RFC 4506 §6.3): write 120
+      test.x:5:11: a value must be a number or a name (RFC 4506 §6.3): write 120
       const E = 'x';
                 ^^^
     `,
@@ -291,23 +291,23 @@ test("RFC 4506 §6.3: types are used by their names alone, and declared once", (
       typedef union u *v;
     `),
     lines`
-      test.x:2:9: a type is used without "struct" (RFC 4506 §6.3): write "s"
+      test.x:2:9: a type must be used without "struct" (RFC 4506 §6.3): write "s"
       typedef struct s s;
               ^^^^^^^^
 
-      test.x:2:18: "s" is already declared (RFC 4506 §6.4 (3)): leave this out
+      test.x:2:18: "s" is already declared (RFC 4506 §6.4 (3)): remove it
       typedef struct s s;
                        ^
 
-      test.x:4:17: a type is used without "enum" (RFC 4506 §6.3): write "e"
+      test.x:4:17: a type must be used without "enum" (RFC 4506 §6.3): write "e"
       union u switch (enum e k) { case A: struct s b; };
                       ^^^^^^
 
-      test.x:4:37: a type is used without "struct" (RFC 4506 §6.3): write "s"
+      test.x:4:37: a type must be used without "struct" (RFC 4506 §6.3): write "s"
       union u switch (enum e k) { case A: struct s b; };
                                           ^^^^^^^^
 
-      test.x:5:9: a type is used without "union" (RFC 4506 §6.3): write "u"
+      test.x:5:9: a type must be used without "union" (RFC 4506 §6.3): write "u"
       typedef union u *v;
               ^^^^^^^
     `,
@@ -318,11 +318,11 @@ test("RFC 4506 §6.3 type-def: no * stands before a name, although RFC 1014 and 
   assert.is(
     strictErrorsOf("struct *list { int a; list next; };\nunion *u switch (int k) { case 1: void; };"),
     lines`
-      test.x:1:8: no "*" stands here (RFC 4506 §6.3): write "typedef struct {…} *list;"
+      test.x:1:8: "*" is not allowed here (RFC 4506 §6.3): write "typedef struct {…} *list;"
       struct *list { int a; list next; };
              ^
 
-      test.x:2:7: no "*" stands here (RFC 4506 §6.3): write "typedef union {…} *u;"
+      test.x:2:7: "*" is not allowed here (RFC 4506 §6.3): write "typedef union {…} *u;"
       union *u switch (int k) { case 1: void; };
             ^
     `,
@@ -367,11 +367,11 @@ test("RFC 4506 §6.4 (2): a name for a length is that of a constant above", () =
       enum e { C = 3 };
     `),
     lines`
-      test.x:2:28: a name for a length is that of a "const" above (RFC 4506 §6.4 (2)): write 2
+      test.x:2:28: a named length must be a "const" that is declared earlier (RFC 4506 §6.4 (2)): write 2
       struct s { int a<A>; int b<B>; opaque c[C]; };
                                  ^
 
-      test.x:2:41: a name for a length is that of a "const" above (RFC 4506 §6.4 (2)): write 3
+      test.x:2:41: a named length must be a "const" that is declared earlier (RFC 4506 §6.4 (2)): write 3
       struct s { int a<A>; int b<B>; opaque c[C]; };
                                               ^
     `,
@@ -419,11 +419,11 @@ test("RFC 4506 §6.3: there are no characters and no namespaces", () => {
       union v switch (n::m::e k) { case ::n::m::A: void; };
     `),
     lines`
-      test.x:1:31: a value is a number or a name (RFC 4506 §6.3): write 97
+      test.x:1:31: a value must be a number or a name (RFC 4506 §6.3): write 97
       union u switch (int k) { case 'a': void; };
                                     ^^^
 
-      test.x:2:1: there are no namespaces in RFC 4506 §6.3: leave this and its "}" out
+      test.x:2:1: there are no namespaces in RFC 4506 §6.3: remove this and its "}"
       namespace n::m {
       ^^^^^^^^^^^^^^^^
 
@@ -451,7 +451,7 @@ test("RFC 5531 §12.2: numbers in digits, arguments and results that are types, 
       } = N;
     `),
     lines`
-      test.x:4:16: without arguments, "void" is in the parentheses (RFC 5531 §12.2): write "void"
+      test.x:4:16: an argument list cannot be empty (RFC 5531 §12.2): write "void"
               void F() = N;
                      ^
 
@@ -459,31 +459,31 @@ test("RFC 5531 §12.2: numbers in digits, arguments and results that are types, 
               void F() = N;
                          ^
 
-      test.x:5:9: a result is a type and no more (RFC 5531 §12.2): write "typedef string NAME<>;" and use NAME
+      test.x:5:9: a result must be a plain type (RFC 5531 §12.2): write "typedef string NAME<>;" and use NAME
               string G(string) = 1;
               ^^^^^^
 
-      test.x:5:18: an argument is a type and no more (RFC 5531 §12.2): write "typedef string NAME<>;" and use NAME
+      test.x:5:18: an argument must be a plain type (RFC 5531 §12.2): write "typedef string NAME<>;" and use NAME
               string G(string) = 1;
                        ^^^^^^
 
-      test.x:6:16: an argument is a type and no more (RFC 5531 §12.2): write "typedef TYPE *NAME;" and use NAME
+      test.x:6:16: an argument must be a plain type (RFC 5531 §12.2): write "typedef TYPE *NAME;" and use NAME
               void H(int *, int a, string b<N>, string<>) = 2;
                      ^^^^^
 
-      test.x:6:27: an argument has no name (RFC 5531 §12.2): leave "a" out
+      test.x:6:27: an argument cannot have a name (RFC 5531 §12.2): remove "a"
               void H(int *, int a, string b<N>, string<>) = 2;
                                 ^
 
-      test.x:6:30: an argument is a type and no more (RFC 5531 §12.2): write "typedef string NAME<>;" and use NAME
+      test.x:6:30: an argument must be a plain type (RFC 5531 §12.2): write "typedef string NAME<>;" and use NAME
               void H(int *, int a, string b<N>, string<>) = 2;
                                    ^^^^^^^^^^^
 
-      test.x:6:37: an argument has no name (RFC 5531 §12.2): leave "b" out
+      test.x:6:37: an argument cannot have a name (RFC 5531 §12.2): remove "b"
               void H(int *, int a, string b<N>, string<>) = 2;
                                           ^
 
-      test.x:6:43: an argument is a type and no more (RFC 5531 §12.2): write "typedef string NAME<>;" and use NAME
+      test.x:6:43: an argument must be a plain type (RFC 5531 §12.2): write "typedef string NAME<>;" and use NAME
               void H(int *, int a, string b<N>, string<>) = 2;
                                                 ^^^^^^^^
 
@@ -516,11 +516,11 @@ test("what is beyond the RFCs does not hide other errors", () => {
   assert.is(
     errorsOf("enum e { A, };\ntypedef nope a;", { strict: true }),
     lines`
-      test.x:1:10: a member has a value (RFC 4506 §6.3): write "A = 0"
+      test.x:1:10: an enum member needs a value (RFC 4506 §6.3): write "A = 0"
       enum e { A, };
                ^
 
-      test.x:1:11: no comma stands before the "}" (RFC 4506 §6.3): leave it out
+      test.x:1:11: a comma is not allowed before "}" (RFC 4506 §6.3): remove it
       enum e { A, };
                 ^
 

@@ -220,7 +220,7 @@ test("RFC 4506 §4.9 to §4.11: opaque and string have a length, a string no fix
       typedef string b;
                       ^
 
-      test.x:3:17: a string has no fixed length: write "<" and ">" (RFC 4506 §4.11)
+      test.x:3:17: a string cannot have a fixed length: write "<" and ">" (RFC 4506 §4.11)
       typedef string c[3];
                       ^
 
@@ -256,7 +256,7 @@ test("RFC 4506 §6.3 constant-def: a name, an equals sign and a number", () => {
       const B = =;
                 ^
 
-      test.x:4:11: this text has no end on its line
+      test.x:4:11: this string is not closed on its line
       const C = "text;
                 ^
     `,

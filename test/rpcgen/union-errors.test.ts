@@ -80,18 +80,18 @@ test("RFC 4506 §4.15: the labels of a union on an enum are values of it", () =>
       };
     `),
     lines`
-      test.x:7:6: "C" is not a value of enum e: leave this case out, or add a member for it
+      test.x:7:6: "C" is not a value of enum e: remove this case, or add a member for it
       case C: void;
            ^
       test.x:2:10: declared here
       enum f { C = 3, F = 2 };
                ^
 
-      test.x:9:6: 7 is not a value of enum e: leave this case out, or add a member for it
+      test.x:9:6: 7 is not a value of enum e: remove this case, or add a member for it
       case 7: void;
            ^
 
-      test.x:10:6: "E" is not a value of enum e: leave this case out, or add a member for it
+      test.x:10:6: "E" is not a value of enum e: remove this case, or add a member for it
       case E: void;
            ^
       test.x:4:7: declared here
@@ -205,27 +205,27 @@ test("RFC 4506 §6.4 (5): a union switches on what comes down to an integer", ()
       union z switch (int *k) { case 1: void; };
     `),
     lines`
-      test.x:3:17: a union switches on an int or hyper, unsigned or not, a bool or an enum
+      test.x:3:17: a union must switch on an int or hyper, unsigned or not, a bool or an enum
       union u switch (double k) { case 1: void; };
                       ^^^^^^^^
 
-      test.x:4:17: a union switches on an int or hyper, unsigned or not, a bool or an enum
+      test.x:4:17: a union must switch on an int or hyper, unsigned or not, a bool or an enum
       union v switch (big k) { case 1: void; };
                       ^^^^^
 
-      test.x:5:17: a union switches on an int or hyper, unsigned or not, a bool or an enum
+      test.x:5:17: a union must switch on an int or hyper, unsigned or not, a bool or an enum
       union w switch (s k) { case 1: void; };
                       ^^^
 
-      test.x:6:17: a union switches on an int or hyper, unsigned or not, a bool or an enum
+      test.x:6:17: a union must switch on an int or hyper, unsigned or not, a bool or an enum
       union x switch (int k[2]) { case 1: void; };
                       ^^^^^^^^
 
-      test.x:7:17: a union switches on an int or hyper, unsigned or not, a bool or an enum
+      test.x:7:17: a union must switch on an int or hyper, unsigned or not, a bool or an enum
       union y switch (string k<>) { case 1: void; };
                       ^^^^^^^^^^
 
-      test.x:8:17: a union switches on an int or hyper, unsigned or not, a bool or an enum
+      test.x:8:17: a union must switch on an int or hyper, unsigned or not, a bool or an enum
       union z switch (int *k) { case 1: void; };
                       ^^^^^^
     `,
@@ -236,7 +236,7 @@ test("RFC 4506 §6.4: without the dialect of rpcgen, only what the RFC has can t
   assert.is(
     errorsOf("union u switch (float k) { case 1: void; };", { strict: true }),
     lines`
-      test.x:1:17: a union switches on an int, unsigned int, bool or enum (RFC 4506 §6.4)
+      test.x:1:17: a union must switch on an int, unsigned int, bool or enum (RFC 4506 §6.4)
       union u switch (float k) { case 1: void; };
                       ^^^^^^^
     `,
@@ -251,7 +251,7 @@ test("rpcgen: a case of an int with the bits of a negative number is that number
     errorsOf(text.replace("0x80000000", "0x100000000")),
     "a case must be -2147483648 to 2147483647",
   );
-  assert.match(errorsOf(text, { strict: true }), "a case is an int (RFC 4506 §4.1): write -1");
+  assert.match(errorsOf(text, { strict: true }), "a case must be an int (RFC 4506 §4.1): write -1");
 });
 
 test("rpcgen: a union may switch on a hyper, and its cases are hypers", () => {
@@ -280,7 +280,7 @@ test("rpcgen: a union may switch on a hyper, and its cases are hypers", () => {
   assert.is(
     errorsOf("union u switch (hyper k) { case 1: void; };", { strict: true }),
     lines`
-      test.x:1:17: a union switches on an int, unsigned int, bool or enum (RFC 4506 §6.4)
+      test.x:1:17: a union must switch on an int, unsigned int, bool or enum (RFC 4506 §6.4)
       union u switch (hyper k) { case 1: void; };
                       ^^^^^^^
     `,

@@ -101,7 +101,7 @@ test("stock rpcgen: unsigned alone is unsigned int", () => {
   assert.equal(field("unsigned a"), { kind: "plain", type: "unsigned int", name: "a" });
 });
 
-test("stock rpcgen: struct, union and enum may be said again before the name of a type", () => {
+test("stock rpcgen: struct, union and enum can be repeated before the name of a type", () => {
   for (const tag of ["struct", "union", "enum"]) {
     assert.equal(field(`${tag} foo *a`), {
       kind: "optional",

@@ -60,7 +60,10 @@ test("the limit of a string counts its bytes, whatever they are", () => {
 
 test("half a surrogate pair that stands for no byte has no bytes", () => {
   for (const text of ["\ud800", "\udc00", "\udc7f", "\udd00", "\udfff", "é\ud83d"]) {
-    assert.throws(() => stringToBytes(text, "a.b"), /^a\.b: string has no UTF-8 form$/);
+    assert.throws(
+      () => stringToBytes(text, "a.b"),
+      /^a\.b: string contains a lone surrogate and cannot be encoded as UTF-8$/,
+    );
   }
   assert.equal(stringToBytes("ä€\u{1f600}\0"), bytes("c3a4e282acf09f988000"));
 });

@@ -31,8 +31,8 @@ export class RpcbindListing {
       if (!(error instanceof RpcTransportError || error instanceof RpcBindingError)) throw error;
       const advice =
         error instanceof RpcTransportError
-          ? "start rpcbind, or leave --rpcbind away"
-          : "one server of a machine can be registered: leave --rpcbind away for the others";
+          ? "start rpcbind, or omit --rpcbind"
+          : "only one server per machine can be registered: omit --rpcbind for the others";
       throw new KvServerError("NOT_REGISTERED", `${error.message}; ${advice}`, error);
     }
     this.say(`registered with rpcbind as program ${KV_PROGRAM} version ${KV_V1}`);
@@ -46,7 +46,7 @@ export class RpcbindListing {
       await registration.unregister();
       this.say("unregistered");
     } catch (error) {
-      this.say(`not unregistered: ${(error as Error).message}`);
+      this.say(`cannot unregister from rpcbind: ${(error as Error).message}`);
     }
   }
 }

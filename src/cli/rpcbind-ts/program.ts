@@ -46,54 +46,53 @@ export interface RpcbindRun {
 }
 
 const HELP = `
-It listens on the loopback addresses, TCP and UDP, and on ${RPCBIND_SOCKET}; -h adds others. Ports below 1024 are the
-superuser's: so is 111.
+By default, the server listens on the loopback addresses (TCP and UDP) and on ${RPCBIND_SOCKET}. Use -h to add
+addresses. Ports below 1024, including the default port 111, require root.
 
-Who may do what: programs of this machine register, and only their owner or the superuser takes that back. Other machines
-may ask where a program is. Over UDP, where an address is easily forged, they get no list (rpcinfo -p uses TCP), and
-calls are passed on for them only with -r.
+Access control:
+  Only local programs can register. Only the owner of a registration or the superuser can remove it.
+  Other machines can look up programs. They cannot list registrations over UDP, where source addresses are easy
+  to forge; rpcinfo -p works because it uses TCP. Their calls are forwarded only with -r.
 
-Exit codes: 0 stopped by SIGTERM or SIGINT; 1 internal error; 2 usage; 3 cannot listen.`;
+Exit codes:
+  0  stopped by SIGTERM or SIGINT
+  1  internal error
+  2  usage error
+  3  cannot listen`;
 
 /** Flags of rpcbind that are refused, and why. */
 const REFUSED = {
   a: "it never dumps core",
-  i: "others than this machine cannot register programs here",
+  i: "other machines can never register programs",
   l: "libwrap is not used here; -d shows every call",
 } as const;
 
 /** @param run  called with what the flags ask for */
 export function buildRpcbindProgram(run: (asked: RpcbindRun) => Promise<void>): Command {
   const program = new Command(NAME)
-    .description(
-      "Tells callers where the ONC RPC programs of this machine are: rpcbind, versions 2 to 4 (RFC 1833).",
-    )
+    .description("Maps ONC RPC program numbers to addresses. Implements rpcbind versions 2 to 4 (RFC 1833).")
     .version(SOFTWARE, "-V, --version", "print the version")
-    .helpOption("--help", "print this text")
-    .option(
-      "-h, --bind <address>",
-      "IP address to listen on, too; may be given several times",
-      addAddress,
-      [],
-    )
+    .helpOption("--help", "print this help")
+    .option("-h, --bind <address>", "additional IP address to listen on; can be repeated", addAddress, [])
     .option("--port <number>", "TCP and UDP port", wholePort, PORT)
-    .option("--socket <path>", "Unix-domain socket for programs of this machine", RPCBIND_SOCKET)
-    .option("--no-socket", "no such socket")
-    .option("-r, --remote-calls", "pass calls on for other machines, too (CALLIT, BCAST, INDIRECT)")
-    .option("-w, --warm-start", "take registrations over from the last run")
-    .option("--state-file <path>", "where they are kept meanwhile", STATE_FILE)
-    .option("-s, --set-user", "become another user when the ports are open")
-    .option("--user <name>", "which one", DEFAULT_USER)
-    .option("-d, --debug", "show what goes on")
-    .option("-f, --foreground", "stay in the foreground, which it always does")
+    .option("--socket <path>", "Unix-domain socket for local programs", RPCBIND_SOCKET)
+    .option("--no-socket", "do not listen on a Unix-domain socket")
+    .option("-r, --remote-calls", "also forward calls from other machines (CALLIT, BCAST, INDIRECT)")
+    .option("-w, --warm-start", "save registrations on exit and restore them on start")
+    .option("--state-file <path>", "file in which --warm-start saves registrations", STATE_FILE)
+    .option("-s, --set-user", "drop root privileges after opening the ports")
+    .option("--user <name>", "user that --set-user switches to", DEFAULT_USER)
+    .option("-d, --debug", "print debug logs")
+    .option("-f, --foreground", "accepted for compatibility; it always runs in the foreground")
     .addHelpText("after", HELP)
     .allowExcessArguments(false)
     .configureOutput({ outputError: () => {} });
-  for (const [flag, reason] of Object.entries(REFUSED)) program.option(`-${flag}`, `not offered: ${reason}`);
+  for (const [flag, reason] of Object.entries(REFUSED))
+    program.option(`-${flag}`, `not supported: ${reason}`);
   return program.action((flags: Flags, command: Command) => {
     for (const [flag, reason] of Object.entries(REFUSED)) {
       if (flags[flag as keyof typeof REFUSED] === true)
-        command.error(`error: -${flag} is not offered: ${reason}`);
+        command.error(`error: -${flag} is not supported: ${reason}`);
     }
     return run(toRun(flags));
   });
@@ -154,7 +153,7 @@ async function serve({ server: options, user, debug }: RpcbindRun): Promise<void
   }
   say(`listening on ${server.listensOn.join(", ")}`);
   if (options.socketPath !== undefined && !server.provesOwners)
-    say("without perl or python3 it must believe who its callers on the socket say they are");
+    say("cannot verify the user IDs of callers on the Unix-domain socket; install perl or python3");
   let isStopping = false;
   const stop = async (signal: NodeJS.Signals): Promise<void> => {
     if (isStopping) return;
@@ -186,7 +185,7 @@ function idsOf(user: string): Ids {
   if (uid !== undefined && gid !== undefined) return { uid: Number(uid), gid: Number(gid) };
   return exitWith(
     Exit.USAGE,
-    `cannot become ${user}: there is no such user in /etc/passwd (say another --user)`,
+    `cannot become ${user}: there is no such user in /etc/passwd (choose another --user)`,
   );
 }
 
@@ -212,7 +211,7 @@ function adviceFor({ cause }: Error, port: number): string {
   if (code === "EADDRINUSE") return "; is another rpcbind or port mapper running?";
   if (code !== "EACCES") return "";
   return port < 1024
-    ? "; ports below 1024 are the superuser's: start it as root, or choose another --port"
+    ? "; ports below 1024 are privileged: start it as root, or choose another --port"
     : otherSocket;
 }
 

@@ -35,11 +35,14 @@ export class Failures {
   private advice(): string[] {
     if (this.flags.size === 0) return [];
     const flags = [...this.flags].sort().join(" ");
-    const lines = ["Say what is not defined, if it is C's or another file's:", `  ${flags}`];
-    if (flags.includes("=VALUE")) lines.push("VALUE is a number.");
+    const lines = [
+      "If the undefined names come from a C header or another file, add these flags:",
+      `  ${flags}`,
+    ];
+    if (flags.includes("=VALUE")) lines.push("Replace VALUE with a number.");
     if (flags.includes("=TYPE")) {
       lines.push(
-        "TYPE is one such as u_int or 'unsigned hyper'. For others say --import NAME=MODULE instead.",
+        "Replace TYPE with a type such as u_int or 'unsigned hyper'. For other types, use --import NAME=MODULE instead.",
       );
     }
     return [lines.join("\n")];

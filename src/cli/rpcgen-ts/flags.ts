@@ -32,7 +32,7 @@ export function toDefines(
   before: Readonly<Record<string, string>> = {},
 ): Record<string, string> {
   const [, name, rest] = /^([A-Za-z_][A-Za-z0-9_]*)(?:=(.*))?$/s.exec(value) ?? [];
-  if (name === undefined) throw new InvalidArgumentError("Say NAME or NAME=VALUE.");
+  if (name === undefined) throw new InvalidArgumentError("Expected NAME or NAME=VALUE.");
   return { ...before, [name]: rest ?? "1" };
 }
 
@@ -42,7 +42,7 @@ export function toImports(
 ): Record<string, string> {
   const [, what, module] = /^([^=]+)=(.+)$/s.exec(value) ?? [];
   if (what === undefined || module === undefined) {
-    throw new InvalidArgumentError("Say FILE.x=MODULE or NAME=MODULE.");
+    throw new InvalidArgumentError("Expected FILE.x=MODULE or NAME=MODULE.");
   }
   return { ...before, [what]: module };
 }
@@ -51,7 +51,7 @@ export function toImports(
 export function toStrings(value: string, before: Strings = {}): Strings {
   const [, name = "*", type] = /^(?:([A-Za-z_][\w.]*)=)?(text|bytes)$/.exec(value) ?? [];
   if (type !== "text" && type !== "bytes") {
-    throw new InvalidArgumentError("Say text, bytes, NAME=text or NAME=bytes.");
+    throw new InvalidArgumentError("Expected text, bytes, NAME=text or NAME=bytes.");
   }
   return { ...before, [name]: type };
 }

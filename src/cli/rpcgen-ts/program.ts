@@ -42,29 +42,36 @@ const EXIT_USAGE = 2;
 const STDERR = 2;
 
 const HELP = `
-Without -o and --out-dir the code of one FILE goes to standard output. By default it has types, codecs,
-procedures, clients and what servers need; --client and --server leave the other half away.
+Output:
+  By default, the output contains types, codecs, procedures, clients and server code. Without -o or --out-dir,
+  it is written to standard output.
 
-FILE is read as stock rpcgen reads it, with #include, #define and #if, and RPC_HDR defined. What an included
-file defines becomes part of the code, unless --import says which module has it: --import other.x=./other.ts
-for the definitions of one .x file, also if it is not included, --import '*.x=./*.ts' for those of all that
-are included, --import NAME=MODULE for a type that no .x file defines. --strict takes nothing but what RFC 4506
-and RFC 5531 have, and says what to write instead of all else.
+Preprocessing:
+  Like the standard rpcgen, rpcgen-ts supports #include, #define and #if, and defines RPC_HDR. Use -D for types
+  and constants from C headers: -D count_t=u_int, -D 'big=unsigned hyper', -D PATH_MAX=4096.
+  With --strict, each extension is an error that shows the standard alternative.
 
-Several FILEs may use each other's names, in any order, included or not: each becomes a module, which imports the
-others. With --import '*.x=./*.js' that holds for files that #include each other, too.
+Multiple files:
+  Files that are compiled together can use each other's definitions, in any order. Each file becomes a module
+  that imports from the others. #include copies definitions into the output, unless you use --import:
+    --import other.x=./other.ts   import the definitions of one file, whether or not it is included
+    --import '*.x=./*.js'         import the definitions of every included file
+    --import NAME=MODULE          import a type that no .x file defines
 
-A type or constant that only C knows is said with -D: -D count_t=u_int, -D 'big=unsigned hyper', -D PATH_MAX=4096.
+Strings:
+  By default, strings are JavaScript strings, which preserve bytes that are not UTF-8. To use Uint8Array:
+    --string bytes                for all strings
+    --string filename=bytes       for the type filename
+    --string entry.name=bytes     for one field that is declared directly as a string
 
---string bytes makes each string a Uint8Array, --string filename=bytes those of the type filename, --string
-entry.name=bytes that field, if it is declared as a string itself. As text, a string that is not UTF-8 keeps its
-bytes, too.
+Python and Go:
+  These targets generate types, codecs and clients. The code imports sundial.xdr or sundial.example/kv/xdr, which
+  are in the repository's clients/ directory. Each module has its own copy of the types from other files.
 
---target python and --target go make types, codecs and clients for the runtimes in clients/, which they import as
-sundial.xdr and sundial.example/kv/xdr. Each FILE becomes a module that has its own copy of the types that it uses of other files.
-
-Exit status: 0 done, 1 a FILE has errors or --check found a difference, 2 wrong usage, or something cannot be read or
-written.
+Exit status:
+  0  success
+  1  a .x file has errors, or --check found a difference
+  2  usage error, or a file cannot be read or written
 
 Examples:
   rpcgen-ts nfs.x -o src/nfs.ts
@@ -83,17 +90,17 @@ const PLACES: Readonly<Record<RpcgenFlags["target"], (name: string) => string>> 
   go: (name) => join(name, `${name.replaceAll("_", "-")}.go`),
 };
 
-const TARGET = new Option("--target <language>", "the language of the code")
+const TARGET = new Option("--target <language>", "language to generate")
   .choices(Object.keys(PLACES))
   .default("typescript");
 
-const HYPER = new Option("--hyper <type>", "what a 64-bit integer is; numbers are checked to be exact")
+const HYPER = new Option("--hyper <type>", "type for 64-bit integers; number rejects inexact values")
   .choices(["bigint", "number"])
   .default("bigint");
 
 const STRING = new Option(
   "--string <type>",
-  "what a string is: text, or bytes; NAME=bytes for those of one type; may be said again",
+  "type for strings: text or bytes, or NAME=bytes for one type or field; can be repeated",
 ).argParser(toStrings);
 
 const processStreams: RpcgenStreams = {
@@ -108,39 +115,35 @@ export function buildProgram(streams: RpcgenStreams = processStreams): Command {
     .description("Compiles ONC RPC interface files (.x: RFC 4506, RFC 5531) to TypeScript, Python or Go.")
     .argument("<files...>", "the .x files; - is standard input")
     .addOption(TARGET)
-    .option("-o, --output <file>", "write the code of one FILE there; - is standard output")
+    .option("-o, --output <file>", "output file, for a single input file; - is standard output")
     .option("--out-dir <dir>", "write each NAME.x to DIR/NAME.ts, DIR/NAME.py or DIR/NAME/NAME.go")
-    .addOption(
-      new Option("--types-only", "types and codecs only: nothing of programs").conflicts([
-        "client",
-        "server",
-      ]),
-    )
-    .option("--client", "procedures and client classes only")
-    .option("--server", "procedures, handler interfaces and dispatch tables only")
+    .addOption(new Option("--types-only", "generate only types and codecs").conflicts(["client", "server"]))
+    .option("--client", "generate clients but no server code")
+    .option("--server", "generate server code but no clients")
     .addOption(HYPER)
     .addOption(STRING)
     .addOption(
-      new Option("-I, --include <dir>", "look for included files in DIR, too; may be said again").argParser(
-        toList,
-      ),
+      new Option(
+        "-I, --include <dir>",
+        "add a directory to search for included files; can be repeated",
+      ).argParser(toList),
     )
     .addOption(
       new Option(
         "-D, --define <name[=value]>",
-        "define a macro, as 1 without a VALUE; may be said again",
+        "define a macro (the default value is 1); can be repeated",
       ).argParser(toDefines),
     )
-    .option("--strict", "take what RFC 4506 and RFC 5531 have, and nothing else")
+    .option("--strict", "reject extensions to RFC 4506 and RFC 5531")
     .addOption(
       new Option(
         "--import <what=module>",
-        "import what a .x file or a name has; may be said again",
+        "import a .x file's definitions, or one type, from a module; can be repeated",
       ).argParser(toImports),
     )
-    .option("--check", "write nothing, fail if a file on the disk is not what would be written")
-    .option("--import-xdr <module>", "where the code imports the XDR runtime from (sundial-kv/xdr)")
-    .option("--import-oncrpc <module>", "where it imports the RPC runtime from (sundial-kv/oncrpc)")
+    .option("--check", "fail if the generated files are out of date, without writing them")
+    .option("--import-xdr <module>", "module path of the XDR runtime (default: sundial-kv/xdr)")
+    .option("--import-oncrpc <module>", "module path of the RPC runtime (default: sundial-kv/oncrpc)")
     .version(packageVersion(), "-V, --version")
     .addHelpText("after", HELP)
     .configureOutput({
@@ -232,9 +235,10 @@ function jobsOf(files: readonly string[], flags: RpcgenFlags, command: Command):
     command.error(
       `error: ${flags.server ? "--server" : "--hyper"} is for TypeScript, not for --target ${target}`,
     );
-  if (output !== undefined && outDir !== undefined) command.error("error: --output or --out-dir, not both");
+  if (output !== undefined && outDir !== undefined)
+    command.error("error: --output and --out-dir cannot be used together");
   if (check === true && (output ?? STANDARD_OUTPUT) === STANDARD_OUTPUT && outDir === undefined) {
-    command.error("error: --check needs --output or --out-dir, to know what to compare with");
+    command.error("error: --check needs --output or --out-dir to locate the generated files");
   }
   if (outDir !== undefined) {
     if (files.includes(STANDARD_INPUT))
@@ -295,7 +299,7 @@ function uselessImports(
     directories.some((directory) => existsSync(join(directory, what)));
   return Object.entries(imports)
     .filter(([what]) => isFile(what) && !isUsed(what) && !isThere(what))
-    .map(([what, module]) => `--import ${what}=${module} is of no use: there is no ${what}`);
+    .map(([what, module]) => `--import ${what}=${module} has no effect: cannot find ${what}`);
 }
 
 /** Writes the code, or compares it with what is there. */
@@ -313,7 +317,7 @@ function deliver(
   } else {
     const present = readIfThere(output);
     if (present === undefined) failures.add(`${output} does not exist: run without --check to write it`);
-    else if (present !== code) failures.add(`${output} is not what ${input} compiles to`);
+    else if (present !== code) failures.add(`${output} is out of date: regenerate it from ${input}`);
   }
 }
 
@@ -329,7 +333,7 @@ function write(output: string, code: string, streams: RpcgenStreams): void {
   if (before !== undefined && before !== "" && !/(Generated|Code generated) by rpcgen-ts/.test(before))
     stop(
       streams,
-      `${output} is there, and was not made by rpcgen-ts: remove it, or name another file with -o`,
+      `${output} exists and was not generated by rpcgen-ts: remove it, or name another file with -o`,
     );
   try {
     makeDirectory(dirname(output));

@@ -76,5 +76,5 @@ function decoded(bytes: Uint8Array, path: string): string {
   if (text !== undefined) return text;
   if (!bytes.includes(0)) return new TextDecoder("latin1").decode(bytes);
   const what = path === STANDARD_INPUT ? "standard input" : path;
-  throw new UnreadableFile(`cannot read ${what}: it is no text in UTF-8 (iconv can make it so)`);
+  throw new UnreadableFile(`cannot read ${what}: it is not UTF-8 text; convert it with iconv`);
 }

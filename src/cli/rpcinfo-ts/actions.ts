@@ -78,20 +78,15 @@ async function takeBack(request: RpcinfoRequest): Promise<boolean> {
     rpcbind.close();
   }
   throw new RpcinfoFailure(
-    `could not delete the registration of program ${bound.prog} version ${bound.vers}: that takes its owner, or the superuser`,
+    `could not delete the registration of program ${bound.prog} version ${bound.vers}: only its owner or the superuser can delete it`,
   );
 }
 
 /** `-T transport host prog [vers]` */
 async function pingOnTransport(request: RpcinfoRequest): Promise<boolean> {
-  const [host, program, version] = argumentsOf(
-    request,
-    2,
-    3,
-    "a host, a program and, if one is meant, a version",
-  );
+  const [host, program, version] = argumentsOf(request, 2, 3, "a host, a program and an optional version");
   const { netid } = request;
-  if (netid === undefined) throw usageError("say over which transport, with -T, -t or -u");
+  if (netid === undefined) throw usageError("choose a transport with -T, -t or -u");
   known(netid);
   const prog = programOf(request, program!);
   const vers = version === undefined ? undefined : versionOf(version);
@@ -100,12 +95,7 @@ async function pingOnTransport(request: RpcinfoRequest): Promise<boolean> {
 
 /** `-t` and `-u`; a host without an IPv4 address is called over IPv6 */
 async function pingByProtocol(request: RpcinfoRequest, netids: readonly [string, string]): Promise<boolean> {
-  const [host, program, version] = argumentsOf(
-    request,
-    2,
-    3,
-    "a host, a program and, if one is meant, a version",
-  );
+  const [host, program, version] = argumentsOf(request, 2, 3, "a host, a program and an optional version");
   const prog = programOf(request, program!);
   const vers = version === undefined ? undefined : versionOf(version);
   const netid = await transportTo(host!, netids);
@@ -116,9 +106,9 @@ async function pingByProtocol(request: RpcinfoRequest, netids: readonly [string,
 
 /** `-a address -T transport prog [vers]` */
 async function pingAddress(request: RpcinfoRequest): Promise<boolean> {
-  const [program, version] = argumentsOf(request, 1, 2, "a program and, if one is meant, a version");
+  const [program, version] = argumentsOf(request, 1, 2, "a program and an optional version");
   const { netid, address } = request;
-  if (netid === undefined) throw usageError("-a needs -T, the transport that the address is of");
+  if (netid === undefined) throw usageError("-a needs -T to specify the transport of the address");
   known(netid);
   const prog = programOf(request, program!);
   const vers = version === undefined ? undefined : versionOf(version);
@@ -179,6 +169,6 @@ async function withRpcbind<T>(
 function known(netid: string): Transport {
   const transport = transportOf(netid);
   if (transport === undefined)
-    throw usageError(`there is no transport ${netid}, but tcp, udp, tcp6, udp6 and local`);
+    throw usageError(`unknown transport ${netid}; use tcp, udp, tcp6, udp6 or local`);
   return transport;
 }

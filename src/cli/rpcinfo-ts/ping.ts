@@ -37,7 +37,7 @@ export async function ping(
   const range = await versionsBeside(caller, prog, VERSION_MIN, output);
   if (range === undefined) return false;
   if (range.high - range.low >= VERSIONS_LIMIT) {
-    output.problem(`program ${prog} says that it has versions ${range.low} to ${range.high}: name one`);
+    output.problem(`program ${prog} reports versions ${range.low} to ${range.high}: specify a version`);
     return false;
   }
   let isGood = true;
@@ -94,7 +94,7 @@ function notAvailable(prog: number, vers: number, error: unknown, output: PingOu
 function reasonOf(error: unknown): string {
   if (error instanceof RpcAcceptedError && error.mismatchInfo !== undefined) {
     const { low, high } = error.mismatchInfo;
-    return `the program has no such version, but ${low === high ? `version ${low}` : `versions ${low} to ${high}`}`;
+    return `version mismatch: the program supports ${low === high ? `version ${low}` : `versions ${low} to ${high}`}`;
   }
   return error instanceof Error ? error.message : String(error);
 }

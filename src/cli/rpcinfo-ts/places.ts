@@ -44,7 +44,7 @@ export function universalAddressOf(text: string, netid: string): ServiceAddress 
     if (!(error instanceof RpcAddressError)) throw error;
     throw new RpcinfoFailure(error.message);
   }
-  throw new RpcinfoFailure(`universal address "${text}" is none of transport ${netid}`);
+  throw new RpcinfoFailure(`universal address "${text}" is not valid for transport ${netid}`);
 }
 
 /** Which of two transports, over IPv4 and over IPv6, leads to a host: the first if it can. */

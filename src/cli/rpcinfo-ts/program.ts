@@ -31,19 +31,23 @@ interface Flags extends Partial<Record<(typeof FUNCTIONS)[number], string | true
 }
 
 const HELP = `
-One of:
-  ${NAME} [host]                                all programs that are registered
-  ${NAME} -s [host]                             the same, a line a program
-  ${NAME} -p [host]                             the same, with ports (version 2)
-  ${NAME} -m [host]                             what the rpcbind was asked so far
-  ${NAME} -l [-T transport] host prog vers      the addresses of a program
-  ${NAME} -T transport host prog [vers]         calls it where the rpcbind of the host says that it is
-  ${NAME} -t|-u [-n port] host prog [vers]      the same over TCP or UDP; with -n at that port
-  ${NAME} -a address -T transport prog [vers]   calls it at a universal address, such as 127.0.0.1.8.1
-  ${NAME} -d [-T transport] prog vers           takes its registration on this machine back
+Forms:
+  ${NAME} [host]                                list all registrations
+  ${NAME} -s [host]                             list programs, one per line
+  ${NAME} -p [host]                             list programs and ports, using protocol version 2
+  ${NAME} -m [host]                             print rpcbind's statistics
+  ${NAME} -l [-T transport] host prog vers      list the addresses of a program
+  ${NAME} -T transport host prog [vers]         ping a program at its registered address
+  ${NAME} -t|-u [-n port] host prog [vers]      ping a program over TCP or UDP; -n overrides the port
+  ${NAME} -a address -T transport prog [vers]   ping a program at a universal address, such as 127.0.0.1.8.1
+  ${NAME} -d [-T transport] prog vers           delete a registration from the local rpcbind
 
-Transports are tcp, udp, tcp6, udp6 and local. A program is a number or a name of /etc/rpc; without a version all that
-it has are called. Broadcasting (-b) is not offered. Exit codes: 0 done; 1 not, and standard error says why.`;
+The transports are tcp, udp, tcp6, udp6 and local. A program is a number or a name in /etc/rpc. If you omit the
+version, all versions are pinged. Broadcasting (-b) is not supported.
+
+Exit codes:
+  0  success
+  1  failure; the reason is printed on standard error`;
 
 const processStreams: RpcinfoStreams = {
   writeOutput: (text) => process.stdout.write(text),
@@ -59,24 +63,24 @@ export function buildRpcinfoProgram(
   act: (name: ActionName, request: RpcinfoRequest) => Promise<void>,
 ): Command {
   return new Command(NAME)
-    .description("Says which ONC RPC programs a machine has, and whether they answer.")
+    .description("Lists the ONC RPC programs on a host, and checks whether they respond.")
     .usage("[options] [arguments...]")
     .argument("[arguments...]")
     .option("-p", "list programs and ports")
-    .option("-s", "list programs, a line each")
-    .option("-m", "print what the rpcbind was asked")
+    .option("-s", "list programs, one per line")
+    .option("-m", "print rpcbind's statistics")
     .option("-l", "list the addresses of a program")
     .option("-t", "call a program over TCP")
     .option("-u", "call a program over UDP")
     .option("-a <address>", "call a program at a universal address")
-    .option("-d", "take the registration of a program back")
-    .option("-b", "not offered")
+    .option("-d", "delete a program's registration")
+    .option("-b", "not supported")
     .option("-T <transport>", "the transport to use")
     .option("-n <port>", "the port of the program", wholePort)
     .option("--port <port>", "port of the rpcbind", wholePort, PORT)
-    .option("--socket <path>", "Unix-domain socket of the rpcbind of this machine", RPCBIND_SOCKET)
+    .option("--socket <path>", "Unix-domain socket of the local rpcbind", RPCBIND_SOCKET)
     .version(SOFTWARE, "-V, --version", "print the version")
-    .helpOption("--help", "print this text")
+    .helpOption("--help", "print this help")
     .addHelpText("after", HELP)
     .configureOutput({ writeOut: streams.writeOutput, writeErr: streams.writeError, outputError: () => {} })
     .exitOverride()
@@ -119,10 +123,9 @@ function problemOf(error: unknown): string {
   if (error instanceof RpcAcceptedError && error.mismatchInfo !== undefined) {
     const { low, high } = error.mismatchInfo;
     const versions = low === high ? `version ${low}` : `versions ${low} to ${high}`;
-    return `the rpcbind there has ${versions} only, and none that can do that`;
+    return `that rpcbind supports ${versions} only; this operation needs another version`;
   }
-  if (error instanceof RpcDeniedError)
-    return `the rpcbind there does not tell that to everybody: ${error.message}`;
+  if (error instanceof RpcDeniedError) return `rpcbind denied the request: ${error.message}`;
   if (error instanceof RpcError || error instanceof RpcinfoFailure) return error.message;
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }
@@ -130,8 +133,8 @@ function problemOf(error: unknown): string {
 /** The action that the flags ask for. */
 function actionOf(flags: Flags, args: readonly string[]): ActionName {
   const [only, other] = FUNCTIONS.filter((one) => flags[one] !== undefined);
-  if (other !== undefined) throw usageError(`-${only} and -${other} contradict each other`);
-  if (only === "b") throw usageError("broadcasting is not offered");
+  if (other !== undefined) throw usageError(`-${only} and -${other} cannot be used together`);
+  if (only === "b") throw usageError("broadcasting is not supported");
   if (only !== undefined) return only;
   return args.length > 1 ? "ping" : "list";
 }

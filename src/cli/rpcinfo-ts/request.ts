@@ -33,19 +33,20 @@ export function argumentsOf(
   what: string,
 ): readonly string[] {
   if (args.length >= least && args.length <= most) return args;
-  throw usageError(args.length < least ? `say which: ${what}` : `there are too many arguments for ${what}`);
+  throw usageError(
+    args.length < least ? `missing arguments: expected ${what}` : `too many arguments: expected ${what}`,
+  );
 }
 
 export function programOf({ names }: RpcinfoRequest, text: string): number {
   const number = numberOf(text) ?? names.numberOf(text);
-  if (number === undefined)
-    throw usageError(`"${text}" is neither the number of a program nor a name of /etc/rpc`);
+  if (number === undefined) throw usageError(`"${text}" is neither a program number nor a name in /etc/rpc`);
   return number;
 }
 
 export function versionOf(text: string): number {
   const number = numberOf(text);
-  if (number === undefined) throw usageError(`"${text}" is not the number of a version`);
+  if (number === undefined) throw usageError(`"${text}" is not a version number`);
   return number;
 }
 

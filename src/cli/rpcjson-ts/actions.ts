@@ -108,7 +108,10 @@ export async function encode(file: string, name: string, input: string, flags: F
   const codec = codecOf(await schemaOf(file, flags), name);
   const { format, records } = flags;
   if (format === "binary" && process.stdout.isTTY)
-    throw new Failure(Exit.USAGE, "binary output is not for a terminal: redirect it, or say --format hex");
+    throw new Failure(
+      Exit.USAGE,
+      "cannot write binary output to a terminal: redirect it, or use --format hex",
+    );
   for await (const { value, line } of jsonIn(inputAt(input), JSON_GROWTH * flags.limitMib * 2 ** 20)) {
     const writer = new XdrWriter();
     const start = records ? beginRecord(writer) : undefined;

@@ -65,7 +65,7 @@ export async function connect(
   const ids = { ...(uid !== undefined && { uid }), ...(gid !== undefined && { gid }), ...(gids && { gids }) };
   const auth = flags.auth ?? (Object.keys(ids).length > 0 ? "sys" : "none");
   if (auth !== "sys" && Object.keys(ids).length > 0)
-    throw new Failure(Exit.USAGE, "--uid, --gid and --gids are for --auth sys");
+    throw new Failure(Exit.USAGE, "--uid, --gid and --gids require --auth sys");
   if (isIP(flags.localAddress ?? "::") === 0)
     throw new Failure(Exit.USAGE, "--local-address must be an IP address");
   const options = { timeoutMs, xdr, ...(auth === "sys" && { credential: authSys(ids) }) };
@@ -73,9 +73,9 @@ export async function connect(
   const isTls = (flags.tls ?? flags.ca ?? flags.cert ?? flags.key) !== undefined;
   const isKerberos = auth !== "none" && auth !== "sys";
   if (at === undefined && (udp || isTls))
-    throw new Failure(Exit.USAGE, "a Unix-domain socket has neither UDP nor TLS");
+    throw new Failure(Exit.USAGE, "--udp and --tls cannot be used with a Unix-domain socket");
   if (udp && (isTls || isKerberos))
-    throw new Failure(Exit.USAGE, "over UDP there is neither TLS nor Kerberos");
+    throw new Failure(Exit.USAGE, "--udp cannot be used with TLS or Kerberos");
   const program = { ...flags, prog, vers };
   if (at !== undefined && udp) {
     const target = at.port === BY_RPCBIND ? boundUdp({ ...program, host: at.host }) : at;

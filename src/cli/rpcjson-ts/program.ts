@@ -23,7 +23,11 @@ const TYPE = "a type, a PROCEDURE for its arguments, or PROCEDURE.result";
 const HELP = `
 In JSON, enums are names, 64-bit numbers are in quotes, opaque data is hex or {"text": "…"}, and a linked list is an array.
 
-Exit status: 0 done, 1 the data or the .x file has errors, 2 wrong usage or a file cannot be read, 3 a call failed.
+Exit codes:
+  0  success
+  1  the data or the .x file is invalid
+  2  usage error, or a file cannot be read
+  3  a call failed
 
 Examples:
   rpcjson-ts list mount.x
@@ -59,7 +63,7 @@ function whole(least: number, most: number): (text: string) => number {
 
 function buildProgram(): Command {
   const program = new Command(NAME)
-    .description("Shows XDR data as JSON, makes it of JSON, and calls procedures, for any .x file.")
+    .description("Converts between XDR and JSON, and calls procedures, using any .x file.")
     .version(SOFTWARE, "-V, --version")
     .addHelpText("after", HELP)
     .configureOutput({ outputError: () => {} })
@@ -69,43 +73,40 @@ function buildProgram(): Command {
       .command(name)
       .description(description)
       .argument("<file.x>", "the interface file")
-      .option("--with <file.x>", "another file whose names it uses; may be said again", toList)
-      .option("-I, --include <dir>", "look for included files in DIR, too; may be said again", toList)
+      .option("--with <file.x>", "load definitions from another .x file; can be repeated", toList)
+      .option("-I, --include <dir>", "add a directory to search for included files; can be repeated", toList)
       .option(
         "-D, --define <name[=value]>",
-        "define a macro, or what only C knows; may be said again",
+        "define a macro, or a type or constant from a C header; can be repeated",
         toDefines,
       );
   const limited = (one: Command): Command =>
-    one.option("--limit-mib <number>", "the largest value", whole(1, 1024), 64);
+    one.option("--limit-mib <number>", "maximum size of one value, in MiB", whole(1, 1024), 64);
   const converting = (one: Command): Command =>
     limited(one)
       .argument("<type>", TYPE)
       .argument("[input]", "a file with any number of values; - is standard input", "-")
       .addOption(
-        new Option("--format <form>", "of the XDR side")
+        new Option("--format <form>", "format of the XDR data")
           .choices(["binary", "hex", "base64"])
           .default("binary"),
       )
-      .option("--records", "each value is a record with its marks, as over TCP");
+      .option("--records", "frame each value with RPC record marking, as over TCP");
   const showing = (one: Command): Command =>
     one
-      .option("--text", 'show opaque data that is readable as {"text": "…"}')
+      .option("--text", 'print readable opaque data as {"text": "…"}')
       .option(
         "--depth-limit <number>",
         "maximum nesting of recursive types",
         whole(1, DEPTH_MAX),
         DEFAULT_DEPTH_LIMIT,
       )
-      .option("--pretty", "indent, as on a terminal; otherwise a value is a line")
-      .option(
-        "--lenient",
-        "accept unknown enum values, dirty padding, and spare bytes after a record's value",
-      );
+      .option("--pretty", "indent the JSON (the default on a terminal) instead of one value per line")
+      .option("--lenient", "accept unknown enum values, nonzero padding and trailing bytes in a record");
   command("list", "list programs, procedures and types").action(list);
-  command("template", "print JSON to be filled in").argument("<type>", TYPE).action(template);
-  showing(converting(command("decode", "XDR to JSON"))).action(decode);
-  converting(command("encode", "JSON to XDR")).action(encode);
+  command("template", "print a JSON template to fill in").argument("<type>", TYPE).action(template);
+  showing(converting(command("decode", "convert XDR to JSON"))).action(decode);
+  converting(command("encode", "convert JSON to XDR")).action(encode);
   calling(showing(limited(command("call", "call a procedure, and print its result")))).action(call);
   return program;
 }
@@ -114,25 +115,32 @@ function calling(command: Command): Command {
   const id = whole(0, 2 ** 32 - 1);
   const flavors = ["none", "sys", ...Object.keys(PROTECTIONS)];
   return command
-    .argument("<procedure>", "its name, or VERSION.PROCEDURE")
-    .argument("<server>", "HOST, whose rpcbind is asked; HOST:PORT; or unix:PATH")
-    .argument("[args]", "JSON, @FILE, or - for standard input; each value is a call", "null")
-    .option("--udp", "over UDP")
-    .option("--tls", "with TLS (RFC 9289), which --ca and --cert imply")
-    .option("--ca <file>", "who may sign the server's certificate")
-    .option("--cert <file>", "the caller's certificate")
-    .option("--key <file>", "its key")
+    .argument("<procedure>", "PROCEDURE, or VERSION.PROCEDURE")
+    .argument("<server>", "HOST (looks up the port with rpcbind), HOST:PORT or unix:PATH")
+    .argument("[args]", "JSON, @FILE, or - for standard input; makes one call per value", "null")
+    .option("--udp", "use UDP instead of TCP")
+    .option("--tls", "use TLS (RFC 9289); implied by --ca and --cert")
+    .option("--ca <file>", "CA certificate for verifying the server")
+    .option("--cert <file>", "client certificate")
+    .option("--key <file>", "private key of the client certificate")
     .addOption(
-      new Option("--auth <flavor>", "the credential; none by default, sys with --uid").choices(flavors),
+      new Option(
+        "--auth <flavor>",
+        "authentication flavor (default: none, or sys with --uid, --gid or --gids)",
+      ).choices(flavors),
     )
-    .option("--uid <number>", "the user of --auth sys", id)
-    .option("--gid <number>", "its group", id)
-    .option("--gids <numbers>", "its other groups, with commas", (text) => text.split(",").map(id))
-    .option("--service <name>", "the server's name in Kerberos; by default nfs@HOST")
-    .option("--reserved-port", "call from a port below 1024, as NFS servers demand; takes root")
-    .option("--local-address <ip>", "call from this address")
-    .option("--rpcbind-port <number>", "where rpcbind is; by default 111", whole(1, 65_535))
-    .option("--timeout-ms <number>", "of each call", whole(1, 2 ** 31 - 1), 30_000);
+    .option("--uid <number>", "AUTH_SYS user ID (default: your own)", id)
+    .option("--gid <number>", "AUTH_SYS group ID (default: your own, or 65534 for another user)", id)
+    .option(
+      "--gids <numbers>",
+      "comma-separated supplementary groups (default: your own, or none for another user)",
+      (text) => text.split(",").map(id),
+    )
+    .option("--service <name>", "Kerberos service name of the server (default: nfs@HOST)")
+    .option("--reserved-port", "use a source port below 1024, as NFS servers require; needs root")
+    .option("--local-address <ip>", "source address of the calls")
+    .option("--rpcbind-port <number>", "port of the server's rpcbind (default: 111)", whole(1, 65_535))
+    .option("--timeout-ms <number>", "timeout of each call, in milliseconds", whole(1, 2 ** 31 - 1), 30_000);
 }
 
 function failureOf(error: unknown): Failure {

@@ -37,7 +37,10 @@ export async function decodeValues(
         reader.reset(bytes, start);
         const value = codec.decode(reader);
         if (reader.position === start)
-          throw new Failure(Exit.MISFIT, `${codec.name} has no bytes, but the input has`);
+          throw new Failure(
+            Exit.MISFIT,
+            `${codec.name} is encoded as zero bytes, but the input is not empty`,
+          );
         take(value);
       }
     } catch (error) {

@@ -84,7 +84,7 @@ async function connectOverTcp(
   const found = await ask(rpcbind, target, isIPv6(address) ? "tcp6" : "tcp", signal);
   if (!("port" in found)) throw notThere(target, rpcbind.peer);
   const service = tcpTransport({ host: address, port: found.port }, target);
-  return connect(service, `at ${service.target}, where rpcbind has it`, target, signal);
+  return connect(service, `at ${service.target}, the address registered with rpcbind`, target, signal);
 }
 
 async function connectLocally(target: BoundTarget, signal: AbortSignal): Promise<ByteStream> {
@@ -92,7 +92,12 @@ async function connectLocally(target: BoundTarget, signal: AbortSignal): Promise
   const rpcbind = await connect(place, `the rpcbind at ${place.target}`, target, signal);
   const found = await ask(rpcbind, target, "local", signal);
   if (!("path" in found)) throw notThere(target, rpcbind.peer);
-  return connect(unixTransport(found.path), `at ${found.path}, where rpcbind has it`, target, signal);
+  return connect(
+    unixTransport(found.path),
+    `at ${found.path}, the address registered with rpcbind`,
+    target,
+    signal,
+  );
 }
 
 /** @param where  what is connected to on the way to the target, for the error */

@@ -22,11 +22,11 @@ const BYTE = /^(?:0|[1-9][0-9]{0,2})$/;
 export function toUniversalAddress(address: ServiceAddress): string {
   if ("path" in address) {
     if (address.path.startsWith("/")) return address.path;
-    throw new RpcAddressError(`path "${address.path}": a universal address takes an absolute one`);
+    throw new RpcAddressError(`path "${address.path}": a universal address requires an absolute path`);
   }
   const { host, port } = address;
   if (!isIPv4(host) && !isIPv6(host)) {
-    throw new RpcAddressError(`host "${host}": a universal address takes an IPv4 or IPv6 address`);
+    throw new RpcAddressError(`host "${host}": a universal address requires an IPv4 or IPv6 address`);
   }
   if (!Number.isInteger(port) || port < 0 || port > PORT_MAX) {
     throw new RpcAddressError(`port ${port} is not a number between 0 and ${PORT_MAX}`);

@@ -28,7 +28,9 @@ export class VersionFallback {
   async first<T>(calls: ByVersion<T>, order: readonly RpcbindVersion[] = NEWEST_FIRST): Promise<T> {
     const asked = order.filter((version) => calls[version] !== undefined && this.allowed.includes(version));
     const known = asked.filter((version) => this.versions.includes(version));
-    let refusal: unknown = new RangeError(`not in version ${this.allowed.join(" or ")} of rpcbind`);
+    let refusal: unknown = new RangeError(
+      `this procedure is not available in version ${this.allowed.join(" or ")} of rpcbind`,
+    );
     for (const version of known.length > 0 ? known : asked) {
       if (known.length > 0 && !this.versions.includes(version)) continue;
       try {

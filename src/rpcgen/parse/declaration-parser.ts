@@ -64,7 +64,10 @@ export abstract class DeclarationParser {
     const type: BytesType = { kind, span: cursor.advance().span };
     const name = cursor.expectIdentifier(what);
     if (kind === "string" && cursor.at("[")) {
-      cursor.fail(`a string has no fixed length: write "<" and ">" (RFC 4506 §4.11)`, cursor.current.span);
+      cursor.fail(
+        `a string cannot have a fixed length: write "<" and ">" (RFC 4506 §4.11)`,
+        cursor.current.span,
+      );
     }
     if (!cursor.at("[") && !cursor.at("<")) cursor.failExpecting(kind === "opaque" ? `"[" or "<"` : `"<"`);
     return this.arrayDeclaration(type, name);
@@ -191,7 +194,7 @@ export abstract class DeclarationParser {
     if (!cursor.at("identifier") && !cursor.at("::")) return this.bodyOf(keyword);
     const name = this.reference("a type");
     const span = cursor.spanFrom(keyword);
-    cursor.beyondRfc(`a type is used without "${tag}" (RFC 4506 §6.3): write "${name.text}"`, span);
+    cursor.beyondRfc(`a type must be used without "${tag}" (RFC 4506 §6.3): write "${name.text}"`, span);
     return { kind: "reference", name, tag, span };
   }
 
@@ -215,7 +218,7 @@ export abstract class DeclarationParser {
   private character({ text, span }: Token): Constant {
     const code = characterCode(text);
     if (code === undefined) return this.cursor.fail(`${text} is not one ASCII character`, span);
-    this.cursor.beyondRfc(`a value is a number or a name (RFC 4506 §6.3): write ${code}`, span);
+    this.cursor.beyondRfc(`a value must be a number or a name (RFC 4506 §6.3): write ${code}`, span);
     return { kind: "constant", value: BigInt(code), text, span, macro: undefined };
   }
 
@@ -229,7 +232,7 @@ export abstract class DeclarationParser {
     while (cursor.take("::")) {
       qualifiers.push(name);
       if (qualifiers.length > NAMESPACES_MAX) {
-        cursor.fail(`a name has at most ${NAMESPACES_MAX} qualifiers`, cursor.spanFrom(first));
+        cursor.fail(`a name can have at most ${NAMESPACES_MAX} qualifiers`, cursor.spanFrom(first));
       }
       name = cursor.expectIdentifier(what);
     }
@@ -243,7 +246,7 @@ export abstract class DeclarationParser {
 }
 
 /** The error for a string constant. */
-export const NOT_A_TEXT = "a constant is a number (RFC 4506 §6.3): say it in a comment";
+export const NOT_A_TEXT = "a constant must be a number (RFC 4506 §6.3): move the text to a comment";
 
 /** The error for a type that only C has. */
 export function noType(name: string, instead: string): string {

@@ -127,10 +127,7 @@ class RpcParser extends XdrParser {
     const { cursor } = this;
     const { span } = cursor.current;
     if (cursor.at(")")) {
-      cursor.beyondRfc(
-        'without arguments, "void" is in the parentheses (RFC 5531 §12.2): write "void"',
-        span,
-      );
+      cursor.beyondRfc('an argument list cannot be empty (RFC 5531 §12.2): write "void"', span);
       return [];
     }
     if (cursor.take("void")) return [];
@@ -153,7 +150,7 @@ class RpcParser extends XdrParser {
     if (isString) cursor.beyondRfc(withoutLength("an argument", "string NAME<>"), span);
     if (isOptional) cursor.beyondRfc(withoutLength("an argument", "TYPE *NAME"), span);
     if (name !== undefined) {
-      cursor.beyondRfc(`an argument has no name (RFC 5531 §12.2): leave "${name.text}" out`, name.span);
+      cursor.beyondRfc(`an argument cannot have a name (RFC 5531 §12.2): remove "${name.text}"`, name.span);
     }
     const kind = isString ? "variable array" : isOptional ? "optional" : "plain";
     return { kind, type, name, bound, span };
@@ -175,5 +172,5 @@ function withoutPointer(argument: ArgumentDeclaration): ArgumentDeclaration {
 
 /** The error for an argument or result that the RFC has no syntax for. */
 function withoutLength(what: string, declaration: string): string {
-  return `${what} is a type and no more (RFC 5531 §12.2): write "typedef ${declaration};" and use NAME`;
+  return `${what} must be a plain type (RFC 5531 §12.2): write "typedef ${declaration};" and use NAME`;
 }

@@ -85,7 +85,7 @@ export class XdrParser extends DeclarationParser {
       cursor.fail(`at most ${NAMESPACES_MAX} namespaces may be nested`, span);
     }
     cursor.namespace = path;
-    cursor.beyondRfc(`there are no namespaces in RFC 4506 §6.3: leave this and its "}" out`, span);
+    cursor.beyondRfc(`there are no namespaces in RFC 4506 §6.3: remove this and its "}"`, span);
     this.openNamespaces.push({ span, outer });
     return true;
   }
@@ -105,7 +105,7 @@ export class XdrParser extends DeclarationParser {
     cursor.advance();
     cursor.expect("text");
     cursor.expect(";");
-    cursor.beyondRfc("there is no package in RFC 4506 §6.3: leave this out", span);
+    cursor.beyondRfc("there is no package in RFC 4506 §6.3: remove it", span);
     return true;
   }
 
@@ -119,7 +119,7 @@ export class XdrParser extends DeclarationParser {
     if (!cursor.takeWord("pragma")) return false;
     while (cursor.take("identifier"));
     cursor.expect(";");
-    cursor.beyondRfc("there is no pragma in RFC 4506 §6.3: leave this out", span);
+    cursor.beyondRfc("there is no pragma in RFC 4506 §6.3: remove it", span);
     return true;
   }
 
@@ -192,7 +192,7 @@ export class XdrParser extends DeclarationParser {
     const docs = paragraphs(doc, type.doc, cursor.trailingDoc());
     if (isOptional === undefined) return { kind: "type", name, type, doc: docs };
     const { text } = keyword;
-    const message = `no "*" stands here (RFC 4506 §6.3): write "typedef ${text} {…} *${name.text};"`;
+    const message = `"*" is not allowed here (RFC 4506 §6.3): write "typedef ${text} {…} *${name.text};"`;
     cursor.beyondRfc(message, isOptional.span);
     const { span } = name;
     const declaration: NamedDeclaration = { kind: "optional", type, name, bound: undefined, span, doc: [] };
@@ -236,7 +236,7 @@ export class XdrParser extends DeclarationParser {
     do members.push(this.enumMember());
     while (cursor.previous.kind === "," && !cursor.at("}"));
     if (cursor.previous.kind === ",") {
-      cursor.beyondRfc('no comma stands before the "}" (RFC 4506 §6.3): leave it out', cursor.previous.span);
+      cursor.beyondRfc('a comma is not allowed before "}" (RFC 4506 §6.3): remove it', cursor.previous.span);
     }
     cursor.expect("}");
     return { kind: "enum", members, doc: openDoc, span: cursor.spanFrom(keyword) };

@@ -58,7 +58,8 @@ export class Conditionals {
 
   /** The end of the file. */
   finish(): void {
-    for (const { span } of this.open) this.report.error("this has no #endif in its file", span);
+    for (const { span } of this.open)
+      this.report.error("this conditional has no matching #endif in its file", span);
   }
 
   private topFor(directive: string, span: Span): OpenConditional | undefined {

@@ -76,7 +76,7 @@ export class Directives {
       case "ifdef":
       case "ifndef":
         if (conditionals.isActive)
-          this.beyondRfc(head, "keep the lines that are meant, without the directives");
+          this.beyondRfc(head, "remove the directives and keep the lines that you need");
         conditionals.begin(head, () =>
           name === "if" ? this.condition(directive) : this.isDefined(directive) === (name === "ifdef"),
         );
@@ -104,7 +104,7 @@ export class Directives {
       case "undef": {
         const macro = this.macroName(directive);
         if (macro !== undefined) this.macros.undefine(macro.text);
-        this.beyondRfc(head, "leave this line out");
+        this.beyondRfc(head, "remove this line");
         return undefined;
       }
       case "include":
@@ -121,11 +121,11 @@ export class Directives {
         return undefined;
       case "pragma":
         if (/^once\b/.test(textBehind(directive))) this.readOnce.add(head.source.text);
-        this.beyondRfc(head, "leave this line out");
+        this.beyondRfc(head, "remove this line");
         return undefined;
       default:
-        if (IGNORED.has(name)) this.beyondRfc(head, "leave this line out");
-        else this.report.error(`there is no directive #${name}`, head);
+        if (IGNORED.has(name)) this.beyondRfc(head, "remove this line");
+        else this.report.error(`unknown directive #${name}`, head);
         return undefined;
     }
   }
@@ -144,7 +144,7 @@ export class Directives {
     const isNumber = only?.kind === "number" && others.length === 0;
     const instead = isNumber
       ? `write "const ${name.text} = ${only.text};"`
-      : "write out what this stands for";
+      : "replace the macro with its expansion";
     this.beyondRfc(head, instead);
   }
 
@@ -246,7 +246,7 @@ export class Directives {
   /** `# 12 "file"` as preprocessors write it, and `#line 12 "file"`. */
   private lineMarker(directive: DirectiveLine, number: Token | undefined): void {
     const { line, head } = directive;
-    this.beyondRfc(head, "leave this line out");
+    this.beyondRfc(head, "remove this line");
     const value = number?.kind === "number" && /^[0-9]{1,10}$/.test(number.text) ? Number(number.text) : 0;
     if (value < 1 || value > LINE_MAX) {
       this.report.error("expected a line number", number?.span ?? head);
@@ -262,11 +262,13 @@ export class Directives {
 }
 
 function notFound(quoted: string, name: string, tried: readonly string[]): string {
-  const elsewhere = name.startsWith("/") ? "" : "; -I says where else to look";
+  const elsewhere = name.startsWith("/") ? "" : "; use -I to search other directories";
   const where =
-    tried.length === 0 ? "no -I says where to look" : `there is no ${tried.join(" and no ")}${elsewhere}`;
+    tried.length === 0
+      ? "use -I to name a directory to search"
+      : `there is no ${tried.join(" and no ")}${elsewhere}`;
   const hint = quoted.startsWith("<")
-    ? '; for a header of C write "%#include", and say -D NAME=VALUE for what is used of it'
+    ? '; for a C header, write "%#include" and pass -D NAME=VALUE for each name that you use'
     : "";
   return `cannot find ${quoted}: ${where}${hint}`;
 }

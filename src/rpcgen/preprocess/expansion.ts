@@ -97,7 +97,7 @@ export class Expansion {
     );
     const { name } = macro.origin;
     if (found === undefined) {
-      this.host.report(`the arguments of "${name}" have no end`, macro);
+      this.host.report(`the arguments of "${name}" have no closing parenthesis`, macro);
       return undefined;
     }
     const given = matched(parameters, found);

@@ -91,7 +91,7 @@ class Expression {
     const value = this.conditional();
     if (this.current !== undefined) this.fail(`unexpected ${JSON.stringify(this.current.text)}`);
     if (value === undefined)
-      throw new ExpressionProblem("this divides by zero, or comes to a number that is too large", this.line);
+      throw new ExpressionProblem("this expression divides by zero or overflows", this.line);
     return value;
   }
 
@@ -203,7 +203,8 @@ function apply(operator: string, left: Result, right: Result): Result {
   if (operator === "&&" || operator === "||") return integer(truth(isTrue(right)), false);
   if (operator === "<<" || operator === ">>") return shifted(operator, left, right);
   const isUnsigned = left.isUnsigned || right.isUnsigned;
-  const [one, other] = [asType(left.value, isUnsigned), asType(right.value, isUnsigned)];
+  const one = asType(left.value, isUnsigned);
+  const other = asType(right.value, isUnsigned);
   const comparison = compared(operator, one, other);
   if (comparison !== undefined) return integer(truth(comparison), false);
   const value = computed(operator, one, other);

@@ -27,11 +27,12 @@ export function tooMuch(
     const again = chain.find(({ name }, index) => chain.slice(0, index).some((outer) => outer.name === name));
     if (again?.includedFrom === undefined)
       return { message: `files are included more than ${limits.includeDepth} deep`, span };
-    return { message: `"${again.name}" includes itself, and that has no end`, span: again.includedFrom };
+    return { message: `"${again.name}" includes itself recursively`, span: again.includedFrom };
   }
-  if (limits.includes < 0) return { message: "too many files are included, up to this one", span };
+  if (limits.includes < 0)
+    return { message: "this #include exceeds the limit on the number of included files", span };
   if (limits.includedCharacters >= 0) return undefined;
-  return { message: "the files that are included are too long, up to this one", span };
+  return { message: "this #include exceeds the limit on the total size of included files", span };
 }
 
 /** The files that led to this one, the outermost first, and it. */

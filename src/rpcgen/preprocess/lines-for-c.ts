@@ -32,7 +32,7 @@ export class CLines {
   /** The end of a file. */
   finish(): void {
     if (this.openComment === undefined) return;
-    this.report.error('this comment has no end in a line that begins with "%"', this.openComment);
+    this.report.error('this comment is not closed in a line that begins with "%"', this.openComment);
     this.openComment = undefined;
   }
 
@@ -75,10 +75,7 @@ export class CLines {
       this.last?.source !== source || source.lineAt(this.last.end) + 1 < source.lineAt(line.start);
     this.last = line;
     if (!isFirst) return;
-    this.report.beyondRfc(
-      'a line that begins with "%" is for rpcgen (not in RFC 4506 §6): leave it out',
-      line,
-    );
+    this.report.beyondRfc('a line that begins with "%" is for rpcgen (not in RFC 4506 §6): remove it', line);
   }
 }
 

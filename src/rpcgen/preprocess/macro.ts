@@ -45,7 +45,7 @@ export function macroOf(
   const hasParameters = first?.kind === "(" && !first.isApart;
   const end = hasParameters ? behind.findIndex(({ kind }) => kind === ")") : -1;
   if (hasParameters && end === -1) {
-    report.error(`the parameters of "${name.text}" have no end`, first.span);
+    report.error(`the parameters of "${name.text}" have no closing parenthesis`, first.span);
     return undefined;
   }
   const parameters = hasParameters ? parametersOf(behind.slice(1, end), report) : undefined;
@@ -90,7 +90,7 @@ function partsOf(
     const mark = tokens[index]!;
     if (mark.text === "##") {
       if (parts.length === 0 || index === tokens.length - 1) {
-        report.error('"##" needs something before it and behind it', mark.span);
+        report.error('"##" needs a token on each side', mark.span);
         return undefined;
       }
       isGlued = true;
@@ -100,7 +100,7 @@ function partsOf(
     if (isText) index += 1;
     const found = parameters?.names.indexOf(tokens[index]?.text ?? "") ?? -1;
     if (isText && found === -1) {
-      report.error('"#" needs a parameter behind it', mark.span);
+      report.error('"#" must be followed by a parameter', mark.span);
       return undefined;
     }
     parts.push({ token: mark, argument: found === -1 ? undefined : found, isText, isGlued });

@@ -93,7 +93,7 @@ function glued(
     return [...before.slice(0, -1), { ...left, kind: only.kind, text }, ...others];
   }
   substitutes.report(
-    `"##" cannot make one word of ${JSON.stringify(left.text)} and ${JSON.stringify(right.text)}`,
+    `"##" cannot form a single token from ${JSON.stringify(left.text)} and ${JSON.stringify(right.text)}`,
   );
   return [...before, ...behind];
 }

@@ -61,7 +61,11 @@ export class Constants {
       this.scope.report.beyondRfc(message, node.span);
       return { value, constant: undefined };
     }
-    this.scope.report.mistake(`"${node.text}" is a text, not a number`, node.span, this.scope.placeOf(node));
+    this.scope.report.mistake(
+      `"${node.text}" is a string, not a number`,
+      node.span,
+      this.scope.placeOf(node),
+    );
     return undefined;
   }
 
@@ -170,7 +174,7 @@ export class Constants {
     const evaluated = this.evaluate(value);
     const number = evaluated?.value ?? 0n;
     if (evaluated !== undefined) {
-      this.scope.report.beyondRfc(`a constant is a number (RFC 4506 §6.3): write ${number}`, value.span);
+      this.scope.report.beyondRfc(`a constant must be a number (RFC 4506 §6.3): write ${number}`, value.span);
     }
     const { constant } = evaluated ?? {};
     return { ...base, value: number, text: constant?.kind === "const" ? constant.text : number.toString() };
@@ -201,7 +205,7 @@ export class Constants {
   asInt(value: bigint, what: string, span: Span): bigint {
     if (value <= BigInt(INT_MAX) || value > BigInt(UINT_MAX)) return value;
     const int = BigInt.asIntN(32, value);
-    this.scope.report.beyondRfc(`${what} is an int (RFC 4506 §4.1): write ${int}`, span);
+    this.scope.report.beyondRfc(`${what} must be an int (RFC 4506 §4.1): write ${int}`, span);
     return int;
   }
 
@@ -211,7 +215,10 @@ export class Constants {
     if (before !== undefined && known === undefined) return undefined;
     const value = known === undefined ? 0n : BigInt(known.value) + 1n;
     const { text, span } = node.name;
-    this.scope.report.beyondRfc(`a member has a value (RFC 4506 §6.3): write "${text} = ${value}"`, span);
+    this.scope.report.beyondRfc(
+      `an enum member needs a value (RFC 4506 §6.3): write "${text} = ${value}"`,
+      span,
+    );
     return { value, constant: undefined };
   }
 
@@ -229,7 +236,7 @@ export class Constants {
     if (declared === undefined || declared.kind === "known") return;
     const at = declared.kind === "const" && declared.isNumber !== true ? declared.node.name.span : undefined;
     if (at !== undefined && (at.source !== node.span.source || at.start < node.span.start)) return;
-    const message = `a name for a length is that of a "const" above (RFC 4506 §6.4 (2)): write ${value}`;
+    const message = `a named length must be a "const" that is declared earlier (RFC 4506 §6.4 (2)): write ${value}`;
     this.scope.report.beyondRfc(message, node.span);
   }
 

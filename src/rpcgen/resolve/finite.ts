@@ -25,7 +25,10 @@ export function reportInfinite(places: ReadonlyMap<NamedType, Identifier>, scope
     const place = places.get(type);
     // Types of another file were reported with that file.
     if (place === undefined) return;
-    scope.report.mistake(`"${type.name}" contains itself without end: ${circle(path, at)}`, place.span);
+    scope.report.mistake(
+      `"${type.name}" contains itself and would have infinite size: ${circle(path, at)}`,
+      place.span,
+    );
   });
 }
 

@@ -38,7 +38,7 @@ const GENERATED_HEADER = /"([^"]+)\.h"|<(rpcsvc\/[^>]+)\.h>/;
 function importHint({ source, start, end }: Span): string {
   const [, beside, standard] = GENERATED_HEADER.exec(source.text.slice(start, end)) ?? [];
   const name = beside ?? standard;
-  return name === undefined ? "" : `: if ${name}.x has it, say --import ${name}.x=MODULE`;
+  return name === undefined ? "" : `: if ${name}.x defines it, pass --import ${name}.x=MODULE`;
 }
 
 /** Finds what the names stand for that a file uses and does not declare. */
@@ -88,7 +88,7 @@ export class Outside implements OutsideNames {
     if (place !== undefined) return place;
     const line = this.sources.onlyForC.get(name);
     if (line !== undefined) {
-      return { message: "what this line for C says cannot be computed", span: line.name.span };
+      return { message: "this C definition cannot be evaluated", span: line.name.span };
     }
     const [header, ...others] = this.sources.cHeaders;
     if (header === undefined || others.length > 0 || usage === "value") return undefined;

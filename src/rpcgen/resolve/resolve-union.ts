@@ -12,8 +12,9 @@ import {
 import { reportDuplicates } from "./scope.ts";
 import type { TypeResolver } from "./type-resolver.ts";
 
-const NO_DISCRIMINANT = "a union switches on an int, unsigned int, bool or enum (RFC 4506 §6.4)";
-const NO_DISCRIMINANT_OF_RPCGEN = "a union switches on an int or hyper, unsigned or not, a bool or an enum";
+const NO_DISCRIMINANT = "a union must switch on an int, unsigned int, bool or enum (RFC 4506 §6.4)";
+const NO_DISCRIMINANT_OF_RPCGEN =
+  "a union must switch on an int or hyper, unsigned or not, a bool or an enum";
 
 const HYPER_MIN = -(2n ** 63n);
 const HYPER_MAX = 2n ** 63n - 1n;
@@ -80,8 +81,8 @@ class Labels {
   private reportNoDiscriminant(type: Type, span: Span): void {
     const { report } = this.types.scope;
     const rule = report.isStrict ? NO_DISCRIMINANT : NO_DISCRIMINANT_OF_RPCGEN;
-    const unknown = "must be known for a union: say --import FILE.x=MODULE of the file that has it";
-    report.mistake(type.kind === "external" ? `what "${type.name}" is ${unknown}` : rule, span);
+    const unknown = "must be known for a union: pass --import FILE.x=MODULE for the file that defines it";
+    report.mistake(type.kind === "external" ? `the definition of "${type.name}" ${unknown}` : rule, span);
   }
 
   /** How the labels of a discriminant of this type are read; undefined when it must not be one. */
@@ -154,7 +155,7 @@ class Labels {
     if (member === undefined || (isForeign && this.types.scope.report.isStrict)) {
       const related = value.kind === "reference" ? this.types.scope.placeOf(value) : undefined;
       const name = value.kind === "reference" ? `"${value.text}"` : value.text;
-      const message = `${name} is not a value of enum ${type.name}: leave this case out, or add a member for it`;
+      const message = `${name} is not a value of enum ${type.name}: remove this case, or add a member for it`;
       this.types.scope.report.mistake(message, value.span, related);
       return undefined;
     }

@@ -134,7 +134,7 @@ export class Resolver {
     const { kind, type } = declaration;
     // `typedef struct foo foo;` is C for what `struct foo` is already here.
     if (kind === "plain" && type.kind === "reference" && type.tag && isSame(type.name, name)) {
-      const message = `"${name.text}" is already declared (RFC 4506 §6.4 (3)): leave this out`;
+      const message = `"${name.text}" is already declared (RFC 4506 §6.4 (3)): remove it`;
       this.scope.report.beyondRfc(message, name.span);
       return () => {
         this.types.declared(declaration);

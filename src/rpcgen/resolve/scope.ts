@@ -127,7 +127,8 @@ export class Scope {
     }
     // A file may be included twice if it is a module of its own.
     if (first.declared === entry.declared) return;
-    const [one, other] = [ownerOf(first.declared), ownerOf(entry.declared)];
+    const one = ownerOf(first.declared);
+    const other = ownerOf(entry.declared);
     if (this.report.isStrict || one === undefined || other === undefined || one === other) {
       this.reportDuplicate(`"${name}" is already declared`, span, first.span);
       return;

@@ -19,7 +19,7 @@ const OPERATOR = /\.\.\.|##|<<|>>|<=|>=|==|!=|&&|\|\||./suy;
 /** What holds no comment, and no end of the line. */
 const PLAIN = /[^\n/]+/y;
 
-const NO_SPLICE = 'a "\\" at the end of a line means nothing (RFC 4506 §6.2): leave it out';
+const NO_SPLICE = 'a "\\" is not allowed at the end of a line (RFC 4506 §6.2): remove it';
 
 const NO_DEFINES: readonly CDefine[] = [];
 
@@ -151,13 +151,13 @@ export class Lexer {
       if (end === undefined) {
         this.offset += 2;
         // The rest may belong to the comment, so its words may not be names.
-        this.report.error("this comment has no end", this.before(2));
+        this.report.error("this comment is not closed", this.before(2));
         this.offset = this.end;
         return true;
       }
       this.offset = end;
     } else if (this.take(LINE_COMMENT) !== undefined) {
-      this.beyondRfc('a comment stands between "/*" and "*/" (RFC 4506 §6.2)', this.offset - start);
+      this.beyondRfc('a comment must be enclosed in "/*" and "*/" (RFC 4506 §6.2)', this.offset - start);
     } else {
       return false;
     }
@@ -189,7 +189,7 @@ export class Lexer {
   /** @param length  how many characters of the source it takes */
   private word(text: string, length: number): Token {
     if (text.startsWith("_")) {
-      this.beyondRfc("a name begins with a letter (RFC 4506 §6.2): choose another one", length);
+      this.beyondRfc("a name must begin with a letter (RFC 4506 §6.2): choose another one", length);
     }
     return this.made(isKeyword(text) ? text : "identifier", text, length);
   }
@@ -201,10 +201,10 @@ export class Lexer {
       return this.made("number", "0", length);
     }
     if (text.startsWith("-0")) {
-      const message = `only a decimal number has a "-" (RFC 4506 §6.2): write ${numberValue(text)}`;
+      const message = `only a decimal number can have a "-" (RFC 4506 §6.2): write ${numberValue(text)}`;
       this.beyondRfc(message, length);
     } else if (text.startsWith("0X")) {
-      const message = `a hexadecimal number begins with "0x" (RFC 4506 §6.2): write 0x${text.slice(2)}`;
+      const message = `a hexadecimal number must begin with "0x" (RFC 4506 §6.2): write 0x${text.slice(2)}`;
       this.beyondRfc(message, length);
     }
     return this.made("number", text, length);
@@ -220,7 +220,10 @@ export class Lexer {
       this.offset += 1;
       if (this.mode === "line") return this.made("operator", mark);
       // What follows may be the text.
-      this.report.error(`this ${mark === '"' ? "text" : "character"} has no end on its line`, this.before(1));
+      this.report.error(
+        `this ${mark === '"' ? "string" : "character"} is not closed on its line`,
+        this.before(1),
+      );
       return undefined;
     }
     this.offset = at + 1;
@@ -255,7 +258,7 @@ export class Lexer {
     const isBlank = /\s/.test(character);
     const code = character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0");
     const problem = isBlank
-      ? `U+${code} only looks like a blank`
+      ? `U+${code} looks like a space but is not allowed here`
       : `unexpected character ${JSON.stringify(character)}`;
     this.error(problem, character.length);
     this.isBehindMistake = true;

@@ -25,7 +25,7 @@ const USED =
   "annotations bool bytes dataclass float int list range str tuple Final IntEnum TypeAlias oncrpc xdr " +
   "head link r self tag timeout v w";
 /** What each member of an IntEnum has. */
-const OF_ENUMS =
+const INT_ENUM_ATTRIBUTES =
   "as_integer_ratio bit_count bit_length conjugate denominator from_bytes imag is_integer mro name numerator real " +
   "to_bytes value";
 
@@ -151,7 +151,7 @@ class PythonEmitter {
   private enum(type: EnumModel): string[] {
     const name = this.module.name(type);
     // A member lives in its enum, so it need not give way to one of another enum.
-    const taken = new NameSpace([...SPELLING.reserved, ...OF_ENUMS.split(" ")]);
+    const taken = new NameSpace([...SPELLING.reserved, ...INT_ENUM_ATTRIBUTES.split(" ")]);
     const members = type.members.flatMap((member) => [
       ...comment(member.doc),
       `${taken.claim(SPELLING.constant(member.name))} = ${member.value}`,

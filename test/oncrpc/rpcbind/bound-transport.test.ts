@@ -215,7 +215,7 @@ test("a program that is not where rpcbind has it is said to be looked for there"
     ] as const) {
       const rpc = new RpcClient(boundTransport({ ...PROGRAM, ...target }));
       const { message } = await failureOfClass(RpcTransportError, rpc.connect());
-      assert.match(message, `${where}, where rpcbind has it: `);
+      assert.match(message, `${where}, the address registered with rpcbind: `);
       rpc.close();
     }
   });
