@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"regexp"
 	"time"
 
 	wire "sundial.example/kv/gen/kv"
@@ -109,9 +110,8 @@ func (c *Client) Holders(ctx context.Context, name string) iter.Seq2[*Pair, erro
 			var err error
 			for page, err = range c.pages(ctx, listArgs(queue, wire.KV_LIST_PAIRS, []ReadOption{Limit(1)}), true) {
 			}
-			// No other key gets in behind a place.
-			if err == nil && len(page.Pairs) > 0 && (last == 0 || last == ^uint64(0)) {
-				err = c.requirePlace(ctx, string(page.Pairs[0].Key))
+			if err == nil && len(page.Pairs) > 0 {
+				err = c.requirePlace(ctx, name, string(page.Pairs[0].Key), last != 0 && last != ^uint64(0))
 			}
 			if err == nil {
 				holder, watched, revision := (*Pair)(nil), queue, uint64(0)
@@ -136,8 +136,17 @@ func (c *Client) Holders(ctx context.Context, name string) iter.Seq2[*Pair, erro
 	}
 }
 
-// requirePlace knows a place by its lease. A numbered key, such as a job in a queue, looks the same otherwise.
-func (c *Client) requirePlace(ctx context.Context, key string) error {
+var ticketSuffix = regexp.MustCompile(`^/00[0-9a-f]{14}$`)
+
+// requirePlace checks that key is the lock's name followed by a ticket, and that it has a lease.
+// A numbered key has the same form without the lease, but cannot be added behind a place.
+func (c *Client) requirePlace(ctx context.Context, name, key string, followsPlace bool) error {
+	if !ticketSuffix.MatchString(key[len(name):]) {
+		return fmt.Errorf("%w: the key %q does not belong to the lock %q; use another lock name", ErrInvalid, key, name)
+	}
+	if followsPlace {
+		return nil
+	}
 	done, err := outlast(ctx, c, func() (Done, error) { return c.Txn(ctx, If(Exists(key), HasLease(key, nil)), Do()) })
 	if err == nil && done.Branch == 0 {
 		return fmt.Errorf("%w: %q is not an entry in a lock's queue", ErrInvalid, key)

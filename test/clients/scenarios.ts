@@ -268,6 +268,16 @@ const SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
     await drive().says("put queue/0000000000000001 job → #", "observe queue → -", "holder → error INVALID");
   },
 
+  async "the holder of a lock with a longer name is not reported, not even as a successor"({ drive, kv }) {
+    const leader = await kv.lock("shard", { value: "Ann" });
+    const worker = await kv.lock("shard/001");
+    const observer = drive();
+    await observer.says("observe shard → -", "holder → Ann");
+    await leader.release();
+    await observer.says("holder → error INVALID", "observe shard → -", "holder → error INVALID");
+    await worker.release();
+  },
+
   async "a holder that was paused knows at once that the lock is lost, and cannot write"({ drive, kv }) {
     const client = drive();
     await client.says("lock paused 2000 me → #");

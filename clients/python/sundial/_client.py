@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import contextlib
 import math
+import re
 import os
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -214,18 +215,23 @@ class Client:
             with contextlib.suppress(CompactedError):
                 pages = list(_lists.pages(self._servers, queue, limit=1, outlasts=True))
                 first = pages[-1].pairs
-                # No other key gets in behind a place.
-                if first and not last:
-                    self._require_place(first[0].key)
+                if first:
+                    self._require_place(to_bytes(name), first[0].key, follows_place=bool(last))
                 if first != last:
                     yield first[0] if first else None
                 last = first
                 next(self.watch(Span.key(first[0].key) if first else queue, from_revision=pages[-1].revision + 1))
 
-    def _require_place(self, key: bytes) -> None:
-        """A place has a lease. A numbered key, such as a job in a queue, looks the same otherwise."""
+    def _require_place(self, name: bytes, key: bytes, *, follows_place: bool) -> None:
+        """A place is the lock's name followed by a ticket, and has a lease.
+
+        A numbered key has the same form without the lease, but cannot be added behind a place.
+        """
+        has_form = re.fullmatch(rb"/00[0-9a-f]{14}", key[len(name) :]) is not None
+        if has_form and follows_place:
+            return
         is_permanent = Branch(when=[check.exists(key), check.has_lease(key, None)])
-        if self._servers.outlast(lambda: self.txn(is_permanent, Branch())).branch == 0:
+        if not has_form or self._servers.outlast(lambda: self.txn(is_permanent, Branch())).branch == 0:
             raise refusal(kv.KvLockResult(KvStatus.KV_INVALID, message=f"{key!r} is not an entry in a lock's queue"))
 
 

@@ -1,5 +1,5 @@
 import { type KvBranch, KvField, KvRelation, KvStatus, type KvTxnOk } from "../gen/kv.ts";
-import { queueOf, strangerIn } from "../lease.ts";
+import { lockOf, looksLikePlace, queueOf, strangerIn } from "../lease.ts";
 import type { KvCallOptions } from "./call-options.ts";
 import { KvRefusedError } from "./errors.ts";
 import { type KvBytes, keyBytes } from "./key-value-bytes.ts";
@@ -8,8 +8,9 @@ import { limitsOf } from "./read-arguments.ts";
 import type { KvPair } from "./results.ts";
 import { type WatchParts, watchChanges } from "./watch.ts";
 
-/** The holder of a lock; in an election, the leader. */
+/** The holder of a lock, or the leader of an election. */
 export interface KvHolder {
+  /** The fencing token, which is greater than that of every earlier holder. */
   readonly ticket: number;
   /** The value that the holder supplied, see `KvLockOptions.value`. */
   readonly value: Buffer;
@@ -19,7 +20,7 @@ export interface HolderParts extends WatchParts {
   readonly transact: (branches: readonly KvBranch[], options: KvCallOptions) => Promise<KvTxnOk>;
 }
 
-/** Yields the current holder of the lock, then each successor; undefined: the lock is free. */
+/** Yields the current holder of the lock, then each successor. It yields undefined when the lock is free. */
 export function holdersOf(
   parts: HolderParts,
   name: KvBytes,
@@ -36,15 +37,15 @@ async function* holders(
   const { outages, range } = parts;
   const span = { ...limits, ...queueOf(keyBytes(name)) };
   let last: KvHolder | undefined | null = null;
+  // A numbered key cannot be added behind a place, so the lease of a holder's successor needs no check.
+  const isPlace = async (pair: KvPair): Promise<boolean> =>
+    looksLikePlace(pair.key) &&
+    Buffer.compare(lockOf(pair.key), keyBytes(name)) === 0 &&
+    (Boolean(last) || !(await outages.outlast(limits, () => isPermanent(parts, pair, limits))));
   for (;;) {
     const { pairs, revision } = await outages.outlast(limits, () => range({ ...span, limit: 1 }));
     const first = pairs[0];
-    // No other key gets in behind a place.
-    if (
-      first !== undefined &&
-      !last &&
-      (await outages.outlast(limits, () => isPermanent(parts, first, limits)))
-    )
+    if (first !== undefined && !(await isPlace(first)))
       throw new KvRefusedError("the client", KvStatus.KV_INVALID, strangerIn(span.start, first.key));
     const holder = first && { ticket: first.createRevision, value: first.value };
     if (last === null || !isSame(last, holder)) yield holder;
