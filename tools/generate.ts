@@ -1,5 +1,6 @@
 /**
- * `npm run generate`: compiles the contracts in `idl/` to the `gen/` directories of the modules that use them.
+ * `npm run generate`: compiles the contracts in `idl/` to the `gen/` directories of the modules that use them, and
+ * updates the command list in the manual.
  * `--check` writes nothing and exits 1 when a file on the disk is not what would be written.
  */
 
@@ -8,6 +9,7 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { makeDirectory } from "../src/base/make-directory.ts";
 import { type CompileOptions, compile, RpcgenError, Source } from "../src/rpcgen/index.ts";
+import { COMMAND_PAGE, withCommandList } from "./command-list.ts";
 import { protoTypes } from "./etcd-types.ts";
 
 function optionsFor(idl: string, output: string): CompileOptions {
@@ -81,6 +83,15 @@ export function generate(root: string, contracts: Contracts, check: boolean): st
   return problems;
 }
 
+function generateCommandList(root: string, check: boolean): string[] {
+  const path = join(root, COMMAND_PAGE);
+  const generated = withCommandList(readFileSync(path, "utf8"));
+  if (isCurrent(path, generated)) return [];
+  if (check) return [`the command list in ${COMMAND_PAGE} is out of date: run "npm run generate"`];
+  writeGenerated(path, generated);
+  return [];
+}
+
 function isCurrent(path: string, generated: string): boolean {
   return readIfThere(path) === generated;
 }
@@ -97,7 +108,8 @@ function writeGenerated(path: string, generated: string): void {
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const root = join(dirname(fileURLToPath(import.meta.url)), "..");
-  const problems = generate(root, CONTRACTS, process.argv.includes("--check"));
+  const check = process.argv.includes("--check");
+  const problems = [...generate(root, CONTRACTS, check), ...generateCommandList(root, check)];
   for (const problem of problems) console.error(problem);
   process.exitCode = problems.length > 0 ? 1 : 0;
 }

@@ -33,7 +33,8 @@ export function startLocalEtcd(): { readonly ended: Promise<void>; stop(): Promi
   let isStopping = false;
   const ended = new Promise<void>((resolve) => {
     child.once("exit", (code, signal) => {
-      if (!isStopping) sayLine(`etcd has ended (${signal ?? `exit code ${code}`}); ${LOG} says why`);
+      if (!isStopping)
+        sayLine(`etcd has ended (${signal ?? `exit code ${code}`}); see ${LOG} for the reason`);
       resolve();
     });
   });

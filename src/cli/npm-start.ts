@@ -75,7 +75,7 @@ function reportEnd(id: number, how: string, args: readonly string[]): void {
     return;
   }
   const command = [relative(process.cwd(), args[0]!), ...args.slice(1)].join(" ");
-  sayLine(`server ${id} has ended (${how}); the others go on. To start it again: ${command}`);
+  sayLine(`server ${id} has ended (${how}); the others keep running. To start it again: ${command}`);
 }
 
 /** The id of the leader as a server knows it; 0 when it knows none, or does not answer yet. */

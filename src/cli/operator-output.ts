@@ -17,7 +17,8 @@ let missing = 0;
  */
 export function sayLine(line: string): void {
   tryWrite ??= isatty(STDERR) ? toTerminal() : toPipe;
-  const gap = missing === 0 ? "" : `(${missing} lines are missing here: nobody took them)\n`;
+  const gap =
+    missing === 0 ? "" : `(${missing} lines are missing here because standard error was not being read)\n`;
   if (tryWrite(`${gap}${line}\n`)) missing = 0;
   else missing += 1;
 }

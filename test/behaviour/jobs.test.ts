@@ -54,7 +54,7 @@ onBothEngines({
   async "the lock is held until what the command has left running has ended"(site) {
     const holder = site.command("lock", "left", "--", "sh", "-c", "sleep 600 & echo pid $!; exit 7");
     const [pid] = await pidsOf(holder, 1);
-    await printed(holder, new RegExp(`waiting for what sh has left running: process ${pid}`));
+    await printed(holder, new RegExp(`waiting for .* ${pid}`));
     const taken = await site.command("lock", "left", "--wait=0", "-E", "75", "--", "true").ended;
     assert.is(taken.code, 75);
     process.kill(pid!);

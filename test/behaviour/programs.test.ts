@@ -192,7 +192,7 @@ onBothEngines({
     assert.ok(lock.ticket > first.ticket);
     assert.equal(told, [false, true]);
     for (const command of commands) {
-      await printed(command, /the servers answer again\n/);
+      await printed(command, /reachable again\n/);
       assert.is(command.stderr().match(/waiting for the servers/g)?.length, 1);
     }
     assert.is(await patient.leases.renew(lease.id), 10_000);

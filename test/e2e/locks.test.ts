@@ -32,7 +32,7 @@ test("one command at a time; it ends the command when the lock is lost, and says
     for (const server of cluster.servers) await server.kill("SIGKILL");
     const lost = await second.ended;
     assert.is(lost.code, 5);
-    assert.match(lost.stderr, /^kv_client: the lock jobs is lost: .*; sh was ended\n$/);
+    assert.match(lost.stderr, /^kv_client: the lock jobs is lost: .*; sh was terminated\n$/);
   }));
 
 testThatNeeds(lackOf(missingCPackages()), "a C program takes a lock with three calls", () =>

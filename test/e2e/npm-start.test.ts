@@ -81,7 +81,7 @@ testThatNeeds(lack, "npm start brings up three servers, and each command that it
     assert.is(curl![1], "Hello World");
     assert.is(outputs.length, 7);
 
-    await untilSaid(program, "server 1 has ended (SIGKILL); the others go on. To start it again: ");
+    await untilSaid(program, "server 1 has ended (SIGKILL); the others keep running. To start it again: ");
     const restart = /To start it again: (.*)$/m.exec(program.stderr())![1]!;
     await shell.run(`${restart} &`);
     await eventually("server 1 follows again", () =>

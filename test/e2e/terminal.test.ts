@@ -196,7 +196,7 @@ test("a context counts when it is named, or when it is current and no server is"
     (await client(`${get} --context prod`, { SUNDIAL_SERVERS: "localhost:1", SUNDIAL_CERTS: HOME })).stdout,
     /^\{"key"/,
   );
-  assert.match((await client(`${get} --context dev`)).stderr, /no context "dev".*it has prod/);
+  assert.match((await client(`${get} --context dev`)).stderr, /no context "dev".* prod/);
   writeFileSync(
     env.SUNDIAL_CONFIG,
     readFileSync(env.SUNDIAL_CONFIG, "utf8").replace('"server"', '"servers"'),

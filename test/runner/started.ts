@@ -33,6 +33,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
     "examples/store/seats.ts",
     "examples/store/follow.ts",
   ],
+  "test/e2e/job-processes.test.ts": [KV_SERVER, KV_CLIENT],
   "test/e2e/locks.test.ts": [KV_SERVER, KV_CLIENT],
   "test/e2e/npm-start.test.ts": ["src/cli/npm-start.ts", KV_SERVER, KV_CLIENT],
   "test/e2e/readme.test.ts": [

@@ -125,10 +125,12 @@ export async function runCommand(
       options.output === "json" ? `${JSON.stringify({ note: text })}\n` : `kv_client: ${text}\n`,
     );
   const silence = new SilenceNote((why) => {
-    void note(`${why}; trying for ${durationText(options.timeout)} in all`);
+    void note(`${why}; retrying for up to ${durationText(options.timeout)}`);
   });
   const onOutage: OnOutage = (error) =>
-    void note(error === undefined ? "the servers answer again" : `${error.message}; waiting for the servers`);
+    void note(
+      error === undefined ? "the servers are reachable again" : `${error.message}; waiting for the servers`,
+    );
   const sharedWorld = (): ClientWorld => {
     if (options.clusterError !== undefined) throw options.clusterError;
     world ??= silence.in(realWorld(transport ?? tls?.certificates(certs!) ?? plain));

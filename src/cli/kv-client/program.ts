@@ -53,43 +53,16 @@ import { paint } from "./output/paint.ts";
  * arguments and the help of a command; `commands/NAME.ts` does the work, and is loaded when the command is run.
  */
 
-/** In the order of the help. */
-const COMMANDS = [
-  addPut,
-  addGet,
-  addDel,
-  addRange,
-  addLs,
-  addCount,
-  addIncr,
-  addTtl,
-  addHistory,
-  addDiff,
-  addEdit,
-  addCp,
-  addTxn,
-  addWatch,
-  addLock,
-  addElect,
-  addLease,
-  addExport,
-  addImport,
-  addMount,
-  addShell,
-  addStatus,
-  addMember,
-  addMoveLeader,
-  addSnapshot,
-  addCompact,
-  addSettings,
-  addAccess,
-  addWhoami,
-  addCert,
-  addRelay,
-  addContext,
-  addCompletion,
-  addBench,
-];
+/** The commands under their headings, in the order of the help. */
+const COMMAND_GROUPS = {
+  "Keys:": [addPut, addGet, addDel, addRange, addLs, addCount, addIncr, addTtl, addEdit, addTxn],
+  "History and changes:": [addHistory, addDiff, addWatch],
+  "Bulk changes:": [addCp, addExport, addImport],
+  "Locks, elections and leases:": [addLock, addElect, addLease],
+  "Cluster administration:": [addStatus, addMember, addMoveLeader, addSnapshot, addCompact, addSettings],
+  "Security:": [addAccess, addWhoami, addCert, addRelay],
+  "Tools:": [addShell, addContext, addCompletion, addMount, addBench],
+};
 
 /** Collects the help and version text. Commander prints synchronously, so it could not report a write error. */
 interface HelpText {
@@ -124,8 +97,9 @@ export function buildProgram(
   const program = new Command("kv_client")
     .description("Reads and writes a Sundial cluster, a replicated key-value store.")
     .version(SOFTWARE, "-V, --version", "print the version")
-    .helpOption("-h, --help", "print this text")
-    .helpCommand("help [command]", "Print this text, or the help of a command.")
+    .helpOption("-h, --help", "print this help")
+    .commandsGroup("Tools:")
+    .helpCommand("help [command]", "Print this help, or the help of a command.")
     .configureHelp({ showGlobalOptions: true })
     .configureOutput({
       writeOut: (text) => {
@@ -138,7 +112,12 @@ export function buildProgram(
     })
     .addHelpText("after", HELP);
   addGlobalOptions(program);
-  for (const add of COMMANDS) add(program as unknown as TypedCommand, run);
+  for (const [heading, definitions] of Object.entries(COMMAND_GROUPS)) {
+    program.commandsGroup(heading);
+    for (const add of definitions) add(program as unknown as TypedCommand, run);
+  }
+  // With the arguments of every command, the first column would leave no room to wrap the descriptions.
+  program.configureHelp({ subcommandTerm: (command) => [command.name(), ...command.aliases()].join(", ") });
   program.command("version", { hidden: true }).action(() => {
     help.stdout += `${SOFTWARE}\n`;
   });
@@ -189,34 +168,38 @@ const HELP = `
 Examples:
   kv_client put mykey "Hello World"
   kv_client get mykey
-  kv_client put photo - < photo.jpg       the value comes from standard input
+  kv_client put photo - < photo.jpg       read the value from standard input
   kv_client get photo --raw > photo.jpg
   kv_client incr visits
-  kv_client txn sale.txt                  several changes at once, or none: kv_client txn --help shows how to write them
+  kv_client txn sale.txt                  see kv_client txn --help for the syntax
   kv_client range --prefix user/ --output json
-  kv_client ls user/                      one level of keys, as ls shows files
-  kv_client history mykey                 its changes; diff mykey shows the last one, edit mykey makes another
+  kv_client ls user/                      list one level of keys
+  kv_client history mykey                 list the changes of a key
   kv_client export --prefix cfg/ > cfg.jsonl
-  kv_client import cfg.jsonl              also what etcdctl get -w json and consul kv export print
-  kv_client watch --prefix user/          one line for each change from now on
-  kv_client watch mykey -- ./changed.sh   one run of a command for each change
-  kv_client lock jobs -- ./work.sh        one at a time, whatever the machine
+  kv_client import cfg.jsonl              also reads exports of etcd and Consul
+  kv_client watch --prefix user/          print a line for each change
+  kv_client watch mykey -- ./changed.sh   run a command for each change
+  kv_client lock jobs -- ./work.sh        run on one machine at a time
   kv_client put web/1 10.0.0.7:80 --ttl 30s -- ./serve.sh
   kv_client snapshot save backup.sundial
   kv_client --server=db1:9001,db2:9001 status
   kv_client settings history-age=24h
   kv_client member add localhost:9004
 
-Options may stand before or after the command. Write -- before a key or value that begins with a dash.
-With --output json, errors are JSON too: one object on standard error, with a status and a message.
+Options can come before or after the command. Write -- before a key or value
+that starts with a dash. With --output json, an error is printed on standard
+error as a JSON object with a status and a message.
 
 Exit codes:
-   0  done
-   1  no: the key does not exist, a condition does not hold, a snapshot file is damaged, a command for a change failed,
-      or status --check has found something
-   2  wrong usage
-   3  unavailable: no server, no majority, or no answer in time; the message says if a write may have been applied
-   4  refused: too large, or invalid
-   5  a lock was lost while it was needed
-  70  a fault in kv_client itself
-  74  the output could not be written`;
+    0  success
+    1  the key does not exist, a condition failed, a snapshot file is damaged,
+       the command of a watch failed, or status --check found a problem
+    2  invalid usage
+    3  unavailable: no server, no quorum, or a timeout; the message states
+       whether a write may have been applied
+    4  the request was rejected: too large, invalid, or not permitted
+    5  a lock was lost while it was needed
+    6  a bulk command did only part of its job, and listed what it skipped
+   70  internal error in kv_client
+   74  the output could not be written
+  130  interrupted while waiting for a lock or a leader`;

@@ -74,7 +74,7 @@ test("bench stops when nothing succeeds any more, reports what it has, and exits
   assert.ok(errors >= 20 && errors < 40, `${errors}`);
   assert.match(
     JSON.parse(stderr).message,
-    `${errors} calls failed, and stopped after ${errors} of 300; the last one: no answer within`,
+    `${errors} calls failed, and stopped after ${errors} of 300; the last error was: no answer within`,
   );
 });
 

@@ -108,7 +108,7 @@ test("what makes no sense is wrong usage", async () => {
   for (const [args, problem] of [
     [["ls", "--separator="], /--separator: must be one byte/],
     [["ls", "--separator=::"], /--separator: must be one byte/],
-    [["ls", "--limit=0"], /Write a whole number, 1 or more/],
+    [["ls", "--limit=0"], /a whole number, 1 or more/],
     [["count", "a", "--prefix=b"], /give either START and END or --prefix/],
   ] as const) {
     const { exitCode, stderr } = await runKvClient(cluster, args);

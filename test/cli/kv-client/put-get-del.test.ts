@@ -33,7 +33,7 @@ test("a put that succeeded stays one when the nodes that have it cannot be count
   assert.is(stdout, "OK (replicated to a majority of the nodes)\n");
   assert.is(
     stderr,
-    "kv_client: written, but the nodes that have it were not counted: s1:1 refused: not there yet\n",
+    "kv_client: the write succeeded, but its replicas could not be counted: s1:1 refused: not there yet\n",
   );
 });
 

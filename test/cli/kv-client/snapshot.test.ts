@@ -124,7 +124,7 @@ test("a pipe is not replaced by a file, and of a link only what it leads to", as
   const refused = await runKvClient(clusterWithStore(), ["snapshot", "save", pipe]);
   assert.equal(
     [refused.exitCode, refused.stderr],
-    [2, `kv_client: ${pipe} is not a regular file: to write to it, say "snapshot save - > ${pipe}"\n`],
+    [2, `kv_client: ${pipe} is not a regular file: to write to it, use "snapshot save - > ${pipe}"\n`],
   );
   assert.ok(statSync(pipe).isFIFO());
   const [link, file] = [`${pipe}.link`, `${pipe}.file`];

@@ -59,12 +59,12 @@ test("a mistake is named with its line and column, and nothing is sent", async (
   const cases: readonly [string | Buffer, string][] = [
     [
       "put a 1\n  puts b 2",
-      '2:3: there is no command "puts"; there are if, else, put, del, add, get and range',
+      '2:3: unknown command "puts"; the commands are if, else, put, del, add, get and range',
     ],
     ["put a", "1:1: write: put KEY VALUE"],
-    ["put a Hello World", "1:13: there is one word too many; quote text that contains spaces"],
+    ["put a Hello World", "1:13: too many arguments; quote text that contains spaces"],
     ['put a "Hello', '1:7: the closing " is missing, or is not followed by a space'],
-    ['put "\u{1f600}" "a\\q"', "1:9: \\q means nothing; write \\\\ for a backslash"],
+    ['put "\u{1f600}" "a\\q"', "1:9: \\q is not a valid escape sequence; write \\\\ for a backslash"],
     [
       "if a",
       "1:1: write: if KEY = VALUE, !=, <, <=, > or >=; if KEY exists; if KEY missing; if KEY revision N; or if KEY lease LEASE",
@@ -74,16 +74,16 @@ test("a mistake is named with its line and column, and nothing is sent", async (
       "if a == b",
       "1:6: write: if KEY = VALUE, !=, <, <=, > or >=; if KEY exists; if KEY missing; if KEY revision N; or if KEY lease LEASE",
     ],
-    ["if a > 9007199254740991", "1:8: this is beyond the range of numbers that a key can hold"],
+    ["if a > 9007199254740991", "1:8: the number is outside the range that a key can hold"],
     ["put a 1\nif a = 1", "2:1: conditions come first; a second branch begins with else"],
-    ["put a 1\nelse\nput b 1", "2:1: there is no if before this else, so it would never be done"],
+    ["put a 1\nelse\nput b 1", "2:1: else needs an if before it"],
     ["del --prefix", "1:1: write: del --prefix PREFIX or del --range START END"],
-    ['del --prefix ""', "1:14: this is empty: name the keys that are meant"],
+    ['del --prefix ""', "1:14: a prefix or range boundary must not be empty"],
     ["add n 1.5", '1:7: "1.5" is not a whole number'],
-    ["# nothing\n", "1:1: there is nothing to do; the commands are if, else, put, del, add, get and range"],
+    ["# nothing\n", "1:1: the transaction is empty; the commands are if, else, put, del, add, get and range"],
     [
       Buffer.from("put a \xff", "latin1"),
-      "1:7: this is not UTF-8; in quotes, a byte can be written as \\xff",
+      "1:7: invalid UTF-8; in double quotes, a byte can be written as \\xff",
     ],
   ];
   for (const [text, problem] of cases) {
@@ -99,7 +99,7 @@ test("where a condition does not hold and there is no else, it is named", async 
   assert.equal(outcome(await txn(cluster, text)), [
     1,
     "",
-    'kv_client: nothing written: this does not hold: line 2, if b = "x y"; line 4, if a exists\n',
+    'kv_client: nothing written: condition failed: line 2, if b = "x y"; line 4, if a exists\n',
   ]);
 });
 
@@ -141,7 +141,7 @@ test("put --numbered prints the key that it has put", async () => {
     (await txn(cluster, "put --numberd a b")).stderr,
     /1:5: write: put KEY VALUE or put --numbered/,
   );
-  assert.match((await txn(cluster, "if a lease b")).stderr, /1:12: a lease has 16 hex digits/);
+  assert.match((await txn(cluster, "if a lease b")).stderr, /1:12: a lease ID must have 16 hex digits/);
 });
 
 test("a range of which there is more than a transaction reads says so", async () => {
@@ -154,7 +154,7 @@ test("a range of which there is more than a transaction reads says so", async ()
   assert.equal([exitCode, stdout.split("\n").length], [0, 1002]);
   assert.is(
     stderr,
-    'kv_client: of the range from "a/" these are the first 1000 keys, and there are more: kv_client range prints all\n',
+    'kv_client: the range from "a/" was truncated to 1000 keys; use kv_client range to print all keys\n',
   );
 });
 

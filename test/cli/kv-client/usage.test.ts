@@ -42,8 +42,8 @@ test("keys and values that begin with a dash stand behind --", async () => {
 const WRONG: readonly (readonly [args: string[], line: string | RegExp])[] = [
   [["get"], "missing required argument 'key' (see kv_client get --help)"],
   [["incr", "a", "1", "2"], /^too many arguments for 'incr'/],
-  [["MGET", "a", "b"], /^unknown command 'MGET'; here that is get KEY KEY/],
-  [["get", "a", "--endpoints=x"], /^unknown option '--endpoints=x'; here that is --server/],
+  [["MGET", "a", "b"], /^unknown command 'MGET'; .* get KEY KEY/],
+  [["get", "a", "--endpoints=x"], /^unknown option '--endpoints=x'; .* --server/],
   [["pot", "a"], "unknown command 'pot' (Did you mean put?) (see kv_client --help)"],
   [
     ["get", "k", "--sever=x"],
@@ -116,6 +116,12 @@ test("help is a command, too, and so are the words that other tools have for our
   assert.is(await run("count"), "0\n");
 });
 
+test("the help lists every command under a heading", async () => {
+  const { stdout } = await runKvClient(new FakeCluster(1), ["--help"]);
+  assert.match(stdout, /\nKeys:\n {2}put.*\nCluster administration:\n {2}status/s);
+  assert.not.match(stdout, "\nCommands:");
+});
+
 test("--timeout without a unit is seconds", async () => {
   const { exitCode } = await runKvClient(new FakeCluster(1), ["--timeout=5", "put", "k", "v"]);
   assert.is(exitCode, 0);
@@ -124,10 +130,7 @@ test("--timeout without a unit is seconds", async () => {
 test("a range that ends before it begins is empty, and says so", async () => {
   for (const command of ["range", "count"]) {
     const { exitCode, stderr } = await runKvClient(new FakeCluster(1), [command, "b", "a"]);
-    assert.equal(
-      [exitCode, stderr],
-      [0, "kv_client: there is nothing in this range: END has to come after START\n"],
-    );
+    assert.equal([exitCode, stderr], [0, "kv_client: the range is empty: END must sort after START\n"]);
   }
 });
 
@@ -161,7 +164,7 @@ test("after a second without an answer it says what it waits for, once", async (
   const { stderr } = await runKvClient(cluster, ["--timeout=1500ms", "get", "k"]);
   assert.match(
     stderr,
-    /^kv_client: no answer yet \(s1:1: connection refused \(ECONNREFUSED\)\); trying for 1500ms in all\nkv_client: no answer within [^\n]+\n$/,
+    /^kv_client: no response yet \(s1:1: connection refused \(ECONNREFUSED\)\); .* 1500ms\nkv_client: no answer within [^\n]+\n$/,
   );
 });
 
@@ -174,7 +177,7 @@ test("a put to a cluster that is not formed says so at once, and succeeds when t
   assert.equal([exitCode, stdout], [0, "OK (replicated to 3 nodes)\n"]);
   assert.match(
     stderr,
-    /^kv_client: the cluster is not formed yet: start all servers that --peers names [^\n]+; trying for 5s in all\n$/,
+    /^kv_client: the cluster is not formed yet: start all servers that --peers names [^\n]+; .* 5s\n$/,
   );
 });
 
@@ -238,7 +241,7 @@ test("no server: exit code 3, with each server and the reason, and what to do", 
   assert.equal([exitCode, stdout], [3, ""]);
   assert.match(
     stderr,
-    /^kv_client: no answer within \d+ ms \(s1:1, s2:1: connection refused \(ECONNREFUSED\)\); check that the servers run, or name others with --server\n$/,
+    /^kv_client: no answer within \d+ ms \(s1:1, s2:1: connection refused \(ECONNREFUSED\)\); .* --server\n$/,
   );
 });
 
@@ -250,7 +253,7 @@ test("no majority: exit code 3", async () => {
   const advice = "kv_client status shows which servers are up\n";
   assert.match(
     stderr,
-    `no majority of the servers); add --serializable to read what one server has; ${advice}`,
+    `no majority of the servers); add --serializable to read possibly stale data from one server; ${advice}`,
   );
   const put = await runKvClient(cluster, ["--timeout=60ms", "put", "k", "v"]);
   assert.match(put.stderr, `no majority of the servers); ${advice}`);
@@ -261,7 +264,7 @@ test("no answer to a write in time: exit code 3, and the text says that it may h
   cluster.servers[0]!.standingFault = { kind: "silence", isApplied: true };
   const { exitCode, stdout, stderr } = await runKvClient(cluster, ["--timeout=200ms", "put", "k", "v"]);
   assert.equal([exitCode, stdout], [3, ""]);
-  assert.match(stderr, /^kv_client: the write may or may not have been applied: .*; read the key to see\n$/);
+  assert.match(stderr, /^kv_client: the write may or may not have been applied: .*; read the key.*\n$/);
 });
 
 test.run();

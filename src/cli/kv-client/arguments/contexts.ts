@@ -68,7 +68,9 @@ export function contextNamed({ contexts }: Configuration, name: string): NamedCo
   const found = contexts.get(name);
   if (found !== undefined) return found;
   const others =
-    contexts.size === 0 ? "kv_client context set makes one" : `it has ${[...contexts.keys()].join(", ")}`;
+    contexts.size === 0
+      ? "create it with kv_client context set"
+      : `the known contexts are ${[...contexts.keys()].join(", ")}`;
   throw new CommandFailure(
     ExitCode.USAGE,
     `there is no context "${name}" in ${configurationFile()}; ${others}`,
@@ -80,11 +82,12 @@ function contextOf(name: string, { server, certs, output, ...rest }: Record<stri
   const format = OUTPUT_FORMATS.find((one) => one === output);
   if (server === undefined) throw new RangeError(`the context "${name}" has no server`);
   if (format !== output)
-    throw new RangeError(`the output of "${name}" is none of ${OUTPUT_FORMATS.join(", ")}`);
+    throw new RangeError(`the output of "${name}" must be one of ${OUTPUT_FORMATS.join(", ")}`);
   return { server: parsePlaces(String(server), undefined), certs: certs?.toString(), output: format };
 }
 
 function refuseOthers(rest: object, known: string): void {
   const [other] = Object.keys(rest);
-  if (other !== undefined) throw new RangeError(`there is no field "${other}"; there are ${known}`);
+  if (other !== undefined)
+    throw new RangeError(`there is no field "${other}"; the valid fields are ${known}`);
 }

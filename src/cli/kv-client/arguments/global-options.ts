@@ -21,26 +21,24 @@ export function addGlobalOptions(program: Command): void {
     "--server <host:port,...>",
     `some or all servers of the cluster, or unix:FILE of a relay (default: ${DEFAULT_SERVERS.join(",")})`,
   ).argParser(parsePlaces);
-  const certs = new Option(
-    "--certs <directory>",
-    "certificates to call the servers with, encrypted (made by kv_client cert)",
-  );
+  const certs = new Option("--certs <directory>", "directory with the TLS certificates (see kv_client cert)");
   program
     .addOption(orFrom("SUNDIAL_SERVERS", servers))
     .addOption(orFrom("SUNDIAL_CERTS", certs))
-    .option("--context <context>", "take these options from a context (made by kv_client context)")
+    .option(
+      "--context <context>",
+      "use the options saved in this context (see kv_client context) (env: SUNDIAL_CONTEXT)",
+    )
     .addOption(
-      new Option("--timeout <time>", "how long to try, such as 500ms or 10s")
+      new Option("--timeout <time>", "time limit for a request, including retries, such as 500ms or 10s")
         .argParser(durationParser(1, TIMEOUT_MAX_MS))
         .default(DEFAULT_TIMEOUT_MS, "5s"),
     )
-    .addOption(
-      new Option("-o, --output <format>", "format of results").choices(OUTPUT_FORMATS).default("simple"),
-    )
+    .addOption(new Option("-o, --output <format>", "output format").choices(OUTPUT_FORMATS).default("simple"))
     // As in etcdctl.
     .addOption(new Option("-w, --write-out <format>").choices(OUTPUT_FORMATS).hideHelp())
     .on("option:write-out", (format: string) => program.setOptionValueWithSource("output", format, "cli"))
-    .option("--hex", "keys and values are hex, on the command line and in results");
+    .option("--hex", "read and print keys and values in hexadecimal");
 }
 
 /**

@@ -45,7 +45,7 @@ export function parseServer(text: string): string {
 /** The id of a lease, as `lease grant` prints it. */
 export function parseLease(text: string): string {
   if (/^[0-9a-f]{16}$/i.test(text) && !/^0+$/.test(text)) return text.toLowerCase();
-  throw new InvalidArgumentError("An id has 16 hex digits, as lease grant prints it.");
+  throw new InvalidArgumentError("A lease ID has 16 hex digits, as printed by lease grant.");
 }
 
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };

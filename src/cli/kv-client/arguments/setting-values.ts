@@ -73,7 +73,7 @@ function pairsIn(text: string): string[] {
   return pairs;
 }
 
-const NAMES_TEXT = `there are ${SETTING_NAMES.map(({ name }) => name).join(", ")}`;
+const NAMES_TEXT = `the settings are ${SETTING_NAMES.map(({ name }) => name).join(", ")}`;
 
 function limitOf({ name, key, kind }: SettingName, text: string): number | null {
   if (text.toLowerCase() === "none") return null;

@@ -22,6 +22,6 @@ export async function parseSpan(
   if (end === undefined) return { start: first };
   const last = parseData(end, isHex);
   if (last.length > 0 && Buffer.compare(first, last) >= 0)
-    await note("there is nothing in this range: END has to come after START");
+    await note("the range is empty: END must sort after START");
   return { start: first, end: last };
 }

@@ -7,7 +7,7 @@ const HABITS: Readonly<Record<string, string>> = {
   mget: "get KEY KEY…",
   mset: "txn",
   multi: "txn",
-  exists: "get KEY, whose exit code is 1 without such a key",
+  exists: "get KEY, which exits with 1 if the key does not exist",
   expire: "put KEY VALUE --ttl TIME",
   setex: "put KEY VALUE --ttl TIME",
   setnx: "put KEY VALUE --if-absent",
@@ -37,10 +37,10 @@ export function usageAdvice({ command, problem }: UsageError): string {
   const name = fullName(command);
   const [unknown, word = ""] = /unknown (?:command|option) '([^'=]*)[^']*'/.exec(problem.message) ?? [];
   if (Object.hasOwn(HABITS, word.toLowerCase()))
-    return withAdvice(unknown!, `here that is ${HABITS[word.toLowerCase()]}`, name);
+    return withAdvice(unknown!, `the equivalent in kv_client is ${HABITS[word.toLowerCase()]}`, name);
   switch (problem.code) {
     case "commander.help":
-      return "name a command, as above";
+      return "missing command; choose one from the list above";
     case "commander.unknownCommand":
       return withAdvice(problem.message, suggests(problem.message) ? "" : commandsOf(command), name);
     case "commander.missingArgument":

@@ -13,8 +13,10 @@ import {
 } from "pkijs";
 
 /* RFC 7292 §4.2 and RFC 2985 §5.5. */
-const [KEY_BAG, CERTIFICATE_BAG] = ["1.2.840.113549.1.12.10.1.2", "1.2.840.113549.1.12.10.1.3"];
-const [FRIENDLY_NAME, LOCAL_KEY_ID] = ["1.2.840.113549.1.9.20", "1.2.840.113549.1.9.21"];
+const KEY_BAG = "1.2.840.113549.1.12.10.1.2";
+const CERTIFICATE_BAG = "1.2.840.113549.1.12.10.1.3";
+const FRIENDLY_NAME = "1.2.840.113549.1.9.20";
+const LOCAL_KEY_ID = "1.2.840.113549.1.9.21";
 /** The password is random, so guessing need not be made slow. */
 const ITERATIONS = 2_048;
 

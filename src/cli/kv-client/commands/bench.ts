@@ -42,7 +42,7 @@ export async function bench(
   if (load.misses > 0) await context.note(missesText(load));
   if (load.errors > 0) {
     const stopped = load.finished < plan.total ? `, and stopped after ${load.finished} of ${plan.total}` : "";
-    const problem = `${load.errors} calls failed${stopped}; the last one: ${load.problem?.message}`;
+    const problem = `${load.errors} calls failed${stopped}; the last error was: ${load.problem?.message}`;
     throw new CommandFailure(ExitCode.UNAVAILABLE, problem);
   }
 }
@@ -105,7 +105,10 @@ async function leaderFirst(context: CommandContext): Promise<string[]> {
   const reports = await context.connect().status();
   const leader = leaderAddress(reports);
   if (leader === undefined) {
-    throw new CommandFailure(ExitCode.UNAVAILABLE, "no server knows of a leader; kv_client status says more");
+    throw new CommandFailure(
+      ExitCode.UNAVAILABLE,
+      "no server knows of a leader; run kv_client status for details",
+    );
   }
   return [leader, ...context.options.server.filter((address) => address !== leader)];
 }

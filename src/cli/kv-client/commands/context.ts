@@ -22,19 +22,24 @@ export async function contextSet(
   command: Command,
 ): Promise<void> {
   if (!/^[\p{L}\p{N}][\p{L}\p{N}_.@-]*$/u.test(name))
-    throw new CommandFailure(ExitCode.USAGE, "the name of a context has letters, digits and _ . @ -");
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      `invalid context name "${name}": start with a letter or digit, and use only letters, digits and _ . @ -`,
+    );
   const { current, contexts } = readConfiguration();
   const { options } = context;
   const isTyped = (option: string): boolean => command.getOptionValueSourceWithGlobals(option) === "cli";
   const before = contexts.get(name);
   const server = isTyped("server") ? options.server.map(absoluteServer) : before?.server;
-  if (server === undefined) throw new CommandFailure(ExitCode.USAGE, "name its servers with --server");
+  if (server === undefined)
+    throw new CommandFailure(ExitCode.USAGE, `the new context "${name}" needs --server`);
   const certs = isTyped("certs") ? (options.certs ? resolve(options.certs) : undefined) : before?.certs;
   const output = isTyped("output") ? options.output : before?.output;
   await save(context, { current, contexts: new Map(contexts).set(name, { server, certs, output }) });
   const shell = context.session?.program;
   if (shell?.getOptionValue("context") === name) switchContext(shell, name, { server, certs, output });
-  if (current !== name) await context.note(`kv_client context use ${name} makes it the current one`);
+  if (current !== name)
+    await context.note(`to make this the current context, run: kv_client context use ${name}`);
 }
 
 export async function contextUse(context: CommandContext, name: string): Promise<void> {

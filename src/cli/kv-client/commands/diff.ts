@@ -28,7 +28,10 @@ export async function diff(
   { prefix = false }: { readonly prefix?: boolean },
 ): Promise<void> {
   if (prefix && given === undefined)
-    throw new CommandFailure(ExitCode.USAGE, "name the revision to compare with");
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      "diff --prefix needs the revision to compare with, as in: diff --prefix cfg/ 120",
+    );
   const start = parseData(keyText, hex);
   const kv = connect();
   const from = given ?? (await beforeLastChange(kv, start, hex));
@@ -58,10 +61,12 @@ async function* differences(
   const news = kv.scan({ ...span, revision: to ?? 0 });
   const next = async (pairs: typeof olds): Promise<KvPair | undefined> =>
     (await pairs?.next())?.value ?? undefined;
-  let [old, now] = [await next(olds), await next(news)];
+  let old = await next(olds);
+  let now = await next(news);
   while (old !== undefined || now !== undefined) {
     const order = old === undefined ? 1 : now === undefined ? -1 : Buffer.compare(old.key, now.key);
-    const [before, after] = [order <= 0 ? old : undefined, order >= 0 ? now : undefined];
+    const before = order <= 0 ? old : undefined;
+    const after = order >= 0 ? now : undefined;
     if (order !== 0 || !old!.value.equals(now!.value)) yield { key: (before ?? after)!.key, before, after };
     if (order <= 0) old = await next(olds);
     if (order >= 0) now = await next(news);
@@ -77,7 +82,8 @@ function jsonOf({ key, before, after }: Difference, isHex: boolean): object {
 function unified({ key, before, after }: Difference, isHex: boolean): Line[] {
   const name = (pair: KvPair | undefined): string =>
     `${formatData(key, isHex)}\t${pair === undefined ? "(no such key)" : `(revision ${pair.modRevision})`}`;
-  const [old, now] = [linesOf(before, isHex), linesOf(after, isHex)];
+  const old = linesOf(before, isHex);
+  const now = linesOf(after, isHex);
   const text = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join("");
   const whole = { oldStart: 1, oldLines: old.length, newStart: 1, newLines: now.length };
   const hunks = structuredPatch("", "", text(old), text(now), "", "", {

@@ -53,7 +53,7 @@ export async function edit(context: CommandContext, keyText: string): Promise<vo
       if (revision === undefined)
         throw new CommandFailure(
           ExitCode.UNAVAILABLE,
-          "interrupted: it may or may not have been written",
+          "interrupted: the value may or may not have been written",
           "UNCERTAIN",
         );
     }
@@ -99,7 +99,7 @@ async function runEditor(file: string, variables: NodeJS.ProcessEnv): Promise<st
       env: { ...process.env, ...variables },
     });
     const [code, signal] = await once(child, "exit");
-    if (code === 127) return `there is no editor "${editor}": name one in EDITOR`;
+    if (code === 127) return `the editor "${editor}" was not found; set VISUAL or EDITOR`;
     return code === 0 ? undefined : `the editor ended with ${signal ?? `exit code ${code}`}`;
   } finally {
     process.off("SIGINT", ignore);

@@ -48,7 +48,8 @@ export async function observe(
     if (next === undefined && isOnce) throw new CommandEnd(EXIT_INTERRUPTED);
     if (next === undefined || next.done === true) break;
     const { value: holder } = next;
-    if (isOnce && holder === undefined) throw new CommandFailure(ExitCode.NO, `nobody leads ${name}`);
+    if (isOnce && holder === undefined)
+      throw new CommandFailure(ExitCode.NO, `the election ${name} has no leader`);
     await io.stdout.write(lineOf(holder, options));
     if (isOnce || io.stdout.isClosed) break;
   }

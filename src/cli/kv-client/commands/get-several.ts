@@ -14,7 +14,8 @@ export async function getSeveral(
   isPrefix: boolean,
   reading: KvReadOptions,
 ): Promise<void> {
-  if (isPrefix && words.length > 1) throw new CommandFailure(ExitCode.USAGE, "name one prefix");
+  if (isPrefix && words.length > 1)
+    throw new CommandFailure(ExitCode.USAGE, `--prefix takes one prefix; got ${words.length}`);
   if (isPrefix) return range(context, undefined, undefined, { ...reading, prefix: words[0]! });
   const { hex } = context.options;
   const keys = words.map((word) => parseData(word, hex));

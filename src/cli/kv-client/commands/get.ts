@@ -25,7 +25,11 @@ export async function get(
   const { io } = context;
   const { hex, output } = context.options;
   if (prefix || others.length > 0) {
-    if (raw || metadata) throw new CommandFailure(ExitCode.USAGE, "--raw and --metadata are for one key");
+    if (raw || metadata)
+      throw new CommandFailure(
+        ExitCode.USAGE,
+        "--raw and --metadata cannot be used with several keys or with --prefix",
+      );
     const { getSeveral } = await import("./get-several.ts");
     return getSeveral(context, [keyText, ...others], prefix, reading);
   }
@@ -64,5 +68,5 @@ async function writeValue({ io: { stdout }, note }: CommandContext, value: Buffe
     return;
   }
   await stdout.write(`${formatData(value, false)}\n`);
-  await note("the value is not plain text: shown escaped; --raw writes it as it is");
+  await note("the value is not plain text and is shown escaped; use --raw for the exact bytes");
 }

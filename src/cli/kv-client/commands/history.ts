@@ -33,6 +33,6 @@ export async function history(
         : { kind, ...jsonData("key", pair.key, hex), modRevision: pair.modRevision },
     style: ({ kind }) => (kind === "delete" ? "red" : undefined),
   });
-  if (isCutOff) await context.note("if there were older changes, they are not known any more");
+  if (isCutOff) await context.note("older changes, if there were any, are no longer in the history");
   if (count === 0) throw keyNotFound([key], hex, options.revision);
 }

@@ -24,7 +24,7 @@ export async function incr(
     if (!(error instanceof KvRefusedError && error.message.includes(NOT_A_WHOLE_NUMBER))) throw error;
     // The cause may be invisible, such as the newline of echo.
     const pair = await kv.get(key).catch(() => undefined);
-    const value = pair === undefined ? "" : `: it is ${quoteData(pair.value, hex)}`;
+    const value = pair === undefined ? "" : `: the value is ${quoteData(pair.value, hex)}`;
     const digits = /^\s*(-?\d+)\s+$/.exec(pair?.value.toString() ?? "")?.[1];
     const advice =
       digits === undefined

@@ -30,13 +30,16 @@ export async function leaseRenew(
   const renewed = await Promise.all(names.map((id) => leases.renew(id)));
   const gone = names.filter((_id, at) => renewed[at] === undefined);
   if (gone.length > 0)
-    throw new CommandFailure(ExitCode.NO, `there is no lease ${gone.join(", ")}, or it has ended`);
+    throw new CommandFailure(
+      ExitCode.NO,
+      `there is no lease ${gone.join(", ")}; it may have expired or been revoked`,
+    );
   if (!keep) return;
   const ended = new AbortController();
   const limits = { ...options.limit, signal: ended.signal };
   const lost = names.map(async (id) => {
     const why = await leases.renewUntilGone(id, limits).then(
-      () => "the servers do not know it any more",
+      () => "it expired or was revoked",
       (error: Error) => error.message,
     );
     return new KvLostError(`the lease ${id} is lost: ${why}`);
@@ -49,7 +52,7 @@ export async function leaseRenew(
 export async function leaseRevoke({ io, options, connect }: CommandContext, id: string): Promise<void> {
   const deleted = await connect().leases.revoke(checkedId(id));
   if (deleted === undefined)
-    throw new CommandFailure(ExitCode.NO, `there is no lease ${id}, or it has ended`);
+    throw new CommandFailure(ExitCode.NO, `there is no lease ${id}; it may have expired or been revoked`);
   const text = await render(options.output, {
     simple: () => `OK (${deleted} ${deleted === 1 ? "key" : "keys"} deleted)\n`,
     json: () => ({ id, deleted }),
@@ -81,7 +84,7 @@ function checkedId(id: string): string {
   if (/^[0-9a-f]{16}$/i.test(id)) return id.toLowerCase();
   throw new CommandFailure(
     ExitCode.USAGE,
-    `"${id}" is not a lease id: an id has 16 hex digits, as lease grant prints it`,
+    `"${id}" is not a lease id: expected 16 hex digits, as printed by lease grant`,
   );
 }
 

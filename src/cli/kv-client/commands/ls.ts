@@ -38,9 +38,7 @@ export async function ls(
   else if (isOfRedis) await printList(context, matching(context, kv, text!, star, options), keyLook(hex));
   else await printKeys(context, kv, asked);
   if (isPattern && !isOfRedis)
-    await context.note(
-      "no key begins so: ls takes the beginning of keys, and keys takes a pattern with * and ?",
-    );
+    await context.note("no key has this prefix; to match a pattern with * and ?, use kv_client keys");
 }
 
 /** @returns how many there were */

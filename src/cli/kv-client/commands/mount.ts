@@ -25,7 +25,8 @@ export async function mount(
   path: string,
   { prefix: text = "", revision = 0, port, mode }: MountOptions,
 ): Promise<void> {
-  const [kv, prefix] = [connect(), parseData(text, options.hex)];
+  const kv = connect();
+  const prefix = parseData(text, options.hex);
   // What would fail each read fails the command.
   await kv.entries({ prefix, revision, limit: 1 }).next();
   const identity = [await clusterOf(kv, prefix, options.timeout), revision, prefix].join();
@@ -35,7 +36,9 @@ export async function mount(
     quietUntilMs = performance.now() + REPEAT_MS;
     void note(problem);
   };
-  const keys = new Keys(kv, prefix, ({ message }) => tell(`${message}; readers wait`));
+  const keys = new Keys(kv, prefix, ({ message }) =>
+    tell(`${message}; reads from the mount block until a server responds`),
+  );
   const owner = {
     uid: process.getuid?.() ?? 0,
     gid: process.getgid?.() ?? 0,
@@ -64,7 +67,9 @@ export async function mount(
   await stopped;
   const unmount = await mounted.close();
   if (unmount !== undefined)
-    await note(`still mounted, so readers wait: start this command again, or run as root: ${unmount}`);
+    await note(
+      `the directory is still mounted, so reads from it will block; start this command again, or run as root: ${unmount}`,
+    );
 }
 
 async function clusterOf(kv: KvClient, prefix: Uint8Array, timeoutMs: number): Promise<number> {

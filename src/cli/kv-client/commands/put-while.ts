@@ -21,12 +21,13 @@ export async function runRegistered(
     lease = await kv.leases.grant(ttlMs, { keepAlive: false });
     await put(lease);
   };
-  const [ended, lost] = [new AbortController(), new AbortController()];
+  const ended = new AbortController();
+  const lost = new AbortController();
   const keep = async (): Promise<void> => {
     for (;;) {
       await kv.leases.renewUntilGone(lease!.id, { signal: ended.signal });
       if (ended.signal.aborted) return;
-      await context.note("the key has expired, and is put again");
+      await context.note("the key has expired; writing it again");
       const expired = lease;
       await register().catch((error: unknown) => {
         // The next renewal waits for the servers, and finds it gone again.
@@ -42,7 +43,7 @@ export async function runRegistered(
     if (lost.signal.aborted)
       throw new CommandFailure(
         ExitCode.LOCK_LOST,
-        `${(lost.signal.reason as Error).message}; ${toRun[0]} was ended`,
+        `${(lost.signal.reason as Error).message}; ${toRun[0]} was terminated`,
       );
     if (code !== 0) throw new CommandEnd(code);
   } finally {

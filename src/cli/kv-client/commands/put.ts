@@ -39,7 +39,7 @@ export async function put(
   if (toRun.length > 0 && options.ttl === undefined)
     throw new CommandFailure(
       ExitCode.USAGE,
-      "a command needs --ttl: for how long the key outlives a kv_client that is killed",
+      "put with a command needs --ttl, which sets how long the key remains if kv_client is killed",
     );
   const key = Buffer.from(parseData(keyText, hex));
   const value = valueText === "-" ? await readValue(io.stdin(), hex) : parseData(valueText, hex);
@@ -59,7 +59,7 @@ export async function put(
   });
   const replicas = options.wait === false ? NOT_ASKED : await countReplicas(kv, ok, options.wait);
   if (replicas.problem !== undefined) {
-    await context.note(`written, but the nodes that have it were not counted: ${replicas.problem}`);
+    await context.note(`the write succeeded, but its replicas could not be counted: ${replicas.problem}`);
   }
   context.io.stdout.reportWrite();
   const text = await render(output, {

@@ -38,7 +38,9 @@ export async function range(
   if (keysOnly) await printList(context, keyPages(client, asked), keys);
   else await printList(context, pairPages(client, asked), pairLook(hex));
   if (start?.endsWith("/") === true && end === undefined && context.io.stdout.isTerminal)
-    await context.note("these are all keys from there on; --prefix prints those that begin so");
+    await context.note(
+      "this range runs from START to the last key; use --prefix to print only the keys with that prefix",
+    );
 }
 
 async function* pairPages(client: KvClient, asked: KvRangeOptions): AsyncGenerator<Page<KvPair>> {

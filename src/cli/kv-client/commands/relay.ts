@@ -26,7 +26,10 @@ export async function relay(
 ): Promise<void> {
   const { certs, server: servers } = options;
   if (certs === undefined)
-    throw new CommandFailure(ExitCode.USAGE, "relay needs --certs: a certificate is what it adds to calls");
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      "relay needs --certs, the client certificate with which it forwards requests",
+    );
   const kv = connect();
   let said = "";
   const relay = new Relay(servers, certificates(certs), {
@@ -56,7 +59,7 @@ async function listenAt(place: string, { accept }: Relay): Promise<Listener<stri
     if (!isLoopbackHost(host))
       throw new CommandFailure(
         ExitCode.USAGE,
-        `--listen=${place} can be reached from outside, and everybody there would call as this user: name a port of localhost, or unix:FILE`,
+        `--listen=${place} can be reached from outside, so anyone on the network could use your certificate; use localhost:PORT or unix:FILE`,
       );
     return await listenTcp({ host: host === "localhost" ? "127.0.0.1" : host, port }, accept);
   } catch (error) {

@@ -18,7 +18,7 @@ export interface SnapshotSaveOptions {
 }
 
 const NEEDS_FILE =
-  "--without-history needs a file: what was replaced is known only when the whole snapshot has come";
+  "--without-history needs a file and cannot write to standard output, because it filters the snapshot after downloading it";
 
 const STATUS_MS = 1_000;
 
@@ -52,7 +52,7 @@ async function noteLeftOut(context: CommandContext, kv: KvClient): Promise<void>
     const entries = status.lastIndex - status.appliedIndex;
     if (entries > 0)
       await context.note(
-        `a snapshot leaves out the last ${entries === 1 ? "entry" : `${entries} entries`} of the log of server ${header.server}, which may have been acknowledged; kv_server --restore with its data directory takes them too`,
+        `a snapshot leaves out the last ${entries === 1 ? "entry" : `${entries} entries`} of the log of server ${header.server}, which may have been acknowledged; kv_server --restore with that server's data directory restores the whole log`,
       );
   }
 }
@@ -103,6 +103,6 @@ async function requireReplaceable(path: string): Promise<void> {
   if (found === undefined || found.isFile()) return;
   const problem = found.isDirectory()
     ? `${path} is a directory: name the file, as in "snapshot save ${join(path, "backup.sundial")}"`
-    : `${path} is not a regular file: to write to it, say "snapshot save - > ${path}"`;
+    : `${path} is not a regular file: to write to it, use "snapshot save - > ${path}"`;
   throw new CommandFailure(ExitCode.USAGE, problem);
 }

@@ -45,7 +45,7 @@ export async function txn(context: CommandContext, file: string | undefined): Pr
       await endUnused([]);
       const failed = error.failed.map((condition, at) => branches[at]!.conditions[condition]!);
       const texts = failed.map(({ line, text }) => `line ${line}, ${text}`).join("; ");
-      throw new CommandFailure(ExitCode.NO, `nothing written: this does not hold: ${texts}`);
+      throw new CommandFailure(ExitCode.NO, `nothing written: condition failed: ${texts}`);
     },
   );
   const { operations } = branches[done.branch]!;
@@ -79,7 +79,7 @@ async function tellOfMore({ io, options }: CommandContext, { operation, result }
   const from = quoteData(Buffer.from(operation.key), options.hex);
   const { length } = (result as KvTransactionRange).pairs;
   await io.stderr.write(
-    `kv_client: of the range from ${from} these are the first ${length} keys, and there are more: kv_client range prints all\n`,
+    `kv_client: the range from ${from} was truncated to ${length} keys; use kv_client range to print all keys\n`,
   );
 }
 
@@ -132,9 +132,7 @@ async function readText(file: string): Promise<Buffer> {
 async function readInput({ stdin, stderr }: CommandIo): Promise<Buffer> {
   const input: AsyncIterable<Uint8Array> & { readonly isTTY?: boolean } = stdin();
   if (input.isTTY === true)
-    await stderr.write(
-      "Write a line for each condition and change; Ctrl-D after the last one carries them out.\n",
-    );
+    await stderr.write("Enter one condition or operation per line, then press Ctrl-D to commit.\n");
   const chunks: Uint8Array[] = [];
   for await (const chunk of input) chunks.push(chunk);
   return Buffer.concat(chunks);

@@ -98,7 +98,7 @@ function checked(wanted: WatchOptions, command: readonly string[]): WatchOptions
   if (batch === true && command.length === 0) refuse("--batch needs a command after --");
   if (debounce !== undefined && command.length === 0) refuse("--debounce needs a command after --");
   if (marks === true && command.length > 0)
-    refuse("--marks is for printed changes; a command has SUNDIAL_POSITION");
+    refuse("--marks cannot be used with a command; read the position from SUNDIAL_POSITION instead");
   try {
     if (after !== undefined) parsePosition(after);
   } catch (error) {
@@ -157,7 +157,7 @@ function parseKeys(
   if (second === undefined) return { key: parseData(first, hex) };
   const span = { start: parseData(first, hex), end: parseData(second, hex) };
   if (Buffer.compare(span.start, span.end) < 0) return span;
-  throw new CommandFailure(ExitCode.USAGE, "END has to come after START");
+  throw new CommandFailure(ExitCode.USAGE, "END must sort after START");
 }
 
 /** A watch has no end at which a table could be drawn, so `--output table` prints lines, too. */

@@ -6,9 +6,9 @@ export function addCompact(program: Command, run: Runner): void {
   program
     .command("compact")
     .alias("compaction")
-    .summary("Give up old history.")
+    .summary("Discard old history.")
     .description(
-      "Give up the history before a revision, which frees its disk space. From then on the store can be read as of that revision and later ones.",
+      "Discard the history before a revision, and free its disk space. Afterwards, only that revision and later revisions can be read.",
     )
     .addArgument(new Argument("<revision>", "the oldest revision to keep").argParser(integerParser(1)))
     .action(run(() => import("../commands/compact.ts"), "compact"));

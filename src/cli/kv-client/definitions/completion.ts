@@ -5,9 +5,9 @@ export function addCompletion(program: Command, run: Runner): void {
   const code = () => import("../commands/completion.ts");
   program
     .command("completion")
-    .summary("Print a script that lets your shell complete commands and keys.")
+    .summary("Print a completion script for bash, zsh or fish.")
     .description(
-      "Print a script that lets your shell complete commands, options, keys and members. Put this into ~/.bashrc: source <(kv_client completion bash); the same with zsh into ~/.zshrc; or this into fish's config.fish: kv_client completion fish | source",
+      "Print a script that completes commands, options, keys and member IDs. Add the matching line to your shell's start-up file:\n  ~/.bashrc     source <(kv_client completion bash)\n  ~/.zshrc      source <(kv_client completion zsh)\n  config.fish   kv_client completion fish | source",
     )
     .addArgument(new Argument("<shell>").choices(["bash", "zsh", "fish"]))
     .action(run(code, "completion"));

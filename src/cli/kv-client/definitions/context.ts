@@ -5,21 +5,18 @@ export function addContext(program: Command, run: Runner): void {
   const code = () => import("../commands/context.ts");
   const context = program
     .command("context")
-    .summary("Keep the options for each cluster under a name.")
+    .summary("Save each cluster's options under a name.")
     .description(
-      "Keep --server, --certs and --output under a name, in ~/.config/sundial/config.json or the file that SUNDIAL_CONFIG names. The current context counts when neither --server nor SUNDIAL_SERVERS is given; --context names another one.",
+      "A context saves --server, --certs and --output under a name. Select one with --context or SUNDIAL_CONTEXT. The current context applies if you name neither a context nor a server. Contexts are stored in ~/.config/sundial/config.json, or in the file that SUNDIAL_CONFIG names.",
     );
   context
     .command("set <context>")
-    .description("Create or change a context, with the --server, --certs and --output that are given.")
+    .description("Save the given --server, --certs and --output in a context.")
     .action(run(code, "contextSet"));
-  context
-    .command("use <context>")
-    .description("Make a context the current one.")
-    .action(run(code, "contextUse"));
+  context.command("use <context>").description("Set the current context.").action(run(code, "contextUse"));
   context.command("remove <context>").description("Remove a context.").action(run(code, "contextRemove"));
   context
     .command("list")
-    .description("Print all contexts; * marks the current one.")
+    .description("List the contexts. The current context is marked with *.")
     .action(run(code, "contextList"));
 }

@@ -7,7 +7,7 @@ export function addCount(program: Command, run: Runner): void {
     .command("count [start] [end]")
     .summary("Count keys.")
     .description("Count the keys from START up to but not including END.")
-    .option("--prefix <prefix>", "all keys that begin with this, instead of START and END")
+    .option("--prefix <prefix>", "count the keys with this prefix, instead of START and END")
     .addOption(revisionOption())
     .addOption(serializableOption())
     .action(run(() => import("../commands/count.ts"), "count"));

@@ -7,14 +7,14 @@ export function addDiff(program: Command, run: Runner): void {
     .command("diff <key>")
     .summary("Print what changed between two revisions.")
     .description(
-      "Print the differences of a key, or of all keys with a prefix, between two revisions, as diff -u does.",
+      "Compare a key, or all keys with a prefix, between two revisions. The output is a unified diff.",
     )
     .argument(
       "[from]",
-      "a revision; 0: before the first. Default for one key: before its last change",
+      "the older revision, or 0 for the empty store (default for one key: the revision before its last change)",
       integerParser(0),
     )
-    .argument("[to]", "a revision. Default: the current one", integerParser(1))
-    .option("--prefix", "all keys that begin with KEY")
+    .argument("[to]", "the newer revision (default: the current revision)", integerParser(1))
+    .option("--prefix", "treat KEY as a prefix")
     .action(run(() => import("../commands/diff.ts"), "diff"));
 }

@@ -6,7 +6,7 @@ export function addEdit(program: Command, run: Runner): void {
     .command("edit <key>")
     .summary("Change a value in your editor.")
     .description(
-      "Open the value in $VISUAL or $EDITOR, and write it unless somebody else has changed the key meanwhile. If it is not written, what you typed stays in a file. The key keeps its time to live. A newline that the editor adds at the end is taken off again.",
+      "Open a value in $VISUAL or $EDITOR, and write it back unless another client has changed the key in the meantime. If the write fails, your changes are kept in a file. The key keeps its time to live. A final newline that the editor adds is removed.",
     )
     .action(run(() => import("../commands/edit.ts"), "edit"));
 }

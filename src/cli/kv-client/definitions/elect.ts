@@ -6,18 +6,18 @@ export function addElect(program: Command, run: Runner): void {
   program
     .command("elect <name> <value> [words...]")
     .usage("[options] <name> <value> [-- <command...>]")
-    .summary("Stand for election, and lead.")
+    .summary("Campaign in a leader election.")
     .description(
-      "Stand for election, and lead until the program is stopped. Prints the ticket once elected. The value identifies this candidate to observers. With a command after --, run that once elected, as lock does, and lead until it ends.",
+      "Wait to be elected, print the ticket (the fencing token), and remain the leader until interrupted. VALUE identifies this candidate to observers. With a command after --, run the command as lock does, and resign when it exits.",
     )
-    .addOption(ttlOption("how long the others wait for a leader that has gone silent"))
+    .addOption(ttlOption("time after which an unresponsive leader loses its leadership"))
     .action(run(() => import("../commands/elect.ts"), "elect"));
   program
     .command("observe <name>")
-    .summary("Print who leads, and each change.")
+    .summary("Follow the leader of an election.")
     .description(
-      "Print the value of the leader, and a new line whenever another one leads. The line is empty when nobody leads.",
+      "Print the leader's value, and another line each time the leader changes. An empty line means that there is no leader.",
     )
-    .option("--once", "print only the current leader; exit code 1 if there is none")
+    .option("--once", "print the current leader and exit; the exit code is 1 if there is no leader")
     .action(run(() => import("../commands/elect.ts"), "observe"));
 }

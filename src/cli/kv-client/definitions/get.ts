@@ -8,12 +8,12 @@ export function addGet(program: Command, run: Runner): void {
     .alias("cat")
     .summary("Print the value of a key.")
     .description(
-      "Print the value of a key as it is, followed by a newline. Several keys are read at one revision, and printed as range prints them.",
+      "Print the value of a key, followed by a newline. Several keys are read at the same revision and printed in the format of range.",
     )
     .addOption(revisionOption())
     .addOption(serializableOption())
-    .option("--metadata", "print its revisions, its size and the time until it expires, too")
-    .option("--prefix", "print all keys that begin with KEY, as range --prefix does")
+    .option("--metadata", "also print the key's revisions, size and time to live")
+    .option("--prefix", "treat KEY as a prefix, like range --prefix")
     .option("--raw", "print only the bytes of the value, without the newline")
     .action(run(() => import("../commands/get.ts"), "get"));
 }

@@ -8,10 +8,10 @@ export function addHistory(program: Command, run: Runner): void {
     .command("history <key>")
     .summary("Print the changes of a key.")
     .description(
-      "Print the changes of a key, newest first and deletions included, as far as history is kept.",
+      "Print the changes of a key, newest first, including deletions. Changes that were compacted are no longer available.",
     )
-    .option("--limit <number>", "print at most this many", integerParser(1))
-    .option("--revision <revision>", "begin at this revision", integerParser(1))
+    .option("--limit <number>", "print at most this many changes", integerParser(1))
+    .option("--revision <revision>", "start at this revision and go back from there", integerParser(1))
     .addOption(serializableOption())
     .action(run(() => import("../commands/history.ts"), "history"));
 }

@@ -6,10 +6,10 @@ import { parseTtl } from "./shared-options.ts";
 export function addIncr(program: Command, run: Runner): void {
   program
     .command("incr <key>")
-    .description("Add to the number in a key, and print the sum.")
+    .description("Atomically add to a number, and print the result.")
     .addArgument(
       new Argument("[number]", "the amount to add; may be negative").argParser(parseNumber).default(1),
     )
-    .option("--ttl <time>", "if this creates the key, it goes away after that time", parseTtl)
+    .option("--ttl <time>", "time to live of the key, if this command creates it", parseTtl)
     .action(run(() => import("../commands/incr.ts"), "incr"));
 }

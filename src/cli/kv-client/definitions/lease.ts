@@ -7,24 +7,26 @@ const code = () => import("../commands/lease.ts");
 export function addLease(program: Command, run: Runner): void {
   const lease = program
     .command("lease")
-    .summary("Let keys expire.")
-    .description("Let keys expire unless their lease is renewed: see put --lease.");
+    .summary("Manage leases, which make keys expire.")
+    .description(
+      "Manage leases. A key that is attached to a lease with put --lease is deleted when the lease expires or is revoked.",
+    );
   lease
     .command("grant")
-    .description("Create a lease, and print its id.")
-    .addArgument(new Argument("<time>", "how long it lives unless it is renewed").argParser(parseTtl))
+    .description("Create a lease, and print its ID.")
+    .addArgument(new Argument("<time>", "time to live, which restarts with each renewal").argParser(parseTtl))
     .action(run(code, "leaseGrant"));
   lease
     .command("renew <id...>")
-    .description("Restart the timers of leases.")
-    .option("--keep", "keep renewing until the program is stopped")
+    .description("Restart the time to live of one or more leases.")
+    .option("--keep", "keep renewing until interrupted")
     .action(run(code, "leaseRenew"));
   lease
     .command("revoke <id>")
-    .description("End a lease now, and delete its keys.")
+    .description("Revoke a lease, and delete its keys.")
     .action(run(code, "leaseRevoke"));
   lease
     .command("list")
-    .description("Print all leases, except those of locks.")
+    .description("List all leases, except the leases of locks.")
     .action(run(code, "leaseList"));
 }

@@ -8,19 +8,19 @@ export function addLock(program: Command, run: Runner): void {
   program
     .command("lock <name> [words...]")
     .usage("[options] <name> -- <command...>")
-    .summary("Run a command while a lock is held.")
+    .summary("Run a command while holding a lock.")
     .description(
-      "Wait for a lock, run a command, and release the lock. SUNDIAL_TICKET gives the command its ticket, a number that increases with each holder: any resource that the command changes must reject tickets lower than the highest it has seen. Within this store, have transactions check that the key in SUNDIAL_PLACE exists. The lock is held until all that the command has started has ended; if it is lost, or kv_client is killed or stopped, they are ended.",
+      "Acquire a lock, run a command, and release the lock when the command and all its background processes have exited. They are killed if the lock is lost or kv_client is killed, or if kv_client stays suspended until the lock expires.\n\nSUNDIAL_TICKET holds the fencing token, a number that increases with each holder. An external resource must reject a token lower than the highest it has seen. To protect writes to this store, use a transaction that checks that the key in SUNDIAL_PLACE exists. SUNDIAL_SERVERS and SUNDIAL_CERTS point the command to the lock's cluster.",
     )
-    .addOption(ttlOption("how long the others wait for a holder that has gone silent"))
+    .addOption(ttlOption("time after which an unresponsive holder loses the lock"))
     .option(
       "--wait <time>",
-      "how long to wait for the lock; 0: not at all (default: no time limit)",
+      "how long to wait for the lock, or 0 to try only once (default: no limit)",
       durationParser(0, KV_LEASE_MAX_MS),
     )
     .option(
       "-E, --conflict-exit-code <code>",
-      "the exit code when the wait is over and somebody else has the lock (default: 1)",
+      "exit code if the lock was not acquired within --wait (default: 1)",
       integerParser(0, 255),
     )
     .action(run(() => import("../commands/lock.ts"), "lock"));

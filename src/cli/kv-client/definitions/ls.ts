@@ -7,14 +7,14 @@ export function addLs(program: Command, run: Runner): void {
   program
     .command("ls [prefix]")
     .aliases(["list", "keys"])
-    .summary("Print keys by level, as ls shows files.")
+    .summary("List keys like files in a directory.")
     .description(
-      "Print the keys that begin with PREFIX by level, as ls shows files: all keys with the same text up to the next / are one line. Called as keys, it takes a pattern with * and ?, too.",
+      "List the keys with a prefix like files in a directory. Keys that are identical up to the next / are grouped into one line. The alias keys also accepts a pattern with * and ?.",
     )
-    .option("-l, --long", "with size, revisions, and the time until a key expires")
-    .option("--separator <character>", "the character that ends a level, instead of /")
-    .addOption(new Option("-R, --recursive", "print every key, not levels").conflicts("separator"))
-    .option("--reverse", "from the last key to the first")
+    .option("-l, --long", "also print each key's size, revisions, version and time to live")
+    .option("--separator <character>", "group keys by this character instead of /")
+    .addOption(new Option("-R, --recursive", "print every key, without grouping").conflicts("separator"))
+    .option("--reverse", "list in descending key order")
     .option("--limit <number>", "print at most this many lines", integerParser(1))
     .addOption(revisionOption())
     .addOption(serializableOption())

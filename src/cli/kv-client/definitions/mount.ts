@@ -6,23 +6,26 @@ import { revisionOption } from "./shared-options.ts";
 export function addMount(program: Command, run: Runner): void {
   program
     .command("mount <directory>")
-    .summary("Show the keys as files that can be read.")
+    .summary("Mount the keys as read-only files.")
     .description(
-      "Show the keys as files in DIRECTORY, read only, until the command is stopped. The past is in .at/REVISION. Whoever --mode lets in reads with the rights of --certs. Mounting takes root and Linux: otherwise the command for root is printed.",
+      "Mount the keys as read-only files in DIRECTORY until interrupted. Earlier revisions are under .at/REVISION. Every user that --mode admits reads with the permissions of --certs. Mounting requires root on Linux. Otherwise, kv_client serves the files and prints the mount command for root to run.",
     )
-    .option("--prefix <text>", "show only keys that begin with this, such as app/, and without it")
+    .option(
+      "--prefix <text>",
+      "show only the keys with this prefix, such as app/, and remove it from the file names",
+    )
     .addOption(revisionOption())
     .addOption(
       new Option(
         "--mode <mode>",
-        "who may read beside root: you, your group too, or all users of this machine",
+        "who can read besides root: you (400), your group too (440), or all local users (444)",
       )
         .choices(["400", "440", "444"])
         .default("400"),
     )
     .option(
       "--port <number>",
-      "of the NFS server on 127.0.0.1 (default: always the same for a directory)",
+      "port of the NFS server on 127.0.0.1 (default: derived from the directory's path)",
       integerParser(1, 65_535),
     )
     .action(run(() => import("../commands/mount.ts"), "mount"));

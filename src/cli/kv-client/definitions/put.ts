@@ -13,30 +13,30 @@ export function addPut(program: Command, run: Runner): void {
     .description("Set a key to a value.")
     .argument("<key>")
     .argument("<value>", "- reads it from standard input")
-    .argument("[command...]", "after --, with --ttl: the key stays for as long as this runs")
+    .argument("[command...]", "a command to run; the key exists for as long as it runs (requires --ttl)")
     .usage("[options] <key> <value> [-- <command...>]")
     .addOption(ifRevisionOption().conflicts("ifAbsent"))
     .option("--if-absent", "write only if the key does not exist")
     .addOption(
       new Option(
         "--wait <time>",
-        "how long to wait for all servers to have the write, before printing how many do",
+        "how long to wait for the write to reach all servers before printing the replica count",
       )
         .argParser(durationParser(0, KV_WAIT_MAX_MS))
         .default(DEFAULT_WAIT_MS, "500ms"),
     )
-    .option("--no-wait", "do not ask how many servers have the write")
+    .option("--no-wait", "do not count the replicas; a quorum still has the write")
     .addOption(
-      new Option("--lease <id>", "the key goes away with this lease, see kv_client lease")
+      new Option("--lease <id>", "attach the key to this lease (see kv_client lease)")
         .argParser(parseLease)
         .conflicts("ttl"),
     )
-    .option("--ttl <time>", "the key goes away after this time", parseTtl)
+    .option("--ttl <time>", "make the key expire after this time", parseTtl)
     .addOption(
-      new Option("--keep-ttl", "the key expires as it did before; without this, it stays").conflicts([
-        "ttl",
-        "lease",
-      ]),
+      new Option(
+        "--keep-ttl",
+        "keep the key's current expiry; by default, a put makes the key permanent",
+      ).conflicts(["ttl", "lease"]),
     )
     .action(run(() => import("../commands/put.ts"), "put"));
 }

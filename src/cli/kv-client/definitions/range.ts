@@ -9,12 +9,12 @@ export function addRange(program: Command, run: Runner): void {
     .alias("scan")
     .summary("Print keys and their values.")
     .description(
-      "Print the keys from START up to but not including END, and their values, one pair on a line. Control characters are escaped.",
+      "Print the keys from START up to but not including END, with one key and its value per line. Control characters are escaped.",
     )
-    .option("--prefix <prefix>", "all keys that begin with this, instead of START and END")
-    .option("--limit <number>", "print at most this many pairs", integerParser(1))
+    .option("--prefix <prefix>", "print the keys with this prefix, instead of START and END")
+    .option("--limit <number>", "print at most this many keys", integerParser(1))
     .option("--keys-only", "print the keys without their values")
-    .option("--reverse", "from the last key to the first")
+    .option("--reverse", "print in descending key order")
     .addOption(revisionOption())
     .addOption(serializableOption())
     .action(run(() => import("../commands/range.ts"), "range"));

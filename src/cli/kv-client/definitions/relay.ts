@@ -4,10 +4,10 @@ import type { Runner } from "../command-context.ts";
 export function addRelay(program: Command, run: Runner): void {
   program
     .command("relay")
-    .summary("Let programs without TLS call the servers.")
+    .summary("Run a local proxy for programs without TLS.")
     .description(
-      "Let programs without TLS, such as those with stubs of rpcgen, call the servers by way of this one, with the certificate of --certs. Whoever can open the socket calls as its user.",
+      "Forward requests from programs without TLS, such as rpcgen clients, to the servers. The relay authenticates with the certificate in --certs, so anyone who can connect to the relay has that user's permissions.",
     )
-    .requiredOption("--listen <place>", "unix:FILE, whose mode says who may use it, or localhost:PORT")
+    .requiredOption("--listen <place>", "unix:FILE, where the file's mode controls access, or localhost:PORT")
     .action(run(() => import("../commands/relay.ts"), "relay"));
 }

@@ -11,12 +11,13 @@ export function revisionOption(): Option<"--revision <revision>", number> {
 export function serializableOption(): Option<"--serializable"> {
   return new Option(
     "--serializable",
-    "ask one server alone: this is faster and needs no majority, but may miss the latest writes",
+    "read from a single server: faster and works without a quorum, but may return stale data",
   );
 }
 
 export function ifRevisionOption(): Option<"--if-revision <revision>", number> {
-  const text = "write only if this revision is the last change of the key; 0: only if the key does not exist";
+  const text =
+    "compare-and-swap: write only if the key was last changed at this revision; 0 means that the key must not exist";
   return new Option("--if-revision <revision>", text).argParser(integerParser(0));
 }
 

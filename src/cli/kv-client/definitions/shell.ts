@@ -4,9 +4,9 @@ import type { Runner } from "../command-context.ts";
 export function addShell(program: Command, run: Runner): void {
   program
     .command("shell")
-    .summary("Type commands one after the other, with history and completion.")
+    .summary("Run commands interactively or from a script.")
     .description(
-      "Read commands and run them over one connection, with the options that are given here. Quotes work as in a shell, but nothing is expanded. Ctrl-C ends a command; exit or Ctrl-D ends the session. The line end, or Ctrl-D, ends the input of txn. A line that begins with a space stays out of the history. Commands from a pipe end with the first that fails.",
+      "Read commands from the terminal or standard input, and run them over one connection. The options given here apply to every command. A script stops at the first command that fails.\n\nQuotes work as in a Unix shell, but nothing is expanded. Put JSON in single quotes. To finish the input of txn or put KEY -, enter the word end on its own line, or press Ctrl-D.\n\nCtrl-C cancels a command. Enter exit or press Ctrl-D to leave. A line that starts with a space is not saved in the history.",
     )
     .action(run(() => import("../commands/shell.ts"), "shell"));
 }

@@ -5,18 +5,18 @@ import { serializableOption } from "./shared-options.ts";
 export function addSnapshot(program: Command, run: Runner): void {
   const snapshot = program
     .command("snapshot")
-    .summary("Save the whole store to a file, or check one.")
+    .summary("Back up the store, or verify a backup.")
     .description(
-      "Save the whole store to a file, or check such a file. kv_server --restore starts a new cluster from it.",
+      "Back up the whole store to a file, or verify a backup. kv_server --restore starts a new cluster from the file.",
     );
   snapshot
     .command("save <file>")
-    .description("Save the store as it is now to a file; - is standard output.")
+    .description("Save a backup to a file, or to standard output with -.")
     .addOption(serializableOption())
-    .option("--without-history", "leave out earlier values and deleted keys")
+    .option("--without-history", "omit earlier values and deleted keys")
     .action(run(() => import("../commands/snapshot-save.ts"), "snapshotSave"));
   snapshot
     .command("status <file>")
-    .description("Check a file from its first byte to its last, and show what is in it.")
+    .description("Verify a whole backup file, and print a summary.")
     .action(run(() => import("../commands/snapshot-status.ts"), "snapshotStatus"));
 }

@@ -4,6 +4,6 @@ import type { Runner } from "../command-context.ts";
 export function addTtl(program: Command, run: Runner): void {
   program
     .command("ttl <key>")
-    .description("Print the time until a key expires, or none.")
+    .description('Print a key\'s remaining time to live, or "none".')
     .action(run(() => import("../commands/ttl.ts"), "ttl"));
 }

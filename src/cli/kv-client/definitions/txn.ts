@@ -4,33 +4,33 @@ import type { Runner } from "../command-context.ts";
 export function addTxn(program: Command, run: Runner): void {
   program
     .command("txn [file]")
-    .description("Change several keys at once, or none.")
+    .description("Read and change several keys atomically.")
     .addHelpText("after", TXN_HELP)
     .action(run(() => import("../commands/txn.ts"), "txn"));
 }
 
 const TXN_HELP = `
 Example:
-  if seat/12 missing                 # nobody has it
+  if seat/12 missing                 # the seat is free
   if stock >= 1
   put seat/12 "Ann B."
   add stock -1
-  else                               # what to do if one of these does not hold
+  else                               # runs if any condition fails
   get seat/12
 
 Conditions:
   if KEY = VALUE       also !=       if KEY exists       if KEY missing
-  if KEY < NUMBER      also <= > >=  if KEY revision N   it was last changed by this revision
-  if KEY lease LEASE   the key is bound to this lease
+  if KEY < NUMBER      also <= > >=  if KEY revision N   the key was last changed at this revision
+  if KEY lease LEASE   the key is attached to this lease
 
 Commands:
   put KEY VALUE        get KEY       del KEY             add KEY [NUMBER]
   range --prefix PREFIX              del --prefix PREFIX
   range --range START END            del --range START END
-  put --numbered KEY VALUE           a new key: KEY followed by an increasing number in 16 hex digits
+  put --numbered KEY VALUE           creates KEY followed by an increasing 16-digit hex number
   put KEY VALUE --ttl TIME           also --lease ID, --keep-ttl
 
-What has spaces or begins with # stands in 'single' or "double" quotes.
-In double quotes, \\n, \\t, \\", \\\\ and \\xff stand for what cannot be written.
+Put text that contains spaces or starts with # in 'single' or "double" quotes.
+Double quotes support the escape sequences \\n, \\t, \\", \\\\ and \\xff.
 
-Exit code 1: a condition does not hold, and there is no else; nothing was written.`;
+If a condition fails and there is no else, nothing is written and the exit code is 1.`;

@@ -10,33 +10,29 @@ export function addWatch(program: Command, run: Runner): void {
     .usage("[options] [<key> | <start> <end>] [-- <command...>]")
     .summary("Print changes, or run a command for each.")
     .description(
-      `Print each change of a key, of the keys from START up to but not including END, or of all keys. A line has put or delete, the revision, the key and the value.
+      `Print each change of a key, of the keys from START up to but not including END, or of all keys. Each line contains the kind (put or delete), the revision, the key and the value.
 
-With a command after --, run that for each change instead. It gets the value on standard input, and these variables:
+With a command after --, run the command for each change instead. It receives the value on standard input, and these variables:
   SUNDIAL_KIND, SUNDIAL_REVISION
-  SUNDIAL_KEY, SUNDIAL_VALUE                if they are text
-  SUNDIAL_KEY_BASE64, SUNDIAL_VALUE_BASE64  the value up to 64 KiB
-  SUNDIAL_POSITION                          for --after, once this run has succeeded`,
+  SUNDIAL_KEY, SUNDIAL_VALUE                set only if they are text
+  SUNDIAL_KEY_BASE64, SUNDIAL_VALUE_BASE64  a value above 64 KiB is omitted
+  SUNDIAL_POSITION                          pass it to --after to resume after this run`,
     )
-    .option("--prefix <prefix>", "only keys that begin with this")
-    .option(
-      "--from <revision>",
-      "begin with the changes of this revision, not with the next change",
-      integerParser(1),
-    )
-    .option("--with-state", "begin with the pairs that exist now, in lines that begin with state")
-    .option("--after <position>", "continue after this position of an earlier watch of the same keys")
+    .option("--prefix <prefix>", "watch the keys with this prefix")
+    .option("--from <revision>", "start at this revision instead of at the next change", integerParser(1))
+    .option("--with-state", "first print the existing keys, as lines of the kind state")
+    .option("--after <position>", "resume after this position from an earlier watch of the same keys")
     .option(
       "--marks",
-      "also print a line with a position when the watch stands (ready), and after each revision (end)",
+      "also print the position once the watch is established (ready) and after each revision (end)",
     )
     .option(
       "--batch",
-      "run the command once for the state and once for each revision, with their lines on standard input",
+      "run the command once for the initial state and once per revision, with the change lines on standard input",
     )
     .option(
       "--debounce <time>",
-      "like --batch, but run the command once for a burst of changes: after no change for this long, or at the latest after ten times this long",
+      "like --batch, but run the command once per burst: when no change has arrived for this time, or after ten times this time at the latest",
       durationParser(1, DEBOUNCE_MAX_MS),
     )
     .action(run(() => import("../commands/watch.ts"), "watch"));

@@ -4,6 +4,6 @@ import type { Runner } from "../command-context.ts";
 export function addWhoami(program: Command, run: Runner): void {
   program
     .command("whoami")
-    .description("Print who the servers take you for, and your rights.")
+    .description("Print your identity and your permissions.")
     .action(run(() => import("../commands/whoami.ts"), "whoami"));
 }

@@ -192,7 +192,7 @@ export class JobRunner {
       if (left.length === 0) return;
       if (waitedMs === NOTE_MS)
         void this.context.note(
-          `waiting for what ${this.command[0]} has left running: process ${left.slice(0, 5).join(", ")}`,
+          `waiting for the background processes of ${this.command[0]}: PID ${left.slice(0, 5).join(", ")}`,
         );
       await sleep(waitedMs < NOTE_MS ? LOOK_MS : LATER_LOOK_MS);
     }

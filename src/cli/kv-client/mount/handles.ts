@@ -4,9 +4,9 @@ export const Kind = { LEVEL: 0, VALUE: 1, PAST: 2 } as const;
 export type Kind = (typeof Kind)[keyof typeof Kind];
 
 /** What a handle names. Each value that a key has had is a file of its own, so nobody reads parts of two. */
-export interface Place {
+export interface HandleTarget {
   readonly kind: Kind;
-  /** Of a place below `.at/REVISION`; else 0. */
+  /** Of a target below `.at/REVISION`; else 0. */
   readonly at: number;
   /** The key without the mount's prefix, a character for each byte. That of a level ends with `/`, or is empty. */
   readonly path: string;
@@ -15,7 +15,7 @@ export interface Place {
   readonly size: number;
 }
 
-export const ROOT: Place = { kind: Kind.LEVEL, at: 0, path: "", modRevision: 0, size: 0 };
+export const ROOT: HandleTarget = { kind: Kind.LEVEL, at: 0, path: "", modRevision: 0, size: 0 };
 
 /** kind 1, tag 4, at 8, modRevision 8, size 3, length of the path 2. Then the path, or its beginning and its hash. */
 const HEAD_BYTES = 26;
@@ -28,7 +28,7 @@ const BEGINNING_BYTES = 22;
  * @param hashOf  32 hex digits
  */
 export function handleOf(
-  { kind, at, path, modRevision, size }: Place,
+  { kind, at, path, modRevision, size }: HandleTarget,
   tag: number,
   hashOf: (path: string) => string,
 ): Buffer {
@@ -46,15 +46,15 @@ export function handleOf(
 }
 
 /** With a `hash`, `path` is only the beginning of `length` bytes. */
-export function placeOf(
+export function targetOf(
   bytes: Uint8Array,
   tag: number,
-): Place & { readonly length: number; readonly hash: string | undefined } {
+): HandleTarget & { readonly length: number; readonly hash: string | undefined } {
   const handle = Buffer.from(bytes);
   if (handle.length < HEAD_BYTES) throw fileError("EBADHANDLE");
   const length = handle.readUInt16BE(24);
   const end = HEAD_BYTES + (HEAD_BYTES + length > HANDLE_BYTES ? BEGINNING_BYTES : length);
-  const place = {
+  const target = {
     kind: handle.readUInt8(0) as Kind,
     at: handle.readDoubleBE(5),
     modRevision: handle.readDoubleBE(13),
@@ -63,16 +63,16 @@ export function placeOf(
     length,
     hash: end < handle.length ? handle.toString("hex", end) : undefined,
   };
-  const isWhole = handle.length === Math.min(HANDLE_BYTES, HEAD_BYTES + length) && place.kind <= Kind.PAST;
+  const isWhole = handle.length === Math.min(HANDLE_BYTES, HEAD_BYTES + length) && target.kind <= Kind.PAST;
   if (
     !isWhole ||
-    ![place.at, place.modRevision].every((revision) => Number.isSafeInteger(revision) && revision >= 0)
+    ![target.at, target.modRevision].every((revision) => Number.isSafeInteger(revision) && revision >= 0)
   )
     throw fileError("EBADHANDLE");
-  if (!isRoot(place) && handle.readUInt32BE(1) !== tag) throw fileError("ESTALE");
-  return place;
+  if (!isRoot(target) && handle.readUInt32BE(1) !== tag) throw fileError("ESTALE");
+  return target;
 }
 
-export function isRoot({ kind, at, path }: Pick<Place, "kind" | "at" | "path">): boolean {
+export function isRoot({ kind, at, path }: Pick<HandleTarget, "kind" | "at" | "path">): boolean {
   return kind === Kind.LEVEL && at === 0 && path === "";
 }

@@ -3,12 +3,12 @@ import { LruCache } from "../../../base/lru-cache.ts";
 import { errnoOf } from "../../../base/system-error.ts";
 import type { KvEntry } from "../../../kv/client/entries.ts";
 import { type DirectoryEntry, type FileInfo, type FileSystem, fileError } from "../../../nfs/index.ts";
-import { handleOf, isRoot, Kind, type Place, placeOf, ROOT } from "./handles.ts";
+import { type HandleTarget, handleOf, isRoot, Kind, ROOT, targetOf } from "./handles.ts";
 import { ENTRY_BYTES, type Keys, MIB } from "./keys.ts";
 import { nameOf, PAST_NAME, partOf, VALUE_NAME } from "./names.ts";
 
 interface StoreFile extends FileInfo {
-  readonly place: Place;
+  readonly target: HandleTarget;
   /** At which a directory is read; of a value, its `modRevision`. */
   readonly revision: number;
 }
@@ -53,39 +53,39 @@ export class StoreFiles implements FileSystem<StoreFile> {
   }
 
   async find(handle: Uint8Array): Promise<StoreFile> {
-    const { hash: digits, length, ...place } = placeOf(handle, this.tag);
-    const revision = place.at || this.view.revision;
+    const { hash: digits, length, ...target } = targetOf(handle, this.tag);
+    const revision = target.at || this.view.revision;
     if (digits !== undefined) {
       const recallAt = (at: number): Promise<string | undefined> =>
-        this.keys.recall(digits, place.path, { revision: at }, (key) => [key, key.slice(0, length)]);
+        this.keys.recall(digits, target.path, { revision: at }, (key) => [key, key.slice(0, length)]);
       // The key of a file that is open may be deleted.
       const path =
         (await recallAt(revision)) ??
-        (place.kind === Kind.VALUE ? await recallAt(place.modRevision) : undefined);
+        (target.kind === Kind.VALUE ? await recallAt(target.modRevision) : undefined);
       if (path === undefined) throw fileError("ESTALE");
-      place.path = path;
+      target.path = path;
     }
-    if (place.kind !== Kind.VALUE) return this.directoryAt(place);
-    const page = await this.keys.page(place.path, { revision, limit: 1 });
+    if (target.kind !== Kind.VALUE) return this.directoryAt(target);
+    const page = await this.keys.page(target.path, { revision, limit: 1 });
     const [first] = page.entries;
-    const isCurrent = first?.modRevision === place.modRevision && this.keys.pathOf(first) === place.path;
+    const isCurrent = first?.modRevision === target.modRevision && this.keys.pathOf(first) === target.path;
     // Without links it is as a file that was replaced: who has it open reads on, and Linux looks up the name again.
-    const file = this.fileOf(place, place.modRevision, Number(isCurrent));
+    const file = this.fileOf(target, target.modRevision, Number(isCurrent));
     if (isCurrent) this.seenAt.set(file.id, page.revision);
     return file;
   }
 
-  async lookup({ place, revision }: StoreFile, name: string): Promise<StoreFile> {
-    const file = await (place.kind === Kind.PAST ? this.pastAt(name) : this.named(place, revision, name));
+  async lookup({ target, revision }: StoreFile, name: string): Promise<StoreFile> {
+    const file = await (target.kind === Kind.PAST ? this.pastAt(name) : this.named(target, revision, name));
     if (file === undefined) throw fileError("ENOENT");
     if (file.type === "file") this.seenAt.set(file.id, revision);
     return file;
   }
 
-  async parent({ place, revision }: StoreFile): Promise<StoreFile> {
-    if (place.path !== "")
-      return this.fileOf({ ...place, path: place.path.replace(/[^/]*\/$/, "") }, revision);
-    return this.directoryAt(place.at === 0 ? ROOT : { ...ROOT, kind: Kind.PAST });
+  async parent({ target, revision }: StoreFile): Promise<StoreFile> {
+    if (target.path !== "")
+      return this.fileOf({ ...target, path: target.path.replace(/[^/]*\/$/, "") }, revision);
+    return this.directoryAt(target.at === 0 ? ROOT : { ...ROOT, kind: Kind.PAST });
   }
 
   async *list(
@@ -94,7 +94,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     expected: number,
   ): AsyncGenerator<DirectoryEntry<StoreFile>> {
     // Whoever walks the mount would walk all history.
-    if (directory.place.kind === Kind.PAST) return;
+    if (directory.target.kind === Kind.PAST) return;
     const age = after === 0n ? 0 : (directory.revision + REVISIONS - Number(after / POSITIONS)) % REVISIONS;
     if (age !== 0 && (age < 0 || age >= directory.revision)) throw fileError("EBADCOOKIE");
     try {
@@ -104,11 +104,11 @@ export class StoreFiles implements FileSystem<StoreFile> {
     }
   }
 
-  async read({ id, place }: StoreFile, offset: number, count: number): Promise<Uint8Array> {
+  async read({ id, target }: StoreFile, offset: number, count: number): Promise<Uint8Array> {
     let value = this.values.get(id);
     if (value === undefined) {
-      const entry = await this.keys.entry(place.path, this.seenAt.get(id) ?? place.modRevision, true);
-      if (entry?.modRevision !== place.modRevision) throw fileError("ESTALE");
+      const entry = await this.keys.entry(target.path, this.seenAt.get(id) ?? target.modRevision, true);
+      if (entry?.modRevision !== target.modRevision) throw fileError("ESTALE");
       // A copy, since small buffers share their memory with others.
       value = Buffer.from(new Uint8Array(entry.value).buffer);
       this.values.set(id, value);
@@ -116,7 +116,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     return value.subarray(offset, offset + count);
   }
 
-  private async named(level: Place, revision: number, name: string): Promise<StoreFile | undefined> {
+  private async named(level: HandleTarget, revision: number, name: string): Promise<StoreFile | undefined> {
     if (name === PAST_NAME && isRoot(level)) return this.fileOf({ ...ROOT, kind: Kind.PAST }, revision);
     if (name === VALUE_NAME) return this.ownValueOf(level, revision);
     const { text, hash: digits } = partOf(name);
@@ -145,27 +145,27 @@ export class StoreFiles implements FileSystem<StoreFile> {
   }
 
   /** Of the level `a/`, the key `a`. */
-  private async ownValueOf(level: Place, revision: number): Promise<StoreFile | undefined> {
+  private async ownValueOf(level: HandleTarget, revision: number): Promise<StoreFile | undefined> {
     const entry = level.path === "" ? undefined : await this.keys.entry(level.path.slice(0, -1), revision);
     return entry && this.childOf(level, entry, revision);
   }
 
   /** Position 1 is that of the level's own value; each key or level in it has one of those that follow. */
   private async *listAt(
-    { id, place }: StoreFile,
+    { id, target }: StoreFile,
     revision: number,
     after: bigint,
     limit: number,
   ): AsyncGenerator<DirectoryEntry<StoreFile>> {
     const cookieAt = (position: bigint): bigint => BigInt(revision % REVISIONS) * POSITIONS + position;
-    const own = after === 0n ? await this.ownValueOf(place, revision) : undefined;
+    const own = after === 0n ? await this.ownValueOf(target, revision) : undefined;
     if (own !== undefined) yield { name: VALUE_NAME, cookie: cookieAt(1n), file: own };
     const mark = this.marks.get(`${id} ${cookieAt(after)}`);
     let position = mark === undefined ? 1n : after - 1n;
     for (let from: Buffer | undefined = mark ?? Buffer.alloc(0); from !== undefined; ) {
       // Without a mark, as after a restart, the position is counted out in answers as large as they come.
       const most = after - position > limit ? {} : { limit: limit + 2 };
-      const { entries, next } = await this.keys.page(place.path, {
+      const { entries, next } = await this.keys.page(target.path, {
         revision,
         separator: SLASH,
         from,
@@ -175,7 +175,8 @@ export class StoreFiles implements FileSystem<StoreFile> {
       const last = [...paths].at(-1)!;
       for (const entry of entries) {
         if (++position <= after) continue;
-        const [path, cookie] = [this.keys.pathOf(entry), cookieAt(position)];
+        const path = this.keys.pathOf(entry);
+        const cookie = cookieAt(position);
         // A level takes the name of a key, and may come in a later answer.
         const level = path + SLASH;
         if (
@@ -184,39 +185,39 @@ export class StoreFiles implements FileSystem<StoreFile> {
         )
           continue;
         this.marks.set(`${id} ${cookie}`, entry.key);
-        const name = nameOf(path.slice(place.path.length, entry.isLevel ? -1 : undefined), this.keys.hashOf);
-        yield { name, cookie, file: this.childOf(place, entry, revision) };
+        const name = nameOf(path.slice(target.path.length, entry.isLevel ? -1 : undefined), this.keys.hashOf);
+        yield { name, cookie, file: this.childOf(target, entry, revision) };
       }
       from = next;
     }
   }
 
   /** Its time is the store's revision: what clients have cached of names lasts until any key changes. */
-  private async directoryAt(place: Place): Promise<StoreFile> {
-    const { revision } = await this.keys.page(place.path, {
-      revision: place.at || this.view.revision,
+  private async directoryAt(target: HandleTarget): Promise<StoreFile> {
+    const { revision } = await this.keys.page(target.path, {
+      revision: target.at || this.view.revision,
       limit: 1,
     });
-    return this.fileOf(place, revision);
+    return this.fileOf(target, revision);
   }
 
-  private childOf({ at }: Place, entry: KvEntry, revision: number): StoreFile {
+  private childOf({ at }: HandleTarget, entry: KvEntry, revision: number): StoreFile {
     const { isLevel, modRevision, size } = entry;
-    const place = {
+    const target = {
       kind: isLevel ? Kind.LEVEL : Kind.VALUE,
       at,
       path: this.keys.pathOf(entry),
       modRevision,
       size,
     };
-    return this.fileOf(place, isLevel ? revision : modRevision);
+    return this.fileOf(target, isLevel ? revision : modRevision);
   }
 
-  private fileOf(place: Place, revision: number, links: number = 1): StoreFile {
-    const handle = handleOf(place, this.tag, this.keys.hashOf);
+  private fileOf(target: HandleTarget, revision: number, links: number = 1): StoreFile {
+    const handle = handleOf(target, this.tag, this.keys.hashOf);
     const { uid, gid, mode } = this.view;
     const timeNs = BigInt(revision < EPOCH_US ? EPOCH_US + revision : revision) * 1000n;
-    const isValue = place.kind === Kind.VALUE;
+    const isValue = target.kind === Kind.VALUE;
     return {
       handle,
       id: BigInt(`0x${hash("sha256", handle).slice(0, 16)}`),
@@ -225,11 +226,11 @@ export class StoreFiles implements FileSystem<StoreFile> {
       links,
       uid,
       gid,
-      size: place.size,
+      size: target.size,
       atimeNs: timeNs,
       mtimeNs: timeNs,
       ctimeNs: timeNs,
-      place,
+      target,
       revision,
     };
   }

@@ -33,7 +33,7 @@ export function failureReport(error: unknown, command: Command | undefined): Fai
   if (error instanceof KvTakenError) return report(ExitCode.NO, error.message, error.code);
   if (error instanceof KvLostError) return report(ExitCode.LOCK_LOST, error.message, error.code);
   if (error instanceof KvUncertainError)
-    return report(ExitCode.UNAVAILABLE, `${error.message}; read the key to see`, error.code);
+    return report(ExitCode.UNAVAILABLE, `${error.message}; read the key before you retry`, error.code);
   if (error instanceof KvUnavailableError) {
     // Where certificates are the problem, the message has the advice already.
     const advice = isOfCertificates(error) ? "" : `; ${adviceFor(error, command)}`;
@@ -41,7 +41,7 @@ export function failureReport(error: unknown, command: Command | undefined): Fai
   }
   if (error instanceof KvError) return report(exitCodeOf(error), error.message, error.code);
   const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
-  return report(ExitCode.INTERNAL, `this is a fault in the program itself: ${detail}`);
+  return report(ExitCode.INTERNAL, `internal error, please report it as a bug: ${detail}`);
 }
 
 function report(exitCode: ExitCode, message: string, status?: string): FailureReport {
@@ -57,12 +57,13 @@ function exitCodeOf(error: KvError): ExitCode {
 
 function adviceFor(error: KvUnavailableError, command: Command | undefined): string {
   const { status } = error;
-  if (areTooOld(error)) return "kv_client status shows the version of each";
+  if (areTooOld(error)) return "kv_client status shows the version of each server";
   if (status === KvStatus.KV_BUSY) return "try again a little later";
-  if (status !== KvStatus.KV_UNAVAILABLE) return "check that the servers run, or name others with --server";
+  if (status !== KvStatus.KV_UNAVAILABLE)
+    return "check that the servers are running, or choose others with --server";
   const shows = "kv_client status shows which servers are up";
   return command !== undefined && mayAskOneServer(command)
-    ? `add --serializable to read what one server has; ${shows}`
+    ? `add --serializable to read possibly stale data from one server; ${shows}`
     : shows;
 }
 

@@ -68,7 +68,7 @@ export class SilenceNote {
   private tell(): void {
     if (this.isOver) return;
     const reason = this.failure === undefined ? "" : ` (${this.failure})`;
-    this.say(this.isUnformed ? HOW_TO_FORM : `no answer yet${reason}`);
+    this.say(this.isUnformed ? HOW_TO_FORM : `no response yet${reason}`);
     this.end();
   }
 

@@ -47,7 +47,7 @@ export class TransactionText {
       throw new TextError(
         file,
         { line: 1, column: 1 },
-        `there is nothing to do; the commands are ${COMMANDS}`,
+        `the transaction is empty; the commands are ${COMMANDS}`,
       );
   }
 
@@ -61,8 +61,7 @@ export class TransactionText {
         branch.conditions.push(this.condition(line));
         return;
       case "else":
-        if (branch.conditions.length === 0)
-          throw this.wrong(command, "there is no if before this else, so it would never be done");
+        if (branch.conditions.length === 0) throw this.wrong(command, "else needs an if before it");
         this.branches.push({ conditions: [], operations: [] });
         if (words.length > 0) this.read(words);
         return;
@@ -106,7 +105,7 @@ export class TransactionText {
       default:
         throw this.wrong(
           command,
-          `there is no command ${JSON.stringify(command.text)}; there are ${COMMANDS}`,
+          `unknown command ${JSON.stringify(command.text)}; the commands are ${COMMANDS}`,
         );
     }
   }
@@ -135,7 +134,8 @@ export class TransactionText {
         );
     }
     const { numbered = false, ttlMs, keepLease = false } = options;
-    if (numbered && keepLease) throw this.wrong(command, "a numbered key is new, and has no time to keep");
+    if (numbered && keepLease)
+      throw this.wrong(command, "--keep-ttl cannot be used with --numbered, which always creates a new key");
     const [key, value] = this.take(
       command,
       words,
@@ -171,7 +171,7 @@ export class TransactionText {
       throw this.wrong(option ?? command, `write: ${usage}`);
     const [start, end] = this.take(command, bounds, usage, isRange ? 2 : 1);
     if (start.length === 0 || end?.length === 0)
-      throw this.wrong(bounds[0]!, "this is empty: name the keys that are meant");
+      throw this.wrong(bounds[0]!, "a prefix or range boundary must not be empty");
     return [isRange ? { start, end: end! } : { prefix: start }, start];
   }
 
@@ -200,12 +200,13 @@ export class TransactionText {
         return condition((txn) => txn.if(bytes).isNot(unwanted));
       }
       case "lease": {
-        if (!/^[0-9a-f]{16}$/i.test(value.text)) throw this.wrong(value, "a lease has 16 hex digits");
+        if (!/^[0-9a-f]{16}$/i.test(value.text))
+          throw this.wrong(value, "a lease ID must have 16 hex digits");
         return condition((txn) => txn.if(bytes).hasLease(value.text));
       }
       case "revision": {
         const revision = this.number(value);
-        if (revision < 0) throw this.wrong(value, "a revision is 0 or more");
+        if (revision < 0) throw this.wrong(value, "a revision must be 0 or greater");
         return condition((txn) => txn.if(bytes).hasRevision(revision));
       }
       default: {
@@ -214,7 +215,7 @@ export class TransactionText {
         const { isAtLeast, step } = compare;
         const number = this.number(value) + step;
         if (!Number.isSafeInteger(number))
-          throw this.wrong(value, "this is beyond the range of numbers that a key can hold");
+          throw this.wrong(value, "the number is outside the range that a key can hold");
         return condition((txn) =>
           isAtLeast ? txn.if(bytes).isAtLeast(number) : txn.if(bytes).isAtMost(number),
         );
@@ -245,8 +246,7 @@ export class TransactionText {
   }
 
   private requireEnd(word: Word | undefined): void {
-    if (word !== undefined)
-      throw this.wrong(word, "there is one word too many; quote text that contains spaces");
+    if (word !== undefined) throw this.wrong(word, "too many arguments; quote text that contains spaces");
   }
 
   private wrong(place: TextPosition, problem: string): TextError {

@@ -42,7 +42,11 @@ export function textOfFile(file: string, bytes: Buffer): string {
   const line = lines.findIndex((one) => one.includes("\ufffd"));
   if (line === -1) return text;
   const place = { line: line + 1, column: [...lines[line]!.split("\ufffd")[0]!].length + 1 };
-  throw new TextError(file, place, String.raw`this is not UTF-8; in quotes, a byte can be written as \xff`);
+  throw new TextError(
+    file,
+    place,
+    String.raw`invalid UTF-8; in double quotes, a byte can be written as \xff`,
+  );
 }
 
 /**
@@ -106,7 +110,11 @@ function unescaped(file: string, quoted: string, place: TextPosition): Buffer {
       if (part.length === 4) return Buffer.from(part.slice(2), "hex");
       const character = ESCAPED[part[1]!];
       if (character !== undefined) return Buffer.from(character);
-      throw new TextError(file, place, String.raw`${part} means nothing; write \\ for a backslash`);
+      throw new TextError(
+        file,
+        place,
+        String.raw`${part} is not a valid escape sequence; write \\ for a backslash`,
+      );
     }),
   );
 }
