@@ -46,8 +46,12 @@ export class RecordReader {
   private isLastFragment = false;
   private fragmentRemaining = 0;
 
-  /** The record that is being put together: its fragments begun, and its bytes so far. */
+  /** The number of fragments of the current record that have begun. */
   private fragments = 0;
+  /** The complete fragments of the current record. They are concatenated once, when the record ends. */
+  private earlier: Uint8Array[] = [];
+  private earlierBytes = 0;
+  /** The buffer in which the chunks of the current fragment are joined, and the number of bytes in it. */
   private joined: Uint8Array = NO_BYTES;
   private joinedBytes = 0;
 
@@ -68,7 +72,7 @@ export class RecordReader {
 
   /** Memory held by the unfinished record. */
   get heldBytes(): number {
-    return this.joined.length;
+    return this.earlierBytes + this.joined.length;
   }
 
   /** The error in the stream, if there was one. Nothing after it can be read. */
@@ -104,7 +108,7 @@ export class RecordReader {
 
   /** Forgets the record that is being put together. Nothing can be read afterwards. */
   close(): void {
-    this.releaseJoined();
+    this.release();
   }
 
   /** Reads a header, as far as `chunk` has it, and in the usual case the whole record that it begins. */
@@ -134,11 +138,11 @@ export class RecordReader {
 
   private beginFragment(header: number): void {
     const length = header & LENGTH_MASK;
-    this.isLastFragment = header < 0 || this.joinedBytes + length >= this.enoughBytes;
+    this.isLastFragment = header < 0 || this.earlierBytes + length >= this.enoughBytes;
     this.fragmentRemaining = length;
     this.fragments += 1;
-    if (this.joinedBytes + length > this.recordLimitBytes) {
-      const bytes = this.joinedBytes + length;
+    if (this.earlierBytes + length > this.recordLimitBytes) {
+      const bytes = this.earlierBytes + length;
       this.fail(
         "RECORD_TOO_LARGE",
         `a record has ${bytes} bytes or more, the limit is ${this.recordLimitBytes} (recordLimitBytes)`,
@@ -162,6 +166,7 @@ export class RecordReader {
     if (this.fragmentRemaining === 0) {
       this.insideFragment = false;
       if (this.isLastFragment) this.endRecord();
+      else this.keepFragment();
     }
     return at + count;
   }
@@ -197,21 +202,43 @@ export class RecordReader {
     this.fail("NO_BUFFER_SPACE", "there is no memory left for unfinished records");
   }
 
-  private releaseJoined(): void {
-    this.budget?.give(this.joined.length);
+  private release(): void {
+    this.budget?.give(this.heldBytes);
+    this.earlier = [];
+    this.earlierBytes = 0;
     this.joined = NO_BYTES;
+    this.joinedBytes = 0;
+  }
+
+  private keepFragment(): void {
+    this.earlier.push(this.joined);
+    this.earlierBytes += this.joinedBytes;
+    this.joined = NO_BYTES;
+    this.joinedBytes = 0;
   }
 
   private endRecord(): void {
+    const whole =
+      this.earlier.length === 0 ? this.joined : concatenate([...this.earlier, this.joined], this.heldBytes);
     // The memory goes with the record, so that a record stays valid for as long as somebody holds it.
-    this.records.push(new Uint8Array(this.joined.buffer, 0, this.joinedBytes));
-    this.releaseJoined();
-    this.joinedBytes = 0;
+    this.records.push(new Uint8Array(whole.buffer, 0, whole.length));
+    this.release();
     this.fragments = 0;
   }
 
   private fail(code: RpcProtocolError["code"], message: string): void {
     this.violation = new RpcProtocolError(code, message);
-    this.releaseJoined();
+    this.release();
   }
+}
+
+/** Unlike `Buffer.concat`, this never returns a part of Node's shared pool, so the result can be transferred. */
+function concatenate(parts: readonly Uint8Array[], totalBytes: number): Uint8Array {
+  const whole = Buffer.allocUnsafeSlow(totalBytes);
+  let at = 0;
+  for (const part of parts) {
+    whole.set(part, at);
+    at += part.length;
+  }
+  return whole;
 }

@@ -176,4 +176,24 @@ test("any bytes, cut in any way, give the same records and the same failure as i
   );
 });
 
+test("a record in many fragments is not copied again for each fragment", () => {
+  const fragment = Buffer.alloc(4 + 4_000);
+  fragment.writeUInt32BE(4_000);
+  const reader = new RecordReader();
+  const { allocUnsafeSlow } = Buffer;
+  let allocatedBytes = 0;
+  Buffer.allocUnsafeSlow = (size) => {
+    allocatedBytes += size;
+    return allocUnsafeSlow(size);
+  };
+  try {
+    for (let count = 0; count < 250; count++) reader.push(fragment);
+    assert.is(reader.heldBytes, 1_000_000);
+    assert.is(reader.push(Uint8Array.of(0x80, 0, 0, 0))[0]!.length, 1_000_000);
+  } finally {
+    Buffer.allocUnsafeSlow = allocUnsafeSlow;
+  }
+  assert.is(allocatedBytes, 2_000_000);
+});
+
 test.run();
