@@ -5,27 +5,33 @@ import type { Credential } from "./procedure.ts";
 /** What an AUTH_SYS credential says (RFC 5531 appendix A). */
 export type AuthSysCredential = Credential & { readonly flavor: "sys" };
 
-/** The user and group `nobody`, for systems that have no numbers for them. */
+/** The conventional ID of the user `nobody` and of its group. */
 const NOBODY = 65_534;
 
 /**
- * The AUTH_SYS credential that C programs get from `authsys_create_default`: the name of this machine, and
- * the user and groups of this process. Of more than 16 supplementary groups the first 16 are named, since
- * there is no room for others.
+ * Creates an AUTH_SYS credential. Without arguments it works like `authsys_create_default` in C: it has the name of
+ * this machine, and the user, the group and the first 16 supplementary groups of this process.
  *
- * @param claims  what to say instead, for example `{ uid: 0, gid: 0, gids: [] }`
+ * Another identity never inherits the groups of this process. With another `uid`, `gid` defaults to 65534 (nobody).
+ * With another `uid` or `gid`, `gids` defaults to an empty list.
+ *
+ * @param claims  the fields to set, for example `{ uid: 1000, gid: 100, gids: [4, 27] }`
  */
 export function authSys(claims: Partial<Omit<AuthSysCredential, "flavor">> = {}): AuthSysCredential {
-  const gid = process.getegid?.() ?? NOBODY;
+  const ownUid = process.geteuid?.() ?? NOBODY;
+  const ownGid = process.getegid?.() ?? NOBODY;
+  const {
+    stamp = Math.floor(Date.now() / 1000) >>> 0,
+    machineName = hostname().slice(0, AUTH_SYS_NAME_MAX),
+    uid = ownUid,
+    gid = uid === ownUid ? ownGid : NOBODY,
+    gids = uid === ownUid && gid === ownGid ? supplementaryGroups(ownGid) : [],
+  } = claims;
+  return { flavor: "sys", stamp, machineName, uid, gid, gids };
+}
+
+function supplementaryGroups(ownGid: number): number[] {
   // Node adds the group of the process if the system's list lacks it.
-  const others = process.getgroups?.().filter((group) => group !== gid) ?? [];
-  return {
-    flavor: "sys",
-    stamp: Math.floor(Date.now() / 1000) >>> 0,
-    machineName: hostname().slice(0, AUTH_SYS_NAME_MAX),
-    uid: process.geteuid?.() ?? NOBODY,
-    gid,
-    gids: others.slice(0, AUTH_SYS_GIDS_MAX),
-    ...claims,
-  };
+  const groups = process.getgroups?.().filter((group) => group !== ownGid) ?? [];
+  return groups.slice(0, AUTH_SYS_GIDS_MAX);
 }
