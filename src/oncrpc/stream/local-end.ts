@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { errnoOf } from "../../base/system-error.ts";
 
 /** Where a client calls from. */
@@ -14,6 +15,28 @@ export interface LocalEnd {
 /** As Linux's NFS client: those below belong to well-known services. */
 const FIRST_PORT = 665;
 const PORTS = 1024 - FIRST_PORT;
+const BLACKLIST_FILE = "/etc/bindresvport.blacklist";
+/** Used where that file is missing: kadmin, spamd, rsync, FTPS, IMAPS and POP3S. */
+const DEFAULT_BLACKLIST = [749, 783, 873, 989, 990, 993, 995].join("\n");
+
+/**
+ * Lists the reserved ports that a client may use.
+ * @param blacklist  the ports of other services, one per line; `#` starts a comment
+ */
+export function reservedPorts(blacklist: string): number[] {
+  const excluded = new Set(blacklist.split("\n").map((line) => Number.parseInt(line, 10)));
+  return Array.from({ length: PORTS }, (_, index) => FIRST_PORT + index).filter(
+    (port) => !excluded.has(port),
+  );
+}
+
+function readBlacklist(): string {
+  try {
+    return readFileSync(BLACKLIST_FILE, "utf8");
+  } catch {
+    return DEFAULT_BLACKLIST;
+  }
+}
 
 /**
  * Opens a socket from the port that `local` asks for.
@@ -22,17 +45,19 @@ const PORTS = 1024 - FIRST_PORT;
  */
 export async function fromLocalPort<T>(local: LocalEnd, open: (port: number) => Promise<T>): Promise<T> {
   if (local.reservedPort !== true) return open(0);
-  const first = Math.floor(Math.random() * PORTS);
+  const ports = reservedPorts(readBlacklist());
+  if (ports.length === 0) throw new Error(`${BLACKLIST_FILE} excludes all reserved ports`);
+  const first = Math.floor(Math.random() * ports.length);
   for (let tried = 1; ; tried++) {
     try {
-      return await open(FIRST_PORT + ((first + tried) % PORTS));
+      return await open(ports[(first + tried) % ports.length]!);
     } catch (error) {
       const code = errnoOf(error);
       if (code === "EACCES") throw new Error("a reserved port takes root, or CAP_NET_BIND_SERVICE");
       // `connect` says so of a port that has a connection to the same server, or had one a moment ago.
       const isConnected = code === "EADDRNOTAVAIL" && (error as NodeJS.ErrnoException).syscall !== "bind";
       if (code !== "EADDRINUSE" && !isConnected) throw error;
-      if (tried === PORTS) throw new Error("all reserved ports are in use", { cause: error });
+      if (tried === ports.length) throw new Error("all reserved ports are in use", { cause: error });
     }
   }
 }
