@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import { isPromise } from "./late-result.ts";
 
 /*
@@ -23,10 +24,15 @@ export function contain(work: () => unknown, onError: (error: unknown) => void):
   }
 }
 
+/** Formats a thrown value for a process warning. */
+export function errorDetail(error: unknown): string {
+  if (typeof error === "string") return error;
+  return (error instanceof Error ? error.stack : undefined) ?? inspect(error);
+}
+
 /** Where errors go that the program does not ask for. */
 export const warn: OnConnectionError = (error, peer) => {
-  const detail = error instanceof Error ? error.stack : error;
-  process.emitWarning(`internal error in the connection with ${peer}`, { detail: detail as string });
+  process.emitWarning(`internal error in the connection with ${peer}`, { detail: errorDetail(error) });
 };
 
 /** The hook of a program, made so that it never throws. */

@@ -38,6 +38,11 @@ export type RpcTransportErrorCode =
   | "TLS_FAILED"
   /** The connection ended before the reply came. */
   | "CONNECTION_LOST"
+  /**
+   * The one-way calls before this call may not all have been executed: the connection was lost, or the server rejected
+   * one of them. `cause` is the reason.
+   */
+  | "BATCH_FAILED"
   /** The send buffer is full of earlier calls: the server is not reading, or is not connected yet. */
   | "SEND_BUFFER_FULL"
   /** A server could not listen on its address. */

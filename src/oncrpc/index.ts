@@ -79,6 +79,7 @@ export { RpcServer, type RpcServerOptions, type RpcServerStats } from "./server/
 export { DEFAULT_SERVER_LIMITS, type ServerLimits } from "./server/server-limits.ts";
 export type { ByteStream, ByteStreamReceiver, ClientTransport } from "./stream/byte-stream.ts";
 export { duplexStream, streamTransport } from "./stream/duplex-stream.ts";
+export type { InheritedSocket } from "./stream/inherited-socket.ts";
 export type { LocalEnd } from "./stream/local-end.ts";
 export { type MemoryStreamOptions, memoryStreamPair, memoryTransport } from "./stream/memory-stream.ts";
 export { tcpTransport } from "./stream/tcp-stream.ts";

@@ -154,12 +154,16 @@ testThatNeeds(
     ])
       execFileSync("ip", command.split(" "));
     const server = new RpcServer({ services: [echoService()] });
-    const { port } = await server.listenUdp({ host: "0.0.0.0" });
-    for (const address of addresses)
-      await ping(new RpcUdpClient({ host: address, port }, { localAddress: host }));
-    await failureOfClass(RpcTransportError, server.listenUdp({ host: "0.0.0.0", port }));
+    const privileged = await server.listenUdp({ host: "0.0.0.0", port: 900 });
+    const shared = await server.listenUdp({ host: "0.0.0.0" }, { oneSocket: false });
+    for (const { port } of [privileged, shared]) {
+      for (const address of addresses)
+        await ping(new RpcUdpClient({ host: address, port }, { localAddress: host }));
+      await failureOfClass(RpcTransportError, server.listenUdp({ host: "0.0.0.0", port }));
+    }
 
-    const alone = await server.listenUdp({ host: "0.0.0.0" }, { oneSocket: true });
+    // By default, a port that any user may bind is not shared.
+    const alone = await server.listenUdp({ host: "0.0.0.0" });
     const other = createSocket({ type: "udp4", reuseAddr: true });
     assert.is((await once(other.bind(alone.port), "error"))[0].code, "EADDRINUSE");
     other.close();

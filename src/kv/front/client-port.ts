@@ -22,6 +22,9 @@ import { isRevoked, type KnownRights, withRights } from "./rights-guard.ts";
 import { type CertificateOptions, ServerCertificates } from "./server-certificates.ts";
 import { tcpNetwork } from "./tcp-network.ts";
 
+/** Idle connections are closed after this time. The clients of the store reconnect automatically. */
+const IDLE_TIMEOUT_MS = 600_000;
+
 /** Serves the KV program: a member of Sundial's own cluster, or a gateway to etcd. */
 export interface KvEngine extends MonitoredEngine {
   /** null: it takes part in no cluster yet, and answers nothing that needs a right. */
@@ -113,7 +116,10 @@ export class ClientPort {
     const checked = withRights(current, () => this.engine.rights, this.certificates?.inUse);
     this.rpc = new RpcServer({
       services: [observed(guards.reduce(guarded, checked), observation.meters.counterOf), ...forServers],
-      limits: forServers.length > 0 ? limits : { connectionsLimit: connections },
+      limits: {
+        ...(forServers.length > 0 ? limits : { connectionsLimit: connections }),
+        idleTimeoutMs: IDLE_TIMEOUT_MS,
+      },
       ...(this.certificates !== undefined && { tls: this.certificates.serving }),
       onConnectionError,
       onHandlerError: (error, { procedure, peer }) => onEvent({ kind: "callFailed", procedure, peer, error }),

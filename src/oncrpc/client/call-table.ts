@@ -1,11 +1,19 @@
-import { XdrReader, type XdrReaderOptions, type XdrWriter } from "../../xdr/index.ts";
+import { voidCodec, XdrReader, type XdrReaderOptions, type XdrWriter } from "../../xdr/index.ts";
 import type { CallCredential } from "../call-credential.ts";
-import { RpcCancelledError, RpcProtocolError, RpcTimeoutError, RpcTransportError } from "../errors.ts";
+import {
+  RpcAcceptedError,
+  RpcCancelledError,
+  RpcDeniedError,
+  RpcProtocolError,
+  RpcTimeoutError,
+  RpcTransportError,
+} from "../errors.ts";
 import { encodeCallHeader } from "../message/call-header.ts";
 import { beginRecord, endRecord } from "../message/record-writer.ts";
 import { decodeReply, isRejectedCredential, replyXid } from "../message/reply.ts";
 import type { CallOptions, Procedure, RpcCaller, SendOptions } from "../procedure.ts";
 import { onAbort } from "./abort-watch.ts";
+import { Batches } from "./batches.ts";
 import { ClientCredential } from "./client-credential.ts";
 import { DeadlineTimer } from "./deadline-timer.ts";
 import { type PendingCall, PendingCalls } from "./pending-calls.ts";
@@ -34,9 +42,16 @@ export interface CallTableOwner {
   onTimer(nowMs: number): number;
   /** What to add to the message of a time-out. */
   timeoutHint?(): string;
+  /** Called for each call that has timed out. */
+  onTimeout?(call: PendingCall): void;
   /** Makes a call. */
   call: RpcCaller["call"];
 }
+
+const ONE_WAY_CALL: Pick<Procedure<never, void>, "name" | "result"> = {
+  name: "a one-way call",
+  result: { ...voidCodec, decode: (reader) => void reader.rest() },
+};
 
 /*
  * A promise passes `resolve` and `reject` only to its executor. All promises can share one executor, since it
@@ -58,6 +73,7 @@ export class CallTable {
   private readonly owner: CallTableOwner;
   private readonly reader: XdrReader;
   private readonly pending = new PendingCalls();
+  readonly batches: Batches = new Batches(this.pending);
   private readonly timer = new DeadlineTimer((nowMs) => this.expire(nowMs));
   private dropped = 0;
 
@@ -171,6 +187,7 @@ export class CallTable {
       datagram: undefined,
     };
     this.pending.add(call);
+    this.batches.addNormalCall(xid);
     this.timer.ref();
     this.timer.arm(call.deadlineMs, nowMs);
     const signal = options?.signal;
@@ -206,6 +223,8 @@ export class CallTable {
     const call = this.pending.get(replyXid(message));
     if (call === undefined) {
       this.dropped += 1;
+      const failed = this.batches.receive(replyXid(message), () => this.errorInReply(message));
+      if (failed !== undefined) this.remove(failed.call).reject(failed.error);
       return undefined;
     }
     this.remove(call);
@@ -216,6 +235,7 @@ export class CallTable {
       this.failed(call, error as Error);
       return call;
     }
+    this.batches.confirmBefore(call.xid);
     call.resolve(result);
     return call;
   }
@@ -232,6 +252,16 @@ export class CallTable {
   failAll(errorFor: (call: PendingCall) => Error): void {
     this.timer.stop();
     for (const call of this.pending.list()) this.remove(call).reject(errorFor(call));
+  }
+
+  /** Returns the error with which the server has rejected a one-way call. Any results are ignored. */
+  private errorInReply(message: Uint8Array): Error | undefined {
+    try {
+      decodeReply(this.reader, message, ONE_WAY_CALL);
+    } catch (error) {
+      if (error instanceof RpcDeniedError || error instanceof RpcAcceptedError) return error;
+    }
+    return undefined;
   }
 
   private failed(call: PendingCall, error: Error): void {
@@ -260,7 +290,10 @@ export class CallTable {
     }
     // In the order of their deadlines, so that a late timer does not change what the callers see.
     overdue.sort((a, b) => a.deadlineMs - b.deadlineMs);
-    for (const call of overdue) this.remove(call).reject(this.timeoutError(call, call.isSent));
+    for (const call of overdue) {
+      this.remove(call).reject(this.timeoutError(call, call.isSent));
+      this.owner.onTimeout?.(call);
+    }
     this.timer.arm(Math.min(nextMs, this.owner.onTimer(nowMs)), nowMs);
   }
 
@@ -274,8 +307,8 @@ export function abortedError(name: string, signal: AbortSignal, sent: boolean): 
   return new RpcCancelledError("CALL_ABORTED", `${name}: cancelled by the caller`, sent, signal.reason);
 }
 
-/** The other side does not read, and `limitBytes` or more wait for it by now. */
+/** The error for a call that is rejected because the peer has not read the earlier ones. */
 export function notReadError(name: string, target: string, limitBytes: number): RpcTransportError {
-  const problem = `${target} does not read what was sent before, ${limitBytes} bytes or more (unsentLimitBytes)`;
+  const problem = `${target} does not read calls as fast as they are made (unsentLimitBytes is ${limitBytes})`;
   return new RpcTransportError("SEND_BUFFER_FULL", `${name}: ${problem}`, false);
 }

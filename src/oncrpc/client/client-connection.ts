@@ -5,6 +5,17 @@ import type { ByteStream, ByteStreamReceiver } from "../stream/byte-stream.ts";
 import { ContainedStream } from "../stream/contained-stream.ts";
 import { CorkedOutput } from "../stream/corked-output.ts";
 import type { TlsSession } from "../tls-session.ts";
+import { Backpressure } from "./backpressure.ts";
+
+/** A closing connection is dropped if the server makes no progress for this long. */
+const DRAIN_TIMEOUT_MS = 30_000;
+/** The same timeout once the kernel has all the data, which it still delivers after the socket is closed. */
+const SOCKET_LINGER_MS = 5_000;
+
+export interface ClientConnectionOptions extends RecordReaderOptions {
+  readonly unsentLimitBytes: number;
+  readonly timeoutMs: number;
+}
 
 /** The receiver of what happens on a {@link ClientConnection}. */
 export interface ClientConnectionOwner {
@@ -19,11 +30,16 @@ export interface ClientConnectionOwner {
 /** One connection to a server, from when it is made to when it ends: records in, records out. */
 export class ClientConnection implements ByteStreamReceiver {
   readonly output: CorkedOutput;
+  readonly backpressure: Backpressure;
+  /** True if nothing has arrived since the last call was made, even if that call has timed out. */
+  owesReply = false;
   readonly local: HostPort | undefined;
   private readonly stream: ByteStream;
   private readonly reader: RecordReader;
   private readonly owner: ClientConnectionOwner;
   private isOpen = true;
+  /** Set while the connection delivers its remaining output; see {@link drainAndClose}. */
+  private drainTimer: NodeJS.Timeout | undefined;
   private heardMs: number = performance.now();
 
   /** Ends the connection for an error that nothing was prepared for. */
@@ -32,10 +48,11 @@ export class ClientConnection implements ByteStreamReceiver {
     this.abandon(new Error("an internal error", { cause: error }));
   };
 
-  constructor(stream: ByteStream, options: RecordReaderOptions, owner: ClientConnectionOwner) {
+  constructor(stream: ByteStream, options: ClientConnectionOptions, owner: ClientConnectionOwner) {
     this.stream = new ContainedStream(stream, this.fail);
     this.local = stream.local;
     this.output = new CorkedOutput(this.stream);
+    this.backpressure = new Backpressure(this.output, options.unsentLimitBytes, options.timeoutMs);
     this.reader = new RecordReader(options);
     this.owner = owner;
     this.stream.start(this);
@@ -56,21 +73,46 @@ export class ClientConnection implements ByteStreamReceiver {
 
   /** Ends it at once. */
   close(): void {
+    clearTimeout(this.drainTimer);
+    this.drainTimer = undefined;
     this.isOpen = false;
     this.output.close();
     this.stream.destroy();
   }
 
+  /**
+   * Sends the remaining output and waits for the server to close its side. Input is discarded meanwhile, because
+   * closing a socket with unread input resets the connection.
+   */
+  drainAndClose(): void {
+    this.isOpen = false;
+    this.closeAfter(DRAIN_TIMEOUT_MS);
+    this.output.flush();
+    this.output.whenSent((isSent) => {
+      if (!isSent) return;
+      if (this.stream.kind !== "stream") this.closeAfter(SOCKET_LINGER_MS);
+      this.stream.end();
+    });
+  }
+
+  private closeAfter(delayMs: number): void {
+    clearTimeout(this.drainTimer);
+    this.drainTimer = setTimeout(() => this.close(), delayMs).unref();
+  }
+
   /** Ends the connection at once, and tells the owner. */
   abandon(cause: Error): void {
+    if (this.drainTimer !== undefined) this.close();
     if (!this.isOpen) return;
     this.close();
     this.owner.onLost(cause);
   }
 
   onData(chunk: Uint8Array): void {
+    this.drainTimer?.refresh();
     if (!this.isOpen) return;
     this.heardMs = performance.now();
+    this.owesReply = false;
     try {
       for (const record of this.reader.push(chunk)) this.owner.onRecord(record);
       if (this.reader.failure !== undefined) throw this.reader.failure;
@@ -81,6 +123,7 @@ export class ClientConnection implements ByteStreamReceiver {
   }
 
   onDrain(): void {
+    this.drainTimer?.refresh();
     this.output.drained();
   }
 

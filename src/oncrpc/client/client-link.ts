@@ -3,14 +3,13 @@ import { describeSystemError } from "../../base/system-error.ts";
 import { timerDelay } from "../../base/timer-delay.ts";
 import { contain } from "../contain.ts";
 import { RpcTransportError } from "../errors.ts";
-import type { RecordReaderOptions } from "../message/record-reader.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { type BackoffOptions, backoffDelayMs } from "./backoff.ts";
-import { ClientConnection } from "./client-connection.ts";
+import { ClientConnection, type ClientConnectionOptions } from "./client-connection.ts";
 
 const log = logFor("oncrpc:client");
 
-export interface ClientLinkOptions extends RecordReaderOptions {
+export interface ClientLinkOptions extends ClientConnectionOptions {
   readonly connectTimeoutMs: number;
   readonly backoff: BackoffOptions;
 }
@@ -76,12 +75,13 @@ export class ClientLink {
     }
   }
 
-  /** Ends the connection for good, without a further `onLinkDown`. */
-  close(): void {
+  /** Closes the link permanently, without calling `onLinkDown`. */
+  close(unsentOutput: "deliver" | "discard"): void {
     this.current = "closed";
     this.attempt?.abort();
     this.endAttempt();
-    this.connection?.close();
+    if (unsentOutput === "deliver") this.connection?.drainAndClose();
+    else this.connection?.close();
     this.connection = undefined;
   }
 

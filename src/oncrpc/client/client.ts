@@ -70,7 +70,9 @@ interface UnsentRecord {
 }
 
 /** A call without a reply. Its sender is told when it was written. */
-interface OneWayCall extends Waiter {
+interface OneWayCall {
+  readonly resolve: (connection: ClientConnection) => void;
+  readonly reject: (error: Error) => void;
   readonly name: string;
 }
 
@@ -132,7 +134,13 @@ export class RpcClient implements RpcCaller, RpcSender {
     const connectTimeoutMs = options.connectTimeoutMs ?? DEFAULT_CONNECT_TIMEOUT_MS;
     this.link = new ClientLink(
       transport,
-      { ...options, connectTimeoutMs, backoff: options.backoff ?? {} },
+      {
+        ...options,
+        timeoutMs,
+        unsentLimitBytes: this.unsentLimitBytes,
+        connectTimeoutMs,
+        backoff: options.backoff ?? {},
+      },
       {
         onLinkUp: (connection) => this.linkUp(connection),
         onRecord: (record) => this.calls.receive(record),
@@ -186,7 +194,8 @@ export class RpcClient implements RpcCaller, RpcSender {
   /** Makes a call, at most once, and resolves with its result. The generated clients use it. */
   call<Args, Result>(procedure: Procedure<Args, Result>, args: Args, options?: CallOptions): Promise<Result> {
     const signal = options?.signal;
-    const refusal = this.refusal(procedure.name, signal);
+    const refusal =
+      this.refusal(procedure.name, signal, false) ?? this.calls.batches.takeFailure(procedure.name);
     if (refusal !== undefined) return Promise.reject(refusal);
     const { connection, calls } = this;
     const writer = connection === undefined ? this.unsentWriter : connection.output.writer;
@@ -200,45 +209,60 @@ export class RpcClient implements RpcCaller, RpcSender {
     }
 
     const nowMs = performance.now();
-    if (calls.size === 0) this.busySinceMs = nowMs;
+    if (calls.size === 0 && connection?.owesReply !== true) this.busySinceMs = nowMs;
     const call = calls.add(xid, procedure, args, nowMs, connection !== undefined, credential, options);
     calls.arm(nowMs + this.silenceTimeoutMs, nowMs);
-    if (connection === undefined) this.keepUnsent(call);
-    else connection.output.scheduleFlush();
+    if (connection === undefined) {
+      this.keepUnsent(call);
+    } else {
+      connection.owesReply = true;
+      connection.output.scheduleFlush();
+    }
     return call.promise as Promise<Result>;
   }
 
-  /** Makes a call that gets no reply. Resolves when it is on its way. */
+  /** Makes a one-way call. The next normal call confirms it or fails; see {@link RpcSender.send}. */
   async send<Args>(procedure: Procedure<Args, unknown>, args: Args, options?: SendOptions): Promise<void> {
-    const refusal = this.refusal(procedure.name, undefined);
-    if (refusal !== undefined) throw refusal;
-    const { connection, calls } = this;
-    const writer = connection === undefined ? this.unsentWriter : connection.output.writer;
-    calls.encodeRecord(writer, calls.nextXid(), procedure, args, calls.credentialOf(options), true);
-    if (connection !== undefined) {
-      connection.output.scheduleFlush();
-      return;
-    }
     const { name } = procedure;
-    await new Promise<void>((resolve, reject) => this.keepUnsent({ name, resolve, reject }));
+    const refusal = this.refusal(name, undefined, true);
+    if (refusal !== undefined) throw refusal;
+    const { calls } = this;
+    const writer = this.connection?.output.writer ?? this.unsentWriter;
+    const xid = calls.nextXid();
+    calls.encodeRecord(writer, xid, procedure, args, calls.credentialOf(options), true);
+    calls.batches.addOneWayCall(xid);
+    const { output, backpressure } =
+      this.connection ??
+      (await new Promise<ClientConnection>((resolve, reject) => this.keepUnsent({ name, resolve, reject })));
+    output.scheduleFlush();
+    if (backpressure.mustWait && !(await backpressure.wait()))
+      throw new RpcTransportError("CONNECTION_LOST", `${name}: connection to ${this.target} lost`, true);
   }
 
-  /** Ends the connection. Calls in flight, and later ones, fail with `RpcCancelledError` `CLIENT_CLOSED`. */
+  /**
+   * Closes the client. Calls in flight and later calls fail with `RpcCancelledError` `CLIENT_CLOSED`.
+   *
+   * One-way calls that `send` has accepted are still delivered. The connection keeps the process running until the
+   * server has read them, or has read nothing for 30 seconds.
+   */
   close(): void {
     if (this.link.state === "closed") return;
     const sent = this.connection !== undefined;
-    this.link.close();
+    this.link.close(this.calls.batches.hasUnconfirmed ? "deliver" : "discard");
     this.connection = undefined;
     this.failAll((name) => this.closedError(name, sent));
   }
 
   /** Why no call can be made at all, if so. */
-  private refusal(name: string, signal: AbortSignal | undefined): Error | undefined {
+  private refusal(name: string, signal: AbortSignal | undefined, isOneWay: boolean): Error | undefined {
     if (this.link.state === "closed") return this.closedError(name, false);
     if (signal?.aborted) return abortedError(name, signal, false);
     const { connection, target, unsentLimitBytes } = this;
-    if ((connection?.output.unsentBytes ?? this.unsentBytes) <= unsentLimitBytes) return undefined;
-    if (connection !== undefined) return notReadError(name, target, unsentLimitBytes);
+    if (connection !== undefined) {
+      const isFull = isOneWay ? connection.backpressure.rejectsSend() : connection.backpressure.isFull();
+      return isFull ? notReadError(name, target, unsentLimitBytes) : undefined;
+    }
+    if (this.unsentBytes <= unsentLimitBytes) return undefined;
     const problem = `calls of ${unsentLimitBytes} bytes or more (unsentLimitBytes) wait for a connection to ${target}`;
     return new RpcTransportError("SEND_BUFFER_FULL", `${name}: ${problem}`, false);
   }
@@ -258,8 +282,12 @@ export class RpcClient implements RpcCaller, RpcSender {
       const isOneWay = !("xid" in call);
       if (!isOneWay && !this.calls.has(call)) continue;
       connection.output.writer.encoded(record);
-      if (isOneWay) call.resolve();
-      else call.isSent = true;
+      if (isOneWay) {
+        call.resolve(connection);
+      } else {
+        call.isSent = true;
+        connection.owesReply = true;
+      }
     }
     connection.output.scheduleFlush();
     const nowMs = performance.now();
@@ -272,6 +300,9 @@ export class RpcClient implements RpcCaller, RpcSender {
 
   private linkDown(error: RpcTransportError, wasUp: boolean): void {
     this.connection = undefined;
+    // One-way calls that never had a connection are rejected themselves, so no later call has to report them.
+    if (wasUp) this.calls.batches.connectionLost(error);
+    else this.calls.batches.clear();
     this.failAll(
       (name) => new RpcTransportError(error.code, `${name}: ${error.message}`, wasUp, error.cause),
       error,
@@ -281,7 +312,8 @@ export class RpcClient implements RpcCaller, RpcSender {
 
   /** Ends a connection that is silent for too long. Returns when to look again. */
   private checkSilence(nowMs: number): number {
-    if (this.connection === undefined || this.calls.size === 0) return Number.POSITIVE_INFINITY;
+    if (this.connection === undefined) return Number.POSITIVE_INFINITY;
+    if (this.calls.size === 0 && !this.connection.owesReply) return Number.POSITIVE_INFINITY;
     const silentAtMs = Math.max(this.connection.lastHeardMs, this.busySinceMs) + this.silenceTimeoutMs;
     if (silentAtMs > nowMs) return silentAtMs;
     this.connection.abandon(new Error(`nothing arrived for ${this.silenceTimeoutMs} ms`));

@@ -1,6 +1,6 @@
 import { logFor } from "../../base/debug-log.ts";
 import { XdrError, XdrReader, type XdrReaderOptions } from "../../xdr/index.ts";
-import { contain, type OnConnectionError } from "../contain.ts";
+import { contain, errorDetail, type OnConnectionError } from "../contain.ts";
 import { RpcProtocolError } from "../errors.ts";
 import {
   type AcceptedReplyData,
@@ -19,7 +19,8 @@ import { encodeSuccessHeader, encodeVerifiedHeader } from "../message/reply-head
 import { PendingResult } from "../pending-result.ts";
 import { type Credential, type Procedure, Unanswered } from "../procedure.ts";
 import { hasEmptyVerifier, STARTTLS } from "../tls/tls-probe.ts";
-import { type AuthAcceptance, type Authenticate, requireDecision } from "./authenticate.ts";
+import { AuthGate, type CalledProcedure } from "./auth-gate.ts";
+import type { Authenticate } from "./authenticate.ts";
 import { type CallOrigin, callBegan, callEnded, ServedCall } from "./call-origin.ts";
 import { CallRefusal } from "./call-refusal.ts";
 import type { DispatchRow, DispatchTable, DispatchVersion } from "./dispatch-table.ts";
@@ -56,20 +57,6 @@ export interface DispatcherOptions {
   readonly onError: OnConnectionError;
 }
 
-/** The procedure that a {@link CallHeader} names. */
-type CalledProcedure = Pick<CallHeader, "xid" | "prog" | "vers" | "proc" | "argsStart">;
-
-/** A call whose credential the hook is asked about. */
-interface JudgedCall {
-  readonly called: CalledProcedure;
-  readonly credential: Credential;
-  readonly message: Uint8Array;
-  readonly origin: CallOrigin;
-  /** The verifier of the reply, unless the hook supplies one. */
-  readonly verifier?: OpaqueAuth;
-  readonly secured?: SecuredCall;
-}
-
 // biome-ignore lint/suspicious/noExplicitAny: see DispatchRow
 type AnyProcedure = Procedure<any, any>;
 
@@ -88,11 +75,19 @@ export class Dispatcher {
   private readonly header = new CallHeader();
   private readonly reader: XdrReader;
   private readonly gss: GssGate | undefined;
+  private readonly auth: AuthGate | undefined;
 
   constructor(table: DispatchTable, options: DispatcherOptions) {
     this.table = table;
     this.options = options;
     this.reader = new XdrReader(new Uint8Array(0), options.xdr);
+    if (options.authenticate !== undefined)
+      this.auth = new AuthGate(options.authenticate, {
+        admit: ({ called, message, origin, secured }, credential, verifier) =>
+          this.route(called, credential, verifier, message, origin, secured),
+        report: ({ called, origin }, error) =>
+          this.report(error, { procedure: "authenticate", peer: origin.peer, xid: called.xid }),
+      });
     if (options.gss !== undefined)
       this.gss = new GssGate(options.gss, {
         admit: (call, origin) => this.admit(call, origin),
@@ -123,12 +118,19 @@ export class Dispatcher {
     }
     const credential = origin.credentials.read(header.credFlavor, message, header.credStart, header.credEnd);
     if (credential === AuthStat.AUTH_BADCRED) denyAuth(header.xid, credential, origin);
-    else if (this.options.authenticate !== undefined && header.credFlavor !== AuthFlavor.RPCSEC_GSS)
-      this.judge(this.options.authenticate, { called: calledOf(header), credential, message, origin });
+    else if (this.auth !== undefined && header.credFlavor !== AuthFlavor.RPCSEC_GSS)
+      this.auth.receive({ called: calledOf(header), credential, message, origin });
     else if (credential.flavor === "none" || credential.flavor === "sys")
       this.route(header, credential, undefined, message, origin);
     else denyAuth(header.xid, AuthStat.AUTH_REJECTEDCRED, origin);
     return true;
+  }
+
+  /** Answers the call in `message` with SYSTEM_ERR, without executing it. */
+  reject(message: Uint8Array, origin: CallOrigin): void {
+    const { header } = this;
+    if (header.read(message) === CallStatus.OK)
+      fail({ origin, xid: header.xid, verifier: undefined }, SYSTEM_ERR);
   }
 
   /**
@@ -163,66 +165,14 @@ export class Dispatcher {
     { message, credential, verifier, secured, ...called }: AdmittedCall,
     origin: CallOrigin,
   ): void {
-    const { authenticate } = this.options;
-    if (authenticate === undefined) this.route(called, credential, verifier, message, origin, secured);
-    else this.judge(authenticate, { called, credential, message, origin, verifier, secured });
-  }
-
-  /** Asks the hook of the server what to make of a credential. */
-  private judge(authenticate: Authenticate, judged: JudgedCall): void {
-    const { called, credential, origin, secured } = judged;
-    let decision: ReturnType<Authenticate>;
-    try {
-      const { prog, vers, proc } = called;
-      const { kind: transport, peer, tls } = origin;
-      const gss = secured === undefined ? {} : { gss: secured.identity };
-      decision = authenticate({ credential, prog, vers, proc, transport, peer, tls, ...gss });
-    } catch (error) {
-      this.judgingFailed(judged, error);
-      return;
-    }
-    if (isPromise(decision)) void this.decideLater(judged, decision);
-    else this.decide(judged, decision);
-  }
-
-  private async decideLater(judged: JudgedCall, promise: Promise<AuthStat | AuthAcceptance>): Promise<void> {
-    const { origin } = judged;
-    const failed = (error: unknown): void => origin.fail(error);
-    callBegan(judged);
-    try {
-      const decision = await promise;
-      if (!origin.hasRoom) await origin.room();
-      if (origin.isOpen) contain(() => this.decide(judged, decision), failed);
-    } catch (error) {
-      if (origin.isOpen) contain(() => this.judgingFailed(judged, error), failed);
-    }
-    callEnded(judged);
-  }
-
-  private decide(judged: JudgedCall, decision: AuthStat | AuthAcceptance): void {
-    const { called, credential, message, origin, verifier, secured } = judged;
-    try {
-      requireDecision(decision);
-    } catch (error) {
-      this.judgingFailed(judged, error);
-      return;
-    }
-    if (decision === AuthStat.AUTH_OK) this.route(called, credential, verifier, message, origin, secured);
-    else if (typeof decision === "number") denyAuth(called.xid, decision, origin);
-    else this.route(called, decision.credential, verifier ?? decision.verifier, message, origin, secured);
-  }
-
-  /** If the hook fails, the call is denied. */
-  private judgingFailed({ called: { xid }, origin }: JudgedCall, error: unknown): void {
-    log("authenticating a call from %s failed: %O", origin.peer, error);
-    denyAuth(xid, AuthStat.AUTH_FAILED, origin);
-    this.report(error, { procedure: "authenticate", peer: origin.peer, xid });
+    if (this.auth === undefined) this.route(called, credential, verifier, message, origin, secured);
+    else this.auth.receive({ called, credential, message, origin, verifier, secured });
   }
 
   /** Calls the program's hook. An error in the hook does not reach the code that writes the reply. */
   private report(error: unknown, call: FailedCall): void {
     contain(
-      () => this.options.onHandlerError?.(error, call),
+      () => (this.options.onHandlerError ?? warnOfFailedCall)(error, call),
       (fault) => this.options.onError(fault, call.peer),
     );
   }
@@ -375,6 +325,10 @@ export class Dispatcher {
   }
 }
 
+function warnOfFailedCall(error: unknown, { procedure, peer }: FailedCall): void {
+  process.emitWarning(`${procedure} failed for a call from ${peer}`, { detail: errorDetail(error) });
+}
+
 function tooLarge(name: string, bytes: number, limitBytes: number): RpcProtocolError {
   const problem = `the reply has ${bytes} bytes, the limit is ${limitBytes} (replyLimitBytes)`;
   return new RpcProtocolError("RECORD_TOO_LARGE", `${name}: ${problem}`);
@@ -386,5 +340,8 @@ function calledOf({ xid, prog, vers, proc, argsStart }: CallHeader): CalledProce
 
 /** Whether a program is served without one of its procedures. */
 function isLeftOut({ method }: DispatchRow, { handlers }: DispatchVersion): boolean {
-  return method !== undefined && handlers !== undefined && Reflect.get(handlers, method) === undefined;
+  if (method === undefined || handlers === undefined) return false;
+  const handler = Reflect.get(handlers, method);
+  // Every object inherits methods such as `toString`, which are not handlers.
+  return handler === undefined || handler === Reflect.get(Object.prototype, method);
 }

@@ -1,4 +1,4 @@
-import { RpcDeniedError } from "../errors.ts";
+import { RpcDeniedError, RpcTransportError } from "../errors.ts";
 import { AuthStat } from "../gen/rpc.ts";
 import type { GssContext, GssProtection } from "../gss-context.ts";
 import type { CallOptions, Procedure, RpcCaller, RpcSender } from "../procedure.ts";
@@ -48,18 +48,21 @@ export class GssCaller implements RpcCaller, RpcSender {
     try {
       if (session.isFresh) return await session.call(procedure, args, time);
     } catch (error) {
+      // A batch that was denied is not sent again, but the next batch needs a new context.
+      if (error instanceof RpcTransportError && isForgotten(error.cause)) this.discard(established, session);
       // RFC 2203 §5.3.3.3: the call was not carried out.
       if (!isForgotten(error)) throw error;
     }
-    if (this.session === established) {
-      this.session = undefined;
-      session.retire();
-    }
+    this.discard(established, session);
     return (await within(time, this.established())).call(procedure, args, time);
   }
 
   async send<Args>(procedure: Procedure<Args, unknown>, args: Args): Promise<void> {
     const time = new CallTime(procedure.name, {}, this.rpc.timeoutMs);
+    const established = this.established();
+    const session = await within(time, established);
+    if (session.isFresh) return session.send(procedure, args, time);
+    this.discard(established, session);
     await (await within(time, this.established())).send(procedure, args, time);
   }
 
@@ -77,6 +80,12 @@ export class GssCaller implements RpcCaller, RpcSender {
       (last) => last.close(),
       () => {},
     );
+  }
+
+  private discard(established: Promise<GssSession>, session: GssSession): void {
+    if (this.session !== established) return;
+    this.session = undefined;
+    session.retire();
   }
 
   /** Calls that need a context at the same time share it. */

@@ -1,5 +1,6 @@
 import type { XdrReaderOptions } from "../../xdr/index.ts";
 import type { CallCredential } from "../call-credential.ts";
+import { Backpressure } from "../client/backpressure.ts";
 import { abortedError, CallTable, notReadError } from "../client/call-table.ts";
 import { ClientCredential } from "../client/client-credential.ts";
 import { RpcTransportError } from "../errors.ts";
@@ -25,15 +26,17 @@ export class ConnectionCaller implements RpcCaller, RpcSender {
   private readonly output: CorkedOutput;
   private readonly options: ConnectionCallerOptions;
   private readonly calls: CallTable;
-  private readonly onCall: () => void;
+  private readonly backpressure: Backpressure;
+  private readonly onActivity: () => void;
   private isOpen = true;
 
-  /** @param onCall  called with each call that waits for a reply */
-  constructor(peer: string, output: CorkedOutput, options: ConnectionCallerOptions, onCall: () => void) {
-    this.onCall = onCall;
+  /** @param onActivity  called when a call was written or has ended; the connection then flushes its output */
+  constructor(peer: string, output: CorkedOutput, options: ConnectionCallerOptions, onActivity: () => void) {
+    this.onActivity = onActivity;
     this.peer = peer;
     this.output = output;
     this.options = options;
+    this.backpressure = new Backpressure(output, options.unsentLimitBytes, options.callTimeoutMs);
     this.calls = new CallTable(
       {
         target: peer,
@@ -55,6 +58,10 @@ export class ConnectionCaller implements RpcCaller, RpcSender {
     return this.calls.size;
   }
 
+  get hasUnconfirmedSends(): boolean {
+    return this.calls.batches.hasUnconfirmed;
+  }
+
   async call<Args, Result>(
     procedure: Procedure<Args, Result>,
     args: Args,
@@ -62,15 +69,19 @@ export class ConnectionCaller implements RpcCaller, RpcSender {
   ): Promise<Result> {
     const signal = options?.signal;
     if (signal?.aborted) throw abortedError(procedure.name, signal, false);
+    const batchFailure = this.calls.batches.takeFailure(procedure.name);
+    if (batchFailure !== undefined) throw batchFailure;
     const credential = this.calls.credentialOf(options);
     const xid = this.write(procedure, args, credential, false);
     const call = this.calls.add(xid, procedure, args, performance.now(), true, credential, options);
-    this.onCall();
+    call.promise.then(this.onActivity, this.onActivity);
     return call.promise as Promise<Result>;
   }
 
   async send<Args>(procedure: Procedure<Args, unknown>, args: Args, options?: SendOptions): Promise<void> {
-    this.write(procedure, args, this.calls.credentialOf(options), true);
+    const { calls, backpressure } = this;
+    calls.batches.addOneWayCall(this.write(procedure, args, calls.credentialOf(options), true));
+    if (backpressure.mustWait && !(await backpressure.wait())) throw this.lostError(procedure.name, true);
   }
 
   /** @throws RpcProtocolError `BAD_MESSAGE` when the record is not a reply */
@@ -93,12 +104,12 @@ export class ConnectionCaller implements RpcCaller, RpcSender {
   ): number {
     const { output, calls } = this;
     const { unsentLimitBytes } = this.options;
+    const isFull = isOneWay ? this.backpressure.rejectsSend() : this.backpressure.isFull();
     if (!this.isOpen) throw this.lostError(procedure.name, false);
-    if (output.unsentBytes > unsentLimitBytes)
-      throw notReadError(procedure.name, this.peer, unsentLimitBytes);
+    if (isFull) throw notReadError(procedure.name, this.peer, unsentLimitBytes);
     const xid = calls.nextXid();
     calls.encodeRecord(output.writer, xid, procedure, args, credential, isOneWay);
-    output.scheduleFlush();
+    this.onActivity();
     return xid;
   }
 

@@ -35,7 +35,7 @@ const CALL_BYTES = 1024;
  * |---|---|---|
  * | open | calls are read and answered | the peer ending its side, or `finish` → finishing; `close` or `fail` → closed; a probe for TLS, answered when all calls before it are, or a handshake without one → securing |
  * | securing | nothing is read but the TLS handshake, nothing is sent | its success → open; its failure, or taking too long → closed |
- * | finishing | nothing is read; calls in flight are answered | the last reply sent → ending |
+ * | finishing | no new call starts; calls in flight are answered | the last reply sent → ending |
  * | ending | this side has ended; the peer is given a moment to do so too | its doing so, or the moment's end → closed |
  * | closed | nothing | |
  *
@@ -123,6 +123,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   /** Closes the connection if it has exceeded one of its times. To be called every now and then. */
   sweep(nowMs: number): void {
     const { idleTimeoutMs, recordTimeoutMs, writeTimeoutMs, handshakeTimeoutMs } = this.limits;
+    const lingerMs = this.hasUnconfirmedSends ? writeTimeoutMs : LINGER_MS;
     if (isOverdue(this.idleSinceMs, idleTimeoutMs, nowMs)) this.close("idle for too long");
     else if (isOverdue(this.reader.lateSinceMs, recordTimeoutMs, nowMs))
       this.close("a record was not finished in time");
@@ -130,19 +131,23 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       this.close("replies were not read in time");
     else if (isOverdue(this.securing?.sinceMs, handshakeTimeoutMs, nowMs))
       this.close("the TLS handshake was not finished in time");
-    else if (isOverdue(this.endingSinceMs, LINGER_MS, nowMs)) this.close("the peer did not end its side");
+    else if (isOverdue(this.endingSinceMs, lingerMs, nowMs)) this.close("the peer did not end its side");
   }
 
   /** Reads no more; ends the connection when the calls in flight are answered. */
   finish(): void {
     if (this.state !== "open" && this.state !== "securing") return;
     // With nothing under way there is nothing to lose, and no need to wait for the peer to notice.
-    if (this.idleSinceMs !== undefined || this.state === "securing") {
+    const isDone = this.idleSinceMs !== undefined && !this.hasUnconfirmedSends;
+    if (isDone || this.state === "securing") {
       this.close("the server stops");
       return;
     }
-    this.held.clear();
     this.state = "finishing";
+    for (let record = this.held.peek(); record !== undefined; record = this.held.peek()) {
+      this.held.drop();
+      this.turnAway(record);
+    }
     this.isPaused = true;
     this.stream.pause();
     this.settle();
@@ -157,7 +162,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   onData(chunk: Uint8Array): void {
-    if (this.state !== "open" && !(this.state === "finishing" && this.awaitsReplies)) return;
+    if (this.state !== "open" && !(this.state === "finishing" && this.reverse !== undefined)) return;
     this.activeMs = performance.now();
     if (this.securing?.isBegunBy(chunk) === true && !this.reader.isInsideRecord) {
       this.secure(chunk);
@@ -261,7 +266,16 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       else if (this.state === "securing") this.held.add(record);
       else if (!isCall(record)) this.takeReply(record);
       else if (this.state === "open") this.held.add(record);
+      else this.turnAway(record);
     }
+  }
+
+  /**
+   * Drops a call because the connection is finishing. The peer normally notices when the connection ends. But a reply
+   * that this side still waits for may depend on the dropped call, so in that case the call fails at once.
+   */
+  private turnAway(record: Uint8Array): void {
+    if (this.awaitsReplies) this.owner.dispatcher.reject(record, this);
   }
 
   private serveHeld(): void {
@@ -304,16 +318,22 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   private makeCaller(): ConnectionCaller {
     const options = { ...this.limits, xdr: this.owner.xdr, credential: this.owner.credential };
-    const caller = new ConnectionCaller(this.peer, this.output, options, () => {
-      // The reply may arrive after calls that have to wait.
-      if (this.isPaused) this.scheduleTurn();
-    });
+    const caller = new ConnectionCaller(this.peer, this.output, options, () => this.scheduleTurn());
     if (this.state === "closed" || this.state === "ending" || this.hasPeerEnded) caller.close();
     return caller;
   }
 
   private get awaitsReplies(): boolean {
     return this.reverse !== undefined && this.reverse.callsInFlight > 0;
+  }
+
+  private get hasUnconfirmedSends(): boolean {
+    return this.reverse?.hasUnconfirmedSends === true;
+  }
+
+  /** When both sides make calls, the peer may be unable to reply or to read until this side reads. */
+  private get dependsOnReading(): boolean {
+    return this.reverse !== undefined && (this.awaitsReplies || this.output.isBlocked);
   }
 
   private isFull(): boolean {
@@ -347,7 +367,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   private endOrWait(): void {
-    if (this.awaitsReplies) {
+    if (this.dependsOnReading) {
       if (this.isPaused) this.stream.resume();
       this.isPaused = false;
     } else if (this.callsInFlight === 0 && this.output.unsentBytes === 0) {
@@ -357,7 +377,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   private pauseOrResume(): void {
     // Replies are looked for behind calls that have to wait, as far as the memory for one record goes.
-    const readsAhead = this.awaitsReplies && this.held.bytes < this.limits.recordLimitBytes;
+    const readsAhead = this.dependsOnReading && this.held.bytes < this.limits.recordLimitBytes;
     const mustPause = (this.held.length > 0 || this.isFull()) && !readsAhead;
     if (mustPause === this.isPaused) return;
     this.isPaused = mustPause;

@@ -39,7 +39,10 @@ export interface ServerLimits {
    * of V8's heap limit, 64 MiB at least.
    */
   readonly allUnsentLimitBytes: number;
-  /** A connection without any traffic for this long is closed. Default: 10 minutes. */
+  /**
+   * A connection with no calls in flight and no traffic in either direction for this long is closed. Set it only if all
+   * clients can reconnect, which libtirpc clients cannot. Default: `Infinity`.
+   */
   readonly idleTimeoutMs: number;
   /**
    * A record must be complete within this time after its first byte, or the connection is closed. Default: 60
@@ -67,7 +70,7 @@ export const DEFAULT_SERVER_LIMITS: ServerLimits = {
   callsInFlightLimit: 1024,
   unsentLimitBytes: 1024 * 1024,
   allUnsentLimitBytes: DEFAULT_ALL_UNSENT_LIMIT_BYTES,
-  idleTimeoutMs: 600 * SECOND_MS,
+  idleTimeoutMs: Number.POSITIVE_INFINITY,
   recordTimeoutMs: 60 * SECOND_MS,
   writeTimeoutMs: 60 * SECOND_MS,
   handshakeTimeoutMs: 10 * SECOND_MS,

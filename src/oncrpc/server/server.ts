@@ -1,5 +1,6 @@
 import { logFor } from "../../base/debug-log.ts";
 import { timerDelay } from "../../base/timer-delay.ts";
+import { withDefaults } from "../../base/with-defaults.ts";
 import type { XdrReaderOptions } from "../../xdr/index.ts";
 import type { HostPort } from "../address.ts";
 import { contain, type OnConnectionError, reporter } from "../contain.ts";
@@ -11,6 +12,12 @@ import { RpcTransportError } from "../errors.ts";
 import { encodeCredential } from "../message/credential.ts";
 import type { Credential, RpcService } from "../procedure.ts";
 import type { ByteStream } from "../stream/byte-stream.ts";
+import {
+  type InheritedSocket,
+  isInherited,
+  listenInheritedTcp,
+  listenInheritedUnix,
+} from "../stream/inherited-socket.ts";
 import { checkListenPort, type ListenAddress, type Listener } from "../stream/listener.ts";
 import { listenTcp } from "../stream/tcp-listener.ts";
 import { listenUnix } from "../stream/unix-listener.ts";
@@ -32,6 +39,8 @@ import { UnfinishedRecords } from "./unfinished-records.ts";
 import { UnreadReplies } from "./unread-replies.ts";
 
 const log = logFor("oncrpc:server");
+
+const DEFAULT_ADDRESS: ListenAddress = { host: "127.0.0.1", port: 0 };
 
 export interface RpcServerOptions {
   /** What is served: any number of programs and versions. */
@@ -119,6 +128,7 @@ export class RpcServer {
   private whenEmpty: (() => void) | undefined;
   private connectionsAccepted = 0;
   private connectionsRefused = 0;
+  private readonly accept = (stream: ByteStream): void => void this.serve(stream);
 
   /**
    * @throws RangeError when two services have the same program and version
@@ -130,7 +140,7 @@ export class RpcServer {
     if (credential !== undefined) encodeCredential(credential);
     const onError = reporter(options.onConnectionError);
     this.tls = tls === undefined ? undefined : new TlsOffer(tls, onError);
-    this.limits = { ...DEFAULT_SERVER_LIMITS, ...options.limits };
+    this.limits = withDefaults(DEFAULT_SERVER_LIMITS, options.limits);
     this.connections = new ConnectionSlots(this.limits);
     const dispatcher = new Dispatcher(new DispatchTable(options.services), {
       ...options,
@@ -207,10 +217,13 @@ export class RpcServer {
    * @returns the address, with the real port
    * @throws RpcTransportError `LISTEN_FAILED`, also when the server is closed, or meanwhile was
    */
-  async listen(address: Partial<ListenAddress> = {}): Promise<HostPort> {
-    const place = { host: "127.0.0.1", port: 0, ...address };
-    checkListenPort(place);
-    const bound = await this.keep(() => listenTcp(place, (stream) => this.serve(stream), this.owner.onError));
+  async listen(address: Partial<ListenAddress> | InheritedSocket = {}): Promise<HostPort> {
+    const bound = await this.keep(() => {
+      if (isInherited(address)) return listenInheritedTcp(address, this.accept, this.owner.onError);
+      const place = withDefaults(DEFAULT_ADDRESS, address);
+      checkListenPort(place);
+      return listenTcp(place, this.accept, this.owner.onError);
+    });
     this.tcpAddress ??= bound;
     return bound;
   }
@@ -224,10 +237,12 @@ export class RpcServer {
    * @returns the address, with the real port
    * @throws RpcTransportError `LISTEN_FAILED`, also when the server is closed, or meanwhile was
    */
-  listenUdp(address: Partial<ListenAddress> = {}, options: UdpListenOptions = {}): Promise<HostPort> {
-    const place = { host: "127.0.0.1", port: 0, ...address };
+  listenUdp(
+    address: Partial<ListenAddress> | InheritedSocket = {},
+    options: UdpListenOptions = {},
+  ): Promise<HostPort> {
+    const place = isInherited(address) ? address : withDefaults(DEFAULT_ADDRESS, address);
     return this.keep(async () => {
-      checkListenPort(place, " (UDP)");
       const listener = await listenUdp(place, udpSettings(options), this.udpOwner);
       this.udpListeners.add(listener);
       return listener;
@@ -239,8 +254,12 @@ export class RpcServer {
    * removed at the end; a file that a killed server left is replaced.
    * @throws RpcTransportError `LISTEN_FAILED`, also when the server is closed, or meanwhile was
    */
-  async listenUnix(path: string): Promise<void> {
-    await this.keep(() => listenUnix(path, (stream) => this.serve(stream), this.owner.onError));
+  async listenUnix(path: string | InheritedSocket): Promise<void> {
+    await this.keep(() =>
+      typeof path === "string"
+        ? listenUnix(path, this.accept, this.owner.onError)
+        : listenInheritedUnix(path, this.accept, this.owner.onError),
+    );
   }
 
   /**

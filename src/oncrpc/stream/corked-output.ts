@@ -16,6 +16,11 @@ export class CorkedOutput {
   readonly writer: XdrWriter = new XdrWriter(NEW_BUFFER_BYTES);
   private readonly stream: ByteStream;
   private keptBytes = 0;
+  /** The total number of bytes that have left `writer`. */
+  private flushedBytes = 0;
+  /** The listeners of {@link whenSent}, oldest first. */
+  private readonly waiters: { readonly untilBytes: number; readonly listener: (isSent: boolean) => void }[] =
+    [];
   /** The part of a large write not yet passed to the stream. */
   private rest: Uint8Array = NO_BYTES;
   private closed = false;
@@ -32,6 +37,11 @@ export class CorkedOutput {
   /** Bytes written and not yet taken over by the system. */
   get unsentBytes(): number {
     return this.keptBytes + this.writer.position;
+  }
+
+  /** The total number of bytes that the operating system has accepted. */
+  get sentBytes(): number {
+    return this.flushedBytes - this.keptBytes;
   }
 
   /** The peer reads more slowly than this side writes. */
@@ -51,6 +61,7 @@ export class CorkedOutput {
     const writer = this.writer;
     const bytes = writer.position;
     if (bytes === 0 || this.keptBytes > 0 || this.closed) return;
+    this.flushedBytes += bytes;
     if (bytes > PART_BYTES) {
       this.rest = writer.take(NEW_BUFFER_BYTES);
       this.writeRest();
@@ -62,11 +73,24 @@ export class CorkedOutput {
     }
   }
 
+  /**
+   * Calls `listener` with true when everything written so far has been sent, or with false if the output is closed first.
+   * Call {@link flush} before this method.
+   */
+  whenSent(listener: (isSent: boolean) => void): void {
+    if (this.closed || this.unsentBytes === 0) listener(!this.closed);
+    else this.waiters.push({ untilBytes: this.sentBytes + this.unsentBytes, listener });
+  }
+
   /** To be called when the stream has drained. */
   drained(): void {
     this.keptBytes = 0;
     this.writeRest();
     this.flush();
+    if (this.waiters.length === 0) return;
+    const unsent = this.waiters.findIndex(({ untilBytes }) => untilBytes > this.sentBytes);
+    const done = this.waiters.splice(0, unsent === -1 ? this.waiters.length : unsent);
+    for (const { listener } of done) listener(true);
   }
 
   /** Forgets what was not sent, and sends no more. */
@@ -75,6 +99,7 @@ export class CorkedOutput {
     this.keptBytes = 0;
     this.rest = NO_BYTES;
     this.writer.truncate(0);
+    for (const { listener } of this.waiters.splice(0)) listener(false);
   }
 
   private writeRest(): void {

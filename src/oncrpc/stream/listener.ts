@@ -26,7 +26,7 @@ export interface Listener<Address> {
  * @throws RpcTransportError `LISTEN_FAILED`
  */
 export function listenSocket(
-  on: ListenOptions,
+  on: ListenOptions | { readonly fd: number },
   name: string,
   accept: (socket: Socket) => void,
   onError: OnConnectionError = warn,

@@ -148,7 +148,7 @@ function openSocket(onMessage: (message: Uint8Array, from: RemoteInfo) => void):
     // Once it is bound, an error is that of one datagram.
     socket.on("error", reject);
     socket.on("message", onMessage);
-    socket.bind(0, () => {
+    socket.bind({ port: 0, exclusive: true }, () => {
       socket.setBroadcast(true);
       setReceiveBuffer(socket);
       resolve(socket);

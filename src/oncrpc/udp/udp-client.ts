@@ -102,6 +102,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
       },
       {
         onTimer: (nowMs) => this.sendOverdue(nowMs),
+        onTimeout: (call) => this.link.timedOut(call.datagram?.via, call.deadlineMs - call.timeoutMs),
         call: (procedure, args, callOptions) => this.call(procedure, args, callOptions),
       },
     );
@@ -141,6 +142,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
       if (error !== null) this.sendFailed(call, error);
     };
     call.datagram = { bytes, onSent, sends: 0, nextMs: 0, via: undefined };
+    this.link.reviewAddress();
     if (this.link.isUp) this.transmit(call, call.datagram, nowMs);
     else this.link.open();
     return call.promise as Promise<Result>;
@@ -151,6 +153,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     const { name } = procedure;
     if (this.link.isClosed) throw this.closedError(name, false);
     const bytes = this.encode(this.calls.nextXid(), procedure, args, this.calls.credentialOf(options), true);
+    this.link.reviewAddress();
     while (!this.link.isUp) await this.whenUp(name);
     const error = await new Promise<Error | null>((resolve) => this.link.send(bytes, resolve));
     if (error === null) return;
@@ -184,7 +187,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
   }
 
   private transmit(call: PendingCall, datagram: CallDatagram, nowMs: number): void {
-    datagram.via = this.link.send(datagram.bytes, datagram.onSent);
+    datagram.via = this.link.send(datagram.bytes, datagram.onSent, datagram.via);
     datagram.sends += 1;
     datagram.nextMs = nowMs + retransmissionDelayMs(datagram.sends, Math.random(), this.retransmission);
     if (datagram.sends > 1) this.retransmissions += 1;
@@ -195,8 +198,10 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
   /** Sends those calls again whose time has come. Returns when to look again. */
   private sendOverdue(nowMs: number): number {
     let nextMs = Number.POSITIVE_INFINITY;
+    const calls = this.calls.list();
+    this.link.closeRetired((socket) => calls.some((call) => call.datagram?.via === socket));
     if (!this.link.isUp) return nextMs;
-    for (const call of this.calls.list()) {
+    for (const call of calls) {
       const { datagram } = call;
       if (datagram === undefined) continue;
       if (datagram.nextMs <= nowMs) this.transmit(call, datagram, nowMs);
@@ -231,7 +236,12 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     const nowMs = performance.now();
     // In the order in which they were made; xids wrap around.
     const calls = this.calls.list().sort((a, b) => (a.xid - b.xid) | 0);
-    for (const call of calls) if (call.datagram !== undefined) this.transmit(call, call.datagram, nowMs);
+    for (const call of calls) {
+      const { datagram } = call;
+      if (datagram === undefined) continue;
+      if (this.link.isRetired(datagram.via)) this.calls.arm(datagram.nextMs, nowMs);
+      else this.transmit(call, datagram, nowMs);
+    }
     const { waiters } = this;
     this.waiters = [];
     for (const waiter of waiters) waiter.resolve();
@@ -246,6 +256,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
   }
 
   private whenUp(name: string): Promise<void> {
+    if (this.link.isClosed) return Promise.reject(this.closedError(name, false));
     const promise = new Promise<void>((resolve, reject) => this.waiters.push({ name, resolve, reject }));
     this.link.open();
     return promise;

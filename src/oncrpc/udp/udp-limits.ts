@@ -1,3 +1,4 @@
+import { withDefaults } from "../../base/with-defaults.ts";
 import { DEFAULT_DUPLICATE_CACHE_LIMITS, type DuplicateCacheLimits } from "./duplicate-cache.ts";
 import { UDP_MESSAGE_MAX, UDP_MESSAGE_STOCK } from "./udp-socket.ts";
 
@@ -29,8 +30,9 @@ export const DEFAULT_UDP_LIMITS: UdpLimits = {
 
 export interface UdpListenOptions extends Partial<UdpLimits> {
   /**
-   * On 0.0.0.0 or ::, do without a socket for each address of the machine. Those share the port (SO_REUSEADDR), so that
-   * other users of the machine can bind it too, unless it is below 1024. Default: false.
+   * Whether to use a single socket on 0.0.0.0 or `::`. With `false`, each address of the machine gets an additional
+   * socket, so that a reply comes from the address that was called. These sockets share the port (SO_REUSEADDR), so any
+   * user who may bind the port can intercept calls. Default: `false` on a privileged port, and `true` on any other.
    */
   readonly oneSocket?: boolean;
   /**
@@ -50,11 +52,11 @@ export interface UdpSettings extends UdpLimits, Pick<UdpListenOptions, "oneSocke
 }
 
 export function udpSettings({ duplicateCache, ...limits }: UdpListenOptions): UdpSettings {
-  const all = { ...DEFAULT_UDP_LIMITS, ...limits };
+  const all = withDefaults(DEFAULT_UDP_LIMITS, limits);
   return {
     ...all,
     replyLimitBytes: Math.min(all.replyLimitBytes, UDP_MESSAGE_MAX),
     duplicateCache:
-      duplicateCache === false ? undefined : { ...DEFAULT_DUPLICATE_CACHE_LIMITS, ...duplicateCache },
+      duplicateCache === false ? undefined : withDefaults(DEFAULT_DUPLICATE_CACHE_LIMITS, duplicateCache),
   };
 }

@@ -31,7 +31,7 @@ export interface UdpLinkOwner {
  * |---|---|
  * | idle: there is no socket | `open` → opening |
  * | opening: the server is looked up, or a socket made | success → up; failure → opening with the next address, or else idle |
- * | up | an error of the system → as there, if nothing was heard from this address yet; or else idle |
+ * | up | an error of the system → as there, if nothing was heard from this address yet; or else idle. Timeouts → opening, if there is another address |
  * | closed | nothing; every state goes there by `close` |
  */
 export class UdpLink {
@@ -50,6 +50,15 @@ export class UdpLink {
   private hasHeard = false;
   /** The address of the server that is in use. */
   private place: HostPort | undefined;
+  /** All addresses from the last lookup. */
+  private places: readonly HostPort[] = [];
+  /** Sockets for previous addresses. Calls stay on their socket, so that the server recognises retransmissions. */
+  private readonly retired = new Map<Socket, HostPort>();
+  /** Since when the address has been under suspicion: it is new, or a call has timed out. Any reply clears this. */
+  private silentSinceMs: number | undefined;
+  private shouldMove = false;
+  private shouldLookUp = false;
+  private isLookingUp = false;
   private readonly closing = new AbortController();
 
   constructor(server: UdpTarget, owner: UdpLinkOwner, origin: UdpOrigin) {
@@ -81,20 +90,58 @@ export class UdpLink {
     this.server.locate(this.closing.signal, this.origin).then(
       (places) => {
         if (this.state !== "opening") return;
-        this.untried = [...places];
-        this.next();
+        this.tryInOrder(places);
       },
       (error: Error) => this.failed(error),
     );
   }
 
   /**
-   * Sends a datagram. To be called only when it is up.
-   * @param onSent  is told the error, or null; never within the call
-   * @returns what it is sent by, for {@link abandon}
+   * Counts a timeout against the current address. An address that has replied before is left only after a second call
+   * in a row has timed out, because the first may merely have been slow.
    */
-  send(message: Uint8Array, onSent: (error: Error | null) => void): Socket {
-    const { socket, place } = this;
+  timedOut(socket: Socket | undefined, callStartMs: number): void {
+    if (socket === undefined || socket !== this.socket) return;
+    this.shouldLookUp = true;
+    if (this.silentSinceMs === undefined) this.silentSinceMs = performance.now();
+    else if (callStartMs >= this.silentSinceMs) this.shouldMove = true;
+  }
+
+  /** Acts on earlier timeouts before a new call: moves to the next address, and looks the server up again. */
+  reviewAddress(): void {
+    if (!this.shouldLookUp || !this.isUp) return;
+    this.shouldLookUp = false;
+    if (this.shouldMove && this.places.length > 1) {
+      const next = this.places.findIndex((place) => this.isCurrent(place)) + 1;
+      this.retireSocket();
+      this.tryInOrder([...this.places.slice(next), ...this.places.slice(0, next)]);
+    }
+    if (!this.isLookingUp) void this.lookUpAgain();
+  }
+
+  isRetired(socket: Socket | undefined): socket is Socket {
+    return socket !== undefined && this.retired.has(socket);
+  }
+
+  /** Closes the sockets for previous addresses that no call needs any more. */
+  closeRetired(isNeeded: (socket: Socket) => boolean): void {
+    for (const socket of this.retired.keys()) {
+      if (isNeeded(socket)) continue;
+      this.retired.delete(socket);
+      socket.close();
+    }
+  }
+
+  /**
+   * Sends a datagram. The link must be up.
+   * @param onSent  receives the error or null, always asynchronously
+   * @param previous  for a retransmission, the socket that sent the datagram before
+   * @returns the socket that was used, for {@link abandon}
+   */
+  send(message: Uint8Array, onSent: (error: Error | null) => void, previous?: Socket): Socket {
+    const staysBehind = this.isRetired(previous);
+    const socket = staysBehind ? previous : this.socket;
+    const place = staysBehind ? this.retired.get(previous) : this.place;
     if (socket === undefined || place === undefined) throw new RangeError("the link is not up");
     if (this.connects) socket.send(message, onSent);
     else socket.send(message, place.port, place.host, onSent);
@@ -110,7 +157,44 @@ export class UdpLink {
   close(): void {
     this.state = "closed";
     this.closing.abort();
+    this.closeRetired(() => false);
     this.closeSocket();
+  }
+
+  /** Calls keep using the current address during the lookup, and also if the lookup fails. */
+  private async lookUpAgain(): Promise<void> {
+    this.isLookingUp = true;
+    try {
+      const places = await this.server.locate(this.closing.signal, this.origin);
+      if (!this.isUp) return;
+      // Keep the order of known addresses, since name servers shuffle them.
+      const rank = ({ host }: HostPort): number => this.places.findIndex((known) => known.host === host);
+      this.places = places.toSorted((a, b) => rank(a) - rank(b));
+      if (places.some((place) => this.isCurrent(place))) return;
+      // A new port on the same host means that the server has restarted, so the waiting calls follow it.
+      if (places[0]!.host === this.place?.host) this.closeSocket();
+      else this.retireSocket();
+      this.tryInOrder(places);
+    } catch (error) {
+      log("%s: lookup failed: %s", this.target, describeSystemError(error));
+    } finally {
+      this.isLookingUp = false;
+    }
+  }
+
+  private isCurrent({ host, port }: HostPort): boolean {
+    return host === this.place?.host && port === this.place.port;
+  }
+
+  private retireSocket(): void {
+    this.retired.set(this.socket!, this.place!);
+  }
+
+  private tryInOrder(places: readonly HostPort[]): void {
+    this.places = places;
+    this.untried = [...places];
+    this.firstError = undefined;
+    this.next();
   }
 
   private next(): void {
@@ -120,6 +204,8 @@ export class UdpLink {
     this.socket = socket;
     this.place = place;
     this.hasHeard = false;
+    this.silentSinceMs = Number.NEGATIVE_INFINITY;
+    this.shouldMove = false;
     this.state = "opening";
     log("%s: at %s port %d", this.target, host, port);
     this.prepare(socket, place).then(
@@ -149,7 +235,11 @@ export class UdpLink {
       // In the moment before it was connected anybody could send to it.
       const isOfOther = from.address !== address || (port !== undefined && from.port !== port);
       if (isOfOther && this.origin.anyAddress !== true) return;
-      this.hasHeard = true;
+      if (socket === this.socket) {
+        this.hasHeard = true;
+        this.silentSinceMs = undefined;
+        this.shouldMove = false;
+      }
       this.owner.onMessage(message);
     });
     this.state = "up";

@@ -1,16 +1,17 @@
 import type { RemoteInfo, Socket } from "node:dgram";
 import { logFor } from "../../base/debug-log.ts";
 import { XdrWriter } from "../../xdr/index.ts";
-import { formatAddress, type HostPort, PORT_MAX } from "../address.ts";
+import { formatAddress, type HostPort } from "../address.ts";
 import type { OnConnectionError } from "../contain.ts";
 import type { Dispatcher } from "../dispatch/dispatcher.ts";
 import { CredentialReader } from "../message/credential.ts";
-import { type ListenAddress, type Listener, listenFailed } from "../stream/listener.ts";
+import { type InheritedSocket, inheritedName, isInherited } from "../stream/inherited-socket.ts";
+import { checkListenPort, type ListenAddress, type Listener, listenFailed } from "../stream/listener.ts";
 import { DuplicateCache } from "./duplicate-cache.ts";
 
 import { UdpCall, type UdpCallOwner } from "./udp-call.ts";
 import type { UdpSettings } from "./udp-limits.ts";
-import { serverSockets, setReceiveBuffer } from "./udp-socket.ts";
+import { inheritedUdpSocket, serverSockets, setReceiveBuffer } from "./udp-socket.ts";
 import { hostAddresses } from "./udp-target.ts";
 
 const log = logFor("oncrpc:server");
@@ -64,22 +65,32 @@ export interface UdpListenerOwner {
  * @throws RpcTransportError `LISTEN_FAILED`
  */
 export async function listenUdp(
-  { host, port, ipv6Only = false }: ListenAddress,
+  address: ListenAddress | InheritedSocket,
   settings: UdpSettings,
   owner: UdpListenerOwner,
 ): Promise<UdpListener> {
-  const name = `${formatAddress(host, port)} (UDP)`;
-  let sockets: Socket[];
+  const sockets = isInherited(address) ? [adopt(address)] : await bind(address, settings);
+  return new UdpListener(sockets, settings, owner);
+}
+
+async function bind(address: ListenAddress, { oneSocket }: UdpSettings): Promise<Socket[]> {
+  const { host, port, ipv6Only = false } = address;
+  checkListenPort(address, " (UDP)");
   try {
-    // Node would treat 65,536 as 0.
-    if (!(port >= 0 && port <= PORT_MAX))
-      throw new RangeError(`port ${port} is not between 0 and ${PORT_MAX}`);
     const [ip] = await hostAddresses(host);
-    sockets = await serverSockets(ip!, port, ipv6Only, settings.oneSocket === true);
+    return await serverSockets(ip!, port, ipv6Only, oneSocket);
+  } catch (error) {
+    throw listenFailed(`${formatAddress(host, port)} (UDP)`, error);
+  }
+}
+
+function adopt(inherited: InheritedSocket): Socket {
+  const name = `${inheritedName(inherited)} (UDP)`;
+  try {
+    return inheritedUdpSocket(inherited);
   } catch (error) {
     throw listenFailed(name, error);
   }
-  return new UdpListener(sockets, settings, owner);
 }
 
 /**

@@ -1,7 +1,9 @@
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
+import type { InheritedSocket } from "../stream/inherited-socket.ts";
 
 /**
  * The most that one datagram carries over IPv4: 65,535 bytes, less the headers of IP (RFC 791) and UDP (RFC
@@ -33,20 +35,38 @@ export function createUdpSocket(ip: string, ipv6Only: boolean = false, reuseAddr
 /** @throws Error of the system (the promise); the socket can then be bound elsewhere */
 export async function bindUdp(socket: Socket, port: number, address?: string): Promise<void> {
   const bound = once(socket, "listening");
-  socket.bind(port, address);
+  // Without `exclusive`, the workers of node:cluster would all get the same socket.
+  socket.bind({ port, exclusive: true, ...(address !== undefined && { address }) });
   await bound;
+}
+
+/** Takes over a socket that another process has bound. */
+export function inheritedUdpSocket({ fd, ipv6 = false }: InheritedSocket): Socket {
+  // Node would ignore descriptor 0 and bind a random port instead.
+  if (fd === 0) throw new Error("Node cannot use descriptor 0 for UDP; redirect it with 3<&0 and pass fd: 3");
+  const socket = createUdpSocket(ipv6 ? "::" : "0.0.0.0");
+  try {
+    socket.bind({ fd, exclusive: true });
+    const { family } = socket.address();
+    if ((family === "IPv6") !== ipv6) throw new Error(`it is an ${family} socket; pass ipv6: ${!ipv6}`);
+    return socket;
+  } catch (error) {
+    socket.close();
+    throw error;
+  }
 }
 
 /**
  * The sockets of a server on one port. A reply from a socket on all addresses has the source that the system chooses, which
- * need not be the one that was called. So where there is a choice, each address also gets a socket, unless `isAlone`.
+ * need not be the one that was called. So where there is a choice, each address also gets a socket, unless `oneSocket`.
+ * By default that happens only on a privileged port, because other users could bind a shared port too.
  * @throws Error of the system (the promise)
  */
 export async function serverSockets(
   ip: string,
   port: number,
   ipv6Only: boolean,
-  isAlone: boolean,
+  oneSocket: boolean | undefined,
 ): Promise<Socket[]> {
   const open = async (address: string, at: number, isShared: boolean): Promise<Socket> => {
     const socket = createUdpSocket(address, ipv6Only, isShared);
@@ -58,13 +78,23 @@ export async function serverSockets(
   };
   // This fails if another server has the port, which sockets that share theirs would not notice.
   const only = await open(ip, port, false);
-  const addresses = isAlone ? [] : addressesBehind(ip, ipv6Only);
+  const addresses = (oneSocket ?? !isPrivileged(port)) ? [] : addressesBehind(ip, ipv6Only);
   if (addresses.length === 0) return [only];
   const bound = only.address().port;
   await new Promise<void>((resolve) => only.close(resolve));
   const all = await open(ip, bound, true);
   const each = await Promise.allSettled(addresses.map((address) => open(address, bound, true)));
   return [all, ...each.flatMap((one) => (one.status === "fulfilled" ? one.value : []))];
+}
+
+/** Whether binding a port requires privileges. Containers often lower the boundary to 0. */
+function isPrivileged(port: number): boolean {
+  if (port === 0) return false;
+  try {
+    return port < Number(readFileSync("/proc/sys/net/ipv4/ip_unprivileged_port_start", "latin1"));
+  } catch {
+    return port < 1024;
+  }
 }
 
 /** Of the families that a wildcard covers, the addresses of those that have several. */

@@ -14,6 +14,7 @@ import { failureOfClass } from "../../support/failure.ts";
 import type { MemoryPeer } from "../../support/memory-peer.ts";
 import { record } from "../../support/raw-peer.ts";
 import { ScriptedServer } from "../../support/scripted-server.ts";
+import { withStoppedTime } from "../../support/stopped-time.ts";
 import { turns, until } from "../../support/until.ts";
 
 const A = bytes("61");
@@ -174,6 +175,19 @@ test("silenceTimeoutMs: a connection on which calls wait and nothing arrives is 
   await until(() => server.peers[0]!.closed, "the connection is closed");
   client.close();
 });
+
+test("silenceTimeoutMs: calls that time out one after another do not restart the clock", () =>
+  withStoppedTime(async (pass) => {
+    const client = new ScriptedServer().client({ timeoutMs: 400, silenceTimeoutMs: 1_000 });
+    await client.connect();
+    for (const staysConnected of [true, true, false]) {
+      const call = failureOfClass(Error, client.call(ECHO, A));
+      pass(400);
+      await call;
+      assert.is(client.connected, staysConnected);
+    }
+    client.close();
+  }));
 
 test("silenceTimeoutMs: what arrives starts the time anew", async () => {
   const server = new ScriptedServer();

@@ -97,7 +97,7 @@ test("the hook says who the caller is", () =>
     },
   ));
 
-test("the hook may take its time; calls that came later may overtake", () => {
+test("a slow hook does not delay the calls of other connections", () => {
   let release: (stat: AuthStat) => void = () => {};
   const gate = new Promise<AuthStat>((resolve) => {
     release = resolve;
@@ -107,7 +107,7 @@ test("the hook may take its time; calls that came later may overtake", () => {
     async ({ connect, callers }) => {
       const client = connect(ALICE);
       const first = client.call(ECHO, A);
-      await client.call(NULL, undefined);
+      await connect(ALICE).call(NULL, undefined);
       assert.equal(callers, []);
       release(AuthStat.AUTH_OK);
       assert.equal(await first, A);

@@ -138,7 +138,10 @@ test("to a server that does not read, calls without replies wait in bounded memo
     services: [echoService(() => new Promise(() => {}))],
     limits: { callsInFlightLimit: 1, closeTimeoutMs: 1 },
   });
-  const client = new RpcClient(tcpTransport(await server.listen()), { unsentLimitBytes: 100_000 });
+  const client = new RpcClient(tcpTransport(await server.listen()), {
+    unsentLimitBytes: 100_000,
+    timeoutMs: 50,
+  });
   const data = new Uint8Array(50_000);
   let error: unknown;
   for (let i = 0; i < 10_000 && error === undefined; i++) {

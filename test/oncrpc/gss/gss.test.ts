@@ -20,6 +20,7 @@ import {
   RpcProtocolError,
   RpcServer,
   type RpcServerOptions,
+  RpcTransportError,
   streamTransport,
 } from "../../../src/oncrpc/index.ts";
 import { uint32Codec } from "../../../src/xdr/index.ts";
@@ -408,5 +409,20 @@ test("RFC 2203 §5.3.3.1: the window takes each number once, in any order, and n
   const taken = [1, 3, 2, 3, 7, 3, 4, 4, 6, 5, 100, 97, 96, 101].filter((number) => window.take(number));
   assert.equal(taken, [1, 3, 2, 7, 4, 6, 5, 100, 97, 101]);
 });
+
+test("a batch in a context that the server has dropped fails, and the next batch gets a new context", () =>
+  secured(
+    async ({ caller, make, contexts }) => {
+      await caller.call(NULL, undefined);
+      await make().call(NULL, undefined);
+      await caller.send(ECHO, SECRET);
+      assert.is((await failureOfClass(RpcTransportError, caller.call(NULL, undefined))).code, "BATCH_FAILED");
+      await caller.send(ECHO, SECRET);
+      await caller.call(NULL, undefined);
+      assert.is(contexts.length, 1);
+    },
+    {},
+    { gss: { contextsLimit: 1 } },
+  ));
 
 test.run();

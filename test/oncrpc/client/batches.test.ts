@@ -1,0 +1,122 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import {
+  AuthStat,
+  memoryStreamPair,
+  memoryTransport,
+  RpcAcceptedError,
+  RpcClient,
+  RpcServer,
+  type RpcServerOptions,
+  RpcTransportError,
+  streamTransport,
+} from "../../../src/oncrpc/index.ts";
+import { ECHO, echoService, NULL } from "../../support/echo-service.ts";
+import { failureOf, failureOfClass } from "../../support/failure.ts";
+import { turns, until } from "../../support/until.ts";
+
+const ONE = Uint8Array.of(1);
+
+/** A client, and a server that records the first byte of each one-way call. */
+function connect(options: Partial<RpcServerOptions> = {}) {
+  const seen: number[] = [];
+  const service = echoService((data, context) => {
+    context.noReply();
+    seen.push(data[0]!);
+    return data;
+  });
+  const server = new RpcServer({ services: [service], ...options });
+  const client = new RpcClient(memoryTransport((stream) => server.serve(stream)));
+  const cut = (): Promise<void> => {
+    server.closeConnections(() => "cut by the test");
+    return until(() => !client.connected, "the client has noticed");
+  };
+  return { server, client, seen, cut, confirm: () => client.call(NULL, undefined) };
+}
+
+test("a batch that spans a lost connection fails its closing call, and the next batch succeeds", async () => {
+  const { client, cut, confirm } = connect();
+  await client.send(ECHO, ONE);
+  await cut();
+  await client.send(ECHO, ONE);
+  const error = await failureOfClass(RpcTransportError, confirm());
+  assert.equal([error.code, error.sent], ["BATCH_FAILED", true]);
+  await client.send(ECHO, ONE);
+  await confirm();
+  client.close();
+});
+
+test("a lost connection does not fail a later call if the batch was confirmed or has already failed", async () => {
+  const { client, cut, confirm } = connect();
+  await client.send(ECHO, ONE);
+  await confirm();
+  await cut();
+  await confirm();
+
+  await client.send(ECHO, ONE);
+  const closing = failureOfClass(RpcTransportError, confirm());
+  await cut();
+  assert.is((await closing).code, "CONNECTION_LOST");
+  await confirm();
+  client.close();
+});
+
+test("a batch stays unconfirmed when its closing call is cancelled", async () => {
+  const { client, cut, confirm } = connect();
+  await client.send(ECHO, ONE);
+  const controller = new AbortController();
+  const closing = failureOf(client.call(NULL, undefined, { signal: controller.signal }));
+  controller.abort();
+  await Promise.all([closing, cut()]);
+  assert.is((await failureOfClass(RpcTransportError, confirm())).code, "BATCH_FAILED");
+  client.close();
+});
+
+test("rejected one-way calls fail the batch once, whether the rejections arrive before or after the closing call", async () => {
+  const { client, confirm } = connect();
+  for (const turnsBeforeClosing of [0, 10]) {
+    for (const proc of [1, 99, 99, 1]) await client.send({ ...ECHO, proc }, ONE);
+    await turns(turnsBeforeClosing);
+    const error = await failureOfClass(RpcTransportError, confirm());
+    assert.is(error.code, "BATCH_FAILED");
+    assert.instance(error.cause, RpcAcceptedError);
+    await confirm();
+  }
+  client.close();
+});
+
+test("send waits for a server that does not read, and close delivers everything that was accepted", async () => {
+  const { server, seen } = connect();
+  const [near, far] = memoryStreamPair();
+  const client = new RpcClient(streamTransport(near), { unsentLimitBytes: 100_000 });
+  let accepted = 0;
+  const sending = (async () => {
+    for (; accepted < 1_000; accepted++) await client.send(ECHO, new Uint8Array(1_000));
+    client.close();
+  })();
+  await turns(50);
+  assert.ok(accepted > 0 && accepted < 200, `${accepted} calls were accepted`);
+  server.serve(far);
+  await sending;
+  await until(() => server.stats.connections === 0, "the connection has ended");
+  assert.is(seen.length, 1_000);
+});
+
+test("authenticate hooks run concurrently, and their calls start in the order of arrival", async () => {
+  const hooks: ((decision: AuthStat) => void)[] = [];
+  const { client, seen, confirm } = connect({
+    authenticate: ({ proc }) =>
+      proc === 0 ? AuthStat.AUTH_OK : new Promise((resolve) => hooks.push(resolve)),
+  });
+  for (const byte of [1, 2, 3]) await client.send(ECHO, Uint8Array.of(byte));
+  const seenWhenConfirmed = confirm().then(() => [...seen]);
+  await until(() => hooks.length === 3, "all hooks are running");
+  for (const decide of hooks.reverse()) {
+    await turns();
+    decide(AuthStat.AUTH_OK);
+  }
+  assert.equal(await seenWhenConfirmed, [1, 2, 3]);
+  client.close();
+});
+
+test.run();
