@@ -108,6 +108,41 @@ export class MemoryRecordStore implements RecordStore {
 
   async close(): Promise<void> {}
 
+  /**
+   * Returns the store as one process sees it. Promise callbacks of a simulated process can still run after its crash,
+   * so a write that it starts then never takes effect and never completes.
+   */
+  mount(): RecordStore {
+    const store = this;
+    const { life } = this;
+    const whileAlive = (write: () => Promise<void>): Promise<void> =>
+      life === this.life ? write() : new Promise(() => {});
+    return {
+      path: this.path,
+      get isLoose() {
+        return store.isLoose;
+      },
+      meta: () => this.meta(),
+      record: (revision) => this.record(revision),
+      view: (revision) => this.view(revision),
+      scan: (first, last, visit) => this.scan(first, last, visit),
+      sessions: () => this.sessions(),
+      checkpoint: () => this.checkpoint(),
+      commit: (writes) => whileAlive(() => this.commit(writes)),
+      stage: (records) => whileAlive(() => this.stage(records)),
+      unstage: (revision) => whileAlive(() => this.unstage(revision)),
+      beginCopy: async () => {
+        const copy = await this.beginCopy();
+        return {
+          add: (records) => whileAlive(() => copy.add(records)),
+          replace: () => whileAlive(() => copy.replace()),
+          drop: () => copy.drop(),
+        };
+      },
+      close: () => this.close(),
+    };
+  }
+
   /** The process ends here; what opens this store next finds the last checkpoint that was complete. */
   crash(): void {
     this.life += 1;

@@ -216,6 +216,7 @@ export class SimulatedServer {
     const { options, id, address } = this;
     const { network, random } = options;
     const directory = this.directory.mount();
+    const records = this.records.mount();
     const chance = randomPort(random);
     const found = await loadIdentity(directory, chance, id, address);
     const logOptions = { ...options.log, random: randomPort(random) };
@@ -223,7 +224,7 @@ export class SimulatedServer {
       identity: found,
       renew: () => renewIdentity(directory, chance, found),
       openLog: (how) => Log.open(this.logDisk.mount(), { ...logOptions, ...how }),
-      openRecords: async () => this.records,
+      openRecords: async () => records,
       openImage: () => openImage(directory),
       dataDir: this.directory.path,
       limits: this.stateLimits,
