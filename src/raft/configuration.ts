@@ -5,7 +5,7 @@ import type { LogIndex, ServerId } from "./types.ts";
 export interface Configuration {
   /** Their votes and their disks count for majorities. */
   readonly voters: readonly ServerId[];
-  /** Learners get the log, but count for no majority (dissertation §4.2.1). */
+  /** Learners receive the committed entries, but count for no majority (dissertation §4.2.1). */
   readonly learners: readonly ServerId[];
 }
 

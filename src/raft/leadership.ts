@@ -274,17 +274,33 @@ export class Leadership {
 
   private sendEntries(to: ServerId, progress: Progress): void {
     const { log, config } = this.state;
-    if (progress.nextIndex > log.lastIndex || this.hadBetterWait(progress)) return;
-    while (progress.maySend && progress.nextIndex <= log.lastIndex) {
+    const sendableIndex = this.lastSendableIndex(progress);
+    if (progress.nextIndex > sendableIndex || this.hadBetterWait(progress)) return;
+    while (progress.maySend && progress.nextIndex <= sendableIndex) {
       if (progress.nextIndex < log.firstIndex) {
         progress.becomeStranded();
         return;
       }
       const { nextIndex } = progress;
-      const lastIndex = log.lastIndexWithin(nextIndex, config.messageBytesLimit, config.messageEntriesLimit);
+      const lastFitting = log.lastIndexWithin(
+        nextIndex,
+        config.messageBytesLimit,
+        config.messageEntriesLimit,
+      );
+      const lastIndex = Math.min(lastFitting, sendableIndex);
       this.sendAppend(to, progress, nextIndex - 1, lastIndex);
       progress.sent(lastIndex, log.bytesBetween(nextIndex, lastIndex));
     }
+  }
+
+  /**
+   * A learner receives only committed entries, so its log is never ahead of a majority of the voters.
+   *
+   * A candidate whose log holds an uncommitted promotion may need the learner's vote. A learner with a newer log
+   * would refuse that vote, and since a learner cannot stand for election itself, no leader would be elected.
+   */
+  private lastSendableIndex(progress: Progress): LogIndex {
+    return progress.votes ? this.state.log.lastIndex : this.state.commitIndex;
   }
 
   /**

@@ -30,11 +30,13 @@ function cluster(servers: number, voters: number): Cluster {
   return all;
 }
 
-test("a change is in force as soon as it is in the log: the new server is asked where its log ends", () => {
+test("a change is in force as soon as it is in the log, and a new learner receives it once it is committed", () => {
   const solo = leader();
   assert.is(change(solo, [1, 2, 3], [4]).outcome, "accepted");
   assert.is(configurationText(solo.raft.configuration), "1 2 3 + 4");
   assert.is(configurationText(solo.raft.committedConfiguration), "1 2 3");
+  assert.equal(appendsTo(4, solo.work()), []);
+  solo.receive(solo.accept(2, 2));
   const [first] = appendsTo(4, solo.work());
   assert.equal([first?.prevIndex, first?.lastIndex], [1, 2]);
 });
@@ -195,6 +197,33 @@ test("what the log says of times before a committed configuration that is known 
   newcomer.work();
   assert.equal(newcomer.raft.status().voters, [2, 3]);
   assert.is(newcomer.raft.committedConfiguration.index, 9);
+});
+
+test("a leader is elected although a promotion was interrupted and the next leader reached only the learner", () => {
+  const all = cluster(4, 3);
+  const first = all.server(1);
+  const second = all.server(2);
+  first.changeConfiguration([1, 2, 3], [4]);
+  all.run(3);
+  all.isolate(1);
+  assert.is(first.changeConfiguration([1, 2, 3, 4], []).outcome, "accepted");
+  all.settle();
+
+  all.server(3).suspectLeader(1);
+  while (second.raft.role === "follower") second.tick();
+  while (second.raft.role !== "leader") {
+    const hasWritten = all.running.some((server) => server.completeWrite());
+    assert.ok(hasWritten || all.deliver(), "the election of server 2 is stuck");
+  }
+  all.network.cut(2, 3);
+  all.settle();
+  const { term } = second.raft;
+  second.crash(0);
+
+  all.network.heal();
+  all.run(200);
+  assert.ok(all.leader !== undefined && all.leader.raft.term > term, "no leader was elected");
+  assert.is(all.leader.commitIndex, all.leader.log.lastIndex);
 });
 
 test.run();

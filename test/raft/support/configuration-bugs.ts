@@ -74,6 +74,13 @@ export const CONFIGURATION_BUGS: readonly PlantedBug[] = [
     replace: "return this.voters.includes(id);",
   },
   {
+    name: "a learner receives uncommitted entries, and then blocks every election",
+    caughtBy: "configuration",
+    file: "leadership.ts",
+    find: "return progress.votes ? this.state.log.lastIndex : this.state.commitIndex;",
+    replace: "return this.state.log.lastIndex;",
+  },
+  {
     name: "votes of servers that have none are counted",
     caughtBy: "configuration",
     file: "election.ts",

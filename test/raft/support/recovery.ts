@@ -1,3 +1,4 @@
+import { majorityOf } from "../../../src/raft/quorum.ts";
 import type { RandomRun } from "./random-run.ts";
 import type { SimServer } from "./sim-server.ts";
 
@@ -22,11 +23,34 @@ export function recover(run: RandomRun): void {
     server.reportWrites();
     server.reportInstalled();
   }
+  if (run.dice.oneIn(2)) electWithBareMajority(run);
   within(run, "all members have the same log, all of it committed", () => hasConverged(run));
   commitSomething(run);
   const open = [...run.invariants.openReads.keys()];
   if (open.length > 0) throw new LivenessViolation(`reads ${open.join(", ")} were never answered`);
   handOver(run);
+}
+
+/**
+ * Stops as many servers as every configuration in any log can spare, starting with the leader. The remaining
+ * servers must elect a leader and commit an entry. Afterwards all servers run again.
+ */
+function electWithBareMajority(run: RandomRun): void {
+  const { cluster } = run;
+  cluster.network.onTheWay.splice(0);
+  const configurations = cluster.servers.flatMap(({ raft }) => [
+    raft.configuration,
+    raft.committedConfiguration,
+  ]);
+  const canSpare = (server: SimServer): boolean =>
+    configurations.every(({ voters }) => {
+      const remaining = voters.filter((id) => id !== server.id && cluster.server(id).isUp);
+      return remaining.length >= majorityOf(voters.length);
+    });
+  for (const server of [cluster.leader ?? run.dice.pick(cluster.servers), ...cluster.servers])
+    if (server.isUp && canSpare(server)) server.crash(0);
+  commitSomething(run);
+  for (const server of cluster.servers) if (!server.isUp) server.start();
 }
 
 /** Proposes to whoever leads, and again when another takes over before the proposal is committed. */
@@ -72,7 +96,7 @@ function within(run: RandomRun, what: string, isSo: () => boolean): void {
   cluster.settle();
   for (let ticks = 0; !isSo(); ticks++) {
     if (ticks > limitTicks) {
-      const servers = cluster.servers.map(describe).join("; ");
+      const servers = cluster.running.map(describe).join("; ");
       throw new LivenessViolation(`not within ${limitTicks} ticks after healing: ${what} (${servers})`);
     }
     cluster.run(1);

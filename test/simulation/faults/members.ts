@@ -1,4 +1,5 @@
 import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
+import { interruptedPromotion } from "./interrupted-promotion.ts";
 import { leaveMinority } from "./leaders.ts";
 import { lurk } from "./lurk.ts";
 import { WRITES, writeTo } from "./many-writes.ts";
@@ -129,4 +130,5 @@ export const MEMBER_STRIKES: Readonly<Record<MemberFault, Strike>> = {
     return () => network.heal();
   },
   secludedLearners,
+  interruptedPromotion,
 };

@@ -76,6 +76,7 @@ export const MEMBER_FAULTS = [
   "secludedLearners",
   "newVersion",
   "newLevel",
+  "interruptedPromotion",
 ] as const;
 export type MemberFault = (typeof MEMBER_FAULTS)[number];
 
@@ -90,6 +91,7 @@ export const CHAIN_FAULTS: readonly FaultName[] = [
   "forgottenLearner",
   "secludedNewcomer",
   "secludedLearners",
+  "interruptedPromotion",
   "changedSource",
   "changedSource",
 ];

@@ -13,6 +13,7 @@ const OF_THE_CORE: readonly string[] = [
   "checklist 24: learners count for the majority",
   "checklist 14: a server that was taken out stands for election",
   "a server that is added is never asked where its log ends",
+  "a learner receives uncommitted entries, and then blocks every election",
 ];
 
 /** What can be got wrong when servers come and go. */

@@ -50,4 +50,10 @@ for (const name of inTurn(QUICK)) {
   });
 }
 
+test("an interrupted promotion exposes a learner that blocks elections", async () => {
+  const bug = PLANTED_BUGS.find(({ name }) => name.startsWith("a learner receives uncommitted entries"))!;
+  const { violation } = await hunt(bug, SEEDS, "interruptedPromotion");
+  assert.match(violation, "until a write is committed");
+});
+
 test.run();

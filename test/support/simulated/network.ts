@@ -112,6 +112,11 @@ export class SimulatedNetwork {
     this.sendHeldUp();
   }
 
+  /** Loses the messages that cuts and stalls have held up so far. */
+  dropHeldUp(): void {
+    this.heldUp = [];
+  }
+
   /** Opens all ways, and lets all connections go on. */
   heal(): void {
     this.cuts.clear();
