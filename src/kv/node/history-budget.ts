@@ -2,6 +2,7 @@ import { KV_HISTORY_BYTES, KV_HISTORY_CHANGES, KV_HISTORY_MS, KV_SESSION_MIN_MS 
 import { limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { revisionFor } from "../store/change.ts";
+import { advanceByChanges, countChangesAfter } from "../store/change-counts.ts";
 
 /** When a budget of bytes was exceeded, history is compacted until this share of it is used. */
 const KEPT_SHARE = 3 / 4;
@@ -54,21 +55,23 @@ export class HistoryBudget {
 
   /** History gives way to new keys, except in a cluster that keeps it whatever its size. */
   private goalByMemory(): number {
-    const { oldestRevision, revision, historyBytes, isClean } = this.machine.store;
+    const { store } = this.machine;
+    const { oldestRevision, historyBytes, isClean } = store;
     if (!isClean || historyBytes === 0 || !Number.isFinite(limitOf(this.machine, KV_HISTORY_BYTES))) return 0;
-    const step = Math.max(MEMORY_STEP_MIN, Math.ceil((revision - oldestRevision) * MEMORY_STEP_SHARE));
-    return Math.min(revision, oldestRevision + step);
+    const step = Math.ceil(countChangesAfter(store, oldestRevision) * MEMORY_STEP_SHARE);
+    return advanceByChanges(store, oldestRevision, Math.max(MEMORY_STEP_MIN, step));
   }
 
   private goalByBytes(): number {
-    const { revision, historyBytes, deletedBytes, isClean, changes } = this.machine.store;
+    const { store } = this.machine;
+    const { historyBytes, deletedBytes, isClean, changes } = store;
     if (!isClean || !this.isExceeded) return 0;
     const limit = limitOf(this.machine, KV_HISTORY_BYTES);
     const keptBytes = Math.max(KEPT_SHARE * limit, deletedBytes + (SPARED_SHARE / 2) * limit);
     const share = (historyBytes - keptBytes) / (historyBytes - deletedBytes);
+    const goal = advanceByChanges(store, this.floor, Math.ceil(countChangesAfter(store, this.floor) * share));
     // To the end of a transaction: from its middle, compaction would go back to where it was.
-    const goal = this.floor + Math.ceil((revision - this.floor) * share);
-    return changes.leapOver(goal) ?? revisionFor(changes.glance(goal));
+    return revisionFor(changes.glance(goal));
   }
 
   private goalByAge(nowMs: number): number {
@@ -77,13 +80,14 @@ export class HistoryBudget {
   }
 
   private goalByChanges(nowMs: number): number {
-    const { revision, oldestRevision, changes } = this.machine.store;
+    const { store } = this.machine;
+    const { oldestRevision, changes } = store;
     const limit = limitOf(this.machine, KV_HISTORY_CHANGES);
-    if (revision - oldestRevision <= limit * (1 + SURPLUS_SHARE)) return 0;
-    // Revisions that a restore has left out are no changes.
-    if (changes.leapOver(revision - limit) !== undefined) return 0;
+    if (limit === Number.POSITIVE_INFINITY) return 0;
+    const surplus = countChangesAfter(store, oldestRevision) - limit;
+    if (surplus <= limit * SURPLUS_SHARE) return 0;
     return Math.min(
-      changes.lastUpTo(revision - limit),
+      changes.lastUpTo(advanceByChanges(store, oldestRevision, surplus)),
       this.machine.settings.revisionAt(nowMs - KV_SESSION_MIN_MS),
     );
   }

@@ -24,11 +24,13 @@ import type { WriteQueue } from "./write-queue.ts";
 const LOOK_MS = 1_000;
 /** The step of log time when only the age of history depends on it. */
 const TIME_STEP_MS = 60_000;
+/** The first step of log time under a new leader. */
+const FIRST_STEP_MS = 100;
 
 const NO_CHANGE = { session: new Uint8Array(KV_SESSION_SIZE), sequence: 0, changes: [] };
 
 export interface HousekeeperParts extends Pick<LeaseKeeperParts, "onExpired"> {
-  readonly raft: Pick<Raft, "role">;
+  readonly raft: Pick<Raft, "role" | "term">;
   readonly machine: StateMachine;
   readonly writes: Pick<WriteQueue, "submit" | "submitFor">;
   readonly levels: Pick<FeatureLevels, "reach" | "obstacleTo">;
@@ -48,6 +50,8 @@ export class Housekeeper {
   private nextLookMs = 0;
   private readonly budget: HistoryBudget;
   private isWriting = false;
+  /** The last term in which this server led, and when it first checked in that term. */
+  private leadership = { term: 0, sinceMs: 0 };
   private readonly leases: LeaseKeeper;
 
   constructor(parts: HousekeeperParts) {
@@ -82,18 +86,32 @@ export class Housekeeper {
     if (raft.role !== "leader") return;
     this.leases.look();
     if (machine.sessions.needsArchive) void levels.reach(ARCHIVE_LEVEL);
-    if (this.isWriting || clock.nowMs() < this.nextLookMs) return;
-    this.nextLookMs = clock.nowMs() + LOOK_MS;
-    this.lookAtHistory();
+    if (raft.term !== this.leadership.term) this.leadership = { term: raft.term, sinceMs: clock.nowMs() };
+    const logTimeMs = this.parts.logTime.nowMs();
+    if (logTimeMs === undefined) return;
+    if (!this.isWriting) this.compactIfDue(logTimeMs);
+    if (!this.isWriting) this.recordTimeIfDue(logTimeMs);
   }
 
-  private lookAtHistory(): void {
-    const { machine, logTime, memory } = this.parts;
-    const nowMs = logTime.nowMs();
-    if (nowMs === undefined) return;
-    const revision = this.budget.goal(nowMs, memory.isFull);
+  private compactIfDue(logTimeMs: number): void {
+    const { memory, clock } = this.parts;
+    if (clock.nowMs() < this.nextLookMs) return;
+    this.nextLookMs = clock.nowMs() + LOOK_MS;
+    const revision = this.budget.goal(logTimeMs, memory.isFull);
     if (revision > 0) void this.write(KV_COMPACT, encodeXdr(kvCompactArgsCodec, { revision }));
-    else if (nowMs - machine.logTimeMs >= this.timeStepMs)
+  }
+
+  /**
+   * The time since the last entry is lost when the leader changes. A new leader therefore starts with short steps and
+   * doubles them, so that log time also advances under a series of short-lived leaders.
+   */
+  private recordTimeIfDue(logTimeMs: number): void {
+    const { machine, clock } = this.parts;
+    const ledMs = clock.nowMs() - this.leadership.sinceMs;
+    const fullStepMs = this.timeStepMs;
+    if (fullStepMs === Number.POSITIVE_INFINITY) return;
+    const stepMs = Math.min(fullStepMs, Math.max(FIRST_STEP_MS, ledMs / 2));
+    if (logTimeMs - machine.logTimeMs >= stepMs)
       void this.write(KV_CHANGE_SETTINGS, encodeXdr(kvChangeSettingsArgsCodec, NO_CHANGE));
   }
 

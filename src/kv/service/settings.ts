@@ -3,6 +3,7 @@ import type { KvHandlers } from "../handlers.ts";
 import { SETTINGS } from "../procedures.ts";
 import { BEGINNING_MS, limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import { countChangesAfter } from "../store/change-counts.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 
 export interface SettingsAnswerParts extends AnswerHeaderParts {
@@ -29,12 +30,12 @@ export function settingsAnswers(parts: SettingsAnswerParts): Pick<KvHandlers, "s
 }
 
 function usedOf(machine: StateMachine): Readonly<Record<number, number>> {
-  const { historyBytes, liveBytes, oldestRevision, revision } = machine.store;
+  const { historyBytes, liveBytes, oldestRevision } = machine.store;
   return {
     [KV_HISTORY_BYTES]: historyBytes,
     [KV_HISTORY_MS]: historyMs(machine),
     // Nobody can read as of revision 0.
-    [KV_HISTORY_CHANGES]: Math.max(0, revision - Math.max(1, oldestRevision)),
+    [KV_HISTORY_CHANGES]: countChangesAfter(machine.store, Math.max(1, oldestRevision)),
     [KV_QUOTA_BYTES]: liveBytes,
   };
 }

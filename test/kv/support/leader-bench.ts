@@ -51,7 +51,7 @@ export class LeaderBench {
     this.logTime.lead(machine);
     this.logTime.follow(machine, 1);
     this.housekeeper = new Housekeeper({
-      raft: { role: "leader" },
+      raft: { term: 1, role: "leader" },
       memory: this.memory,
       machine,
       writes: {
