@@ -1,3 +1,4 @@
+import { LEAP_MIN } from "../../src/kv/store/format/leap.ts";
 import type {
   CheckpointContent,
   CheckpointWrites,
@@ -55,6 +56,9 @@ export class MemoryRecordStore implements RecordStore {
     for (let revision = firstRevision; revision <= last; revision++) {
       const bytes = this.durable.records.get(revision);
       if (bytes !== undefined && !visit(revision, bytes)) return;
+      // The revisions that a restore skips are too many to count through.
+      if (bytes === undefined && last >= LEAP_MIN)
+        revision = Math.min(...[...this.durable.records.keys()].filter((next) => next > revision)) - 1;
     }
   }
 

@@ -1,4 +1,5 @@
 /** History is compacted by itself, as far as the settings of the cluster say and no further. */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -9,6 +10,7 @@ import {
   KV_HISTORY_MS,
 } from "../../../src/kv/gen/kv.ts";
 import { keepsAllUnasked } from "../../../src/kv/state/limits.ts";
+import { countChangesAfter } from "../../../src/kv/store/change-counts.ts";
 import { LeaderBench } from "../support/leader-bench.ts";
 
 const SECOND_MS = 1_000;
@@ -98,6 +100,9 @@ test("while nobody writes, and history has to grow old, an entry a minute takes 
   bench.set({ name: KV_HISTORY_MS, limit: HOUR_MS });
   bench.put("key");
   bench.put("key");
+  // A new leader starts with shorter steps.
+  await bench.pass(2 * MINUTE_MS, SECOND_MS);
+  bench.written.length = 0;
   await bench.pass(10 * MINUTE_MS, SECOND_MS);
   assert.equal(bench.written, Array(10).fill(KV_CHANGE_SETTINGS.proc));
 });
@@ -163,6 +168,62 @@ test("history gives way while memory is full, unless its size has no limit", asy
   assert.is(await step(), 3_000);
   bench.memory.isFull = true;
   assert.is(await step(), 4_000);
+});
+
+for (const termMs of [200, 600, 900, 30_000]) {
+  test(`leaders that each last ${termMs} ms record at least half of their time`, async () => {
+    const bench = new LeaderBench();
+    bench.set({ name: KV_HISTORY_MS, limit: HOUR_MS });
+    bench.put("key");
+    bench.put("key");
+    const startMs = bench.machine.logTimeMs;
+    for (let leaders = 0; leaders < 10; leaders++) {
+      bench.elect();
+      await bench.pass(termMs, 100);
+    }
+    const share = (bench.machine.logTimeMs - startMs) / (10 * termMs);
+    assert.ok(share >= 0.5 && share <= 1, String(share));
+  });
+}
+
+/** Creates a history of `changes` puts before each of two restores, and 10 puts after the second. */
+async function restoredTwice(changes: number): Promise<LeaderBench> {
+  const bench = new LeaderBench();
+  for (const leap of [2 ** 41, 2 ** 42]) {
+    for (let change = 0; change < changes; change++) bench.put("key", 100);
+    await bench.tidyUp();
+    bench.machine.store.leap(leap);
+    await bench.tidyUp();
+  }
+  for (let change = 0; change < 10; change++) bench.put("key", 100);
+  return bench;
+}
+
+test("after a restore, an exceeded size limit discards only the oldest part of the backup's history", async () => {
+  const bench = await restoredTwice(100);
+  const { store } = bench.machine;
+  bench.set({ name: KV_HISTORY_BYTES, limit: store.historyBytes - 1 });
+  await bench.pass(SECOND_MS);
+  assert.ok(store.oldestRevision > 40 && store.oldestRevision < 70, String(store.oldestRevision));
+});
+
+test("after a restore, full memory discards three quarters of the changes", async () => {
+  const bench = await restoredTwice(994);
+  bench.memory.isFull = true;
+  await bench.pass(SECOND_MS);
+  const { store } = bench.machine;
+  assert.is(countChangesAfter(store, store.oldestRevision), 500);
+  assert.is(store.oldestRevision, 2 ** 41 + 505);
+});
+
+test("after a restore, a limit on changes does not count the skipped revisions", async () => {
+  const bench = await restoredTwice(100);
+  bench.set({ name: KV_HISTORY_CHANGES, limit: 162 });
+  for (let minute = 0; minute < 10; minute++) {
+    await bench.pass(MINUTE_MS);
+    bench.set();
+  }
+  assert.is(bench.machine.store.oldestRevision, 50);
 });
 
 test.run();
