@@ -5,11 +5,47 @@
  * Version)" (sections are cited as §n) and D. Ongaro's dissertation "Consensus: Bridging Theory and Practice"
  * (cited as such).
  *
+ * ## Driving the core
+ *
+ * The core performs no I/O and reads no clock. Its owner passes inputs to it, and then does the work that
+ * `takeReady` returns. `src/kv/node/node.ts` is the real owner. This is its loop in outline:
+ *
+ * ```ts
+ * const raft = new Raft(config, hardState, logPositions, configurations); // as found on disk
+ *
+ * // Each input schedules one call of `step` at the end of the current turn of the event loop.
+ * onTimer(() => raft.tick());
+ * onMessage((message) => raft.receive(message));
+ * onSendFailure((peer) => raft.unreachable(peer));
+ * onClientWrite((payload) => raft.propose([payload]));
+ * onClientRead((id) => raft.readIndex(id));
+ * onSynced((batchId) => {
+ *   raft.persisted(batchId);
+ *   outbox.persisted(batchId); // sends the messages that waited for this batch
+ * });
+ *
+ * function step(): void {
+ *   const ready = raft.takeReady();
+ *   if (ready.persist !== null) log.append(ready.persist); // does not wait for the disk
+ *   outbox.post(ready.messages); // holds each message until the batch in its `after` is on disk
+ *   applyThrough(ready.commitIndex);
+ *   for (const read of ready.confirmedReads) respondWhenApplied(read.id, read.index);
+ *   for (const id of ready.refusedReads) retryAtLeader(id);
+ *   if (ready.snapshotFrom !== 0) fetchSnapshot(ready.snapshotFrom); // then calls `raft.restore`
+ * }
+ * ```
+ *
+ * Safety depends on two rules for the owner: write the batches in order, and never send a message before its batch
+ * is on disk. The core keeps only the terms and sizes of entries, so an outgoing AppendEntries names a range of the
+ * log, and the owner attaches the entries.
+ *
+ * ## Files
+ *
  * A map of the files, in the order in which to read them:
  *
- *     types, messages, ready   the vocabulary: entries, what servers say to each other, what the owner has to do
+ *     types, messages, ready   the vocabulary: entries, messages between servers, and the owner's work
  *     entry-run                entries as they travel: in runs of bytes
- *     raft                     the door: inputs in, Ready out
+ *     raft                     the entry point: takes inputs and returns a Ready
  *     server-state             what every server has (figure 2)
  *     election                 how a leader comes to be (§5.2, §5.4.1; pre-vote)
  *     leadership, progress     how it replicates, commits (§5.3, §5.4) and keeps to its majority
