@@ -122,9 +122,8 @@ export class ServerCertificates {
     const others = addresses.map(async (address) => {
       const late = new AbortController();
       const cancel = this.clock.after(ASK_MS, () => late.abort());
-      const stream = await this.transport(parseAddress(address))
-        .connect(late.signal)
-        .catch(() => undefined);
+      const connect = async () => this.transport(parseAddress(address)).connect(late.signal);
+      const stream = await connect().catch(() => undefined);
       cancel();
       const shown = stream?.tls?.peerCertificate;
       stream?.destroy();

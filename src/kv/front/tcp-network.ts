@@ -1,5 +1,11 @@
 import type { OnConnectionError } from "../../oncrpc/contain.ts";
-import { parseAddress, RpcClient, tcpTransport } from "../../oncrpc/index.ts";
+import {
+  type ClientTransport,
+  parseAddress,
+  RpcAddressError,
+  RpcClient,
+  tcpTransport,
+} from "../../oncrpc/index.ts";
 import type { Network } from "../ports.ts";
 import type { ServerCertificates } from "./server-certificates.ts";
 
@@ -20,8 +26,7 @@ export function tcpNetwork(
 ): Network {
   return {
     link(address, events) {
-      const server = parseAddress(address);
-      return new RpcClient(certificates?.transport(server) ?? tcpTransport(server), {
+      return new RpcClient(transportTo(address, certificates), {
         connectTimeoutMs: certificates ? SECURE_CONNECT_TIMEOUT_MS : CONNECT_TIMEOUT_MS,
         // After a partition, TCP may take a quarter of an hour to send lost data again. A new connection is
         // quicker.
@@ -34,4 +39,15 @@ export function tcpNetwork(
       });
     },
   };
+}
+
+/** An earlier release may have stored a malformed address. Such a member is unreachable, and can be updated or removed. */
+function transportTo(address: string, certificates: ServerCertificates | undefined): ClientTransport {
+  try {
+    const server = parseAddress(address);
+    return certificates?.transport(server) ?? tcpTransport(server);
+  } catch (error) {
+    if (!(error instanceof RpcAddressError)) throw error;
+    return { target: address, connect: () => Promise.reject(error) };
+  }
 }

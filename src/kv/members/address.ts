@@ -1,16 +1,31 @@
 import { formatAddress, parseAddress, RpcAddressError } from "../../oncrpc/index.ts";
 
-/** Bytes in a host name (RFC 1035 §2.3.4). */
-const HOST_MAX = 255;
+/** The maximum length of a host name in bytes (RFC 1035 §2.3.4). */
+const HOST_BYTES_MAX = 255;
+/** A host name or an IPv4 address. Container platforms use underscores, and resolvers accept international names. */
+const HOST_NAME = /^[\p{L}\p{M}\p{N}._-]+$/u;
 
 /**
- * The address of a server, `host:port`, as all servers write it: they are compared as texts.
- * @throws RpcAddressError when nothing can be reached there
+ * Returns a server's address in the form in which it is stored and compared: `host:port`. Parsing the result always
+ * gives the same host and port again.
+ *
+ * @throws RpcAddressError if no server can be reached at such an address
  */
 export function memberAddress(text: string): string {
   const { host, port } = parseAddress(text);
-  if (host.length > HOST_MAX)
-    throw new RpcAddressError(`a name of ${host.length} bytes is longer than any (${HOST_MAX})`);
+  const hostBytes = Buffer.byteLength(host);
+  if (hostBytes > HOST_BYTES_MAX)
+    throw new RpcAddressError(`a host name can have at most ${HOST_BYTES_MAX} bytes; got ${hostBytes}`);
+  if (!HOST_NAME.test(host) && !isIPv6(host))
+    throw new RpcAddressError(
+      `address ${JSON.stringify(text)}: ${JSON.stringify(host)} is not a host name or an IP address; write host:port, as in db1:9001 or [::1]:9001`,
+    );
   if (port === 0) throw new RpcAddressError(`address "${text}": port 0 cannot be reached`);
   return formatAddress(host, port);
+}
+
+/** URLs have the same syntax for IPv6 addresses, except that they allow no zone such as `%eth0`. */
+function isIPv6(host: string): boolean {
+  const address = host.replace(/%[\w.-]+$/, "");
+  return /^[\da-f:.]+$/i.test(address) && URL.canParse(`http://[${address}]`);
 }
