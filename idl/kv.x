@@ -772,6 +772,7 @@ const KV_ALARM_CERTIFICATE = 256;   /* the server's certificate has expired, or 
 const KV_ALARM_STALLED = 512;       /* work in the background makes no progress: the server's log names it */
 const KV_ALARM_DIFFERS = 1024;      /* another server has other data than this one */
 const KV_ALARM_FAULT = 2048;        /* within the last hour a fault in the server kept it from deciding a write */
+const KV_ALARM_DISK_HUNG = 4096;    /* a write or sync has been pending for seconds; KV_ALARM_STALLED is set too */
 
 struct kv_server_status {
     string software<KV_TEXT_MAX>;   /* name and version */
@@ -851,6 +852,22 @@ struct kv_line {
 struct kv_journal_res {
     kv_header header;
     kv_line lines<KV_LINES_MAX>;    /* the latest ones, oldest first */
+};
+
+/*
+ * Describes a server's data directory, also while the server is not an active member. Of two logs of one cluster,
+ * the one with the higher last_term is newer. If the terms are equal, the one with the higher last_index is newer.
+ */
+struct kv_storage {
+    unsigned hyper cluster;         /* the cluster that the directory belongs to; 0 for none, and at a gateway */
+    unsigned hyper last_term;       /* the term of the last log entry */
+    unsigned hyper last_index;      /* the index of the last log entry */
+    string obstacle<KV_TEXT_MAX>;   /* why the server is not an active member, and what to do; may be empty */
+};
+
+struct kv_storage_res {
+    kv_header header;
+    kv_storage storage;
 };
 
 /* Whether a member votes. */
@@ -1274,5 +1291,6 @@ program KV_PROGRAM {
         kv_entries_res KV_ENTRIES(kv_entries_args) = 34;
         kv_history_res KV_HISTORY(kv_history_args) = 35;
         kv_whoami_res KV_WHOAMI(kv_access_args) = 36;
+        kv_storage_res KV_STORAGE(void) = 37;
     } = 1;
 } = 0x20004B56;

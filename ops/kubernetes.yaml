@@ -64,7 +64,11 @@ spec:
           args:
             - |
               if [ -e /data/restore.sundial ]; then
-                if [ -e /data/server ]; then rm -rf /data/replaced; mv /data/server /data/replaced; fi
+                # Every attempt keeps the previous data, which may be the only copy of some writes.
+                if [ -e /data/server ]; then
+                  mkdir -p /data/replaced
+                  mv /data/server /data/replaced/`date +%Y%m%dT%H%M%S` || exit 1
+                fi
                 mv /data/restore.sundial /data/restored.sundial
               fi
               if [ -e /data/restored.sundial ]; then restore=--restore=/data/restored.sundial; fi

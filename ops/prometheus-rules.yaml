@@ -120,3 +120,13 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
           action: "Replace the files; kv_client cert server makes them. No restart is needed."
+  # This group is evaluated every second, so that the alert fires at the first scrape that shows the alarm.
+  - name: sundial-disk
+    interval: 1s
+    rules:
+      - alert: SundialDiskHung
+        expr: sundial_alarm{alarm="disk_hung"} == 1
+        labels: { severity: page }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} does not respond, so the server cannot store writes"
+          action: "Check the disk or replace the server. Do not stop any other server."

@@ -49,6 +49,7 @@ import {
   KV_SNAPSHOT_OPEN,
   KV_SNAPSHOT_READ,
   KV_STATUS,
+  KV_STORAGE,
   KV_TXN,
   KV_WAIT_MAX_MS,
   KV_WATCH,
@@ -358,6 +359,7 @@ export const PROCEDURES: {
   },
   whoami: { call: KV_WHOAMI, route: "read", touches: nothing, again: "nothing" },
   metrics: { call: KV_METRICS, route: "here", touches: nothing, again: "nothing" },
+  storage: { call: KV_STORAGE, route: "here", touches: nothing, again: "nothing" },
   journal: { call: KV_JOURNAL, route: "here", touches: nothing, again: "nothing" },
 };
 

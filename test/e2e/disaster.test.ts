@@ -1,11 +1,13 @@
 // test-limit-ms: 300000
 // test-budget-s: 30
 /** What is left after a disaster, and what becomes of the numbers that programs have kept. */
-import { rmSync } from "node:fs";
+
+import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type KvClient, KvRefusedError } from "../../src/kv/index.ts";
+import { KV_SERVER, run } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
 import { failureOfClass } from "../support/failure.ts";
 import { freePorts } from "../support/free-ports.ts";
@@ -105,7 +107,7 @@ test("a new cluster begins with all that is in the log of a survivor, running or
     for (const isRunning of [false, true]) {
       if (isRunning) {
         survivor.start();
-        const advice = `from the data directory of server ${survivor.id} (kv_server --restore=DIRECTORY)`;
+        const advice = `from the data directory of server ${survivor.id} `;
         const said = await eventually("status says what to do", async () => {
           const { stderr } = await cluster.kvClient("status", "--check");
           return stderr.includes(advice) ? stderr : undefined;
@@ -126,6 +128,84 @@ test("a new cluster begins with all that is in the log of a survivor, running or
       heir.start();
       assert.match((await heir.ended()).stderr, "belongs to a cluster already, which did not begin with");
     }
+  }));
+
+test("a restored server starts after its backup was overwritten or deleted, but rejects another path", () =>
+  withCluster({ size: 1 }, async (cluster) => {
+    const server = cluster.server(1);
+    await cluster.client().put("key", "saved");
+    const file = await save(cluster, "backup");
+    const kv = await restore(cluster, `--restore=${file}`);
+    await kv.put("key", "rotated");
+    await save(cluster, "backup");
+    await kv.put("key", "latest");
+    for (const changeFile of [() => {}, () => writeFileSync(file, ""), () => rmSync(file)]) {
+      await server.kill("SIGTERM");
+      changeFile();
+      server.start();
+      await server.line(/--restore has no effect/);
+      assert.is((await kv.get("key"))?.value.toString(), "latest");
+    }
+    await server.kill("SIGTERM");
+    server.flags = [`--restore=${file}-mistyped`];
+    server.start();
+    assert.is((await server.ended()).code, 2);
+  }));
+
+test("a server restored from a directory accepts its usual --peers, also after the directory is deleted", () =>
+  withCluster({ size: 1 }, async (cluster) => {
+    const survivor = cluster.server(1);
+    await cluster.client().put("key", "value");
+    await survivor.kill("SIGTERM");
+    const flags = [`--restore=${survivor.dataDir}`];
+    const heir = cluster.variant(survivor, { dataDir: `${survivor.dataDir}-new`, flags });
+    heir.start();
+    await heir.line(/elected leader/);
+    await heir.kill("SIGTERM");
+    rmSync(survivor.dataDir, { recursive: true });
+    heir.flags = [...flags, `--peers=localhost:${await freePorts(1)}`];
+    heir.start();
+    assert.is((await cluster.client().get("key"))?.value.toString(), "value");
+  }));
+
+test("--inspect and --salvage show the log position that status showed, and overwrite nothing", () =>
+  withCluster({ size: 1 }, async (cluster) => {
+    const server = cluster.server(1);
+    await cluster.client().put("key", "value");
+    const [{ lastTerm, lastIndex }] = JSON.parse((await cluster.kvClient("status", "-o", "json")).stdout);
+    await server.kill("SIGKILL");
+    const examine = (flag: string) =>
+      run([process.execPath, KV_SERVER, `--data-dir=${server.dataDir}`, flag]);
+    const salvage = `--salvage=${join(cluster.directory, "file")}`;
+    for (const flag of ["--inspect", salvage])
+      assert.match((await examine(flag)).stdout, `term ${lastTerm}, index ${lastIndex}\nrevision: 1\n`);
+    assert.is((await examine(salvage)).code, 2);
+    assert.equal(readdirSync(cluster.directory).sort(), ["file", "server-1"]);
+  }));
+
+test("a server starts although every server in its --join has left the cluster", () =>
+  withCluster({ size: 1 }, async (cluster) => {
+    const founder = cluster.server(1);
+    await cluster.client().put("key", "value");
+    const added = await cluster.add();
+    await cluster.voting(founder, added);
+    await cluster.client().cluster.removeMember(founder.id);
+    await added.kill("SIGTERM");
+    await founder.kill("SIGKILL");
+    added.start();
+    assert.is((await cluster.client().get("key"))?.value.toString(), "value");
+  }));
+
+test("status gives the recorded address of a server that was started at another one", () =>
+  withCluster({ size: 2 }, async (cluster) => {
+    await Promise.all(cluster.running.map((server) => server.kill("SIGKILL")));
+    const [port] = (await freePorts(1)) as [number];
+    const moved = cluster.variant(cluster.server(1), { port });
+    moved.start();
+    await moved.line(/waiting/);
+    const { code, stderr } = await cluster.kvClient(`--server=${moved.address}`, "status");
+    assert.is(code, 3);
+    assert.match(stderr, `Start it at ${cluster.server(1).address}`);
   }));
 
 test.run();

@@ -212,3 +212,16 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="SundialCertificateEnds",alertstate="firing"})
         eval_time: 2m
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a hung disk raises an alert at the first scrape that shows it
+    interval: 15s
+    input_series:
+      - { series: 'sundial_alarm{instance="a",alarm="disk_hung"}', values: "0 1" }
+      - { series: 'sundial_alarm{instance="b",alarm="disk_hung"}', values: "0 0" }
+    alert_rule_test:
+      - alertname: SundialDiskHung
+        eval_time: 15s
+        exp_alerts:
+          - exp_labels: { severity: page, instance: a, alarm: disk_hung }
+            exp_annotations:
+              summary: The disk of a does not respond, so the server cannot store writes
+              action: Check the disk or replace the server. Do not stop any other server.

@@ -1,15 +1,17 @@
 /** The pods of ops/kubernetes.yaml as processes. They share one network here, so each has a loopback address of its own. */
+
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { get } from "node:https";
 import { join } from "node:path";
 import * as assert from "uvu/assert";
-import { KV_CLIENT, ROOT, type RunningProgram, run, start } from "../support/child-programs.ts";
+import { certificates, KvClient } from "../../src/kv/index.ts";
+import { KV_CLIENT, type Outcome, ROOT, type RunningProgram, run, start } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
 export const MANIFEST: string = readFileSync(join(ROOT, "ops/kubernetes.yaml"), "utf8");
-const PATH = `${join(ROOT, "bin")}:${process.env["PATH"]}`;
-const hostOf = (pod: number): string => `127.0.1.${pod + 1}`;
+export const PATH: string = `${join(ROOT, "bin")}:${process.env["PATH"]}`;
+export const hostOf = (pod: number): string => `127.0.1.${pod + 1}`;
 
 /** Runs the commands at the top of the manifest, and makes a certificate for an operator. Returns their directory. */
 export async function makeCertificates(): Promise<string> {
@@ -23,20 +25,21 @@ export async function makeCertificates(): Promise<string> {
   return join(cwd, "certs");
 }
 
+/** Gives the pods their host names, and returns the directory of their certificates. Needs `enterNamespaces`. */
+export async function prepareHosts(): Promise<string> {
+  const names = join(scratchDirectory(), "hosts");
+  const lines = [0, 1, 2, 3, 4].map((pod) => `${hostOf(pod)} sundial-${pod}.sundial\n`);
+  writeFileSync(names, `127.0.0.1 localhost\n${lines.join("")}`);
+  assert.is((await run(["mount", "--bind", names, "/etc/hosts"])).code, 0);
+  return makeCertificates();
+}
+
 export class Pods {
   readonly running: Map<number, RunningProgram> = new Map();
   private readonly volumes = scratchDirectory();
-  private readonly certs: string;
+  protected readonly certs: string;
 
-  static async prepare(): Promise<Pods> {
-    const names = join(scratchDirectory(), "hosts");
-    const lines = [0, 1, 2, 3, 4].map((pod) => `${hostOf(pod)} sundial-${pod}.sundial\n`);
-    writeFileSync(names, `127.0.0.1 localhost\n${lines.join("")}`);
-    assert.is((await run(["mount", "--bind", names, "/etc/hosts"])).code, 0);
-    return new Pods(await makeCertificates());
-  }
-
-  private constructor(certs: string) {
+  constructor(certs: string) {
     this.certs = certs;
   }
 
@@ -47,13 +50,17 @@ export class Pods {
   start(...pods: readonly number[]): void {
     for (const pod of pods) {
       mkdirSync(this.volumeOf(pod), { recursive: true });
-      const command = /- \|\n(.*?)\n +ports:/s
-        .exec(MANIFEST)![1]!
-        .replaceAll("/data/", `${this.volumeOf(pod)}/`)
-        .replace("=/certs", `=${join(this.certs, "sundial-0.sundial")}`)
-        .replaceAll("0.0.0.0", hostOf(pod));
+      const command = this.commandOf(pod);
       this.running.set(pod, start(["/bin/sh", "-c", command], { env: { PATH, HOSTNAME: `sundial-${pod}` } }));
     }
+  }
+
+  protected commandOf(pod: number): string {
+    return /- \|\n(.*?)\n +ports:/s
+      .exec(MANIFEST)![1]!
+      .replaceAll("/data/", `${this.volumeOf(pod)}/`)
+      .replace("=/certs", `=${join(this.certs, "sundial-0.sundial")}`)
+      .replaceAll("0.0.0.0", hostOf(pod));
   }
 
   /** Resolves with their exit codes. */
@@ -88,10 +95,20 @@ export class Pods {
     });
   }
 
-  async kvClient(...args: readonly string[]): Promise<string> {
+  /** The caller closes it. */
+  client(...pods: readonly number[]): KvClient {
+    const servers = pods.map((pod) => `sundial-${pod}.sundial:9001`);
+    return new KvClient({ servers, transport: certificates(join(this.certs, "ann")), timeoutMs: 60_000 });
+  }
+
+  tryKvClient(...args: readonly string[]): Promise<Outcome> {
     const servers = [0, 1, 2].map((pod) => `sundial-${pod}.sundial:9001`).join();
     const flags = [`--server=${servers}`, `--certs=${join(this.certs, "ann")}`, "--timeout=60s"];
-    const { code, stdout, stderr } = await run([process.execPath, KV_CLIENT, ...flags, ...args]);
+    return run([process.execPath, KV_CLIENT, ...flags, ...args]);
+  }
+
+  async kvClient(...args: readonly string[]): Promise<string> {
+    const { code, stdout, stderr } = await this.tryKvClient(...args);
     assert.is(code, 0, stderr);
     return stdout;
   }

@@ -11,7 +11,7 @@ import { eventually } from "../support/eventually.ts";
 import { enterNamespaces } from "../support/namespaces.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
-import { MANIFEST, Pods } from "./pods.ts";
+import { MANIFEST, Pods, prepareHosts } from "./pods.ts";
 
 const lack = enterNamespaces();
 const backup = join(scratchDirectory(), "backup.sundial");
@@ -21,7 +21,7 @@ testThatNeeds(
   lack,
   "the first start forms a cluster that passes its probes, and a restart finds it again",
   async () => {
-    pods = await Pods.prepare();
+    pods = new Pods(await prepareHosts());
     pods.start(0, 1, 2);
     await pods.areVoters("1@0", "2@1", "3@2");
     const paths = [...MANIFEST.matchAll(/httpGet: \{ path: (\S+),/g)].map(([, path]) => path!);

@@ -386,6 +386,18 @@ export class FakeKvServer implements Omit<KvV1Handlers, "entries" | "history" | 
   }
 
   metrics: KvV1Handlers["metrics"] = () => ({ header: this.header, metrics: [] });
+  readonly storage: KvV1Handlers["storage"] = () => {
+    const { header } = this;
+    return {
+      header,
+      storage: {
+        cluster: header.cluster,
+        lastTerm: header.term,
+        lastIndex: this.store.revision + 4,
+        obstacle: "",
+      },
+    };
+  };
   readonly journal: KvV1Handlers["journal"] = () => ({ header: this.header, lines: [] });
 
   private get header(): KvHeader {

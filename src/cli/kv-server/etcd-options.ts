@@ -25,6 +25,8 @@ const MEMBER_FLAGS: readonly string[] = [
   "--join",
   "--data-dir",
   "--restore",
+  "--inspect",
+  "--salvage",
   "--keep-revisions",
   "--accept-loss",
   "--accept-network-disk",

@@ -18,11 +18,11 @@ export function describeEvent(
     case "etcdServes":
       return `serving from ${`etcd ${event.version}`.trim()}, with ${event.members} member${event.members === 1 ? "" : "s"}`;
     case "unusualDisk":
-      return DISK_NOTES[event.fileSystem](event.name);
     case "tornTail":
-      return `truncated ${event.bytes} bytes at the end of the log, left by an incomplete write that was never acknowledged`;
     case "lostTail":
-      return describeLostTail(event);
+    case "diskHung":
+    case "diskRecovered":
+      return describeDisk(event);
     case "returning":
       return `asking ${event.addresses.join(" and ")} to be readmitted, which requires a quorum without this server; if the quorum is permanently lost, see --accept-loss in docs/troubleshooting.md`;
     case "notReadmitted":
@@ -36,6 +36,7 @@ export function describeEvent(
     case "restoring":
     case "restored":
     case "restoredBefore":
+    case "restoreSourceChanged":
     case "restoreIgnored":
       return describeRestore(event);
     case "elected":
@@ -43,7 +44,7 @@ export function describeEvent(
     case "following":
       return `following server ${event.leader} in term ${event.term}`;
     case "leaderless":
-      return "no leader: a majority of the servers is unreachable, so writes and linearizable reads are blocked. Run kv_client status to see which servers are down. If all members known to this server were replaced, restart it with --join=<a current member>";
+      return "no leader: a majority of the servers is unreachable or cannot write to disk, so writes and linearizable reads are blocked. Run kv_client status to see which servers are down. If all members known to this server were replaced, restart it with --join=<a current member>";
     case "shortage":
       return event.of === null ? "disk space is available again" : SHORTAGE_TEXTS[event.of];
     case "ownNameIsLoopback":
@@ -118,6 +119,23 @@ function describeConnections(event: ConnectionEvent): string {
   }
 }
 
+type DiskEvent = Extract<ServerEvent, { kind: "unusualDisk" | `${string}Tail` | `disk${string}` }>;
+
+function describeDisk(event: DiskEvent): string {
+  switch (event.kind) {
+    case "unusualDisk":
+      return DISK_NOTES[event.fileSystem](event.name);
+    case "tornTail":
+      return `truncated ${event.bytes} bytes at the end of the log, left by an incomplete write that was never acknowledged`;
+    case "lostTail":
+      return describeLostTail(event);
+    case "diskHung":
+      return `the disk does not respond: a write or sync has been pending for ${event.pendingMs / 1_000} s, so this server cannot store writes. Check the disk, and do not stop any other server`;
+    case "diskRecovered":
+      return "the disk responds again";
+  }
+}
+
 function describeLostTail({ index, isAccepted }: Extract<ServerEvent, { kind: "lostTail" }>): string {
   const sequel = isAccepted
     ? `Continuing without the entries after ${index}, because --accept-loss is set`
@@ -172,6 +190,8 @@ function describeRestore(event: RestoreEvent): string {
       return `restored the store from the file; the next write has revision ${event.revision + 1}`;
     case "restoredBefore":
       return `the data directory was already restored from ${event.file}: there is nothing to restore`;
+    case "restoreSourceChanged":
+      return `--restore has no effect: this data directory was restored earlier, and ${event.file} has been deleted or changed since. Remove the flag; to restore again, give all servers an empty --data-dir`;
     case "restoreIgnored":
       return "--restore has no effect, since this server was added to a running cluster; to restore, give all servers an empty --data-dir";
   }
@@ -233,6 +253,7 @@ const SEVERITIES: Partial<Readonly<Record<(ServerEvent | EtcdEvent)["kind"], KvS
   callFailed: KvSeverity.KV_ERROR,
   certificatesUnfit: KvSeverity.KV_ERROR,
   connectionFailed: KvSeverity.KV_ERROR,
+  diskHung: KvSeverity.KV_ERROR,
   leaderless: KvSeverity.KV_ERROR,
   lostTail: KvSeverity.KV_ERROR,
   sharedId: KvSeverity.KV_ERROR,
@@ -250,6 +271,7 @@ const SEVERITIES: Partial<Readonly<Record<(ServerEvent | EtcdEvent)["kind"], KvS
   peerNotTrusted: KvSeverity.KV_WARNING,
   peersDiffer: KvSeverity.KV_WARNING,
   refused: KvSeverity.KV_WARNING,
+  restoreSourceChanged: KvSeverity.KV_WARNING,
   snapshotRefused: KvSeverity.KV_WARNING,
   unusualDisk: KvSeverity.KV_WARNING,
 };

@@ -8,6 +8,7 @@ import { endWithHelpReader } from "../help-output.ts";
 import { usageText, withSuggestion } from "../usage-text.ts";
 import { certsOption } from "./certs-option.ts";
 import { addEtcdFlags, requireFlagsOf } from "./etcd-options.ts";
+import { examine } from "./examine.ts";
 import { exitWith } from "./exit.ts";
 import { parseHttp } from "./http-option.ts";
 import { type EngineOptions, type ServerRun, serve } from "./serve.ts";
@@ -65,16 +66,8 @@ export function buildServerProgram(
       "--advertise <host:port>",
       "address that other servers use to reach this server (default: --host and --port)",
     )
-    .option("--data-dir <directory>", "data directory (default: ./kv_data/server-<id>)")
-    .option(
-      "--restore <path>",
-      "start a new cluster from a backup (kv_client snapshot save) or from a surviving server's data directory; all servers must restore the same data",
-    )
-    .option(
-      "--keep-revisions",
-      "with --restore: continue from the backup's last revision; revisions and fencing tokens issued after the backup will be reused",
-    );
-  return addMonitoring(addLimits(addEtcdFlags(program)))
+    .option("--data-dir <directory>", "data directory (default: ./kv_data/server-<id>)");
+  return addMonitoring(addLimits(addEtcdFlags(addRecovery(program))))
     .option(
       "--accept-loss",
       "start with the remaining entries after the end of the log was lost; see docs/troubleshooting.md",
@@ -98,6 +91,7 @@ export function buildServerProgram(
     .configureOutput({ outputError: () => {} })
     .action((flags: ServerFlags) => {
       requireFlagsOf(flags.engine, program);
+      if (flags.inspect === true || flags.salvage !== undefined) return examine(flags);
       const run = runOf(flags);
       return start(flags.engine === "etcd" ? gatewayOptions(flags) : serverOptions(flags), run);
     });
@@ -128,6 +122,21 @@ function runOf({
     logFormat,
     audit,
   };
+}
+
+/** Adds the flags for disaster recovery. */
+function addRecovery(program: Command): Command {
+  return program
+    .option(
+      "--restore <path>",
+      "start a new cluster from a backup (kv_client snapshot save) or from a surviving server's data directory; all servers must restore the same data",
+    )
+    .option(
+      "--keep-revisions",
+      "with --restore: continue from the backup's last revision; revisions and fencing tokens issued after the backup will be reused",
+    )
+    .option("--inspect", "print the term and index of the last log entry in --data-dir, and exit")
+    .option("--salvage <file>", "write everything in --data-dir to a backup file for --restore, and exit");
 }
 
 /** Adds the flags for HTTP and logging. */

@@ -40,6 +40,8 @@ export interface ServerFlags extends EtcdFlags {
   readonly audit?: string;
   readonly insecure?: true;
   readonly restore?: string;
+  readonly inspect?: true;
+  readonly salvage?: string;
   readonly keepRevisions?: boolean;
   readonly acceptLoss?: true;
   readonly acceptNetworkDisk?: true;
@@ -85,7 +87,7 @@ export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEven
     peers,
     join: membersToJoin(flags, advertise),
     dataDir,
-    ...(flags.restore !== undefined && { restore: readable(flags.restore) }),
+    ...(flags.restore !== undefined && { restore: restoreSource(flags.restore, dataDir) }),
     ...(flags.keepRevisions === true && { keepRevisions: true }),
     acceptLoss: flags.acceptLoss === true,
     acceptNetworkDisk: flags.acceptNetworkDisk === true,
@@ -141,8 +143,18 @@ function required<Value>(flag: string, value: Value | undefined): Value {
   throw usage(usageText({ message: `required option '${flag}' not specified` }, "kv_server"));
 }
 
+/** A server that already belongs to a cluster may not need the source, so its error is deferred. */
+function restoreSource(path: string, dataDir: string): NonNullable<KvServerOptions["restore"]> {
+  try {
+    return readable(path);
+  } catch (error) {
+    if (error instanceof KvServerError && isOfCluster(dataDir)) return { path, error };
+    throw error;
+  }
+}
+
 function readable(path: string): StoredSnapshotFile | { readonly directory: string } {
-  if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) {
+  if (existsSync(path) && statSync(path).isDirectory()) {
     if (existsSync(join(path, "identity.json"))) return { directory: path };
     throw usage(
       `--restore=${path} is a directory, but not a data directory; give the path of the backup file`,
@@ -152,7 +164,10 @@ function readable(path: string): StoredSnapshotFile | { readonly directory: stri
     closeSync(openSync(path, "r"));
     return snapshotFileAt(path);
   } catch (error) {
-    throw usage(`--restore=${path} cannot be read: ${describeSystemError(error)}`, error);
+    throw usage(
+      `--restore=${path} cannot be read: ${describeSystemError(error)}; correct the path, or remove --restore if this server is to join a running cluster`,
+      error,
+    );
   }
 }
 

@@ -2,6 +2,7 @@ import {
   KV_ALARM_CERTIFICATE,
   KV_ALARM_DIFFERS,
   KV_ALARM_DISK_FULL,
+  KV_ALARM_DISK_HUNG,
   KV_ALARM_FAULT,
   KV_ALARM_HISTORY_WAITS,
   KV_ALARM_MEMORY_FULL,
@@ -12,7 +13,17 @@ import {
   KV_LEADER_UNTOLD,
   KvStanding,
 } from "../gen/kv.ts";
-import { haveOtherData, isGateway, isUnformed, type MemberView, type UpReport } from "./cluster-view.ts";
+import {
+  alarmsOf,
+  clusterOf,
+  haveOtherData,
+  isGateway,
+  isUnformed,
+  type MemberView,
+  mainCluster,
+  type UpReport,
+} from "./cluster-view.ts";
+import { recoveryAdvice } from "./recovery-advice.ts";
 
 /** Something that is not as it should be, and what to do about it. */
 export interface Problem {
@@ -46,6 +57,12 @@ const ALARMS: readonly Alarm[] = [
     alarm: KV_ALARM_DIFFERS,
     text: "has other data than another server",
     advice: 'see "STORE DIFFERS" in docs/troubleshooting.md',
+    isSerious: true,
+  },
+  {
+    alarm: KV_ALARM_DISK_HUNG,
+    text: "cannot store writes, because its disk does not respond",
+    advice: "check the disk or replace the server, and do not stop any other server",
     isSerious: true,
   },
   {
@@ -101,16 +118,25 @@ const ALARMS: readonly Alarm[] = [
   },
 ];
 
-/** What is wrong with a cluster, from what its members say. */
-export function diagnose(views: readonly MemberView[]): Diagnosis {
+/**
+ * Finds the problems of a cluster in the reports of its members.
+ * @param cluster  the cluster that the member list belongs to. Default: the cluster of most servers
+ */
+export function diagnose(views: readonly MemberView[], cluster?: number): Diagnosis {
   const up = views.map(({ report }) => report).filter((report) => report.up);
   if (up.length > 0 && up.every(isGateway)) return diagnoseGateways(views, up);
-  const members = up.filter((report) => !isUnformed(report));
+  const id = cluster || mainCluster(up);
+  const survivors = up.filter((report) => id !== 0 && clusterOf(report) === id);
+  const members = survivors.filter((report) => !isUnformed(report));
   const problems = [
     ...withoutCluster(views, up),
-    ...(members.length === 0 ? [] : [...withoutLeader(views, members), ...missing(views)]),
+    ...(members.length === 0
+      ? []
+      : [...withoutLeader(views, members, survivors), ...missing(views, members)]),
     ...alarms(up),
-    ...(members.length === 0 ? [] : [...cutOff(views, members), ...differing(members), ...strangers(views)]),
+    ...(members.length === 0
+      ? []
+      : [...cutOff(views, members), ...differing(members), ...strangers(views, id)]),
   ];
   return concluded(problems, () => healthy(views, members));
 }
@@ -189,28 +215,56 @@ function withoutCluster(views: readonly MemberView[], up: readonly UpReport[]): 
     return [serious(0, text, "start the servers, or name others with --server")];
   }
   if (!up.every(isUnformed)) return [];
+  const blocked = up.filter((report) => clusterOf(report) !== 0 || report.storage?.obstacle);
+  if (blocked.length > 0) return blocked.map((report) => ({ ...inactive(report), isSerious: true }));
   const advice = "start all servers that --peers names, so that they run at the same time";
   return [serious(0, "the cluster is not formed yet", advice)];
 }
 
-function withoutLeader(views: readonly MemberView[], members: readonly UpReport[]): Problem[] {
+/**
+ * @param members  the active members of the cluster
+ * @param survivors  all servers that hold its data, including those that wait to return
+ */
+function withoutLeader(
+  views: readonly MemberView[],
+  members: readonly UpReport[],
+  survivors: readonly UpReport[],
+): Problem[] {
   if (members.some(({ status }) => status.leader !== 0)) return [];
   const voters = votersOf(views);
-  const present = voters.filter(({ report }) => report.up).length;
+  const active = activeAmong(voters, members);
   const needed = Math.floor(voters.length / 2) + 1;
-  if (present >= needed) {
+  if (active.length >= needed) {
+    // The alarm of a hung disk gives the cause.
+    if (active.some(({ status }) => status.alarms & KV_ALARM_DISK_HUNG)) return [];
     const text = "no server leads, though enough of them run";
-    return [serious(0, text, "look again in some seconds; if it stays so, they do not reach each other")];
+    return [
+      serious(0, text, "check again in a few seconds; if this lasts, check the network between the servers"),
+    ];
   }
-  const text = `no server leads, since ${present} of ${voters.length} answer and ${needed} are needed`;
-  const [longest] = members.toSorted((a, b) => b.status.lastIndex - a.status.lastIndex);
-  const recover = `if they are gone for good, begin a new cluster from the data directory of server ${longest!.header.server} (kv_server --restore=DIRECTORY)`;
-  return [serious(0, text, `start those that are down; ${recover}`)];
+  const text = `no server leads, since ${active.length} of ${voters.length} answer as members and ${needed} are needed`;
+  const waiting = survivors.filter(isUnformed);
+  // The servers that wait to return still have their data, so the cluster can be saved without a restore.
+  if (active.length + waiting.length >= needed) {
+    const first = inactive(waiting[0]!);
+    return [serious(0, text, `${first.text}: ${first.advice}`)];
+  }
+  const advice = `start the other servers with their data directories. If those are permanently lost, ${recoveryAdvice(survivors)}`;
+  return [serious(0, text, advice)];
 }
 
-function missing(views: readonly MemberView[]): Problem[] {
+/** The active members that fill these seats. An empty server at a member's address does not. */
+function activeAmong(views: readonly MemberView[], members: readonly UpReport[]): UpReport[] {
+  return members.filter((member) =>
+    views.some(
+      ({ seat, report }) => report === member && (seat === undefined || seat.server === member.header.server),
+    ),
+  );
+}
+
+function missing(views: readonly MemberView[], members: readonly UpReport[]): Problem[] {
   const voters = votersOf(views);
-  const hasMajority = 2 * voters.filter(({ report }) => report.up).length > voters.length;
+  const hasMajority = 2 * activeAmong(voters, members).length > voters.length;
   return views.flatMap(({ seat, report }) => {
     if (report.up) return [];
     const server = seat?.server ?? 0;
@@ -224,8 +278,9 @@ function missing(views: readonly MemberView[]): Problem[] {
 
 function alarms(up: readonly UpReport[]): Problem[] {
   const told = new Set<Alarm>();
-  return up.flatMap(({ header: { server }, status }) =>
-    ALARMS.filter((one) => (status.alarms & one.alarm) !== 0 && !told.has(one)).map((one) => {
+  return up.flatMap((report) =>
+    ALARMS.filter((one) => (alarmsOf(report) & one.alarm) !== 0 && !told.has(one)).map((one) => {
+      const { server } = report.header;
       if (one.isShared) told.add(one);
       const text = one.isShared ? one.text : `server ${server} ${one.text}`;
       const of = one.isShared ? 0 : server;
@@ -267,22 +322,34 @@ function differing(members: readonly UpReport[]): Problem[] {
   });
 }
 
-/** Servers that answer where the cluster was looked for, and do not belong to it. */
-function strangers(views: readonly MemberView[]): Problem[] {
+/** Servers that respond where a member was expected, but are not active members of the cluster. */
+function strangers(views: readonly MemberView[], cluster: number): Problem[] {
   if (views.every(({ seat }) => seat === undefined)) return [];
   return views.flatMap(({ seat, report }) => {
-    if (!report.up || (seat !== undefined && !isUnformed(report))) return [];
-    const { server } = report.header;
-    if (isUnformed(report)) {
-      const advice = "its log says for whom it waits";
-      return [minor(server, `server ${server} (${report.address}) takes no part in the cluster yet`, advice)];
-    }
-    return [minor(0, `${report.address} belongs to another cluster`, "name servers of one cluster")];
+    if (!report.up) return [];
+    if (isUnformed(report)) return [inactive(report)];
+    const { address, header } = report;
+    if (header.cluster !== cluster)
+      return [minor(0, `${address} belongs to another cluster`, "name servers of one cluster")];
+    if (header.server === seat?.server) return [];
+    const text = `the member list does not have server ${header.server} at ${address}`;
+    return [minor(0, text, "check the addresses with kv_client member list")];
   });
 }
 
+function inactive({ header: { server }, address, storage }: UpReport): Problem {
+  const name = server === 0 ? `the server at ${address}` : `server ${server} (${address})`;
+  return minor(
+    server,
+    `${name} is not an active member`,
+    storage?.obstacle || "its log shows what it is waiting for",
+  );
+}
+
+/** Without a member list, every named server counts as a voter. */
 function votersOf(views: readonly MemberView[]): readonly MemberView[] {
-  return views.filter(({ seat }) => seat === undefined || seat.standing === KvStanding.KV_VOTER);
+  if (views.every(({ seat }) => seat === undefined)) return views;
+  return views.filter(({ seat }) => seat?.standing === KvStanding.KV_VOTER);
 }
 
 function serious(server: number, text: string, advice: string): Problem {

@@ -38,6 +38,7 @@ import type {
   KvWriteOptions,
 } from "./call-options.ts";
 import { type ClientWorld, realWorld, type TransportFactory } from "./client-world.ts";
+import type { ServerReport } from "./cluster-view.ts";
 import { Delivery, type StatusResult } from "./delivery.ts";
 import { endpointsOf } from "./endpoint.ts";
 import {
@@ -78,7 +79,7 @@ import { type OnOutage, Outages } from "./outages.ts";
 import { boundsOf, checkedInteger, consistencyOf, limitOf, limitsOf, revisionOf } from "./read-arguments.ts";
 import { type KvKeyList, type KvPair, type KvRange, type KvServerReport, ownPair } from "./results.ts";
 import { ServerList } from "./server-list.ts";
-import { reportOf } from "./server-report.ts";
+import { reportOf, reportWithStorage } from "./server-report.ts";
 import { SessionPool } from "./session-pool.ts";
 import {
   conditionOf,
@@ -481,6 +482,13 @@ export class KvClient {
     const limitMs = checkedTimeout(timeoutMs ?? Math.min(this.tryTimeoutMs, this.timeoutMs));
     const { servers } = this;
     return Promise.all(servers.endpoints.map((endpoint) => reportOf(servers, endpoint, limitMs, signal)));
+  }
+
+  /** @internal Like `status`, and adds each server's log position for `kv_client status`. */
+  statusWithStorage(): Promise<ServerReport[]> {
+    const limitMs = Math.min(this.tryTimeoutMs, this.timeoutMs);
+    const { servers } = this;
+    return Promise.all(servers.endpoints.map((endpoint) => reportWithStorage(servers, endpoint, limitMs)));
   }
 
   /**

@@ -1,4 +1,5 @@
-import { KV_STATUS } from "../gen/kv.ts";
+import { KV_STATUS, KV_STORAGE } from "../gen/kv.ts";
+import { isGateway, type ServerReport } from "./cluster-view.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { KvCancelledError, KvUnavailableError } from "./errors.ts";
 import type { KvServerReport } from "./results.ts";
@@ -34,4 +35,16 @@ export async function reportOf(
       error: new KvUnavailableError(`${address}: ${reason}`, failures, undefined, cause),
     };
   }
+}
+
+/** Like `reportOf`, and adds the description of the data directory if the server can give one. */
+export async function reportWithStorage(
+  servers: Pick<ServerList, "isClosed">,
+  endpoint: Endpoint,
+  timeoutMs: number,
+): Promise<ServerReport> {
+  const report = await reportOf(servers, endpoint, timeoutMs, undefined);
+  if (!report.up || isGateway(report)) return report;
+  const response = await endpoint.rpc.call(KV_STORAGE, undefined, { timeoutMs }).catch(() => undefined);
+  return { ...report, storage: response?.storage };
 }

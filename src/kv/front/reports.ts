@@ -1,20 +1,23 @@
-import type { KvHeader, KvLine, KvMetric } from "../gen/kv.ts";
+import type { KvHeader, KvLine, KvMetric, KvStorage } from "../gen/kv.ts";
 import type { KvHandlers } from "../handlers.ts";
+import { NO_STORAGE } from "../monitor/monitor.ts";
 
 /** What a server tells of itself, whether it takes part in a cluster or not. */
 export interface Reports {
   metrics(): Promise<readonly KvMetric[]>;
   readonly lines: readonly KvLine[];
+  readonly storage: KvStorage;
 }
 
-export const NO_REPORTS: Reports = { metrics: async () => [], lines: [] };
+export const NO_REPORTS: Reports = { metrics: async () => [], lines: [], storage: NO_STORAGE };
 
 export function reportAnswers(
   header: () => KvHeader,
   reports: Reports,
-): Pick<KvHandlers, "metrics" | "journal"> {
+): Pick<KvHandlers, "metrics" | "journal" | "storage"> {
   return {
     metrics: async () => ({ header: header(), metrics: [...(await reports.metrics())] }),
     journal: () => ({ header: header(), lines: [...reports.lines] }),
+    storage: () => ({ header: header(), storage: reports.storage }),
   };
 }

@@ -2360,6 +2360,8 @@ export const KV_ALARM_STALLED = 512;
 export const KV_ALARM_DIFFERS = 1024;
 /** within the last hour a fault in the server kept it from deciding a write */
 export const KV_ALARM_FAULT = 2048;
+/** a write or sync has been pending for seconds; KV_ALARM_STALLED is set too */
+export const KV_ALARM_DISK_HUNG = 4096;
 
 /** struct kv_server_status */
 export interface KvServerStatus {
@@ -2645,6 +2647,54 @@ export const kvJournalResCodec: Codec<KvJournalRes> = {
     for (let left = reader.arrayLength(KV_LINES_MAX, 16, "kv_journal_res.lines"); left > 0; left--)
       lines.push(kvLineCodec.decode(reader));
     return { header, lines };
+  },
+};
+
+/**
+ * Describes a server's data directory, also while the server is not an active member. Of two logs of one
+ * cluster,
+ * the one with the higher last_term is newer. If the terms are equal, the one with the higher last_index is
+ * newer.
+ */
+export interface KvStorage {
+  /** the cluster that the directory belongs to; 0 for none, and at a gateway */
+  readonly cluster: number;
+  /** the term of the last log entry */
+  readonly lastTerm: number;
+  /** the index of the last log entry */
+  readonly lastIndex: number;
+  /** why the server is not an active member, and what to do; may be empty */
+  readonly obstacle: string;
+}
+export const kvStorageCodec: Codec<KvStorage> = {
+  encode(writer, value) {
+    writer.uhyperNumber(value.cluster, "kv_storage.cluster");
+    writer.uhyperNumber(value.lastTerm, "kv_storage.last_term");
+    writer.uhyperNumber(value.lastIndex, "kv_storage.last_index");
+    writer.string(value.obstacle, KV_TEXT_MAX, "kv_storage.obstacle");
+  },
+  decode(reader) {
+    return {
+      cluster: reader.uhyperNumber("kv_storage.cluster"),
+      lastTerm: reader.uhyperNumber("kv_storage.last_term"),
+      lastIndex: reader.uhyperNumber("kv_storage.last_index"),
+      obstacle: reader.string(KV_TEXT_MAX, "kv_storage.obstacle"),
+    };
+  },
+};
+
+/** struct kv_storage_res */
+export interface KvStorageRes {
+  readonly header: KvHeader;
+  readonly storage: KvStorage;
+}
+export const kvStorageResCodec: Codec<KvStorageRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvStorageCodec.encode(writer, value.storage);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), storage: kvStorageCodec.decode(reader) };
   },
 };
 
@@ -4189,6 +4239,15 @@ export const KV_WHOAMI: Procedure<KvAccessArgs, KvWhoamiRes> = {
   result: kvWhoamiResCodec,
 };
 
+export const KV_STORAGE: Procedure<void, KvStorageRes> = {
+  name: "KV_STORAGE",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 37,
+  args: voidCodec,
+  result: kvStorageResCodec,
+};
+
 /** Calls version KV_V1 of KV_PROGRAM. */
 export class KvV1Client {
   readonly #caller: RpcCaller;
@@ -4324,6 +4383,10 @@ export class KvV1Client {
   whoami(args: KvAccessArgs, options?: CallOptions): Promise<KvWhoamiRes> {
     return this.#caller.call(KV_WHOAMI, args, options);
   }
+
+  storage(options?: CallOptions): Promise<KvStorageRes> {
+    return this.#caller.call(KV_STORAGE, undefined, options);
+  }
 }
 
 /** What a server of version KV_V1 of KV_PROGRAM answers. */
@@ -4378,6 +4441,7 @@ export interface KvV1Handlers {
   entries(args: KvEntriesArgs, context: CallContext): KvEntriesRes | Promise<KvEntriesRes>;
   history(args: KvHistoryArgs, context: CallContext): KvHistoryRes | Promise<KvHistoryRes>;
   whoami(args: KvAccessArgs, context: CallContext): KvWhoamiRes | Promise<KvWhoamiRes>;
+  storage(context: CallContext): KvStorageRes | Promise<KvStorageRes>;
 }
 
 /**
@@ -4427,6 +4491,7 @@ export function kvV1Service(handlers: Partial<KvV1Handlers>): RpcService {
       dispatch(KV_ENTRIES, "entries", (args, context) => handlers.entries!(args, context)),
       dispatch(KV_HISTORY, "history", (args, context) => handlers.history!(args, context)),
       dispatch(KV_WHOAMI, "whoami", (args, context) => handlers.whoami!(args, context)),
+      dispatch(KV_STORAGE, "storage", (_args, context) => handlers.storage!(context)),
     ]),
   };
 }

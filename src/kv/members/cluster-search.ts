@@ -19,7 +19,13 @@ export type Approach =
   /** It forms one with these, or takes the seat that theirs has for its address. */
   | ({ readonly kind: "seek"; readonly peers: PeerList } & Seeking)
   /** It was added to the cluster of these, or has moved; `clusterId` 0: it was in none before. */
-  | { readonly kind: "join"; readonly members: readonly string[]; readonly clusterId: number };
+  | {
+      readonly kind: "join";
+      readonly members: readonly string[];
+      readonly clusterId: number;
+      /** The stored member list, which is used if none of `members` responds. Default: keep asking. */
+      readonly fallback?: RaftCluster;
+    };
 
 export interface ClusterSearchOptions {
   readonly self: RaftMember;
@@ -35,6 +41,7 @@ export interface ClusterSearchOptions {
 /** Between two rounds of questions to servers that do not answer yet. */
 const RETRY_MS = 100;
 const HELLO_TIMEOUT_MS = 2_000;
+const FALLBACK_AFTER_MS = 5_000;
 
 /** Finds out to which cluster a server belongs, by asking others where that is needed. */
 export class ClusterSearch {
@@ -61,6 +68,7 @@ export class ClusterSearch {
     for (const address of peerAddresses) {
       links.set(address, network.link(address, { onConnect() {}, onDisconnect() {} }));
     }
+    const startedMs = clock.nowMs();
     this.formation = new Formation(
       { self, peerAddresses, peerIds, beganWith },
       {
@@ -71,10 +79,13 @@ export class ClusterSearch {
         onWaiting,
         onExcluded,
         decide(newcomer, answers) {
-          if (approach.kind === "join") return admitToCluster(newcomer, answers, approach.clusterId);
-          return approach.kind === "seek"
-            ? findOwnSeat(newcomer, answers, approach)
-            : agreeOnMembers(newcomer, answers);
+          if (approach.kind === "seek") return findOwnSeat(newcomer, answers, approach);
+          if (approach.kind === "form") return agreeOnMembers(newcomer, answers);
+          const agreement = admitToCluster(newcomer, answers, approach.clusterId);
+          const isUnanswered = agreement.kind === "waiting" && clock.nowMs() - startedMs >= FALLBACK_AFTER_MS;
+          return isUnanswered && approach.fallback
+            ? { kind: "agreed", cluster: approach.fallback }
+            : agreement;
         },
       },
     );

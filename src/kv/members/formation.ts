@@ -104,7 +104,7 @@ export class Formation {
           this.failures.delete(address);
         } catch (error) {
           this.answers.delete(address);
-          if (error instanceof RpcError) this.failures.set(address, failureOfError(error).reason);
+          if (error instanceof RpcError) this.failures.set(address, reasonOf(error));
         }
       }),
     );
@@ -131,4 +131,11 @@ export class Formation {
       this.options.clock.after(delayMs, resolve);
     });
   }
+}
+
+/** A member returns SYSTEM_ERR to an unknown server when it cannot confirm the member list with a quorum. */
+function reasonOf(error: RpcError): string {
+  return error.code === "SYSTEM_ERR"
+    ? "its cluster has no quorum; run kv_client status for advice"
+    : failureOfError(error).reason;
 }

@@ -30,6 +30,8 @@ export interface Identity {
   readonly cluster: RaftCluster | null;
   /** The hash, in hex, of the snapshot file that its store began with; absent: it began with nothing. */
   readonly beganWith?: string;
+  /** The absolute path that `--restore` named. Release 0.3.0 and earlier did not record it. */
+  readonly restoredFrom?: string;
   /** The surviving server whose directory its store began with, as `cluster/id`. */
   readonly heirOf?: string;
   /** The store was restored, and has still to leap over the revisions of the old cluster (ADR 10). */

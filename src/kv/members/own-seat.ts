@@ -51,6 +51,6 @@ export function findOwnSeat(
   const message =
     seat === undefined
       ? `"${client} add ${self.address}" adds this server`
-      : `the cluster knows ${self.address} as server ${seat.server}, with another data directory; if that one is lost, run "${client} remove ${seat.server}" and then "member add ${self.address}"; if most servers have lost theirs, restore a backup`;
+      : `the cluster knows ${self.address} as server ${seat.server}, with another data directory; if that one is lost, run "${client} remove ${seat.server}" and then "member add ${self.address}"; if most servers have lost theirs, keep the remaining data directories: "kv_client --server=${address} status" names the one to recover from`;
   return { kind: "excluded", message };
 }

@@ -99,7 +99,12 @@ export class ClusterWatch {
 
   private async lookHere(seat: KvSeat): Promise<ObservedMember> {
     const { monitor } = this.parts;
-    const report = { up: true, address: seat.address, ...(await monitor.status()) } as const;
+    const report = {
+      up: true,
+      address: seat.address,
+      ...(await monitor.status()),
+      storage: monitor.storage,
+    } as const;
     return { seat, report, metrics: await monitor.metrics(), lines: monitor.lines };
   }
 
@@ -109,10 +114,11 @@ export class ClusterWatch {
     const limits = { timeoutMs: ANSWER_MS };
     try {
       const status = await client.status(limits);
-      const report = { up: true, address, ...status } as const;
-      // Release 0.1.0 knows neither.
+      // Earlier releases lack some of these procedures.
+      const storage = client.storage(limits).catch(() => undefined);
       const metrics = client.metrics(limits).then((res) => res.metrics, noneOf<KvMetric>);
       const lines = client.journal(limits).then((res) => res.lines, noneOf<KvLine>);
+      const report = { up: true, address, ...status, storage: (await storage)?.storage } as const;
       return { seat, report, metrics: await metrics, lines: await lines };
     } catch (cause) {
       const { reason } = failureOfError(cause);

@@ -2,6 +2,7 @@ import {
   KV_ALARM_CERTIFICATE,
   KV_ALARM_DIFFERS,
   KV_ALARM_DISK_FULL,
+  KV_ALARM_DISK_HUNG,
   KV_ALARM_FAULT,
   KV_ALARM_HISTORY_KEPT,
   KV_ALARM_HISTORY_WAITS,
@@ -44,6 +45,8 @@ export interface DataHoldings {
   readonly storeFileBytes: number;
   readonly logFileBytes: number;
   readonly diskFreeBytes: number;
+  /** The age of the oldest unfinished write or sync; 0 if there is none. */
+  readonly diskPendingMs: number;
 }
 
 /** All that there is to tell of a server. */
@@ -68,6 +71,7 @@ const ALARMS: readonly (readonly [alarm: number, name: string])[] = [
   [KV_ALARM_STALLED, "stalled"],
   [KV_ALARM_DIFFERS, "store_differs"],
   [KV_ALARM_FAULT, "fault"],
+  [KV_ALARM_DISK_HUNG, "disk_hung"],
 ];
 
 /** A write that came to this was wanted, and the cluster could not do it. */
@@ -156,6 +160,11 @@ function ofStore({ status: { header, status }, settings, holdings }: Findings): 
       [{ file: "log" }, holdings.logFileBytes],
     ]),
     gauge("disk_free_bytes", "What is left for it on that disk.", holdings.diskFreeBytes),
+    gauge(
+      "disk_pending_seconds",
+      "Age of the oldest unfinished write or sync.",
+      holdings.diskPendingMs / 1_000,
+    ),
   ];
 }
 

@@ -19,6 +19,7 @@ type Metrics = readonly KvMetric[];
 export const SIDELINES: ReadonlySet<string> = new Set<KvName>([
   "null",
   "status",
+  "storage",
   "metrics",
   "journal",
   "members",

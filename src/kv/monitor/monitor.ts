@@ -1,5 +1,6 @@
 import type { X509Certificate } from "node:crypto";
 import {
+  KV_ALARM_DISK_HUNG,
   KV_METRICS_MAX,
   KvConsistency,
   type KvLine,
@@ -9,6 +10,7 @@ import {
   KvStanding,
   KvStatus,
   type KvStatusRes,
+  type KvStorage,
 } from "../gen/kv.ts";
 import { callHandler, type KvHandlers } from "../handlers.ts";
 import type { Network } from "../ports.ts";
@@ -17,11 +19,16 @@ import type { Journal } from "./journal.ts";
 import type { Meters } from "./meters.ts";
 import type { Labels, MetricFamily } from "./metric-family.ts";
 
+/** The answer to KV_STORAGE of a server without a data directory. */
+export const NO_STORAGE: KvStorage = { cluster: 0, lastTerm: 0, lastIndex: 0, obstacle: "" };
+
 /** An engine, as far as it is looked at. */
 export interface MonitoredEngine {
   readonly kv: KvHandlers;
   /** Of one with data of its own. */
   readonly holdings?: () => Promise<DataHoldings>;
+  /** Describes the data directory, if the engine has one. */
+  readonly storage?: () => KvStorage;
   /** Of a gateway to etcd, which has no members of its own kind and no settings. */
   readonly gateway?: { readonly address: string; readonly read: Monitor["read"] };
 }
@@ -84,12 +91,14 @@ export class Monitor {
   }
 
   /**
-   * Reads something, with all that was acknowledged before. Resolves with what is in the way; undefined:
-   * nothing.
+   * Checks that the disk responds and that a linearizable read succeeds. Resolves with the problem, or with
+   * undefined if there is none.
    */
   async read(): Promise<string | undefined> {
     const { gateway } = this.parts.engine();
     if (gateway !== undefined) return gateway.read();
+    const { status } = await this.status();
+    if (status.alarms & KV_ALARM_DISK_HUNG) return "the disk does not respond, so writes cannot be stored";
     const { result } = await this.settings(KvConsistency.KV_LINEARIZABLE);
     return result.status === KvStatus.KV_OK ? undefined : result.message;
   }
@@ -106,6 +115,11 @@ export class Monitor {
         })),
       )
       .slice(0, KV_METRICS_MAX);
+  }
+
+  /** For KV_STORAGE. */
+  get storage(): KvStorage {
+    return this.parts.engine().storage?.() ?? NO_STORAGE;
   }
 
   /** For KV_JOURNAL. */

@@ -94,7 +94,7 @@ export class Site {
     return problem === undefined ? plain(200, "ok") : plain(503, `not ready: ${problem}`);
   }
 
-  /** A server is ready if it can answer a linearizable read. */
+  /** A server is ready if its disk responds and it can answer a linearizable read. */
   private problem(): Promise<string | undefined> {
     return new Promise((resolve, reject) => {
       const late = `no read was possible within ${READY_WITHIN_MS} ms: is a majority of the servers up?`;

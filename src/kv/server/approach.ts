@@ -1,5 +1,4 @@
 import { KvServerError } from "../errors.ts";
-import type { RaftCluster } from "../gen/raft.ts";
 import { hasLeft } from "../members/cluster.ts";
 import type { Approach, PeerList } from "../members/cluster-search.ts";
 import type { Identity } from "../members/identity.ts";
@@ -33,11 +32,15 @@ export function approachOf(options: ApproachOptions, identity: Identity): Approa
     );
   if (cluster === null)
     return join.length > 0 ? { kind: "join", members: join, clusterId: 0 } : { kind: "form", peers };
-  const others = cluster.members.map((member) => member.address).filter((other) => other !== address);
-  // A server that was away while all others were replaced has to be told the new ones.
-  const isAstray = join.length > 0 && !join.some((member) => others.includes(member));
-  if (address === advertise && !isAstray) return null;
-  const members = join.length > 0 ? join : others;
+  const others = cluster.members
+    .map((member) => member.address)
+    .filter((other) => other !== address && other !== advertise);
+  if (address === advertise) {
+    if (join.length === 0 || join.some((member) => others.includes(member))) return null;
+    // Either all members were replaced while this server was away, or --join is left over from its first start.
+    return { kind: "join", members: join, clusterId: cluster.id, fallback: cluster };
+  }
+  const members = [...new Set([...join, ...others])];
   if (members.length > 0) return { kind: "join", members, clusterId: cluster.id };
   throw new KvServerError(
     "DISAGREEMENT",
@@ -45,13 +48,17 @@ export function approachOf(options: ApproachOptions, identity: Identity): Approa
   );
 }
 
-/** Without `--peers` at its first start, the server has a cluster of one, which others cannot join. */
-export function requireNotAlone(options: ApproachOptions, { members, index }: RaftCluster): void {
+/**
+ * Rejects `--peers` for a server that was first started without it, and so has a single-server cluster. A server
+ * that was restored from a survivor's directory starts alone on purpose: the other servers are added afterwards.
+ */
+export function requireNotAlone(options: ApproachOptions, { cluster, heirOf }: Identity): void {
   const given = options.peers.addresses;
-  if (members.length > 1 || index > 0 || given.length === 0) return;
+  if (cluster === null || heirOf !== undefined) return;
+  if (cluster.members.length > 1 || cluster.index > 0 || given.length === 0) return;
   const { dataDir } = options;
   throw new KvServerError(
     "DISAGREEMENT",
-    `${dataDir} belongs to a cluster of this server alone, since it was first started without --peers; to be one with ${given.join(" and ")} it needs another --data-dir, and to go on alone no --peers`,
+    `${dataDir} belongs to a cluster of this server alone, since it was first started without --peers; to keep its data, start it without --peers and add ${given.join(" and ")} with kv_client member add; to form a new, empty cluster with them, give it another --data-dir`,
   );
 }

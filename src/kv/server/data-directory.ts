@@ -21,12 +21,13 @@ import type { KeyImage } from "../store/index/key-image.ts";
 import { ARENA_LIMIT_BYTES } from "../store/index/ref.ts";
 import { LmdbRecordStore } from "../store/lmdb/lmdb-record-store.ts";
 import { DirectoryLock } from "./directory-lock.ts";
+import type { DiskWatchdog } from "./disk-watchdog.ts";
 import type { ServerEvent } from "./events.ts";
 import { type FileSystem, fileSystemAt, keepBlocks, networkRefused } from "./file-system.ts";
 import { proposalOf } from "./leaping.ts";
 import { type OpenState, openState } from "./open-state.ts";
 import { RealDisk, type RequireHeld } from "./real-disk.ts";
-import { restoreIfAsked, type Survivor, startAfresh } from "./restore.ts";
+import { type RestoreSource, restoreIfAsked, startAfresh, type UnreadableSource } from "./restore.ts";
 import { LOG_DIRECTORY, STORE_FILE, survivorAt } from "./salvage.ts";
 import { toServerError } from "./to-server-error.ts";
 
@@ -53,7 +54,7 @@ export interface DataDirectoryOptions {
   readonly advertise: string;
   readonly dataDir: string;
   /** The store that a new cluster is to begin with. */
-  readonly restore?: StoredSnapshotFile | { readonly directory: string };
+  readonly restore?: StoredSnapshotFile | { readonly directory: string } | UnreadableSource;
   /** True: its revisions continue where that ends, and are given again. Default: false, they leap. */
   readonly keepRevisions?: boolean;
   /**
@@ -68,6 +69,8 @@ export interface DataDirectoryOptions {
   readonly onEvent: (event: ServerEvent) => void;
   /** Is told how long each sync of the log took. Default: nobody is. */
   readonly onLogSync?: OnSync;
+  /** Tracks the writes to the log and the store. Default: they are not tracked. */
+  readonly watchdog?: DiskWatchdog;
 }
 
 /** Everything that a server has on its disk, opened and locked. */
@@ -89,7 +92,6 @@ export async function openDataDirectory(
   requireStart: () => Promise<void>,
 ): Promise<DataDirectory> {
   const { dataDir, acceptLoss = false, keyMemoryBytes = KEY_MEMORY_BYTES } = options;
-  const { onLogSync = () => () => {} } = options;
   const undo: (() => Promise<void>)[] = [];
   try {
     const lock = new DirectoryLock(dataDir);
@@ -105,14 +107,9 @@ export async function openDataDirectory(
     undo.push(() => logDisk.close());
     if (fileSystem.kind === "copyOnWrite") await prepareCopyOnWrite(options, disk, logDisk);
     const found = await identityFor(options, disk, logDisk);
-    const openLog = (how?: LogOpening): Promise<Log> =>
-      Log.open(timedDisk(logDisk, onLogSync), {
-        random: realRandom,
-        firstSegmentBytes: FIRST_SEGMENT_BYTES,
-        ...how,
-      });
+    const openLog = (how?: LogOpening): Promise<Log> => openLogIn(logDisk, options, how);
     const openRecords = (): Promise<RecordStore> =>
-      LmdbRecordStore.open(join(dataDir, STORE_FILE), undefined, requireHeld);
+      LmdbRecordStore.open(join(dataDir, STORE_FILE), undefined, requireHeld, options.watchdog?.watch);
     const restored = await restoreIfAsked(originOf(options, found), {
       propose: options.keepRevisions
         ? undefined
@@ -124,7 +121,8 @@ export async function openDataDirectory(
       openLog,
       openRecords,
       onBegin: (file, revision) => options.onEvent({ kind: "restoring", file, revision }),
-      onRestoredBefore: (file) => options.onEvent({ kind: "restoredBefore", file }),
+      onRestoredBefore: (file, isUnchanged) =>
+        options.onEvent({ kind: isUnchanged ? "restoredBefore" : "restoreSourceChanged", file }),
     });
     const identity = acceptLoss ? await acceptEarlierLoss(disk, restored) : restored;
     const renew = async (): Promise<Identity> =>
@@ -152,6 +150,12 @@ export async function openDataDirectory(
   }
 }
 
+function openLogIn(logDisk: RealDisk, options: DataDirectoryOptions, how?: LogOpening): Promise<Log> {
+  const { onLogSync = () => () => {}, watchdog } = options;
+  const disk = timedDisk(watchdog?.watchDisk(logDisk) ?? logDisk, onLogSync);
+  return Log.open(disk, { random: realRandom, firstSegmentBytes: FIRST_SEGMENT_BYTES, ...how });
+}
+
 function identityFor(options: DataDirectoryOptions, disk: RealDisk, logDisk: RealDisk): Promise<Identity> {
   const { id: server, advertise: address } = options;
   if (options.isAdded !== true)
@@ -169,7 +173,7 @@ function identityFor(options: DataDirectoryOptions, disk: RealDisk, logDisk: Rea
 function originOf(
   { restore, dataDir, isAdded, onEvent }: DataDirectoryOptions,
   { wasAdded, cluster }: Identity,
-): StoredSnapshotFile | Survivor | undefined {
+): RestoreSource | undefined {
   // The flag may stay in the command line that all servers share.
   if (restore !== undefined && (isAdded || (wasAdded && cluster !== null))) {
     onEvent({ kind: "restoreIgnored" });

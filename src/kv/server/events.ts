@@ -32,6 +32,8 @@ export type ServerEvent =
   | { readonly kind: "restored"; readonly revision: number }
   /** The server belongs to the cluster that began with this file: there is nothing to restore. */
   | { readonly kind: "restoredBefore"; readonly file: string }
+  /** The directory was restored from this path, which has been deleted or overwritten since. */
+  | { readonly kind: "restoreSourceChanged"; readonly file: string }
   /** The server has its data from the cluster that added it. */
   | { readonly kind: "restoreIgnored" }
   /** With `--id=auto`: from now on it is this server. */
@@ -73,6 +75,9 @@ export type ServerEvent =
   | { readonly kind: "sendingSnapshot"; readonly to: ServerId; readonly revision: number }
   /** Writes are refused because this is used up; null: there is enough again. */
   | { readonly kind: "shortage"; readonly of: Shortage | null }
+  /** A write or sync has been pending for this long. */
+  | { readonly kind: "diskHung"; readonly pendingMs: number }
+  | { readonly kind: "diskRecovered" }
   /** Another server cannot be reached for some seconds now. */
   | { readonly kind: "peerLost"; readonly server: ServerId; readonly address: string }
   | {

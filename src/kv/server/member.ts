@@ -67,6 +67,8 @@ export interface MemberNodeOptions {
   readonly watchersLimit?: number;
   /** Whether the server's certificates have to be replaced. Default: there are none. */
   readonly certificatesEndSoon?: () => boolean;
+  /** Whether a disk operation has been pending for too long. Default: the disk is not watched. */
+  readonly isDiskHung?: () => boolean;
   /** What the server tells of itself. Default: nothing. */
   readonly reports?: Reports;
   /** Is told how long each checkpoint took. Default: nobody is. */
@@ -390,6 +392,7 @@ export class MemberNode implements KnownRights {
       checks: this.checks,
       snapshots: this.snapshots,
       isDiskFull: this.isDiskFull,
+      isDiskHung: this.options.isDiskHung,
       isFetchingSnapshot: () => this.fetcher.isRunning,
       certificatesEndSoon: this.options.certificatesEndSoon,
       clock,

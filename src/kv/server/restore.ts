@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { stepByStep } from "../../base/steps.ts";
 import { KvServerError } from "../errors.ts";
 import { nextTurn } from "../front/real-ports.ts";
@@ -26,6 +27,14 @@ export interface Survivor {
   readonly salvage: <Result>(use: (file: StoredSnapshotFile) => Promise<Result>) => Promise<Result>;
 }
 
+/** A `--restore` path that cannot be read. That is an error only if the server still needs it. */
+export interface UnreadableSource {
+  readonly path: string;
+  readonly error: KvServerError;
+}
+
+export type RestoreSource = StoredSnapshotFile | Survivor | UnreadableSource;
+
 export interface RestoreParts {
   /** The revision that this server proposes for the leap; undefined: revisions continue where the file ends. */
   readonly propose?: ((revision: number) => number) | undefined;
@@ -40,8 +49,8 @@ export interface RestoreParts {
   readonly openRecords: () => Promise<RecordStore>;
   /** It is known how far the file goes, and the work begins. */
   readonly onBegin: (file: string, revision: number) => void;
-  /** The store of this directory began with the same file. */
-  readonly onRestoredBefore: (file: string) => void;
+  /** The directory was restored from this source before. The source may have been deleted or overwritten since. */
+  readonly onRestoredBefore: (file: string, isUnchanged: boolean) => void;
 }
 
 /**
@@ -52,12 +61,12 @@ export interface RestoreParts {
  *   another one: a part of a store must not pass for a new one
  */
 export async function restoreIfAsked(
-  file: StoredSnapshotFile | Survivor | undefined,
+  source: RestoreSource | undefined,
   parts: RestoreParts,
 ): Promise<Identity> {
   const { identity, disk } = parts;
-  if (file !== undefined && !("salvage" in file)) return restore(file, parts);
-  if (file !== undefined) return inherit(file, parts);
+  if (source !== undefined)
+    return identity.cluster === null ? restoreFrom(source, parts) : keepRestored(source, parts);
   if (identity.beganWith !== UNFINISHED) return identity;
   throw new KvServerError(
     "USAGE",
@@ -67,7 +76,7 @@ export async function restoreIfAsked(
 
 /**
  * Gives a server that belongs to no cluster yet the store of a snapshot file, in the place of whatever it
- * has. One that belongs to the cluster that began with the file keeps what it has.
+ * has.
  *
  * The store gets it as if another server had sent it, and the log follows at the next opening, where it
  * begins after the snapshot's last entry (`consistency.ts`). So all servers of the new cluster begin at the
@@ -75,19 +84,13 @@ export async function restoreIfAsked(
  * file is not applied again.
  *
  * @returns the identity that belongs to the store
- * @throws KvServerError `USAGE` when the directory belongs to a cluster, or holds data of unknown origin,
+ * @throws KvServerError `USAGE` when the directory holds data of unknown origin,
  *   `DAMAGED` when the file is; there is no part of a store in the directory then that was not there before
  */
 async function restore(file: StoredSnapshotFile, parts: RestoreParts): Promise<Identity> {
   const { disk } = parts;
   const { beganWith, mustLeap: _, wasAdded: __, ...identity } = parts.identity;
   const hash = await hashAtEndOf(file);
-  if (identity.cluster !== null && (beganWith === hash || beganWith === leapingHash(hash))) {
-    // The flag may stay in the unit file that starts the server.
-    parts.onRestoredBefore(file.path);
-    return parts.identity;
-  }
-  if (identity.cluster !== null) throw ofAnotherCluster(disk, file);
   if (beganWith === undefined) await requireNoData(parts);
   await saveIdentity(disk, { ...identity, beganWith: UNFINISHED });
   await clear(parts);
@@ -114,17 +117,53 @@ async function restore(file: StoredSnapshotFile, parts: RestoreParts): Promise<I
   }
 }
 
-async function inherit(survivor: Survivor, parts: RestoreParts): Promise<Identity> {
+async function restoreFrom(source: RestoreSource, parts: RestoreParts): Promise<Identity> {
+  if ("error" in source) throw source.error;
+  const { heirOf: _, ...before } = parts.identity;
+  const identity = { ...before, restoredFrom: resolve(source.path) };
+  if (!("salvage" in source)) return restore(source, { ...parts, identity });
+  const heirOf = await source.name();
+  return source.salvage((file) => restore(file, { ...parts, identity: { ...identity, heirOf } }));
+}
+
+/**
+ * Accepts a `--restore` flag that has stayed on the command line of a restored server, even if the backup was
+ * rotated or deleted since. Nothing is restored.
+ *
+ * @throws KvServerError `USAGE` if the flag names another source, since the operator then expects a restore
+ */
+async function keepRestored(source: RestoreSource, parts: RestoreParts): Promise<Identity> {
   const { identity, disk } = parts;
-  const heirOf = await survivor.name();
-  if (identity.cluster === null)
-    return survivor.salvage((file) => restore(file, { ...parts, identity: { ...identity, heirOf } }));
-  if (identity.heirOf !== heirOf) throw ofAnotherCluster(disk, survivor);
-  parts.onRestoredBefore(survivor.path);
-  return identity;
+  const path = resolve(source.path);
+  const isUnchanged = await isOriginOf(identity, source);
+  const isPathUnrecorded = identity.beganWith !== undefined && identity.restoredFrom === undefined;
+  const isLeftOver = isUnchanged || identity.restoredFrom === path || (isPathUnrecorded && "error" in source);
+  if (!isLeftOver) throw "error" in source ? source.error : ofAnotherCluster(disk, source);
+  parts.onRestoredBefore(source.path, isUnchanged);
+  if (!isUnchanged || identity.restoredFrom === path) return identity;
+  const updated = { ...identity, restoredFrom: path };
+  await saveIdentity(disk, updated);
+  return updated;
+}
+
+async function isOriginOf({ beganWith, heirOf }: Identity, source: RestoreSource): Promise<boolean> {
+  if ("error" in source) return false;
+  try {
+    if ("salvage" in source) return heirOf === (await source.name());
+    const hash = await hashAtEndOf(source);
+    return beganWith === hash || beganWith === leapingHash(hash);
+  } catch {
+    // A damaged or half-written source must not keep a server with intact data from starting.
+    return false;
+  }
 }
 
 function ofAnotherCluster(disk: Disk, { path }: { readonly path: string }): KvServerError {
+  if (resolve(path) === disk.path)
+    return new KvServerError(
+      "USAGE",
+      `--restore=${path} is this server's own data directory; run "kv_server --data-dir=${path} --salvage=FILE", and restore FILE into an empty data directory on every server (see docs/backup.md)`,
+    );
   return new KvServerError(
     "USAGE",
     `${disk.path} belongs to a cluster already, which did not begin with ${path}; start the server without --restore to go on with what it has, or give it another --data-dir`,

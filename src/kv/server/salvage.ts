@@ -1,4 +1,4 @@
-import { copyFile, cp, mkdir, open, rm, stat } from "node:fs/promises";
+import { copyFile, cp, mkdir, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { KvServerError } from "../errors.ts";
 import { FEATURE_LEVEL } from "../feature-level.ts";
@@ -21,6 +21,17 @@ const PIECE_ITEMS = 1000;
 const PIECE_BYTES = 1 << 20;
 const CHECKPOINT_BYTES = 16 << 20;
 
+/** What a data directory holds once its whole log is applied. */
+export interface SurvivorSummary {
+  readonly server: number;
+  readonly cluster: number;
+  /** The term of the last log entry. */
+  readonly lastTerm: number;
+  readonly lastIndex: number;
+  readonly revision: number;
+  readonly keys: number;
+}
+
 /** @param dataDir  of the new server, where there is room for the copies */
 export function survivorAt(path: string, dataDir: string): Survivor {
   const file = join(dataDir, "salvaged.tmp");
@@ -32,7 +43,7 @@ export function survivorAt(path: string, dataDir: string): Survivor {
       return `${identity?.cluster?.id}/${identity?.server}`;
     },
     salvage: (use) =>
-      salvage(path, join(dataDir, "salvaging.tmp"), file)
+      salvage(path, join(dataDir, "salvaging.tmp"), (chunks) => writeFile(file, chunks, { mode: 0o600 }))
         .then(() => use({ ...snapshotFileAt(file), path }))
         .finally(() => rm(file, { force: true })),
   };
@@ -44,17 +55,21 @@ export function survivorAt(path: string, dataDir: string): Survivor {
  * read, and its server may run.
  *
  * @param scratch  a directory for a copy, which is removed again
+ * @param save  receives the content of the file, which is produced as it is read
  * @throws KvServerError, and as `openState`
  */
-async function salvage(directory: string, scratch: string, file: string): Promise<void> {
+export async function salvage(
+  directory: string,
+  scratch: string,
+  save: (chunks: Iterable<Uint8Array>) => Promise<void>,
+): Promise<SurvivorSummary> {
   const undo: (() => Promise<void>)[] = [() => rm(scratch, { recursive: true, force: true })];
   try {
     await copyAtRest(directory, scratch);
-    const [disk, logDisk] = [await RealDisk.open(scratch), await RealDisk.open(join(scratch, LOG_DIRECTORY))];
-    undo.push(
-      () => disk.close(),
-      () => logDisk.close(),
-    );
+    const disk = await RealDisk.open(scratch);
+    undo.push(() => disk.close());
+    const logDisk = await RealDisk.open(join(scratch, LOG_DIRECTORY));
+    undo.push(() => logDisk.close());
     const identity = (await readIdentity(disk))!;
     const state = await openState({
       identity,
@@ -74,7 +89,16 @@ async function salvage(directory: string, scratch: string, file: string): Promis
         "USAGE",
         `${directory} has no data: its server has never been part of a cluster`,
       );
-    await write(snapshot, identity.cluster.id, file);
+    await save(snapshotChunks(snapshot, identity.cluster.id));
+    const { log, machine } = state;
+    return {
+      server: identity.server,
+      cluster: identity.cluster.id,
+      lastTerm: log.termAt(log.lastIndex),
+      lastIndex: log.lastIndex,
+      revision: machine.revision,
+      keys: machine.store.keyCount,
+    };
   } finally {
     for (const step of undo.reverse()) await step();
   }
@@ -90,7 +114,10 @@ async function copyAtRest(directory: string, scratch: string): Promise<void> {
     const before = await changedAt();
     for (const name of [STORE_FILE, "identity.json"])
       await copyFile(join(directory, name), join(scratch, name));
-    await cp(join(directory, LOG_DIRECTORY), join(scratch, LOG_DIRECTORY), { recursive: true });
+    await cp(join(directory, LOG_DIRECTORY), join(scratch, LOG_DIRECTORY), {
+      recursive: true,
+      dereference: true,
+    });
     if ((await changedAt()) === before) return;
   }
   throw new KvServerError(
@@ -124,22 +151,14 @@ async function applyAll({ log, machine }: OpenState): Promise<OutgoingSnapshot |
   return store.openSnapshot();
 }
 
-async function write(snapshot: OutgoingSnapshot, cluster: number, path: string): Promise<void> {
+function* snapshotChunks(snapshot: OutgoingSnapshot, cluster: number): Generator<Uint8Array> {
   const { position, missing } = snapshot;
   const writer = new SnapshotFileWriter({ ...position, cluster, missing });
-  const file = await open(path, "w", 0o600);
-  try {
-    await file.writeFile(writer.header());
-    while (!writer.tally.hasAllSessions)
-      await file.writeFile(
-        writer.items(snapshot.sessionsFrom(writer.tally.sessions, PIECE_ITEMS, PIECE_BYTES)),
-      );
-    while (!writer.tally.isComplete)
-      await file.writeFile(
-        writer.items(snapshot.recordsFrom(writer.tally.revision + 1, PIECE_ITEMS, PIECE_BYTES)),
-      );
-    await file.writeFile(writer.end());
-  } finally {
-    await file.close();
-  }
+  const { tally } = writer;
+  yield writer.header();
+  while (!tally.hasAllSessions)
+    yield writer.items(snapshot.sessionsFrom(tally.sessions, PIECE_ITEMS, PIECE_BYTES));
+  while (!tally.isComplete)
+    yield writer.items(snapshot.recordsFrom(tally.revision + 1, PIECE_ITEMS, PIECE_BYTES));
+  yield writer.end();
 }

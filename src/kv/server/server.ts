@@ -4,11 +4,13 @@ import { ClientPort, type PortOptions } from "../front/client-port.ts";
 import { following } from "../front/guard.ts";
 import { realClock, realRandom } from "../front/real-ports.ts";
 import { isRevoked } from "../front/rights-guard.ts";
+import type { KvStorage } from "../gen/kv.ts";
 import { RAFT_MEMBERS_MAX, type RaftCluster, type RaftHelloArgs, type RaftHelloRes } from "../gen/raft.ts";
 import type { KvHandlers } from "../handlers.ts";
 import { introduce, introduceAbsentee } from "../members/agreement.ts";
 import { hasLeft, memberOf } from "../members/cluster.ts";
 import { type Approach, ClusterSearch } from "../members/cluster-search.ts";
+import type { Awaited } from "../members/formation.ts";
 import { type Identity, saveIdentity } from "../members/identity.ts";
 import { Membership } from "../members/membership.ts";
 import { seatAt } from "../members/own-seat.ts";
@@ -16,7 +18,7 @@ import { Readmission, settleReadmission } from "../members/readmission.ts";
 import { raftService } from "../node/append-call.ts";
 import { forServers } from "../service/peer-guard.ts";
 import { unformedKvHandlers, unformedRaftHandlers } from "../service/unformed.ts";
-import { freeBytesAt } from "../store/lmdb/lmdb-record-store.ts";
+import { freeBytesAt } from "../store/lmdb/store-directory.ts";
 import { type ApproachOptions, approachOf, requireNotAlone } from "./approach.ts";
 import { endingOnDamage } from "./connection-errors.ts";
 import {
@@ -27,10 +29,12 @@ import {
   openDataDirectory,
 } from "./data-directory.ts";
 import { dataHoldings } from "./data-holdings.ts";
+import { DiskWatchdog, HUNG_AFTER_MS } from "./disk-watchdog.ts";
 import type { ServerEvent } from "./events.ts";
 import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
 import { MemberNode } from "./member.ts";
+import { storageReport, wrongAddressText } from "./storage-report.ts";
 import { toServerError } from "./to-server-error.ts";
 
 export interface KvServerOptions extends DataDirectoryOptions, ApproachOptions, PortOptions {
@@ -53,6 +57,9 @@ export class KvServer {
   readonly port: ClientPort;
   private readonly options: KvServerOptions;
   private readonly news: LeaderNews;
+  private readonly watchdog: DiskWatchdog;
+  /** Why the cluster has not admitted this server, as of the last attempt; empty if no reason is known. */
+  private obstacle = "";
   private opened!: DataDirectory;
   private isOpen = false;
   private identity!: Identity;
@@ -85,6 +92,9 @@ export class KvServer {
   private constructor(options: KvServerOptions) {
     this.options = options;
     this.news = new LeaderNews(realClock, options.onEvent);
+    this.watchdog = new DiskWatchdog(realClock, (isHung) =>
+      options.onEvent(isHung ? { kind: "diskHung", pendingMs: HUNG_AFTER_MS } : { kind: "diskRecovered" }),
+    );
     const raft = following(() => this.raft);
     this.port = new ClientPort(
       { ...options, onEvent: endingOnDamage(options.onEvent) },
@@ -109,7 +119,7 @@ export class KvServer {
 
   private async open(options: DataDirectoryOptions, requireStart: () => Promise<void>): Promise<void> {
     const { onLogSync } = this.port.observation.meters;
-    this.opened = await openDataDirectory({ ...options, onLogSync }, requireStart);
+    this.opened = await openDataDirectory({ ...options, onLogSync, watchdog: this.watchdog }, requireStart);
     this.isOpen = true;
     this.identity = this.opened.identity;
     const { server, cluster } = this.identity;
@@ -139,8 +149,14 @@ export class KvServer {
   }
 
   private serve(kv: KvHandlers): void {
-    const holdings = dataHoldings(this.opened, this.keyMemoryBytes, () => this.member?.snapshotPercent);
-    this.port.serve({ kv, rights: this.member, holdings });
+    const holdings = dataHoldings(
+      this.opened,
+      this.keyMemoryBytes,
+      () => this.member?.snapshotPercent,
+      this.watchdog,
+    );
+    const storage = (): KvStorage => storageReport(this.identity, this.opened.log, this.obstacle);
+    this.port.serve({ kv, rights: this.member, holdings, storage });
   }
 
   /** Who this server is, as long as it takes part in no cluster. */
@@ -161,7 +177,7 @@ export class KvServer {
   private async begin(): Promise<void> {
     const { options, identity, port } = this;
     this.tellWhatWasFound();
-    if (identity.cluster !== null) requireNotAlone(options, identity.cluster);
+    requireNotAlone(options, identity);
     const approach = approachOf(this.options, this.identity);
     await port.listen();
     if (identity.cluster !== null && !options.isIdAutomatic) this.comparePeers(identity.cluster);
@@ -237,8 +253,11 @@ export class KvServer {
       approach,
       network: this.port.network,
       clock: realClock,
-      onWaiting: (awaited) => onEvent({ kind: isForming ? "waiting" : "asking", awaited }),
-      onExcluded: (message) => onEvent({ kind: "excluded", message }),
+      onWaiting: (awaited) => this.reportWaiting(isForming, awaited),
+      onExcluded: (message) => {
+        this.obstacle = message;
+        onEvent({ kind: "excluded", message });
+      },
     });
     this.search = search;
     const found = await search.run();
@@ -261,7 +280,18 @@ export class KvServer {
     this.join(cluster);
   }
 
+  private reportWaiting(isForming: boolean, awaited: readonly Awaited[]): void {
+    const { onEvent, advertise } = this.options;
+    onEvent({ kind: isForming ? "waiting" : "asking", awaited });
+    const hasMoved = this.identity.cluster !== null && this.identity.address !== advertise;
+    this.obstacle = hasMoved ? wrongAddressText(this.identity, advertise) : "";
+    // Without a reason, the other servers have not been asked yet, and may well know the new address.
+    if (hasMoved && awaited.some(({ reason }) => reason !== undefined))
+      onEvent({ kind: "finding", message: this.obstacle });
+  }
+
   private join(cluster: RaftCluster): void {
+    this.obstacle = "";
     const { options, opened, port } = this;
     const { onEvent } = options;
     const { log, machine } = opened;
@@ -281,6 +311,7 @@ export class KvServer {
       random: realRandom,
       keyMemoryBytes: () => this.keyMemoryBytes,
       images: { disk: opened.disk, freeBytes: () => freeBytesAt(opened.disk.path) },
+      isDiskHung: () => this.watchdog.isHung,
       reports: port.monitor,
       onCheckpoint: port.observation.meters.checkpoints.observe,
       onExpired: (expired) => onEvent({ kind: "leasesExpired", ...expired }),
@@ -311,7 +342,7 @@ export class KvServer {
   }
 
   private save(cluster: RaftCluster): Promise<void> {
-    return saveIdentity(this.opened.disk, { ...this.identity, cluster });
+    return saveIdentity(this.watchdog.watchDisk(this.opened.disk), { ...this.identity, cluster });
   }
 
   private membersChanged(cluster: RaftCluster): void {
@@ -347,6 +378,7 @@ export class KvServer {
     // A write that is under way when the server stops is finished; `enter` reports its errors.
     await this.saving.catch(() => undefined);
     await this.closeData();
+    this.watchdog.stop();
   }
 }
 

@@ -3,6 +3,7 @@ import type { Raft, Role } from "../../raft/index.ts";
 import {
   KV_ALARM_CERTIFICATE,
   KV_ALARM_DISK_FULL,
+  KV_ALARM_DISK_HUNG,
   KV_ALARM_HISTORY_KEPT,
   KV_ALARM_HISTORY_WAITS,
   KV_ALARM_MEMORY_FULL,
@@ -10,6 +11,7 @@ import {
   KV_ALARM_QUOTA_FULL,
   KV_ALARM_SESSIONS_FULL,
   KV_ALARM_SNAPSHOT,
+  KV_ALARM_STALLED,
   KvRole,
   type KvSeat,
   type KvServerStatus,
@@ -35,6 +37,8 @@ export interface ServerStatusParts {
   readonly housekeeper: Pick<Housekeeper, "isHeldUp">;
   readonly checks: Pick<SelfChecks, "alarms">;
   readonly isDiskFull: () => boolean;
+  /** Default: the disk is not watched. */
+  readonly isDiskHung?: (() => boolean) | undefined;
   readonly isFetchingSnapshot: () => boolean;
   /** Default: there are no certificates. */
   readonly certificatesEndSoon?: (() => boolean) | undefined;
@@ -72,6 +76,8 @@ function alarms(parts: ServerStatusParts): number {
     parts.checks.alarms |
     (parts.certificatesEndSoon?.() === true ? KV_ALARM_CERTIFICATE : 0) |
     (isDiskFull() ? KV_ALARM_DISK_FULL : 0) |
+    // Released clients and alert rules know only the second alarm.
+    (parts.isDiskHung?.() === true ? KV_ALARM_DISK_HUNG | KV_ALARM_STALLED : 0) |
     (isFetchingSnapshot() ? KV_ALARM_SNAPSHOT : 0) |
     (levels.isWaiting ? KV_ALARM_OLDER_MEMBER : 0) |
     (machine.sessions.isFull(machine.logTimeMs) ? KV_ALARM_SESSIONS_FULL : 0) |

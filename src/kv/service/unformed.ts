@@ -18,7 +18,7 @@ export function unformedKvHandlers(
 ): KvHandlers {
   const header = { cluster: 0, server, term: 0, revision: 0 };
   const message = isReturning
-    ? "this server is not back in its cluster yet: it waits for an answer from the others"
+    ? "this server is not back in its cluster yet: run kv_client status for the reason"
     : NOT_FORMED;
   const refused = (): object => ({ header, result: refusal(KvStatus.KV_UNAVAILABLE, message) });
   const status = (): KvStatusRes => ({

@@ -12,10 +12,10 @@ test("status prints a row a server, and one that is down has a row that says so"
   assert.is(
     stdout,
     [
-      "SERVER  ADDRESS  ROLE      TERM  REVISION  LOG  APPLIED  KEYS  SESSIONS   MEMORY  VERSION  NOTE",
-      "1       s1:1     leader       3         1    5        5     1         1  12.3 MB  fake",
-      "2       s2:1     follower     3         1    5        5     1         1  12.3 MB  fake",
-      "-       s3:1     down         -         -    -        -     -         -        -  -        connection refused (ECONNREFUSED)",
+      "SERVER  ADDRESS  ROLE      TERM  REVISION  LOG  APPLIED  KEYS  SESSIONS   MEMORY  VERSION  LOG-TERM  NOTE",
+      "1       s1:1     leader       3         1    5        5     1         1  12.3 MB  fake            3",
+      "2       s2:1     follower     3         1    5        5     1         1  12.3 MB  fake            3",
+      "-       s3:1     down         -         -    -        -     -         -        -  -               -  connection refused (ECONNREFUSED)",
       "",
     ].join("\n"),
   );
@@ -53,7 +53,7 @@ test("status exits 3 when no server answers, and when no server knows of a leade
   const leaderless = await runKvClient(cluster, ["status"]);
   assert.is(leaderless.exitCode, 3);
   assert.match(leaderless.stdout, "knows no leader");
-  assert.is(leaderless.stderr, "kv_client: no server knows of a leader: is a majority of them up?\n");
+  assert.match(leaderless.stderr, "No server leads");
   for (const server of cluster.servers) server.isDown = true;
   const down = await runKvClient(cluster, ["status"]);
   assert.is(down.exitCode, 3);
@@ -84,7 +84,7 @@ test("status says of servers that have not formed their cluster that this is so"
   const { exitCode, stdout, stderr } = await runKvClient(cluster, ["status"]);
   assert.is(exitCode, 3);
   assert.match(stdout, "takes no part in a cluster yet");
-  assert.match(stderr, "the cluster is not formed yet: for that, all servers that --peers names must run");
+  assert.match(stderr, /not formed yet.*--peers/);
 });
 
 test("status without --server looks at all members, and ends with what they come to", async () => {
@@ -95,11 +95,11 @@ test("status without --server looks at all members, and ends with what they come
   assert.is(
     healthy.stdout,
     [
-      "SERVER  ADDRESS         ROLE      TERM  REVISION  LOG  APPLIED  KEYS  SESSIONS   MEMORY  VERSION  NOTE",
-      "1       localhost:9001  leader       3         0    4        4     0         0  12.3 MB  fake",
-      "2       localhost:9002  follower     3         0    4        4     0         0  12.3 MB  fake",
-      "3       localhost:9003  follower     3         0    4        4     0         0  12.3 MB  fake",
-      "4       localhost:9004  follower     3         0    4        4     0         0  12.3 MB  fake",
+      "SERVER  ADDRESS         ROLE      TERM  REVISION  LOG  APPLIED  KEYS  SESSIONS   MEMORY  VERSION  LOG-TERM  NOTE",
+      "1       localhost:9001  leader       3         0    4        4     0         0  12.3 MB  fake            3",
+      "2       localhost:9002  follower     3         0    4        4     0         0  12.3 MB  fake            3",
+      "3       localhost:9003  follower     3         0    4        4     0         0  12.3 MB  fake            3",
+      "4       localhost:9004  follower     3         0    4        4     0         0  12.3 MB  fake            3",
       "Healthy: server 1 leads, all 4 servers answer, and 1 may fail without harm.",
       "",
     ].join("\n"),
@@ -107,7 +107,7 @@ test("status without --server looks at all members, and ends with what they come
   cluster.servers[3]!.isDown = true;
   const { exitCode, stdout } = await runKvClient(cluster, ["status"], { isAlone: true });
   assert.is(exitCode, 0);
-  assert.match(stdout, /^4\s+localhost:9004\s+down(\s+-){8}\s+connection refused/m);
+  assert.match(stdout, /^4\s+localhost:9004\s+down(\s+-){9}\s+connection refused/m);
   assert.match(
     stdout,
     /\nServer 4 \(localhost:9004\) does not answer: connection refused \(ECONNREFUSED\); start it again, or .*\.\n$/,

@@ -590,6 +590,17 @@ kv_metrics_res *kv_metrics_1_svc(void *args, struct svc_req *request)
     return &res;
 }
 
+kv_storage_res *kv_storage_1_svc(void *args, struct svc_req *request)
+{
+    static kv_storage_res res;
+
+    (void)args;
+    (void)request;
+    res.header = header();
+    res.storage.obstacle = "";
+    return &res;
+}
+
 kv_journal_res *kv_journal_1_svc(void *args, struct svc_req *request)
 {
     static kv_journal_res res;

@@ -69,13 +69,23 @@ const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
   changeAccess: { granted: [], revoked: [] },
   metrics: undefined,
   journal: undefined,
+  storage: undefined,
   entries: { span: { start: KEY, end: KEY }, flags: KV_WITH_LEASE_NAMES } as unknown as ArgsOf<"entries">,
   history: { key: KEY, limit: 0, revision: 0, consistency },
   whoami: { consistency },
 };
 const ANSWERED_AS_THEY_ARE = (Object.keys(PROCEDURES) as KvName[]).filter((name) => name !== "whoami");
 /** These reveal no keys and change nothing. */
-const OPEN: readonly KvName[] = ["null", "status", "replicas", "members", "settings", "metrics", "journal"];
+const OPEN: readonly KvName[] = [
+  "null",
+  "status",
+  "replicas",
+  "members",
+  "settings",
+  "metrics",
+  "journal",
+  "storage",
+];
 
 const { certificate } = await makeCertificate({ kind: "client", user: "ann", groups: ["dev"] }, 1);
 const ANN: CallContext = callContext({

@@ -26,6 +26,7 @@ const HOLDINGS: ProcessHoldings & DataHoldings = {
   keyMemoryLimitBytes: 9_000,
   storeFileBytes: 32_768,
   logFileBytes: 65_536,
+  diskPendingMs: 0,
   diskFreeBytes: 7_000_000,
   processorMs: 1_500,
   busyMs: 2_500,

@@ -6,6 +6,7 @@ import {
   KV_JOURNAL,
   KV_METRICS,
   KV_PROGRAM,
+  KV_STORAGE,
   KvRole,
   KvStatus,
   type KvStatusRes,
@@ -14,6 +15,7 @@ import {
 import { RaftStatus } from "../../../src/kv/gen/raft.ts";
 import { kvService } from "../../../src/kv/handlers.ts";
 import { foundingCluster } from "../../../src/kv/members/cluster.ts";
+import { NO_STORAGE } from "../../../src/kv/monitor/monitor.ts";
 import { raftService } from "../../../src/kv/node/append-call.ts";
 import { statusText } from "../../../src/kv/refusal.ts";
 import { unformedKvHandlers, unformedRaftHandlers } from "../../../src/kv/service/unformed.ts";
@@ -64,6 +66,7 @@ test("clients are told that there is no cluster yet; what a server knows of itse
       assert.equal(members, [{ server: 3, address: "c:3", reachable: true, matchIndex: 0 }]);
     } else if (number === KV_METRICS.proc) assert.equal(res, { header, metrics: [] });
     else if (number === KV_JOURNAL.proc) assert.equal(res, { header, lines: [] });
+    else if (number === KV_STORAGE.proc) assert.equal(res, { header, storage: NO_STORAGE });
     else {
       const message = "the cluster is not formed yet: the servers have not all found each other";
       assert.equal(res, { header, result: { status: KvStatus.KV_UNAVAILABLE, message } });

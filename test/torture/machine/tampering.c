@@ -82,7 +82,9 @@ static int disturbed(int (*sync)(int), int file)
     int64_t delay_ms = orders->sync_delay_ms;
     if (delay_ms > 0) {
         __atomic_add_fetch(&orders->syncs_disturbed, 1, __ATOMIC_RELAXED);
-        usleep((useconds_t)delay_ms * 1000);
+        /* In steps, so that a long delay ends as soon as it is cancelled. */
+        for (; delay_ms > 0 && orders->sync_delay_ms > 0; delay_ms -= 100)
+            usleep((useconds_t)(delay_ms < 100 ? delay_ms : 100) * 1000);
     }
     if (orders->sync_errno != 0) {
         __atomic_add_fetch(&orders->syncs_disturbed, 1, __ATOMIC_RELAXED);

@@ -2352,6 +2352,9 @@ const KV_ALARM_DIFFERS = 1024
 // within the last hour a fault in the server kept it from deciding a write
 const KV_ALARM_FAULT = 2048
 
+// a write or sync has been pending for seconds; KV_ALARM_STALLED is set too
+const KV_ALARM_DISK_HUNG = 4096
+
 type KvServerStatus struct {
 	// name and version
 	Software string
@@ -2618,6 +2621,50 @@ func ReadKvJournalRes(r *xdr.Reader) (v KvJournalRes) {
 func WriteKvJournalRes(w *xdr.Writer, v KvJournalRes) {
 	WriteKvHeader(w, v.Header)
 	xdr.WriteArray(w, v.Lines, KV_LINES_MAX, WriteKvLine, "kv_journal_res.lines")
+}
+
+// Describes a server's data directory, also while the server is not an active member. Of two logs of one cluster,
+// the one with the higher last_term is newer. If the terms are equal, the one with the higher last_index is newer.
+type KvStorage struct {
+	// the cluster that the directory belongs to; 0 for none, and at a gateway
+	Cluster uint64
+	// the term of the last log entry
+	LastTerm uint64
+	// the index of the last log entry
+	LastIndex uint64
+	// why the server is not an active member, and what to do; may be empty
+	Obstacle string
+}
+
+func ReadKvStorage(r *xdr.Reader) (v KvStorage) {
+	v.Cluster = r.Uint64()
+	v.LastTerm = r.Uint64()
+	v.LastIndex = r.Uint64()
+	v.Obstacle = r.Text(KV_TEXT_MAX, "kv_storage.obstacle")
+	return v
+}
+
+func WriteKvStorage(w *xdr.Writer, v KvStorage) {
+	w.Uint64(v.Cluster)
+	w.Uint64(v.LastTerm)
+	w.Uint64(v.LastIndex)
+	w.Text(v.Obstacle, KV_TEXT_MAX, "kv_storage.obstacle")
+}
+
+type KvStorageRes struct {
+	Header  KvHeader
+	Storage KvStorage
+}
+
+func ReadKvStorageRes(r *xdr.Reader) (v KvStorageRes) {
+	v.Header = ReadKvHeader(r)
+	v.Storage = ReadKvStorage(r)
+	return v
+}
+
+func WriteKvStorageRes(w *xdr.Writer, v KvStorageRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvStorage(w, v.Storage)
 }
 
 // Whether a member votes.
@@ -4072,4 +4119,9 @@ func (c KvV1Client) Whoami(ctx context.Context, args KvAccessArgs) (KvWhoamiRes,
 	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 36, func(w *xdr.Writer) {
 		WriteKvAccessArgs(w, args)
 	}, ReadKvWhoamiRes)
+}
+
+func (c KvV1Client) Storage(ctx context.Context) (KvStorageRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 37, func(w *xdr.Writer) {
+	}, ReadKvStorageRes)
 }

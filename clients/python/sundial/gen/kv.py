@@ -2037,6 +2037,8 @@ KV_ALARM_STALLED: Final = 512
 KV_ALARM_DIFFERS: Final = 1024
 # within the last hour a fault in the server kept it from deciding a write
 KV_ALARM_FAULT: Final = 2048
+# a write or sync has been pending for seconds; KV_ALARM_STALLED is set too
+KV_ALARM_DISK_HUNG: Final = 4096
 
 
 @dataclass(slots=True)
@@ -2285,6 +2287,47 @@ def write_kv_journal_res(w: xdr.Writer, v: KvJournalRes) -> None:
     write_kv_header(w, v.header)
     for _item_lines in w.array(v.lines, KV_LINES_MAX, "kv_journal_res.lines"):
         write_kv_line(w, _item_lines)
+
+
+@dataclass(slots=True)
+class KvStorage:
+    """Describes a server's data directory, also while the server is not an active member. Of two logs of one cluster,
+    the one with the higher last_term is newer. If the terms are equal, the one with the higher last_index is newer.
+    """
+    # the cluster that the directory belongs to; 0 for none, and at a gateway
+    cluster: int
+    # the term of the last log entry
+    last_term: int
+    # the index of the last log entry
+    last_index: int
+    # why the server is not an active member, and what to do; may be empty
+    obstacle: str
+
+
+def read_kv_storage(r: xdr.Reader) -> KvStorage:
+    return KvStorage(r.uint64(), r.uint64(), r.uint64(), r.string(KV_TEXT_MAX, "kv_storage.obstacle"))
+
+
+def write_kv_storage(w: xdr.Writer, v: KvStorage) -> None:
+    w.uint64(v.cluster)
+    w.uint64(v.last_term)
+    w.uint64(v.last_index)
+    w.string(v.obstacle, KV_TEXT_MAX, "kv_storage.obstacle")
+
+
+@dataclass(slots=True)
+class KvStorageRes:
+    header: KvHeader
+    storage: KvStorage
+
+
+def read_kv_storage_res(r: xdr.Reader) -> KvStorageRes:
+    return KvStorageRes(read_kv_header(r), read_kv_storage(r))
+
+
+def write_kv_storage_res(w: xdr.Writer, v: KvStorageRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_storage(w, v.storage)
 
 
 class KvStanding(IntEnum):
@@ -3570,3 +3613,7 @@ class KvV1Client:
         w = xdr.Writer()
         write_kv_access_args(w, args)
         return self._rpc.call(KV_PROGRAM, KV_V1, 36, w, read_kv_whoami_res, timeout)
+
+    def storage(self, timeout: float | None = None) -> KvStorageRes:
+        w = xdr.Writer()
+        return self._rpc.call(KV_PROGRAM, KV_V1, 37, w, read_kv_storage_res, timeout)

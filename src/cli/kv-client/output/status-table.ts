@@ -1,9 +1,17 @@
-import { haveOtherData, isGateway, isUnformed, type UpReport } from "../../../kv/client/cluster-view.ts";
-import type { KvServerReport } from "../../../kv/client/results.ts";
+import {
+  alarmsOf,
+  haveOtherData,
+  isGateway,
+  isUnformed,
+  lastIndexOf,
+  type ServerReport,
+  type UpReport,
+} from "../../../kv/client/cluster-view.ts";
 import {
   KV_ALARM_CERTIFICATE,
   KV_ALARM_DIFFERS,
   KV_ALARM_DISK_FULL,
+  KV_ALARM_DISK_HUNG,
   KV_ALARM_FAULT,
   KV_ALARM_HISTORY_KEPT,
   KV_ALARM_HISTORY_WAITS,
@@ -19,21 +27,29 @@ import {
 import type { Table } from "./table.ts";
 
 /** The answers of the servers that were named. */
-export function statusTable(reports: readonly KvServerReport[]): Table {
+export function statusTable(reports: readonly ServerReport[]): Table {
   const columns = ["TERM", "REVISION", "LOG", "APPLIED", "KEYS", "SESSIONS", "MEMORY"];
   const notes = comparisonsOf(reports);
   return {
-    titles: ["SERVER", "ADDRESS", "ROLE", ...columns.map((title) => `>${title}`), "VERSION", "NOTE"],
+    titles: [
+      "SERVER",
+      "ADDRESS",
+      "ROLE",
+      ...columns.map((title) => `>${title}`),
+      "VERSION",
+      ">LOG-TERM",
+      "NOTE",
+    ],
     rows: reports.map((report) =>
       report.up
         ? upRow(report, notes)
-        : ["-", report.address, "down", ...columns.map(() => "-"), "-", report.reason],
+        : ["-", report.address, "down", ...columns.map(() => "-"), "-", "-", report.reason],
     ),
   };
 }
 
 /** What shows only where servers are compared. */
-function comparisonsOf(reports: readonly KvServerReport[]): ReadonlyMap<KvServerReport, string> {
+function comparisonsOf(reports: readonly ServerReport[]): ReadonlyMap<ServerReport, string> {
   return new Map([...olderNotes(reports), ...damageNotes(reports), ...strangerNotes(reports)]);
 }
 
@@ -45,6 +61,7 @@ const ETCD_NOTES: Readonly<Record<number, string>> = {
 
 const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
   [KV_ALARM_DIFFERS, "STORE DIFFERS from that of another server: its log says how"],
+  [KV_ALARM_DISK_HUNG, "disk does not respond: cannot store writes"],
   [KV_ALARM_DISK_FULL, "disk full: no writes"],
   [KV_ALARM_MEMORY_FULL, "memory full of keys: no writes but deletes"],
   [KV_ALARM_QUOTA_FULL, "quota used up: no writes but deletes"],
@@ -61,7 +78,7 @@ const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
 function notesOf(report: UpReport): string[] {
   const { header, status } = report;
   return [
-    ...ALARM_NOTES.filter(([alarm]) => (status.alarms & alarm) !== 0).map(
+    ...ALARM_NOTES.filter(([alarm]) => (alarmsOf(report) & alarm) !== 0).map(
       ([alarm, note]) => (isGateway(report) ? ETCD_NOTES[alarm] : undefined) ?? note,
     ),
     ...unreachableNotes(status.members, header.server),
@@ -70,7 +87,7 @@ function notesOf(report: UpReport): string[] {
   ];
 }
 
-function upRow(report: UpReport, comparisons: ReadonlyMap<KvServerReport, string>): string[] {
+function upRow(report: UpReport, comparisons: ReadonlyMap<ServerReport, string>): string[] {
   const { address, header, status } = report;
   const notes = [...notesOf(report), ...(comparisons.has(report) ? [comparisons.get(report)!] : [])];
   return [
@@ -79,12 +96,13 @@ function upRow(report: UpReport, comparisons: ReadonlyMap<KvServerReport, string
     roleOf(report),
     String(header.term),
     String(header.revision),
-    String(status.lastIndex),
+    String(lastIndexOf(report)),
     String(status.appliedIndex),
     String(status.keys),
     isGateway(report) ? "-" : String(status.sessions),
     megabytes(status.memoryBytes),
     status.software.replace(/^sundial /, ""),
+    String(report.storage?.lastTerm ?? "-"),
     notes.join("; "),
   ];
 }
@@ -96,7 +114,7 @@ function unreachableNotes(members: readonly KvMember[], self: number): string[] 
 }
 
 /** Servers that newer ones wait for, before the cluster uses what is new. */
-function olderNotes(reports: readonly KvServerReport[]): Map<KvServerReport, string> {
+function olderNotes(reports: readonly ServerReport[]): Map<ServerReport, string> {
   const up = reports.filter((report) => report.up);
   const newer = up.filter(({ status }) => (status.alarms & KV_ALARM_OLDER_MEMBER) !== 0);
   const versions = new Set(newer.map(({ status }) => status.software));
@@ -108,8 +126,8 @@ function olderNotes(reports: readonly KvServerReport[]): Map<KvServerReport, str
 }
 
 /** Servers of one cluster with the same revision hold the same, or one of them is damaged. */
-function damageNotes(reports: readonly KvServerReport[]): Map<KvServerReport, string> {
-  const notes = new Map<KvServerReport, string>();
+function damageNotes(reports: readonly ServerReport[]): Map<ServerReport, string> {
+  const notes = new Map<ServerReport, string>();
   const firsts = new Map<string, UpReport>();
   for (const report of reports) {
     if (!report.up) continue;
@@ -124,7 +142,7 @@ function damageNotes(reports: readonly KvServerReport[]): Map<KvServerReport, st
 }
 
 /** Servers of another cluster than most: at their addresses somebody has started something else. */
-function strangerNotes(reports: readonly KvServerReport[]): Map<KvServerReport, string> {
+function strangerNotes(reports: readonly ServerReport[]): Map<ServerReport, string> {
   const formed = reports.filter((report): report is UpReport => report.up && report.header.cluster !== 0);
   const clusters = new Map<number, UpReport[]>();
   for (const report of formed) {
@@ -136,10 +154,18 @@ function strangerNotes(reports: readonly KvServerReport[]): Map<KvServerReport, 
   return new Map(others.flat().map((report) => [report, `ANOTHER CLUSTER than that of server ${servers}`]));
 }
 
-export function reportJson(report: KvServerReport): Record<string, unknown> {
+export function reportJson(report: ServerReport): Record<string, unknown> {
   if (!report.up) return { address: report.address, up: false, reason: report.reason };
   const { address, header, status } = report;
-  return { address, up: true, ...header, ...status, role: roleOf(report) };
+  return {
+    address,
+    up: true,
+    ...header,
+    ...status,
+    role: roleOf(report),
+    lastIndex: lastIndexOf(report),
+    lastTerm: report.storage?.lastTerm,
+  };
 }
 
 function roleOf(report: UpReport): string {

@@ -1,6 +1,5 @@
-import { open as openFile, rename, rm, statfs } from "node:fs/promises";
+import { open as openFile, rename } from "node:fs/promises";
 import { constants } from "node:os";
-import { dirname } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import type { Database } from "lmdb";
 import { KvServerError } from "../../errors.ts";
@@ -18,6 +17,7 @@ import { environmentOptions, type LmdbEnvironment, openEnvironment, sizesOf } fr
 import { requireLmdbFile, requireLockFile } from "./lmdb-file.ts";
 import { type LmdbLibrary, loadLmdb } from "./lmdb-library.ts";
 import { makeLmdbFile } from "./make-lmdb-file.ts";
+import { copyOf, freeBytesAt, removeCopy, syncDirectoryOf } from "./store-directory.ts";
 
 /** How much a transaction holds at most. Handing it over blocks the event loop for 1 to 3 ms. */
 const SLICE_ITEMS = 1000;
@@ -41,6 +41,9 @@ const META_KEY = Buffer.from([1]);
 /** Present while the staged sessions are part of the checkpoint and not yet among the others. */
 const STAGED_KEY = Buffer.from([2]);
 const REMOVED = Buffer.alloc(0);
+
+type OnTransaction = (committed: Promise<unknown>) => void;
+
 /**
  * The store on disk: one LMDB environment (`idl/store.x`).
  *
@@ -55,6 +58,7 @@ export class LmdbRecordStore implements RecordStore {
   private file: LmdbEnvironment;
   private readonly freeBytes: () => Promise<number>;
   private readonly requireHeld: () => void;
+  private readonly onTransaction: OnTransaction;
 
   /**
    * Opens the file `path`, or makes it. One process at a time; the caller holds the lock of the data
@@ -62,11 +66,13 @@ export class LmdbRecordStore implements RecordStore {
    *
    * @param freeBytes  how much the file system has room for. Default: what it says.
    * @param requireHeld  throws when that lock is lost; asked before each transaction
+   * @param onTransaction  called when a transaction starts, with a promise that settles when it is on disk
    */
   static async open(
     path: string,
     freeBytes: () => Promise<number> = () => freeBytesAt(path),
     requireHeld: () => void = () => {},
+    onTransaction: OnTransaction = () => {},
   ): Promise<LmdbRecordStore> {
     const lmdb = await loadLmdb();
     await removeCopy(path);
@@ -74,7 +80,11 @@ export class LmdbRecordStore implements RecordStore {
     await requireLockFile(`${path}-lock`);
     requireHeld();
     await makeLmdbFile(lmdb, path, environmentOptions(path));
-    const store = orDamaged(path, null, () => new LmdbRecordStore(lmdb, path, freeBytes, requireHeld));
+    const store = orDamaged(
+      path,
+      null,
+      () => new LmdbRecordStore(lmdb, path, freeBytes, requireHeld, onTransaction),
+    );
     await syncDirectoryOf(path);
     if (store.hasStagedSessions()) await store.applyStagedSessions();
     return store;
@@ -85,10 +95,12 @@ export class LmdbRecordStore implements RecordStore {
     path: string,
     freeBytes: () => Promise<number>,
     requireHeld: () => void,
+    onTransaction: OnTransaction,
   ) {
     this.path = path;
     this.freeBytes = freeBytes;
     this.requireHeld = requireHeld;
+    this.onTransaction = onTransaction;
     this.lmdb = lmdb;
     this.file = openEnvironment(lmdb, path);
   }
@@ -209,7 +221,7 @@ export class LmdbRecordStore implements RecordStore {
     const path = copyOf(this.path);
     await removeCopy(this.path);
     await makeLmdbFile(this.lmdb, path, environmentOptions(path));
-    const copy = new LmdbRecordStore(this.lmdb, path, this.freeBytes, this.requireHeld);
+    const copy = new LmdbRecordStore(this.lmdb, path, this.freeBytes, this.requireHeld, this.onTransaction);
     return {
       add: (records) => copy.stage(records),
       replace: async () => {
@@ -344,7 +356,9 @@ export class LmdbRecordStore implements RecordStore {
   /** One durable transaction of what `write` puts and removes. */
   private async transaction(write: () => void): Promise<void> {
     this.requireHeld();
-    await this.file.root.batch(write);
+    const committed = this.file.root.batch(write);
+    this.onTransaction(committed);
+    await committed;
     // Reads that follow must not see the state before it.
     this.file.root.resetReadTxn();
   }
@@ -373,26 +387,4 @@ export class LmdbRecordStore implements RecordStore {
     const isFull = PASSING.has((cause as { code?: unknown }).code) || (await this.freeBytes()) < SPARE_BYTES;
     return new CheckpointError(isFull ? "ENOSPC" : "EIO", problem, cause);
   }
-}
-
-function copyOf(path: string): string {
-  return `${path}.copy`;
-}
-
-/** What was not finished. */
-async function removeCopy(path: string): Promise<void> {
-  const copy = copyOf(path);
-  for (const left of [copy, `${copy}-lock`]) await rm(left, { force: true });
-}
-
-/** LMDB makes its file, but leaves it to others to make the file's name durable. */
-async function syncDirectoryOf(path: string): Promise<void> {
-  const directory = await openFile(dirname(path), "r");
-  await directory.sync().finally(() => directory.close());
-}
-
-/** The free space of the file system that holds a file. */
-export async function freeBytesAt(path: string): Promise<number> {
-  const { bavail, bsize } = await statfs(dirname(path));
-  return bavail * bsize;
 }

@@ -1,0 +1,65 @@
+import {
+  byNewestLog,
+  isGateway,
+  isUnformed,
+  type MemberView,
+  mainCluster,
+  type ServerReport,
+  viewOf,
+} from "../../kv/client/cluster-view.ts";
+import { type Diagnosis, diagnose } from "../../kv/client/diagnosis.ts";
+import { KvUnavailableError } from "../../kv/client/errors.ts";
+import type { KvClient } from "../../kv/client/kv-client.ts";
+import { parseAddress } from "../../oncrpc/address.ts";
+import type { CommandContext } from "./command-context.ts";
+
+export interface Survey extends Diagnosis {
+  /** The reports of the servers that the user has named. */
+  readonly named: readonly ServerReport[];
+  readonly members: readonly MemberView[];
+}
+
+/** Collects the reports of all members of a cluster. It needs no quorum, and reuses its connections. */
+export class ClusterSurvey {
+  private readonly context: CommandContext;
+  private readonly namedServers: KvClient;
+  private readonly clients = new Map<string, KvClient>();
+
+  constructor(context: CommandContext) {
+    this.context = context;
+    this.namedServers = context.connect();
+  }
+
+  async take(): Promise<Survey> {
+    const named = await this.namedServers.statusWithStorage();
+    const active = named
+      .filter((report) => report.up)
+      .filter((report) => !isUnformed(report) && !isGateway(report));
+    const cluster = mainCluster(active);
+    // The newest log has the newest member list.
+    const [newest] = active.filter(({ header }) => header.cluster === cluster).sort(byNewestLog);
+    const list = newest && (await this.clientFor(newest.address).cluster.members({ serializable: true }));
+    const members = await viewOf(named, { cluster, seats: list?.members ?? [] }, (address) =>
+      this.ask(address),
+    );
+    return { named, members, ...diagnose(members, cluster) };
+  }
+
+  private async ask(address: string): Promise<ServerReport> {
+    try {
+      parseAddress(address);
+    } catch {
+      const reason = "the address is malformed; correct it with kv_client member update";
+      const error = new KvUnavailableError(`${address}: ${reason}`, [{ server: address, reason }], undefined);
+      return { up: false, address, reason, error };
+    }
+    const [report] = await this.clientFor(address).statusWithStorage();
+    return report!;
+  }
+
+  private clientFor(address: string): KvClient {
+    const client = this.clients.get(address) ?? this.context.connect([address]);
+    this.clients.set(address, client);
+    return client;
+  }
+}

@@ -1,0 +1,82 @@
+/** `kv_server --inspect` and `--salvage`, which read a data directory and start no server. */
+import { existsSync, mkdtempSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { describeSystemError } from "../../base/system-error.ts";
+import { KvServerError } from "../../kv/errors.ts";
+import { type SurvivorSummary, salvage } from "../../kv/server/salvage.ts";
+import { toServerError } from "../../kv/server/to-server-error.ts";
+import { CommandFailure } from "../exit-codes.ts";
+import { sayLine } from "../operator-output.ts";
+import { replaceFile } from "../replace-file.ts";
+import { onStop } from "../signals.ts";
+import { exitWith } from "./exit.ts";
+import type { ServerFlags } from "./server-options.ts";
+
+/**
+ * Prints how new the data directory is. With `--salvage`, also writes its content to a backup file.
+ * @throws KvServerError
+ */
+export async function examine({ dataDir, salvage: file }: ServerFlags): Promise<void> {
+  requireDataDirectory(dataDir);
+  if (file === "") throw new KvServerError("USAGE", "--salvage is empty; name the backup file to write");
+  if (file !== undefined && existsSync(file))
+    throw new KvServerError("USAGE", `--salvage=${file} already exists; choose a new file name`);
+  const scratch = makeScratch(file === undefined ? tmpdir() : dirname(file));
+  process.once("exit", () => rmSync(scratch, { recursive: true, force: true }));
+  onStop(async (signal) => exitWith(new KvServerError("INTERNAL", `interrupted by ${signal}`)));
+  const copy = join(scratch, "copy");
+  try {
+    const summary = await salvage(dataDir, copy, async (chunks) => {
+      if (file !== undefined) await writeBackup(file, chunks);
+    });
+    process.stdout.write(summaryText(summary));
+  } catch (error) {
+    if (error instanceof CommandFailure) throw new KvServerError("DISK_FAILED", error.message, error);
+    const { code, message } = toServerError(error, `copying ${dataDir} to ${dirname(scratch)}`);
+    throw new KvServerError(code, message.split(copy).join(dataDir), error);
+  }
+  if (file !== undefined)
+    sayLine(`kv_server: wrote ${file}. It lacks any acknowledged writes that reached only other servers.`);
+}
+
+function requireDataDirectory(dataDir: string | undefined): asserts dataDir is string {
+  if (dataDir === undefined) throw new KvServerError("USAGE", "--inspect and --salvage need --data-dir");
+  try {
+    statSync(join(dataDir, "identity.json"));
+  } catch (error) {
+    const problem = `identity.json: ${describeSystemError(error)}`;
+    throw new KvServerError(
+      "USAGE",
+      `--data-dir=${dataDir} is not a readable data directory (${problem})`,
+      error,
+    );
+  }
+}
+
+function makeScratch(parent: string): string {
+  try {
+    return mkdtempSync(join(parent, "sundial-salvage-"));
+  } catch (error) {
+    throw new KvServerError(
+      "USAGE",
+      `cannot create a temporary copy in ${parent}: ${describeSystemError(error)}; --inspect uses $TMPDIR, and --salvage uses the directory of its file`,
+      error,
+    );
+  }
+}
+
+function writeBackup(file: string, chunks: Iterable<Uint8Array>): Promise<void> {
+  return replaceFile(file, async (write) => {
+    for (const chunk of chunks) await write(chunk);
+  });
+}
+
+function summaryText({ server, cluster, lastTerm, lastIndex, revision, keys }: SurvivorSummary): string {
+  return [
+    `server ${server} of cluster ${cluster}\n`,
+    `last log entry: term ${lastTerm}, index ${lastIndex}\n`,
+    `revision: ${revision}\n`,
+    `keys: ${keys}\n`,
+  ].join("");
+}

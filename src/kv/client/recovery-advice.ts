@@ -1,0 +1,25 @@
+import { byNewestLog, type UpReport } from "./cluster-view.ts";
+
+const STEPS =
+  'Run "kv_server --data-dir=DIRECTORY --salvage=FILE" there, stop all servers, and start each with an empty data directory and --restore=FILE (see docs/backup.md)';
+
+/** A minority can never prove that it has every write: the lost servers were a quorum, or may have become one. */
+const WARNING =
+  "The survivors may lack acknowledged writes that only the lost servers had, so first check whether a stopped server (kv_server --inspect) or a backup is newer";
+
+/**
+ * Explains how to start a new cluster after the quorum is permanently lost.
+ * @param survivors  the responding servers that hold the cluster's data; at least one
+ */
+export function recoveryAdvice(survivors: readonly UpReport[]): string {
+  return `recover from ${bestDirectory(survivors)}. ${STEPS}. ${WARNING}`;
+}
+
+function bestDirectory(survivors: readonly UpReport[]): string {
+  if (survivors.length > 1 && survivors.some(({ storage }) => storage === undefined))
+    return 'the data directory whose last log entry has the highest term, and then the highest index. Not every server reports that term, so compare them with "kv_server --data-dir=DIRECTORY --inspect" of the current release';
+  const { header, address, storage } = survivors.toSorted(byNewestLog)[0]!;
+  const directory = `the data directory of server ${header.server} (${address})`;
+  if (storage === undefined) return directory;
+  return `${directory}, which has the newest log (term ${storage.lastTerm}, index ${storage.lastIndex})`;
+}

@@ -1,0 +1,22 @@
+import type { KvStorage } from "../gen/kv.ts";
+import type { Log } from "../log/log.ts";
+import type { Identity } from "../members/identity.ts";
+import { fitting } from "../refusal.ts";
+
+const AWAITS_READMISSION =
+  "the end of its log was lost, and a quorum of the other servers must readmit it; see --accept-loss in docs/troubleshooting.md";
+
+/** Builds the answer to KV_STORAGE. */
+export function storageReport(identity: Identity, log: Log, obstacle: string): KvStorage {
+  return {
+    cluster: identity.cluster?.id ?? 0,
+    lastTerm: log.termAt(log.lastIndex),
+    lastIndex: log.lastIndex,
+    obstacle: identity.former === undefined ? fitting(obstacle) : AWAITS_READMISSION,
+  };
+}
+
+/** Explains why a server that was started at a new address is not an active member. */
+export function wrongAddressText({ server, address }: Identity, advertised: string): string {
+  return `the data directory belongs to server ${server} at ${address}, but the server was started at ${advertised}. Start it at ${address}. To move it, run "kv_client member update ${server} ${advertised}" while the cluster has a quorum. To start a new cluster instead, give every server an empty --data-dir`;
+}
