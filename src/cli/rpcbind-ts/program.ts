@@ -5,6 +5,7 @@ import { sendLogTo } from "../../base/debug-log.ts";
 import { SOFTWARE } from "../../base/version.ts";
 import { RPCBIND_SOCKET } from "../../oncrpc/rpcbind/well-known.ts";
 import type { RpcbindServer, RpcbindServerOptions } from "../../rpcbind/index.ts";
+import { integerParser, parseCommandLine } from "../command-line.ts";
 import { endWithHelpReader } from "../help-output.ts";
 import { sayLine } from "../operator-output.ts";
 import { onStop } from "../signals.ts";
@@ -74,7 +75,7 @@ export function buildRpcbindProgram(run: (asked: RpcbindRun) => Promise<void>): 
     .version(SOFTWARE, "-V, --version", "print the version")
     .helpOption("--help", "print this help")
     .option("-h, --bind <address>", "additional IP address to listen on; can be repeated", addAddress, [])
-    .option("--port <number>", "TCP and UDP port", wholePort, PORT)
+    .option("--port <number>", "TCP and UDP port", integerParser(1, 65_535), PORT)
     .option("--socket <path>", "Unix-domain socket for local programs", RPCBIND_SOCKET)
     .option("--no-socket", "do not listen on a Unix-domain socket")
     .option("-r, --remote-calls", "also forward calls from other machines (CALLIT, BCAST, INDIRECT)")
@@ -117,21 +118,14 @@ function addAddress(text: string, before: readonly string[]): string[] {
   return [...before, text];
 }
 
-function wholePort(text: string): number {
-  const port = /^\d{1,5}$/.test(text) ? Number(text) : 0;
-  if (port >= 1 && port <= 65_535) return port;
-  throw new InvalidArgumentError("It must be a whole number from 1 to 65535.");
-}
-
 /** Runs a server until it is told to stop; sets the exit code of the process. */
 export async function runRpcbind(argv: readonly string[]): Promise<void> {
   endWithHelpReader();
   const program = buildRpcbindProgram(serve).exitOverride();
   try {
-    await program.parseAsync(argv);
+    await parseCommandLine(program, argv.slice(2));
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
-    if (error.exitCode === 0) return;
     exitWith(Exit.USAGE, usageText(error, NAME));
   }
 }

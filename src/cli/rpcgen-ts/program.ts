@@ -5,6 +5,7 @@ import { Command, CommanderError, Option } from "commander";
 import { makeDirectory } from "../../base/make-directory.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import { type Compilation, compileModules, RpcgenError, type Source } from "../../rpcgen/index.ts";
+import { parseCommandLine } from "../command-line.ts";
 import { usageText } from "../usage-text.ts";
 import { Failures } from "./failures.ts";
 import { compileOptions, type RpcgenFlags, toDefines, toImports, toList, toStrings } from "./flags.ts";
@@ -176,11 +177,10 @@ export function buildProgram(streams: RpcgenStreams = processStreams): Command {
 export async function run(args: readonly string[], streams?: RpcgenStreams): Promise<number> {
   if (streams === undefined) endOnOutputErrors();
   try {
-    await buildProgram(streams).parseAsync(args, { from: "user" });
+    await parseCommandLine(buildProgram(streams), args);
     return 0;
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
-    if (error.exitCode === 0) return 0;
     return error.code === FAILED ? EXIT_FAILED : EXIT_USAGE;
   }
 }

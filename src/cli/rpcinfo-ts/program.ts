@@ -1,7 +1,8 @@
-import { Command, CommanderError, InvalidArgumentError } from "commander";
+import { Command, CommanderError } from "commander";
 import { describeSystemError } from "../../base/system-error.ts";
 import { SOFTWARE } from "../../base/version.ts";
 import { RPCBIND_SOCKET, RpcAcceptedError, RpcDeniedError, RpcError } from "../../oncrpc/index.ts";
+import { integerParser, parseCommandLine } from "../command-line.ts";
 import { usageText } from "../usage-text.ts";
 import { ACTIONS, type ActionName } from "./actions.ts";
 import { RpcinfoFailure, usageError } from "./failure.ts";
@@ -76,8 +77,8 @@ export function buildRpcinfoProgram(
     .option("-d", "delete a program's registration")
     .option("-b", "not supported")
     .option("-T <transport>", "the transport to use")
-    .option("-n <port>", "the port of the program", wholePort)
-    .option("--port <port>", "port of the rpcbind", wholePort, PORT)
+    .option("-n <port>", "the port of the program", integerParser(1, 65_535))
+    .option("--port <port>", "port of the rpcbind", integerParser(1, 65_535), PORT)
     .option("--socket <path>", "Unix-domain socket of the local rpcbind", RPCBIND_SOCKET)
     .version(SOFTWARE, "-V, --version", "print the version")
     .helpOption("--help", "print this help")
@@ -98,10 +99,9 @@ export async function runRpcinfo(
     isGood = await ACTIONS[name](request);
   });
   try {
-    await program.parseAsync(args, { from: "user" });
+    await parseCommandLine(program, args);
     return isGood ? EXIT_DONE : EXIT_FAILED;
   } catch (error) {
-    if (error instanceof CommanderError && error.exitCode === 0) return EXIT_DONE;
     streams.writeError(`${NAME}: ${problemOf(error)}\n`);
     return EXIT_FAILED;
   }
@@ -153,10 +153,4 @@ function requestOf(flags: Flags, args: readonly string[], streams: RpcinfoStream
       problem: (text) => streams.writeError(`${NAME}: ${text}\n`),
     },
   };
-}
-
-function wholePort(text: string): number {
-  const port = /^\d{1,5}$/.test(text) ? Number(text) : 0;
-  if (port >= 1 && port <= 65_535) return port;
-  throw new InvalidArgumentError("It must be a whole number from 1 to 65535.");
 }

@@ -1,5 +1,5 @@
 import { writeSync } from "node:fs";
-import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
+import { Command, CommanderError, Option } from "commander";
 import { describeSystemError } from "../../base/system-error.ts";
 import { SOFTWARE } from "../../base/version.ts";
 import { DEPTH_MAX } from "../../json/containers.ts";
@@ -8,6 +8,7 @@ import { GssError, RpcAddressError, RpcError, RpcTlsOptionsError } from "../../o
 import { RpcgenError } from "../../rpcgen/index.ts";
 import { XdrError } from "../../xdr/index.ts";
 import { DEFAULT_DEPTH_LIMIT } from "../../xdr/reader.ts";
+import { integerParser, parseCommandLine } from "../command-line.ts";
 import { Failures } from "../rpcgen-ts/failures.ts";
 import { toDefines, toList } from "../rpcgen-ts/flags.ts";
 import { UnreadableFile } from "../rpcgen-ts/source-files.ts";
@@ -54,13 +55,6 @@ function withoutImportFlag(message: string): string {
     .replace(/--import (\S+\.x)=\S+/g, "--with $1");
 }
 
-function whole(least: number, most: number): (text: string) => number {
-  return (text) => {
-    if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
-    throw new InvalidArgumentError(`It must be a whole number from ${least} to ${most}.`);
-  };
-}
-
 function buildProgram(): Command {
   const program = new Command(NAME)
     .description("Converts between XDR and JSON, and calls procedures, using any .x file.")
@@ -81,7 +75,7 @@ function buildProgram(): Command {
         toDefines,
       );
   const limited = (one: Command): Command =>
-    one.option("--limit-mib <number>", "maximum size of one value, in MiB", whole(1, 1024), 64);
+    one.option("--limit-mib <number>", "maximum size of one value, in MiB", integerParser(1, 1024), 64);
   const converting = (one: Command): Command =>
     limited(one)
       .argument("<type>", TYPE)
@@ -98,7 +92,7 @@ function buildProgram(): Command {
       .option(
         "--depth-limit <number>",
         "maximum nesting of recursive types",
-        whole(1, DEPTH_MAX),
+        integerParser(1, DEPTH_MAX),
         DEFAULT_DEPTH_LIMIT,
       )
       .option("--pretty", "indent the JSON (the default on a terminal) instead of one value per line")
@@ -112,7 +106,7 @@ function buildProgram(): Command {
 }
 
 function calling(command: Command): Command {
-  const id = whole(0, 2 ** 32 - 1);
+  const id = integerParser(0, 2 ** 32 - 1);
   const flavors = ["none", "sys", ...Object.keys(PROTECTIONS)];
   return command
     .argument("<procedure>", "PROCEDURE, or VERSION.PROCEDURE")
@@ -139,8 +133,17 @@ function calling(command: Command): Command {
     .option("--service <name>", "Kerberos service name of the server (default: nfs@HOST)")
     .option("--reserved-port", "use a source port below 1024, as NFS servers require; needs root")
     .option("--local-address <ip>", "source address of the calls")
-    .option("--rpcbind-port <number>", "port of the server's rpcbind (default: 111)", whole(1, 65_535))
-    .option("--timeout-ms <number>", "timeout of each call, in milliseconds", whole(1, 2 ** 31 - 1), 30_000);
+    .option(
+      "--rpcbind-port <number>",
+      "port of the server's rpcbind (default: 111)",
+      integerParser(1, 65_535),
+    )
+    .option(
+      "--timeout-ms <number>",
+      "timeout of each call, in milliseconds",
+      integerParser(1, 2 ** 31 - 1),
+      30_000,
+    );
 }
 
 function failureOf(error: unknown): Failure {
@@ -171,11 +174,10 @@ export async function runRpcjson(args: readonly string[]): Promise<number> {
     process.exit(Exit.USAGE);
   });
   try {
-    await buildProgram().parseAsync(args, { from: "user" });
+    await parseCommandLine(buildProgram(), args);
     return Exit.DONE;
   } catch (error) {
-    if (error instanceof CommanderError && (error.exitCode === 0 || error.code === "commander.help"))
-      return error.exitCode === 0 ? Exit.DONE : Exit.USAGE;
+    if (error instanceof CommanderError && error.code === "commander.help") return Exit.USAGE;
     const { exit, message } = failureOf(error);
     process.stderr.write(`${NAME}: ${message}\n`);
     return exit;
