@@ -51,19 +51,20 @@ const TO_INITIATE = 1;
 const CODE_OF_GSS = 1;
 const CODE_OF_MECHANISM = 2;
 
-/** Whom a client speaks for. Default: whoever has logged in by `kinit`. */
+/** Selects the identity of a client. By default, it is the user who ran `kinit`. */
 export interface GssInitiateOptions {
   /** A ticket cache, as in KRB5CCNAME: `FILE:/tmp/krb5cc_1000`. */
   readonly cache?: string | undefined;
-  /** A keytab, with whose first key tickets are obtained. Without `cache` they are kept in memory. */
+  /** A keytab whose first key is used to obtain tickets. Without `cache`, the tickets are kept in memory. */
   readonly keytab?: string | undefined;
 }
 
 /**
- * Kerberos, by the system's GSS-API library (MIT krb5), for `GssCaller` and the option `gss` of `RpcServer`.
+ * Provides Kerberos for `GssCaller` and for the `gss` option of `RpcServer`, using the system's GSS-API library
+ * (MIT krb5).
  *
- * It needs the npm package `koffi`, and a Linux with 64 bits. Tickets and keys are found as by any other
- * program: by `kinit`, KRB5CCNAME, /etc/krb5.keytab, KRB5_KTNAME.
+ * It requires the npm package `koffi` and 64-bit Linux. Tickets and keys come from the usual places: `kinit`,
+ * KRB5CCNAME, /etc/krb5.keytab and KRB5_KTNAME.
  */
 export class Gssapi {
   private readonly functions: Functions;
@@ -83,8 +84,9 @@ export class Gssapi {
   }
 
   /**
-   * @param library  default: `libgssapi_krb5.so.2`
-   * @throws GssError when the package `koffi` or the library is missing
+   * Loads the GSS-API library.
+   * @param library  the file name, by default `libgssapi_krb5.so.2`
+   * @throws GssError if the package `koffi` or the library is missing
    */
   static async load(library: string = LIBRARY): Promise<Gssapi> {
     const koffi = await loadKoffi();
@@ -96,8 +98,9 @@ export class Gssapi {
   }
 
   /**
-   * The client's side of a new context.
-   * @param service  whom to talk to: `nfs@server.example`, or a principal such as `nfs/server.example@REALM`
+   * Creates the client's side of a security context.
+   * @param service  the server's name, such as `nfs@server.example`, or a principal, such as
+   *   `nfs/server.example@REALM`
    * @throws GssError
    */
   initiate(service: string, options: GssInitiateOptions = {}): GssContext {
@@ -151,7 +154,8 @@ export class Gssapi {
     const from = keytab ?? cache;
     let { message } = error;
     if (error.code === "GSS_S_NO_CRED" && from === undefined) {
-      const [minor, own] = [place(), place()];
+      const minor = place();
+      const own = place();
       const mechanisms = this.memory.oidSet(KERBEROS);
       const major = this.functions.gss_acquire_cred(minor, null, 0, mechanisms, TO_INITIATE, own, null, null);
       if (major !== 0) ({ message } = this.errorOf(major, minor.readUInt32LE()));
@@ -165,7 +169,7 @@ export class Gssapi {
     );
   }
 
-  /** The server's side of a new context, as any service whose key is in the keytab. */
+  /** Creates the server's side of a security context, for any service whose key is in the keytab. */
   accept(): GssContext {
     const { functions } = this;
     const client = place();

@@ -1,5 +1,5 @@
 /**
- * Kerberos for RPCSEC_GSS, by the system's GSS-API library.
+ * Kerberos for RPCSEC_GSS, using the system's GSS-API library.
  *
  * ```ts
  * const gss = await Gssapi.load();

@@ -1,19 +1,20 @@
 import { RpcAddressError } from "./errors.ts";
 
-/** Where a server listens. */
+/** The network address of a server. */
 export interface HostPort {
-  /** A name, an IPv4 or an IPv6 address; the latter without brackets. */
+  /** A host name, an IPv4 address, or an IPv6 address without brackets. */
   readonly host: string;
+  /** The TCP or UDP port number. */
   readonly port: number;
 }
 
 export const PORT_MAX = 65535;
 
 /**
- * Reads `host:port`, for example `localhost:9001`, `10.0.0.7:9001` or `[::1]:9001`.
+ * Parses `host:port`, for example `localhost:9001`, `10.0.0.7:9001` or `[::1]:9001`.
  *
- * @param defaultPort  the port of a text that names none; without it such a text is an error
- * @throws RpcAddressError `BAD_ADDRESS`, with a message that says what is wrong with which text
+ * @param defaultPort  the port to use if the text has none; without it, a missing port is an error
+ * @throws RpcAddressError `BAD_ADDRESS` if the text is not a valid address
  */
 export function parseAddress(text: string, defaultPort?: number): HostPort {
   const scheme = /^\w+:\/\//.exec(text)?.[0];
@@ -34,7 +35,10 @@ export function parseAddress(text: string, defaultPort?: number): HostPort {
   return fromParts(text, text.slice(0, colon), text.slice(colon + 1), defaultPort);
 }
 
-/** `host:port`, with brackets around an IPv6 address; what {@link parseAddress} reads. */
+/**
+ * Formats an address as `host:port`, with brackets around an IPv6 address. {@link parseAddress} accepts the
+ * result.
+ */
 export function formatAddress(host: string, port: number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

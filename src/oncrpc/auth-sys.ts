@@ -2,7 +2,7 @@ import { hostname } from "node:os";
 import { AUTH_SYS_GIDS_MAX, AUTH_SYS_NAME_MAX } from "./gen/rpc.ts";
 import type { Credential } from "./procedure.ts";
 
-/** What an AUTH_SYS credential says (RFC 5531 appendix A). */
+/** The fields of an AUTH_SYS credential (RFC 5531 appendix A). */
 export type AuthSysCredential = Credential & { readonly flavor: "sys" };
 
 /** The conventional ID of the user `nobody` and of its group. */

@@ -8,9 +8,9 @@ import { isPromise } from "./late-result.ts";
  */
 
 /**
- * Told of an error that nothing was prepared for: a fault of the program, never what the network or the other side
- * may do.
- * @param peer  the other side of the connection, handshake or datagram
+ * Receives an unexpected error, which indicates a bug in the program. Network failures and misbehaving peers are
+ * not reported here.
+ * @param peer  the remote address of the connection, handshake or datagram
  */
 export type OnConnectionError = (error: unknown, peer: string) => void;
 

@@ -1,9 +1,9 @@
 import { AcceptStat, type AuthStat, RejectStat } from "./gen/rpc.ts";
 
 /**
- * Everything that a call can fail with, besides `XdrError` for arguments that have no XDR form.
+ * The base class of all RPC errors. A call can also fail with `XdrError` if its arguments cannot be encoded.
  *
- * `code` is stable: programs may switch on it. `message` is for people and may change.
+ * `code` is stable, so programs can switch on it. `message` is meant for people and may change.
  */
 export abstract class RpcError extends Error {
   abstract readonly code: RpcErrorCode;
@@ -48,11 +48,11 @@ export type RpcTransportErrorCode =
   /** A server could not listen on its address. */
   | "LISTEN_FAILED";
 
-/** No connection, or it broke. `cause` is the error of the system, if there was one. */
+/** The connection could not be opened or was lost, or a batch failed. `cause` is the underlying error, if any. */
 export class RpcTransportError extends RpcError {
   override readonly name: string = "RpcTransportError";
   override readonly code: RpcTransportErrorCode;
-  /** False: the server has certainly not seen the call. True: it may or may not have been carried out. */
+  /** If false, the server did not receive the call. If true, the server may or may not have executed it. */
   readonly sent: boolean;
 
   constructor(code: RpcTransportErrorCode, message: string, sent: boolean, cause?: unknown) {
@@ -67,7 +67,7 @@ export class RpcTimeoutError extends RpcError {
   override readonly name: string = "RpcTimeoutError";
   override readonly code = "CALL_TIMEOUT";
   readonly timeoutMs: number;
-  /** False: the server has certainly not seen the call. True: it may or may not have been carried out. */
+  /** If false, the server did not receive the call. If true, the server may or may not have executed it. */
   readonly sent: boolean;
 
   constructor(message: string, timeoutMs: number, sent: boolean) {
@@ -87,7 +87,7 @@ export type RpcCancelledErrorCode =
 export class RpcCancelledError extends RpcError {
   override readonly name: string = "RpcCancelledError";
   override readonly code: RpcCancelledErrorCode;
-  /** False: the server has certainly not seen the call. True: it may or may not have been carried out. */
+  /** If false, the server did not receive the call. If true, the server may or may not have executed it. */
   readonly sent: boolean;
 
   constructor(code: RpcCancelledErrorCode, message: string, sent: boolean, cause?: unknown) {
@@ -98,17 +98,17 @@ export class RpcCancelledError extends RpcError {
 }
 
 export type RpcProtocolErrorCode =
-  /** A record, or the message of a datagram, is larger than the limit of the side that reads or writes it. */
+  /** A record or datagram exceeds the size limit of its sender or receiver. */
   | "RECORD_TOO_LARGE"
-  /** A record comes in more fragments than the limit. */
+  /** A record has more fragments than the limit allows. */
   | "TOO_MANY_FRAGMENTS"
-  /** A fragment without bytes that is not the last of its record. */
+  /** A fragment is empty but is not the last of its record. */
   | "EMPTY_FRAGMENT"
-  /** Unfinished records take up all the memory that there is for them. */
+  /** The memory for partly received records is exhausted. */
   | "NO_BUFFER_SPACE"
   /** A record is not an RPC message of the expected kind. */
   | "BAD_MESSAGE"
-  /** A reply whose header or results do not decode; `cause` is the `XdrError`. */
+  /** The header or the result of a reply could not be decoded. `cause` is the `XdrError`. */
   | "BAD_REPLY";
 
 /** The peer violates RFC 5531 or the `.x` file. */
@@ -130,14 +130,14 @@ export interface VersionRange {
 
 export type RpcDeniedErrorCode = "RPC_MISMATCH" | "AUTH_ERROR";
 
-/** The server refused the call before looking at what is called (MSG_DENIED, RFC 5531 §9). */
+/** The server rejected the call's credential or RPC version (MSG_DENIED, RFC 5531 §9). */
 export class RpcDeniedError extends RpcError {
   override readonly name: string = "RpcDeniedError";
   override readonly code: RpcDeniedErrorCode;
   readonly rejectStat: RejectStat;
-  /** Why the credential was refused; only with `AUTH_ERROR`. */
+  /** The reason why the credential was rejected. It is set only for `AUTH_ERROR`. */
   readonly authStat: AuthStat | undefined;
-  /** The RPC versions that the server speaks; only with `RPC_MISMATCH`. */
+  /** The RPC versions that the server supports. It is set only for `RPC_MISMATCH`. */
   readonly mismatchInfo: VersionRange | undefined;
 
   constructor(message: string, refusal: { authStat: AuthStat } | { mismatchInfo: VersionRange }) {
@@ -153,7 +153,7 @@ export class RpcDeniedError extends RpcError {
 /** An `accept_stat` that is not SUCCESS. */
 export type FailedAcceptStat = Exclude<AcceptStat, typeof AcceptStat.SUCCESS>;
 
-/** The name of its `accept_stat`. */
+/** The name of the reply's `accept_stat`. */
 export type RpcAcceptedErrorCode = Exclude<keyof typeof AcceptStat, "SUCCESS">;
 
 const ACCEPT_CODES: Readonly<Record<FailedAcceptStat, RpcAcceptedErrorCode>> = {
@@ -164,12 +164,12 @@ const ACCEPT_CODES: Readonly<Record<FailedAcceptStat, RpcAcceptedErrorCode>> = {
   [AcceptStat.SYSTEM_ERR]: "SYSTEM_ERR",
 };
 
-/** The server took the call, and did not succeed (MSG_ACCEPTED, RFC 5531 §9). */
+/** The server accepted the credential but could not execute the call (MSG_ACCEPTED, RFC 5531 §9). */
 export class RpcAcceptedError extends RpcError {
   override readonly name: string = "RpcAcceptedError";
   override readonly code: RpcAcceptedErrorCode;
   readonly acceptStat: FailedAcceptStat;
-  /** The versions of the program that the server has; only with `PROG_MISMATCH`. */
+  /** The program versions that the server supports. It is set only for `PROG_MISMATCH`. */
   readonly mismatchInfo: VersionRange | undefined;
 
   constructor(message: string, acceptStat: FailedAcceptStat, mismatchInfo?: VersionRange) {
@@ -180,7 +180,7 @@ export class RpcAcceptedError extends RpcError {
   }
 }
 
-/** A text is not the address of a server. */
+/** A string is not a valid server address. */
 export class RpcAddressError extends RpcError {
   override readonly name: string = "RpcAddressError";
   override readonly code = "BAD_ADDRESS";
@@ -193,9 +193,9 @@ export class RpcTlsOptionsError extends RpcError {
 }
 
 export type RpcBindingErrorCode =
-  /** An rpcbind knows of no such program on the transport that was asked about. */
+  /** The program is not registered with rpcbind for the requested transport. */
   | "NOT_REGISTERED"
-  /** An rpcbind refuses to register or unregister a program. */
+  /** rpcbind refused to register or unregister a program. */
   | "REGISTRATION_REFUSED";
 
 /** Looking up or registering a program failed. */

@@ -1,32 +1,32 @@
-/** What one side of a security context does next. */
+/** The result of one step in establishing a security context. */
 export interface GssStep {
-  /** The token for the other side; undefined: the other side needs no more. */
+  /** The token to send to the peer, or undefined if the peer needs no further token. */
   readonly token: Uint8Array | undefined;
   /** The context can be used. */
   readonly isEstablished: boolean;
 }
 
 /**
- * One side of a GSS-API security context (RFC 2743), for RPCSEC_GSS. An implementation decides on the
- * mechanism, Kerberos for example, and on whom to speak for.
+ * One side of a GSS-API security context (RFC 2743), for RPCSEC_GSS. The implementation chooses the mechanism,
+ * such as Kerberos, and the identity to authenticate as.
  *
- * Methods that fail throw, if possible a {@link GssError}.
+ * Methods report failure by throwing, preferably a {@link GssError}.
  */
 export interface GssContext {
   /**
-   * Takes the next token of the other side, and gives that of this one (GSS_Init_sec_context,
-   * GSS_Accept_sec_context).
-   * @param token  undefined: the side that initiates begins
+   * Processes the peer's next token and returns the response (GSS_Init_sec_context or GSS_Accept_sec_context).
+   * @param token  undefined in the initiator's first step
    */
   step(token: Uint8Array | undefined): GssStep | Promise<GssStep>;
   /**
-   * Who the other side has proven to be, for example `alice@EXAMPLE.COM`; known when the context is
+   * The authenticated name of the peer, such as `alice@EXAMPLE.COM`. It is available once the context is
    * established.
    */
   readonly peer: string;
   /**
-   * When the peer's credential (such as a Kerberos ticket) expires, on the clock of `Date.now()`; known when
-   * the context is established. A server takes no calls in the context from then on. undefined: never.
+   * The time at which the peer's credential expires, comparable with `Date.now()`, or undefined if it never
+   * expires. It is available once the context is established. After this time a server rejects calls that use the
+   * context.
    */
   readonly expiresAtMs?: number | undefined;
   /** The checksum of a message (GSS_GetMIC). */
@@ -37,7 +37,7 @@ export interface GssContext {
   wrap(message: Uint8Array): Uint8Array;
   /** Decrypts a message from the peer (GSS_Unwrap). Also throws if the message was not encrypted. */
   unwrap(wrapped: Uint8Array): Uint8Array;
-  /** Frees its memory. It is not used afterwards. */
+  /** Frees the context. No method is called afterwards. */
   close(): void;
 }
 
@@ -65,9 +65,8 @@ export class GssError extends Error {
 }
 
 /**
- * How calls are protected (RFC 2203 §5.3.2). `none`: only their headers are, so that nobody else can call in
- * the caller's name; `integrity`: arguments and results, too, cannot be changed on the way; `privacy`: nor
- * read.
+ * The level of protection for calls (RFC 2203 §5.3.2). `none` signs only the header, which authenticates the
+ * caller. `integrity` also signs the arguments and results. `privacy` also encrypts them.
  */
 export type GssProtection = "none" | "integrity" | "privacy";
 

@@ -1,5 +1,5 @@
 /**
- * ONC RPC version 2 (RFC 5531): a client and a server for programs that `rpcgen-ts` has made TypeScript of.
+ * ONC RPC version 2 (RFC 5531): a client and a server for the code that `rpcgen-ts` generates.
  *
  * ```ts
  * const server = new RpcServer({ services: [kvV1Service(handlers)] });

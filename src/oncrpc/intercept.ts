@@ -4,22 +4,25 @@ import type { CallContext, CallOptions, Procedure, RpcCaller, RpcSender, RpcServ
 export interface InterceptedCall {
   readonly procedure: Procedure<unknown, unknown>;
   readonly args: unknown;
-  /** On a client. */
+  /** The options of the call. They are set only on a client. */
   readonly options?: CallOptions | undefined;
-  /** On a server. */
+  /** The context of the call. It is set only on a server. */
   readonly context?: CallContext | undefined;
 }
 
 /**
- * Runs around calls, on clients and on servers alike. It may call `next` with other arguments or options, several times,
- * or not at all. What it returns or throws is the outcome of the call.
+ * A function that wraps calls on a client or a server. It may call `next` with different arguments or options,
+ * more than once, or not at all. Its result or error becomes the outcome of the call.
  */
 export type Interceptor = (
   call: InterceptedCall,
   next: (call: InterceptedCall) => Promise<unknown>,
 ) => Promise<unknown>;
 
-/** A caller whose calls, those without a reply too, go through `interceptor`. The owner of `caller` closes it. */
+/**
+ * Returns a caller that passes all calls, including one-way calls, through `interceptor`. You must still close
+ * `caller`.
+ */
 export function interceptCaller(
   caller: RpcCaller & RpcSender,
   interceptor: Interceptor,
@@ -35,7 +38,10 @@ export function interceptCaller(
   return { timeoutMs: caller.timeoutMs, call: through("call"), send: through("send") };
 }
 
-/** A service whose handlers run inside `interceptor`. Calls that are denied, or do not decode, never get so far. */
+/**
+ * Returns a service whose handlers run inside `interceptor`. Calls that are denied or cannot be decoded do not
+ * reach it.
+ */
 export function interceptService(service: RpcService, interceptor: Interceptor): RpcService {
   const rows = [...service.procedures].map(([proc, row]) => {
     const next = async ({ args, context }: InterceptedCall): Promise<unknown> => row.handler(args, context!);

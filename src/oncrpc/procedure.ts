@@ -4,8 +4,8 @@ import type { GssIdentity } from "./gss-context.ts";
 import type { TlsSession } from "./tls-session.ts";
 
 /**
- * One remote procedure, as `rpcgen-ts` makes it from a `.x` file: its number and its argument and result
- * types.
+ * Describes a remote procedure: its numbers and the codecs of its arguments and result. `rpcgen-ts` generates
+ * these objects.
  */
 export interface Procedure<Args, Result> {
   readonly name: string;
@@ -16,9 +16,9 @@ export interface Procedure<Args, Result> {
   readonly result: Codec<Result>;
 }
 
-/** Options of one call without a reply. */
+/** Options for a one-way call. */
 export interface SendOptions {
-  /** Who the caller claims to be in this call. Default: what the client, or the connection, was made with. */
+  /** The credential for this call. Default: the credential of the client or connection. */
   readonly credential?: Credential;
   /**
    * Takes the place of `credential` where each call needs one of its own.
@@ -35,72 +35,68 @@ export interface CallOptions extends SendOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Anything that can carry out calls; what the generated client classes are built on. */
+/** An object that can make calls. The generated client classes are built on this interface. */
 export interface RpcCaller {
-  /** Of calls that do not set one, if it is known. */
+  /** The default timeout for calls, if it is known. */
   readonly timeoutMs?: number | undefined;
   call<Args, Result>(procedure: Procedure<Args, Result>, args: Args, options?: CallOptions): Promise<Result>;
 }
 
-/** Anything that can make calls without a reply. */
+/** An object that can make one-way calls. */
 export interface RpcSender {
   /**
-   * Makes a call that gets no reply (batching, RFC 5531 §8.4.1), so nobody knows whether it was carried out.
-   * The server's handler must know that it is one (see {@link CallContext.noReply}); a reply that comes
-   * nevertheless is dropped.
+   * Makes a one-way call, which gets no reply (batching, RFC 5531 §8.4.1). The server's handler should call
+   * {@link CallContext.noReply}.
    *
-   * @returns when the call is on its way, or waits in memory for the server to read
+   * On a stream, the next normal call closes the batch. It succeeds only if the server has received all the
+   * one-way calls and has replied to none of them with an error. Over UDP, nothing is confirmed.
+   *
+   * @returns a promise that resolves when the call is buffered. If the buffer is full, it first waits for the peer
+   *   to read.
    */
   send<Args>(procedure: Procedure<Args, unknown>, args: Args, options?: SendOptions): Promise<void>;
 }
 
 /**
- * The transport of a call. `stream`: a stream that the program itself has handed to `RpcServer.serve`.
- * A Unix-domain socket has no address; who may connect is a matter of its file's permissions.
+ * The transport of a call. `stream` is a stream that the program passed to `RpcServer.serve`. Callers on a
+ * Unix-domain socket have no address; the permissions of the socket file decide who can connect.
  */
 export type TransportKind = "tcp" | "udp" | "unix" | "stream";
 
-/** What a handler knows of the call it answers. */
+/** Information about the call that a handler is executing. */
 export interface CallContext {
   readonly transport: TransportKind;
   /** Address of the caller, for logs, for example `127.0.0.1:40112`. */
   readonly peer: string;
-  /**
-   * The TLS session that the call came in, and with it who the caller's host is; undefined: it came in
-   * plaintext.
-   */
+  /** The TLS session of the call, which identifies the caller's host. It is undefined for a plaintext call. */
   readonly tls: TlsSession | undefined;
   readonly xid: number;
   /**
-   * The claim that came with the call, or what `RpcServerOptions.authenticate` made of it. A claim is not a
-   * proof.
+   * The credential that the caller sent, or its replacement from `RpcServerOptions.authenticate`. The runtime does
+   * not verify it.
    */
   readonly credential: Credential;
-  /** Who the caller has proven to be by RPCSEC_GSS; undefined: the call came without. */
+  /** The identity that RPCSEC_GSS has authenticated, or undefined if the call did not use RPCSEC_GSS. */
   readonly gss?: GssIdentity | undefined;
   /**
-   * Calls back: to what the caller serves on the same connection (in the manner of RFC 8167). Calls in flight
-   * fail when the connection ends. undefined over UDP.
+   * Makes calls back to the client on the same connection, as in RFC 8167. Calls in flight fail when the
+   * connection ends. It is undefined over UDP.
    */
   readonly caller: (RpcCaller & RpcSender) | undefined;
-  /** The arguments as they came, before decoding; a view that is valid until the handler first returns. */
+  /** The encoded arguments. This view is valid only until the handler returns or first awaits. */
   readonly argBytes: Uint8Array;
   /**
-   * Calls `listener` when the caller has hung up, or ended its side of the connection, which looks the same:
-   * most likely nobody waits for the result any more. For calls that wait for long, which should then return
-   * early. Over UDP nobody hangs up: it is called only when the server closes without waiting for the call
-   * any longer. Returns a function that removes the listener.
+   * Calls `listener` when the caller disconnects or closes its sending side; the server cannot distinguish the
+   * two. A long-running handler can use this to return early. Over UDP, the listener is called only when a closing
+   * server abandons the call. Returns a function that removes the listener.
    */
   onGone(listener: () => void): () => void;
   /**
-   * From now on the caller's connection never has to make room for others, and counts towards no limit. This
-   * is for callers that the server itself depends on. See `ServerLimits.guestsLimit`.
+   * Exempts the caller's connection from eviction and from the connection limit. Use it for callers that the
+   * server itself depends on. See `ServerLimits.guestsLimit`.
    */
   keepConnection?(): void;
-  /**
-   * The caller waits for no reply (see {@link RpcSender}): none is sent, whatever the handler returns or
-   * throws.
-   */
+  /** Marks the call as one-way (see {@link RpcSender}). No reply is sent, whatever the handler returns or throws. */
   noReply(): void;
   /**
    * Reports the outcome of the call to an observer.
@@ -121,7 +117,7 @@ export interface CallObserver {
 export const Unanswered = { REFUSED: "refused", FAILED: "failed", GONE: "gone" } as const;
 export type Unanswered = (typeof Unanswered)[keyof typeof Unanswered];
 
-/** Who a caller says it is (RFC 5531 §8.2). */
+/** The identity that a caller claims (RFC 5531 §8.2). */
 export type Credential =
   | { readonly flavor: "none" }
   | {
@@ -132,31 +128,31 @@ export type Credential =
       readonly gid: number;
       readonly gids: readonly number[];
     }
-  /** What a server gave the caller to use in place of an AUTH_SYS credential (RFC 5531 appendix A). */
+  /** A token that the server issued to replace an AUTH_SYS credential (RFC 5531 appendix A). */
   | { readonly flavor: "short"; readonly body: Uint8Array }
-  /** Any other; only `RpcServerOptions.authenticate` can tell what it means. */
+  /** Any other flavor. Only `RpcServerOptions.authenticate` can interpret it. */
   | { readonly flavor: "other"; readonly number: number; readonly body: Uint8Array };
 
-/** Answers one procedure. If it throws, the caller gets SYSTEM_ERR, and the log a line. */
+/** Implements one procedure. If it throws, the caller receives SYSTEM_ERR and the error goes to `onHandlerError`. */
 export type Handler<Args, Result> = (args: Args, context: CallContext) => Result | Promise<Result>;
 
 /** One row of the dispatch table. */
 export interface ServiceProcedure<Args, Result> {
   readonly procedure: Procedure<Args, Result>;
   /**
-   * The method of `RpcService.handlers` that `handler` cannot do without. Callers are told PROC_UNAVAIL where
-   * it is missing.
+   * The method of `RpcService.handlers` that `handler` calls. If the method is missing, the server returns
+   * PROC_UNAVAIL.
    */
   readonly method?: string | undefined;
   readonly handler: Handler<Args, Result>;
 }
 
-/** All procedures of one version of one program, indexed by procedure number; what a server dispatches on. */
+/** The procedures of one version of a program, indexed by procedure number. Pass it to `RpcServer`. */
 export interface RpcService {
   readonly name: string;
   readonly prog: number;
   readonly vers: number;
-  /** What answers the procedures; it need not have a method for each. */
+  /** The object that implements the procedures. It may omit some of them. */
   readonly handlers?: object;
   // biome-ignore lint/suspicious/noExplicitAny: the rows differ in their types; each is consistent in itself
   readonly procedures: ReadonlyMap<number, ServiceProcedure<any, any>>;

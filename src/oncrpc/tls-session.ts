@@ -2,17 +2,16 @@ import type { X509Certificate } from "node:crypto";
 import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
 
-/** The TLS session around a connection (RFC 9289), as far as a program may want to know it. */
+/** Describes the TLS session of a connection (RFC 9289). */
 export interface TlsSession {
-  /** `TLSv1.3`; an older one is not negotiated (RFC 9289 §5). */
+  /** Always `TLSv1.3`, because RFC 9289 §5 forbids older versions. */
   readonly protocol: string;
   /** For example `TLS_AES_256_GCM_SHA384`. */
   readonly cipher: string;
   /**
-   * The certificate of the other side, which was found to be signed by somebody trusted, and valid now;
-   * undefined: a client that showed none. It names a host, not a user (RFC 9289 §4.2); serial number and
-   * issuer together are the host's identity (§5.2.1). Where its subject is empty, `subject` is undefined,
-   * whatever Node's typings say.
+   * The peer's verified certificate, or undefined if a client presented none. It identifies a host rather than a
+   * user (RFC 9289 §4.2), by its issuer and serial number (§5.2.1). If the subject is empty, `subject` is
+   * undefined, although Node's types declare a string.
    */
   readonly peerCertificate: X509Certificate | undefined;
 }
@@ -23,11 +22,11 @@ export interface TlsSession {
  */
 export type TlsOutcome =
   | { readonly outcome: "secured"; readonly peer: string; readonly session: TlsSession }
-  /** Calls go in plaintext, since one of the two sides does not ask for more. */
+  /** The connection uses plaintext, because one side did not request or offer TLS. */
   | { readonly outcome: "plaintext"; readonly peer: string; readonly reason: string }
   /**
-   * There is no connection. `code`: what OpenSSL, Node or the system calls the reason, such as
-   * `CERT_HAS_EXPIRED`, if it has a name.
+   * The connection failed. `code` is the error code from OpenSSL, Node or the operating system, if any, such as
+   * `CERT_HAS_EXPIRED`.
    */
   | { readonly outcome: "failed"; readonly peer: string; readonly reason: string; readonly code?: string };
 

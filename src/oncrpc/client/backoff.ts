@@ -1,8 +1,8 @@
 /** How long to wait before the next attempt to connect. */
 export interface BackoffOptions {
-  /** After the first failure, in milliseconds. Default: 20. */
+  /** The delay after the first failure, in milliseconds. Default: 20. */
   readonly minMs?: number;
-  /** At most, in milliseconds; each failure doubles the wait up to here. Default: 1000. */
+  /** The maximum delay, in milliseconds. Each failure doubles the delay up to this value. Default: 1000. */
   readonly maxMs?: number;
 }
 

@@ -15,34 +15,34 @@ import { ClientLink, type ClientState } from "./client-link.ts";
 import type { PendingCall } from "./pending-calls.ts";
 
 export interface RpcClientOptions extends RecordReaderOptions {
-  /** The timeout for calls that do not set one; `Infinity`: none. Default: 30 s. */
+  /** The default timeout for calls. `Infinity` disables it. Default: 30 s. */
   readonly timeoutMs?: number;
-  /** How long making a connection may take, looking up the name included. Default: 5 s. */
+  /** The timeout for opening a connection, including the name lookup. Default: 5 s. */
   readonly connectTimeoutMs?: number;
   /**
-   * If calls wait and nothing at all arrives for this long, the connection is given up as dead. The time must
-   * be longer than the longest time the server may take for a call. Default: never.
+   * The client drops a connection on which nothing arrives for this long after a call, even if that call has timed
+   * out. The value must exceed the time of the slowest call. Default: no limit.
    */
   readonly silenceTimeoutMs?: number;
   /**
-   * The most bytes of calls queued while connecting or while the server is not reading; further calls fail at
-   * once. Calls queued on a connection are sent when the server reads again, even if they have timed out.
+   * The maximum bytes of calls to buffer while connecting or while the server is not reading. Further calls fail
+   * immediately. Calls buffered on a connection are sent when the server reads again, even if they have timed out.
    * Default: 64 MiB.
    */
   readonly unsentLimitBytes?: number;
-  /** How long it waits after a failure before it connects again. */
+  /** The delay before reconnecting after a failure. */
   readonly backoff?: BackoffOptions;
   /** The credential for calls that do not set one. Default: AUTH_NONE. */
   readonly credential?: Credential;
-  /** How strictly results are read. */
+  /** Options for decoding results. */
   readonly xdr?: XdrReaderOptions;
-  /** Called each time a connection was made. */
+  /** Called each time a connection opens. */
   readonly onConnect?: () => void;
-  /** Called each time a connection ended, unless by {@link RpcClient.close}. */
+  /** Called each time a connection ends, except after {@link RpcClient.close}. */
   readonly onDisconnect?: (error: RpcTransportError) => void;
   /**
-   * Told of what `onConnect`, `onDisconnect`, a stream or the runtime itself has thrown. That ends the connection, and
-   * nothing else. Default: a warning of the process.
+   * Receives errors thrown by `onConnect`, `onDisconnect`, a stream or the runtime. Such an error closes the
+   * connection and has no other effect. Default: a process warning.
    */
   readonly onConnectionError?: OnConnectionError;
 }
@@ -52,9 +52,12 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 const DEFAULT_CONNECT_TIMEOUT_MS = 5_000;
 const DEFAULT_UNSENT_LIMIT_BYTES = 64 << 20;
 
-/** Counts of events that nobody would notice otherwise. */
+/** Counters for events that are otherwise invisible. */
 export interface RpcClientStats {
-  /** Replies to calls that nobody waits for: timed out, cancelled, or never made. */
+  /**
+   * The number of replies that matched no waiting call, for example because the call had timed out or was
+   * cancelled.
+   */
   readonly repliesDropped: number;
 }
 
@@ -69,7 +72,7 @@ interface UnsentRecord {
   readonly call: PendingCall | OneWayCall;
 }
 
-/** A call without a reply. Its sender is told when it was written. */
+/** A one-way call that waits for a connection. */
 interface OneWayCall {
   readonly resolve: (connection: ClientConnection) => void;
   readonly reject: (error: Error) => void;
@@ -77,19 +80,19 @@ interface OneWayCall {
 }
 
 /**
- * Calls the procedures of one server over one connection, many at a time.
+ * Makes concurrent calls to one server over one connection.
  *
- * The connection is made with the first call, and made again with the next call after it ended; no call is
- * ever sent twice. Calls of one turn of the event loop share one write. Replies may come in any order.
+ * The first call opens the connection. If the connection ends, the next call opens a new one; calls are never
+ * resent on it. Calls made in one turn of the event loop share one write, and replies may arrive in any order.
  *
  * A call fails with `RpcTransportError`, `RpcTimeoutError`, `RpcCancelledError`, `RpcProtocolError`,
- * `RpcDeniedError` or `RpcAcceptedError`, or with `XdrError` when its arguments have no XDR form.
- * Opaque data in results are views of a larger buffer; copy them if you keep them for long.
+ * `RpcDeniedError` or `RpcAcceptedError`, or with `XdrError` if its arguments cannot be encoded. Opaque values in
+ * results are views of a larger buffer, so copy any that you keep for long.
  */
 export class RpcClient implements RpcCaller, RpcSender {
-  /** The server, for messages, for example `localhost:9001`. */
+  /** The name of the server in messages, for example `localhost:9001`. */
   readonly target: string;
-  /** Of calls that do not set one. */
+  /** The default timeout for calls. */
   readonly timeoutMs: number;
   private readonly options: RpcClientOptions;
   private readonly silenceTimeoutMs: number;
@@ -106,7 +109,7 @@ export class RpcClient implements RpcCaller, RpcSender {
   private readonly report = (error: unknown): void =>
     reporter(this.options.onConnectionError)(error, this.target);
 
-  /** The connection is made with the first call, and again after it has ended. */
+  /** Creates a client. It does not connect until the first call. */
   constructor(transport: ClientTransport, options: RpcClientOptions = {}) {
     this.target = transport.target;
     this.options = options;
@@ -150,37 +153,38 @@ export class RpcClient implements RpcCaller, RpcSender {
     );
   }
 
-  /** Where the connection stands. */
+  /** The current state of the connection. */
   get state(): ClientState {
     return this.link.state;
   }
 
+  /** Whether a connection is open. */
   get connected(): boolean {
     return this.connection !== undefined;
   }
 
-  /** The TLS session around the connection; undefined: there is none, or no connection. */
+  /** The TLS session, or undefined if the client is not connected or uses plaintext. */
   get tls(): TlsSession | undefined {
     return this.connection?.tls;
   }
 
-  /** The address and port of this end of the connection; undefined: it has none, or there is no connection. */
+  /** The local address and port, or undefined if the client is not connected or the transport has no addresses. */
   get local(): HostPort | undefined {
     return this.connection?.local;
   }
 
-  /** How many calls wait for their reply. */
+  /** The number of calls that are waiting for a reply. */
   get callsInFlight(): number {
     return this.calls.size;
   }
 
-  /** Counts of what it has done so far. */
+  /** Counters since the client was created. */
   get stats(): RpcClientStats {
     return { repliesDropped: this.calls.repliesDropped };
   }
 
   /**
-   * Makes the connection, if there is none, without a call.
+   * Opens the connection without making a call. Does nothing if the client is already connected.
    * @throws RpcTransportError
    */
   connect(): Promise<void> {

@@ -3,9 +3,12 @@ import type { GssIdentity } from "../gss-context.ts";
 import type { Credential, TransportKind } from "../procedure.ts";
 import type { TlsSession } from "../tls-session.ts";
 
-/** A call whose credential is to be judged. The procedure is looked up only afterwards. */
+/** A call to authenticate. The server looks up the procedure only after authentication. */
 export interface AuthRequest {
-  /** The credential as it came. AUTH_SYS was checked against its limits, other flavors are opaque. */
+  /**
+   * The credential that the caller sent. An AUTH_SYS credential has been checked against its size limits; other
+   * flavors are opaque.
+   */
   readonly credential: Credential;
   readonly prog: number;
   readonly vers: number;
@@ -15,15 +18,14 @@ export interface AuthRequest {
   /** Address of the caller. */
   readonly peer: string;
   /**
-   * The TLS session that the call came in; its certificate is that of the caller's host, not of a user (RFC
-   * 9289 §4.2).
+   * The TLS session of the call. Its certificate identifies the caller's host rather than a user (RFC 9289 §4.2).
    */
   readonly tls: TlsSession | undefined;
-  /** The identity that RPCSEC_GSS has proven; missing: the call came without RPCSEC_GSS. */
+  /** The identity that RPCSEC_GSS has authenticated. It is absent if the call did not use RPCSEC_GSS. */
   readonly gss?: GssIdentity;
 }
 
-/** The call is let in. */
+/** A decision that accepts a call and sets the caller's identity. */
 export interface AuthAcceptance {
   /** The identity of the caller that the handler sees. */
   readonly credential: Credential;
@@ -35,10 +37,11 @@ export interface AuthAcceptance {
 }
 
 /**
- * Judges credentials.
+ * Decides whether to accept a call. Even if it is asynchronous, the calls of a connection start in the order of
+ * arrival.
  *
- * @returns `AUTH_OK`: the credential is taken as it came; another `AuthStat`: the call is denied with it (RFC
- *   5531 §9); or an acceptance that says who the caller is
+ * @returns `AUTH_OK` to accept the credential unchanged, another `AuthStat` to deny the call with that status (RFC
+ *   5531 §9), or an `AuthAcceptance` to replace the credential
  */
 export type Authenticate = (
   request: AuthRequest,

@@ -1,7 +1,10 @@
 import type { FailedAcceptStat, VersionRange } from "../errors.ts";
 import type { AcceptStat, AuthStat } from "../gen/rpc.ts";
 
-/** The two ways to refuse a call: it is denied because of the caller, or accepted and not carried out. */
+/**
+ * The status of a refused call: an authentication error (MSG_DENIED), or an unsuccessful `accept_stat`
+ * (MSG_ACCEPTED).
+ */
 export type RefusedWith =
   | { readonly authStat: AuthStat }
   | { readonly acceptStat: typeof AcceptStat.PROG_MISMATCH; readonly mismatchInfo: VersionRange }

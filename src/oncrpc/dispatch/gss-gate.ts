@@ -24,11 +24,11 @@ import { denyAuth, fail } from "./refusals.ts";
 const log = logFor("oncrpc:server");
 
 export interface GssServerOptions {
-  /** Makes this side of a new security context, for a client that begins one. */
+  /** Creates the server's side of a security context when a client requests one. */
   readonly accept: () => GssContext;
   /**
-   * The most contexts that are kept. Beyond that, the least recently used are evicted, and their clients make
-   * new ones. Default: 4096.
+   * The maximum number of contexts. Above it, the least recently used context is evicted, and its client creates a
+   * new one. Default: 4096.
    */
   readonly contextsLimit?: number;
 }

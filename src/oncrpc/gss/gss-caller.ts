@@ -7,11 +7,11 @@ import { type GssProgram, GssSession } from "./gss-session.ts";
 
 export interface GssCallerOptions extends GssProgram {
   /**
-   * Makes this side of a new security context: at the first call, and when the server has forgotten the last
-   * one.
+   * Creates the client's side of a security context. It is called for the first call, and again if the server
+   * drops the context.
    */
   readonly initiate: () => GssContext;
-  /** Default: `privacy`. */
+  /** The level of protection for calls. Default: `privacy`. */
   readonly protection?: GssProtection;
 }
 
@@ -22,10 +22,10 @@ export interface GssCallerOptions extends GssProgram {
  * const nfs = new NfsV3Client(new GssCaller(rpc, { prog, vers, initiate, protection: "integrity" }));
  * ```
  *
- * A context is established with the first call, and again when the server does not know it any more. Calls
- * fail as those of the other client do, and with `GssError` when one side does not accept the other. Their
- * time-out and signal also hold while they wait for a context, or for the server's window. Not for `RpcUdpClient`: a server
- * discards a call that is sent again in the same bytes.
+ * The first call establishes a security context, and a new one is established if the server drops it. Calls fail with
+ * the errors of the underlying client, or with `GssError` if authentication fails. A call's timeout and signal also apply
+ * while it waits for a context or for the server's sequence window. Do not use this class with `RpcUdpClient`, because
+ * a server discards retransmitted calls as replays.
  */
 export class GssCaller implements RpcCaller, RpcSender {
   private readonly rpc: RpcCaller & RpcSender;
@@ -66,12 +66,12 @@ export class GssCaller implements RpcCaller, RpcSender {
     await (await within(time, this.established())).send(procedure, args, time);
   }
 
-  /** Who the server has proven to be, for example `nfs@server`. Establishes a context if there is none. */
+  /** Returns the authenticated name of the server, such as `nfs@server`. Establishes a context if there is none. */
   async peer(): Promise<string> {
     return (await this.established()).peer;
   }
 
-  /** Ends the context, and tells the server. The other client stays open. */
+  /** Destroys the context on both sides. The underlying client stays open. */
   async close(): Promise<void> {
     const { session } = this;
     this.session = undefined;

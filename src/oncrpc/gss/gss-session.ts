@@ -280,6 +280,5 @@ function opened(
 }
 
 function firstProcedure({ prog, vers }: GssProgram): Procedure<RpcGssInitArg, RpcGssInitRes> {
-  const [args, result] = [rpcGssInitArgCodec, rpcGssInitResCodec];
-  return { name: "RPCSEC_GSS", prog, vers, proc: 0, args, result };
+  return { name: "RPCSEC_GSS", prog, vers, proc: 0, args: rpcGssInitArgCodec, result: rpcGssInitResCodec };
 }

@@ -2,16 +2,16 @@ import { RpcProtocolError } from "../errors.ts";
 import type { ByteBudget } from "./byte-budget.ts";
 
 export interface RecordReaderOptions {
-  /** Bytes in a record, its fragment headers not counted. Default: 4 MiB. */
+  /** The maximum size of a record, excluding fragment headers. Default: 4 MiB. */
   readonly recordLimitBytes?: number;
-  /** Fragments in a record. Default: 1024. */
+  /** The maximum number of fragments in a record. Default: 1024. */
   readonly fragmentsLimit?: number;
   /**
-   * For devices that never set the last-fragment bit: a fragment also ends its record if that has this many bytes by then.
-   * With 1 each fragment is a record. Default: only the bit counts.
+   * For devices that never set the last-fragment bit. A fragment also ends its record if the record then has at
+   * least this many bytes. With 1, each fragment is a record. By default, only the bit ends a record.
    */
   readonly lastFragmentAfterBytes?: number;
-  /** Where the memory for unfinished records is taken from. Default: unlimited. */
+  /** The memory budget for partly received records. Default: no limit. */
   readonly budget?: ByteBudget;
 }
 
@@ -25,12 +25,12 @@ const GROWTH_FACTOR = 4;
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Cuts a byte stream into records (RFC 5531 §11), however the stream was cut into chunks.
+ * Splits a byte stream into records (RFC 5531 §11), regardless of chunk boundaries.
  *
- * A record is one or more fragments. A fragment is a four-byte header and its bytes; the top bit of the
- * header marks the last fragment of its record, the other 31 give the length. A record that lies inside one
- * chunk as one fragment comes out as a view of the chunk. Any other is put together in memory that grows with
- * what has arrived, never with what a header claims.
+ * A record consists of one or more fragments. Each fragment has a four-byte header, whose top bit marks the last
+ * fragment and whose other 31 bits give the length. A single-fragment record within one chunk is returned as a
+ * view of that chunk. Other records are reassembled in memory that grows with the data received, not with the
+ * length that a header claims.
  */
 export class RecordReader {
   private readonly recordLimitBytes: number;
@@ -81,15 +81,14 @@ export class RecordReader {
   }
 
   /**
-   * Reads what `chunk` holds of records: fragments are joined until the last-fragment bit.
+   * Processes the next chunk of the stream.
    *
-   * @param chunk  bytes as they came from the socket; records may be views of it, so it must not be
-   *   overwritten
-   * @returns the records that `chunk` completed, oldest first; the array is valid until the next call.
-   *   Whoever keeps a record for long copies it, since a view keeps its whole chunk in memory
-   * @throws RpcProtocolError `RECORD_TOO_LARGE` before any byte beyond `recordLimitBytes` is buffered,
-   *   `TOO_MANY_FRAGMENTS`, `EMPTY_FRAGMENT`, `NO_BUFFER_SPACE`. Records that `chunk` completed before that
-   *   are returned first: then `failure` is set at once, and the next call throws it
+   * @param chunk  the received bytes, which must not be overwritten because records may be views of them
+   * @returns the completed records, oldest first. The array is valid until the next call. Copy a record that you
+   *   keep for long, because a view keeps its whole chunk in memory.
+   * @throws RpcProtocolError `RECORD_TOO_LARGE` (before the excess is buffered), `TOO_MANY_FRAGMENTS`,
+   *   `EMPTY_FRAGMENT` or `NO_BUFFER_SPACE`. If the chunk completed records before the error, they are returned,
+   *   `failure` is set, and the next call throws.
    */
   push(chunk: Uint8Array): readonly Uint8Array[] {
     if (this.violation !== undefined) throw this.violation;
@@ -106,7 +105,7 @@ export class RecordReader {
     return this.records;
   }
 
-  /** Forgets the record that is being put together. Nothing can be read afterwards. */
+  /** Discards the partly received record. The reader cannot be used afterwards. */
   close(): void {
     this.release();
   }

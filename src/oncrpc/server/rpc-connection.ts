@@ -8,29 +8,32 @@ import type { ServerLimits } from "./server-limits.ts";
 import type { UnfinishedRecords } from "./unfinished-records.ts";
 import type { UnreadReplies } from "./unread-replies.ts";
 
-/** One connection that a server serves, as its program sees it. */
+/** A connection that an `RpcServer` is serving. */
 export interface RpcConnection {
   readonly kind: TransportKind;
-  /** Address of the other side. */
+  /** The address of the peer. */
   readonly peer: string;
-  /** The TLS session around it; undefined: there is none, or not yet. */
+  /** The TLS session, or undefined while the connection uses plaintext. */
   readonly tls: TlsSession | undefined;
-  /** False once it is closed. */
+  /** False once the connection is closed. */
   readonly isOpen: boolean;
-  /** Calls what the other side serves on the same connection. */
+  /** Makes calls to the peer on this connection. */
   readonly caller: RpcCaller & RpcSender;
-  /** Calls `listener` when the other side has ended. Returns a function that removes the listener. */
+  /**
+   * Calls `listener` when the peer disconnects or closes its sending side. Returns a function that removes the
+   * listener.
+   */
   onGone(listener: () => void): () => void;
-  /** Reads no more calls; ends the connection when those in flight are answered. */
+  /**
+   * Stops accepting calls. The connection closes once the calls in flight are answered and all output is
+   * delivered.
+   */
   finish(): void;
 }
 
-/** What a program may say about one connection that it hands to a server. */
+/** Options for one connection that is passed to `RpcServer.serve`. */
 export interface ServeOptions {
-  /**
-   * Who this side claims to be in the calls that it makes on the connection. Default: as
-   * `RpcServerOptions.credential` says.
-   */
+  /** The credential for outgoing calls on this connection. Default: `RpcServerOptions.credential`. */
   readonly credential?: Credential;
 }
 

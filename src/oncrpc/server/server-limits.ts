@@ -6,37 +6,40 @@ import { DEFAULT_ALL_UNSENT_LIMIT_BYTES } from "./unread-replies.ts";
  * quarter.
  */
 export interface ServerLimits {
-  /** Bytes in one record; a connection that sends a larger one is closed. Default: 4 MiB. */
+  /** The maximum size of a record. A connection that sends a larger record is closed. Default: 4 MiB. */
   readonly recordLimitBytes: number;
-  /** Fragments in one record; a connection that sends more is closed. Default: 1024. */
+  /** The maximum number of fragments in a record. A connection that sends more is closed. Default: 1024. */
   readonly fragmentsLimit: number;
   /**
-   * Memory for unfinished records, of all connections together. When a record needs more, those connections
-   * are closed that have held most of it for longest. Default: 256 MiB.
+   * The total memory for partly received records on all connections. When it runs out, the server closes the
+   * connections that have held the most memory for the longest time. Default: 256 MiB.
    */
   readonly unfinishedLimitBytes: number;
   /**
-   * Connections at a time. At the limit a new one takes the place of the one that has been idle longest; when
-   * none is idle, of one whose peer has ended its side; else the new one is refused. Those that are kept do
-   * not count. Default: 4096.
+   * The maximum number of connections, excluding those kept with `keepConnection`. At the limit, a new connection
+   * replaces the one that has been idle longest, or else one whose peer has closed its sending side. If there is
+   * neither, the new connection is refused. Default: 4096.
    */
   readonly connectionsLimit: number;
   /**
-   * When there is no room, this many more connections are let in for a second. They stay if a handler keeps
-   * them by then (`CallContext.keepConnection`). Default: 0.
+   * The number of extra connections that a full server admits for one second. Such a connection stays open only if
+   * a handler calls `CallContext.keepConnection` within that time. Default: 0.
    */
   readonly guestsLimit: number;
   /**
-   * Calls of one connection that have begun and are not answered; then no more is read from it. Default:
-   * 1024.
+   * The maximum number of calls in progress on one connection. At the limit, the server stops reading from it.
+   * Default: 1024.
    */
   readonly callsInFlightLimit: number;
-  /** Bytes of replies that one connection has not taken; then no more is read from it. Default: 1 MiB. */
+  /**
+   * The maximum bytes of unsent output on one connection. At the limit, the server stops reading from it. Default:
+   * 1 MiB.
+   */
   readonly unsentLimitBytes: number;
   /**
-   * Memory for what clients have not taken, of all connections together: replies, and the calls that wait
-   * behind them. Beyond it, those connections are ended that hold most of it for longest. Default: an eighth
-   * of V8's heap limit, 64 MiB at least.
+   * The total memory for unsent replies, and the calls queued behind them, on all connections. When it runs out,
+   * the server closes the connections that have held the most memory for the longest time. Default: one eighth of
+   * V8's heap limit, and at least 64 MiB.
    */
   readonly allUnsentLimitBytes: number;
   /**
@@ -51,11 +54,11 @@ export interface ServerLimits {
   readonly recordTimeoutMs: number;
   /** A client that has replies to read and reads nothing for this long is disconnected. Default: 60 s. */
   readonly writeTimeoutMs: number;
-  /** A TLS handshake must be done within this time after the reply that allows it. Default: 10 s. */
+  /** The timeout for a TLS handshake, counted from the reply to the AUTH_TLS probe. Default: 10 s. */
   readonly handshakeTimeoutMs: number;
   /** The timeout for callbacks to a client that do not set one. Default: 30 s. */
   readonly callTimeoutMs: number;
-  /** How long `close` waits for calls in flight, and for clients to take their replies. Default: 5 s. */
+  /** How long `close` waits for calls in flight, and for clients to read their replies. Default: 5 s. */
   readonly closeTimeoutMs: number;
 }
 

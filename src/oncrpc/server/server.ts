@@ -43,66 +43,60 @@ const log = logFor("oncrpc:server");
 const DEFAULT_ADDRESS: ListenAddress = { host: "127.0.0.1", port: 0 };
 
 export interface RpcServerOptions {
-  /** What is served: any number of programs and versions. */
+  /** The programs and versions to serve. */
   readonly services: readonly RpcService[];
-  /** Those that are to differ from their defaults. */
+  /** Resource limits. Limits that are omitted or undefined keep their defaults. */
   readonly limits?: Partial<ServerLimits>;
-  /** How strictly arguments are read. */
+  /** Options for decoding arguments. */
   readonly xdr?: XdrReaderOptions;
   /**
-   * Told of what a handler threw, or of a result that has no XDR form or is too large for a datagram; the
-   * caller only sees SYSTEM_ERR.
+   * Called when a handler throws, or when its result cannot be encoded or is too large for a datagram. The caller
+   * receives only SYSTEM_ERR. Default: a process warning.
    */
   readonly onHandlerError?: (error: unknown, call: FailedCall) => void;
   /**
-   * Told of what was thrown outside of a handler: by a hook, a listener, a stream or the runtime itself. That ends
-   * the connection or the datagram's call, and nothing else; after `onHandlerError` and `tls.renewal` the connection
-   * goes on. Default: a warning of the process.
+   * Receives errors thrown outside handlers, by a hook, a listener, a stream or the runtime. Such an error closes
+   * the connection or drops the UDP call, unless it comes from `onHandlerError` or `tls.renewal`. Default: a
+   * process warning.
    */
   readonly onConnectionError?: OnConnectionError;
   /**
-   * Judges the credential of each call: lets it in, says who the caller is, or denies it. Default: AUTH_NONE
-   * and AUTH_SYS are let in, any other flavor is denied with AUTH_REJECTEDCRED. RPCSEC_GSS calls reach the
-   * hook only after verification.
-   */
-  readonly authenticate?: Authenticate;
-  /**
-   * Serves callers that prove who they are by RPCSEC_GSS (Kerberos). Default: such calls are denied with
+   * Accepts or denies each call, and can replace its credential. RPCSEC_GSS calls reach this hook only after
+   * verification. By default, AUTH_NONE and AUTH_SYS are accepted, and other flavors are denied with
    * AUTH_REJECTEDCRED.
    */
+  readonly authenticate?: Authenticate;
+  /** Enables RPCSEC_GSS (Kerberos). By default, such calls are denied with AUTH_REJECTEDCRED. */
   readonly gss?: GssServerOptions;
-  /**
-   * Who this side claims to be when it calls back (`context.caller`, `connection.caller`). Default: nobody,
-   * AUTH_NONE.
-   */
+  /** The credential for callbacks through `context.caller` and `connection.caller`. Default: AUTH_NONE. */
   readonly credential?: Credential;
   /**
-   * Offers TLS to clients that ask for it (RFC 9289). Over UDP there is none: Node has no DTLS. Default:
-   * clients are told that there is none.
+   * Offers TLS to clients that request it (RFC 9289). It does not apply to UDP, because Node has no DTLS. Default:
+   * no TLS.
    */
   readonly tls?: TlsServerOptions;
 }
 
-/** Counts since the server was made. */
+/** Counters since the server was created. */
 export interface RpcServerStats {
   /** Connections that are open now. */
   readonly connections: number;
   readonly connectionsAccepted: number;
-  /** Closed, being idle, to make room for another. */
+  /** Idle connections that were closed to make room for new ones. */
   readonly connectionsEvicted: number;
-  /** Not taken, because there were too many and none was idle. */
+  /** Connections that were refused because the server was full and no connection was idle. */
   readonly connectionsRefused: number;
   /**
-   * Closed, because clients had left too much unread (`allUnsentLimitBytes`) or unfinished
-   * (`unfinishedLimitBytes`), and this one most of it for longest.
+   * Connections that were closed to free memory, because `allUnsentLimitBytes` or `unfinishedLimitBytes` was
+   * exceeded.
    */
   readonly connectionsGivenUp: number;
-  /** TLS handshakes that were done, and those that failed, each with the end of its connection. */
+  /** Successful TLS handshakes. A failed handshake closes its connection and counts in `tlsHandshakesFailed`. */
   readonly tlsHandshakes: number;
   readonly tlsHandshakesFailed: number;
-  /** Clients that have begun a TLS handshake and wait, since there are `handshakesLimit` others. */
+  /** TLS handshakes that are queued because `handshakesLimit` has been reached. */
   readonly tlsHandshakesWaiting: number;
-  /** Of all its UDP sockets. */
+  /** Totals for all UDP sockets of the server. */
   readonly udp: Readonly<UdpServerStats>;
 }
 
@@ -189,11 +183,11 @@ export class RpcServer {
   }
 
   /**
-   * Replaces the certificate and trusted authorities for later TLS handshakes: when a certificate is renewed,
-   * for example. Connections that have TLS already keep it as it is.
+   * Replaces the certificate and the trusted CAs for future TLS handshakes, for example after a renewal. Existing
+   * TLS connections are not affected.
    *
-   * @throws RpcTlsOptionsError  everything stays as it was
-   * @throws TypeError when the server was made without TLS
+   * @throws RpcTlsOptionsError if the identity is invalid; the previous identity stays in use
+   * @throws TypeError if the server was created without the `tls` option
    */
   setTls(identity: TlsIdentity): void {
     if (this.tls === undefined) throw new TypeError("the server was made without the option tls");
@@ -201,8 +195,8 @@ export class RpcServer {
   }
 
   /**
-   * Closes connections at once, for example those whose certificate has expired since their handshake.
-   * @param reasonFor  why a connection is to be closed, for the log; undefined: it stays
+   * Closes selected connections immediately, for example those whose certificate has expired since the handshake.
+   * @param reasonFor  returns the reason to log for closing a connection, or undefined to keep it open
    */
   closeConnections(reasonFor: (connection: RpcConnection) => string | undefined): void {
     for (const connection of this.connections) {
@@ -212,10 +206,10 @@ export class RpcServer {
   }
 
   /**
-   * Listens on a TCP port. A server may listen on several.
-   * @param address  default: the loopback address and a port of the system's choice, which is port 0
-   * @returns the address, with the real port
-   * @throws RpcTransportError `LISTEN_FAILED`, also when the server is closed, or meanwhile was
+   * Listens on a TCP port, or on an inherited socket given as `{ fd }`. A server can listen on several.
+   * @param address  the host defaults to 127.0.0.1, and the port to 0, which selects a free port
+   * @returns the bound address and port
+   * @throws RpcTransportError `LISTEN_FAILED`, also if the server has been closed
    */
   async listen(address: Partial<ListenAddress> | InheritedSocket = {}): Promise<HostPort> {
     const bound = await this.keep(() => {
@@ -229,13 +223,12 @@ export class RpcServer {
   }
 
   /**
-   * Listens on a UDP port. A server may listen on several, and each has limits and a memory for duplicates of
-   * its own.
-   *
-   * On 0.0.0.0 or ::, a reply comes from the address that was called, if the machine had that address at this time.
-   * @param address  default: the loopback address and a port of the system's choice, which is port 0
-   * @returns the address, with the real port
-   * @throws RpcTransportError `LISTEN_FAILED`, also when the server is closed, or meanwhile was
+   * Listens on a UDP port, or on an inherited socket given as `{ fd }`. Each port has its own limits and duplicate
+   * request cache, so `node:cluster` workers cannot share a port. For 0.0.0.0 and `::`, see
+   * `UdpListenOptions.oneSocket`.
+   * @param address  the host defaults to 127.0.0.1, and the port to 0, which selects a free port
+   * @returns the bound address and port
+   * @throws RpcTransportError `LISTEN_FAILED`, also if the server has been closed
    */
   listenUdp(
     address: Partial<ListenAddress> | InheritedSocket = {},
@@ -250,9 +243,10 @@ export class RpcServer {
   }
 
   /**
-   * Listens on a Unix-domain socket. Its file is made, with the permissions that the umask leaves, and
-   * removed at the end; a file that a killed server left is replaced.
-   * @throws RpcTransportError `LISTEN_FAILED`, also when the server is closed, or meanwhile was
+   * Listens on a Unix-domain socket, or on an inherited socket given as `{ fd }`. Given a path, the server creates
+   * the socket file with the permissions that the umask allows, and removes it on close. A stale socket file is
+   * replaced.
+   * @throws RpcTransportError `LISTEN_FAILED`, also if the server has been closed
    */
   async listenUnix(path: string | InheritedSocket): Promise<void> {
     await this.keep(() =>
@@ -263,10 +257,10 @@ export class RpcServer {
   }
 
   /**
-   * Serves one connection, however it was made: also one that this side has made itself, so that both sides
-   * can call each other (`connection.caller`).
-   * @returns the connection; undefined when it was refused, because the server is closed or has too many
-   * @throws XdrError when `credential` is beyond the limits of RFC 5531 appendix A
+   * Serves an existing connection. It may be an outgoing connection, so that both sides can make calls
+   * (`connection.caller`).
+   * @returns the connection, or undefined if the server is closed or has too many connections
+   * @throws XdrError if `credential` exceeds the limits of RFC 5531 appendix A
    */
   serve(stream: ByteStream, { credential }: ServeOptions = {}): RpcConnection | undefined {
     if (credential !== undefined) encodeCredential(credential);
@@ -286,8 +280,8 @@ export class RpcServer {
   }
 
   /**
-   * Accepts no more connections and no more calls, waits for the calls in flight to be answered and for their
-   * replies to be taken, and closes; after `closeTimeoutMs` it closes what is left regardless.
+   * Stops accepting connections and calls, and waits until the calls in flight are answered and all output is
+   * delivered. After `closeTimeoutMs`, it closes any remaining connections.
    */
   close(): Promise<void> {
     this.closing ??= this.shutDown();

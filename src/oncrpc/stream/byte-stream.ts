@@ -3,53 +3,52 @@ import type { TransportKind } from "../procedure.ts";
 import type { TlsSession, TlsUpgrade } from "../tls-session.ts";
 
 /**
- * What the RPC runtime needs of a connection: bytes in order, both ways. A TCP socket is one
- * (`tcp-stream.ts`), a Unix-domain socket another (`unix-stream.ts`), any `Duplex` of Node
- * (`duplex-stream.ts`), and one end of an in-memory pair (`memory-stream.ts`); the code above cannot tell
- * them apart.
+ * An ordered, two-way stream of bytes that carries RPC records. The runtime has implementations for TCP,
+ * Unix-domain sockets, any Node `Duplex`, and in-memory pairs, and treats them alike.
  */
 export interface ByteStream {
   readonly kind: TransportKind;
 
-  /** Where the other end is, for messages and logs, for example `127.0.0.1:40112`. */
+  /** The name of the peer in messages and logs, for example `127.0.0.1:40112`. */
   readonly peer: string;
 
-  /** The address and port of this end, where it has such. */
+  /** The local address and port, if the transport has addresses. */
   readonly local?: HostPort | undefined;
 
-  /** The TLS session around what goes over it; undefined: there is none. */
+  /** The TLS session, or undefined if the stream uses plaintext. */
   readonly tls?: TlsSession | undefined;
 
   /**
-   * Names the one receiver of what happens on the stream. To be called once, in the turn that made the
-   * stream.
+   * Sets the receiver of the stream's events. Call it once, in the turn of the event loop that created the stream.
    */
   start(receiver: ByteStreamReceiver): void;
 
   /**
    * Sends `bytes`.
    *
-   * @returns true: they are on their way and `bytes` may be overwritten. False: the stream keeps `bytes`,
-   *   which must not change, and wants no further write until {@link ByteStreamReceiver.onDrain}.
+   * @returns true if the caller may reuse `bytes`. After false, the caller must not change `bytes` and must not
+   *   write again before {@link ByteStreamReceiver.onDrain}.
    */
   write(bytes: Uint8Array): boolean;
 
-  /** Stops `onData`, so that the peer in the end cannot send more. What already arrived may still follow. */
+  /**
+   * Stops `onData` events, which eventually blocks the peer. Data that has already arrived may still be delivered.
+   */
   pause(): void;
   resume(): void;
 
-  /** Closes after all that was written has been sent. */
+  /** Closes the sending side after all written data has been sent. */
   end(): void;
 
-  /** Closes at once; what was not sent yet is lost. */
+  /** Closes the stream immediately and discards unsent data. */
   destroy(): void;
 
   /**
-   * Begins TLS, with this side as its server. Nothing arrives from now on, and what is written waits, until
-   * {@link ByteStreamReceiver.onSecure}; or until `onClose`, which says why it failed. Absent where a stream
-   * has no means to.
+   * Starts the server's side of a TLS handshake. Input and output are suspended until
+   * {@link ByteStreamReceiver.onSecure} reports success or `onClose` reports failure. Streams that do not support
+   * TLS omit this method.
    *
-   * @param begun  what has arrived of the handshake already
+   * @param begun  the bytes of the handshake that have already been read
    */
   acceptTls?(upgrade: TlsUpgrade, begun?: Uint8Array): void;
 }
@@ -59,31 +58,28 @@ export interface ByteStream {
  * methods.
  */
 export interface ByteStreamReceiver {
-  /** Bytes arrived. They stay as they are: the stream does not reuse their memory. */
+  /** Called with received bytes. The stream never reuses their memory. */
   onData(chunk: Uint8Array): void;
-  /** The stream has sent what it kept, and takes further writes. */
+  /** Called when the stream has sent its buffered data and accepts writes again. */
   onDrain(): void;
-  /**
-   * TLS has begun: what arrives from now on, and what is written, is protected by it. Only after
-   * `acceptTls`.
-   */
+  /** Called after `acceptTls` when the handshake has succeeded. All further data is encrypted. */
   onSecure?(): void;
   /** The peer will send no more, but may still read. */
   onEnd(): void;
-  /** The stream is gone; nothing is called after it. `error` is undefined where both sides just ended. */
+  /** Called last, when the stream has closed. `error` is undefined after a normal close. */
   onClose(error: Error | undefined): void;
 }
 
-/** How a client gets connections to one server. */
+/** Opens connections to one server for a client. */
 export interface ClientTransport {
-  /** What it connects to, for messages, for example `localhost:9001`. */
+  /** The name of the server in messages, for example `localhost:9001`. */
   readonly target: string;
   /**
-   * Makes one connection.
+   * Opens one connection.
    *
-   * @param signal  aborting it gives up; if it is aborted already, nothing is begun
+   * @param signal  cancels the attempt; if it is already aborted, no attempt is made
    * @param timeoutMs  the total timeout, which a transport divides among the addresses that it tries
-   * @throws Error of the system, with its errno in `code`
+   * @throws Error from the operating system, with the errno in `code`
    */
   connect(signal: AbortSignal, timeoutMs?: number): Promise<ByteStream>;
 }

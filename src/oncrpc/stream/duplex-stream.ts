@@ -182,11 +182,11 @@ export class DuplexStream implements ByteStream {
 }
 
 /**
- * Any `Duplex` as a connection, for `RpcServer.serve`, or for {@link streamTransport}. It must carry bytes,
- * not objects or text, and is the runtime's from here on.
+ * Wraps a `Duplex` as a connection for `RpcServer.serve` or {@link streamTransport}. The runtime takes ownership
+ * of the stream.
  *
- * @param peer  what to call the other side in messages
- * @throws TypeError when it carries objects or text
+ * @param peer  the name of the peer in messages
+ * @throws TypeError if the stream carries objects or text instead of bytes
  */
 export function duplexStream(duplex: Duplex, peer: string = "stream"): ByteStream {
   if (duplex.readableObjectMode || duplex.writableObjectMode || duplex.readableEncoding !== null)

@@ -6,7 +6,7 @@ import { RpcTransportError } from "../errors.ts";
 
 /** Where to listen. */
 export interface ListenAddress extends HostPort {
-  /** On `::`, which is all addresses, do without those of IPv4. Default: false. */
+  /** When listening on `::`, accept IPv6 only. Default: false. */
   readonly ipv6Only?: boolean;
 }
 

@@ -1,14 +1,15 @@
 import { readFileSync } from "node:fs";
 import { errnoOf } from "../../base/system-error.ts";
 
-/** Where a client calls from. */
+/** Options for the source address and port of a client. */
 export interface LocalEnd {
   /**
-   * Call from a port below 1024, as NFS servers demand by default (`secure` in exports). Each new connection finds a
-   * free one. It takes root, or CAP_NET_BIND_SERVICE. Default: false.
+   * Use a source port below 1024, as NFS servers require by default (`secure` in exports). Each connection picks a
+   * free port that is not in `/etc/bindresvport.blacklist`. This requires root or CAP_NET_BIND_SERVICE. Default:
+   * false.
    */
   readonly reservedPort?: boolean | undefined;
-  /** An IP address of this machine. Default: the system chooses. */
+  /** The source IP address. By default, the operating system chooses it. */
   readonly localAddress?: string | undefined;
 }
 

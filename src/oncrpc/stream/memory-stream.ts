@@ -1,19 +1,19 @@
 import type { ByteStream, ByteStreamReceiver, ClientTransport } from "./byte-stream.ts";
 
 export interface MemoryStreamOptions {
-  /** How the two ends call each other. Default: `memory`. */
+  /** The name of each end in messages. Default: `memory`. */
   readonly peer?: string;
-  /** The most bytes in a chunk; larger writes arrive in several chunks. Default: as written. */
+  /** The maximum size of a chunk. Larger writes arrive in several chunks. Default: no limit. */
   readonly chunkBytes?: number;
-  /** When this many bytes wait at the other end, a stream takes no further write. Default: 64 KiB. */
+  /** The number of unread bytes at which a stream stops accepting writes. Default: 64 KiB. */
   readonly windowBytes?: number;
 }
 
 const DEFAULT_WINDOW_BYTES = 64 * 1024;
 
 /**
- * Two ends of a connection that exists in memory only. What is written at one end arrives at the other in a
- * later turn of the event loop, in order, as on a network; nothing else is left to chance.
+ * Creates the two ends of an in-memory connection. Data written at one end arrives at the other in order, in a
+ * later turn of the event loop. Delivery is deterministic.
  */
 export function memoryStreamPair(options: MemoryStreamOptions = {}): [ByteStream, ByteStream] {
   const one = new MemoryStream(options);
@@ -23,7 +23,7 @@ export function memoryStreamPair(options: MemoryStreamOptions = {}): [ByteStream
   return [one, two];
 }
 
-/** Reaches a server in the same process; `accept` is handed the server's end of each connection. */
+/** Connects to a server in the same process. `accept` receives the server's end of each connection. */
 export function memoryTransport(
   accept: (stream: ByteStream) => void,
   options: MemoryStreamOptions = {},

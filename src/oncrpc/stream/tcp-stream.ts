@@ -24,7 +24,7 @@ export function prepareTcp(socket: Socket): string {
   return formatAddress(plainIp(socket.remoteAddress ?? "unknown"), socket.remotePort ?? 0);
 }
 
-/** Reaches a server over TCP. A name that has several addresses is tried at all of them. */
+/** Connects to a server over TCP. If the host name has several addresses, all of them are tried. */
 export function tcpTransport(server: HostPort, local: LocalEnd = {}): ClientTransport {
   return {
     target: formatAddress(server.host, server.port),

@@ -9,7 +9,7 @@ export function unixStream(socket: Socket, path: string): ByteStream {
   return new DuplexStream(socket, "unix", path, true);
 }
 
-/** Reaches a server on this machine over the Unix-domain socket whose file is `path`. */
+/** Connects to a local server over the Unix-domain socket at `path`. */
 export function unixTransport(path: string): ClientTransport {
   return {
     target: showPath(path),

@@ -18,12 +18,12 @@ import { type TlsIdentity, tlsContextOptions } from "./tls-identity.ts";
 
 export interface TlsAcceptorOptions extends TlsIdentity {
   /**
-   * Each client is asked for a certificate (RFC 9289 §4.2). `optional`: it may have none, and then nobody
-   * knows which host it is. One that is shown must be good in any case: signed by one of `ca`, and valid now.
+   * Whether clients must present a certificate. The server always requests one (RFC 9289 §4.2). With `optional`, a
+   * client may stay anonymous, but a certificate that it presents must be valid and signed by a CA in `ca`.
    * Default: `optional`.
    */
   readonly clientCertificates?: "optional" | "required";
-  /** Whether clients must say that they speak RPC. Default: `required`. */
+  /** Whether clients must negotiate the ALPN protocol `sunrpc`. Default: `required`. */
   readonly alpn?: AlpnRule;
 }
 

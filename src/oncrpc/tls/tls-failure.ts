@@ -65,6 +65,11 @@ export function certificateProblem(
   return `${CERTIFICATE_PROBLEMS[code]} (${code})${hint}`;
 }
 
+/** Whether a certificate was rejected because no trusted CA has signed it. */
+export function isUntrustedIssuer(code: string | undefined): boolean {
+  return /SELF_SIGNED_CERT|UNABLE_TO_GET_ISSUER_CERT|UNABLE_TO_VERIFY_LEAF_SIGNATURE/.test(code ?? "");
+}
+
 /** One line about an error that TLS ended with. */
 export function describeTlsError(error: unknown): string {
   const code = codeOf(error);

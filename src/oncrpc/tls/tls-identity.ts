@@ -3,21 +3,18 @@ import { createSecureContext, type SecureContext, type SecureContextOptions } fr
 import { RpcTlsOptionsError } from "../errors.ts";
 import { TLS_VERSION_MIN } from "../tls-session.ts";
 
-/** Certificates or a key in PEM form: what is in the file, not its name. */
+/** The contents of a PEM file with certificates or a key. A file name is not accepted. */
 export type Pem = string | Buffer;
 
-/** Whom one side of a TLS connection trusts, and how it shows who it is. */
+/** The certificate, private key and trusted CAs of one side of a TLS connection. */
 export interface TlsIdentity {
-  /**
-   * The certificate to show; if an intermediate authority has signed it, followed by that one's certificate,
-   * and so on.
-   */
+  /** The certificate to present, followed by any intermediate CA certificates. */
   readonly cert?: Pem;
   /** The private key of `cert`. */
   readonly key?: Pem;
-  /** What `key` is encrypted with. */
+  /** The passphrase of an encrypted `key`. */
   readonly passphrase?: string;
-  /** The authorities whose signature under the other side's certificate is trusted. */
+  /** The CAs that are trusted to sign the peer's certificate. */
   readonly ca?: Pem | readonly Pem[];
 }
 

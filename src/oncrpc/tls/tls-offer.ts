@@ -12,26 +12,26 @@ const log = logFor("oncrpc:server");
 
 export interface TlsServerOptions extends TlsAcceptorOptions {
   /**
-   * True: calls in plaintext are denied with AUTH_TOOWEAK, those of procedure 0 too; only the TLS probe is
-   * answered. Default: false, clients that do not ask for TLS are served in plaintext.
+   * Deny plaintext calls with AUTH_TOOWEAK, including calls of procedure 0. Only the AUTH_TLS probe is answered.
+   * Default: false.
    */
   readonly require?: boolean;
   /**
-   * TLS handshakes under way at a time; a client that begins another waits, no longer than the server's
-   * `handshakeTimeoutMs` allows, until one is done or has failed. Default: 256.
+   * The maximum number of concurrent TLS handshakes. Further clients wait, for at most `handshakeTimeoutMs`.
+   * Default: 256.
    */
   readonly handshakesLimit?: number;
   /**
-   * Whether clients must ask for TLS in plaintext first (RFC 9289 §4.1). `optional`: a connection may also
-   * begin with the handshake, as those of stunnel do. Default: `required`.
+   * Whether clients must send the AUTH_TLS probe first (RFC 9289 §4.1). With `optional`, a connection may also
+   * start directly with the handshake, as stunnel's do. Default: `required`.
    */
   readonly probe?: "required" | "optional";
   /**
-   * Called before each handshake. A returned identity is applied as by `setTls`; undefined: no change. An
-   * invalid identity is ignored, without a call of `onOutcome`.
+   * Called before each handshake. Return an identity to apply it as `setTls` does, or undefined to keep the
+   * current one. An invalid identity is ignored, and is not reported to `onOutcome`.
    */
   readonly renewal?: () => TlsIdentity | undefined;
-  /** Told of each connection whether it is protected, and of each handshake that failed. */
+  /** Reports for each connection whether it uses TLS, uses plaintext, or failed the handshake. */
   readonly onOutcome?: (outcome: TlsOutcome) => void;
 }
 

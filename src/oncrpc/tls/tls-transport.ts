@@ -22,30 +22,27 @@ import {
   tlsSessionOf,
 } from "../tls-session.ts";
 import { isForHost } from "./certificate-host.ts";
-import { certificateProblem, describeTlsError, isTlsError } from "./tls-failure.ts";
+import { certificateProblem, describeTlsError, isTlsError, isUntrustedIssuer } from "./tls-failure.ts";
 import { type TlsIdentity, tlsContext } from "./tls-identity.ts";
 import { encodeNullCall, encodeTlsProbe, refusalOfTls } from "./tls-probe.ts";
 
 const log = logFor("oncrpc:client");
 
 export interface TlsClientOptions extends TlsIdentity, LocalEnd {
-  /** The program that will be called; the server is asked about TLS in a call of it. */
+  /** The program that the client will call. The AUTH_TLS probe is addressed to it. */
   readonly prog: number;
   readonly vers: number;
   /**
-   * `require`: without TLS there is no connection. `try`: with a server that says that it has no TLS, calls
-   * go in plaintext; an attacker who can alter that answer can force this. A handshake that fails is a failure
-   * with either. Default: `require`.
+   * With `require`, the connection fails without TLS. With `try`, the client falls back to plaintext if the server
+   * does not offer TLS; an attacker on the network can force this fallback. A failed handshake is an error in both
+   * modes. Default: `require`.
    */
   readonly mode?: "require" | "try";
-  /**
-   * The name, or IP address, that the server's certificate must be for. Default: the host that is connected
-   * to.
-   */
+  /** The host name or IP address that the server's certificate must match. Default: the server's `host`. */
   readonly servername?: string;
-  /** Whether the server must say that it speaks RPC. Default: `required`. */
+  /** Whether the server must negotiate the ALPN protocol `sunrpc`. Default: `required`. */
   readonly alpn?: AlpnRule;
-  /** Told of each connection whether it is protected, and of each attempt that failed at that. */
+  /** Reports for each connection whether it uses TLS, uses plaintext, or failed to negotiate TLS. */
   readonly onOutcome?: (outcome: TlsOutcome) => void;
 }
 
@@ -64,14 +61,14 @@ export class TlsRefusedError extends RpcTransportError {
 const REPLY_LIMIT_BYTES = 512;
 
 /**
- * Reaches a server over TCP with TLS (RFC 9289): asks it in plaintext whether it has TLS, in a call without
- * arguments, and sends nothing else before the handshake is done and the server's certificate was found to be
- * good. A connection counts as made when the server has answered a call of procedure 0 within TLS, and so has
- * accepted this side's certificate. `ca` says who may sign the server's certificate; without it, the public
- * authorities that Node knows.
+ * Connects to a server over TCP with TLS (RFC 9289).
  *
- * Connections fail with `RpcTransportError` `TLS_UNAVAILABLE` or `TLS_FAILED`, besides what `tcpTransport`
- * fails with.
+ * The client sends only the AUTH_TLS probe in plaintext. It then performs the handshake and verifies the server's
+ * certificate against `ca`, or against Node's public CAs if `ca` is omitted. The connection is ready when the
+ * server has answered procedure 0 over TLS, which proves that it accepted the client's certificate.
+ *
+ * In addition to the errors of `tcpTransport`, connecting can fail with `RpcTransportError` `TLS_UNAVAILABLE` or
+ * `TLS_FAILED`.
  *
  * @throws RpcTlsOptionsError
  */
@@ -214,7 +211,7 @@ class TlsAttempt {
     if (problem === undefined) return `TLS failed: ${describeTlsError(error)}`;
     const text = `the server's certificate is not accepted: ${problem}`;
     if (error instanceof WrongNameError) return `${text}: ${error.message}`;
-    return problem.includes("authority has signed") || problem.includes("signed by nobody")
+    return isUntrustedIssuer(code)
       ? `${text}; if it is the right one, pass its issuer as the option ca`
       : text;
   }

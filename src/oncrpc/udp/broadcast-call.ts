@@ -15,21 +15,21 @@ import { createUdpSocket, setReceiveBuffer, UDP_MESSAGE_STOCK } from "./udp-sock
 const log = logFor("oncrpc:client");
 
 export interface BroadcastOptions {
-  /** How long replies are waited for. Default: 5 s. */
+  /** How long to wait for replies. Default: 5 s. */
   readonly timeoutMs?: number;
-  /** When the call is sent again, within that time, for those that did not hear it. */
+  /** The intervals at which the call is retransmitted until the timeout. */
   readonly retransmission?: RetransmissionOptions;
-  /** Where to send it. Default: the broadcast address of each IPv4 network that this machine is on. */
+  /** The destination addresses. Default: the broadcast address of each IPv4 network of this machine. */
   readonly addresses?: readonly string[];
-  /** Who the caller claims to be. Default: nobody, AUTH_NONE. */
+  /** The credential for the call. Default: AUTH_NONE. */
   readonly credential?: Credential;
-  /** How strictly results are read. */
+  /** Options for decoding results. */
   readonly xdr?: XdrReaderOptions;
 }
 
-/** What one of the servers has replied. */
+/** One server's reply to a broadcast. */
 export interface BroadcastReply<Result> {
-  /** Where its reply came from. */
+  /** The source address of the reply. */
   readonly from: HostPort;
   readonly result: Result;
 }

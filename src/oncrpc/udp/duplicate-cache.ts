@@ -3,13 +3,13 @@ import { callChecksum, wordAt } from "./call-checksum.ts";
 
 export interface DuplicateCacheLimits {
   /**
-   * The most answered calls to remember; the least recently used are evicted. Each takes about 80 bytes
-   * besides its reply. Default: 65,536.
+   * The maximum number of cached calls. The least recently used call is evicted. An entry takes about 80 bytes in
+   * addition to its reply. Default: 65,536.
    */
   readonly entriesLimit: number;
-  /** Bytes of their replies, likewise. Default: 8 MiB. */
+  /** The maximum total size of the cached replies. Default: 8 MiB. */
   readonly bytesLimit: number;
-  /** How long a call is remembered after its reply was last sent. Default: 2 minutes. */
+  /** How long a call stays cached after its reply was last sent. Default: 2 minutes. */
   readonly lifetimeMs: number;
 }
 

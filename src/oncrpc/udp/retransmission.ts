@@ -1,12 +1,12 @@
-/** When a call over UDP that has no reply is sent again. */
+/** The intervals at which an unanswered UDP call is retransmitted. */
 export interface RetransmissionOptions {
   /**
-   * After the first time it was sent, in milliseconds. A server that keeps no duplicate-request cache carries
-   * out a call that is sent again a second time, so this is longer than calls usually take. Default: 1000, as
-   * RFC 8085 §3.1.1 advises where the round-trip time is not known.
+   * The delay before the first retransmission, in milliseconds. It should exceed the usual time of a call, because
+   * a server without a duplicate request cache executes every copy. Default: 1000, as RFC 8085 §3.1.1 advises for
+   * an unknown round-trip time.
    */
   readonly minMs?: number;
-  /** At most, in milliseconds; each time doubles the wait up to here. Default: 16,000. */
+  /** The maximum delay, in milliseconds. Each retransmission doubles the delay up to this value. Default: 16,000. */
   readonly maxMs?: number;
 }
 

@@ -14,19 +14,18 @@ import { UDP_MESSAGE_MAX, UDP_MESSAGE_STOCK } from "./udp-socket.ts";
 import { portTarget, type UdpOrigin, type UdpTarget } from "./udp-target.ts";
 
 export interface RpcUdpClientOptions extends UdpOrigin {
-  /** The timeout for calls that do not set one; `Infinity`: none. Default: 30 s. */
+  /** The default timeout for calls. `Infinity` disables it. Default: 30 s. */
   readonly timeoutMs?: number;
-  /** When calls are sent again, within their time. */
+  /** The intervals at which a call is retransmitted until it times out. */
   readonly retransmission?: RetransmissionOptions;
   /**
-   * Bytes in the message of a call; larger ones fail. At most 65,507. Default: 8,800, which is what servers
-   * on libtirpc have room for: they answer a larger one with GARBAGE_ARGS, or not at all. Replies may be as
-   * large as they come.
+   * The maximum size of a call, up to 65,507 bytes. Larger calls fail; replies are not limited. The default of
+   * 8,800 is the buffer size of libtirpc servers, which ignore a larger call or return GARBAGE_ARGS.
    */
   readonly callLimitBytes?: number;
   /** The credential for calls that do not set one. Default: AUTH_NONE. */
   readonly credential?: Credential;
-  /** How strictly results are read. */
+  /** Options for decoding results. */
   readonly xdr?: XdrReaderOptions;
 }
 
@@ -40,7 +39,7 @@ const SLAB_FULL_BYTES = 12 * 1024;
 /** Transient errors: the datagram is lost, and will be sent again. */
 const PASSING_ERRORS: ReadonlySet<string | undefined> = new Set(["EAGAIN", "ENOBUFS", "ENOMEM"]);
 
-/** Counts of events that nobody would notice otherwise. */
+/** Counters for events that are otherwise invisible. */
 export interface RpcUdpClientStats {
   /** Datagrams that were sent again. */
   readonly retransmissions: number;
@@ -56,19 +55,18 @@ interface Waiter {
 }
 
 /**
- * Calls the procedures of one server over UDP, many at a time.
+ * Makes concurrent calls to one server over UDP.
  *
- * A call is sent again, the very same bytes, until its reply comes or its time is up. So a server carries it
- * out once or, unless it keeps a duplicate-request cache, several times. Replies count only from the address
- * that was called.
+ * A call is retransmitted unchanged until its reply arrives or it times out. A server without a duplicate request
+ * cache may therefore execute it several times. By default, replies are accepted only from the address that was
+ * called. After timeouts, the client looks the server up again and tries its other addresses.
  *
- * A call fails as those of `RpcClient` do: with `RpcTransportError` as soon as the system knows that nobody
- * is there, with `RpcTimeoutError`, `RpcCancelledError`, `RpcProtocolError`, `RpcDeniedError`,
- * `RpcAcceptedError`, or `XdrError`. A client on which no call waits does not keep the process from ending.
- * Opaque data in results are views of what the network brought.
+ * Calls fail with the same errors as those of `RpcClient`. They fail with `RpcTransportError` as soon as the
+ * operating system reports that the server is unreachable. An idle client does not keep the process running.
+ * Opaque values in results are views of the received datagram.
  */
 export class RpcUdpClient implements RpcCaller, RpcSender {
-  /** The server, for messages, for example `localhost:9001`. */
+  /** The name of the server in messages, for example `localhost:9001`. */
   readonly target: string;
   private readonly retransmission: RetransmissionOptions;
   private readonly link: UdpLink;
@@ -78,7 +76,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
   private retransmissions = 0;
   private garbage = 0;
 
-  /** @param server  its port, or what finds it, such as `boundUdp` */
+  /** @param server  the server's address, or a target that looks it up, such as `boundUdp` */
   constructor(server: HostPort | UdpTarget, options: RpcUdpClientOptions = {}) {
     this.retransmission = options.retransmission ?? {};
     const messageLimitBytes = Math.min(options.callLimitBytes ?? UDP_MESSAGE_STOCK, UDP_MESSAGE_MAX);
@@ -108,12 +106,12 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     );
   }
 
-  /** The address and port that it sends from; undefined before the first call. */
+  /** The local address and port, or undefined before the first call. */
   get local(): HostPort | undefined {
     return this.link.local;
   }
 
-  /** How many calls wait for their reply. */
+  /** The number of calls that are waiting for a reply. */
   get callsInFlight(): number {
     return this.calls.size;
   }
@@ -148,7 +146,10 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     return call.promise as Promise<Result>;
   }
 
-  /** @returns when it was sent; like any datagram it may be lost on its way */
+  /**
+   * Makes a one-way call, and resolves when the datagram has been sent. It may be lost, and is never
+   * retransmitted.
+   */
   async send<Args>(procedure: Procedure<Args, unknown>, args: Args, options?: SendOptions): Promise<void> {
     const { name } = procedure;
     if (this.link.isClosed) throw this.closedError(name, false);

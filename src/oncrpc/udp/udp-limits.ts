@@ -4,19 +4,19 @@ import { UDP_MESSAGE_MAX, UDP_MESSAGE_STOCK } from "./udp-socket.ts";
 
 /** Resource limits for untrusted clients of one UDP socket. */
 export interface UdpLimits {
-  /** Bytes in the message of a call; larger ones are ignored. At most, and by default, 65,507. */
+  /** The maximum size of a call. Larger calls are ignored. The default is the largest possible value, 65,507. */
   readonly callLimitBytes: number;
   /**
-   * Bytes in the message of a reply, at most 65,507; a result that needs more is answered SYSTEM_ERR.
-   * Default: 8,800, which is what clients on libtirpc have room for. The sender of a datagram can claim to be
-   * anybody, and a call has 40 bytes: a server in the open should not answer with much more than that.
+   * The maximum size of a reply, up to 65,507 bytes. A larger result becomes SYSTEM_ERR. The default of 8,800 is
+   * the buffer size of libtirpc clients. Source addresses can be forged, so the replies of a public server should
+   * not be much larger than a minimal call of 40 bytes.
    */
   readonly replyLimitBytes: number;
-  /** The most calls that have begun and are not answered; further ones are dropped. Default: 1024. */
+  /** The maximum number of calls in progress. Further calls are dropped. Default: 1024. */
   readonly callsInFlightLimit: number;
-  /** Bytes of replies that the system has not taken; beyond, replies are dropped. Default: 1 MiB. */
+  /** The maximum bytes of replies queued for the operating system. Further replies are dropped. Default: 1 MiB. */
   readonly unsentLimitBytes: number;
-  /** Bytes of datagrams that the system is asked to keep while the process is busy. Default: 1 MiB. */
+  /** The requested size of the socket's receive buffer. Default: 1 MiB. */
   readonly receiveBufferBytes: number;
 }
 
@@ -36,12 +36,10 @@ export interface UdpListenOptions extends Partial<UdpLimits> {
    */
   readonly oneSocket?: boolean;
   /**
-   * Clients send a call again when its reply is late or lost. So that it is not carried out again, the
-   * replies to the last calls are kept. A duplicate of a call that is in progress is dropped, and of one that
-   * is done is answered with the same bytes; it is dropped where there is no reply to be had (a call without
-   * one, or one larger than `bytesLimit`). Duplicates of procedure 0, which does nothing, are answered like
-   * any other call. `false`: no call is remembered, for services all of whose procedures may as well be
-   * carried out twice; they are then a little faster. Default: as `DuplicateCacheLimits` says.
+   * Limits for the duplicate request cache, which prevents a retransmitted call from running twice. A duplicate of
+   * a finished call gets the cached reply. A duplicate is dropped if the call is still in progress, was one-way,
+   * or had a reply larger than `bytesLimit`. Procedure 0 is never cached. `false` disables the cache, which is
+   * slightly faster, and safe if all procedures are idempotent. For the defaults, see `DuplicateCacheLimits`.
    */
   readonly duplicateCache?: Partial<DuplicateCacheLimits> | false;
 }

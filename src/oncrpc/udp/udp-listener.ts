@@ -23,19 +23,19 @@ const NEW_BUFFER_BYTES = 16 * 1024;
 const KEPT_BUFFER_BYTES = 128 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
-/** Counts of the UDP sockets of a server, since it was made. */
+/** Counters for all UDP sockets of a server since it was created. */
 export interface UdpServerStats {
-  /** Datagrams that were handed on to be answered. */
+  /** Calls that were dispatched. */
   calls: number;
-  /** Datagrams without a call that could be answered, or with more bytes than a call may have. */
+  /** Datagrams that were not valid calls or exceeded `callLimitBytes`. */
   datagramsIgnored: number;
   /** Calls that were dropped because too many were in flight. */
   callsDropped: number;
-  /** Calls that came again after they were answered, and were answered from memory. */
+  /** Retransmitted calls that were answered from the duplicate request cache. */
   duplicatesAnswered: number;
-  /** Calls that came again while they were in progress, or had no reply to be sent again. */
+  /** Retransmitted calls that were dropped because the original was in progress or had no cached reply. */
   duplicatesDropped: number;
-  /** Replies that were dropped because the system did not take those before them. */
+  /** Replies that were dropped because the send queue was full. */
   repliesDropped: number;
 }
 

@@ -4,26 +4,27 @@ import { formatAddress, type HostPort } from "../address.ts";
 import type { LocalEnd } from "../stream/local-end.ts";
 import { LOCALHOST } from "../stream/localhost.ts";
 
-/** Where a client sends from, and whose datagrams it takes. */
+/** Options for the source address of a UDP client, and for the replies that it accepts. */
 export interface UdpOrigin extends LocalEnd {
   /**
-   * Take replies from all ports of the server's address, not only from the one that is called: rpcbind uses
-   * another for its replies to calls that it has passed on. The system then does not tell when nobody is
-   * there. Default: false.
+   * Accept replies from any port of the server's address. rpcbind replies to forwarded calls from another port.
+   * With this option, the operating system cannot report that the server is unreachable. Default: false.
    */
   readonly anyPort?: boolean | undefined;
-  /** Take replies from anybody, as libtirpc does: a server with several addresses may answer from another. Default: false. */
+  /**
+   * Accept replies from any address, as libtirpc does. A server with several addresses may reply from a different
+   * one. Default: false.
+   */
   readonly anyAddress?: boolean | undefined;
 }
 
-/** A server that takes datagrams, wherever it turns out to be. */
+/** A UDP server whose address is looked up when it is needed. */
 export interface UdpTarget {
-  /** For messages, for example `localhost:9001`. */
+  /** The name of the server in messages, for example `localhost:9001`. */
   readonly target: string;
   /**
-   * Finds the IP addresses and ports that it may be at, in the order in which they are to be tried; there is
-   * at least one.
-   * @param signal  aborted when nobody waits for the answer any more
+   * Returns at least one IP address and port of the server, in the order in which to try them.
+   * @param signal  aborted when the result is no longer needed
    */
   locate(signal: AbortSignal, origin?: UdpOrigin): Promise<readonly HostPort[]>;
 }
