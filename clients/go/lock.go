@@ -12,28 +12,29 @@ import (
 	wire "sundial.example/kv/gen/kv"
 )
 
-// LockOptions are those of Client.Lock.
+// LockOptions configures Client.Lock.
 type LockOptions struct {
-	// TTL is how long the holder may be silent. Default: 10 s; at least 2 s.
+	// TTL is how long the lock lasts without a renewal. The default is 10 seconds, and the minimum is 2 seconds.
 	TTL time.Duration
-	// Value is what Holders shows to others.
+	// Value describes the holder. Other clients can read it with Holders.
 	Value []byte
-	// NoWait fails with ErrConflict if somebody else holds the lock.
+	// NoWait makes Lock fail immediately with ErrConflict if another client holds the lock.
 	NoWait bool
 }
 
-// Lock is a lock that is held, and renewed until it is released.
+// Lock is a held lock, which is renewed automatically until it is released.
 //
-// A process that was paused may go on without knowing that it has lost the lock. So what the lock protects must
-// reject any Ticket lower than the highest it has seen. Within the store, have each transaction check that the key
-// Place exists.
+// A paused process may resume without knowing that it has lost the lock. The protected resource must therefore reject
+// any fencing token (Ticket) lower than the highest it has seen. To protect keys in this store, make each transaction
+// check that the key Place exists.
 type Lock struct {
 	*kept
 	Place  string
 	Ticket uint64
 }
 
-// Lock waits for a lock until ctx ends, through outages of any length. Once it is held, ctx means nothing to it.
+// Lock acquires a lock. It waits until ctx is canceled, and keeps retrying during outages. Canceling ctx after the
+// lock is acquired does not release the lock.
 func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*Lock, error) {
 	ttl := cmp.Or(options.TTL, 10*time.Second)
 	args := wire.KvLockArgs{Name: []byte(name), Value: options.Value, TtlMs: milliseconds(ttl), OnlyIfFree: options.NoWait}
@@ -100,8 +101,8 @@ func (c *Client) hold(ok *wire.KvLockOk, since time.Duration) *Lock {
 	return &Lock{c.keep(what, since, duration(ok.ValidMs), renew, leave), string(ok.Place), ok.Ticket}
 }
 
-// Holders is the holder of a lock, as the leader of an election, and then each successor; nil: nobody.
-// Its Value is that of the LockOptions, and its CreateRevision the Ticket.
+// Holders yields the current holder of a lock and then each new holder, or nil when the lock is free. Use it to
+// observe an election. The pair's Value is LockOptions.Value, and its CreateRevision is the fencing token (Ticket).
 func (c *Client) Holders(ctx context.Context, name string) iter.Seq2[*Pair, error] {
 	queue := Prefix(name + "/00")
 	return func(yield func(*Pair, error) bool) {

@@ -42,13 +42,14 @@ const PATIENCE = { timeout: 120_000, killSignal: "SIGKILL" } as const;
 const closers = new Set<() => Promise<unknown>>();
 
 /**
- * Serves a file system on loopback and mounts it, on Linux. A mount that an earlier process has left there is taken
- * up. SIGINT, SIGTERM and SIGHUP unmount it, and then end the process unless it listens for them itself.
- * Under `nohup`, SIGHUP is ignored.
+ * Serves a file system on loopback and mounts it (Linux only). A mount left behind by an earlier process is
+ * reused. SIGINT, SIGTERM and SIGHUP unmount the directory, and then exit the process unless it has its own
+ * signal listeners. Under `nohup`, SIGHUP is ignored.
  *
- * This process must not use the mount by synchronous calls, which would wait for the process itself.
- * @throws Error of the system, if there is no such directory
- * @throws RpcTransportError `LISTEN_FAILED`: the port is taken, as when the mount is served already
+ * This process must not access the mount with synchronous calls, because that would deadlock.
+ * @throws Error if the directory does not exist
+ * @throws RpcTransportError `LISTEN_FAILED` if the port is in use, for example because the mount is already
+ *   being served
  */
 export async function mountNfs(
   files: FileSystem,

@@ -30,7 +30,7 @@ const ME = process.getuid!() === 0 ? "superuser" : String(process.getuid!());
 const version = (caller: RpcCaller, ...versions: (2 | 3 | 4)[]): RpcbindClient =>
   new RpcbindClient(caller, { versions });
 
-test("it registers itself, as rpcbind does and in its order", () =>
+test("the port mapper registers itself, as rpcbind does and in its order", () =>
   withRpcbind({}, async ({ overUnix, port, socketPath }) => {
     const own = await new RpcbindClient(overUnix()).dump();
     const bytes = `${port >> 8}.${port & 255}`;

@@ -145,7 +145,7 @@ test("a value with the discriminant of one arm and the field of another is not e
   assert.equal(decodeXdr(byIntCodec, encodeXdr(byIntCodec, right)), right);
 });
 
-test("nor is it when the field is named like something that every object has", () => {
+test("a union with the wrong arm is not encoded, even if the field is named like a property of Object", () => {
   for (const kind of [1, 2, 3, 99]) {
     const wrong: Codec<unknown> = ownCodec;
     const error = "own.kind: the value is of another arm";
@@ -189,7 +189,7 @@ test(`a list of ${LIST_LENGTH} links is encoded and decoded without recursion`, 
   assert.is(count, LIST_LENGTH);
 });
 
-test(`so is a list whose link is a typedef, as in mount.x: typedef struct entry *entries`, () => {
+test(`a long list linked through a typedef, as in mount.x, is encoded and decoded without recursion`, () => {
   let list: Entries = null;
   for (let n = 0; n < LIST_LENGTH; n++) list = { names: [String(n)], rest: list };
   const decoded = decodeXdr(entriesCodec, encodeXdr(entriesCodec, list));

@@ -2,42 +2,42 @@ import { copyInto } from "../../xdr/typed-array.ts";
 import type { KvHeader, KvServerStatus, KvPair as WirePair } from "../gen/kv.ts";
 import type { KvError } from "./errors.ts";
 
-/** A key, its value, and the writes that made it what it is. The bytes belong to the caller. */
+/** A key with its value and revisions. The buffers are copies that the caller may keep or modify. */
 export interface KvPair extends WirePair {
   readonly key: Buffer;
   readonly value: Buffer;
 }
 
-/** The pairs of one answer, in the order of their keys' bytes. */
+/** One page of pairs, sorted by the bytes of their keys. */
 export interface KvRange {
   readonly pairs: readonly KvPair[];
-  /** There are more, after the last of `pairs`. */
+  /** True if the range has more pairs than were returned. */
   readonly more: boolean;
-  /** The store's revision that was read. */
+  /** The revision at which the store was read. */
   readonly revision: number;
 }
 
-/** A key, or a level: all keys that begin so. */
+/** A key, or a level: a common prefix that stands for all keys that begin with it. */
 export interface KvKeyEntry {
-  /** Of a level with the separator, which is its last byte. */
+  /** The key. For a level, this is the prefix including the trailing separator. */
   readonly key: Buffer;
   readonly isLevel: boolean;
 }
 
-/** The keys of one answer, in the order of their bytes or backwards. */
+/** One page of keys, sorted by their bytes in ascending or descending order. */
 export interface KvKeyList {
   readonly entries: readonly KvKeyEntry[];
-  /** There are more, after the last of `entries`. */
+  /** True if the range has more entries than were returned. */
   readonly more: boolean;
-  /** The store's revision that was read. */
+  /** The revision at which the store was read. */
   readonly revision: number;
 }
 
-/** What one server says of itself, or why it says nothing. */
+/** The status of one server, or the reason why it did not respond. */
 export type KvServerReport =
   | {
       readonly up: true;
-      /** `host:port`, as the client was given it. */
+      /** The server's `host:port`, as it was passed to the client. */
       readonly address: string;
       readonly header: KvHeader;
       readonly status: KvServerStatus;
@@ -45,7 +45,7 @@ export type KvServerReport =
   | {
       readonly up: false;
       readonly address: string;
-      /** One line for people. */
+      /** A one-line description of the failure. */
       readonly reason: string;
       readonly error: KvError;
     };

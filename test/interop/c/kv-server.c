@@ -114,7 +114,7 @@ kv_put_res *kv_put_1_svc(kv_put_args *args, struct svc_req *request)
     (void)request;
     if (args->key.kv_key_len == 0) {
         res.result.status = KV_INVALID;
-        res.result.kv_put_result_u.message = (char *)"a key has at least one byte";
+        res.result.kv_put_result_u.message = (char *)"a key must not be empty";
     } else if (!holds(&args->condition, prev_revision)) {
         res.result.status = KV_CONFLICT;
         res.result.kv_put_result_u.mod_revision = prev_revision;
