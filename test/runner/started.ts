@@ -21,6 +21,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/e2e/audit.test.ts": [KV_SERVER],
   "test/ops/procedures.test.ts": [KV_SERVER],
   "test/e2e/certificates.test.ts": [KV_SERVER, KV_CLIENT],
+  "test/e2e/disaster.test.ts": [KV_SERVER],
   "test/e2e/each-server.test.ts": [KV_CLIENT],
   "test/e2e/examples.test.ts": [
     "examples/calculator/server.ts",
@@ -54,6 +55,8 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/nfs/kernel/kernel.test.ts": [KV_CLIENT],
   "test/oncrpc/client/client-start-up.test.ts": [TOOLKIT],
   "test/oncrpc/udp/udp-client.test.ts": [TOOLKIT],
+  "test/ops/disasters.ts": [KV_SERVER, KV_CLIENT],
+  "test/ops/kubernetes-main.ts": [KV_SERVER, KV_CLIENT],
   "test/ops/ops.test.ts": [KV_SERVER, KV_CLIENT],
   "test/ops/pods.ts": [KV_SERVER, KV_CLIENT],
   "test/released/certified.ts": [KV_CLIENT],

@@ -35,7 +35,7 @@ const NAMES = new Names(IDL);
 const { procedures: DECLARED } = (IDL.definitions.find(({ kind }) => kind === "program") as ProgramModel)
   .versions[0]!;
 
-type Fields = Record<string, unknown>;
+export type Fields = Record<string, unknown>;
 
 const NONE = Buffer.alloc(0);
 /** What a lock adds to its name, and so the most that is added to a stem. */
@@ -89,7 +89,7 @@ export class Taste {
 
 /** The calls of one client. */
 export class CallDrawer {
-  private readonly dice: Dice;
+  protected readonly dice: Dice;
   private readonly taste: Taste;
   private readonly state: () => State;
   /** The stem of the key that was drawn last, and that key. */
@@ -160,7 +160,7 @@ export class CallDrawer {
     return this.taste.amount(what, options, this.dice);
   }
 
-  private value(type: Type, field: string): unknown {
+  protected value(type: Type, field: string): unknown {
     const { dice } = this;
     switch (type.kind) {
       case "typedef":
@@ -251,7 +251,7 @@ export class CallDrawer {
   }
 
   /** Fields that a kind has no use for are empty. Quotas and members are left to the simulator's own operator. */
-  private legal(type: string, drawn: Fields): Fields {
+  protected legal(type: string, drawn: Fields): Fields {
     const { kind, field, may, name } = drawn as Partial<KvOp & KvCheck & KvRight & KvSetting>;
     const used =
       type === "kv_op" ? OPERATION_MEMBERS[kind!] : type === "kv_check" ? CHECK_MEMBERS[field!] : undefined;

@@ -17,8 +17,7 @@ export const interruptedPromotion: Strike = (_, scene) => {
   const { cluster, operator, turnover } = scene;
   const { leader } = cluster;
   const isChanging = !turnover.isOver || operator.joining.length > 0;
-  if (leader === undefined || isChanging || leader.raft.configuration.voters.length !== 3)
-    return undefined;
+  if (leader === undefined || isChanging || leader.raft.configuration.voters.length !== 3) return undefined;
   const { raft } = leader;
   const { voters } = raft.configuration;
   const changeConfiguration = raft.changeConfiguration.bind(raft);
