@@ -46,6 +46,9 @@ async function type(shell: Shell, log: string, command: string, printed: string)
     await shell.run(`{ ${command}\n} >${log} 2>&1 &`);
     const ready = printed || Object.entries(READY).find(([start]) => command.startsWith(start))![1];
     await eventually(command, () => plain(output()).includes(plain(ready)) || undefined);
+  } else if (command.endsWith(" &")) {
+    await shell.run(`{ ${command}\n} >${log} 2>&1`);
+    await eventually(command, () => output().includes(READY.kv_server) || undefined);
   } else {
     await shell.run(`{ ${command}\n} >${log}; echo $? >${log}.code`, 200_000);
     assert.is(readFileSync(`${log}.code`, "utf8"), "0\n", `${command}\n${output()}${shell.stderr}`);
