@@ -168,4 +168,26 @@ test("the error for a deeply nested value names --depth-limit, which accepts it"
   assert.is((await rpcjson(...decode, "--depth-limit=200")).stdout.match(/value/g)?.length, 200);
 });
 
+test("--uid of another user does not send the groups of this process", async () => {
+  const groups: number[] = [];
+  const service = calcV1Service({
+    add(_args, { credential }) {
+      if (credential.flavor === "sys") groups.push(credential.gid, ...credential.gids);
+      return { ok: true, value: 0 };
+    },
+  });
+  const server = new RpcServer({ services: [service] });
+  const { port } = await server.listen();
+  await rpcjson(
+    "call",
+    CALC,
+    "CALC_ADD",
+    `127.0.0.1:${port}`,
+    '{"left":0,"right":0}',
+    `--uid=${process.getuid!() + 1}`,
+  );
+  await server.close();
+  assert.equal(groups, [65_534]);
+});
+
 test.run();

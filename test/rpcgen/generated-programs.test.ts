@@ -1,9 +1,11 @@
 /** What comes out of programs: procedures, clients and dispatch tables. The types are checked by `tsc`. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { RpcAcceptedError, RpcClient, RpcServer, tcpTransport } from "../../src/oncrpc/index.ts";
 import type { CallContext, CallOptions, Procedure, RpcCaller } from "../../src/oncrpc/procedure.ts";
 import { decodeXdr, encodeXdr } from "../../src/xdr/index.ts";
 import { SWAP_BACK } from "../golden/circle-two.ts";
+import { ConvertV1Client, convertV1Service } from "../golden/names.ts";
 import { Kind, ORDER_GET, OrderV1Client } from "../golden/order.ts";
 import {
   Color,
@@ -22,6 +24,7 @@ import {
   zooV1Service,
   zooV2Service,
 } from "../golden/zoo.ts";
+import { failureOfClass } from "../support/failure.ts";
 
 /** Writes down what is called and answers the result that it is given. */
 class RecordingCaller implements RpcCaller {
@@ -162,6 +165,19 @@ test("the types hold handlers to their procedures", () => {
   // @ts-expect-error: the result of ZOO_INT is a number
   const wrong: ZooV1Handlers = { ...handlers, int: () => "1" };
   assert.is(zooV1Service(wrong).procedures.size, 15);
+});
+
+test("a method that the handlers inherit from Object is not a handler", async () => {
+  const server = new RpcServer({ services: [convertV1Service({ toString: ({ part }) => `part ${part}` })] });
+  const rpc = new RpcClient(tcpTransport(await server.listen()));
+  try {
+    const client = new ConvertV1Client(rpc);
+    assert.is(await client.toString({ part: 7 }), "part 7");
+    assert.is((await failureOfClass(RpcAcceptedError, client.valueOf({ part: 7 }))).code, "PROC_UNAVAIL");
+  } finally {
+    rpc.close();
+    await server.close();
+  }
 });
 
 test.run();

@@ -239,7 +239,7 @@ test("text that is long in one way or another", () => {
     `const B = "${'\\"'.repeat(long)}";`,
   ];
   for (const text of texts) assert.match(codeOf(`${text}\nconst LAST = 1;`), "export const LAST = 1;");
-  assert.match(errorsOf(`#if ${"9*".repeat(long / 10)}1\n#endif`), "comes to a number that is too large");
+  assert.match(errorsOf(`#if ${"9*".repeat(long / 10)}1\n#endif`), "overflows");
 });
 
 test("a file of 3,000 lines", () => {
