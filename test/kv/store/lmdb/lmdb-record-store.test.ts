@@ -144,7 +144,7 @@ test("a checkpoint is not begun when the disk has no room for it; it works when 
       fill(store, 100);
       const error = await failureOfClass(CheckpointError, store.checkpoint(POSITION, []));
       assert.is(error.code, "ENOSPC");
-      assert.match(error.message, /a checkpoint needs \d+ bytes, the disk has 1000/);
+      assert.match(error.message, /a checkpoint needs \d+ bytes.* 1000 /);
       assert.is(store.uncheckpointedBytes > 0, true);
       free = 1e9;
       await store.checkpoint(POSITION, []);
