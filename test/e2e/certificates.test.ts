@@ -180,10 +180,10 @@ async function refusesBadCertificates(server: RealServer, { authority }: Home): 
   const stranger = new Authority("Stranger");
   const wishes: readonly (readonly [Certified | undefined, RegExp])[] = [
     [stranger.issue({ keyUsages: "clientAuth" }), /its certificate is not signed by \S+ca\.crt/],
-    [authority.issue({ valid: "formerly" }), /its certificate has expired, by the clock of this machine/],
+    [authority.issue({ valid: "formerly" }), /its certificate has expired.*clock/],
     [authority.issue({ valid: "later" }), /its certificate is not valid yet, .*the clocks .* differ/],
-    [authority.issue({ keyUsages: "serverAuth" }), /its certificate is for something else/],
-    [undefined, /it shows no certificate/],
+    [authority.issue({ keyUsages: "serverAuth" }), /its certificate .*extendedKeyUsage/],
+    [undefined, /no certificate/],
   ];
   for (const [shown, line] of wishes) {
     const { prog, vers } = KV_NULL;
@@ -200,7 +200,7 @@ async function refusesBadCertificates(server: RealServer, { authority }: Home): 
     ...[process.execPath, KV_CLIENT, `--server=${server.address}`, `--certs=${wrong}`, "get", "a"],
   ]);
   assert.match(stderr, /^kv_client: .*the server's certificate is not signed by \S+ca\.crt.*\n$/);
-  await server.line(/ended the connection in the middle .* may not accept \S+server\.crt/);
+  await server.line(/handshake.* may not accept \S+server\.crt/);
 }
 
 /** A server that was given the certificates of another cluster is told so, and so are those that it calls. */
@@ -348,12 +348,12 @@ testThatNeeds(
     const withServer = (wish: object): string =>
       certificateFolder("server", authority.issue({ ...usual, ...wish }), authority.cert);
     assert.match(await refusal("nothing"), /nothing\/ca\.crt cannot be read.*kv_client cert server HOST/);
-    assert.match(await refusal(withServer({ keyUsages: "clientAuth" })), /server\.crt is not a server's/);
-    assert.match(await refusal(withServer({ valid: "formerly" })), /server\.crt has expired on 2021-01-01/);
-    assert.match(await refusal(withServer({ valid: "later" })), /is not valid before 2098.*set the clock/);
+    assert.match(await refusal(withServer({ keyUsages: "clientAuth" })), /server\.crt .*serverAuth/);
+    assert.match(await refusal(withServer({ valid: "formerly" })), /server\.crt has expired.*2021-01-01/);
+    assert.match(await refusal(withServer({ valid: "later" })), /is not valid before 2098.*clock/);
     assert.match(
       await refusal(withServer({}), "--host=0.0.0.0", "--advertise=db1:9001"),
-      /server\.crt is for localhost and 127\.0\.0\.1, and others call this server db1: .*cert server db1 localhost/,
+      /server\.crt .*localhost and 127\.0\.0\.1, .*db1: .*cert server db1 localhost/,
     );
     const mixed = withServer({});
     cpSync(new Authority().certFile, join(mixed, "ca.crt"));

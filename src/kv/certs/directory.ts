@@ -92,18 +92,18 @@ export class CertificateDirectory {
       .sort((a, b) => endMs(b) - endMs(a));
     if (certificate === undefined)
       throw new CertificateError(
-        `${keyPath} is not the private key of ${file}: copy both from where they were made`,
+        `${keyPath} is not the private key of ${file}: copy both files again from the directory where they were created`,
       );
     const between = bundle.filter((one) => one !== certificate);
     const signers = signersOf(certificate, between, authorities);
     if (signers === undefined) throw this.notSigned(certificate, between);
     if (role === "server" && !(isOfServer(certificate) && isOfClient(certificate)))
       throw new CertificateError(
-        `${file} is not a server's: it must be for serverAuth and clientAuth (extendedKeyUsage), as kv_client cert server makes it`,
+        `${file} is not a server certificate: its extendedKeyUsage must have serverAuth and clientAuth; create one with kv_client cert server`,
       );
     if (role === "client" && !isOfClient(certificate))
       throw new CertificateError(
-        `${file} is not a client's: it must be for clientAuth (extendedKeyUsage), as kv_client cert client makes it`,
+        `${file} is not a client certificate: its extendedKeyUsage must have clientAuth; create one with kv_client cert client`,
       );
     const chain = [certificate, ...signers].map((one) => ({
       file: authorities.includes(one) ? authorityFile : file,
@@ -129,7 +129,7 @@ export class CertificateDirectory {
     const top = signersOf(certificate, [], between)?.at(-1) ?? certificate;
     const issuer = JSON.stringify(top.issuer?.replaceAll("\n", ", ") ?? "");
     return new CertificateError(
-      `${file} is not signed by ${authorityFile}: its issuer ${issuer} is in neither, or may not sign certificates. If that is an intermediate authority, append its certificate to ${file}; otherwise copy all files of ${path} from where they were made`,
+      `${file} is not signed by ${authorityFile}: its issuer ${issuer} is in neither file, or may not sign certificates. If the issuer is an intermediate CA, append its certificate to ${file}; otherwise copy all files of ${path} again from the directory where they were created`,
     );
   }
 
@@ -139,7 +139,7 @@ export class CertificateDirectory {
     } catch (error) {
       const make = `kv_client cert ${this.role === "server" ? "server HOST" : "client NAME"}`;
       throw new CertificateError(
-        `${file} cannot be read: ${describeSystemError(error)}; ${make} makes a directory with all that is needed`,
+        `${file} cannot be read: ${describeSystemError(error)}; ${make} creates a directory with the required files`,
       );
     }
   }
@@ -150,11 +150,11 @@ export function chainProblem(chain: readonly FiledCertificate[], role: Certifica
   return chain
     .map(({ file, certificate }, at) =>
       at === 0
-        ? validityProblem(certificate, file, `make a new one with kv_client cert ${role}`)
+        ? validityProblem(certificate, file, `create a new one with kv_client cert ${role}`)
         : validityProblem(
             certificate,
-            `the authority ${nameOf(certificate)} in ${file}`,
-            "replace it, and the certificates it signed",
+            `the CA ${nameOf(certificate)} in ${file}`,
+            "replace it and the certificates that it signed",
           ),
     )
     .find((problem) => problem !== undefined);
@@ -171,7 +171,7 @@ function requireUsable(identity: TlsIdentity, file: string): void {
     tlsContext(identity);
   } catch (error) {
     throw new CertificateError(
-      `${file} is refused by OpenSSL (${(error as Error).message}): make a new one with kv_client cert server`,
+      `${file} is refused by OpenSSL (${(error as Error).message}): create a new one with kv_client cert server`,
     );
   }
 }

@@ -48,10 +48,10 @@ export async function adviceOfClient(
   const { code, cause } = error;
   // With a cause, the probe was not answered at all: the server may just be restarting.
   if (code === "TLS_UNAVAILABLE" && cause === undefined)
-    return "the server does not say that it has TLS: start it with --certs, or call it without";
+    return "the server does not offer TLS: start it with --certs, or connect without --certs";
   const reason = errnoOf(cause);
   if (reason === "ERR_TLS_CERT_ALTNAME_INVALID")
-    return `the server's certificate is not for ${host}: make one that is with kv_client cert server, or call the server as its certificate does (${(cause as Error).message})`;
+    return `the server's certificate is not valid for ${host}: add that host with kv_client cert server, or connect with a name that the certificate lists (${(cause as Error).message})`;
   return problemOf(reason, SERVER, own);
 }
 
@@ -61,32 +61,32 @@ export function adviceOfServer(
   { reason, code = "" }: { readonly reason: string; readonly code?: string },
 ): string {
   if (/NOT_RETURN_A_CERTIFICATE/.test(code))
-    return "it shows no certificate: kv_client cert client makes one";
+    return "it sent no certificate: create one with kv_client cert client";
   if (!/^ECONNRESET$|^EPIPE$|ALERT/.test(code)) return problemOf(code, CALLER, own) ?? reason;
-  const guess = `it may not accept ${own.directory.file}, and says why itself; compare its ca.crt with ${own.directory.authorityFile}, and its clock with ${clockText()}`;
-  return `it ended the connection in the middle of the handshake: ${ownProblem(own) ?? guess}`;
+  const guess = `it may not accept ${own.directory.file}; check its error message, and compare its ca.crt with ${own.directory.authorityFile}, and its clock with ${clockText()}`;
+  return `it closed the connection during the handshake: ${ownProblem(own) ?? guess}`;
 }
 
 /** Why this side rejected the other's certificate; undefined if the code is about something else. */
 function problemOf(code: string | undefined, { whose, file }: OtherSide, own: OwnSide): string | undefined {
   if (code === undefined) return undefined;
   if (UNTRUSTED.has(code))
-    return `${whose} certificate is not signed by ${own.directory.authorityFile}: it is from another cluster, or one side has the wrong ca.crt; check the address, or copy both sides' files from the same authority`;
-  const clock = `by the clock of this machine, where it is ${clockText()}`;
+    return `${whose} certificate is not signed by ${own.directory.authorityFile}: it is from another cluster, or one side has the wrong ca.crt; check the address, or copy both sides' files from the same CA`;
+  const clock = `according to the local clock (${clockText()})`;
   // OpenSSL gives the same two codes when it is our own ca.crt that is out of date.
   switch (code) {
     case "CERT_HAS_EXPIRED":
       return (
         ownProblem(own) ??
-        `${whose} certificate has expired, ${clock}: replace its ${file} (kv_client cert), or set this clock`
+        `${whose} certificate has expired ${clock}: replace its ${file} (kv_client cert), or correct the clock`
       );
     case "CERT_NOT_YET_VALID":
       return (
         ownProblem(own) ??
-        `${whose} certificate is not valid yet, ${clock}: the clocks of the two machines differ; set them, or wait until its ${file} is valid`
+        `${whose} certificate is not valid yet ${clock}: the clocks of the two machines differ; synchronize them, or wait until its ${file} is valid`
       );
     case "INVALID_PURPOSE":
-      return `${whose} certificate is for something else (extendedKeyUsage): replace its ${file}; servers need what kv_client cert server makes, users what kv_client cert client makes`;
+      return `${whose} certificate has the wrong extendedKeyUsage: replace its ${file}; use kv_client cert server for a server, and kv_client cert client for a user`;
     default:
       return undefined;
   }
@@ -107,9 +107,9 @@ function likelyRefusal({ directory, identity }: OwnSide, server: X509Certificate
   const ours = chain.at(-1)!.certificate;
   const theirs = signersOf(server, sentWith(server), authorities)?.at(-1);
   if (theirs !== undefined && !theirs.publicKey.equals(ours.publicKey))
-    return `${refused}: it is signed by ${nameOf(ours)}, and the server's by another authority, ${nameOf(theirs)}; add the first to the server's ca.crt, or get a certificate from the second`;
+    return `${refused}: it is signed by ${nameOf(ours)}, but the server's certificate is signed by ${nameOf(theirs)}; add the first CA to the server's ca.crt, or get a certificate from the second`;
   const fromMs = startMs(certificate);
   const untilMs = endMs(endingFirst.certificate);
   const state = isEarlyIn(fromMs, untilMs) ? "is probably not valid yet" : "has probably expired";
-  return `the server has closed the connection right after the handshake, and its log says why. It may have stopped, or the certificate was revoked; otherwise ${directory.file} ${state} by the server's clock (valid from ${clockText(fromMs)} to ${clockText(untilMs)}; here it is ${clockText()}): compare the clocks`;
+  return `the server closed the connection right after the handshake; its log has the reason. It may have stopped, or the certificate was revoked; otherwise ${directory.file} ${state} by the server's clock (valid from ${clockText(fromMs)} to ${clockText(untilMs)}; the local time is ${clockText()}): compare the clocks`;
 }

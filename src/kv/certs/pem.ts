@@ -18,7 +18,7 @@ export function certificatesIn(content: string | Buffer, file: string): X509Cert
       return new X509Certificate(block);
     } catch {
       const what = isDer(content)
-        ? "it is no certificate; openssl pkcs12 unpacks a .p12 file"
+        ? "it is not a certificate; if it is a .p12 file, unpack it with openssl pkcs12"
         : `certificate ${at + 1} is damaged`;
       throw new CertificateError(`${file} cannot be read: ${what}`);
     }
@@ -27,7 +27,7 @@ export function certificatesIn(content: string | Buffer, file: string): X509Cert
 
 export function privateKeyIn(content: string | Buffer, file: string): KeyObject {
   if (textOf(content).includes("ENCRYPTED"))
-    throw new CertificateError(`${file} has a passphrase; take it off with openssl pkey`);
+    throw new CertificateError(`${file} has a passphrase; remove it with openssl pkey`);
   const forms = isDer(content)
     ? (["pkcs8", "sec1", "pkcs1"] as const).map((type) => ({ key: content, format: "der" as const, type }))
     : blocksIn(content, /PRIVATE KEY$/, file);
@@ -56,7 +56,7 @@ function blocksIn(content: string | Buffer, wanted: RegExp, file: string): strin
     .filter(([, label]) => wanted.test(label!))
     .map(([, label, body, end]) => {
       if (end === undefined)
-        throw new CertificateError(`${file} is cut short: a line "-----END ${label}-----" is missing`);
+        throw new CertificateError(`${file} is truncated: the line "-----END ${label}-----" is missing`);
       return blockOf(label!, body!.replace(/[^A-Za-z0-9+/=]/g, ""));
     });
 }

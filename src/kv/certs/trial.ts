@@ -5,12 +5,11 @@ import { type CertificateDirectory, chainProblem, type Identity } from "./direct
 
 /** What OpenSSL's names for some of its demands mean. */
 const CAUSES: Readonly<Record<string, string>> = {
-  INVALID_CA:
-    "one of its issuers is no authority (basicConstraints), or may not sign certificates (keyUsage)",
+  INVALID_CA: "one of its issuers is not a CA (basicConstraints), or may not sign certificates (keyUsage)",
   INVALID_PURPOSE:
-    "its keyUsage, or the extendedKeyUsage or basicConstraints of an issuer, rule that use out",
-  PATH_LENGTH_EXCEEDED: "an authority allows fewer intermediates below it (pathlen)",
-  UNSPECIFIED: "it breaks a rule of its authority, such as nameConstraints, or has a weak key or signature",
+    "its keyUsage, or the extendedKeyUsage or basicConstraints of an issuer, does not allow this use",
+  PATH_LENGTH_EXCEEDED: "the chain has more intermediates than one of its CAs allows (pathlen)",
+  UNSPECIFIED: "it violates a constraint of its CA, such as nameConstraints, or has a weak key or signature",
 };
 
 /**
@@ -46,5 +45,5 @@ export async function refusalInTrial(
   const code = refusal instanceof Error ? refusal.message.trim() : String(refusal);
   // Times were looked at above.
   if (code === "CERT_HAS_EXPIRED" || code === "CERT_NOT_YET_VALID") return undefined;
-  return `${file} is refused by OpenSSL (${code})${code in CAUSES ? `: ${CAUSES[code]}` : ""}; openssl verify -CAfile ca.crt -untrusted ${file} ${file} says more`;
+  return `${file} is refused by OpenSSL (${code})${code in CAUSES ? `: ${CAUSES[code]}` : ""}; for details, run openssl verify -CAfile ca.crt -untrusted ${file} ${file}`;
 }

@@ -57,9 +57,10 @@ export function validityProblem(
   name: string,
   remedy: string,
 ): string | undefined {
-  const clock = `by the clock of this machine, where it is ${clockText()}`;
-  if (hasExpired(certificate)) return `${name} has expired on ${lastDay(certificate)}, ${clock}; ${remedy}`;
+  const clock = `according to the local clock (${clockText()})`;
+  if (hasExpired(certificate))
+    return `${name} has expired ${clock}: it was valid until ${lastDay(certificate)}; ${remedy}`;
   if (isNotYetValid(certificate))
-    return `${name} is not valid before ${new Date(certificate.validFrom).toISOString()}, ${clock}: set the clock, or wait`;
+    return `${name} is not valid before ${new Date(certificate.validFrom).toISOString()} ${clock}: correct the clock, or wait`;
   return undefined;
 }

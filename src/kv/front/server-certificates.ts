@@ -94,7 +94,7 @@ export class ServerCertificates {
     if (isForHost(certificate, host)) return identity;
     const hosts = hostsOf(certificate);
     throw new CertificateError(
-      `${this.directory.file} is for ${hosts.join(" and ") || "no host"}, and others call this server ${host}: make one for it with kv_client cert server ${[host, ...hosts].join(" ")}`,
+      `${this.directory.file} is valid for ${hosts.join(" and ") || "no host"}, but this server advertises ${host}: create a new certificate with kv_client cert server ${[host, ...hosts].join(" ")}`,
     );
   }
 

@@ -81,7 +81,7 @@ test("a second authority does not replace the first; the same name again renews 
   const home = join(scratchDirectory(), "certs");
   await made(home, "ca");
   const before = readFileSync(join(home, "ca.crt"), "utf8");
-  assert.match(await refused(1, home, "ca"), /there is an authority already: \S+ca.key/);
+  assert.match(await refused(1, home, "ca"), /exists: \S+ca.key/);
   assert.is(readFileSync(join(home, "ca.crt"), "utf8"), before);
   await made(home, "client", "alice");
   const first = certificateIn(home, "alice", "client.crt");
@@ -93,18 +93,18 @@ test("a second authority does not replace the first; the same name again renews 
 
 test("what cannot be made is said, with what to do", async () => {
   const home = join(scratchDirectory(), "certs");
-  assert.match(await refused(2, home, "client", "alice"), /ca.crt cannot be read.*kv_client cert ca makes/);
+  assert.match(await refused(2, home, "client", "alice"), /ca.crt cannot be read.*kv_client cert ca/);
   await made(home, "ca");
   assert.match(await refused(2, home, "server", "db1:9001"), /without its port/);
   assert.match(await refused(2, home, "server", "*.example.com"), /is not a host/);
-  assert.match(await refused(2, home, "client", "../alice"), /cannot be a name/);
-  assert.match(await refused(2, home, "client", "a/b"), /cannot be a name/);
+  assert.match(await refused(2, home, "client", "../alice"), /not a valid name/);
+  assert.match(await refused(2, home, "client", "a/b"), /not a valid name/);
 });
 
 test("cert show tells until when each is valid, and what is wrong", async () => {
   const root = scratchDirectory();
   const [home, other] = [join(root, "certs"), join(root, "other")];
-  assert.match(await refused(2, home, "show"), /cannot be read.*--certs says where/);
+  assert.match(await refused(2, home, "show"), /cannot be read.*--certs/);
   const { now } = Date;
   Date.now = () => now() - 355 * 86_400_000;
   try {

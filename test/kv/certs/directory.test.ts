@@ -54,7 +54,7 @@ testThatNeeds(LACK, "a bundle in any order, and an issuing authority without its
   const renewed = certificateFolder("server", { ...own, cert: own.cert + teamBefore + team.cert }, root.cert);
   assert.is(new CertificateDirectory(renewed, "server").read().chain[1]!.certificate.toString(), team.cert);
   assert.match(await verdict(own, own.cert, root.cert), /issuer "CN=Team" is in neither.*intermediate/);
-  assert.match(await verdict(own, own.cert.slice(0, 200) + team.cert, root.cert), /server.crt is cut short/);
+  assert.match(await verdict(own, own.cert.slice(0, 200) + team.cert, root.cert), /server.crt is truncated/);
 });
 
 testThatNeeds(
@@ -112,7 +112,7 @@ testThatNeeds(LACK, "what the handshake would refuse is refused at the start", a
   assert.match(await below({ isAuthority: false }), /basicConstraints/);
   assert.match(await below({ keyUsages: "serverAuth" }), /extendedKeyUsage/);
   assert.match(await below({ extensions: ["keyUsage=digitalSignature"] }), /may not sign/);
-  assert.match(await below({ valid: "formerly" }), /the authority .*Team.* has expired/);
+  assert.match(await below({ valid: "formerly" }), /CA .*Team.* has expired/);
 });
 
 testThatNeeds(

@@ -127,7 +127,7 @@ testThatNeeds(LACK, "an expired intermediate authority is named, and counts as e
   const expired = root.issue({ commonName: "Users", isAuthority: true, valid: "formerly" });
   const path = folder("client", through(new Authority("Users", undefined, expired)), root.cert);
   return serve(folder("server", root.issue(SERVER), root.cert), async ({ call }) => {
-    assert.match(await call(certificates(path)), /"CN=Users" in \S+client\.crt has expired on 2021-01-01/);
+    assert.match(await call(certificates(path)), /"CN=Users" in \S+client\.crt has expired.*2021-01-01/);
     assert.is(new CertificateDirectory(path, "client").read().endingFirst.certificate.subject, "CN=Users");
   });
 });
@@ -140,7 +140,7 @@ testThatNeeds(LACK, "a server whose certificate expires while it runs says so, a
     setClock();
     const line = await call(certificates(folder("client", root.issue(), root.cert)));
     assert.match(line, /the server's certificate has expired.*server\.crt/);
-    assert.match(await firstLine(), /server\.crt has expired on 2021-01-01/);
+    assert.match(await firstLine(), /server\.crt has expired.*2021-01-01/);
   });
 });
 

@@ -27,7 +27,8 @@ export async function accessAdd(
   command: Command,
 ): Promise<void> {
   const denied = command.name() === "deny";
-  if (isRevocation({ who })) throw new CommandFailure(ExitCode.USAGE, "kv_client cert revoke does that");
+  if (isRevocation({ who }))
+    throw new CommandFailure(ExitCode.USAGE, `${who} is a certificate; use kv_client cert revoke`);
   const granted = rightsOf(context, { who, denied, may: mayOf(rights), prefix });
   await context.connect().access.change({ granted });
   await told(context, `${who} ${denied ? "may not" : "may"} ${granted.map(rightText).join(", ")}`);
@@ -49,7 +50,10 @@ export async function accessRevoke(
     .filter((right) => start === undefined || start.equals(right.start))
     .map((right) => ({ ...right, may: right.may & may }));
   if (revoked.length === 0)
-    throw new CommandFailure(ExitCode.NO, `${who} has no such right; kv_client access list shows all`);
+    throw new CommandFailure(
+      ExitCode.NO,
+      `${who} has no such permission; kv_client access list shows all permissions`,
+    );
   await client.access.change({ revoked });
   await told(
     context,
@@ -68,7 +72,9 @@ export async function accessList({ io, options, connect }: CommandContext): Prom
   });
   await io.stdout.write(text);
   if (rights.every(isRevocation))
-    await io.stderr.write("there are no rights yet: everybody with a certificate may do everything\n");
+    await io.stderr.write(
+      "no permissions have been granted yet, so every user with a certificate may do everything\n",
+    );
 }
 
 /** Says whether somebody may do something, as the servers would see it. */
@@ -94,7 +100,7 @@ export async function accessTest(
           ? access.mayAdminister(names)
           : access.gapIn(span, one, names) === undefined,
       );
-  if (!isAllowed) throw new CommandFailure(ExitCode.NO, `no: ${who} may not`);
+  if (!isAllowed) throw new CommandFailure(ExitCode.NO, `no: ${who} does not have this permission`);
   await told(context, "yes");
 }
 
@@ -104,7 +110,7 @@ function mayOf(text: string): number {
   if (unknown === undefined) return words.reduce((may, word) => may | RIGHTS[word]!, 0);
   throw new CommandFailure(
     ExitCode.USAGE,
-    `"${unknown}" is not a right: write read, write or admin, with commas between them`,
+    `"${unknown}" is not a permission: use read, write or admin, separated by commas`,
   );
 }
 
@@ -123,10 +129,10 @@ function rightsOf(
   if (ofKeys !== 0 && prefix === undefined)
     throw new CommandFailure(
       ExitCode.USAGE,
-      "name the keys: what they begin with, such as /app/, or '' for all keys",
+      "read and write need a key prefix, such as /app/, or '' for all keys",
     );
   if (ofKeys === 0 && prefix !== undefined)
-    throw new CommandFailure(ExitCode.USAGE, "admin is a right to the whole cluster: name no keys");
+    throw new CommandFailure(ExitCode.USAGE, "admin applies to the whole cluster: omit the key prefix");
   const start = parseData(prefix ?? "", options.hex);
   const keys = { start, end: endOfPrefix(start) };
   return [

@@ -28,14 +28,14 @@ export async function certRevoke(
   if (!names.every((who) => /^cert:[0-9A-F]{1,64}$/.test(who)))
     throw new CommandFailure(
       ExitCode.USAGE,
-      `"${which}" is no serial number: write it in hex, as openssl x509 -serial does`,
+      `"${which}" is not a serial number: use hex digits, as printed by openssl x509 -serial`,
     );
   const denials = names.map((who) => ({ who, denied: true, may: ALL, start: NO_KEY, end: NO_KEY }));
   const { access } = context.connect();
   if (options.undo && !(await access.list()).rights.some(({ who }) => names.includes(who)))
     throw new CommandFailure(
       ExitCode.NO,
-      "that certificate is not revoked; kv_client access list shows those that are",
+      "that certificate is not revoked; kv_client access list shows the revoked certificates",
     );
   await access.change(options.undo ? { revoked: denials } : { granted: denials });
   const serials = names.map((who) => who.slice("cert:".length));
@@ -65,7 +65,7 @@ function serialsIn(path: string): string[] {
   } catch (error) {
     throw new CommandFailure(
       ExitCode.USAGE,
-      `${file} cannot be read: ${describeSystemError(error)}; name the certificate's file or directory, or its number with --serial`,
+      `${file} cannot be read: ${describeSystemError(error)}; give the certificate's file or directory, or its serial number with --serial`,
     );
   }
   const all = certificatesIn(content, file);
@@ -73,6 +73,6 @@ function serialsIn(path: string): string[] {
   if (own.length > 0) return own.map(({ serialNumber }) => serialNumber);
   throw new CommandFailure(
     ExitCode.USAGE,
-    `${file} is an authority's: remove it from ca.crt on the servers instead`,
+    `${file} is a root CA: remove it from ca.crt on the servers instead`,
   );
 }

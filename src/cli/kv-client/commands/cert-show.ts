@@ -31,7 +31,7 @@ export async function certShow({ io, options }: CommandContext): Promise<void> {
   if (shown.length === 0)
     throw new CommandFailure(
       ExitCode.NO,
-      `there are no certificates in ${directory}: start with kv_client cert ca, and --certs says where they are`,
+      `there are no certificates in ${directory}: create a CA with kv_client cert ca, or choose another directory with --certs`,
     );
   const text = await render(options.output === "json" ? "json" : "table", {
     simple: () => "",
@@ -57,7 +57,7 @@ function foldersIn(directory: string): string[] {
   } catch (error) {
     throw new CommandFailure(
       ExitCode.USAGE,
-      `${directory} cannot be read: ${describeSystemError(error)}; --certs says where certificates are`,
+      `${directory} cannot be read: ${describeSystemError(error)}; set the certificate directory with --certs`,
     );
   }
 }

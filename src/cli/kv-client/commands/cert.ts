@@ -42,7 +42,7 @@ export async function certCa(context: CommandContext, { days }: CertOptions): Pr
   if (statSync(keyPath, { throwIfNoEntry: false }) !== undefined)
     throw new CommandFailure(
       ExitCode.NO,
-      `there is an authority already: ${keyPath}; with another one, all certificates would have to be reissued`,
+      `a CA already exists: ${keyPath}; replacing it would require reissuing all certificates`,
     );
   // Two authorities with the same name would be confused, and the errors would not help.
   const name = `Sundial authority ${randomBytes(4).toString("hex")}`;
@@ -128,7 +128,7 @@ function authorityIn(directory: string): MadeCertificate {
     } catch (error) {
       throw new CommandFailure(
         ExitCode.USAGE,
-        `${file} cannot be read: ${describeSystemError(error)}; kv_client cert ca makes an authority, and --certs says where one is`,
+        `${file} cannot be read: ${describeSystemError(error)}; create a CA with kv_client cert ca, or set its directory with --certs`,
       );
     }
   }) as [Buffer, Buffer];
@@ -138,7 +138,7 @@ function authorityIn(directory: string): MadeCertificate {
   if (asymmetricKeyType !== "ec" || asymmetricKeyDetails?.namedCurve !== "prime256v1")
     throw new CommandFailure(
       ExitCode.USAGE,
-      `${keyPath} was not made by kv_client cert ca: have its owner sign certificates; docs/security.md lists the requirements`,
+      `${keyPath} was not created by kv_client cert ca: issue certificates with the tool that created it; docs/security.md lists the requirements`,
     );
   const all = certificatesIn(certificate, join(directory, AUTHORITY_FILE));
   const own = all.find((one) => one.checkPrivateKey(privateKey));
@@ -157,7 +157,7 @@ function makeFolder(path: string): void {
   } catch (error) {
     throw new CommandFailure(
       ExitCode.OUTPUT_FAILED,
-      `${path} could not be made: ${describeSystemError(error)}`,
+      `${path} could not be created: ${describeSystemError(error)}`,
     );
   }
 }
@@ -198,7 +198,7 @@ function hostOf(word: string): string {
   const why = /^[^:]+:\d+$/.test(host) ? "without its port" : "as in db1.example.com or 10.0.0.1";
   throw new CommandFailure(
     ExitCode.USAGE,
-    `"${word}" is not a host: write the name or address by which it is called, ${why}`,
+    `"${word}" is not a host: use the server's host name or IP address, ${why}`,
   );
 }
 
@@ -208,6 +208,6 @@ function nameOf(word: string): string {
   if (isGood) return word;
   throw new CommandFailure(
     ExitCode.USAGE,
-    `"${word}" cannot be a name: it has up to ${NAME_MAX} letters, digits, spaces and . _ @ + -, and begins with a letter or digit`,
+    `"${word}" is not a valid name: use up to ${NAME_MAX} letters, digits, spaces and . _ @ + -, starting with a letter or digit`,
   );
 }

@@ -10,40 +10,47 @@ const code = () => import("../commands/cert.ts");
 export function addCert(program: Command, run: Runner): void {
   const cert = program
     .command("cert")
-    .summary("Make or show certificates.")
-    .description("Make or show the certificates that identify servers and users.");
+    .summary("Create, list or revoke certificates.")
+    .description("Create, list or revoke the TLS certificates that identify servers and users.");
   const withDays = <Args extends unknown[]>(command: Command<Args>, days: number) =>
-    command.option("--days <number>", "how long it is valid", integerParser(1, DAYS_MAX), days);
+    command.option(
+      "--days <number>",
+      "number of days until the certificate expires",
+      integerParser(1, DAYS_MAX),
+      days,
+    );
   withDays(cert.command("ca"), AUTHORITY_DAYS)
-    .summary("Make the authority, which signs all others.")
-    .description("Make the authority, which signs all others: ca.crt and ca.key in --certs (default: certs).")
+    .summary("Create a certificate authority (CA).")
+    .description(
+      "Create the certificate authority (CA) that signs server and client certificates. Writes ca.crt and ca.key to the --certs directory (default: certs).",
+    )
     .action(run(code, "certCa"));
   withDays(cert.command("server <host...>"), DAYS)
-    .summary("Make a directory of certificates for a server.")
+    .summary("Create or renew a server certificate.")
     .description(
-      "Make a directory of certificates for a server, with all names and addresses at which it is reached. Run it again to renew them.",
+      "Create a directory with a server's certificate, its key and ca.crt. List every host name and IP address that is used to reach the server. Run the command again to renew the certificate.",
     )
     .action(run(code, "certServer"));
   withDays(cert.command("client <name>"), DAYS)
-    .summary("Make a directory of certificates for a user.")
+    .summary("Create or renew a client certificate.")
     .description(
-      "Make a directory of certificates for a user, which identify the user to servers. Run it again to renew them.",
+      "Create a directory with a user's certificate, its key and ca.crt. Servers take the user's name and groups from this certificate. Run the command again to renew it.",
     )
-    .option("--group <name>", "a group of the user; may be repeated", gathered)
-    .option("--p12", "also make client.p12, for a browser, and print its password")
+    .option("--group <name>", "add the user to this group; may be repeated", gathered)
+    .option("--p12", "also create client.p12 for a browser, and print its password")
     .action(run(code, "certClient"));
   cert
     .command("revoke <certificate>")
-    .summary("Have all servers refuse one certificate.")
+    .summary("Revoke a certificate on all servers.")
     .description(
-      "Have all servers refuse one certificate, and close its connections. Name its file or directory. It takes an administrator, and kv_client access list shows what is revoked.",
+      "Revoke a certificate on all servers, and close its connections. CERTIFICATE is its file or directory. Revoking an intermediate CA revokes every certificate below it. Requires the admin permission. kv_client access list shows the revoked certificates.",
     )
-    .option("--serial", "the certificate is named by its serial number in hex, as the audit has it")
-    .option("--undo", "accept it again")
+    .option("--serial", "CERTIFICATE is a serial number in hex, as in the audit log")
+    .option("--undo", "cancel the revocation")
     .action(run(() => import("../commands/cert-revoke.ts"), "certRevoke"));
   cert
     .command("show")
-    .summary("Print all certificates, and what is wrong.")
+    .summary("List certificates and their problems.")
     .description("Print all certificates, with their expiry dates and any problems.")
     .action(run(() => import("../commands/cert-show.ts"), "certShow"));
 }
