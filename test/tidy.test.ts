@@ -90,7 +90,6 @@ const MAY_TOUCH_THE_WORLD: readonly string[] = [
   "src/kv/client/client-world.ts",
   "src/kv/certs/directory.ts",
   "src/kv/certs/validity.ts",
-  "src/kv/certs/lapses.ts",
 ];
 
 const SOURCES = filesUnder("src");

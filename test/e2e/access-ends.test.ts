@@ -121,8 +121,8 @@ testThatNeeds(LACK, "one command revokes a user's or a server's certificate at a
     const bob = made("client", team, ca, { commonName: "bob" });
     const open = await Promise.all(cluster.addresses.map((address) => connected(address, bob)));
     const revoke = (...args: string[]) => kvClient(leader.address, ann, "cert", "revoke", ...args);
-    assert.match((await revoke(ann)).stderr, /the caller's own/);
-    assert.match((await revoke(own[leader.id - 1]!)).stderr, /this server's/);
+    assert.match((await revoke(ann)).stderr, /lock out the caller/);
+    assert.match((await revoke(own[leader.id - 1]!)).stderr, /lock out this server/);
     assert.match((await revoke(bob)).stdout, /^OK .* is revoked/);
     for (const connection of open) await isClosed("bob's connection is closed", connection);
     const kv = cluster.client({ transport: certificates(bob) });
@@ -140,7 +140,7 @@ testThatNeeds(LACK, "one command revokes a user's or a server's certificate at a
     );
 
     const followers = join(own[follower.id - 1]!, "server.crt");
-    assert.match((await revoke(followers)).stderr, `that of the server at ${follower.address}`);
+    assert.match((await revoke(followers)).stderr, `lock out the server at ${follower.address}`);
     follower.signal("SIGSTOP");
     assert.is((await revoke(followers)).code, 0);
     await follower.kill("SIGKILL");
@@ -160,7 +160,7 @@ testThatNeeds(LACK, "one command revokes a user's or a server's certificate at a
     assert.is((await revoke(bob, "--undo")).code, 0);
     await eventually("bob is let in", () => kv.get("key"));
 
-    assert.match((await revoke(team.certFile)).stderr, /the caller's own/);
+    assert.match((await revoke(team.certFile)).stderr, /lock out the caller/);
     const guests = team.delegate("Guests");
     const issued = guests.issue({ commonName: "cy" });
     const cy = certificateFolder("client", { ...issued, cert: issued.cert + guests.cert + team.cert }, ca);

@@ -10,8 +10,7 @@ export function signersOf(
   between: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
 ): X509Certificate[] | undefined {
-  const hasSigned = (issuer: X509Certificate): boolean =>
-    certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+  const hasSigned = (issuer: X509Certificate): boolean => isIssuedBy(certificate, issuer);
   // An issuer that was renewed with the same key may be listed twice.
   const issuersIn = (all: readonly X509Certificate[]): X509Certificate[] =>
     all.filter(hasSigned).sort((a, b) => endMs(b) - endMs(a));
@@ -28,11 +27,20 @@ export function signersOf(
   return undefined;
 }
 
+export function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
+  return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+}
+
 export function isRoot(certificate: X509Certificate): boolean {
   return certificate.subject === certificate.issuer && certificate.verify(certificate.publicKey);
 }
 
-/** The certificates that the peer of a connection sent after its own. */
+/** The certificates that the peer of a connection sent after its own. They are not verified. */
 export function sentWith({ issuerCertificate }: X509Certificate): X509Certificate[] {
   return issuerCertificate === undefined ? [] : [issuerCertificate, ...sentWith(issuerCertificate)];
+}
+
+/** Identifies a peer's certificate together with the certificates that were sent with it. */
+export function fingerprintsOf(shown: X509Certificate): string {
+  return [shown, ...sentWith(shown)].map(({ fingerprint256 }) => fingerprint256).join();
 }

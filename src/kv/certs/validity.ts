@@ -44,7 +44,11 @@ export function isNotYetValid({ validFrom }: X509Certificate): boolean {
 }
 
 export function hasExpired(certificate: X509Certificate): boolean {
-  return endMs(certificate) < Date.now();
+  return isPast(endMs(certificate));
+}
+
+export function isPast(timeMs: number): boolean {
+  return timeMs < Date.now();
 }
 
 /**

@@ -18,7 +18,7 @@ import type { PortEvent } from "./events.ts";
 import { following, type Guard, guarded, observed } from "./guard.ts";
 import { connectionsWithin, openFilesLimit } from "./open-files.ts";
 import { busyMs, realClock } from "./real-ports.ts";
-import { isRevoked, type KnownRights, withRights } from "./rights-guard.ts";
+import { type KnownRights, withRights } from "./rights-guard.ts";
 import { type CertificateOptions, ServerCertificates } from "./server-certificates.ts";
 import { tcpNetwork } from "./tcp-network.ts";
 
@@ -96,8 +96,7 @@ export class ClientPort {
     this.options = options;
     this.observation = observation;
     this.certificates = certs && new ServerCertificates(certs, advertise, realClock, onEvent);
-    if (this.certificates !== undefined)
-      this.certificates.isRevoked = (shown) => isRevoked(this.engine.rights, shown);
+    if (this.certificates !== undefined) this.certificates.revoked = () => this.engine.rights?.access.revoked;
     const network = tcpNetwork(options.requestTimeoutMs, this.certificates, onConnectionError);
     this.network = observation.meters.network(network);
     this.monitor = new Monitor({
@@ -113,7 +112,7 @@ export class ClientPort {
     if (connections < options.connectionsLimit) onEvent({ kind: "fewerConnections", connections, openFiles });
     this.watchersLimit = Math.max(1, Math.floor(connections * WATCHERS_SHARE));
     const current = following(() => this.service);
-    const checked = withRights(current, () => this.engine.rights, this.certificates?.inUse);
+    const checked = withRights(current, () => this.engine.rights, this.certificates);
     this.rpc = new RpcServer({
       services: [observed(guards.reduce(guarded, checked), observation.meters.counterOf), ...forServers],
       limits: {

@@ -3,8 +3,7 @@ import { CallRefusal } from "../../oncrpc/dispatch/call-refusal.ts";
 import { AuthStat } from "../../oncrpc/gen/rpc.ts";
 import { isPromise, seeResult } from "../../oncrpc/late-result.ts";
 import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
-import { holderOf, serialName } from "../certs/certificate.ts";
-import { sentWith } from "../certs/chain.ts";
+import { holderOf } from "../certs/certificate.ts";
 import {
   KV_MAY_READ,
   KV_MAY_WRITE,
@@ -19,6 +18,7 @@ import type { Access, Names } from "../model/access.ts";
 import { isWrite, type KvName, nameOf, PROCEDURES, type Touched } from "../procedures.ts";
 import { refusal, statusOfAnswer } from "../refusal.ts";
 import { withHandlers } from "./guard.ts";
+import { rightsForTransaction } from "./transaction-rights.ts";
 
 /** The rights that a server knows. */
 export interface KnownRights {
@@ -33,27 +33,18 @@ export interface KnownRights {
 const NOBODY: Names = new Set();
 const REVOKED = "the certificate was revoked";
 const NAMES = new WeakMap<X509Certificate, Names>();
-const SERIALS = new WeakMap<X509Certificate, readonly string[]>();
 
-/** Of a certificate and of its issuers. */
-function serialsOf(shown: X509Certificate): readonly string[] {
-  if (!SERIALS.has(shown))
-    SERIALS.set(
-      shown,
-      [shown, ...sentWith(shown)].map(({ serialNumber }) => serialName(serialNumber)),
-    );
-  return SERIALS.get(shown)!;
+/** The questions about certificates that the guard needs answered. */
+export interface CertificateChecks {
+  /** Whether a peer's certificate, or a CA above it, is revoked. */
+  isRevoked(shown: X509Certificate): boolean;
+  /** The serial numbers of a certificate and of every CA above it, as `cert:SERIAL`. */
+  serialsOf(shown: X509Certificate): readonly string[];
+  /** The certificates that this server and the servers at these addresses present now. */
+  inUse(addresses: readonly string[]): Promise<CertificateInUse[]>;
 }
 
-export function isRevoked(known: KnownRights | null, shown: X509Certificate | undefined): boolean {
-  if (known === null || known.access.revoked.size === 0 || shown === undefined) return false;
-  return serialsOf(shown).some((serial) => known.access.revoked.has(serial));
-}
-
-/** The certificates that this server and those at these addresses show now. */
-export type CertificatesInUse = (
-  addresses: readonly string[],
-) => Promise<(readonly [whose: string, X509Certificate])[]>;
+export type CertificateInUse = readonly [owner: string, certificate: X509Certificate];
 
 /**
  * Wraps the KV program so that each call needs the rights to what it touches.
@@ -64,25 +55,29 @@ export type CertificatesInUse = (
  * so a right granted before the call always counts.
  *
  * @param known  null: the server takes part in no cluster, and answers nothing that needs a right
+ * @param certificates  undefined if the server runs without TLS
  */
 export function withRights(
   service: RpcService,
   known: () => KnownRights | null,
-  inUse: CertificatesInUse = async () => [],
+  certificates?: CertificateChecks,
 ): RpcService {
   return withHandlers(service, (proc, row) => {
     const name = nameOf(proc)!;
     const handler = forCaller(name, row.handler, known);
     const { route } = PROCEDURES[name];
-    const touches = PROCEDURES[name].touches as (args: unknown) => Touched;
+    const touches = (name === "txn" ? rightsForTransaction : PROCEDURES[name].touches) as (
+      args: unknown,
+    ) => Touched;
     const isChange = name === "changeAccess";
     const isWritten = isWrite(name);
     const problem = (member: KnownRights, args: unknown, context: CallContext): string | undefined => {
       const { access } = member;
-      if (isRevoked(member, context.tls?.peerCertificate)) return REVOKED;
+      const shown = context.tls?.peerCertificate;
+      if (shown !== undefined && certificates?.isRevoked(shown)) return REVOKED;
       if (access.isOpen && !isChange) return undefined;
       const caller = namesOf(context);
-      if (isChange && caller.size === 0) return "rights belong to certificates: call with one";
+      if (isChange && caller.size === 0) return "changing permissions requires a client certificate";
       return access.isOpen ? undefined : missingIn(access, touches(args), caller);
     };
     const require = (member: KnownRights, args: unknown, context: CallContext): void => {
@@ -100,7 +95,8 @@ export function withRights(
       return returned.then((result: unknown) => seeResult(result, look));
     };
     const revoke = async (member: KnownRights, args: unknown, context: CallContext): Promise<unknown> => {
-      const refused = await lockOut(member, args as KvChangeAccessArgs, context, inUse);
+      const refused =
+        certificates && (await lockOut(member, args as KvChangeAccessArgs, context, certificates));
       require(member, args, context);
       return refused ?? handler(args, context);
     };
@@ -159,15 +155,15 @@ async function lockOut(
   member: KnownRights,
   { granted }: KvChangeAccessArgs,
   { tls }: CallContext,
-  inUse: CertificatesInUse,
+  certificates: CertificateChecks,
 ): Promise<unknown> {
   const isMeant = (shown: X509Certificate | undefined): boolean =>
-    shown !== undefined && granted.some(({ who }) => serialsOf(shown).includes(who));
-  const whose = isMeant(tls?.peerCertificate)
-    ? "the caller's own"
-    : (await inUse(member.peerAddresses ?? [])).find(([, shown]) => isMeant(shown))?.[0];
-  if (whose === undefined) return undefined;
-  const message = `that certificate is ${whose}: replace it first`;
+    shown !== undefined && granted.some(({ who }) => certificates.serialsOf(shown).includes(who));
+  const owner = isMeant(tls?.peerCertificate)
+    ? "the caller"
+    : (await certificates.inUse(member.peerAddresses ?? [])).find(([, shown]) => isMeant(shown))?.[0];
+  if (owner === undefined) return undefined;
+  const message = `revoking this certificate would lock out ${owner}; give it a certificate that is not affected first`;
   return { header: member.header, result: refusal(KvStatus.KV_INVALID, message) };
 }
 
@@ -193,12 +189,13 @@ function missingIn(
 ): string | undefined {
   if (open === true) return undefined;
   const isDeclared = reads !== undefined || writes !== undefined || forWriters === true || cluster === true;
-  if (!isDeclared) return "nothing says what this procedure is about";
-  if (cluster === true && !access.mayAdminister(names)) return "it takes an administrator";
-  if (forWriters === true && !access.mayWriteSomeKey(names)) return "no right to write any key";
+  if (!isDeclared) return "this procedure does not declare the permissions that it requires";
+  if (cluster === true && !access.mayAdminister(names)) return "the admin permission is required";
+  if (forWriters === true && !access.mayWriteSomeKey(names))
+    return "permission to write at least one key is required";
   for (const span of reads ?? [])
-    if (access.gapIn(span, KV_MAY_READ, names) !== undefined) return "no right to read that";
+    if (access.gapIn(span, KV_MAY_READ, names) !== undefined) return "no permission to read these keys";
   for (const span of writes ?? [])
-    if (access.gapIn(span, KV_MAY_WRITE, names) !== undefined) return "no right to write that";
+    if (access.gapIn(span, KV_MAY_WRITE, names) !== undefined) return "no permission to write these keys";
   return undefined;
 }

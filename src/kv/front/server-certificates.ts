@@ -12,14 +12,14 @@ import { hostsOf } from "../certs/certificate.ts";
 import { CertificateDirectory, type Identity } from "../certs/directory.ts";
 import { CertificateError } from "../certs/errors.ts";
 import { adviceOfServer } from "../certs/handshake-advice.ts";
-import { Lapses } from "../certs/lapses.ts";
+import { type PeerChain, PeerChains } from "../certs/peer-chains.ts";
 import { directoryTransport } from "../certs/transport.ts";
 import { refusalInTrial } from "../certs/trial.ts";
-import { daysLeft, endMs, endsSoon, lastDay } from "../certs/validity.ts";
+import { daysLeft, endMs, endsSoon, isPast, lastDay } from "../certs/validity.ts";
 import { RAFT_NULL } from "../gen/raft.ts";
 import type { Clock } from "../ports.ts";
 import type { PortEvent } from "./events.ts";
-import type { CertificatesInUse } from "./rights-guard.ts";
+import type { CertificateChecks, CertificateInUse } from "./rights-guard.ts";
 
 /** What `--certs` says, and `--insecure` beside it. */
 export interface CertificateOptions {
@@ -44,9 +44,9 @@ const LOOK_MS = 1_000;
 const ASK_MS = 1_000;
 
 /** The certificates of a server: what it shows to clients and to other servers, and whom it trusts. */
-export class ServerCertificates {
-  /** Whether the cluster has revoked a certificate. */
-  isRevoked: (shown: X509Certificate) => boolean = () => false;
+export class ServerCertificates implements CertificateChecks {
+  /** Returns the serial numbers that the cluster has revoked, or undefined if the server is in no cluster yet. */
+  revoked: () => ReadonlySet<string> | undefined = () => undefined;
   private readonly options: CertificateOptions;
   private readonly host: string;
   private readonly clock: EventClock;
@@ -58,7 +58,10 @@ export class ServerCertificates {
   private served: Identity;
   /** The latest one that has passed its trial. */
   private proven: Identity;
-  private lapses: Lapses;
+  /** Verifies peers against the CAs of `identity`. */
+  private chains: PeerChains;
+  /** The latest trusted chain of each connection. After its CA is removed, this applies until the connection is closed. */
+  private readonly trustedChains = new WeakMap<X509Certificate, PeerChain>();
   /** Connections to other servers. */
   private readonly outgoing = new Set<ByteStream>();
   private warnAtMs = 0;
@@ -83,7 +86,7 @@ export class ServerCertificates {
     this.identity = this.read();
     this.served = this.identity;
     this.proven = this.identity;
-    this.lapses = new Lapses(this.identity.authorities);
+    this.chains = new PeerChains(this.identity.authorities);
   }
 
   /** @throws CertificateError */
@@ -118,7 +121,7 @@ export class ServerCertificates {
   }
 
   /** Asks by new connections: the open ones may be older than a renewal. A server that is down or hangs is left out. */
-  readonly inUse: CertificatesInUse = async (addresses) => {
+  async inUse(addresses: readonly string[]): Promise<CertificateInUse[]> {
     const others = addresses.map(async (address) => {
       const late = new AbortController();
       const cancel = this.clock.after(ASK_MS, () => late.abort());
@@ -127,17 +130,34 @@ export class ServerCertificates {
       cancel();
       const shown = stream?.tls?.peerCertificate;
       stream?.destroy();
-      return shown === undefined ? [] : [[`that of the server at ${address}`, shown] as const];
+      return shown === undefined ? [] : [[`the server at ${address}`, shown] as const];
     });
-    const own = this.current().chain.map(({ certificate }) => ["this server's", certificate] as const);
+    const own = this.current().chain.map(({ certificate }) => ["this server", certificate] as const);
     return [...own, ...(await Promise.all(others)).flat()];
-  };
+  }
 
-  /** Why a peer that has shown this certificate is not trusted any more; undefined: it is. */
+  serialsOf(shown: X509Certificate): readonly string[] {
+    return this.chains.of(shown).serials;
+  }
+
+  /** A chain that could never be verified counts as revoked, because any revoked CA could be part of it. */
+  isRevoked(shown: X509Certificate): boolean {
+    const revoked = this.revoked();
+    if (revoked === undefined || revoked.size === 0) return false;
+    const chain = this.chains.of(shown);
+    if (chain.trustedUntilMs !== undefined) this.trustedChains.set(shown, chain);
+    return this.trustedChains.get(shown)?.serials.some((serial) => revoked.has(serial)) ?? true;
+  }
+
+  /** Returns the reason why a peer's certificate is no longer trusted, or undefined if it still is. */
   lapseOf(shown: X509Certificate): string | undefined {
-    if (this.isRevoked(shown)) return "its certificate was revoked";
-    // During a trial nobody can say which authorities count.
-    return this.identity === this.proven ? this.lapses.of(shown) : undefined;
+    // New files may still fail their trial, so their CAs are no reason to close a connection yet.
+    if (this.identity === this.proven) {
+      const { trustedUntilMs } = this.chains.of(shown);
+      if (trustedUntilMs === undefined) return "its certificate authority was removed from ca.crt";
+      if (isPast(trustedUntilMs)) return "its certificate has expired";
+    }
+    return this.isRevoked(shown) ? "its certificate was revoked" : undefined;
   }
 
   /** When the first certificate in the chain expires, in ms since 1970. */
@@ -229,7 +249,7 @@ export class ServerCertificates {
     this.version = version;
     this.retryAtMs = Number.POSITIVE_INFINITY;
     try {
-      this.identity = this.read();
+      this.use(this.read());
     } catch (error) {
       if (!(error instanceof CertificateError)) throw error;
       // The files may be being replaced one at a time.
@@ -241,17 +261,21 @@ export class ServerCertificates {
     return this.identity;
   }
 
+  private use(identity: Identity): void {
+    this.identity = identity;
+    this.chains = new PeerChains(identity.authorities);
+  }
+
   /** New certificates serve at once, and for good when they have passed their trial, some milliseconds later. */
   private async prove(identity: Identity): Promise<void> {
     const message = await refusalInTrial(this.directory, identity);
     if (identity !== this.identity) return;
     if (message !== undefined) {
-      this.identity = this.proven;
+      this.use(this.proven);
       return this.tell({ kind: "certificatesUnfit", message });
     }
     this.proven = identity;
     this.warnAtMs = 0;
-    this.lapses = new Lapses(identity.authorities);
     this.onEvent({
       kind: "certificatesRenewed",
       directory: this.directory.path,

@@ -13,6 +13,7 @@ import { describeSystemError } from "../../base/system-error.ts";
 import type { HostPort } from "../../oncrpc/address.ts";
 import type { OnConnectionError } from "../../oncrpc/contain.ts";
 import type { TlsSession } from "../../oncrpc/tls-session.ts";
+import { fingerprintsOf } from "../certs/chain.ts";
 import type { CertificateDirectory } from "../certs/directory.ts";
 import { CertificateError } from "../certs/errors.ts";
 import { KvServerError } from "../errors.ts";
@@ -43,7 +44,7 @@ export type Answerer = (request: HttpRequest) => Promise<HttpAnswer>;
 export interface HttpVisitor {
   /** Its IP address. */
   readonly address: string;
-  /** The same for all connections from that address with the same certificate. */
+  /** The same for all connections from that address with the same certificate chain. */
   readonly name: string;
   /** See `HttpRequest`. */
   readonly isKnown: boolean;
@@ -162,7 +163,7 @@ export class HttpServer {
     if (known !== undefined) return known;
     const [address, peer] = [socket.remoteAddress ?? "unknown", peerOf(socket)];
     const tls = socket instanceof TLSSocket ? sessionOf(socket) : undefined;
-    const name = `${address} ${tls?.peerCertificate?.fingerprint256}`;
+    const name = `${address} ${tls?.peerCertificate && fingerprintsOf(tls.peerCertificate)}`;
     const isKnown = tls === undefined || tls.peerCertificate !== undefined;
     const visitor = { address, peer, name, isKnown, tls, keep: () => this.connections.keep(peer) };
     // Each request of a pipeline listens for its end.

@@ -3,7 +3,6 @@ import type { RpcService } from "../../oncrpc/procedure.ts";
 import { ClientPort, type PortOptions } from "../front/client-port.ts";
 import { following } from "../front/guard.ts";
 import { realClock, realRandom } from "../front/real-ports.ts";
-import { isRevoked } from "../front/rights-guard.ts";
 import type { KvStorage } from "../gen/kv.ts";
 import { RAFT_MEMBERS_MAX, type RaftCluster, type RaftHelloArgs, type RaftHelloRes } from "../gen/raft.ts";
 import type { KvHandlers } from "../handlers.ts";
@@ -104,7 +103,7 @@ export class KvServer {
           forServers(
             raft,
             (server) => this.member?.addressOf(server),
-            (shown) => isRevoked(this.member, shown),
+            (shown) => this.port.certificates?.isRevoked(shown) === true,
           ),
         ],
       },
