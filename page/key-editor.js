@@ -48,10 +48,7 @@ export function editor({ key, value, modRevision, expires }, done) {
     if (await ask("keys/", query, { method: "PUT", headers, body }).catch(unless("CONFLICT")))
       return done(target);
     const now = await ask("keys/", { key: target, metadata: true }).catch(unless("NOT_FOUND"));
-    const what =
-      seen.modRevision === 0
-        ? "the key exists"
-        : `another client has ${now ? "changed" : "deleted"} the key since you opened it`;
+    const what = conflictText(seen, now !== undefined);
     seen = { key: target, modRevision: now?.modRevision ?? 0, expires: now?.lease !== undefined };
     save.textContent = "Save anyway";
     throw new Refusal("CONFLICT", `not saved: ${what}`);
@@ -63,4 +60,16 @@ export function editor({ key, value, modRevision, expires }, done) {
     lock(false);
   });
   return form;
+}
+
+/**
+ * Explains why a save was rejected.
+ * @param {{ modRevision: number, expires: boolean }} seen  the key as the editor last saw it
+ * @param {boolean} exists  whether the key exists now
+ */
+function conflictText(seen, exists) {
+  if (seen.modRevision === 0) return "the key exists";
+  if (seen.expires && !exists)
+    return "the key has expired or was deleted. If you save it anyway, it will never expire";
+  return `another client has ${exists ? "changed" : "deleted"} the key since you opened it`;
 }

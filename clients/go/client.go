@@ -101,7 +101,7 @@ func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (Pa
 	return *res.Result.Pair, nil
 }
 
-// PutOption is an IfRevision, a TTL, or a *Lease with which the key goes away.
+// PutOption is an IfRevision, IfExists, a TTL, or a *Lease that the key is attached to.
 type PutOption interface{ applyTo(*putOptions) }
 
 // IfRevision makes a write fail with a ConflictError unless this is the key's ModRevision;
@@ -111,7 +111,16 @@ type IfRevision uint64
 // TTL makes a key go away after this time: 2 seconds to 30 days.
 type TTL time.Duration
 
+// IfExists makes a put fail with a ConflictError if the key does not exist.
+var IfExists PutOption = ifExists{}
+
+type ifExists struct{}
+
+// No key ever has this revision.
+const impossibleRevision IfRevision = 1<<53 - 1
+
 type putOptions struct {
+	ifExists  bool
 	condition wire.KvCondition
 	lease     *Lease
 	ttl       *TTL
@@ -120,6 +129,7 @@ type putOptions struct {
 func (r IfRevision) applyTo(o *putOptions) {
 	o.condition = wire.KvCondition{When: wire.KV_IF_REVISION, ModRevision: uint64(r)}
 }
+func (ifExists) applyTo(o *putOptions)   { o.ifExists = true }
 func (t TTL) applyTo(o *putOptions)      { o.ttl = &t }
 func (set *Lease) applyTo(o *putOptions) { o.lease = set }
 
@@ -129,7 +139,10 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, options ...P
 	for _, option := range options {
 		option.applyTo(&o)
 	}
-	if o.lease != nil || o.ttl != nil {
+	if o.ifExists && o.condition.When == wire.KV_IF_REVISION {
+		return 0, fmt.Errorf("%w: IfExists cannot be combined with IfRevision", ErrInvalid)
+	}
+	if o.lease != nil || o.ttl != nil || o.ifExists {
 		return c.putLeased(ctx, key, value, o)
 	}
 	args := wire.KvPutArgs{Key: []byte(key), Value: value, Condition: o.condition}
@@ -146,7 +159,9 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, options ...P
 func (c *Client) putLeased(ctx context.Context, key string, value []byte, o putOptions) (_ uint64, err error) {
 	put := Put(key, value)
 	if o.ttl == nil {
-		put.Lease = o.lease.ID
+		if o.lease != nil {
+			put.Lease = o.lease.ID
+		}
 	} else if o.lease != nil {
 		return 0, fmt.Errorf("%w: a lease and a TTL cannot be combined", ErrInvalid)
 	} else if put.Lease, err = c.grant(ctx, time.Duration(*o.ttl), true); err != nil {
@@ -158,11 +173,28 @@ func (c *Client) putLeased(ctx context.Context, key string, value []byte, o putO
 			_ = c.revoke(ctx, put.Lease)
 		}
 	}()
-	var checks []Check
 	if o.condition.When == wire.KV_IF_REVISION {
-		checks = append(checks, HasRevision(key, o.condition.ModRevision))
+		return c.putIfRevision(ctx, put, o.condition.ModRevision)
 	}
-	done, err := c.Txn(ctx, If(checks...).Then(put), Do(Get(key)))
+	branch := Do(put)
+	if o.ifExists {
+		branch = If(Exists(key)).Then(put)
+	}
+	done, err := c.Txn(ctx, branch)
+	return done.Revision, err
+}
+
+func (c *Client) putIfRevision(ctx context.Context, put Op, revision uint64) (uint64, error) {
+	key := string(put.Key)
+	branch := If(HasRevision(key, revision)).Then(put)
+	done, err := c.Txn(ctx, branch, Do(Get(key)))
+	if errors.Is(err, ErrDenied) && !errors.Is(err, ErrUncertain) {
+		// The caller may have permission to write the key, but not to read it.
+		if done, err = c.Txn(ctx, branch); errors.Is(err, ErrConflict) {
+			// This always fails, with a ConflictError that has the key's revision.
+			return c.Put(ctx, key, nil, impossibleRevision)
+		}
+	}
 	if err != nil || done.Branch == 0 {
 		return done.Revision, err
 	}

@@ -52,8 +52,17 @@ func (c *Client) Txn(ctx context.Context, branches ...Branch) (Done, error) {
 }
 
 // Add adds to a decimal number, atomically, and returns the sum. A missing key counts as 0.
+// The key keeps its lease, but a key that has expired is created again without one: see AddIfExists.
 func (c *Client) Add(ctx context.Context, key string, number int64) (int64, error) {
-	done, err := c.Txn(ctx, Do(Add(key, number)))
+	return sumOf(c.Txn(ctx, Do(Add(key, number))))
+}
+
+// AddIfExists is like Add, but fails with a ConflictError instead of creating a missing or expired key.
+func (c *Client) AddIfExists(ctx context.Context, key string, number int64) (int64, error) {
+	return sumOf(c.Txn(ctx, If(Exists(key)).Then(Add(key, number))))
+}
+
+func sumOf(done Done, err error) (int64, error) {
 	if err != nil {
 		return 0, err
 	}

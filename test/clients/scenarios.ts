@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KV_MAY_ADMINISTER, KV_MAY_READ, KvStatus } from "../../src/kv/gen/kv.ts";
+import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, KvStatus } from "../../src/kv/gen/kv.ts";
 import { certificates, type KvClient } from "../../src/kv/index.ts";
 import { RpcServer } from "../../src/oncrpc/index.ts";
 import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../support/certificates.ts";
@@ -221,6 +221,16 @@ const SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
     );
   },
 
+  async "a write that requires an existing key does not bring an expired key back"({ drive, kv }) {
+    const client = drive();
+    const lease = await kv.leases.grant(LONG);
+    await kv.put("session", "1", { lease });
+    await client.says("add-existing session → 2");
+    await lease.end();
+    await client.says("add-existing session → error CONFLICT", "update session 5 → error CONFLICT");
+    await client.says("get session → -", "put session 1 → #", "update session 5 → #", "get session → 5");
+  },
+
   async "a put with a time that is refused leaves no lease"({ drive, kv }) {
     const ttlMs = LONG + 1_000;
     await drive().says(`expiring refused ${ttlMs} 7 → error CONFLICT`);
@@ -316,11 +326,22 @@ function deniedCalls({ drive }: Stage): Promise<void> {
       granted: [
         { ...all, who: "user:admin", may: KV_MAY_ADMINISTER },
         { ...all, who: "user:bob", may: KV_MAY_READ },
+        { ...all, who: "user:web", may: KV_MAY_WRITE },
       ],
     });
     const as = (certs: string): Driver => drive({ certs }, cluster.addresses);
     await as(admin).says("put k secret → #");
     await as(folder("bob")).says("put k v → error DENIED", "lock l 2000 me → error DENIED", "get k → secret");
+    const writeOnly = as(folder("web"));
+    await writeOnly.says(
+      `expiring w/1 ${LONG} → #`,
+      `lease ${LONG} → -`,
+      "leased w/2 → #",
+      "leased w/3 0 → #",
+    );
+    await writeOnly.says("leased k 0 → error CONFLICT", "update w/1 v → #", "update w/9 v → error CONFLICT");
+    await writeOnly.says(`lock w ${LONG} me → #`, "release → -", "clear w/ → 3", "end → -");
+    await writeOnly.says("get k → error DENIED", "add n → error DENIED", "reserve k v → error DENIED");
     await as(folder("eve")).says("watch k → -", "next → error DENIED");
     await as(folder("admin", stranger)).says("put k v → error UNAVAILABLE");
     assert.match(await as("").ask("put k v"), /^error (DENIED|UNAVAILABLE)$/);

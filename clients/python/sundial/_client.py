@@ -2,15 +2,15 @@ from __future__ import annotations
 
 import contextlib
 import math
-import re
 import os
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, TypedDict
 
 from . import _lists, check, op
-from ._errors import CompactedError, ConflictError, Error, UncertainError, conflict, refusal
+from ._errors import CompactedError, ConflictError, DeniedError, Error, UncertainError, conflict, refusal
 from ._keys import EVERYTHING, Bytes, Span, to_bytes
 from ._leases import Lease, Lock, grant, revoke_unused, take_lease, take_lock
 from ._servers import Servers
@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from typing_extensions import Unpack
 
 _ALWAYS = kv.KvCondition(kv.KvWhen.KV_ALWAYS)
+
+_IMPOSSIBLE_REVISION = 2**53 - 1
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -85,6 +87,7 @@ class Client:
         value: Bytes,
         *,
         if_revision: int | None = None,
+        if_exists: bool = False,
         lease: Lease | None = None,
         ttl: float | None = None,
         timeout: float | None = None,
@@ -92,29 +95,51 @@ class Client:
         """Returns the revision of the write. The key goes away with `lease`, or after `ttl`.
 
         Raises ConflictError unless the key's `mod_revision` is `if_revision`; 0: unless there is no such key.
+        With `if_exists`, raises ConflictError if the key does not exist.
         """
-        if lease is not None or ttl is not None:
+        if if_exists and if_revision is not None:
+            raise ValueError("if_exists cannot be combined with if_revision")
+        if lease is not None or ttl is not None or if_exists:
             if lease is not None and ttl is not None:
                 raise ValueError("lease and ttl cannot be combined")
             put = op.put(key, value, lease=lease)
             if ttl is not None:
                 put = replace(put, lease=grant(self._servers, ttl, True, timeout))
-            checks = [] if if_revision is None else [check.has_revision(key, if_revision)]
             try:
-                done = self.txn(Branch(when=checks, then=[put]), Branch(then=[op.get(key)]), timeout=timeout)
-                if done.branch == 1:
-                    raise conflict(sum(pair.mod_revision for pair in done.results[0].pairs))
+                if if_revision is not None:
+                    return self._put_if_revision(put, if_revision, timeout)
+                return self._apply(put, if_exists, timeout).revision
             except (Error, XdrError) as error:
                 # Where the key may have been put, it has to get its time.
                 if ttl is not None and not isinstance(error, UncertainError):
                     revoke_unused(self._servers, put.lease)
                 raise
-            return done.revision
         args = kv.KvPutArgs(b"", 0, to_bytes(key), to_bytes(value), _condition(if_revision))
         result = self._servers.write(KvV1Client.put, args, timeout).result
         if result.ok is None:
             raise refusal(result) if result.mod_revision is None else conflict(result.mod_revision)
         return result.ok.revision
+
+    def _apply(self, operation: kv.KvOp, if_exists: bool, timeout: float | None) -> kv.KvTxnOk:
+        checks = [check.exists(operation.key)] if if_exists else []
+        try:
+            return self.txn(Branch(when=checks, then=[operation]), timeout=timeout)
+        except ConflictError:
+            raise conflict(0) from None
+
+    def _put_if_revision(self, put: kv.KvOp, revision: int, timeout: float | None) -> int:
+        branch = Branch(when=[check.has_revision(put.key, revision)], then=[put])
+        try:
+            done = self.txn(branch, Branch(then=[op.get(put.key)]), timeout=timeout)
+        except DeniedError:
+            # The caller may have permission to write the key, but not to read it.
+            done = self.txn(branch, Branch(then=[]), timeout=timeout)
+            if done.branch == 1:
+                # This always raises a ConflictError that has the key's revision.
+                return self.put(put.key, b"", if_revision=_IMPOSSIBLE_REVISION, timeout=timeout)
+        if done.branch == 1:
+            raise conflict(sum(pair.mod_revision for pair in done.results[0].pairs))
+        return done.revision
 
     def delete(self, key: Bytes, *, if_revision: int | None = None, timeout: float | None = None) -> bool:
         """Returns whether there was such a key."""
@@ -144,9 +169,12 @@ class Client:
             done.results = [kv.KvOpResult([], False, 0) for _ in ops]
         return done
 
-    def add(self, key: Bytes, number: int, *, timeout: float | None = None) -> int:
-        """Adds to a decimal number, atomically, and returns the sum. A missing key counts as 0."""
-        return self.txn(Branch(then=[op.add(key, number)]), timeout=timeout).results[0].number
+    def add(self, key: Bytes, number: int, *, if_exists: bool = False, timeout: float | None = None) -> int:
+        """Atomically adds to the key's decimal value and returns the sum. The key keeps its lease.
+
+        A missing or expired key counts as 0 and is created without a lease. `if_exists` raises ConflictError instead.
+        """
+        return self._apply(op.add(key, number), if_exists, timeout).results[0].number
 
     def delete_span(self, span: Span, *, timeout: float | None = None) -> int:
         """Deletes any number of keys, a thousand at a time, and returns how many. An error may leave the rest."""

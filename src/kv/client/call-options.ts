@@ -18,6 +18,10 @@ export interface KvWriteOptions extends KvCallOptions {
 /** A lease, or its id: 16 hex digits. */
 export type KvLeaseId = string | { readonly id: string };
 
+/**
+ * A put needs only write permission. If the caller may not read the key, a put with `lease`, `ttlMs`, `keepLease` or
+ * `ifExists` returns NaN for `prevRevision` and `keyVersion`, unless its condition determines them.
+ */
 export interface KvPutOptions extends KvWriteOptions {
   /**
    * The lease with which the key goes away, or its `id`. Default: none, and the key stays, even if it was put
@@ -26,13 +30,20 @@ export interface KvPutOptions extends KvWriteOptions {
   readonly lease?: KvLeaseId;
   /** The key goes away after this many milliseconds, from 2 seconds to 30 days, unless there is a `lease`. */
   readonly ttlMs?: number;
-  /** True: the key expires as it did before. Not together with `lease` or `ttlMs`. */
+  /**
+   * Keeps the key's lease, so that its expiry does not change. Cannot be combined with `lease` or `ttlMs`.
+   * Use it with `ifExists`: otherwise, a key that has just expired is created again and never expires.
+   */
   readonly keepLease?: boolean;
   /** True: write only if there is no such key; instead of `ifRevision: 0`. */
   readonly ifAbsent?: boolean;
+  /** Writes only if the key exists, and otherwise throws a `KvConflictError`. */
+  readonly ifExists?: boolean;
 }
 
 export interface KvAddOptions extends KvCallOptions {
+  /** Throws a `KvConflictError` instead of creating a missing or expired key. Cannot be combined with `ttlMs`. */
+  readonly ifExists?: boolean;
   /** If the call creates the key, it goes away after this many milliseconds. Later calls do not prolong that. */
   readonly ttlMs?: number;
 }

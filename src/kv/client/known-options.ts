@@ -14,6 +14,7 @@ const FLAGS: ReadonlySet<string> = new Set([
   "reverse",
   "acrossCompaction",
   "ifAbsent",
+  "ifExists",
   "keepLease",
   "values",
   "withState",
@@ -35,6 +36,7 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
     "revision",
   ],
   ifAbsent: ["nx", "ifnotexists", "ifmissing", "ifnonematch", "createonly"],
+  ifExists: ["xx", "ifpresent", "mustexist"],
   ttlMs: ["ex", "px", "expiresin", "expireafter", "ttlseconds"],
   lease: ["leaseid"],
   keepLease: ["keepttl", "ignorelease"],
@@ -124,6 +126,7 @@ export const OF_CALL: KnownOptions = new KnownOptions(OF_CALLS);
 export const OF_PUT: KnownOptions = new KnownOptions([
   "ifRevision",
   "ifAbsent",
+  "ifExists",
   "lease",
   "ttlMs",
   "keepLease",
@@ -133,7 +136,7 @@ export const OF_DELETE: KnownOptions = new KnownOptions(["ifRevision", ...OF_CAL
   ifAbsent: "only put accepts this condition",
 });
 export const OF_TRANSACTION: KnownOptions = new KnownOptions(OF_CALLS, NO_CONDITIONS);
-export const OF_ADD: KnownOptions = new KnownOptions([...OF_CALLS, "ttlMs"], {
+export const OF_ADD: KnownOptions = new KnownOptions([...OF_CALLS, "ttlMs", "ifExists"], {
   ...NO_CONDITIONS,
   lease: "only put can attach a key to a lease",
 });
@@ -141,6 +144,7 @@ export const OF_ADD: KnownOptions = new KnownOptions([...OF_CALLS, "ttlMs"], {
 export const OF_STEP: KnownOptions = new KnownOptions([], NO_CONDITIONS);
 export const OF_PUT_IN_TRANSACTION: KnownOptions = new KnownOptions(["lease", "keepLease"], {
   ...NO_CONDITIONS,
+  ifExists: CONDITION,
   ttlMs: "not supported in a transaction; pass a lease from leases.grant instead",
 });
 export const OF_GET: KnownOptions = new KnownOptions(OF_READS);

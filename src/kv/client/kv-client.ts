@@ -29,7 +29,6 @@ import type {
   KvAddOptions,
   KvCallOptions,
   KvCountOptions,
-  KvLeaseId,
   KvListOptions,
   KvPutOptions,
   KvRangeOptions,
@@ -93,7 +92,13 @@ import {
   writeInSession,
 } from "./session-writes.ts";
 import { type KvSettingChanges, type KvSettings, readSettings, settingsArgs } from "./settings.ts";
-import { deleteKeys, type KvKeysDeleted, type KvSpanOptions, KvTransaction } from "./transaction.ts";
+import {
+  type Binding,
+  deleteKeys,
+  type KvKeysDeleted,
+  type KvSpanOptions,
+  KvTransaction,
+} from "./transaction.ts";
 import { type KvBatch, type KvChange, type KvWatchOptions, watchBatches, watchChanges } from "./watch.ts";
 import { WatchLines } from "./watch-lines.ts";
 
@@ -222,6 +227,7 @@ export class KvClient {
       ttlMs,
       keepLease,
       ifAbsent,
+      ifExists,
       ifRevision = ifAbsent ? 0 : undefined,
     } = OF_PUT.check(options);
     if (ifAbsent && ifRevision !== 0) throw new ArgumentError("ifAbsent cannot be combined with ifRevision");
@@ -229,13 +235,16 @@ export class KvClient {
     const limits = limitsOf(options);
     if (keepLease && (lease ?? ttlMs) !== undefined)
       throw new ArgumentError("keepLease cannot be combined with lease or ttlMs");
-    if (keepLease) return leasedPut(this.txn(limits), key, value, { keepLease }, ifRevision);
-    const put = (own: KvLeaseId): Promise<KvPutOk> =>
-      leasedPut(this.txn(limits), key, value, { lease: own }, ifRevision);
-    if (ttlMs !== undefined && lease === undefined) return expiringPut(this.leases, ttlMs, limits, put);
-    return lease === undefined
-      ? this.put(key, value, { ...limits, ...(ifRevision !== undefined && { ifRevision }) })
-      : put(lease);
+    if (ifExists && ifRevision !== undefined)
+      throw new ArgumentError("ifExists cannot be combined with ifAbsent or ifRevision");
+    const condition = ifExists ? "exists" : ifRevision;
+    const put = (binding: Binding): Promise<KvPutOk> =>
+      leasedPut(this, { key, value, binding, condition }, limits);
+    if (keepLease) return put({ keepLease });
+    if (lease !== undefined) return put({ lease });
+    if (ttlMs !== undefined) return expiringPut(this.leases, ttlMs, limits, (own) => put({ lease: own }));
+    if (ifExists) return put({});
+    return this.put(key, value, { ...limits, ...(ifRevision !== undefined && { ifRevision }) });
   }
 
   /** Deletes `key`. Returns undefined, and changes nothing, if the key does not exist. */

@@ -1,5 +1,5 @@
 import type { KvReadOptions } from "../client/call-options.ts";
-import { KvConditionsError } from "../client/errors.ts";
+import { KvConditionsError, KvDeniedError } from "../client/errors.ts";
 import { keyBytes } from "../client/key-value-bytes.ts";
 import { opOf, putOf } from "../client/transaction.ts";
 import {
@@ -73,17 +73,32 @@ async function put({ kv, writes, name, query, headers, body }: ApiRequest): Prom
     const { revision, prevRevision } = await kv.put(name, body);
     return written(revision, prevRevision === 0);
   }
-  const get = opOf(KvOpKind.KV_OP_GET, keyBytes(name));
-  const checks = preconditions.checks(name);
+  const checks = preconditions.checks(keyBytes(name));
   const lease = ttlMs === undefined ? given : await writes.grant(ttlMs, true);
   const set = putOf(KvOpKind.KV_OP_PUT, name, body, lease === undefined ? { keepLease } : { lease });
-  const { revision, results } = await under(checks, writes, [get, set]).catch(async (error: unknown) => {
+  return putUnder(checks, writes, set).catch(async (error: unknown) => {
     // With an Idempotency-Key, an earlier put may have been applied with this very lease.
     const isUnused = !writes.isIdempotent && (problemOf(error)?.status ?? 500) < 500;
     if (ttlMs !== undefined && isUnused) await kv.leases.revoke(lease!).catch(() => {});
     throw error;
   });
-  return written(revision, results[0]?.pairs.length === 0);
+}
+
+/** Runs a put as a transaction, and finds out whether it created the key. */
+async function putUnder(alternatives: readonly KvCheck[][], writes: Writes, put: KvOp): Promise<Reply> {
+  try {
+    // A retry with an Idempotency-Key may reach an older server, and must send the same transaction there.
+    const { revision, results } = await under(alternatives, writes, [opOf(KvOpKind.KV_OP_GET, put.key), put]);
+    return written(revision, results[0]?.pairs.length === 0);
+  } catch (error) {
+    if (!(error instanceof KvDeniedError)) throw error;
+  }
+  // Without read permission, the branch that runs shows whether the key was missing. Only If-Match gives several
+  // alternatives, and it never holds for a missing key.
+  const isMissing = new Preconditions({ "if-none-match": "*" }).checks(put.key).flat();
+  const creating = alternatives.length === 1 ? [[...isMissing, ...alternatives.flat()]] : [];
+  const { revision, branch } = await under([...creating, ...alternatives], writes, [put]);
+  return written(revision, branch < creating.length);
 }
 
 function written(revision: number, isNew: boolean): Reply {

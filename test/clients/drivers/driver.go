@@ -89,6 +89,10 @@ func do(command, key string, w []string) (_ any, err error) {
 			return client.Delete(ctx, key)
 		}
 		return client.Delete(ctx, key, kv.IfRevision(number(w[0])))
+	case "update":
+		return client.Put(ctx, key, []byte(w[0]), kv.IfExists)
+	case "add-existing":
+		return client.AddIfExists(ctx, key, 1)
 	case "add":
 		return client.Add(ctx, key, 1)
 	case "race":

@@ -37,6 +37,10 @@ def do(words: list[str]) -> object:
             return value_of(kv.get(key, revision=number(revision) or 0))
         case ["delete", key, *revision]:
             return kv.delete(key, if_revision=number(revision))
+        case ["update", key, value]:
+            return kv.put(key, value, if_exists=True)
+        case ["add-existing", key]:
+            return kv.add(key, 1, if_exists=True)
         case ["add", key]:
             return kv.add(key, 1)
         case ["race", key, count]:

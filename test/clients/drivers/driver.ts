@@ -24,6 +24,8 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
     (await kv.put(key, "", { ttlMs: Number(ttlMs), ...ifRevision(revision) })).revision,
   get: async (key, revision = "0") => (await kv.get(key, { revision: Number(revision) }))?.value,
   delete: async (key, revision) => (await kv.delete(key, ifRevision(revision))) !== undefined,
+  update: async (key, value) => (await kv.put(key, value, { ifExists: true })).revision,
+  "add-existing": (key) => kv.add(key, 1, { ifExists: true }),
   add: (key) => kv.add(key, 1),
   async race(key, count) {
     return new Set(await Promise.all(Array.from({ length: Number(count) }, () => kv.add(key, 1)))).size;

@@ -5,22 +5,21 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, parseData, quoteData } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
+import { withCondition } from "../write-condition.ts";
 
 export async function incr(
   context: CommandContext,
   keyText: string,
   number: number,
-  { ttl: ttlMs }: { readonly ttl?: number },
+  { ttl: ttlMs, ifExists = false }: { readonly ttl?: number; readonly ifExists?: boolean },
 ): Promise<void> {
   const { hex, output } = context.options;
   const key = Buffer.from(parseData(keyText, hex));
   const kv = context.connect();
-  const { revision, results } = await addExpiring(
-    kv,
-    key,
-    number,
-    ttlMs === undefined ? {} : { ttlMs },
-  ).catch(async (error: unknown) => {
+  const adding = withCondition(key, hex, undefined, () =>
+    addExpiring(kv, key, number, ttlMs === undefined ? { ifExists } : { ttlMs }),
+  );
+  const { revision, results } = await adding.catch(async (error: unknown) => {
     if (!(error instanceof KvRefusedError && error.message.includes(NOT_A_WHOLE_NUMBER))) throw error;
     // The cause may be invisible, such as the newline of echo.
     const pair = await kv.get(key).catch(() => undefined);

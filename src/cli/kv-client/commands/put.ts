@@ -13,6 +13,7 @@ import { withCondition } from "../write-condition.ts";
 export interface PutOptions {
   readonly ifRevision?: number;
   readonly ifAbsent?: boolean;
+  readonly ifExists?: boolean;
   /** The id of a lease. */
   readonly lease?: string;
   /** The key expires after this many milliseconds. */
@@ -45,9 +46,11 @@ export async function put(
   const value = valueText === "-" ? await readValue(io.stdin(), hex) : parseData(valueText, hex);
   const ifRevision = options.ifAbsent === true ? 0 : options.ifRevision;
   const kv = context.connect();
-  const { lease, ttl: ttlMs, keepTtl: keepLease } = options;
+  const { lease, ttl: ttlMs, keepTtl: keepLease, ifExists = false } = options;
   const putWith = (bound: KvPutOptions): Promise<KvPutOk> =>
-    withCondition(key, hex, ifRevision, (condition) => kv.put(key, value, { ...condition, ...bound }));
+    withCondition(key, hex, ifRevision, (condition) =>
+      kv.put(key, value, { ...condition, ...bound, ...(ifExists && { ifExists }) }),
+    );
   if (toRun.length > 0) {
     const { runRegistered } = await import("./put-while.ts");
     return runRegistered(context, kv, ttlMs!, (own) => putWith({ lease: own }), toRun);
@@ -57,6 +60,10 @@ export async function put(
     ...(ttlMs !== undefined && { ttlMs }),
     ...(keepLease && { keepLease }),
   });
+  if (keepLease && ok.prevRevision === 0)
+    await context.note(
+      "the key did not exist, so it was created and never expires; --if-exists prevents this",
+    );
   const replicas = options.wait === false ? NOT_ASKED : await countReplicas(kv, ok, options.wait);
   if (replicas.problem !== undefined) {
     await context.note(`the write succeeded, but its replicas could not be counted: ${replicas.problem}`);
@@ -71,8 +78,8 @@ export async function put(
         [
           formatData(key, hex),
           String(ok.revision),
-          String(ok.prevRevision),
-          String(ok.keyVersion),
+          numberCell(ok.prevRevision),
+          numberCell(ok.keyVersion),
           replicasCell(replicas.count),
         ],
       ],
@@ -106,6 +113,11 @@ async function countReplicas(kv: KvClient, { revision }: KvPutOk, waitMs: number
 function countText({ replicas, members }: KvReplicasOk): string {
   const nodes = members === 1 ? "node" : "nodes";
   return replicas === members ? `${members} ${nodes}` : `${replicas} of ${members} ${nodes}`;
+}
+
+/** A caller without read permission may get NaN. */
+function numberCell(number: number): string {
+  return Number.isNaN(number) ? "unknown" : String(number);
 }
 
 function replicasCell(count: KvReplicasOk | undefined): string {

@@ -18,6 +18,9 @@ export function addPut(program: Command, run: Runner): void {
     .addOption(ifRevisionOption().conflicts("ifAbsent"))
     .option("--if-absent", "write only if the key does not exist")
     .addOption(
+      new Option("--if-exists", "write only if the key exists").conflicts(["ifAbsent", "ifRevision"]),
+    )
+    .addOption(
       new Option(
         "--wait <time>",
         "how long to wait for the write to reach all servers before printing the replica count",
@@ -35,7 +38,7 @@ export function addPut(program: Command, run: Runner): void {
     .addOption(
       new Option(
         "--keep-ttl",
-        "keep the key's current expiry; by default, a put makes the key permanent",
+        "keep the key's expiry, which a plain put removes; add --if-exists so that an expired key is not created again",
       ).conflicts(["ttl", "lease"]),
     )
     .action(run(() => import("../commands/put.ts"), "put"));
