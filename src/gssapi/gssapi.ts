@@ -93,7 +93,10 @@ export class Gssapi {
     try {
       return new Gssapi(koffi, library);
     } catch (error) {
-      throw new GssError(`${library} does not load: ${error instanceof Error ? error.message : error}`, 0);
+      throw new GssError(
+        `${library} could not be loaded: ${error instanceof Error ? error.message : error}`,
+        0,
+      );
     }
   }
 

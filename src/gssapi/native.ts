@@ -97,6 +97,9 @@ export async function loadKoffi(): Promise<Koffi> {
     return koffi as unknown as Koffi;
   } catch (error) {
     const problem = error instanceof Error ? error.message : String(error);
-    throw new GssError(`the package koffi, which calls the GSS-API library, does not load: ${problem}`, 0);
+    throw new GssError(
+      `the package koffi, which calls the GSS-API library, could not be loaded: ${problem}`,
+      0,
+    );
   }
 }

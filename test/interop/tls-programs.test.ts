@@ -226,7 +226,7 @@ testThatNeeds(
   async () => {
     for (const [args, tls, expected] of [
       [[], {}, /ALPN `sunrpc`/],
-      [["-alpn", "sunrpc", "-tls1_2"], {}, /does not speak TLS 1\.3/],
+      [["-alpn", "sunrpc", "-tls1_2"], {}, /TLS 1\.3/],
       [["-alpn", "sunrpc"], { ca: [] }, /no trusted authority has signed it/],
       [["-alpn", "sunrpc", "-Verify", "1", "-verify_return_error"], {}, /requires? a certificate/],
     ] as const)

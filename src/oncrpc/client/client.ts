@@ -47,7 +47,7 @@ export interface RpcClientOptions extends RecordReaderOptions {
   readonly onConnectionError?: OnConnectionError;
 }
 
-const UNFINISHED = "; part of a record has come, but not its end (see lastFragmentAfterBytes)";
+const UNFINISHED = "; only part of a record has arrived (see lastFragmentAfterBytes)";
 const DEFAULT_TIMEOUT_MS = 30_000;
 const DEFAULT_CONNECT_TIMEOUT_MS = 5_000;
 const DEFAULT_UNSENT_LIMIT_BYTES = 64 << 20;

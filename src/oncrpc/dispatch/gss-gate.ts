@@ -99,7 +99,7 @@ export class GssGate {
     try {
       return this.contexts.begin(this.options.accept());
     } catch (error) {
-      log("%s: RPCSEC_GSS: no context begins: %O", origin.peer, error);
+      log("%s: RPCSEC_GSS: cannot create a context: %O", origin.peer, error);
       return undefined;
     }
   }
@@ -157,7 +157,7 @@ export class GssGate {
       return;
     }
     if (!served.window.take(seqNum)) {
-      log("%s: RPCSEC_GSS: call %d was here before", origin.peer, seqNum);
+      log("%s: RPCSEC_GSS: dropped a replayed call with sequence number %d", origin.peer, seqNum);
       return;
     }
     const { context } = served;

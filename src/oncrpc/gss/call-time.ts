@@ -70,7 +70,7 @@ export class CallTime {
   }
 
   private tooLate(): RpcTimeoutError {
-    const problem = `not sent within ${this.timeoutMs} ms: it has waited for the security context, or for earlier calls`;
+    const problem = `not sent within ${this.timeoutMs} ms: the call was waiting for the security context or for earlier calls`;
     return new RpcTimeoutError(`${this.name}: ${problem}`, this.timeoutMs!, false);
   }
 }

@@ -95,7 +95,7 @@ function checkVerifier(context: GssContext, signed: number, verifier: OpaqueAuth
 
 function notGenuine(what: string, cause: unknown): RpcProtocolError {
   const problem = cause instanceof Error ? cause.message : String(cause);
-  return new RpcProtocolError("BAD_REPLY", `the reply is not the server's: ${what}: ${problem}`, cause);
+  return new RpcProtocolError("BAD_REPLY", `the reply failed authentication: ${what}: ${problem}`, cause);
 }
 
 /** A security context that a client has with a server, from when it is established. */
@@ -175,7 +175,8 @@ export class GssSession {
       if (answer.gssToken.length > 0)
         ({ token, isEstablished } = await context.step(answer.gssToken.slice()));
       if (answer.gssMajor === 0) {
-        if (!isEstablished) throw new GssError("the server is done before the client", 0);
+        if (!isEstablished)
+          throw new GssError("the server completed the security context before the client did", 0);
         checkVerifier(context, answer.seqWindow, credential.verifier);
         return new GssSession(rpc, program, context, protection, answer);
       }

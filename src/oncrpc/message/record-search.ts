@@ -73,5 +73,5 @@ export class RecordSearch {
 }
 
 function tooMuch(): Error {
-  return new Error("too much came before the answer");
+  return new Error("the peer sent too much data before the reply");
 }

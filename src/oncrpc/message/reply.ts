@@ -75,7 +75,7 @@ export function decodeReply<Result>(
     }
   } catch (error) {
     if (!(error instanceof XdrError)) throw error;
-    const message = `${procedure.name}: the reply does not decode: ${error.message}${leniencyFor(error)}`;
+    const message = `${procedure.name}: the reply cannot be decoded: ${error.message}${leniencyFor(error)}`;
     throw new RpcProtocolError("BAD_REPLY", message, error);
   }
   throw failure;
@@ -97,7 +97,7 @@ function decodeHeader(reader: XdrReader, name: string, verifiers?: VerifierWatch
 function deniedError(reply: RejectedReply, name: string): RpcDeniedError {
   if (reply.stat === RejectStat.RPC_MISMATCH) {
     const { low, high } = reply.mismatch;
-    return new RpcDeniedError(`${name}: denied: the server speaks RPC versions ${low} to ${high}`, {
+    return new RpcDeniedError(`${name}: denied: the server supports RPC versions ${low} to ${high}`, {
       mismatchInfo: reply.mismatch,
     });
   }
@@ -107,7 +107,7 @@ function deniedError(reply: RejectedReply, name: string): RpcDeniedError {
 }
 
 const TOO_WEAK =
-  "; the server may want another credential, TLS, or a call from a reserved port (reservedPort)";
+  "; the server may require another credential, TLS, or a call from a reserved port (reservedPort)";
 
 function acceptedError(reply: AcceptedReplyData, name: string): RpcAcceptedError | undefined {
   switch (reply.stat) {
@@ -133,7 +133,7 @@ const MEANINGS = {
   [AcceptStat.PROG_UNAVAIL]: "the server does not have the program",
   [AcceptStat.PROC_UNAVAIL]: "the program does not have the procedure",
   [AcceptStat.GARBAGE_ARGS]: "the server could not decode the arguments",
-  [AcceptStat.SYSTEM_ERR]: "the server failed to carry it out",
+  [AcceptStat.SYSTEM_ERR]: "the server failed to execute the call",
 } as const;
 
 function nameOf(enumeration: Readonly<Record<string, number>>, value: number): string {

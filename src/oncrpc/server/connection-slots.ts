@@ -37,7 +37,7 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
     const dispensable = idlest(counted) ?? counted.find((one) => one.hasPeerEnded);
     if (dispensable !== undefined) {
       this.evicted += 1;
-      dispensable.close("there are too many connections, and it is idle or its peer has gone");
+      dispensable.close("connectionsLimit was reached, and this connection is idle or half-closed");
       return "slot";
     }
     const guests = [...this.guests.keys()].filter((guest) => !guest.isKept);

@@ -100,10 +100,14 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.owner = owner;
     this.limits = owner.limits;
     this.reader = new CallInput(owner.limits, owner.unfinished, () =>
-      this.close("there are too many unfinished records, and this one has taken most memory for longest"),
+      this.close(
+        "unfinishedLimitBytes was exceeded, and this connection held the most memory for the longest time",
+      ),
     );
     this.output = new ReplyOutput(this.stream, owner.unread, () =>
-      this.close("clients have left too much unread, and this one most of it for longest"),
+      this.close(
+        "allUnsentLimitBytes was exceeded, and this connection held the most memory for the longest time",
+      ),
     );
     if (owner.tls !== undefined && stream.tls === undefined && stream.acceptTls !== undefined) {
       this.securing = new ConnectionTls(owner.tls, this.stream, this.fail);

@@ -190,7 +190,8 @@ export class RpcServer {
    * @throws TypeError if the server was created without the `tls` option
    */
   setTls(identity: TlsIdentity): void {
-    if (this.tls === undefined) throw new TypeError("the server was made without the option tls");
+    if (this.tls === undefined)
+      throw new TypeError("setTls requires a server that was created with the tls option");
     this.tls.renew(identity);
   }
 
@@ -318,7 +319,8 @@ export class RpcServer {
     if (this.isEmpty) return Promise.resolve();
     return new Promise((resolve) => {
       const timer = setTimeout(() => {
-        for (const connection of [...this.connections]) connection.close("the server has to stop");
+        for (const connection of [...this.connections])
+          connection.close("the server is stopping, and closeTimeoutMs has passed");
         for (const listener of [...this.udpListeners]) listener.abandon();
       }, timerDelay(this.limits.closeTimeoutMs));
       this.whenEmpty = () => {

@@ -202,7 +202,7 @@ export function streamTransport(stream: ByteStream): ClientTransport {
     target: stream.peer,
     connect: async (signal) => {
       signal.throwIfAborted();
-      if (isTaken) throw new Error("the stream has ended, and there is no other");
+      if (isTaken) throw new Error("the stream has ended, and streamTransport cannot reconnect");
       isTaken = true;
       return stream;
     },

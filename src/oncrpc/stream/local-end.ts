@@ -54,7 +54,7 @@ export async function fromLocalPort<T>(local: LocalEnd, open: (port: number) => 
       return await open(ports[(first + tried) % ports.length]!);
     } catch (error) {
       const code = errnoOf(error);
-      if (code === "EACCES") throw new Error("a reserved port takes root, or CAP_NET_BIND_SERVICE");
+      if (code === "EACCES") throw new Error("a reserved port requires root or CAP_NET_BIND_SERVICE");
       // `connect` says so of a port that has a connection to the same server, or had one a moment ago.
       const isConnected = code === "EADDRNOTAVAIL" && (error as NodeJS.ErrnoException).syscall !== "bind";
       if (code !== "EADDRINUSE" && !isConnected) throw error;

@@ -51,10 +51,7 @@ export class UnixSocketFile {
         claim = `${path}.${present.ino}`;
         if (replace(made, path, present, claim)) return new UnixSocketFile(path, id);
       }
-      throw listenProblem(
-        path,
-        `other servers that start there are in the way; if there are none, remove ${claim}`,
-      );
+      throw listenProblem(path, `another server is starting on this path; if none is, remove ${claim}`);
     } catch (error) {
       throw error instanceof RpcTransportError ? error : listenFailed(path, error);
     }

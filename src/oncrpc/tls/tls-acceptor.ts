@@ -56,8 +56,10 @@ export class TlsAcceptor {
     if (cert === undefined || key === undefined)
       throw new RpcTlsOptionsError("tls: a server needs cert and key");
     if (clientCertificates === "required" && ca === undefined)
-      throw new RpcTlsOptionsError("tls: clientCertificates is `required`, so ca must say who signs them");
-    this.hint = ca === undefined ? "; the option ca, which says who may sign it, is not set" : "";
+      throw new RpcTlsOptionsError(
+        "tls: clientCertificates is `required`, so the ca option must contain the CA that signs them",
+      );
+    this.hint = ca === undefined ? "; set the ca option to the CA that signs client certificates" : "";
     this.alpn = options.alpn ?? "required";
     this.semaphore = semaphore;
     const context = {
@@ -167,7 +169,7 @@ export class TlsAcceptor {
     // something else.
     if (socket.alpnProtocol !== ALPN_SUNRPC && this.alpn === "required")
       return new Error(
-        'the client does not say that it wants RPC (ALPN `sunrpc`); with the option alpn: "optional" it need not',
+        'the client did not negotiate RPC over TLS (ALPN `sunrpc`); set the option alpn: "optional" to allow this',
       );
     // RFC 9289 §4.2: a certificate that is not good is not the same as none.
     if (!socket.authorized && socket.getPeerX509Certificate() !== undefined) return this.rejection(socket);

@@ -3,9 +3,9 @@ const CERTIFICATE_PROBLEMS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: "it has expired",
   CERT_NOT_YET_VALID: "it is not valid yet",
   CERT_REVOKED: "it was revoked",
-  CERT_SIGNATURE_FAILURE: "its signature is wrong",
-  CERT_CHAIN_TOO_LONG: "there are too many certificates between it and its authority",
-  DEPTH_ZERO_SELF_SIGNED_CERT: "it is signed by nobody but itself",
+  CERT_SIGNATURE_FAILURE: "its signature is invalid",
+  CERT_CHAIN_TOO_LONG: "its certificate chain is too long",
+  DEPTH_ZERO_SELF_SIGNED_CERT: "it is self-signed",
   ERR_TLS_CERT_ALTNAME_INVALID: "it is for another host",
   INVALID_CA: "its issuer is not a certificate authority",
   INVALID_PURPOSE: "its extended key usage does not allow it",
@@ -20,17 +20,17 @@ const CERTIFICATE_PROBLEMS: Readonly<Record<string, string>> = {
  * OpenSSL.
  */
 const HANDSHAKE_PROBLEMS: readonly (readonly [RegExp, string])[] = [
-  [/ALERT_CERTIFICATE_REQUIRED/, "the other side requires a certificate, and none was shown"],
-  [/DID_NOT_RETURN_A_CERTIFICATE/, "no certificate was shown, and one is required"],
-  [/ALERT_NO_APPLICATION_PROTOCOL/, "the other side does not speak RPC over TLS (ALPN `sunrpc`)"],
-  [/NO_APPLICATION_PROTOCOL/, "RPC is not what the other side wants to speak (ALPN `sunrpc`)"],
-  [/ALERT_PROTOCOL_VERSION/, "the other side does not speak TLS 1.3"],
-  [/UNSUPPORTED_PROTOCOL|VERSION_TOO_LOW/, "the other side does not speak TLS 1.3"],
-  [/ALERT_UNKNOWN_CA/, "the other side does not trust who signed the certificate it was shown"],
-  [/ALERT_CERTIFICATE_EXPIRED/, "the other side found the certificate it was shown to have expired"],
-  [/ALERT_(BAD_)?CERTIFICATE/, "the other side does not accept the certificate it was shown"],
+  [/ALERT_CERTIFICATE_REQUIRED/, "the peer requires a certificate, but none was presented"],
+  [/DID_NOT_RETURN_A_CERTIFICATE/, "a certificate is required, but the peer presented none"],
+  [/ALERT_NO_APPLICATION_PROTOCOL/, "the peer does not support RPC over TLS (ALPN `sunrpc`)"],
+  [/NO_APPLICATION_PROTOCOL/, "the peer requested a protocol other than RPC (ALPN `sunrpc`)"],
+  [/ALERT_PROTOCOL_VERSION/, "the peer does not support TLS 1.3"],
+  [/UNSUPPORTED_PROTOCOL|VERSION_TOO_LOW/, "the peer does not support TLS 1.3"],
+  [/ALERT_UNKNOWN_CA/, "the peer does not trust the CA that signed this side's certificate"],
+  [/ALERT_CERTIFICATE_EXPIRED/, "the peer rejected this side's certificate as expired"],
+  [/ALERT_(BAD_)?CERTIFICATE/, "the peer rejected this side's certificate"],
   [/WRONG_VERSION_NUMBER|PACKET_LENGTH|BAD_RECORD_TYPE/, "the received data is not TLS"],
-  [/HANDSHAKE_TIMEOUT/, "it took too long"],
+  [/HANDSHAKE_TIMEOUT/, "the handshake timed out"],
   [/^ECONNRESET$|^EPIPE$/, "the other side ended the connection"],
 ];
 
@@ -61,7 +61,7 @@ export function certificateProblem(
 ): string | undefined {
   if (code === undefined || !Object.hasOwn(CERTIFICATE_PROBLEMS, code)) return undefined;
   const hint =
-    code === "INVALID_PURPOSE" ? `; it needs ${usage}, also beside the usages that are for RPC` : "";
+    code === "INVALID_PURPOSE" ? `; it needs ${usage}, even if it has the RPC-specific usages` : "";
   return `${CERTIFICATE_PROBLEMS[code]} (${code})${hint}`;
 }
 

@@ -45,8 +45,8 @@ export function tlsContextOptions({ cert, key, passphrase, ca }: TlsIdentity): S
   const options: SecureContextOptions = { minVersion: TLS_VERSION_MIN, maxVersion: "TLSv1.3" };
   if (ca !== undefined) options.ca = authoritiesOf(ca);
   if (cert === undefined && key === undefined) return options;
-  if (cert === undefined) throw new RpcTlsOptionsError("tls: key is given, and cert is not");
-  if (key === undefined) throw new RpcTlsOptionsError("tls: cert is given, and key is not");
+  if (cert === undefined) throw new RpcTlsOptionsError("tls: the key option requires the cert option");
+  if (key === undefined) throw new RpcTlsOptionsError("tls: the cert option requires the key option");
   const [own] = certificatesOf(cert, "cert");
   if (!own!.checkPrivateKey(privateKeyOf(key, passphrase)))
     throw new RpcTlsOptionsError("tls: key is not the private key of cert");
@@ -64,7 +64,7 @@ function certificatesOf(pem: Pem, option: string): X509Certificate[] {
   const blocks = pem.toString().match(CERTIFICATE) ?? [];
   if (blocks.length === 0)
     throw new RpcTlsOptionsError(
-      `tls: ${option} has no certificate in PEM form; it must be what is in the file, not the file's name`,
+      `tls: ${option} has no certificate in PEM form; pass the contents of the file, not its name`,
     );
   return blocks.map((block, i) => {
     try {
@@ -80,13 +80,15 @@ function privateKeyOf(key: Pem, passphrase: string | undefined): KeyObject {
   const text = key.toString();
   if (!text.includes("PRIVATE KEY-----"))
     throw new RpcTlsOptionsError(
-      "tls: key has no private key in PEM form; it must be what is in the file, not the file's name",
+      "tls: key has no private key in PEM form; pass the contents of the file, not its name",
     );
   try {
     return createPrivateKey(passphrase === undefined ? text : { key: text, passphrase });
   } catch (error) {
     const isEncrypted = text.includes("ENCRYPTED");
-    const problem = isEncrypted ? "is passphrase the right one?" : messageOf(error);
+    const problem = isEncrypted
+      ? "it is encrypted, and the passphrase is missing or wrong"
+      : messageOf(error);
     throw new RpcTlsOptionsError(`tls: key cannot be read: ${problem}`, error);
   }
 }

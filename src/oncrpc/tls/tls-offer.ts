@@ -118,7 +118,7 @@ export class TlsOffer {
   /** A client has called in plaintext. */
   wentWithout(peer: string): unknown {
     const fate = this.options.require === true ? ", and is denied" : "";
-    const reason = `the client calls without having asked for TLS${fate}`;
+    const reason = `the client made a call without requesting TLS${fate}`;
     log("%s: no TLS: %s", peer, reason);
     return this.options.onOutcome?.({ outcome: "plaintext", peer, reason });
   }

@@ -79,7 +79,7 @@ export function refusalOfTls(record: Uint8Array, xid: number): string | undefine
       verifier = seen;
     },
   };
-  let reason = "it takes the AUTH_TLS probe for an ordinary call";
+  let reason = "it treated the AUTH_TLS probe as an ordinary call";
   try {
     decodeReply(new XdrReader(record), record, { name: "AUTH_TLS probe", result: voidCodec }, watch);
   } catch (error) {

@@ -144,7 +144,7 @@ class TlsAttempt {
       if (unread.length > 0) throw new Error("extra plaintext followed the answer");
       return refusalOfTls(record, xid);
     } catch (error) {
-      const problem = `the AUTH_TLS probe got no proper answer: ${describeSystemError(error)}`;
+      const problem = `the AUTH_TLS probe got no valid reply: ${describeSystemError(error)}`;
       throw this.failure("TLS_UNAVAILABLE", problem, error);
     }
   }
@@ -199,8 +199,8 @@ class TlsAttempt {
     // RFC 9289 §5: without it the session must not be used.
     if (secured.alpnProtocol !== ALPN_SUNRPC && this.options.alpn !== "optional") {
       secured.destroy();
-      const problem = "the server does not say that it speaks RPC over TLS (ALPN `sunrpc`)";
-      throw this.failure("TLS_FAILED", `${problem}; with the option alpn: "optional" it need not`);
+      const problem = "the server did not negotiate RPC over TLS (ALPN `sunrpc`)";
+      throw this.failure("TLS_FAILED", `${problem}; set the option alpn: "optional" to allow this`);
     }
     return secured;
   }
@@ -220,7 +220,7 @@ class TlsAttempt {
     if (isTlsError(error)) return `TLS failed: ${describeTlsError(error)}`;
     const guess =
       this.options.cert === undefined
-        ? "it may require a certificate, which the options cert and key are for"
+        ? "it may require a certificate; set the options cert and key"
         : "it may not accept this client's certificate";
     return `the server ended the connection right after the TLS handshake: ${guess}`;
   }
@@ -262,7 +262,7 @@ function receiveRecord(
     };
     const ended = (): void => {
       settle();
-      reject(socket.errored ?? new Error("the server ended the connection; it may not know what TLS is"));
+      reject(socket.errored ?? new Error("the server ended the connection; it may not support TLS"));
     };
     const received = (chunk: Buffer): void => {
       try {
@@ -305,5 +305,5 @@ function checkName(expected: string, { raw }: PeerCertificate): Error | undefine
   if (isForHost(certificate, expected)) return undefined;
   const names = certificate.subjectAltName;
   const isFor = names === undefined ? "it has no subjectAltName" : `it is for ${names}`;
-  return new WrongNameError(`${expected} was meant, and ${isFor}`);
+  return new WrongNameError(`${expected} was expected, but ${isFor}`);
 }

@@ -172,7 +172,7 @@ async function sendToAll(
   if (errors.includes(null)) return;
   const problem =
     errors.length === 0
-      ? "this machine is on no network that has a broadcast address"
+      ? "no network interface has a broadcast address; set the addresses option"
       : `cannot send to ${addresses.join(", ")}: ${describeSystemError(errors[0])}`;
   throw new RpcTransportError("CONNECT_FAILED", `${name}: ${problem}`, false, errors[0]);
 }

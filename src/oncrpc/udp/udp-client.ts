@@ -275,6 +275,6 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
 }
 
 function tooLarge(name: string, message: Uint8Array, cause: Error): RpcProtocolError {
-  const problem = `the network takes no datagram of ${message.length} bytes`;
+  const problem = `the network cannot send a datagram of ${message.length} bytes`;
   return new RpcProtocolError("RECORD_TOO_LARGE", `${name}: ${problem}`, cause);
 }

@@ -44,7 +44,7 @@ for (const [stat, name, meaning] of [
   [1, "PROG_UNAVAIL", "the server does not have the program"],
   [3, "PROC_UNAVAIL", "the program does not have the procedure"],
   [4, "GARBAGE_ARGS", "the server could not decode the arguments"],
-  [5, "SYSTEM_ERR", "the server failed to carry it out"],
+  [5, "SYSTEM_ERR", "the server failed to execute the call"],
 ] as const) {
   test(`RFC 5531 §9: ${name} fails the call with RpcAcceptedError`, async () => {
     const error = await failureFor(`00000001 00000000 00000000 00000000 0000000${stat}`);
@@ -71,7 +71,7 @@ test("RFC 5531 §9: RPC_MISMATCH fails the call with RpcDeniedError and the vers
   const { code, rejectStat, authStat, mismatchInfo, message } = error as RpcDeniedError;
   assert.equal([code, rejectStat, authStat], ["RPC_MISMATCH", RejectStat.RPC_MISMATCH, undefined]);
   assert.equal(mismatchInfo, { low: 3, high: 4 });
-  assert.is(message, "ECHO: denied: the server speaks RPC versions 3 to 4");
+  assert.is(message, "ECHO: denied: the server supports RPC versions 3 to 4");
 });
 
 test("RFC 5531 §9: AUTH_ERROR fails the call with RpcDeniedError and the reason", async () => {
@@ -82,7 +82,7 @@ test("RFC 5531 §9: AUTH_ERROR fails the call with RpcDeniedError and the reason
   assert.is(mismatchInfo, undefined);
   assert.is(
     message,
-    "ECHO: denied: AUTH_TOOWEAK; the server may want another credential, TLS, or a call from a reserved port (reservedPort)",
+    "ECHO: denied: AUTH_TOOWEAK; the server may require another credential, TLS, or a call from a reserved port (reservedPort)",
   );
 });
 
@@ -106,7 +106,7 @@ for (const [what, reply, code] of [
     assert.is(errorCode, "BAD_REPLY");
     assert.instance(cause, XdrError);
     assert.is((cause as XdrError).code, code);
-    assert.match(message, /^ECHO: the reply does not decode: /);
+    assert.match(message, /^ECHO: the reply cannot be decoded: /);
   });
 }
 

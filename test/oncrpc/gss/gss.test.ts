@@ -206,7 +206,7 @@ for (const protection of ["integrity", "privacy"] as const)
         wire.onReceive = (chunk) => spoil(chunk, -20);
         const forged = await failureOfClass(RpcProtocolError, caller.call(ECHO, SECRET));
         assert.is(forged.code, "BAD_REPLY");
-        assert.match(forged.message, /the reply is not the server's/);
+        assert.match(forged.message, /failed authentication/);
       },
       { protection },
     ));

@@ -61,10 +61,10 @@ test("too long a record, too many bytes and too many records are not looked thro
     much.push(Buffer.from(bytes("80000004 00000000 80000004 00000000 80000004 00000000"))),
     undefined,
   );
-  assert.throws(() => much.push(Buffer.alloc(9)), /too much came/);
+  assert.throws(() => much.push(Buffer.alloc(9)), /too much data/);
   const many = new RecordSearch(MIB, isWanted);
   const empty = Buffer.from(bytes("80000000"));
-  assert.throws(() => many.push(Buffer.concat(new Array<Buffer>(2000).fill(empty))), /too much came/);
+  assert.throws(() => many.push(Buffer.concat(new Array<Buffer>(2000).fill(empty))), /too much data/);
 });
 
 test.run();

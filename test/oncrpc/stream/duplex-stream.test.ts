@@ -89,7 +89,7 @@ test("when the stream ends, calls fail, and later ones say that there is no othe
   assert.is((await failureOfClass(RpcTransportError, call)).code, "CONNECTION_LOST");
   const later = await failureOfClass(RpcTransportError, client.call(ECHO, bytes("01")));
   assert.is(later.code, "CONNECT_FAILED");
-  assert.match(later.message, "the stream has ended, and there is no other");
+  assert.match(later.message, "the stream has ended, and streamTransport cannot reconnect");
   client.close();
 });
 

@@ -139,7 +139,7 @@ test("a server that was killed while it took the place of another is told of, wi
     const claim = `${path}.${lstatSync(path).ino}`;
     linkSync(path, claim);
     const error = await failureOfClass(RpcTransportError, listen());
-    assert.match(error.message, `if there are none, remove ${claim}`);
+    assert.match(error.message, `remove ${claim}`);
     unlinkSync(claim);
     await listen();
     await echo(path);

@@ -1,4 +1,5 @@
 /** Calls over TLS: what holds without it holds with it (RFC 9289 §5.1.1). */
+
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { Duplex } from "node:stream";
@@ -21,6 +22,7 @@ import { failureOfClass } from "../../support/failure.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { RawPeer, RawServer, record } from "../../support/raw-peer.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { withStoppedTime } from "../../support/stopped-time.ts";
 import { TcpProxy } from "../../support/tcp-proxy.ts";
 import { loopback, TlsEcho, trusted } from "../../support/tls-echo.ts";
 import {
@@ -124,23 +126,22 @@ testThatNeeds(
     }),
 );
 
-testThatNeeds(
-  LACK,
-  "RFC 9289 §5.1.1: so does a server that closes: here a connection that is idle for too long",
-  () =>
-    serveBehindProxy(
-      async (_, proxy) => {
+testThatNeeds(LACK, "RFC 9289 §5.1.1: a server sends a TLS alert when it closes an idle connection", () =>
+  serveBehindProxy(
+    (_, proxy) =>
+      withStoppedTime(async (pass) => {
         const peer = await securePeer({ host: proxy.host, port: proxy.port });
         await peer.exchange(echoCall(2, A));
         const before = proxy.passed.length;
+        pass(61);
         await peer.untilClosed();
         const said = proxy.passed.slice(before).filter(({ from }) => from === "server");
         assert.is(said.length, 1);
         assert.match(hex(said[0]!.bytes), ENCRYPTED_ALERT);
         peer.destroy();
-      },
-      { idleTimeoutMs: 60 },
-    ),
+      }),
+    { idleTimeoutMs: 60 },
+  ),
 );
 
 testThatNeeds(LACK, "recordLimitBytes and recordTimeoutMs hold inside TLS", () =>

@@ -124,7 +124,7 @@ testThatNeeds(LACK, "required: a client without a certificate is refused", () =>
     assert.is(error.code, "TLS_FAILED");
     // The alert may be lost with the connection.
     assert.match(error.message, /requires a certificate, and none was shown|it may require a certificate/);
-    assert.match(reason, /no certificate was shown, and one is required/);
+    assert.match(reason, /a certificate is required, but the peer presented none/);
     assert.equal(sessions, []);
   }),
 );
@@ -173,7 +173,7 @@ testThatNeeds(
     const [anonymous, shown, reason] = stdout.split("\n");
     assert.is(anonymous, "called", stderr);
     assert.is(shown, "TLS_FAILED", stderr);
-    assert.match(reason!, /no trusted authority has signed it .*the option ca, .* is not set/);
+    assert.match(reason!, /no trusted authority has signed it .*ca option/);
   },
 );
 

@@ -78,7 +78,7 @@ testThatNeeds(LACK, "RFC 9289 §5: one that says it among others is not", () =>
 );
 
 testThatNeeds(LACK, "RFC 9289 §5: a client that speaks no TLS 1.3 is refused", () =>
-  isRefused({ ...PROPER, maxVersion: "TLSv1.2" }, /does not speak TLS 1\.3/),
+  isRefused({ ...PROPER, maxVersion: "TLSv1.2" }, /TLS 1\.3/),
 );
 
 testThatNeeds(LACK, "garbage that begins like a handshake ends that connection, and no other", () =>

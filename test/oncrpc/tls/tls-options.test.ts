@@ -57,15 +57,15 @@ testThatNeeds(
     const { cert, key } = loopback();
     serverRefuses({}, /a server needs cert and key/);
     serverRefuses({ cert }, /a server needs cert and key/);
-    clientRefuses({ cert }, /cert is given, and key is not/);
-    clientRefuses({ key }, /key is given, and cert is not/);
+    clientRefuses({ cert }, /the cert option requires the key option/);
+    clientRefuses({ key }, /the key option requires the cert option/);
   },
 );
 
 testThatNeeds(LACK, "what is no certificate, or no key, is told by the name of its option", () => {
   const { cert, key, certFile, keyFile } = loopback();
-  bothRefuse({ cert: certFile, key }, /cert has no certificate in PEM form.*not the file's name/);
-  bothRefuse({ cert, key: keyFile }, /key has no private key in PEM form.*not the file's name/);
+  bothRefuse({ cert: certFile, key }, /cert has no certificate in PEM form.*contents/);
+  bothRefuse({ cert, key: keyFile }, /key has no private key in PEM form.*contents/);
   bothRefuse({ cert: key, key }, /cert has no certificate/);
   bothRefuse({ cert, key: cert }, /key has no private key/);
   bothRefuse({ cert: PEM("CERTIFICATE", "AAAA"), key }, /the certificate in cert cannot be read/);
@@ -90,15 +90,15 @@ testThatNeeds(LACK, "an encrypted key needs its passphrase", async () => {
   const { cert, keyFile } = loopback();
   const encrypt = ["pkcs8", "-topk8", "-in", keyFile, "-passout", "pass:sesame"];
   const { stdout: key } = await runProgram("openssl", encrypt);
-  bothRefuse({ cert, key }, /key cannot be read: is passphrase the right one\?/);
-  bothRefuse({ cert, key, passphrase: "wrong" }, /key cannot be read: is passphrase the right one\?/);
+  bothRefuse({ cert, key }, /key cannot be read: .*passphrase/);
+  bothRefuse({ cert, key, passphrase: "wrong" }, /key cannot be read: .*passphrase/);
   const ready = server({ cert, key, passphrase: "sesame" });
   await ready.close();
 });
 
 testThatNeeds(LACK, "a server that requires certificates must know who signs them", () => {
   const { cert, key } = loopback();
-  serverRefuses({ cert, key, clientCertificates: "required" }, /ca must say who signs them/);
+  serverRefuses({ cert, key, clientCertificates: "required" }, /ca option/);
 });
 
 testThatNeeds(LACK, "handshakesLimit must let somebody in", () => {
@@ -130,7 +130,7 @@ testThatNeeds(
       );
       assert.equal(await echo.client().call(ECHO, Buffer.from("a")), new Uint8Array([0x61]));
       const plain = new RpcServer({ services: [echoService()] });
-      assert.throws(() => plain.setTls(loopback()), /made without the option tls/);
+      assert.throws(() => plain.setTls(loopback()), /tls option/);
       await plain.close();
     }),
 );

@@ -87,7 +87,7 @@ testThatNeeds(
 testThatNeeds(LACK, "a self-signed server certificate is rejected unless it is itself trusted", async () => {
   const self = new Authority("Self", LOOPBACK);
   const shown = { cert: self.cert, key: self.key, certFile: self.certFile, keyFile: self.keyFile };
-  await isRefused(shown, /signed by nobody but itself .*DEPTH_ZERO_SELF_SIGNED_CERT/);
+  await isRefused(shown, /DEPTH_ZERO_SELF_SIGNED_CERT/);
   await call(shown, { ca: self.cert }, async (result) => assert.equal(await result, A));
 });
 
@@ -109,9 +109,9 @@ testThatNeeds(
     const other = trusted().issue({ altNames: "DNS:nfs.example,IP:127.0.0.2" });
     await isRefused(
       other,
-      /it is for another host .*127\.0\.0\.1 was meant, and it is for DNS:nfs\.example, IP Address:127\.0\.0\.2/,
+      /it is for another host .*127\.0\.0\.1 was expected, but it is for DNS:nfs\.example, IP Address:127\.0\.0\.2/,
     );
-    await isRefused(other, /files\.example was meant/, { servername: "files.example" });
+    await isRefused(other, /files\.example was expected/, { servername: "files.example" });
   },
 );
 
@@ -120,7 +120,7 @@ testThatNeeds(
   "RFC 9289 §5.2.1: an address must be an iPAddress, a name a DNS name: the common name does not count",
   async () => {
     await isRefused(trusted().issue({ commonName: "127.0.0.1" }), /it has no subjectAltName/);
-    await isRefused(trusted().issue({ altNames: "DNS:127.0.0.1" }), /127\.0\.0\.1 was meant/);
+    await isRefused(trusted().issue({ altNames: "DNS:127.0.0.1" }), /127\.0\.0\.1 was expected/);
     await isRefused(trusted().issue({ commonName: "nfs.example" }), /it has no subjectAltName/, {
       servername: "nfs.example",
     });

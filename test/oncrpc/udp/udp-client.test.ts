@@ -315,7 +315,7 @@ test("a datagram that the network has no room for (EMSGSIZE) fails its call with
       for (const call of [client.call(ECHO, A), client.send(ECHO, A)]) {
         const error = await failureOfClass(RpcProtocolError, call);
         assert.is(error.code, "RECORD_TOO_LARGE");
-        assert.is(error.message, "ECHO: the network takes no datagram of 48 bytes");
+        assert.is(error.message, "ECHO: the network cannot send a datagram of 48 bytes");
       }
     });
     assert.is(hex(await client.call(ECHO, B)), "62");
