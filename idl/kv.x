@@ -290,17 +290,23 @@ struct kv_list_res {
  * KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it expires.
  *
  * Whoever may read a key learns the time that its lease has left. The name of the lease is told to administrators
- * alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is read may
- * come without its lease.
+ * alone, since any writer who knows it can end the lease.
+ *
+ * If a pair with a lease has expired or been replaced since the revision that is read, its times may no longer be known.
+ * Then ttl_ms is KV_LEASE_MIN_MS and left_ms is 0. Releases up to 0.3.0 did not record whether a replaced pair had a
+ * lease. For such a pair, ttl_ms is KV_TTL_UNKNOWN if the call sets KV_MARK_UNKNOWN_TTL, and 0 otherwise.
  */
 const KV_WITH_VALUES = 1;
 const KV_WITH_LEASE_NAMES = 2;      /* has no effect for a caller who may not administer */
 const KV_BY_LEVEL = 4;              /* as KV_LIST_LEVELS */
 const KV_BACKWARDS = 8;
+const KV_MARK_UNKNOWN_TTL = 16;     /* release 0.3.0 returns KV_INVALID for this flag */
+
+const KV_TTL_UNKNOWN = 1;
 
 struct kv_entries_args {
     kv_span span;                   /* as in KV_RANGE; if end equals start and is not empty: that key only */
-    unsigned int flags;             /* bitwise OR of the four flags above */
+    unsigned int flags;             /* bitwise OR of the five flags above */
     unsigned int separator;         /* for KV_BY_LEVEL: a byte, such as '/' */
     unsigned int limit;             /* maximum number of entries; 0: KV_RANGE_MAX */
     kv_revision revision;           /* the revision to read at; 0: the current one */

@@ -516,6 +516,9 @@ components:
         keyVersion: { type: integer }
         size: { type: integer, description: "Of the value, in lists and metadata." }
         lease: { $ref: "#/components/schemas/Lease" }
+        isExpiryUnknown:
+          type: boolean
+          description: Set if an earlier value may have had a lease, which release 0.3.0 and earlier did not record.
     Changes: { type: array, items: { $ref: "#/components/schemas/Pair" } }
     Lock:
       type: object

@@ -119,6 +119,18 @@ struct store_leases {
     store_lease leases<>;
 };
 
+/*
+ * The lease history records which replaced or deleted values had a lease. The session "lease history, page N" holds a
+ * bitmap of the records from N * 8 * STORE_LEASED_PAGE_BYTES on, lowest bit first. The session "lease history" holds the
+ * range of revisions for which the bitmaps are complete.
+ */
+const STORE_LEASED_PAGE_BYTES = 512;
+
+struct store_lease_history {
+    unsigned hyper first;
+    unsigned hyper last;                /* differs from store_meta's revision if an older release has written since */
+};
+
 /* For a checkpoint that came from another server. The local log holds applied_index, or restarts after it. */
 struct store_origin {
     unsigned hyper term;                /* of the other server, at that time or later */

@@ -32,6 +32,7 @@ import {
   KV_LIST,
   KV_LOCK,
   KV_LOCK_WAIT,
+  KV_MARK_UNKNOWN_TTL,
   KV_MAY_ADMINISTER,
   KV_MAY_READ,
   KV_MAY_WRITE,
@@ -243,7 +244,7 @@ function unfitList({ separator }: { readonly separator: number }): Problem | und
     : refusal(KvStatus.KV_INVALID, "the separator must be one byte (0 to 255)");
 }
 
-const ENTRY_FLAGS = KV_WITH_VALUES | KV_WITH_LEASE_NAMES | KV_BY_LEVEL | KV_BACKWARDS;
+const ENTRY_FLAGS = KV_WITH_VALUES | KV_WITH_LEASE_NAMES | KV_BY_LEVEL | KV_BACKWARDS | KV_MARK_UNKNOWN_TTL;
 
 const LEASE_DEFAULTS = { route: "log", touches: forWriters, again: "sameEnd", since: LEASE_LEVEL } as const;
 

@@ -3,8 +3,11 @@ import {
   KV_BY_LEVEL,
   KV_ENTRIES,
   KV_HISTORY,
+  KV_MARK_UNKNOWN_TTL,
+  KV_TTL_UNKNOWN,
   KV_WITH_LEASE_NAMES,
   KV_WITH_VALUES,
+  type KvEntriesArgs,
   type KvEntriesOk,
   KvEventKind,
   KvStatus,
@@ -12,64 +15,72 @@ import {
 } from "../gen/kv.ts";
 import type { KvListOptions, KvReadOptions } from "./call-options.ts";
 import type { Delivery } from "./delivery.ts";
+import { KvRefusedError } from "./errors.ts";
 import { boundBytes, type KvBytes, keyBytes } from "./key-value-bytes.ts";
 import { OF_ENTRIES, OF_ENTRY, OF_HISTORY } from "./known-options.ts";
 import { separatorOf } from "./lists.ts";
 import { boundsOf, consistencyOf, limitOf, revisionOf } from "./read-arguments.ts";
 import { type KvPair, ownBytes, ownPair } from "./results.ts";
 
-/** A key with all that is known of it; or a level, whose numbers are 0. */
+/** A key with its metadata. For a level (a common prefix, like a directory), all numbers are 0. */
 export interface KvEntry extends KvPair {
-  /** Empty unless `values` were asked for. */
+  /** The value. It is empty unless the option `values` is set. */
   readonly value: Buffer;
-  /** Of the value, in bytes. */
+  /** The size of the value, in bytes. */
   readonly size: number;
+  /** True if the entry is a level and not a key. */
   readonly isLevel: boolean;
-  /** Undefined: the key does not expire. Only administrators are told the `id`, and the places of locks have none. */
+  /**
+   * The key's lease, or undefined if it has none. Only administrators receive the `id`, and lock keys have no `id`.
+   * If the value has expired or been replaced since the revision that was read, the times may no longer be known.
+   * Then `ttlMs` is the minimum of 2000, and `leftMs` is 0.
+   */
   readonly lease:
     | { readonly id: string | undefined; readonly ttlMs: number; readonly leftMs: number }
     | undefined;
+  /** Set if the value may have had a lease. This applies to values that release 0.3.0 or earlier replaced or deleted. */
+  readonly isExpiryUnknown?: true;
 }
 
 export interface KvEntryOptions extends KvReadOptions {
-  /** True: with values. Default: false. */
+  /** Whether to return values. Default: false. */
   readonly values?: boolean;
 }
 
 export interface KvEntriesOptions extends KvEntryOptions, Omit<KvListOptions, "acrossCompaction"> {
-  /** The `next` of an earlier answer, to continue there. */
+  /** The `next` of an earlier page, to continue there. */
   readonly from?: KvBytes;
 }
 
-/** The entries of one answer. */
+/** One page of entries. */
 export interface KvEntryList {
   readonly entries: readonly KvEntry[];
-  /** Where the list continues; undefined: it is complete. */
+  /** The key at which the list continues, or undefined if the list is complete. */
   readonly next: Buffer | undefined;
   /** The store's revision that was read. */
   readonly revision: number;
 }
 
 export interface KvHistoryOptions extends KvReadOptions {
-  /** The most changes to return. Default: all. */
+  /** The maximum number of changes to return. Default: all. */
   readonly limit?: number;
 }
 
-/** A change of a key. Of a deletion only `key` and `modRevision` are set. */
+/** A change of a key. For a deletion, only `key` and `modRevision` are set. */
 export interface KvVersion extends KvPair {
   readonly kind: "put" | "delete";
 }
 
-/** The changes of one answer, newest first. */
+/** One page of changes, newest first. */
 export interface KvHistoryPage {
   readonly changes: readonly KvVersion[];
-  /** The `revision` at which the history continues; undefined: there are no more. */
+  /** The `revision` at which the history continues, or undefined on the last page. */
   readonly next: number | undefined;
-  /** There are no more, but there may have been: history was compacted. */
+  /** True on the last page if older changes may have been compacted. */
   readonly isCutOff: boolean;
 }
 
-/** Each page is a separate call with its own full time-out. */
+/** Each page is a separate call with its own full timeout. */
 type Deliver = () => Delivery;
 
 export async function readEntry(
@@ -80,7 +91,7 @@ export async function readEntry(
   const start = keyBytes(key);
   const { values = false } = OF_ENTRY.check(options);
   const reading = { revision: revisionOf(options), serializable: options.serializable === true, values };
-  const [entry] = (await ask(deliver(), { ...reading, start, end: start }, true)).entries;
+  const [entry] = (await ask(deliver, { ...reading, start, end: start }, true)).entries;
   return entry && ownEntry(entry);
 }
 
@@ -90,7 +101,7 @@ export async function* listEntries(
 ): AsyncGenerator<KvEntryList, void> {
   let left = OF_ENTRIES.check(options).limit ?? Number.POSITIVE_INFINITY;
   for (let asked = options; ; ) {
-    const { entries, next: from, revision } = await ask(deliver(), asked, false);
+    const { entries, next: from, revision } = await ask(deliver, asked, false);
     const next = from.length === 0 ? undefined : ownBytes(from);
     left -= entries.length;
     const isLast = next === undefined || left <= 0;
@@ -100,12 +111,12 @@ export async function* listEntries(
   }
 }
 
-async function ask(delivery: Delivery, options: KvEntriesOptions, isOneKey: boolean): Promise<KvEntriesOk> {
+async function ask(deliver: Deliver, options: KvEntriesOptions, isOneKey: boolean): Promise<KvEntriesOk> {
   const { values, separator, reverse, from = "" } = options;
   const span = boundsOf(options);
   // On the wire, an empty span would mean its start.
   const isEmpty = !isOneKey && span.end.length > 0 && Buffer.compare(span.start, span.end) === 0;
-  const { result } = await delivery.carryOut(KV_ENTRIES, {
+  const args = {
     span: isEmpty ? { start: Uint8Array.of(1), end: Uint8Array.of(0) } : span,
     flags:
       KV_WITH_LEASE_NAMES |
@@ -117,16 +128,69 @@ async function ask(delivery: Delivery, options: KvEntriesOptions, isOneKey: bool
     revision: revisionOf(options),
     consistency: consistencyOf(options),
     from: boundBytes("from", from),
-  });
+  };
+  if (args.revision === 0) return send(deliver(), args);
+  try {
+    return await send(deliver(), { ...args, flags: args.flags | KV_MARK_UNKNOWN_TTL });
+  } catch (error) {
+    if (error instanceof KvRefusedError && error.code === "INVALID") return askOlderServer(deliver, args);
+    throw error;
+  }
+}
+
+/** Release 0.3.0 rejects KV_MARK_UNKNOWN_TTL. It knows the lease of a value only if that value is still current. */
+async function askOlderServer(deliver: Deliver, args: KvEntriesArgs): Promise<KvEntriesOk> {
+  const page = await send(deliver(), args);
+  const last = page.entries.at(-1)?.pair.key;
+  if (last === undefined) return page;
+  const versionOf = ({ pair }: WireEntry): string =>
+    `${pair.modRevision} ${Buffer.from(pair.key).toString("hex")}`;
+  const unknown = new Set(
+    page.entries.filter(({ pair, ttlMs }) => pair.modRevision > 0 && ttlMs === 0).map(versionOf),
+  );
+  const direction = args.flags & KV_BACKWARDS ? -1 : 1;
+  let { from } = args;
+  while (unknown.size > 0) {
+    const current = await send(deliver(), {
+      ...args,
+      flags: args.flags & ~KV_WITH_VALUES,
+      revision: 0,
+      from,
+    });
+    for (const entry of current.entries) unknown.delete(versionOf(entry));
+    from = current.next;
+    if (from.length === 0 || direction * Buffer.compare(from, last) > 0) break;
+  }
+  const entries = page.entries.map((entry) =>
+    unknown.has(versionOf(entry)) ? { ...entry, ttlMs: KV_TTL_UNKNOWN } : entry,
+  );
+  return { ...page, entries };
+}
+
+async function send(delivery: Delivery, args: KvEntriesArgs): Promise<KvEntriesOk> {
+  const { result } = await delivery.carryOut(KV_ENTRIES, args);
   if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
   return result.ok;
 }
 
 function ownEntry({ pair, valueSize: size, lease: name, ttlMs, leftMs }: WireEntry): KvEntry {
   const { key, value, createRevision, modRevision, keyVersion } = ownPair(pair);
-  const id = name.some((byte) => byte !== 0) ? Buffer.from(name).toString("hex") : undefined;
-  const lease = ttlMs === 0 ? undefined : { id, ttlMs, leftMs };
-  return { key, value, createRevision, modRevision, keyVersion, size, isLevel: modRevision === 0, lease };
+  const lease = ttlMs === 0 ? undefined : { id: leaseId(name), ttlMs, leftMs };
+  const entry = {
+    key,
+    value,
+    createRevision,
+    modRevision,
+    keyVersion,
+    size,
+    isLevel: modRevision === 0,
+    lease,
+  };
+  return ttlMs === KV_TTL_UNKNOWN ? { ...entry, lease: undefined, isExpiryUnknown: true } : entry;
+}
+
+function leaseId(name: Uint8Array): string | undefined {
+  return name.some((byte) => byte !== 0) ? Buffer.from(name).toString("hex") : undefined;
 }
 
 export async function* listHistory(

@@ -6,7 +6,15 @@ import {
   type KvEntry,
   type KvListOk,
 } from "../gen/kv.ts";
-import { type EntryLease, levelEntry, listOf, NO_LEASE_NAME, pairEntry, weightOf } from "../model/entries.ts";
+import {
+  type EntryLease,
+  levelEntry,
+  listOf,
+  NO_LEASE_NAME,
+  PAST_LEASE,
+  pairEntry,
+  weightOf,
+} from "../model/entries.ts";
 import { levelOf } from "../model/list-query.ts";
 import type { EtcdClient } from "./client.ts";
 import type { EtcdCall } from "./etcd-call.ts";
@@ -48,6 +56,7 @@ export async function entriesOf(
     await someAtOnce([...unknown], async (id) => {
       const state = await stateOf(etcd, call, id, false);
       if (state.ttlMs > 0) leases.set(id, isOwnLease(id) ? { ...state, lease: NO_LEASE_NAME } : state);
+      else leases.set(id, PAST_LEASE);
     });
     for (const key of some) {
       const pair = isLevel(key) ? undefined : found.shift()!;

@@ -919,9 +919,13 @@ export const kvListResCodec: Codec<KvListRes> = {
  *
  * Whoever may read a key learns the time that its lease has left. The name of the lease is told to
  * administrators
- * alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is
- * read may
- * come without its lease.
+ * alone, since any writer who knows it can end the lease.
+ *
+ * If a pair with a lease has expired or been replaced since the revision that is read, its times may no
+ * longer be known.
+ * Then ttl_ms is KV_LEASE_MIN_MS and left_ms is 0. Releases up to 0.3.0 did not record whether a replaced
+ * pair had a
+ * lease. For such a pair, ttl_ms is KV_TTL_UNKNOWN if the call sets KV_MARK_UNKNOWN_TTL, and 0 otherwise.
  */
 export const KV_WITH_VALUES = 1;
 /** has no effect for a caller who may not administer */
@@ -929,12 +933,15 @@ export const KV_WITH_LEASE_NAMES = 2;
 /** as KV_LIST_LEVELS */
 export const KV_BY_LEVEL = 4;
 export const KV_BACKWARDS = 8;
+/** release 0.3.0 returns KV_INVALID for this flag */
+export const KV_MARK_UNKNOWN_TTL = 16;
+export const KV_TTL_UNKNOWN = 1;
 
 /** struct kv_entries_args */
 export interface KvEntriesArgs {
   /** as in KV_RANGE; if end equals start and is not empty: that key only */
   readonly span: KvSpan;
-  /** bitwise OR of the four flags above */
+  /** bitwise OR of the five flags above */
   readonly flags: number;
   /** for KV_BY_LEVEL: a byte, such as '/' */
   readonly separator: number;

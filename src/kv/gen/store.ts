@@ -336,6 +336,34 @@ export const storeLeasesCodec: Codec<StoreLeases> = {
 };
 
 /**
+ * The lease history records which replaced or deleted values had a lease. The session "lease history, page N"
+ * holds a
+ * bitmap of the records from N * 8 * STORE_LEASED_PAGE_BYTES on, lowest bit first. The session "lease
+ * history" holds the
+ * range of revisions for which the bitmaps are complete.
+ */
+export const STORE_LEASED_PAGE_BYTES = 512;
+
+/** struct store_lease_history */
+export interface StoreLeaseHistory {
+  readonly first: number;
+  /** differs from store_meta's revision if an older release has written since */
+  readonly last: number;
+}
+export const storeLeaseHistoryCodec: Codec<StoreLeaseHistory> = {
+  encode(writer, value) {
+    writer.uhyperNumber(value.first, "store_lease_history.first");
+    writer.uhyperNumber(value.last, "store_lease_history.last");
+  },
+  decode(reader) {
+    return {
+      first: reader.uhyperNumber("store_lease_history.first"),
+      last: reader.uhyperNumber("store_lease_history.last"),
+    };
+  },
+};
+
+/**
  * For a checkpoint that came from another server. The local log holds applied_index, or restarts after it.
  */
 export interface StoreOrigin {

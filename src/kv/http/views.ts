@@ -16,8 +16,8 @@ export function pairJson(pair: KvPair, hasValue: boolean = true): object {
 }
 
 export function entryJson(entry: KvEntry, hasValue: boolean): object {
-  const { key, size, lease, isLevel } = entry;
-  return isLevel ? jsonData("level", key) : { ...pairJson(entry, hasValue), size, lease };
+  const { key, size, lease, isExpiryUnknown, isLevel } = entry;
+  return isLevel ? jsonData("level", key) : { ...pairJson(entry, hasValue), size, lease, isExpiryUnknown };
 }
 
 export function changeJson(change: KvPair & { readonly kind: string }, hasValue: boolean = true): object {

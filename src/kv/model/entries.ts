@@ -1,6 +1,8 @@
 import {
   KV_BACKWARDS,
   KV_BY_LEVEL,
+  KV_LEASE_MIN_MS,
+  KV_TTL_UNKNOWN,
   KV_WITH_LEASE_NAMES,
   KV_WITH_VALUES,
   type KvEntriesArgs,
@@ -18,6 +20,9 @@ export type EntryLease = Pick<KvEntry, "lease" | "ttlMs" | "leftMs">;
 const NO_VALUE = new Uint8Array(0);
 export const NO_LEASE_NAME: Uint8Array = new Uint8Array(8);
 const LASTING: EntryLease = { lease: NO_LEASE_NAME, ttlMs: 0, leftMs: 0 };
+/** The lease of a value that has since expired or been replaced. Its name and its times are no longer known. */
+export const PAST_LEASE: EntryLease = { ...LASTING, ttlMs: KV_LEASE_MIN_MS };
+export const UNKNOWN_LEASE: EntryLease = { ...LASTING, ttlMs: KV_TTL_UNKNOWN };
 /** A value that is not sent is read all the same, and counts this much against the size of an answer. */
 const UNSENT_SHARE = 1 / 16;
 

@@ -1,5 +1,6 @@
 import { LateResult, type Reply } from "../../oncrpc/late-result.ts";
 import {
+  KV_MARK_UNKNOWN_TTL,
   KV_RANGE_MAX,
   type KvEntriesOk,
   type KvHeader,
@@ -10,7 +11,7 @@ import {
   KvStatus,
 } from "../gen/kv.ts";
 import type { KvHandlers } from "../handlers.ts";
-import { listOf, pairEntry } from "../model/entries.ts";
+import { listOf, PAST_LEASE, pairEntry, UNKNOWN_LEASE } from "../model/entries.ts";
 import type { ListQuery } from "../model/list-query.ts";
 import { refusal } from "../refusal.ts";
 import type { ListSearch } from "../store/list-search.ts";
@@ -105,9 +106,16 @@ function queryOf(args: KvListArgs, revision: number): ListQuery {
 }
 
 function readEntries({ machine, limits }: PairAnswerParts, flags: number, search: ListSearch): KvEntriesOk {
+  const { store } = machine;
+  const { leaseHistory } = machine.sections;
+  const mayBeUnknown = (flags & KV_MARK_UNKNOWN_TTL) !== 0 && search.revision < leaseHistory.completeFrom;
   const { items: entries, next = NOTHING.next } = search.entries(limits.rangeBytes, (pair, record) => {
     const lease = machine.leases.ownerOf(record);
-    return pairEntry(flags, pair, lease && leaseState(lease, machine.logTimeMs));
+    if (lease !== undefined) return pairEntry(flags, pair, leaseState(lease, machine.logTimeMs));
+    if (leaseHistory.has(record)) return pairEntry(flags, pair, PAST_LEASE);
+    const isUnknown =
+      mayBeUnknown && store.recordAt(store.locate(pair.key), leaseHistory.completeFrom) !== record;
+    return pairEntry(flags, pair, isUnknown ? UNKNOWN_LEASE : undefined);
   });
   return { entries, next, revision: search.revision };
 }

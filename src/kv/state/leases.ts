@@ -4,6 +4,7 @@ import { toLatin1 } from "../model/latin1.ts";
 import { mixed } from "../store/format/store-hash.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Lease } from "./lease.ts";
+import type { LeaseHistory } from "./lease-history.ts";
 import { LeasePages } from "./lease-pages.ts";
 import { type Item, lastingItem, type Section } from "./section.ts";
 
@@ -40,6 +41,12 @@ export class LeaseTable implements Section {
   /** They are about to get keys, and so survive the loss of their last one. */
   private kept: ReadonlySet<Lease> | undefined;
   private sum = 0;
+  private readonly history: LeaseHistory | undefined;
+
+  /** @param history  receives each record that leaves its lease */
+  constructor(history?: LeaseHistory) {
+    this.history = history;
+  }
 
   /** Of all leases with their times and keys, in whatever order they came. */
   get hash(): number {
@@ -162,6 +169,7 @@ export class LeaseTable implements Section {
   }
 
   private disown(lease: Lease, record: number): void {
+    this.history?.add(record);
     this.owners.delete(record);
     this.count(-mixed(hashOfId(lease), record));
   }

@@ -4,6 +4,7 @@ import { fromLatin1 } from "../model/latin1.ts";
 import type { SessionChange } from "../store/checkpoint-writer.ts";
 import { ClusterLevel } from "./cluster-level.ts";
 import { ClusterSettings } from "./cluster-settings.ts";
+import { LeaseHistory } from "./lease-history.ts";
 import { LeaseTable } from "./leases.ts";
 import { type Item, itemCodec, lastingItem, type Section } from "./section.ts";
 import { type SessionLimits, SessionTable } from "./sessions.ts";
@@ -13,7 +14,8 @@ export class Sections {
   readonly featureLevel: ClusterLevel = new ClusterLevel();
   readonly settings: ClusterSettings = new ClusterSettings();
   readonly access: Access = new Access();
-  readonly leases: LeaseTable = new LeaseTable();
+  readonly leaseHistory: LeaseHistory = new LeaseHistory(this.featureLevel);
+  readonly leases: LeaseTable = new LeaseTable(this.leaseHistory);
   readonly sessions: SessionTable;
   private readonly all: readonly Section[];
   private readonly limits: SessionLimits | undefined;
@@ -28,6 +30,7 @@ export class Sections {
       inOneItem("upkeep", this.settings),
       inOneItem("access", this.access),
       this.leases,
+      this.leaseHistory,
     ];
   }
 

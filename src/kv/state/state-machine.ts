@@ -47,6 +47,7 @@ export class StateMachine {
     this.index = position.appliedIndex;
     this.term = position.appliedTerm;
     this.timeMs = position.logTimeMs;
+    sections.leaseHistory.attach(store);
     store.follow((record, next) => this.leases.replaced(record, next));
     this.states.note(this);
   }
@@ -107,6 +108,7 @@ export class StateMachine {
     this.index = position.appliedIndex;
     this.term = position.appliedTerm;
     this.timeMs = position.logTimeMs;
+    sections.leaseHistory.attach(this.store);
     this.states.forget();
     this.states.note(this);
   }

@@ -925,8 +925,11 @@ func WriteKvListRes(w *xdr.Writer, v KvListRes) {
 // KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it expires.
 //
 // Whoever may read a key learns the time that its lease has left. The name of the lease is told to administrators
-// alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is read may
-// come without its lease.
+// alone, since any writer who knows it can end the lease.
+//
+// If a pair with a lease has expired or been replaced since the revision that is read, its times may no longer be known.
+// Then ttl_ms is KV_LEASE_MIN_MS and left_ms is 0. Releases up to 0.3.0 did not record whether a replaced pair had a
+// lease. For such a pair, ttl_ms is KV_TTL_UNKNOWN if the call sets KV_MARK_UNKNOWN_TTL, and 0 otherwise.
 const KV_WITH_VALUES = 1
 
 // has no effect for a caller who may not administer
@@ -937,10 +940,15 @@ const KV_BY_LEVEL = 4
 
 const KV_BACKWARDS = 8
 
+// release 0.3.0 returns KV_INVALID for this flag
+const KV_MARK_UNKNOWN_TTL = 16
+
+const KV_TTL_UNKNOWN = 1
+
 type KvEntriesArgs struct {
 	// as in KV_RANGE; if end equals start and is not empty: that key only
 	Span KvSpan
-	// bitwise OR of the four flags above
+	// bitwise OR of the five flags above
 	Flags uint32
 	// for KV_BY_LEVEL: a byte, such as '/'
 	Separator uint32

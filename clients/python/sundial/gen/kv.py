@@ -782,21 +782,27 @@ def write_kv_list_res(w: xdr.Writer, v: KvListRes) -> None:
 # KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it expires.
 #
 # Whoever may read a key learns the time that its lease has left. The name of the lease is told to administrators
-# alone, since any writer who knows it can end the lease. A pair that was replaced after the revision that is read may
-# come without its lease.
+# alone, since any writer who knows it can end the lease.
+#
+# If a pair with a lease has expired or been replaced since the revision that is read, its times may no longer be known.
+# Then ttl_ms is KV_LEASE_MIN_MS and left_ms is 0. Releases up to 0.3.0 did not record whether a replaced pair had a
+# lease. For such a pair, ttl_ms is KV_TTL_UNKNOWN if the call sets KV_MARK_UNKNOWN_TTL, and 0 otherwise.
 KV_WITH_VALUES: Final = 1
 # has no effect for a caller who may not administer
 KV_WITH_LEASE_NAMES: Final = 2
 # as KV_LIST_LEVELS
 KV_BY_LEVEL: Final = 4
 KV_BACKWARDS: Final = 8
+# release 0.3.0 returns KV_INVALID for this flag
+KV_MARK_UNKNOWN_TTL: Final = 16
+KV_TTL_UNKNOWN: Final = 1
 
 
 @dataclass(slots=True)
 class KvEntriesArgs:
     # as in KV_RANGE; if end equals start and is not empty: that key only
     span: KvSpan
-    # bitwise OR of the four flags above
+    # bitwise OR of the five flags above
     flags: int
     # for KV_BY_LEVEL: a byte, such as '/'
     separator: int

@@ -15,12 +15,21 @@ export function pairJson(pair: KvPair, isHex: boolean): Record<string, unknown> 
 
 /** Its `lease` is there if it has one. */
 export function entryJson(entry: KvEntry, isHex: boolean): Record<string, unknown> {
-  const { createRevision, modRevision, keyVersion, size, lease } = entry;
-  return { ...jsonData("key", entry.key, isHex), createRevision, modRevision, keyVersion, size, lease };
+  const { createRevision, modRevision, keyVersion, size, lease, isExpiryUnknown } = entry;
+  return {
+    ...jsonData("key", entry.key, isHex),
+    createRevision,
+    modRevision,
+    keyVersion,
+    size,
+    lease,
+    isExpiryUnknown,
+  };
 }
 
 /** The time until a key expires, in whole seconds. */
-export function leftText({ lease }: Pick<KvEntry, "lease">): string {
+export function leftText({ lease, isExpiryUnknown }: Pick<KvEntry, "lease" | "isExpiryUnknown">): string {
+  if (isExpiryUnknown) return "unknown";
   return lease === undefined ? "none" : `${Math.ceil(lease.leftMs / 1_000)}s`;
 }
 
@@ -67,6 +76,7 @@ export function metadataText(pair: KvPair | KvEntry, hex: boolean, isTerminal: b
     `version:         ${pair.keyVersion}`,
     ...(isTerminal || lease !== undefined ? [`size:            ${pair.value.length}`] : []),
     ...(lease === undefined ? [] : [`expires in:      ${leftText({ lease })}`]),
+    ...(isTerminal && "isExpiryUnknown" in pair ? ["expires in:      unknown"] : []),
     ...(lease?.id === undefined ? [] : [`lease:           ${lease.id}`]),
     "",
   ].join("\n");
