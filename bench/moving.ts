@@ -5,10 +5,12 @@ import type { Comparison } from "./harness/comparison.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";
 import { runProgram } from "./harness/run-program.ts";
 import { ROOT } from "./harness/workers.ts";
+import type { Workspace } from "./harness/workspace.ts";
 import { SundialCluster } from "./sundial/sundial-cluster.ts";
 
 const VALUE = "v".repeat(100);
-const [BATCH_PAIRS, BATCHES_AT_ONCE] = [500, 4];
+const BATCH_PAIRS = 500;
+const BATCHES_AT_ONCE = 4;
 /** Makes a program write its peak memory to the file that PEAK names. */
 const PEAK = `--import=data:text/javascript,import fs from "node:fs"; process.on("exit", () => fs.writeFileSync(process.env.PEAK, String(process.resourceUsage().maxRSS)))`;
 
@@ -16,12 +18,13 @@ const PEAK = `--import=data:text/javascript,import fs from "node:fs"; process.on
 export const moving: Part = {
   name: "moving",
   run: async ({ workspace, quick, progress }: PartContext): Promise<PartReport> => {
-    const [pairs, rounds] = quick ? [2_000, 1] : [1_000_000, 3];
+    const pairs = quick ? 2_000 : 1_000_000;
+    const rounds = quick ? 1 : 3;
     const cluster = await SundialCluster.start(workspace);
     const server = cluster.addresses.split(",")[await cluster.leader()]!;
     const kv = new KvClient({ servers: [server], timeoutMs: 60_000 });
     const directory = workspace.subdirectory("moving");
-    const [file, peakFile] = [join(directory, "pairs.jsonl"), join(directory, "peak")];
+    const file = join(directory, "pairs.jsonl");
     const figures: Record<string, number[]> = {
       load: [],
       scan: [],
@@ -36,17 +39,13 @@ export const moving: Part = {
       figures[name]!.push((1_000 * pairs) / (performance.now() - startMs));
     };
     const command = async (name: string, ...args: string[]): Promise<void> => {
-      const line = [
-        PEAK,
-        join(ROOT, "bin", "kv_client"),
-        `--server=${server}`,
-        "--timeout=60s",
+      const { seconds, peakMb } = await measureCommand(workspace, { root: ROOT, server, directory }, [
         name,
         file,
         ...args,
-      ];
-      await timed(name, () => runProgram(workspace, process.execPath, line, { env: { PEAK: peakFile } }));
-      figures[`${name}Mb`]!.push((Number(readFileSync(peakFile, "utf8")) * 1_024) / 1e6);
+      ]);
+      figures[name]!.push(pairs / seconds);
+      figures[`${name}Mb`]!.push(peakMb);
     };
     for (let round = 0; round < rounds; round++) {
       progress(`moving ${pairs} pairs, round ${round + 1}`);
@@ -84,12 +83,31 @@ export const moving: Part = {
   },
 };
 
-async function load(kv: KvClient, prefix: string, pairs: number): Promise<void> {
+export interface CommandCost {
+  readonly seconds: number;
+  readonly peakMb: number;
+}
+
+/** Runs the kv_client of the build in `root`. It writes a temporary file into `directory`. */
+export async function measureCommand(
+  workspace: Workspace,
+  { root, server, directory }: Readonly<Record<"root" | "server" | "directory", string>>,
+  args: readonly string[],
+): Promise<CommandCost> {
+  const peakFile = join(directory, "peak");
+  const line = [PEAK, join(root, "bin", "kv_client"), `--server=${server}`, "--timeout=60s", ...args];
+  const startMs = performance.now();
+  await runProgram(workspace, process.execPath, line, { env: { PEAK: peakFile } });
+  const seconds = (performance.now() - startMs) / 1_000;
+  return { seconds, peakMb: (Number(readFileSync(peakFile, "utf8")) * 1_024) / 1e6 };
+}
+
+export async function load(kv: KvClient, prefix: string, pairs: number): Promise<void> {
   let next = 0;
   const write = async (): Promise<void> => {
     while (next < pairs) {
       const txn = kv.txn();
-      for (let count = 0; count < BATCH_PAIRS; count++)
+      for (let count = 0; count < BATCH_PAIRS && next < pairs; count++)
         txn.put(`${prefix}${String(next++).padStart(10, "0")}`, VALUE);
       await txn.commit();
     }
@@ -97,7 +115,7 @@ async function load(kv: KvClient, prefix: string, pairs: number): Promise<void> 
   await Promise.all(Array.from({ length: BATCHES_AT_ONCE }, write));
 }
 
-async function requirePairs(kv: KvClient, prefix: string, pairs: number): Promise<void> {
+export async function requirePairs(kv: KvClient, prefix: string, pairs: number): Promise<void> {
   let bytes = 0;
   for await (const { value } of kv.scan({ prefix })) bytes += value.length;
   if (bytes !== pairs * VALUE.length) throw new Error(`the values under ${prefix} have ${bytes} bytes`);

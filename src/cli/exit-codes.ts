@@ -18,6 +18,8 @@ export const ExitCode = {
   REFUSED: 4,
   /** A lock was lost while it was needed: what it protects may be somebody else's now. */
   LOCK_LOST: 5,
+  /** A bulk command did only part of its job. Standard error lists the keys that it skipped. */
+  INCOMPLETE: 6,
   /** A fault in the program itself (sysexits.h: EX_SOFTWARE). */
   INTERNAL: 70,
   /** Standard output could not be written; what was asked for may have been done (sysexits.h: EX_IOERR). */

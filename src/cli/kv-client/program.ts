@@ -38,6 +38,7 @@ import { addMount } from "./definitions/mount.ts";
 import { addPut } from "./definitions/put.ts";
 import { addRange } from "./definitions/range.ts";
 import { addRelay } from "./definitions/relay.ts";
+import { addRollback } from "./definitions/rollback.ts";
 import { addSettings } from "./definitions/settings.ts";
 import { addShell } from "./definitions/shell.ts";
 import { addSnapshot } from "./definitions/snapshot.ts";
@@ -57,7 +58,7 @@ import { paint } from "./output/paint.ts";
 const COMMAND_GROUPS = {
   "Keys:": [addPut, addGet, addDel, addRange, addLs, addCount, addIncr, addTtl, addEdit, addTxn],
   "History and changes:": [addHistory, addDiff, addWatch],
-  "Bulk changes:": [addCp, addExport, addImport],
+  "Bulk changes:": [addCp, addExport, addImport, addRollback],
   "Locks, elections and leases:": [addLock, addElect, addLease],
   "Cluster administration:": [addStatus, addMember, addMoveLeader, addSnapshot, addCompact, addSettings],
   "Security:": [addAccess, addWhoami, addCert, addRelay],

@@ -1,5 +1,6 @@
 import { encodingOf } from "../../base/text-encoding.ts";
 import type { Json } from "../../json/index.ts";
+import { JsonSplitter, LineError } from "../json-splitter.ts";
 import { Exit, Failure } from "./failure.ts";
 
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
@@ -70,74 +71,15 @@ export interface JsonAt {
 
 /** JSON values, one after the other: a line each, or over many lines. */
 export async function* jsonIn(chunks: Chunks, limitBytes: number): AsyncGenerator<JsonAt, void> {
-  const cutter = new JsonCutter(limitBytes);
-  for await (const text of textOf(chunks)) yield* cutter.push(text);
-  yield* cutter.end();
-}
-
-/** Finds where each value ends. What is in it is for `JSON.parse` to judge. */
-class JsonCutter {
-  private readonly limitBytes: number;
-  private begun = "";
-  private line = 1;
-  /** Of the value that has begun; 0: none has. */
-  private firstLine = 0;
-  private depth = 0;
-  private isInString = false;
-  private isEscaped = false;
-
-  constructor(limitBytes: number) {
-    this.limitBytes = limitBytes;
-  }
-
-  *push(text: string): Generator<JsonAt, void> {
-    let start = 0;
-    for (let at = 0; at < text.length; at++) {
-      const char = text[at]!;
-      if (char === "\n") this.line += 1;
-      const isSpace = char <= " " || char === "\ufeff";
-      if (this.firstLine === 0) {
-        start = at + Number(isSpace);
-        if (isSpace) continue;
-        this.firstLine = this.line;
-      }
-      if (!this.endsWith(char, isSpace)) continue;
-      yield this.parsed(this.begun + text.slice(start, at + 1));
-      start = at + 1;
-    }
-    this.begun += text.slice(start);
-    if (this.begun.length > this.limitBytes)
-      throw new Failure(Exit.MISFIT, `line ${this.firstLine}: a value is larger than --limit-mib allows`);
-  }
-
-  *end(): Generator<JsonAt, void> {
-    if (this.firstLine !== 0) yield this.parsed(this.begun);
-  }
-
-  private endsWith(char: string, isSpace: boolean): boolean {
-    if (this.isInString) {
-      this.isInString = this.isEscaped || char !== '"';
-      this.isEscaped = !this.isEscaped && char === "\\";
-      return !this.isInString && this.depth === 0;
-    }
-    if (char === '"') this.isInString = true;
-    else if (char === "{" || char === "[") this.depth += 1;
-    else if (char === "}" || char === "]") return --this.depth <= 0;
-    return isSpace && this.depth === 0;
-  }
-
-  private parsed(text: string): JsonAt {
-    const { firstLine: line } = this;
-    this.begun = "";
-    this.firstLine = 0;
-    try {
-      return { value: JSON.parse(text), line };
-    } catch (error) {
-      const cause = /[\u201c\u201d]/.test(text) ? "; it has typographic quotes" : "";
-      const problem = JSON.stringify((error as Error).message)
-        .slice(1, -1)
-        .replaceAll('\\"', '"');
-      throw new Failure(Exit.MISFIT, `the value that begins in line ${line} is not JSON: ${problem}${cause}`);
-    }
+  const splitter = new JsonSplitter({
+    limit: { length: limitBytes, message: "a value is larger than --limit-mib allows" },
+  });
+  try {
+    for await (const text of textOf(chunks)) yield* splitter.push(text) as Iterable<JsonAt>;
+    yield* splitter.end() as Iterable<JsonAt>;
+  } catch (error) {
+    throw error instanceof LineError
+      ? new Failure(Exit.MISFIT, `line ${error.line}: ${error.message}`)
+      : error;
   }
 }

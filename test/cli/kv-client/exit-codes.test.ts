@@ -48,6 +48,8 @@ const ROWS: readonly Row[] = [
   { line: "cp a copy", creates: "copy" },
   { line: "mv copy moved", creates: "moved" },
   { line: "del moved" },
+  { line: "del --prefix edited" },
+  { line: "rollback n --to 1" },
   { line: "txn", stdin: "put t 1", creates: "t" },
   { line: "shell", stdin: "put first 1\nrange\nput last 1", creates: "last" },
   { line: "shell", stdin: "get a\nget missing", code: 1 },

@@ -1,95 +1,177 @@
 import type { Command } from "commander";
 import type { KvEntry } from "../../../kv/client/entries.ts";
-import { KvConditionsError } from "../../../kv/client/errors.ts";
-import { keyAfter } from "../../../kv/client/key-value-bytes.ts";
-import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
-import { KV_ITEM_MAX, KV_LEASE_MIN_MS, KV_OPS_MAX } from "../../../kv/gen/kv.ts";
+import { KV_KEY_MAX } from "../../../kv/gen/kv.ts";
+import { looksLikePlace } from "../../../kv/lease.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { expiryOf } from "../bulk/expiry.ts";
+import { type PrefixChange, startsWith, withPrefixChanged } from "../bulk/key-prefix.ts";
+import type { Plan } from "../bulk/plan.ts";
+import { applyChange, conflict } from "../bulk/planner.ts";
+import { keysText } from "../bulk/skipped-keys.ts";
+import { StoreReader, spanAround } from "../bulk/store-reader.ts";
+import { readAhead } from "../bulk/streams.ts";
+import { type BulkResult, countViews, printSummary, statusOf } from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
 import { keyNotFound, parseData, quoteData } from "../data-text.ts";
-import { render } from "../output/output-format.ts";
-import type { AnyTransaction } from "../txn/statements.ts";
+import type { Views } from "../output/output-format.ts";
 
 export interface CpOptions {
   readonly prefix?: boolean;
   readonly ifAbsent?: boolean;
+  readonly batches?: boolean;
+  readonly dryRun?: boolean;
 }
 
-const TRIES = 10;
+const SLASH = 0x2f;
+const USE_BATCHES = "add --batches to use several transactions, which is not atomic";
+const USE_TWO_STEPS =
+  "the source and the target overlap, so batches could not be resumed safely: use a temporary prefix and two commands with --batches";
 
-/** Also `mv`. */
+/** Runs `cp` and `mv`. */
 export async function cp(
   context: CommandContext,
   sourceText: string,
   targetText: string,
-  { prefix = false, ifAbsent = false }: CpOptions,
+  options: CpOptions,
   command: Command,
 ): Promise<void> {
-  const { hex, output } = context.options;
-  const isMove = command.name() === "mv";
-  const [source, target] = [parseData(sourceText, hex), parseData(targetText, hex)];
-  if (source.length === 0) throw new CommandFailure(ExitCode.USAGE, "the source is empty");
-  if (Buffer.compare(source, target) === 0)
-    throw new CommandFailure(ExitCode.USAGE, "source and target are the same");
-  const span = prefix ? { prefix: source } : { start: source, end: keyAfter(source) };
-  const kv = context.connect();
-  for (let tries = 1; ; tries++) {
-    const { entries, revision: read } = await readAll(kv, span, isMove ? KV_OPS_MAX / 2 : KV_OPS_MAX - 1);
-    if (entries.length === 0) throw keyNotFound([source], hex);
-    const targets = entries.map(({ key }) => Buffer.concat([target, key.subarray(source.length)]));
-    const txn: AnyTransaction = kv.txn();
-    txn.if(span).isUnchangedSince(read);
-    if (ifAbsent) for (const key of targets) txn.if(key).isMissing();
-    if (isMove) for (const { key } of entries) txn.delete(key);
-    const leases = await Promise.all(entries.map((entry) => leaseFor(kv, entry)));
-    for (const [at, lease] of leases.entries())
-      txn.put(targets[at]!, entries[at]!.value, lease === undefined ? {} : { lease });
-    const done = await txn.commit().catch((error: unknown) => {
-      if (!(error instanceof KvConditionsError)) throw error;
-      const taken = targets[error.failed[0]! - 1];
-      if (taken === undefined && tries < TRIES) return undefined;
-      const why =
-        taken === undefined ? "the source keeps changing" : `the key ${quoteData(taken, hex)} exists`;
-      throw new CommandFailure(ExitCode.NO, `nothing written: ${why}`, "CONFLICT");
+  const { hex } = context.options;
+  const { prefix = false } = options;
+  const from = Buffer.from(parseData(sourceText, hex));
+  const target = Buffer.from(parseData(targetText, hex));
+  // As with files, `mv a/b old/` means `old/b`. Binary keys have no levels.
+  const isIntoLevel = !prefix && !hex && target.at(-1) === SLASH;
+  const to = isIntoLevel ? Buffer.concat([target, from.subarray(from.lastIndexOf(SLASH) + 1)]) : target;
+  if (from.length === 0) throw new CommandFailure(ExitCode.USAGE, "the source must not be empty");
+  if (from.equals(to)) throw new CommandFailure(ExitCode.USAGE, "the source and the target are the same");
+  const result = await new Copy(context, { from, to }, options, command.name() === "mv").run();
+  if (result.written + result.unchanged + result.skipped.failures === 0) {
+    if (result.skipped.count === 0) throw keyNotFound([from], hex);
+    throw new CommandFailure(ExitCode.NO, "nothing written: lock keys cannot be copied or moved");
+  }
+  await printSummary(context, result, result.dryRun ? countViews(result) : copyViews(result, prefix));
+}
+
+function copyViews(result: BulkResult, isPrefix: boolean): Views {
+  const { revision } = result;
+  const keys = result.written + result.unchanged;
+  const status = statusOf(result);
+  return {
+    simple: () => (isPrefix ? `${status} (${keysText(keys)})\n` : `${status}\n`),
+    json: () => ({ status, keys, revision }),
+    table: () => ({ titles: [">KEYS", ">REVISION"], rows: [[String(keys), String(revision)]] }),
+  };
+}
+
+/** A source key, the name of its target, and the target's entry as `Plan.copy` takes it. */
+interface Pairing {
+  readonly source: KvEntry;
+  readonly key: Buffer;
+  readonly current: KvEntry | undefined | "unread";
+}
+
+class Copy {
+  private readonly context: CommandContext;
+  private readonly reader: StoreReader;
+  private readonly rename: PrefixChange;
+  private readonly span: KvSpanOptions;
+  private readonly options: CpOptions;
+  private readonly isMove: boolean;
+  private allowsBatches = false;
+  private needsNewLeases = false;
+
+  constructor(context: CommandContext, rename: PrefixChange, options: CpOptions, isMove: boolean) {
+    this.context = context;
+    this.reader = new StoreReader(context, false);
+    this.rename = rename;
+    this.span = options.prefix ? { prefix: rename.from } : spanAround([rename.from]);
+    this.options = options;
+    this.isMove = isMove;
+  }
+
+  async run(): Promise<BulkResult> {
+    const { context, reader, span } = this;
+    const { prefix = false, batches = false, dryRun = false } = this.options;
+    const overlaps = prefix && (await this.overlaps());
+    this.allowsBatches = prefix && batches && !overlaps;
+    const result = await applyChange(context, reader, {
+      dryRun,
+      policy: { replacesExpiring: true },
+      ...(!this.allowsBatches && { unchanged: span, tooLargeAdvice: overlaps ? USE_TWO_STEPS : USE_BATCHES }),
+      revision: () => reader.revision(span),
+      describe: (plan) => this.describe(plan),
+      verify: (plan) => this.findLeftBehind(plan),
     });
-    if (done === undefined) continue;
-    if (entries.some(({ lease }) => lease !== undefined && lease.id === undefined))
+    if (this.needsNewLeases)
       await context.note(
-        "the target has a lease of its own, for the time that was left: renewing the source's does not prolong it",
+        "each expiring target gets a new lease for the remaining time; renewing the source's lease does not extend it",
       );
-    context.io.stdout.reportWrite();
-    const { revision } = done;
-    const text = await render(output, {
-      simple: () => (prefix ? `OK (${entries.length} ${entries.length === 1 ? "key" : "keys"})\n` : "OK\n"),
-      json: () => ({ status: "OK", keys: entries.length, revision }),
-      table: () => ({ titles: [">KEYS", ">REVISION"], rows: [[String(entries.length), String(revision)]] }),
-    });
-    return context.io.stdout.write(text);
+    return result;
   }
-}
 
-async function readAll(
-  kv: KvClient,
-  span: KvSpanOptions,
-  most: number,
-): Promise<{ entries: KvEntry[]; revision: number }> {
-  const all = { entries: [] as KvEntry[], revision: 0 };
-  for await (const { entries, revision } of kv.entries({ ...span, values: true })) {
-    all.entries.push(...entries);
-    all.revision = revision;
-    if (all.entries.length > most || all.entries.reduce((sum, { size }) => sum + size, 0) > KV_ITEM_MAX)
-      throw new CommandFailure(
-        ExitCode.REFUSED,
-        `one transaction takes ${most} keys and ${KV_ITEM_MAX} bytes: for more, use export --dir and import --prefix`,
-      );
+  /** Returns true if a target would be under the source prefix, where a second run would take it for a source. */
+  private async overlaps(): Promise<boolean> {
+    const { from, to } = this.rename;
+    if (!startsWith(from, to)) return startsWith(to, from);
+    const prefix = withPrefixChanged(from, { from: to, to: from });
+    return prefix.length <= KV_KEY_MAX && (await this.reader.kv.count({ prefix, limit: 1 })) > 0;
   }
-  return all;
-}
 
-/** Only an administrator can name the lease of a key. */
-async function leaseFor(kv: KvClient, { lease }: KvEntry): Promise<string | undefined> {
-  if (lease === undefined || lease.id !== undefined) return lease?.id;
-  const ttlMs = Math.max(KV_LEASE_MIN_MS, lease.leftMs);
-  return (await kv.leases.grant(ttlMs, { keepAlive: false, endsWithKeys: true })).id;
+  private async *describe(plan: Plan): AsyncGenerator<number> {
+    const checksFirst = this.options.ifAbsent && this.allowsBatches;
+    if (checksFirst) for await (const page of this.pairings(plan.revision)) this.requireAbsent(page);
+    for await (const page of readAhead(this.pairings(plan.revision))) {
+      if (this.options.ifAbsent && !checksFirst) this.requireAbsent(page);
+      for (const { source, key, current } of page) {
+        plan.copy(source, key, current, this.isMove);
+        this.needsNewLeases ||= expiryOf(source) === "expiring" && source.lease!.id === undefined;
+      }
+      yield page.length;
+    }
+  }
+
+  private async *pairings(revision: number): AsyncGenerator<Pairing[]> {
+    const { reader, allowsBatches } = this;
+    // A single transaction overwrites its targets without reading them, so write permission is enough for them.
+    const mustRead = (key: Buffer): boolean => allowsBatches || this.options.ifAbsent || looksLikePlace(key);
+    for await (const { entries } of reader.pages({ ...this.span, revision, values: true })) {
+      const keys = entries.map(({ key }) => this.targetOf(key));
+      const targets = await reader.lookUp(keys.filter(mustRead), { values: !this.isMove });
+      let next = 0;
+      yield keys.map((key, at) => ({
+        source: entries[at]!,
+        key,
+        current: mustRead(key) ? targets[next++] : "unread",
+      }));
+    }
+  }
+
+  private targetOf(source: Buffer): Buffer {
+    const key = withPrefixChanged(source, this.rename);
+    if (key.length > 0 && key.length <= KV_KEY_MAX) return key;
+    throw new CommandFailure(
+      ExitCode.REFUSED,
+      `the target of ${quoteData(source, this.context.options.hex)} would have ${key.length} bytes, but a key must have 1 to ${KV_KEY_MAX}; rename that key first`,
+      "OUT_OF_LIMITS",
+    );
+  }
+
+  private requireAbsent(page: readonly Pairing[]): void {
+    for (const { source, key, current } of page) {
+      if (typeof current !== "object" || expiryOf(source) === "lock") continue;
+      const isFromEarlierRun =
+        this.allowsBatches &&
+        !this.isMove &&
+        current.value.equals(source.value) &&
+        expiryOf(current) === expiryOf(source);
+      if (!isFromEarlierRun) throw conflict(`the key ${quoteData(key, this.context.options.hex)} exists`);
+    }
+  }
+
+  private async findLeftBehind(plan: Plan): Promise<void> {
+    if (!this.isMove || !this.allowsBatches) return;
+    for await (const { entries } of this.reader.pages(this.span))
+      for (const entry of entries) plan.leftBehind(entry);
+  }
 }

@@ -4,24 +4,29 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, keyNotFound, parseData } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
-import { Progress } from "../output/progress.ts";
 import { withCondition } from "../write-condition.ts";
 
 export interface DelOptions {
   readonly prefix?: string;
   readonly range?: true;
+  readonly withLocks?: true;
   readonly dryRun?: true;
   readonly ifRevision?: number;
 }
 
-/** @param words  one key; with `range` the first one and the end */
+/** @param words  one key, or the start and the end of a range */
 export async function del(
   context: CommandContext,
   words: readonly string[],
   options: DelOptions,
 ): Promise<void> {
   if (options.prefix !== undefined || options.range === true) {
-    await (options.dryRun ? showSpan : delSpan)(context, spanOf(words, options, context.options.hex));
+    const { delSpan, showSpan } = await import("./del-range.ts");
+    await (options.dryRun ? showSpan : delSpan)(
+      context,
+      spanOf(words, options, context.options.hex),
+      options,
+    );
     return;
   }
   const [keyText, ...others] = words;
@@ -34,14 +39,8 @@ export async function del(
   if (options.dryRun !== true) return delKey(context, keyText, options);
   const start = parseData(keyText, context.options.hex);
   if (start.length === 0) throw new CommandFailure(ExitCode.USAGE, "name the key to remove");
-  await showSpan(context, { start, end: keyAfter(start) });
-}
-
-async function showSpan(context: CommandContext, span: KvSpanOptions): Promise<void> {
-  const { printKeys } = await import("./ls.ts");
-  const count = await printKeys(context, context.connect(), span);
-  if (count === 0) throw new CommandFailure(ExitCode.NO, "there are no such keys");
-  await context.note(`${count} would be deleted; nothing was`);
+  const { showSpan } = await import("./del-range.ts");
+  await showSpan(context, { start, end: keyAfter(start) }, { withLocks: true });
 }
 
 async function delKey(context: CommandContext, keyText: string, options: DelOptions): Promise<void> {
@@ -62,7 +61,7 @@ async function delKey(context: CommandContext, keyText: string, options: DelOpti
   await context.io.stdout.write(text);
 }
 
-/** What a script gives in an empty variable must not empty the store. */
+/** An unset variable in a script must not empty the store. */
 function spanOf(words: readonly string[], { prefix }: DelOptions, isHex: boolean): KvSpanOptions {
   if (prefix !== undefined) {
     if (words.length > 0) throw new CommandFailure(ExitCode.USAGE, "give either a key or --prefix, not both");
@@ -81,39 +80,4 @@ function spanOf(words: readonly string[], { prefix }: DelOptions, isHex: boolean
         : "the end is empty, and that would remove every key from the start on",
     );
   return { start: parseData(start, isHex), end: parseData(end, isHex) };
-}
-
-async function delSpan({ io, options, connect }: CommandContext, span: KvSpanOptions): Promise<void> {
-  let deleted = 0;
-  let transactions = 0;
-  let revision = 0;
-  try {
-    await Progress.of(io.stderr, "keys deleted", async (progress) => {
-      for await (const step of connect().deletions(span)) {
-        deleted += step.keys;
-        transactions += 1;
-        revision = step.revision;
-        progress.add(step.keys);
-      }
-    });
-  } catch (error) {
-    if (deleted > 0) await io.stderr.write(`kv_client: ${keysText(deleted)} gone before it failed\n`);
-    throw error;
-  }
-  if (deleted === 0) throw new CommandFailure(ExitCode.NO, "there are no such keys");
-  // Others can have seen some of them gone and some not.
-  const steps = transactions > 1 ? `, in ${transactions} transactions` : "";
-  const text = await render(options.output, {
-    simple: () => `OK ${keysText(deleted)} gone${steps}\n`,
-    json: () => ({ status: "OK", deleted, transactions, revision }),
-    table: () => ({
-      titles: [">DELETED", ">TRANSACTIONS", ">REVISION"],
-      rows: [[String(deleted), String(transactions), String(revision)]],
-    }),
-  });
-  await io.stdout.write(text);
-}
-
-function keysText(count: number): string {
-  return count === 1 ? "1 key is" : `${count} keys are`;
 }

@@ -1,112 +1,131 @@
 import { stat } from "node:fs/promises";
-import { setImmediate } from "node:timers/promises";
 import { describeSystemError } from "../../../base/system-error.ts";
-import type { KvRangeOptions } from "../../../kv/client/call-options.ts";
 import type { KvEntry } from "../../../kv/client/entries.ts";
-import { areTooOld } from "../../../kv/client/try-failure.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
+import { keysText, SkippedKeys } from "../bulk/skipped-keys.ts";
+import { StoreReader } from "../bulk/store-reader.ts";
+import { readAhead } from "../bulk/streams.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
-import { LeftOut } from "../import-export/left-out.ts";
-import { lineOf } from "../import-export/pair-file.ts";
-import { TreeWriter } from "../import-export/tree.ts";
+import { EXCLUDED, Exclusions } from "../import-export/exclusions.ts";
+import { ExportLines, type ExportRange } from "../import-export/export-lines.ts";
+import { TreeWriter } from "../import-export/tree-writer.ts";
 import { Progress } from "../output/progress.ts";
 
 export interface ExportOptions {
   readonly prefix?: string;
+  readonly exclude?: readonly string[];
   readonly dir?: string;
+  readonly plain?: boolean;
   readonly revision?: number;
   readonly serializable?: boolean;
 }
 
-type Exported = Pick<KvEntry, "key" | "value"> & Partial<Pick<KvEntry, "lease">>;
-
 export async function exportPairs(
   context: CommandContext,
   file: string | undefined,
-  { prefix: prefixText = "", dir, ...reading }: ExportOptions,
+  options: ExportOptions,
 ): Promise<void> {
-  const { io, options } = context;
+  const { stdout } = context.io;
+  const { dir } = options;
   if (dir !== undefined && file !== undefined)
     throw new CommandFailure(ExitCode.USAGE, "give either a file or --dir");
-  const prefix = parseData(prefixText, options.hex);
-  const leftOut = new LeftOut();
-  const done = { keys: 0, revision: 0 };
-  const copy = (take: (pairs: readonly Exported[]) => Promise<void> | void): Promise<void> =>
-    Progress.of(io.stderr, "keys exported", async (progress) => {
-      for await (const { pairs, revision } of readAhead(pagesOf(context, { ...reading, prefix }))) {
-        await take(pairs);
-        done.keys += pairs.length;
-        done.revision = revision;
-        if (!io.stdout.isTerminal || (file ?? dir) !== undefined) progress.add(pairs.length);
-      }
-    });
-  const textOf = (pairs: readonly Exported[]): string =>
-    pairs.map(({ key, value, lease }) => lineOf(key, value, lease?.ttlMs, options.hex)).join("");
+  const run = new Export(context, options);
   if (dir !== undefined) {
+    await run.writeTree(dir);
+  } else if (file === undefined || file === "-") {
+    stdout.requireReader();
+    await run.writeLines((text) => stdout.write(text), !stdout.isTerminal);
+  } else {
+    // A path such as /dev/stdout must not be replaced.
+    if ((await stat(file).catch(() => undefined))?.isFile() === false)
+      throw new CommandFailure(
+        ExitCode.USAGE,
+        `${file} is not a regular file; use --dir for a directory, or redirect the output with >`,
+      );
+    await replaceFile(file, (write) => run.writeLines((text) => write(Buffer.from(text)), true));
+  }
+  await run.report();
+}
+
+class Export {
+  private readonly context: CommandContext;
+  private readonly options: ExportOptions;
+  private readonly range: ExportRange;
+  private readonly exclusions: Exclusions;
+  private readonly skipped = new SkippedKeys();
+  private keys = 0;
+  private revision = 0;
+
+  constructor(context: CommandContext, options: ExportOptions) {
+    const { prefix = "", exclude = [] } = options;
+    this.context = context;
+    this.options = options;
+    this.range = { prefix: Buffer.from(parseData(prefix, context.options.hex)), exclude };
+    this.exclusions = new Exclusions(exclude);
+  }
+
+  async writeLines(write: (text: string) => Promise<void>, showsProgress: boolean): Promise<void> {
+    const { context } = this;
+    const lines = new ExportLines(this.options.plain ? undefined : this.range, context.options.hex);
+    let unknown = 0;
+    await this.read(showsProgress, (entries) => {
+      this.keys += entries.length;
+      unknown += entries.filter(({ isExpiryUnknown }) => isExpiryUnknown).length;
+      return write(lines.add(entries));
+    });
+    await write(lines.end());
+    if (unknown > 0)
+      await context.note(
+        `the expiry of ${keysText(unknown)} is unknown, because older servers did not record it; import does not write such keys by default`,
+      );
+  }
+
+  async writeTree(directory: string): Promise<void> {
     try {
-      const tree = new TreeWriter(dir, prefix, leftOut);
-      await copy((pairs) => {
-        for (const { key, value, lease } of pairs)
-          if (lease === undefined) tree.add(key, value);
-          else leftOut.add("what expires", key);
+      const tree = new TreeWriter(directory, this.range, this.skipped);
+      await this.read(true, async (entries) => {
+        for (const entry of entries) tree.add(entry);
       });
-      done.keys = tree.files;
+      tree.finish();
+      this.keys = tree.files;
     } catch (error) {
       if (!(error instanceof Error && "syscall" in error)) throw error;
       throw new CommandFailure(
         ExitCode.OUTPUT_FAILED,
-        `${dir} could not be written: ${describeSystemError(error)}`,
+        `${directory} could not be written: ${describeSystemError(error)}`,
       );
     }
-  } else if (file === undefined || file === "-") {
-    io.stdout.requireReader();
-    await copy((pairs) => io.stdout.write(textOf(pairs)));
-  } else {
-    // Such as /dev/stdout, which must not be replaced.
-    if ((await stat(file).catch(() => undefined))?.isFile() === false)
+  }
+
+  async report(): Promise<void> {
+    const { context, skipped } = this;
+    await skipped.print(context);
+    await context.note(`exported ${keysText(this.keys)} of revision ${this.revision}`);
+    skipped.requireComplete();
+    if (this.keys === 0 && skipped.count > skipped.countOf(EXCLUDED))
       throw new CommandFailure(
-        ExitCode.USAGE,
-        `${file} is no ordinary file: use --dir for a directory, and > for the rest`,
+        ExitCode.INCOMPLETE,
+        "every key was skipped; export to a file instead of a directory",
       );
-    await replaceFile(file, (write) => copy((pairs) => write(Buffer.from(textOf(pairs)))));
   }
-  await leftOut.tell(context);
-  await context.note(
-    `exported ${done.keys} ${done.keys === 1 ? "key" : "keys"} of revision ${done.revision}`,
-  );
-}
 
-/** Servers of release 0.2.0 and earlier do not tell which keys expire. */
-async function* pagesOf(
-  context: CommandContext,
-  asked: KvRangeOptions,
-): AsyncGenerator<{ readonly pairs: readonly Exported[]; readonly revision: number }> {
-  const kv = context.connect();
-  let hasBegun = false;
-  try {
-    for await (const { entries, revision } of kv.entries({ ...asked, values: true })) {
-      hasBegun = true;
-      yield { pairs: entries, revision };
-    }
-  } catch (error) {
-    if (hasBegun || !areTooOld(error)) throw error;
-    await context.note(
-      "these servers are too old to tell which keys expire: all are exported as if none did",
-    );
-    yield* kv.pages(asked);
-  }
-}
-
-/** Lets the server find the next page while this one is written. */
-async function* readAhead<Page>(pages: AsyncIterator<Page>): AsyncGenerator<Page> {
-  for (let page = await pages.next(); page.done !== true; ) {
-    const next = pages.next();
-    next.catch(() => {});
-    // Calls leave at the end of a turn.
-    await setImmediate();
-    yield page.value;
-    page = await next;
+  private read(showsProgress: boolean, take: (entries: readonly KvEntry[]) => Promise<void>): Promise<void> {
+    const { revision = 0, serializable = false } = this.options;
+    const reader = new StoreReader(this.context, true);
+    const pages = reader.pages({ prefix: this.range.prefix, revision, serializable, values: true });
+    return Progress.of(this.context.io.stderr, "keys exported", async (progress) => {
+      for await (const page of readAhead(pages)) {
+        const included: KvEntry[] = [];
+        for (const entry of page.entries) {
+          if (this.exclusions.has(entry.key)) this.skipped.add(EXCLUDED, entry.key);
+          else included.push(entry);
+        }
+        await take(included);
+        this.revision = page.revision;
+        if (showsProgress) progress.add(included.length);
+      }
+    });
   }
 }

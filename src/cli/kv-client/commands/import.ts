@@ -1,28 +1,42 @@
 import { describeSystemError } from "../../../base/system-error.ts";
-import type { KvClient } from "../../../kv/client/kv-client.ts";
-import { KV_KEY_MAX, KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { LineError } from "../../json-splitter.ts";
+import type { Plan } from "../bulk/plan.ts";
+import { applyChange } from "../bulk/planner.ts";
+import type { SkipReason } from "../bulk/skipped-keys.ts";
+import { StoreReader, spanAround } from "../bulk/store-reader.ts";
+import { mapAhead } from "../bulk/streams.ts";
+import { countViews, printSummary, statusOf } from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
-import { formatData, jsonData, parseData, quoteData } from "../data-text.ts";
+import { parseData, quoteData } from "../data-text.ts";
+import { Exclusions } from "../import-export/exclusions.ts";
+import { ImportInput, type Selection } from "../import-export/import-input.ts";
 import { type ImportSource, openSource } from "../import-export/import-source.ts";
-import { Importer, type Wish } from "../import-export/importer.ts";
-import { KeySet } from "../import-export/key-set.ts";
-import { LeftOut } from "../import-export/left-out.ts";
-import { LineError } from "../import-export/object-cutter.ts";
-import { type InputPair, TOO_LARGE } from "../import-export/pair-file.ts";
-import { render } from "../output/output-format.ts";
+import { CONSUL_FLAGS } from "../import-export/pair-file.ts";
 import { Progress } from "../output/progress.ts";
 
 export interface ImportOptions {
   readonly prefix?: string;
+  readonly stripPrefix?: string;
   readonly addPrefix?: string;
+  readonly exclude?: readonly string[];
   readonly deleteOthers?: boolean;
+  readonly wholeStore?: boolean;
+  readonly assumeComplete?: boolean;
   readonly withExpiring?: boolean;
+  readonly assumePermanent?: boolean;
   readonly emptyValues?: boolean;
+  readonly trimNewline?: boolean;
   readonly dryRun?: boolean;
 }
 
-const OF_GATEWAYS = Buffer.from("__sundial/");
+const WRITTEN_SINCE_START: SkipReason = {
+  message: "did not delete keys that another client changed during the import",
+  isFailure: false,
+};
+const CUT_SHORT =
+  "the export was cut short, or its first or last line was removed; export again, or add --assume-complete";
+const CONCURRENT_LOOKUPS = 4;
 
 export async function importPairs(
   context: CommandContext,
@@ -31,23 +45,24 @@ export async function importPairs(
 ): Promise<void> {
   const path = file === "-" ? undefined : file;
   const name = path ?? "standard input";
-  if (options.deleteOthers === true && (options.prefix ?? options.addPrefix) === "")
-    throw usage(
-      "the prefix is empty, and that would delete keys everywhere; if that is meant, leave --prefix out",
-    );
+  const selection = selectionOf(options, context.options.hex);
   let source: ImportSource | undefined;
   try {
-    source = await openSource(context.io, path, parseData(options.prefix ?? "", context.options.hex));
-    if (options.deleteOthers === true && source.isPiped)
+    source = await openSource(context.io, path, {
+      ...selection,
+      allowsEmptyValues: options.emptyValues === true,
+    });
+    if (options.deleteOthers && source.isPiped)
       throw usage(
-        "--delete-others needs a file or a directory: a pipe that breaks looks like a shorter list",
+        "--delete-others needs a file or a directory, because a broken pipe looks like a shorter list",
       );
-    await new Import(context, source, options).run();
+    if (source.tree !== undefined && !context.options.hex) requireSeparator(options);
+    await importInput(context, new ImportInput(source, selection), selection, options);
   } catch (error) {
     if (error instanceof LineError) throw usage(`${name}:${error.line}: ${error.message}`);
     if (!(error instanceof Error && "syscall" in error)) throw error;
-    const what = Buffer.from("path" in error ? String(error.path) : name);
-    throw usage(`cannot read ${quoteData(what, false)}: ${describeSystemError(error)}`);
+    const failedPath = Buffer.from("path" in error ? String(error.path) : name);
+    throw usage(`cannot read ${quoteData(failedPath, false)}: ${describeSystemError(error)}`);
   } finally {
     await source?.close();
   }
@@ -57,146 +72,125 @@ function usage(problem: string): CommandFailure {
   return new CommandFailure(ExitCode.USAGE, problem);
 }
 
-/** Reads the input twice: to check it, and to write it. */
-class Import {
-  private readonly context: CommandContext;
-  private readonly source: ImportSource;
-  private readonly options: ImportOptions;
-  private readonly prefix: Buffer;
-  private readonly added: Uint8Array;
-  private readonly keys = new KeySet();
-  private readonly leftOut = new LeftOut();
+function selectionOf(options: ImportOptions, isHex: boolean): Selection {
+  const { prefix, addPrefix, stripPrefix, withExpiring } = options;
+  // An unset variable in a script must not select every key.
+  if (options.deleteOthers && !options.wholeStore && (prefix ?? addPrefix) === "")
+    throw usage("the prefix is empty; add --whole-store to delete keys anywhere in the store");
+  const bytesOf = (text: string = ""): Buffer => Buffer.from(parseData(text, isHex));
+  return {
+    rename: { from: bytesOf(stripPrefix), to: bytesOf(addPrefix) },
+    prefix: bytesOf(prefix),
+    exclusions: new Exclusions(options.exclude),
+    policy: {
+      writesExpiring: withExpiring,
+      writesUnknown: withExpiring ?? options.assumePermanent,
+      replacesExpiring: true,
+    },
+    trimsNewline: options.trimNewline === true,
+  };
+}
 
-  constructor(context: CommandContext, source: ImportSource, options: ImportOptions) {
-    this.context = context;
-    this.source = source;
-    this.options = options;
-    this.prefix = Buffer.from(parseData(options.prefix ?? options.addPrefix ?? "", context.options.hex));
-    this.added = parseData(options.addPrefix ?? "", context.options.hex);
+/** With the prefix `cfg`, the file `port` would become `cfgport`, and `--delete-others` would reach `cfg-dev/`. */
+function requireSeparator({ prefix, addPrefix, deleteOthers }: ImportOptions): void {
+  const text = prefix ?? (deleteOthers ? addPrefix : undefined) ?? "";
+  if (!/[\p{L}\p{N}]$/u.test(text)) return;
+  throw usage(
+    `the prefix of a directory must end with a separator, as in ${quoteData(Buffer.from(`${text}/`), false)}; to join it to the file names, use --add-prefix without --delete-others`,
+  );
+}
+
+async function importInput(
+  context: CommandContext,
+  input: ImportInput,
+  selection: Selection,
+  options: ImportOptions,
+): Promise<void> {
+  const { deleteOthers, assumeComplete, dryRun = false } = options;
+  const reader = new StoreReader(context, !deleteOthers);
+  // Validation can take long, so the start revision is read as soon as there is a key that the user may read.
+  let startRevision = Promise.resolve(0);
+  await Progress.of(context.io.stderr, "keys checked", (progress) =>
+    input.validate(progress, (key) => {
+      startRevision = reader.revision(spanAround([key]));
+      startRevision.catch(() => {});
+    }),
+  );
+  if (input.total === 0 && (deleteOthers || input.skipped.count > 0)) {
+    await input.skipped.print(context);
+    throw new CommandFailure(ExitCode.NO, "nothing written or deleted: the input has no key to import");
   }
+  if (input.isBlank && !assumeComplete)
+    throw new CommandFailure(ExitCode.NO, "the input is empty; add --assume-complete if that is expected");
+  const prefixes = deleteOthers ? await prefixesToClean(context, input, selection, options) : [];
+  const result = await applyChange(context, reader, {
+    dryRun,
+    policy: selection.policy,
+    total: input.total,
+    revision: () => startRevision,
+    async *describe(plan) {
+      yield* planPuts(plan, reader, input);
+      for (const prefix of prefixes) yield* planDeletions(plan, reader, input, prefix);
+    },
+  });
+  await input.warnings.print(context);
+  const isCutShort = input.isCutShort && !assumeComplete;
+  const leftOut = result.skipped.count + input.warnings.countOf(CONSUL_FLAGS);
+  await printSummary(
+    context,
+    result,
+    countViews(result, isCutShort ? "INCOMPLETE" : statusOf(result), { leftOut }),
+  );
+  if (isCutShort) throw new CommandFailure(ExitCode.INCOMPLETE, CUT_SHORT);
+}
 
-  async run(): Promise<void> {
-    const { context, options } = this;
-    const { stderr } = context.io;
-    const total = await Progress.of(stderr, "keys checked", (progress) => this.check(progress));
-    if (total === 0 && (options.deleteOthers === true || this.leftOut.count > 0)) {
-      await this.leftOut.tell(context);
-      throw new CommandFailure(ExitCode.NO, "nothing written or deleted: the input has no key to put");
-    }
-    const kv = context.connect();
-    const importer = new Importer(kv, options.dryRun === true ? (changes) => this.show(changes) : undefined);
-    try {
-      await Progress.of(stderr, "keys imported", (progress) => this.put(importer, progress, total));
-      if (options.deleteOthers === true)
-        await Progress.of(stderr, "keys compared", (progress) => this.deleteOthers(kv, importer, progress));
-    } catch (error) {
-      await importer.settled();
-      const { written, deleted } = importer.counts;
-      if (written + deleted > 0 && options.dryRun !== true)
-        await context.note(
-          `${written} written and ${deleted} deleted so far; the same command does the rest`,
-        );
-      throw error;
-    }
-    await this.leftOut.tell(context);
-    await this.report(importer.counts);
+/** Returns the prefixes in which `--delete-others` may delete. */
+async function prefixesToClean(
+  { note, options: { hex } }: CommandContext,
+  { coverage, isCutShort }: ImportInput,
+  { rename, prefix }: Selection,
+  { assumeComplete, wholeStore }: ImportOptions,
+): Promise<Buffer[]> {
+  if ((isCutShort || coverage.lacksFirstLine) && !assumeComplete)
+    throw usage(`nothing written or deleted: ${CUT_SHORT}`);
+  const prefixes = coverage.prefixes(rename, prefix);
+  if (prefixes.length === 0)
+    throw usage(
+      "nothing written or deleted: the export covers a different prefix; use --strip-prefix and --add-prefix to rename its keys",
+    );
+  const isWholeStore = prefixes[0]!.length === 0;
+  const isExportOfWholeStore = coverage.isRecorded && rename.from.length === 0;
+  if (isWholeStore && !isExportOfWholeStore && !wholeStore)
+    throw usage(
+      "--delete-others would delete keys anywhere in the store; limit it with --prefix, or add --whole-store",
+    );
+  if (coverage.isRecorded && !prefixes[0]!.equals(prefix))
+    await note(
+      `--delete-others is limited to the range of the export: ${prefixes.map((covered) => quoteData(covered, hex)).join(", ")}`,
+    );
+  return prefixes;
+}
+
+async function* planPuts(plan: Plan, reader: StoreReader, input: ImportInput): AsyncGenerator<number> {
+  const batches = mapAhead(input.batches(plan.skipped), CONCURRENT_LOOKUPS, async (pairs) => {
+    const keys = pairs.map(({ key }) => key);
+    return { pairs, current: await reader.lookUp(keys, { values: true }) };
+  });
+  for await (const { pairs, current } of batches) {
+    for (const [at, { key, value, expiry }] of pairs.entries()) plan.put(key, value, expiry, current[at]);
+    yield pairs.length;
   }
+}
 
-  private async *pairs(): AsyncGenerator<readonly InputPair[]> {
-    const { added } = this;
-    for await (const pairs of this.source.read(this.options.emptyValues === true))
-      yield added.length === 0
-        ? pairs
-        : pairs.map((pair) => ({ ...pair, key: Buffer.concat([added, pair.key]) }));
-  }
-
-  /** Why a pair is left out, if it is. */
-  private obstacleTo({ key, value, expires, unfit }: InputPair): string | undefined {
-    const begins = (start: Buffer, at = 0): boolean =>
-      start.length === 0 || start.equals(key.subarray(at, at + start.length));
-    if (!begins(this.prefix))
-      return "what does not begin with --prefix (--add-prefix puts something before each key)";
-    if (key[this.added.length] === OF_GATEWAYS[0] && begins(OF_GATEWAYS, this.added.length))
-      return "the records of gateways to etcd";
-    if (expires === true && this.options.withExpiring !== true)
-      return "what had a lease (--with-expiring takes it)";
-    if (key.length > KV_KEY_MAX) return `what has a key of more than ${KV_KEY_MAX} bytes`;
-    return value.length > KV_VALUE_MAX ? TOO_LARGE : unfit;
-  }
-
-  /** @returns how many pairs there are to put */
-  private async check(progress: Progress): Promise<number> {
-    let total = 0;
-    for await (const pairs of this.pairs()) {
-      for (const pair of pairs) {
-        const { key, line, hasFlags } = pair;
-        if (!this.keys.add(key)) throw new LineError(line, `the key ${quoteData(key, false)} is there twice`);
-        const obstacle = this.obstacleTo(pair);
-        if (obstacle === undefined) total += 1;
-        if (obstacle !== undefined || hasFlags === true)
-          this.leftOut.add(obstacle ?? "the flags, but not the values, of", key);
-      }
-      progress.add(pairs.length);
-    }
-    return total;
-  }
-
-  private async put(importer: Importer, progress: Progress, total: number): Promise<void> {
-    let done = 0;
-    for await (const pairs of this.pairs()) {
-      const wishes = pairs.filter((pair) => this.obstacleTo(pair) === undefined);
-      await importer.add(wishes);
-      done += wishes.length;
-      progress.add(wishes.length, done / total);
-    }
-    await importer.flush();
-  }
-
-  private async deleteOthers(kv: KvClient, importer: Importer, progress: Progress): Promise<void> {
-    for await (const { entries } of kv.entries({ prefix: this.prefix })) {
-      const wishes: Wish[] = [];
-      for (const { key, modRevision, lease } of entries) {
-        if (this.keys.has(key)) continue;
-        if (lease !== undefined) this.leftOut.add("of the deletion what expires, such as locks", key);
-        else if (!this.source.canHave(key.subarray(this.prefix.length)))
-          this.leftOut.add("of the deletion what cannot be a file there", key);
-        else wishes.push({ key, value: undefined, modRevision });
-      }
-      await importer.add(wishes);
-      progress.add(entries.length);
-    }
-    await importer.flush();
-  }
-
-  private show(changes: readonly Wish[]): Promise<void> {
-    const {
-      io,
-      options: { hex, output },
-    } = this.context;
-    const lines = changes.map(({ key, value }) => {
-      const change = value === undefined ? "delete" : "put";
-      return output === "json"
-        ? JSON.stringify({ change, ...jsonData("key", key, hex) })
-        : `${change}\t${formatData(key, hex)}`;
-    });
-    return io.stdout.write(`${lines.join("\n")}\n`);
-  }
-
-  private async report(counts: Importer["counts"]): Promise<void> {
-    const { io, options } = this.context;
-    const { written, unchanged, deleted } = counts;
-    const [{ dryRun = false }, { count: leftOut }] = [this.options, this.leftOut];
-    const would = dryRun ? " would be" : "";
-    const text = await render(options.output, {
-      simple: () =>
-        `${dryRun ? "dry run:" : "OK"} ${written}${would} written, ${unchanged} unchanged, ${deleted}${would} deleted\n`,
-      json: () => ({ status: "OK", ...counts, leftOut, dryRun }),
-      table: () => ({
-        titles: [">WRITTEN", ">UNCHANGED", ">DELETED"],
-        rows: [[written, unchanged, deleted].map(String)],
-      }),
-    });
-    io.stdout.reportWrite();
-    await io.stdout.write(text);
+async function* planDeletions(
+  plan: Plan,
+  reader: StoreReader,
+  input: ImportInput,
+  prefix: Buffer,
+): AsyncGenerator<number> {
+  for await (const { entries } of reader.pages({ prefix })) {
+    for (const entry of entries)
+      if (input.provesAbsent(entry.key, plan.skipped)) plan.delete(entry, WRITTEN_SINCE_START);
+    yield entries.length;
   }
 }

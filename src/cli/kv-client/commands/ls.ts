@@ -9,6 +9,7 @@ import { formatData, jsonData, parseData } from "../data-text.ts";
 import { type Look, printList } from "../output/listing.ts";
 import type { Page } from "../output/page-json.ts";
 import { entryJson, leftText } from "../output/pair-views.ts";
+import { matches } from "../wildcard.ts";
 
 export interface LsOptions {
   readonly separator?: string;
@@ -56,7 +57,7 @@ function listOptions(
   return { ...reading, ...(prefix !== undefined && { prefix }), ...(!recursive && { separator: byte }) };
 }
 
-function keyLook(isHex: boolean): Look<KvKeyEntry> {
+export function keyLook(isHex: boolean): Look<KvKeyEntry> {
   return {
     name: "keys",
     titles: ["KEY"],
@@ -101,19 +102,6 @@ async function* matching(
     left -= found.length;
     if (left <= 0) return;
   }
-}
-
-/** Goes back to the last star only, where a regular expression could take for ever. */
-function matches(pattern: readonly string[], text: readonly string[]): boolean {
-  let at = 0;
-  let back: { readonly at: number; inText: number } | undefined;
-  for (let inText = 0; inText < text.length; ) {
-    if (pattern[at] === "*") back = { at: ++at, inText };
-    else if (pattern[at] === "?" || pattern[at] === text[inText]) [at, inText] = [at + 1, inText + 1];
-    else if (back === undefined) return false;
-    else [at, inText] = [back.at, ++back.inText];
-  }
-  return pattern.slice(at).every((rest) => rest === "*");
 }
 
 /**

@@ -8,9 +8,13 @@ export function addCp(program: Command, run: Runner): void {
   ] as const)
     program
       .command(`${name} <source> <target>`)
-      .summary(`${verb} a key, or all with a prefix.`)
-      .description(`${verb} a key in one transaction. The target expires when the source would.`)
-      .option("--prefix", "all keys that begin with SOURCE get TARGET as their beginning")
-      .option("--if-absent", "only if no target exists")
+      .summary(`${verb} a key, or all keys with a prefix.`)
+      .description(
+        `${verb} a key, or all keys with a prefix, in one transaction. If TARGET ends with a slash, a single key keeps its name under TARGET. The target expires when the source would. Lock keys are skipped.`,
+      )
+      .option("--prefix", "select all keys that start with SOURCE, and replace that prefix with TARGET")
+      .option("--if-absent", "fail if a target key exists")
+      .option("--batches", "allow several transactions for a large prefix; this is not atomic")
+      .option("--dry-run", "print the changes without making them")
       .action(run(() => import("../commands/cp.ts"), "cp"));
 }

@@ -7,16 +7,17 @@ export function addDel(program: Command, run: Runner): void {
     .command("del [keys...]")
     .aliases(["rm", "delete"])
     .usage("[options] (<key> | --prefix <prefix> | --range <start> <end>)")
-    .description("Delete a key, or many at once.")
+    .description("Delete a key, a prefix or a key range.")
     .addOption(
-      new Option("--prefix <prefix>", "all keys with this prefix").conflicts(["range", "ifRevision"]),
+      new Option("--prefix <prefix>", "delete all keys with this prefix").conflicts(["range", "ifRevision"]),
     )
     .addOption(
-      new Option("--range", "all keys from START up to but not including END").conflicts([
+      new Option("--range", "delete all keys from START up to but not including END").conflicts([
         "prefix",
         "ifRevision",
       ]),
     )
+    .option("--with-locks", "also delete lock keys in the prefix or range; their holders lose the locks")
     .addOption(ifRevisionOption())
     .addOption(new Option("--dry-run", "print the keys instead of deleting them").conflicts("ifRevision"))
     .action(run(() => import("../commands/del.ts"), "del"));

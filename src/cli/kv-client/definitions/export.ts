@@ -2,18 +2,28 @@ import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { revisionOption, serializableOption } from "./shared-options.ts";
 
+export function collectPatterns(pattern: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, pattern];
+}
+
 export function addExport(program: Command, run: Runner): void {
   program
     .command("export [file]")
-    .summary("Write keys and values to a file that people can read.")
+    .summary("Export keys and values to a text file or a directory.")
     .description(
-      'Write the pairs of one revision as JSON lines, to FILE or standard output: {"key":…,"value":…}, or keyHex and valueHex for bytes that are not UTF-8. A key that expires also has ttlMs.',
+      'Write the keys of one revision to FILE or standard output, with one JSON object per line: {"key":…,"value":…}. Bytes that are not UTF-8 use keyHex and valueHex. An expiring key also has ttlMs. The first and last lines have a field "export", which records the prefix and shows that the file is complete.',
     )
-    .option("--prefix <prefix>", "only keys that begin with this")
+    .option("--prefix <prefix>", "export only keys with this prefix")
+    .option(
+      "--exclude <pattern>",
+      "skip matching keys, such as '*.bak' or tmp/; can be repeated",
+      collectPatterns,
+    )
     .option(
       "--dir <directory>",
-      "write a file for each key into this empty directory, which stands for the prefix",
+      "write one file per key, named without the prefix, into this empty directory",
     )
+    .option("--plain", "write only the fields that kv_client 0.3.0 can import")
     .addOption(revisionOption())
     .addOption(serializableOption())
     .action(run(() => import("../commands/export.ts"), "exportPairs"));

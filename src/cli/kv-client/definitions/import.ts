@@ -1,21 +1,35 @@
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
+import { collectPatterns } from "./export.ts";
 
 export function addImport(program: Command, run: Runner): void {
   program
     .command("import [file]")
-    .summary("Read what export, etcdctl or consul wrote, or a directory.")
+    .summary("Import keys from a file or a directory.")
     .description(
-      "Put the pairs of a file of export, etcdctl get -w json or consul kv export; or the files of a directory. All of it is checked before anything is written. Values that are there already are not written, so running it again finishes an import that was interrupted.",
+      "Import the output of kv_client export, etcdctl get -w json or consul kv export, or the files of a directory. The whole input is validated first. Only keys that differ are written, so running the command again finishes an interrupted import.",
     )
-    .option("--prefix <prefix>", "only keys that begin with this; a directory stands for it")
-    .option("--add-prefix <prefix>", "put this before each key, ahead of the check of --prefix")
+    .option("--prefix <prefix>", "import only keys with this prefix; for a directory, the prefix of its keys")
+    .option("--strip-prefix <prefix>", "remove this prefix from each key, and skip keys without it")
+    .option(
+      "--add-prefix <prefix>",
+      "prepend this to each key, after --strip-prefix and before --prefix is checked",
+    )
+    .option(
+      "--exclude <pattern>",
+      "neither write nor delete matching keys, such as '*.bak' or tmp/; can be repeated",
+      collectPatterns,
+    )
     .option(
       "--delete-others",
-      "delete keys under --prefix, or else --add-prefix, that the input lacks, except those that expire",
+      "delete permanent keys that are missing from the input, within the prefix that it covers",
     )
-    .option("--with-expiring", "also put keys that had a lease; they get none")
-    .option("--empty-values", "take a file of etcdctl in which no key has a value")
-    .option("--dry-run", "print what would change, and change nothing")
+    .option("--whole-store", "allow --delete-others without a prefix")
+    .option("--assume-complete", "accept empty input, or an export without its first or last line")
+    .option("--with-expiring", "also import keys that had a lease, as permanent keys")
+    .option("--assume-permanent", "also import keys whose expiry the export marks as unknown")
+    .option("--empty-values", "accept an etcdctl file in which all values are empty")
+    .option("--trim-newline", "remove one trailing newline from each value")
+    .option("--dry-run", "print the changes without making them")
     .action(run(() => import("../commands/import.ts"), "importPairs"));
 }

@@ -3,44 +3,47 @@ import { type FileHandle, open, unlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { CommandIo } from "../command-io.ts";
+import type { Exclusions } from "./exclusions.ts";
 import { type InputPair, pairsOfFile } from "./pair-file.ts";
-import { canBeFile, pairsOfTree } from "./tree.ts";
+import { TreeReader } from "./tree-reader.ts";
 
-/** The input of an import, which can be read twice. Reading throws LineError, and the system's errors. */
+/** A file, pipe or directory that can be read repeatedly. Reading throws `LineError` or a system error. */
 export interface ImportSource {
-  /** It came through a pipe, whose writer may have ended early. */
+  /** True if the input came through a pipe, whose writer may have failed. */
   readonly isPiped: boolean;
-  /** @param mayBeEmpty  see `pairsOfFile` */
-  read(mayBeEmpty: boolean): AsyncIterable<readonly InputPair[]>;
-  /** Whether it could hold a key that has this after the prefix. */
-  canHave(rest: Buffer): boolean;
+  /** Set if the input is a directory. */
+  readonly tree?: TreeReader;
+  read(): AsyncIterable<readonly InputPair[]>;
   close(): Promise<void>;
+}
+
+interface SourceOptions {
+  /** The prefix of the keys of a directory. */
+  readonly prefix: Buffer;
+  readonly exclusions: Exclusions;
+  /** See `pairsOfFile`. */
+  readonly allowsEmptyValues: boolean;
 }
 
 const CHUNK_BYTES = 1 << 16;
 
-/**
- * @param path  undefined: standard input
- * @param prefix  what a directory stands for
- */
+/** @param path  undefined for standard input */
 export async function openSource(
   io: CommandIo,
   path: string | undefined,
-  prefix: Uint8Array,
+  options: SourceOptions,
 ): Promise<ImportSource> {
-  if (path === undefined) return fileSource(await spooled(io.stdin()), true);
+  if (path === undefined) return fileSource(await spooled(io.stdin()), true, options);
   const file = await open(path);
   const stats = await file.stat();
-  if (stats.isFile()) return fileSource(file, false);
-  if (!stats.isDirectory()) return fileSource(await spooled(file.createReadStream()), true);
+  if (stats.isFile()) return fileSource(file, false, options);
+  if (!stats.isDirectory()) return fileSource(await spooled(file.createReadStream()), true, options);
   await file.close();
-  async function* read(): AsyncGenerator<InputPair[]> {
-    for (const pair of pairsOfTree(Buffer.from(path!), Buffer.from(prefix))) yield [pair];
-  }
-  return { isPiped: false, read, canHave: (rest) => canBeFile(path, rest), close: async () => {} };
+  const tree = new TreeReader(path, options.prefix, options.exclusions);
+  return { isPiped: false, tree, read: () => tree.read(), close: async () => {} };
 }
 
-function fileSource(file: FileHandle, isPiped: boolean): ImportSource {
+function fileSource(file: FileHandle, isPiped: boolean, { allowsEmptyValues }: SourceOptions): ImportSource {
   async function* chunks(): AsyncGenerator<Uint8Array> {
     const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
     for (let at = 0; ; ) {
@@ -52,13 +55,12 @@ function fileSource(file: FileHandle, isPiped: boolean): ImportSource {
   }
   return {
     isPiped,
-    read: (mayBeEmpty) => pairsOfFile(chunks(), mayBeEmpty),
-    canHave: () => true,
+    read: () => pairsOfFile(chunks(), allowsEmptyValues),
     close: () => file.close(),
   };
 }
 
-/** A temporary file without a name, so nothing is left however the process ends. */
+/** Copies the input to a temporary file. The file has no name, so it disappears however the process ends. */
 async function spooled(input: AsyncIterable<Uint8Array>): Promise<FileHandle> {
   const path = join(tmpdir(), `kv_client-${randomUUID()}`);
   const file = await open(path, "wx+", 0o600);

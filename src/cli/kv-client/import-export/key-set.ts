@@ -3,10 +3,10 @@ import { type HashKey, keyHash } from "../../../kv/store/index/key-hash.ts";
 
 const secret = (): HashKey => ({ low: randomInt(2 ** 32), high: randomInt(2 ** 32) });
 
-/** Millions of keys, by 64 bits of a hash of each. Two have the same once in 10^7 sets of a million. */
+/** A set of keys that stores a 64-bit hash of each. With a million keys, a collision has a chance below 10^-7. */
 export class KeySet {
   private readonly secrets = [secret(), secret()] as const;
-  /** Two words a slot; zeros: it is free. */
+  /** Each slot has two words. A free slot holds zeros. */
   private slots = new Uint32Array(2 << 10);
   private size = 0;
 

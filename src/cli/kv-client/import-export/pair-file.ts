@@ -1,114 +1,210 @@
-import { isUtf8 } from "node:buffer";
+/* Reads the JSON that export, range, etcdctl and consul print. The fields of each object identify its format. */
 import { encodingOf } from "../../../base/text-encoding.ts";
 import { KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
-import { LineError, type ObjectAt, ObjectCutter } from "./object-cutter.ts";
-
-/* Files of pairs: our own JSON lines, and what etcdctl and consul print. Each object tells by its fields whose it is. */
+import { JsonSplitter, LineError, type SplitOptions, type SplitValue } from "../../json-splitter.ts";
+import { type Expiry, unlessLock } from "../bulk/expiry.ts";
+import type { SkipReason } from "../bulk/skipped-keys.ts";
+import type { ExportMarker } from "./export-lines.ts";
 
 export interface InputPair {
   readonly key: Buffer;
   readonly value: Buffer;
-  /** 0: it is a file of a directory. */
+  /** The line in the input, or 0 for a file of a directory. */
   readonly line: number;
-  /** It had a lease. */
-  readonly expires?: boolean;
-  /** Of Consul, which has a number beside each value. */
-  readonly hasFlags?: boolean;
-  /** Why it cannot be put, after "left out". */
-  readonly unfit?: string;
+  readonly expiry: Expiry;
+  readonly marker?: ExportMarker | undefined;
+  /** Why the pair cannot be imported. */
+  readonly unfit?: SkipReason;
+  /** Something that the user should know about a pair that is imported. */
+  readonly warning?: SkipReason | undefined;
 }
 
-export const TOO_LARGE: string = `what has more than ${KV_VALUE_MAX} bytes`;
+type Fields = Readonly<Record<string, unknown>>;
 
-/** What editors and terminals would hide or change. U+FFFD would look like a byte that is not UTF-8. */
-const ESCAPED = /[\x7f-\x9f\u2028\u2029\ufeff\ufffd\p{Bidi_Control}]/gu;
-/** Those of export, and of range --output json. */
-const OWN_FIELDS = [
+export const VALUE_TOO_LARGE: SkipReason = {
+  message: `skipped values larger than ${KV_VALUE_MAX} bytes`,
+  isFailure: true,
+};
+export const CONSUL_FLAGS: SkipReason = { message: "imported without their Consul flags", isFailure: false };
+const EXPIRY_NOT_RECORDED: SkipReason = {
+  message:
+    "imported as permanent keys, because their expiry is unknown (export records it, but range and get do not)",
+  isFailure: false,
+};
+
+const FORMATS = "import reads the output of kv_client export, etcdctl get -w json and consul kv export";
+const SPLITTING: SplitOptions = {
+  // This is more than the largest value needs, with six characters for each byte.
+  limit: { length: 16 << 20, message: "a } is missing, or the value is too large" },
+  objects: { fields: ["kvs", "prev_kvs", "pairs"], advice: FORMATS },
+};
+/** The fields that export and `range --output json` write. */
+const PAIR_FIELDS = new Set([
   "key",
   "value",
   "keyHex",
   "valueHex",
   "ttlMs",
   "lease",
+  "isLock",
+  "isExpiryUnknown",
+  "export",
   "createRevision",
   "modRevision",
   "keyVersion",
-];
+]);
+/** The fields of the object that encloses a list of pairs. */
+const LIST_FIELDS = new Set(["header", "kvs", "prev_kvs", "deleted", "count", "more", "revision", "pairs"]);
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
-export function lineOf(key: Buffer, value: Buffer, ttlMs: number | undefined, isHex: boolean): string {
-  return `{${fieldOf("key", key, isHex)},${fieldOf("value", value, isHex)}${ttlMs === undefined ? "" : `,"ttlMs":${ttlMs}`}}\n`;
-}
-
-function fieldOf(name: string, bytes: Buffer, isHex: boolean): string {
-  if (isHex || !isUtf8(bytes)) return `"${name}Hex":"${bytes.toString("hex")}"`;
-  const escaped = (character: string): string =>
-    `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  return `"${name}":${JSON.stringify(bytes.toString()).replace(ESCAPED, escaped)}`;
-}
+/** Binary files that are easily mistaken for an export, by the bytes at an offset. */
+const BINARY_FORMATS = [
+  {
+    at: 0,
+    hex: "1f8b",
+    problem: "this is a gzip file; decompress it first, or use consul kv export if it is a Consul snapshot",
+  },
+  { at: 0, hex: "28b52ffd", problem: "this is a zstd file; decompress it first" },
+  { at: 0, hex: "fd377a585a", problem: "this is an xz file; decompress it first" },
+  { at: 0, hex: "425a68", problem: "this is a bzip2 file; decompress it first" },
+  { at: 0, hex: "504b0304", problem: "this is a zip archive; extract it first" },
+  { at: 257, hex: "757374617200", problem: "this is a tar archive; extract it first" },
+  { at: 257, hex: "7573746172202000", problem: "this is a tar archive; extract it first" },
+  {
+    at: 0,
+    hex: "73756e64736e6170",
+    problem: "this is a Sundial snapshot; restore it with kv_server --restore",
+  },
+  {
+    at: 16,
+    hex: "edda0ced",
+    problem:
+      'this is an etcd snapshot; restore it with etcd, then import the output of etcdctl get "" --prefix -w json',
+  },
+];
 
 /**
- * @param chunks  UTF-8 or UTF-16; the first has two bytes at least, unless it is all
- * @param mayBeEmpty  all values of etcd are empty, which looks like a list of keys alone
+ * Yields the pairs of each chunk. It yields nothing at all if the input is blank.
+ * @param chunks  UTF-8 or UTF-16 text. The first chunk must have at least two bytes, unless it is the only one.
+ * @param allowsEmptyValues  whether to accept etcd output without any value, which looks like that of `--keys-only`
  * @throws LineError
  */
 export async function* pairsOfFile(
   chunks: AsyncIterable<Uint8Array>,
-  mayBeEmpty: boolean = false,
+  allowsEmptyValues: boolean = false,
 ): AsyncGenerator<InputPair[], void> {
-  const cutter = new ObjectCutter();
+  const splitter = new JsonSplitter(SPLITTING);
   let decoder: InstanceType<typeof TextDecoder> | undefined;
-  const ofEtcd = { pairs: 0, values: 0 };
-  const pairsOf = ({ fields, line, isListed }: ObjectAt): InputPair[] => {
-    if (("header" in fields || "pairs" in fields) && !("key" in fields)) {
-      if (fields["more"] === true)
-        throw new LineError(line, "this is only a part of the keys: write it again without --limit");
-      if (ofEtcd.pairs > 0 && ofEtcd.values === 0 && !mayBeEmpty)
+  const etcd = { pairs: 0, values: 0 };
+  const pairsIn = (text: string): InputPair[] => {
+    const pairs: InputPair[] = [];
+    const invalidAt = text.indexOf("\ufffd");
+    for (const object of splitter.push(invalidAt === -1 ? text : text.slice(0, invalidAt))) {
+      const fields = object.value as Fields;
+      if ("key" in fields || !("header" in fields || "pairs" in fields)) {
+        etcd.pairs += Number("mod_revision" in fields);
+        etcd.values += Number("value" in fields);
+        pairs.push(pairOf(object));
+        continue;
+      }
+      requireWholeList(fields, object.line);
+      if (etcd.pairs > 0 && etcd.values === 0 && !allowsEmptyValues)
         throw new LineError(
-          line,
-          "no key has a value: write it again without --keys-only, or add --empty-values if that is meant",
+          object.line,
+          "no key has a value; create the file without --keys-only, or add --empty-values",
         );
-      return [];
     }
-    ofEtcd.pairs += Number("mod_revision" in fields);
-    ofEtcd.values += Number("value" in fields);
-    return [pairOf(fields, line, isListed)];
+    if (invalidAt !== -1) throw new LineError(splitter.line, "this is not UTF-8; save the file as UTF-8");
+    return pairs;
   };
   for await (const chunk of chunks) {
-    decoder ??= new TextDecoder(encodingOf(chunk));
-    yield cutter.push(decoder.decode(chunk, { stream: true })).flatMap(pairsOf);
+    decoder ??= decoderFor(Buffer.from(chunk));
+    const text = decoder.decode(chunk, { stream: true });
+    const pairs = pairsIn(text);
+    if (/\S/.test(text)) yield pairs;
   }
-  cutter.push(decoder?.decode() ?? "");
-  cutter.end();
+  pairsIn(decoder?.decode() ?? "");
+  splitter.end();
 }
 
-function pairOf(fields: ObjectAt["fields"], line: number, isListed: boolean): InputPair {
-  const isOfEtcd = "mod_revision" in fields;
-  const isForeign = isOfEtcd || "flags" in fields;
+function decoderFor(head: Buffer): InstanceType<typeof TextDecoder> {
+  const format = BINARY_FORMATS.find(({ at, hex }) => head.toString("hex", at, at + hex.length / 2) === hex);
+  if (format !== undefined) throw new LineError(1, format.problem);
+  return new TextDecoder(encodingOf(head));
+}
+
+function requireWholeList(fields: Fields, line: number): void {
+  if (fields["more"] === true)
+    throw new LineError(line, "the list has only some of the keys; create it without --limit");
+  const unknown = Object.keys(fields).find((name) => !LIST_FIELDS.has(name));
+  if (unknown !== undefined)
+    throw new LineError(line, `unexpected field ${JSON.stringify(unknown.slice(0, 40))}; ${FORMATS}`);
+  if ((fields["count"] ?? fields["deleted"]) && !(fields["kvs"] ?? fields["prev_kvs"]))
+    throw new LineError(line, `this output counts keys but does not contain them; ${FORMATS}`);
+}
+
+function pairOf({ value: object, line, isListed }: SplitValue): InputPair {
+  const fields = object as Fields;
+  const isFromEtcd = "mod_revision" in fields;
+  const isForeign = isFromEtcd || "flags" in fields;
   if (isListed && !isForeign)
     throw new LineError(
       line,
-      'values may be text or base64 here: write a pair a line without [ ], or add "flags":0 for base64',
+      'values in an array could be text or base64; write one pair per line without [ ], or add "flags":0 for base64',
     );
   for (const name in fields)
-    if (!isForeign && !OWN_FIELDS.includes(name))
+    if (!isForeign && !PAIR_FIELDS.has(name))
       throw new LineError(line, `a pair has no field ${JSON.stringify(name.slice(0, 40))}`);
-  const bytesOf = (name: string): Buffer => {
-    const [text, hex] = [fields[name], fields[`${name}Hex`]];
-    if (isForeign && name === "value" && (text ?? "") === "") return Buffer.alloc(0);
-    if ((text === undefined) === (hex === undefined))
-      throw new LineError(line, `a pair has either "${name}" or "${name}Hex"`);
-    const given = text ?? hex;
-    if (typeof given !== "string") throw new LineError(line, `write the ${name} in quotes`);
-    const encoding =
-      hex !== undefined ? "hex" : isOfEtcd || (isForeign && name === "value") ? "base64" : "utf8";
-    if (isEncoded(given, encoding)) return Buffer.from(given, encoding);
-    throw new LineError(line, `the ${name} is not ${encoding === "utf8" ? "Unicode" : encoding}`);
+  const key = decode("key", fields["key"], fields["keyHex"], isFromEtcd, line);
+  if (key.length === 0) throw new LineError(line, "a key must not be empty");
+  const value = decode(
+    "value",
+    isForeign ? (fields["value"] ?? "") : fields["value"],
+    fields["valueHex"],
+    isForeign,
+    line,
+  );
+  const expiry = expiryIn(fields, key);
+  const marker = fields["export"] === undefined ? undefined : markerOf(fields["export"], line);
+  return { key, value, line, expiry, marker, warning: warningFor(fields, expiry) };
+}
+
+function expiryIn(fields: Fields, key: Buffer): Expiry {
+  if (fields["ttlMs"] ?? fields["lease"])
+    return fields["isLock"] === false ? "expiring" : unlessLock(key, "expiring");
+  if (fields["isLock"] === true) return "lock";
+  if (fields["isExpiryUnknown"] === true) return unlessLock(key, "unknown");
+  return "modRevision" in fields ? unlessLock(key, "unrecorded") : "permanent";
+}
+
+function warningFor(fields: Fields, expiry: Expiry): SkipReason | undefined {
+  if (fields["flags"]) return CONSUL_FLAGS;
+  return expiry === "unrecorded" ? EXPIRY_NOT_RECORDED : undefined;
+}
+
+/** @throws LineError */
+export function markerOf(marker: unknown, line: number): ExportMarker {
+  const { prefix, prefixHex, exclude = [], first, last } = (marker ?? {}) as Fields;
+  if (!Array.isArray(exclude) || exclude.some((pattern) => typeof pattern !== "string"))
+    throw new LineError(line, '"exclude" must be an array of strings');
+  return {
+    prefix: decode("prefix", prefix, prefixHex, false, line),
+    exclude,
+    first: first === true,
+    last: last === true,
   };
-  const key = bytesOf("key");
-  if (key.length === 0) throw new LineError(line, "a key has at least one byte");
-  const expires = Boolean(fields["ttlMs"] ?? fields["lease"]);
-  return { key, value: bytesOf("value"), line, expires, hasFlags: Boolean(fields["flags"]) };
+}
+
+/** Decodes a field that is given either as `name` or as `nameHex`. */
+function decode(name: string, text: unknown, hex: unknown, isBase64: boolean, line: number): Buffer {
+  if ((text === undefined) === (hex === undefined))
+    throw new LineError(line, `expected either "${name}" or "${name}Hex"`);
+  const given = text ?? hex;
+  if (typeof given !== "string") throw new LineError(line, `write the ${name} in quotes`);
+  const textEncoding = isBase64 ? "base64" : "utf8";
+  const encoding = hex === undefined ? textEncoding : "hex";
+  if (isEncoded(given, encoding)) return Buffer.from(given, encoding);
+  throw new LineError(line, `the ${name} is not ${encoding === "utf8" ? "Unicode" : encoding}`);
 }
 
 function isEncoded(text: string, encoding: "hex" | "base64" | "utf8"): boolean {

@@ -1,16 +1,17 @@
 import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { LineError } from "../../../../src/cli/kv-client/import-export/object-cutter.ts";
-import {
-  type InputPair,
-  lineOf,
-  pairsOfFile,
-} from "../../../../src/cli/kv-client/import-export/pair-file.ts";
+import { LineError } from "../../../../src/cli/json-splitter.ts";
+import { ExportLines } from "../../../../src/cli/kv-client/import-export/export-lines.ts";
+import { type InputPair, pairsOfFile } from "../../../../src/cli/kv-client/import-export/pair-file.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { testThatNeeds } from "../../../support/needs.ts";
 import { ETCD_LACK, RealEtcd } from "../../../support/real-etcd.ts";
+import { scratchDirectory } from "../../../support/scratch-directory.ts";
 
 async function read(input: string | Buffer, chunkBytes = 1 << 16): Promise<InputPair[]> {
   const bytes = Buffer.from(input);
@@ -23,7 +24,7 @@ async function read(input: string | Buffer, chunkBytes = 1 << 16): Promise<Input
 }
 
 const texts = (pairs: InputPair[]) =>
-  pairs.map(({ key, value, expires }) => `${key}=${value}${expires ? " expires" : ""}`);
+  pairs.map(({ key, value, expiry }) => `${key}=${value}${expiry === "expiring" ? " expires" : ""}`);
 
 test("what export writes is read back byte for byte, however it is cut into chunks", async () => {
   const bytes = fc
@@ -37,8 +38,17 @@ test("what export writes is read back byte for byte, however it is cut into chun
   );
   await fc.assert(
     fc.asyncProperty(pairs, fc.integer({ min: 2, max: 50 }), async (all, chunkBytes) => {
+      const lines = new ExportLines({ prefix: Buffer.alloc(0), exclude: [] }, false);
+      const metadata = {
+        createRevision: 1,
+        modRevision: 1,
+        keyVersion: 1,
+        size: 0,
+        isLevel: false,
+        lease: undefined,
+      };
       const found = await read(
-        all.map(([key, value]) => lineOf(key, value, undefined, false)).join(""),
+        lines.add(all.map(([key, value]) => ({ key, value, ...metadata }))) + lines.end(),
         chunkBytes,
       );
       assert.equal(
@@ -86,13 +96,20 @@ test("a mistake is named with its line", async () => {
     ['{"key":"a","flags":0,"value":"plain text"}', 2, /not base64/],
     ['[{"key":"a","value":"YQ=="}]', 2, /text or base64/],
     ['{"header":{},"kvs":[\n', 3, /cut off/],
-    ["a=b", 2, /where a { should/],
+    ["a=b", 2, /expected {/],
+    ['{"header":{},"succeeded":true,"responses":[]}', 2, /"succeeded"/],
+    ['{"header":{},"deleted":3}', 2, /counts keys/],
+    ['{"key":"a","value":"","export":null}', 2, /"prefix"/],
     [Buffer.from('{"key":"\xe4"}', "latin1"), 2, /not UTF-8/],
   ] as const) {
     const error = await failureOfClass(LineError, read(Buffer.concat([Buffer.from(good), Buffer.from(bad)])));
     assert.match(error.message, problem);
     assert.is(error.line, line, error.message);
   }
+});
+
+test("a compressed file is identified", async () => {
+  assert.match((await failureOfClass(LineError, read(gzipSync("{}")))).message, /gzip/);
 });
 
 testThatNeeds(ETCD_LACK, "what etcdctl prints is read, unless it lacks keys or values", async () => {
@@ -109,6 +126,10 @@ testThatNeeds(ETCD_LACK, "what etcdctl prints is read, unless it lacks keys or v
       assert.equal(texts(await read(text, 7)), ["/a=ü\n", "/b=", "/c=x expires"]);
     assert.match((await failureOfClass(LineError, read(get("--limit=1")))).message, /--limit/);
     assert.match((await failureOfClass(LineError, read(get("--keys-only")))).message, /--keys-only/);
+    assert.equal(texts(await read(etcdctl("del", "/a", "--prev-kv", "-w", "json"))), ["/a=ü\n"]);
+    const snapshot = join(scratchDirectory(), "snapshot.db");
+    etcdctl("snapshot", "save", snapshot);
+    assert.match((await failureOfClass(LineError, read(readFileSync(snapshot)))).message, /etcd snapshot/);
   } finally {
     await etcd.stop();
   }

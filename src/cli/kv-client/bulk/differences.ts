@@ -1,0 +1,90 @@
+import type { KvEntry } from "../../../kv/client/entries.ts";
+import type { KvClient } from "../../../kv/client/kv-client.ts";
+import { boundsOf } from "../../../kv/client/read-arguments.ts";
+import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
+import { KV_WATCH, KV_WATCH_NO_VALUES, KvStatus } from "../../../kv/gen/kv.ts";
+import type { RevisionCheck } from "./plan.ts";
+import type { EntryPage } from "./store-reader.ts";
+
+/** A key at an earlier revision and now. An entry is undefined if the key does not exist at that time. */
+export interface KeyVersions {
+  readonly past: KvEntry | undefined;
+  readonly current: KvEntry | undefined;
+}
+
+/** A position in a listing. */
+class Cursor {
+  private readonly pages: AsyncIterator<EntryPage>;
+  private page: Omit<EntryPage, "revision"> = { entries: [], more: true };
+  private at = 0;
+
+  constructor(pages: AsyncIterator<EntryPage>) {
+    this.pages = pages;
+  }
+
+  get key(): Buffer | undefined {
+    return this.page.entries[this.at]?.key;
+  }
+
+  get needsPage(): boolean {
+    return this.key === undefined && this.page.more;
+  }
+
+  take(): KvEntry {
+    return this.page.entries[this.at++]!;
+  }
+
+  async fill(): Promise<void> {
+    while (this.needsPage) {
+      this.page = (await this.pages.next()).value;
+      this.at = 0;
+    }
+  }
+}
+
+/** Joins two listings by key, and holds only one page of each in memory. */
+export async function* joinByKey(
+  pastPages: AsyncIterator<EntryPage>,
+  currentPages: AsyncIterator<EntryPage>,
+): AsyncGenerator<KeyVersions[], void> {
+  const past = new Cursor(pastPages);
+  const current = new Cursor(currentPages);
+  while (past.needsPage || current.needsPage) {
+    await past.fill();
+    await current.fill();
+    const joined: KeyVersions[] = [];
+    while (!past.needsPage && !current.needsPage && (past.key ?? current.key) !== undefined) {
+      const order = compareKeys(past.key, current.key);
+      joined.push({
+        past: order <= 0 ? past.take() : undefined,
+        current: order >= 0 ? current.take() : undefined,
+      });
+    }
+    yield joined;
+  }
+}
+
+/** The end of a listing sorts after every key. */
+function compareKeys(a: Buffer | undefined, b: Buffer | undefined): number {
+  if (a === undefined) return 1;
+  return b === undefined ? -1 : Buffer.compare(a, b);
+}
+
+/** Yields the key and revision of each change in `span`, from revision `first` through `last`, which must exist. */
+export async function* changesBetween(
+  kv: KvClient,
+  span: KvSpanOptions,
+  first: number,
+  last: number,
+): AsyncGenerator<RevisionCheck, void> {
+  // `KvClient.watch` would wait for the next change instead of reporting that there is none.
+  const args = { cluster: 0, spans: [boundsOf(span)], flags: KV_WATCH_NO_VALUES, waitMs: 0, gatherMs: 0 };
+  for (let from = first; from <= last; ) {
+    const delivery = kv.delivery(KV_WATCH, {});
+    const { result } = await delivery.carryOut(KV_WATCH, { ...args, from });
+    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+    for (const { pair } of result.ok.events)
+      if (pair.modRevision <= last) yield { key: Buffer.from(pair.key), modRevision: pair.modRevision };
+    from = result.ok.next;
+  }
+}

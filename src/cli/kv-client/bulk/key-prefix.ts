@@ -1,0 +1,16 @@
+/** Replaces the prefix `from` of a key with `to`. Either can be empty. */
+export interface PrefixChange {
+  readonly from: Buffer;
+  readonly to: Buffer;
+}
+
+export function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
+  for (let at = 0; at < prefix.length; at++) if (key[at] !== prefix[at]) return false;
+  return true;
+}
+
+/** The key must start with `from`. */
+export function withPrefixChanged(key: Buffer, { from, to }: PrefixChange): Buffer {
+  const rest = from.length === 0 ? key : key.subarray(from.length);
+  return to.length === 0 ? rest : Buffer.concat([to, rest]);
+}

@@ -1,0 +1,152 @@
+import type { KvEntry } from "../../../kv/client/entries.ts";
+import { type Expiry, expiryOf } from "./expiry.ts";
+import { LOCK_KEY, SkippedKeys, type SkipReason } from "./skipped-keys.ts";
+
+export interface PlannedWrite {
+  readonly key: Buffer;
+  /** The new value, or undefined to delete the key. */
+  readonly value: Buffer | undefined;
+  readonly lease?: KvEntry["lease"];
+}
+
+/** The revision that a key must still have. For a key that must not exist, it is 0. */
+export type RevisionCheck = Pick<KvEntry, "key" | "modRevision">;
+
+/** Writes that always share a transaction, such as the two halves of a move. */
+export interface Step {
+  readonly writes: readonly PlannedWrite[];
+  readonly checks: readonly RevisionCheck[];
+  /** How the step is reported if one of its checks fails. */
+  readonly onConflict: SkipReason;
+}
+
+export interface ExpiryPolicy {
+  /** Write values that had a lease as permanent keys. */
+  readonly writesExpiring?: boolean | undefined;
+  /** Write values whose expiry is unknown as permanent keys. */
+  readonly writesUnknown?: boolean | undefined;
+  /** Overwrite keys that currently have a lease. */
+  readonly replacesExpiring?: boolean | undefined;
+  /** Delete keys that currently have a lease. */
+  readonly deletesExpiring?: boolean | undefined;
+}
+
+export const CHANGED: SkipReason = {
+  message: "skipped keys that another client changed while the command ran",
+  isFailure: true,
+};
+export const UNKNOWN_EXPIRY: SkipReason = {
+  message:
+    "skipped keys that may have had a lease, which older servers did not record (--assume-permanent writes them)",
+  isFailure: true,
+};
+export const HAD_LEASE: SkipReason = {
+  message: "skipped keys that had a lease, so that they do not become permanent",
+  isFailure: false,
+};
+const NOT_DELETED: SkipReason = { message: "did not delete keys that have a lease", isFailure: false };
+const NOT_REPLACED: SkipReason = {
+  message: "did not overwrite keys that now have a lease (--replace-expiring overwrites them)",
+  isFailure: true,
+};
+const TARGET_IS_LOCK: SkipReason = { message: "did not overwrite lock keys", isFailure: true };
+
+/** Returns the reason why a value from a file or from history must not be written, if there is one. */
+export function reasonToSkip(expiry: Expiry, policy: ExpiryPolicy): SkipReason | undefined {
+  if (expiry === "lock") return LOCK_KEY;
+  if (expiry === "expiring" && !policy.writesExpiring) return HAD_LEASE;
+  if (expiry === "unknown" && !policy.writesUnknown) return UNKNOWN_EXPIRY;
+  return undefined;
+}
+
+/**
+ * Decides what happens to each key of a bulk command. The command states the result that it wants, and the plan applies
+ * the rules for lock keys, expiry and concurrent writers.
+ */
+export class Plan {
+  /** The revision at which the command started. A key that was written later belongs to another client. */
+  readonly revision: number;
+  readonly skipped: SkippedKeys = new SkippedKeys();
+  unchanged = 0;
+  private readonly policy: ExpiryPolicy;
+  private steps: Step[] = [];
+
+  constructor(revision: number, policy: ExpiryPolicy) {
+    this.revision = revision;
+    this.policy = policy;
+  }
+
+  /** Returns the steps that were added since the last call. */
+  takeSteps(): Step[] {
+    const { steps } = this;
+    this.steps = [];
+    return steps;
+  }
+
+  /** Plans to store a value from a file or from history as a permanent key. */
+  put(key: Buffer, value: Buffer, expiry: Expiry, current: KvEntry | undefined): void {
+    const reason = reasonToSkip(expiry, this.policy);
+    const hasLease = current !== undefined && expiryOf(current) !== "permanent";
+    const mustLoseLease = hasLease && expiry === "permanent";
+    if (reason !== undefined) this.skipped.add(reason, key);
+    else if (current?.value.equals(value) && !mustLoseLease) this.unchanged += 1;
+    else if (this.mayOverwrite(current)) {
+      const checks = [{ key, modRevision: current?.modRevision ?? 0 }];
+      this.steps.push({ writes: [{ key, value }], checks, onConflict: CHANGED });
+    }
+  }
+
+  delete(current: KvEntry, onConflict: SkipReason = CHANGED): void {
+    const { key, modRevision } = current;
+    const expiry = expiryOf(current);
+    if (expiry === "lock") this.skipped.add(LOCK_KEY, key);
+    else if (expiry === "expiring" && !this.policy.deletesExpiring) this.skipped.add(NOT_DELETED, key);
+    else if (modRevision > this.revision) this.skipped.add(onConflict, key);
+    else this.steps.push({ writes: [{ key, value: undefined }], checks: [{ key, modRevision }], onConflict });
+  }
+
+  /**
+   * Plans to copy or move a value, with its lease, to `key`.
+   * @param current  the target's entry, undefined if it must not exist, or "unread" to overwrite it without a check
+   */
+  copy(source: KvEntry, key: Buffer, current: KvEntry | undefined | "unread", deletesSource: boolean): void {
+    const { value, lease } = source;
+    const expiry = expiryOf(source);
+    const target = current === "unread" ? undefined : current;
+    if (expiry === "lock") this.skipped.add(LOCK_KEY, source.key);
+    else if (!deletesSource && target !== undefined && isCopy(source, target)) this.unchanged += 1;
+    else if (this.mayOverwrite(target)) {
+      const writes: PlannedWrite[] = [{ key, value, lease }];
+      const checks: RevisionCheck[] = [];
+      if (deletesSource) writes.push({ key: source.key, value: undefined });
+      // The lease of the source is known only while its value is current.
+      if (deletesSource || expiry !== "permanent") checks.push(source);
+      if (current !== "unread") checks.push({ key, modRevision: target?.modRevision ?? 0 });
+      this.steps.push({ writes, checks, onConflict: CHANGED });
+    }
+  }
+
+  /** Reports a source key that is still there after a move, if another client wrote it during the move. */
+  leftBehind(current: KvEntry): void {
+    const isNew = current.createRevision > this.revision;
+    if (isNew && expiryOf(current) !== "lock") this.skipped.add(CHANGED, current.key);
+  }
+
+  /** Records the key as skipped if it must keep its value. */
+  private mayOverwrite(current: KvEntry | undefined): boolean {
+    if (current === undefined) return true;
+    const expiry = expiryOf(current);
+    if (expiry === "lock") this.skipped.add(TARGET_IS_LOCK, current.key);
+    else if (current.modRevision > this.revision) this.skipped.add(CHANGED, current.key);
+    else if (expiry === "expiring" && !this.policy.replacesExpiring)
+      this.skipped.add(NOT_REPLACED, current.key);
+    else return true;
+    return false;
+  }
+}
+
+function isCopy(source: KvEntry, target: KvEntry): boolean {
+  const arePermanent = expiryOf(source) === "permanent" && expiryOf(target) === "permanent";
+  const shareLease = source.lease?.id !== undefined && source.lease.id === target.lease?.id;
+  return (arePermanent || shareLease) && source.value.equals(target.value);
+}

@@ -1,0 +1,162 @@
+/*
+ * The planner runs import, cp, mv and rollback. A command describes the keys that it wants (`BulkChange`), `Plan` decides
+ * what happens to each key, and `StepWriter` applies the result with revision checks. A plan that fits in one
+ * transaction is atomic. A larger plan is streamed in batches.
+ */
+import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
+import { KV_ITEM_MAX, KV_OPS_MAX } from "../../../kv/gen/kv.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import type { CommandContext } from "../command-context.ts";
+import { Progress } from "../output/progress.ts";
+import { CHANGED, type ExpiryPolicy, Plan, type Step, UNKNOWN_EXPIRY } from "./plan.ts";
+import { bytesOf, isConflict, isTooLarge, StepWriter } from "./step-writer.ts";
+import type { StoreReader } from "./store-reader.ts";
+import { type BulkResult, printSteps } from "./summary.ts";
+
+export interface BulkChange {
+  readonly dryRun: boolean;
+  readonly policy: ExpiryPolicy;
+  /** The number of keys to process, if it is known. */
+  readonly total?: number;
+  /** Set if the change must fit in one transaction. The text is the advice for a change that does not. */
+  readonly tooLargeAdvice?: string | undefined;
+  /** See `StepWriter.writeAtomically`. */
+  readonly unchanged?: KvSpanOptions | undefined;
+  /** How often to plan the change if its single transaction meets a conflict. Default: 10. */
+  readonly attempts?: number;
+  /** Returns the revision to plan against. It is called for each attempt. */
+  revision(): Promise<number>;
+  /** Adds the changes to the plan page by page, and yields the number of keys in each page. */
+  describe(plan: Plan): AsyncIterable<number>;
+  /** Runs after the last write, and may add skipped keys to the plan. */
+  verify?(plan: Plan): Promise<void>;
+}
+
+const ATTEMPTS = 10;
+const KEYS_CHANGED = "another client changed some of the keys; check them, and run the command again";
+
+/** Plans and applies a change, and prints the skipped keys. The caller prints the summary. */
+export async function applyChange(
+  context: CommandContext,
+  reader: StoreReader,
+  change: BulkChange,
+): Promise<BulkResult> {
+  for (let attempt = 0; attempt < (change.attempts ?? ATTEMPTS); attempt++) {
+    const plan = new Plan(await change.revision(), change.policy);
+    try {
+      return await new Attempt(context, change, plan, new StepWriter(reader, plan)).run();
+    } catch (error) {
+      if (!isConflict(error)) throw error;
+    }
+  }
+  throw conflict(KEYS_CHANGED);
+}
+
+export function conflict(problem: string): CommandFailure {
+  return new CommandFailure(ExitCode.NO, `nothing written: ${problem}`, "CONFLICT");
+}
+
+/** Holds steps back while they fit in one transaction, and switches to batches when they do not. */
+class Attempt {
+  private readonly context: CommandContext;
+  private readonly change: BulkChange;
+  private readonly plan: Plan;
+  private readonly writer: StepWriter;
+  private readonly held: Step[] = [];
+  private heldWrites = 0;
+  private heldBytes = 0;
+  private isAtomic = true;
+
+  constructor(context: CommandContext, change: BulkChange, plan: Plan, writer: StepWriter) {
+    this.context = context;
+    this.change = change;
+    this.plan = plan;
+    this.writer = writer;
+  }
+
+  async run(): Promise<BulkResult> {
+    const { context, change, plan, writer } = this;
+    const { dryRun } = change;
+    try {
+      await Progress.of(context.io.stderr, "keys processed", (progress) => this.apply(progress));
+      if (!dryRun) await change.verify?.(plan);
+    } catch (error) {
+      await writer.settle();
+      if (!isConflict(error)) await plan.skipped.print(context);
+      const { written, deleted, transactions } = writer.counts;
+      if (transactions > 0)
+        await context.note(
+          `${written} written and ${deleted} deleted before the failure; run the same command again to finish`,
+        );
+      throw error;
+    }
+    await plan.skipped.print(context);
+    return {
+      ...writer.counts,
+      unchanged: plan.unchanged,
+      skipped: plan.skipped,
+      isAtomic: this.isAtomic,
+      dryRun,
+    };
+  }
+
+  private async apply(progress: Progress): Promise<void> {
+    const { change, plan } = this;
+    let processed = 0;
+    for await (const count of change.describe(plan)) {
+      await (this.isAtomic ? this.hold(plan.takeSteps()) : this.stream(plan.takeSteps()));
+      processed += count;
+      progress.add(count, change.total && Math.min(1, processed / change.total));
+    }
+    if (this.isAtomic) await this.commitHeld();
+    await this.writer.flush();
+  }
+
+  private async hold(steps: readonly Step[]): Promise<void> {
+    for (const step of steps) {
+      this.held.push(step);
+      this.heldWrites += step.writes.length;
+      this.heldBytes += bytesOf(step);
+    }
+    if (this.heldWrites > KV_OPS_MAX || this.heldBytes > KV_ITEM_MAX)
+      await this.startBatches(`the limits are ${KV_OPS_MAX} writes and ${KV_ITEM_MAX} bytes`);
+  }
+
+  private async commitHeld(): Promise<void> {
+    const { change, held } = this;
+    const { skipped } = this.plan;
+    if (skipped.has(CHANGED)) throw conflict(KEYS_CHANGED);
+    if (skipped.has(UNKNOWN_EXPIRY))
+      throw new CommandFailure(
+        ExitCode.NO,
+        "nothing written: the expiry of some keys is unknown; add --assume-permanent if they had no lease",
+      );
+    if (change.dryRun || held.length === 0) return this.stream(held);
+    try {
+      await this.writer.writeAtomically(held, change.unchanged);
+    } catch (error) {
+      if (!isTooLarge(error) || held.length === 1) throw error;
+      await this.startBatches((error as Error).message);
+    }
+  }
+
+  private async startBatches(limit: string): Promise<void> {
+    const { tooLargeAdvice } = this.change;
+    if (tooLargeAdvice !== undefined)
+      throw new CommandFailure(
+        ExitCode.REFUSED,
+        `nothing written: the change does not fit in one transaction (${limit}); ${tooLargeAdvice}`,
+      );
+    this.isAtomic = false;
+    await this.context.note(
+      `this change is not atomic: it needs several transactions, starting after revision ${this.plan.revision}. If it is interrupted, run the same command again.`,
+    );
+    await this.stream(this.held.splice(0));
+  }
+
+  private stream(steps: readonly Step[]): Promise<void> {
+    if (!this.change.dryRun) return this.writer.add(steps);
+    this.writer.count(steps);
+    return printSteps(this.context, steps);
+  }
+}

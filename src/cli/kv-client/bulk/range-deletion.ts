@@ -1,0 +1,108 @@
+import { KvConditionsError } from "../../../kv/client/errors.ts";
+import type { KvClient } from "../../../kv/client/kv-client.ts";
+import type { KvKeysDeleted, KvSpanOptions } from "../../../kv/client/transaction.ts";
+import { KV_OPS_MAX } from "../../../kv/gen/kv.ts";
+import { looksLikePlace } from "../../../kv/lease.ts";
+import type { AnyTransaction } from "../txn/statements.ts";
+import { expiryOf } from "./expiry.ts";
+import { LOCK_KEY, type SkippedKeys } from "./skipped-keys.ts";
+import { isTooLarge } from "./step-writer.ts";
+import { hasCode, type StoreReader, spanAround } from "./store-reader.ts";
+import { readAhead } from "./streams.ts";
+
+/** The keys for one transaction, as runs of neighbours with no lock key between them. */
+export interface DataKeys {
+  readonly runs: readonly (readonly Buffer[])[];
+  readonly revision: number;
+}
+
+/** Lists the keys of a range, and records its lock keys as skipped. The last page may be empty. */
+export async function* dataKeys(
+  reader: StoreReader,
+  span: KvSpanOptions,
+  skipped: SkippedKeys,
+): AsyncGenerator<DataKeys, void> {
+  let runs: Buffer[][] = [];
+  let count = 0;
+  let followsLock = false;
+  let revision = 0;
+  for await (const page of readAhead(reader.kv.list({ ...span, acrossCompaction: true }))) {
+    const keys = page.entries.map(({ key }) => key);
+    const candidates = keys.filter(looksLikePlace);
+    const entries = await reader.lookUp(candidates);
+    const locks = new Set(
+      candidates.filter((_, at) => entries[at] !== undefined && expiryOf(entries[at]) === "lock"),
+    );
+    if (count === 0) revision = page.revision;
+    for (const key of keys) {
+      if (locks.has(key)) {
+        skipped.add(LOCK_KEY, key);
+        followsLock = true;
+        continue;
+      }
+      if (followsLock || count === 0) runs.push([]);
+      followsLock = false;
+      runs.at(-1)!.push(key);
+      count += 1;
+      if (count < KV_OPS_MAX) continue;
+      yield { runs, revision };
+      runs = [];
+      count = 0;
+      revision = page.revision;
+    }
+  }
+  yield { runs, revision };
+}
+
+/** Deletes the listed keys. Keys that were created after the listing, such as the key of a new lock, are kept. */
+export async function* deleteListed(
+  kv: KvClient,
+  pages: AsyncIterable<DataKeys>,
+): AsyncGenerator<KvKeysDeleted, void> {
+  for await (const page of pages) {
+    if (page.runs.length === 0) continue;
+    try {
+      yield await deleteRuns(kv, page);
+    } catch (error) {
+      if (!(error instanceof KvConditionsError || isTooLarge(error) || hasCode(error, "COMPACTED")))
+        throw error;
+      yield* deleteEach(kv, page.runs.flat());
+    }
+  }
+}
+
+/** A run costs one operation, so that 1,000 keys fit in one transaction on etcd too. */
+async function deleteRuns(kv: KvClient, { runs, revision }: DataKeys): Promise<KvKeysDeleted> {
+  const spans = runs.map((run) => spanAround([run[0]!, run.at(-1)!]));
+  const deleteIf = (guard: (txn: AnyTransaction, at: number) => void): Promise<KvKeysDeleted> => {
+    const txn: AnyTransaction = kv.txn();
+    for (const at of spans.keys()) guard(txn, at);
+    for (const span of spans) txn.deleteRange(span);
+    return commit(txn);
+  };
+  try {
+    return await deleteIf((txn, at) => txn.if(spans[at]!).isUnchangedSince(revision));
+  } catch (error) {
+    if (!isTooLarge(error)) throw error;
+    // On etcd the first condition costs a comparison for each key. This one only verifies that no run has grown.
+    return deleteIf((txn, at) => txn.if(spans[at]!).hasAtMost(runs[at]!.length));
+  }
+}
+
+async function* deleteEach(kv: KvClient, keys: readonly Buffer[]): AsyncGenerator<KvKeysDeleted, void> {
+  const txn: AnyTransaction = kv.txn();
+  for (const key of keys) txn.delete(key);
+  try {
+    yield await commit(txn);
+  } catch (error) {
+    if (!isTooLarge(error) || keys.length === 1) throw error;
+    const half = Math.ceil(keys.length / 2);
+    yield* deleteEach(kv, keys.slice(0, half));
+    yield* deleteEach(kv, keys.slice(half));
+  }
+}
+
+async function commit(txn: AnyTransaction): Promise<KvKeysDeleted> {
+  const { results, revision } = await txn.commit();
+  return { keys: results.reduce((sum: number, deleted: unknown) => sum + Number(deleted), 0), revision };
+}

@@ -1,0 +1,60 @@
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import type { CommandContext } from "../command-context.ts";
+import { quoteData } from "../data-text.ts";
+
+/** Why a bulk command skips a key. */
+export interface SkipReason {
+  /** The text that precedes the list of keys. */
+  readonly message: string;
+  /** True if the command should have handled the key, so that it must not exit with 0. */
+  readonly isFailure: boolean;
+}
+
+export const LOCK_KEY: SkipReason = { message: "skipped lock keys", isFailure: false };
+
+const LISTED_MAX = 20;
+
+export function keysText(count: number): string {
+  return count === 1 ? "1 key" : `${count} keys`;
+}
+
+/** Counts skipped keys by reason, and remembers the first few of each. */
+export class SkippedKeys {
+  count = 0;
+  failures = 0;
+  private readonly reasons = new Map<SkipReason, { count: number; readonly keys: Buffer[] }>();
+
+  add(reason: SkipReason, key: Uint8Array): void {
+    const group = this.reasons.get(reason) ?? { count: 0, keys: [] };
+    if (group.count < LISTED_MAX) group.keys.push(Buffer.from(key));
+    group.count += 1;
+    this.reasons.set(reason, group);
+    this.count += 1;
+    if (reason.isFailure) this.failures += 1;
+  }
+
+  countOf(reason: SkipReason): number {
+    return this.reasons.get(reason)?.count ?? 0;
+  }
+
+  has(reason: SkipReason): boolean {
+    return this.reasons.has(reason);
+  }
+
+  async print({ note, options }: CommandContext): Promise<void> {
+    for (const [{ message }, { count, keys }] of this.reasons) {
+      const names = keys.map((key) => quoteData(key, options.hex)).join(", ");
+      const rest = count > keys.length ? ` and ${count - keys.length} more` : "";
+      await note(`${message}: ${names}${rest}`);
+    }
+  }
+
+  /** @throws CommandFailure INCOMPLETE if a key was skipped that the command should have handled */
+  requireComplete(): void {
+    if (this.failures === 0) return;
+    throw new CommandFailure(
+      ExitCode.INCOMPLETE,
+      `the result is incomplete: ${keysText(this.failures)} could not be processed; see above`,
+    );
+  }
+}

@@ -1,0 +1,118 @@
+import type { KvRangeOptions } from "../../../kv/client/call-options.ts";
+import type { KvEntry } from "../../../kv/client/entries.ts";
+import { KvError } from "../../../kv/client/errors.ts";
+import { keyAfter } from "../../../kv/client/key-value-bytes.ts";
+import type { KvClient } from "../../../kv/client/kv-client.ts";
+import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
+import { areTooOld } from "../../../kv/client/try-failure.ts";
+import type { CommandContext } from "../command-context.ts";
+import { mapAhead } from "./streams.ts";
+
+export interface EntryPage {
+  readonly entries: readonly KvEntry[];
+  readonly more: boolean;
+  readonly revision: number;
+}
+
+interface LookUpOptions {
+  readonly values?: boolean;
+  readonly revision?: number;
+}
+
+const CONCURRENT_READS = 500;
+
+export function hasCode(error: unknown, ...codes: readonly KvError["code"][]): boolean {
+  return error instanceof KvError && codes.includes(error.code);
+}
+
+/** Returns the smallest key range that contains all the keys. */
+export function spanAround(keys: readonly Uint8Array[]): { start: Uint8Array; end: Uint8Array } {
+  let first = keys[0]!;
+  let last = first;
+  for (const key of keys) {
+    if (Buffer.compare(key, last) > 0) last = key;
+    else if (Buffer.compare(key, first) < 0) first = key;
+  }
+  return { start: first, end: keyAfter(last) };
+}
+
+/** Reads keys with their expiry, for the bulk commands. */
+export class StoreReader {
+  readonly kv: KvClient;
+  private readonly context: CommandContext;
+  private readonly acceptsOldServers: boolean;
+  private areServersOld = false;
+
+  /** @param acceptsOldServers  whether to read from release 0.2.0 and earlier, which do not report expiry */
+  constructor(context: CommandContext, acceptsOldServers: boolean) {
+    this.context = context;
+    this.kv = context.connect();
+    this.acceptsOldServers = acceptsOldServers;
+  }
+
+  /** Returns the store's current revision. The user needs permission to read `span`. */
+  async revision(span: KvSpanOptions): Promise<number> {
+    return (await this.firstPage({ ...span, limit: 1 })).revision;
+  }
+
+  /** Reads a key range at one revision. */
+  async *pages({
+    values = false,
+    ...range
+  }: KvRangeOptions & LookUpOptions): AsyncGenerator<EntryPage, void> {
+    let hasBegun = false;
+    try {
+      if (!this.areServersOld) {
+        for await (const { entries, next, revision } of this.kv.entries({ ...range, values })) {
+          hasBegun = true;
+          yield { entries, more: next !== undefined, revision };
+        }
+        return;
+      }
+    } catch (error) {
+      if (hasBegun || !this.acceptsOldServers || !areTooOld(error)) throw error;
+      this.areServersOld = true;
+      await this.context.note(
+        "these servers are too old to report expiry, so all keys are treated as permanent",
+      );
+    }
+    for await (const { pairs, more, revision } of this.kv.pages(range)) {
+      const entries = pairs.map((pair) => ({
+        ...pair,
+        size: pair.value.length,
+        isLevel: false,
+        lease: undefined,
+      }));
+      yield { entries, more, revision };
+    }
+  }
+
+  /** Returns the entry of each key. One range read finds keys that are neighbours, and the rest are read one by one. */
+  async lookUp(keys: readonly Buffer[], options: LookUpOptions = {}): Promise<(KvEntry | undefined)[]> {
+    if (keys.length === 0) return [];
+    const range = { ...options, ...spanAround(keys), limit: 2 * keys.length };
+    const { entries, more } = await this.firstPage(range).catch((error: unknown) => {
+      // The range can include other keys, which the user may not be able to read.
+      if (hasCode(error, "DENIED", "TOO_LARGE")) return { entries: [] as KvEntry[], more: true };
+      throw error;
+    });
+    if (entries.length === 0 && !more) return keys.map(() => undefined);
+    const byKey = new Map(entries.map((entry) => [entry.key.toString("latin1"), entry]));
+    const found = keys.map((key) => byKey.get(key.toString("latin1")));
+    if (!more) return found;
+    const last = entries.at(-1)?.key;
+    const unread = [...keys.keys()].filter((at) => last === undefined || keys[at]!.compare(last) > 0);
+    const read = async (at: number) => ({ at, entry: await this.entry(keys[at]!, options) });
+    for await (const { at, entry } of mapAhead(unread, CONCURRENT_READS, read)) found[at] = entry;
+    return found;
+  }
+
+  private async entry(key: Buffer, options: LookUpOptions): Promise<KvEntry | undefined> {
+    if (!this.areServersOld) return this.kv.entry(key, options);
+    return (await this.firstPage({ ...options, ...spanAround([key]) })).entries[0];
+  }
+
+  private async firstPage(options: KvRangeOptions & LookUpOptions): Promise<EntryPage> {
+    return (await this.pages(options).next()).value!;
+  }
+}

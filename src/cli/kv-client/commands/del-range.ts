@@ -1,0 +1,107 @@
+import type { KvKeyEntry } from "../../../kv/client/results.ts";
+import type { KvKeysDeleted, KvSpanOptions } from "../../../kv/client/transaction.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { dataKeys, deleteListed } from "../bulk/range-deletion.ts";
+import { SkippedKeys } from "../bulk/skipped-keys.ts";
+import { hasCode, StoreReader } from "../bulk/store-reader.ts";
+import type { CommandContext } from "../command-context.ts";
+import { printList } from "../output/listing.ts";
+import { render } from "../output/output-format.ts";
+import type { Page } from "../output/page-json.ts";
+import { Progress } from "../output/progress.ts";
+import { keyLook, printKeys } from "./ls.ts";
+
+interface RangeOptions {
+  readonly withLocks?: true;
+}
+
+export async function showSpan(
+  context: CommandContext,
+  span: KvSpanOptions,
+  { withLocks }: RangeOptions,
+): Promise<void> {
+  const reader = new StoreReader(context, true);
+  const skipped = new SkippedKeys();
+  async function* pages(): AsyncGenerator<Page<KvKeyEntry>> {
+    for await (const { runs, revision } of dataKeys(reader, span, skipped))
+      yield { items: runs.flat().map((key) => ({ key, isLevel: false })), more: false, revision };
+  }
+  const count = withLocks
+    ? await printKeys(context, reader.kv, span)
+    : await printList(context, pages(), keyLook(context.options.hex));
+  await requireKeys(context, count, skipped);
+  await context.note(`dry run: ${count} would be deleted`);
+}
+
+/** Lists the skipped lock keys, and fails if the range had no other keys. */
+async function requireKeys(context: CommandContext, count: number, skipped: SkippedKeys): Promise<void> {
+  await skipped.print(context);
+  if (count > 0) return;
+  throw new CommandFailure(
+    ExitCode.NO,
+    skipped.count > 0
+      ? "there are only lock keys; add --with-locks to delete them"
+      : "there are no such keys",
+  );
+}
+
+/** Deletes a range, except for its lock keys. */
+async function* deleteData(
+  context: CommandContext,
+  span: KvSpanOptions,
+  skipped: SkippedKeys,
+): AsyncGenerator<KvKeysDeleted, void> {
+  const reader = new StoreReader(context, true);
+  try {
+    await reader.kv.count({ ...span, limit: 1 });
+  } catch (error) {
+    if (!hasCode(error, "DENIED")) throw error;
+    yield* reader.kv.deletions(span);
+    await context.note("you may not read this range, so any lock keys in it were deleted too");
+    return;
+  }
+  yield* deleteListed(reader.kv, dataKeys(reader, span, skipped));
+}
+
+export async function delSpan(
+  context: CommandContext,
+  span: KvSpanOptions,
+  { withLocks }: RangeOptions,
+): Promise<void> {
+  const { io, options } = context;
+  const skipped = new SkippedKeys();
+  const deletions = withLocks ? context.connect().deletions(span) : deleteData(context, span, skipped);
+  let deleted = 0;
+  let transactions = 0;
+  let revision = 0;
+  try {
+    await Progress.of(io.stderr, "keys deleted", async (progress) => {
+      for await (const step of deletions) {
+        deleted += step.keys;
+        transactions += 1;
+        revision = step.revision;
+        progress.add(step.keys);
+      }
+    });
+  } catch (error) {
+    if (deleted > 0)
+      await context.note(`${deleted} deleted before the failure; run the same command again to finish`);
+    throw error;
+  }
+  await requireKeys(context, deleted, skipped);
+  io.stdout.reportWrite();
+  const steps = transactions > 1 ? `, in ${transactions} transactions` : "";
+  const text = await render(options.output, {
+    simple: () => `OK ${keysText(deleted)} gone${steps}\n`,
+    json: () => ({ status: "OK", deleted, transactions, revision }),
+    table: () => ({
+      titles: [">DELETED", ">TRANSACTIONS", ">REVISION"],
+      rows: [[String(deleted), String(transactions), String(revision)]],
+    }),
+  });
+  await io.stdout.write(text);
+}
+
+function keysText(count: number): string {
+  return count === 1 ? "1 key is" : `${count} keys are`;
+}

@@ -1,0 +1,162 @@
+import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { changesBetween, joinByKey, type KeyVersions } from "../bulk/differences.ts";
+import { expiryOf } from "../bulk/expiry.ts";
+import type { Plan } from "../bulk/plan.ts";
+import { applyChange, conflict } from "../bulk/planner.ts";
+import { hasCode, StoreReader, spanAround } from "../bulk/store-reader.ts";
+import { readAhead } from "../bulk/streams.ts";
+import { countViews, printSummary, statusOf } from "../bulk/summary.ts";
+import type { CommandContext } from "../command-context.ts";
+import { parseData, quoteData } from "../data-text.ts";
+
+export interface RollbackOptions {
+  readonly prefix?: string;
+  readonly wholeStore?: boolean;
+  readonly to?: number;
+  readonly undo?: number;
+  readonly batches?: boolean;
+  readonly replaceExpiring?: boolean;
+  readonly assumePermanent?: boolean;
+  readonly dryRun?: boolean;
+}
+
+/** Returns the keys to restore, page by page. */
+type Versions = () => AsyncIterable<readonly KeyVersions[]>;
+
+/** An undo reads this many keys at a time, so that large values do not fill the memory. */
+const UNDO_PAGE_KEYS = 32;
+
+export async function rollback(
+  context: CommandContext,
+  keyText: string | undefined,
+  options: RollbackOptions,
+): Promise<void> {
+  const { to, undo, replaceExpiring, dryRun = false } = options;
+  const span = spanOf(keyText, options, context.options.hex);
+  const reader = new StoreReader(context, false);
+  const before = await reader.revision(span).catch(async (error: unknown) => {
+    if (hasCode(error, "DENIED"))
+      await context.note("use --prefix to limit the rollback to keys that you may read");
+    throw error;
+  });
+  const named = undo ?? to!;
+  if (named > before)
+    throw new CommandFailure(
+      ExitCode.REFUSED,
+      `revision ${named} does not exist yet; the current revision is ${before}`,
+      "FUTURE_REVISION",
+    );
+  const versions: Versions =
+    undo === undefined
+      ? () =>
+          joinByKey(
+            readAhead(reader.pages({ ...span, revision: named, values: true })),
+            readAhead(reader.pages({ ...span, revision: before, values: true })),
+          )
+      : await versionsToUndo(context, reader, span, { undo, before, resumes: options.batches === true });
+  const result = await applyChange(context, reader, {
+    dryRun,
+    policy: {
+      writesUnknown: options.assumePermanent,
+      replacesExpiring: replaceExpiring,
+      deletesExpiring: replaceExpiring,
+    },
+    tooLargeAdvice:
+      undo !== undefined && !options.batches ? "add --batches to use several transactions" : undefined,
+    attempts: 1,
+    revision: async () => before,
+    describe: (plan) => restore(plan, versions),
+  });
+  const { revision, transactions, unchanged, skipped, isAtomic } = result;
+  if (result.written + result.deleted + unchanged === 0)
+    throw skipped.count > 0
+      ? new CommandFailure(ExitCode.NO, "nothing written: every key was skipped")
+      : new CommandFailure(
+          ExitCode.NO,
+          `nothing to roll back: no such key exists now or existed at revision ${named}`,
+          "NOT_FOUND",
+        );
+  if (transactions > 0)
+    await context.note(
+      `to reverse this rollback, roll the same keys back with ${isAtomic ? `--undo ${revision}` : `--to ${before}`}`,
+    );
+  const fields = { revision, startRevision: before, atomic: isAtomic };
+  await printSummary(context, result, countViews(result, statusOf(result), fields));
+}
+
+function spanOf(keyText: string | undefined, options: RollbackOptions, isHex: boolean): KvSpanOptions {
+  const { prefix, wholeStore, to, undo } = options;
+  const usage = (problem: string): CommandFailure => new CommandFailure(ExitCode.USAGE, problem);
+  if ((to === undefined) === (undo === undefined))
+    throw usage("give either --to REVISION or --undo REVISION");
+  const scopes = [keyText, prefix, wholeStore].filter((scope) => scope !== undefined);
+  if (scopes.length > 1 || (scopes.length === 0 && undo === undefined))
+    throw usage("give exactly one of KEY, --prefix and --whole-store");
+  // An unset variable in a script must not select every key.
+  if (scopes[0] === "") throw usage("the key or prefix is empty; use --whole-store to roll back every key");
+  return keyText === undefined
+    ? { prefix: parseData(prefix ?? "", isHex) }
+    : spanAround([parseData(keyText, isHex)]);
+}
+
+async function* restore(plan: Plan, versions: Versions): AsyncGenerator<number> {
+  for await (const page of versions()) {
+    for (const { past, current } of page) {
+      if (past?.modRevision === current?.modRevision) plan.unchanged += 1;
+      else if (past === undefined) plan.delete(current!);
+      else plan.put(past.key, past.value, expiryOf(past), current);
+    }
+    yield page.length;
+  }
+}
+
+interface Undo {
+  /** The revision to reverse. */
+  readonly undo: number;
+  /** The store's revision when the command started. */
+  readonly before: number;
+  /** Whether to accept keys that an interrupted run has already restored. */
+  readonly resumes: boolean;
+}
+
+/** @throws CommandFailure if the revision changed no key in `span`, or if one of its keys has changed again */
+async function versionsToUndo(
+  { options: { hex } }: CommandContext,
+  reader: StoreReader,
+  span: KvSpanOptions,
+  { undo, before, resumes }: Undo,
+): Promise<Versions> {
+  const keys: Buffer[] = [];
+  for await (const { key } of changesBetween(reader.kv, span, undo, undo)) keys.push(key);
+  if (keys.length === 0)
+    throw new CommandFailure(
+      ExitCode.NO,
+      `nothing to undo: revision ${undo} changed none of the selected keys; kv_client history KEY lists the revisions of a key`,
+      "NOT_FOUND",
+    );
+  keys.sort(Buffer.compare);
+  const read = async (some: readonly Buffer[]): Promise<KeyVersions[]> => {
+    const past = undo === 1 ? [] : await reader.lookUp(some, { revision: undo - 1, values: true });
+    const current = await reader.lookUp(some, { revision: before, values: true });
+    return some.map((_, at) => ({ past: past[at], current: current[at] }));
+  };
+  // Only the history shows that a key was created and deleted again.
+  const unchanged = new Set(keys.map((key) => key.toString("latin1")));
+  for await (const { key, modRevision } of changesBetween(reader.kv, spanAround(keys), undo + 1, before)) {
+    if (!unchanged.delete(key.toString("latin1"))) continue;
+    if (resumes && (await read([key])).every(isRestored)) continue;
+    throw conflict(
+      `the key ${quoteData(key, hex)} changed again at revision ${modRevision}; to discard later changes too, use --to with an earlier revision`,
+    );
+  }
+  return async function* () {
+    for (let at = 0; at < keys.length; at += UNDO_PAGE_KEYS)
+      yield await read(keys.slice(at, at + UNDO_PAGE_KEYS));
+  };
+}
+
+function isRestored({ past, current }: KeyVersions): boolean {
+  if (past === undefined || current === undefined) return past === current;
+  return current.value.equals(past.value) && expiryOf(current) === "permanent";
+}

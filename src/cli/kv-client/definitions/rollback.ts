@@ -1,0 +1,29 @@
+import { integerParser } from "../arguments/option-values.ts";
+import type { Command } from "../arguments/typed-commander.ts";
+import type { Runner } from "../command-context.ts";
+
+export function addRollback(program: Command, run: Runner): void {
+  program
+    .command("rollback [key]")
+    .summary("Restore keys to an earlier revision, or undo one revision.")
+    .description(
+      "Restore a key or a prefix to an earlier revision with --to, or reverse one revision with --undo. A rollback is a new write, so watchers see it and it can be rolled back too. It skips and lists lock keys and expiring keys. It is atomic if it fits in one transaction.",
+    )
+    .option(
+      "--to <revision>",
+      "restore changed and deleted keys, and delete keys created since",
+      integerParser(1),
+    )
+    .option(
+      "--undo <revision>",
+      "reverse this revision; fail if one of its keys has changed again",
+      integerParser(1),
+    )
+    .option("--prefix <prefix>", "roll back all keys with this prefix")
+    .option("--whole-store", "roll back every key in the store")
+    .option("--batches", "allow --undo to use several transactions, as --to always may")
+    .option("--replace-expiring", "also overwrite or delete keys that now have a lease")
+    .option("--assume-permanent", "restore values whose expiry an older server did not record")
+    .option("--dry-run", "print the changes without making them")
+    .action(run(() => import("../commands/rollback.ts"), "rollback"));
+}

@@ -1,0 +1,66 @@
+import { type PrefixChange, startsWith, withPrefixChanged } from "../bulk/key-prefix.ts";
+import { Exclusions } from "./exclusions.ts";
+import { type ExportMarker, markerText } from "./export-lines.ts";
+
+interface RecordedRange {
+  readonly prefix: Buffer;
+  readonly exclusions: Exclusions;
+  /** The number of first lines minus the number of last lines. It is 0 for a complete export. */
+  balance: number;
+}
+
+/** The key ranges that a file covers, according to its markers. A file can consist of several exports. */
+export class Coverage {
+  private readonly ranges = new Map<string, RecordedRange>();
+
+  get isRecorded(): boolean {
+    return this.ranges.size > 0;
+  }
+
+  get lacksLastLine(): boolean {
+    return [...this.ranges.values()].some(({ balance }) => balance > 0);
+  }
+
+  get lacksFirstLine(): boolean {
+    return [...this.ranges.values()].some(({ balance }) => balance < 0);
+  }
+
+  add(marker: ExportMarker): void {
+    const name = markerText({ ...marker, first: false, last: false });
+    const range = this.ranges.get(name) ?? {
+      prefix: marker.prefix,
+      exclusions: new Exclusions(marker.exclude),
+      balance: 0,
+    };
+    range.balance += Number(marker.first) - Number(marker.last);
+    this.ranges.set(name, range);
+  }
+
+  /** Returns true if an export would have included the key. For a file without markers, the user states the range. */
+  includes(key: Buffer): boolean {
+    for (const { prefix, exclusions } of this.ranges.values())
+      if (startsWith(key, prefix) && !exclusions.has(key)) return true;
+    return !this.isRecorded;
+  }
+
+  /** Returns the covered prefixes after `rename`, limited to `within`. They do not overlap. */
+  prefixes(rename: PrefixChange, within: Buffer): Buffer[] {
+    const recorded = this.isRecorded
+      ? Array.from(this.ranges.values(), ({ prefix }) => prefix)
+      : [rename.from];
+    const sorted = recorded
+      .flatMap((prefix) => intersection(prefix, rename.from))
+      .flatMap((prefix) => intersection(withPrefixChanged(prefix, rename), within))
+      .sort(Buffer.compare);
+    const distinct: Buffer[] = [];
+    for (const prefix of sorted)
+      if (distinct.length === 0 || !startsWith(prefix, distinct.at(-1)!)) distinct.push(prefix);
+    return distinct;
+  }
+}
+
+/** Returns the prefix of the keys that have both prefixes, if there can be such keys. */
+function intersection(a: Buffer, b: Buffer): Buffer[] {
+  if (startsWith(a, b)) return [a];
+  return startsWith(b, a) ? [b] : [];
+}

@@ -1,0 +1,81 @@
+import { isUtf8 } from "node:buffer";
+import type { KvEntry } from "../../../kv/client/entries.ts";
+import { KV_LEASE_MIN_MS } from "../../../kv/gen/kv.ts";
+import { looksLikePlace } from "../../../kv/lease.ts";
+import { expiryOf } from "../bulk/expiry.ts";
+
+/** The keys that an export covers. */
+export interface ExportRange {
+  readonly prefix: Buffer;
+  readonly exclude: readonly string[];
+}
+
+/** The field `export`, which the first and the last line of an export have. */
+export interface ExportMarker extends ExportRange {
+  readonly first: boolean;
+  readonly last: boolean;
+}
+
+/** Characters that editors and terminals would hide or change. U+FFFD would look like a byte that is not UTF-8. */
+const ESCAPED = /[\x7f-\x9f\u2028\u2029\ufeff\ufffd\p{Bidi_Control}]/gu;
+
+/** Formats an export as JSON lines. It holds one entry back, because the last line needs a marker. */
+export class ExportLines {
+  private readonly range: ExportRange | undefined;
+  private readonly isHex: boolean;
+  private held: KvEntry | undefined;
+  private isFirst = true;
+
+  /** @param range  undefined for the format of release 0.3.0, which rejects newer fields */
+  constructor(range: ExportRange | undefined, isHex: boolean) {
+    this.range = range;
+    this.isHex = isHex;
+  }
+
+  add(entries: readonly KvEntry[]): string {
+    let text = "";
+    for (const entry of entries) {
+      if (this.held !== undefined) text += this.lineOf(this.held, false);
+      this.held = entry;
+    }
+    return text;
+  }
+
+  /** Returns the last line. Call it only after every key has been read. */
+  end(): string {
+    return this.held === undefined ? "" : this.lineOf(this.held, true);
+  }
+
+  private lineOf(entry: KvEntry, last: boolean): string {
+    const { range, isHex, isFirst: first } = this;
+    this.isFirst = false;
+    const marker =
+      range !== undefined && (first || last) ? `,"export":${markerText({ ...range, first, last })}` : "";
+    return `{${fieldOf("key", entry.key, isHex)},${fieldOf("value", entry.value, isHex)}${this.expiryFields(entry)}${marker}}\n`;
+  }
+
+  private expiryFields(entry: KvEntry): string {
+    const isPlain = this.range === undefined;
+    if (entry.isExpiryUnknown) return isPlain ? `,"ttlMs":${KV_LEASE_MIN_MS}` : ',"isExpiryUnknown":true';
+    if (entry.lease === undefined) return "";
+    const lock = !isPlain && looksLikePlace(entry.key) ? `,"isLock":${expiryOf(entry) === "lock"}` : "";
+    return `,"ttlMs":${entry.lease.ttlMs}${lock}`;
+  }
+}
+
+export function markerText({ prefix, exclude, first, last }: ExportMarker): string {
+  const fields = [fieldOf("prefix", prefix, false)];
+  if (exclude.length > 0) fields.push(`"exclude":${JSON.stringify(exclude)}`);
+  if (first) fields.push('"first":true');
+  if (last) fields.push('"last":true');
+  return `{${fields.join(",")}}`;
+}
+
+function fieldOf(name: string, bytes: Buffer, isHex: boolean): string {
+  if (isHex || !isUtf8(bytes)) return `"${name}Hex":"${bytes.toString("hex")}"`;
+  return `"${name}":${JSON.stringify(bytes.toString()).replace(ESCAPED, escaped)}`;
+}
+
+function escaped(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+}

@@ -1,0 +1,163 @@
+import { KV_KEY_MAX, KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { LineError } from "../../json-splitter.ts";
+import { type PrefixChange, startsWith, withPrefixChanged } from "../bulk/key-prefix.ts";
+import { type ExpiryPolicy, HAD_LEASE, reasonToSkip } from "../bulk/plan.ts";
+import { SkippedKeys, type SkipReason } from "../bulk/skipped-keys.ts";
+import { quoteData } from "../data-text.ts";
+import type { Progress } from "../output/progress.ts";
+import { Coverage } from "./coverage.ts";
+import { EXCLUDED, type Exclusions } from "./exclusions.ts";
+import type { ImportSource } from "./import-source.ts";
+import { KeySet } from "./key-set.ts";
+import { type InputPair, VALUE_TOO_LARGE } from "./pair-file.ts";
+import { NUMBER_WITH_NEWLINE } from "./tree-reader.ts";
+
+/** Which pairs of the input are imported, and under which names. */
+export interface Selection {
+  readonly rename: PrefixChange;
+  /** The prefix that a key must have after it is renamed. */
+  readonly prefix: Buffer;
+  readonly exclusions: Exclusions;
+  readonly policy: ExpiryPolicy;
+  readonly trimsNewline: boolean;
+}
+
+const OUTSIDE_PREFIX: SkipReason = {
+  message: "skipped keys outside --prefix (to prepend a prefix, use --add-prefix)",
+  isFailure: false,
+};
+const EXPIRING: SkipReason = {
+  message: "skipped keys that had a lease (--with-expiring imports them as permanent keys)",
+  isFailure: false,
+};
+const NOT_STRIPPED: SkipReason = { message: "skipped keys outside --strip-prefix", isFailure: false };
+const GATEWAY_RECORD: SkipReason = {
+  message: "skipped the internal keys of gateways to etcd",
+  isFailure: false,
+};
+const INVALID_KEY: SkipReason = {
+  message: `skipped keys that would be empty or longer than ${KV_KEY_MAX} bytes`,
+  isFailure: true,
+};
+const NOT_COVERED: SkipReason = {
+  message: "did not delete keys that the input could not contain",
+  isFailure: false,
+};
+
+const GATEWAY_PREFIX = Buffer.from("__sundial/");
+const BATCH_KEYS = 500;
+const BATCH_BYTES = 512 << 10;
+
+/** The input of an import. It is read once to validate it, and again to write it. */
+export class ImportInput {
+  readonly coverage: Coverage = new Coverage();
+  readonly skipped: SkippedKeys = new SkippedKeys();
+  readonly warnings: SkippedKeys = new SkippedKeys();
+  /** The number of pairs to import. */
+  total = 0;
+  /** False if there is any input, even an empty list. */
+  isBlank = true;
+  private readonly source: ImportSource;
+  private readonly selection: Selection;
+  /** All keys of the input, before they are renamed. */
+  private readonly keys = new KeySet();
+
+  constructor(source: ImportSource, selection: Selection) {
+    this.source = source;
+    this.selection = selection;
+  }
+
+  get isCutShort(): boolean {
+    return this.coverage.lacksLastLine || this.source.tree?.isCutShort === true;
+  }
+
+  /**
+   * @param onFirstKey  receives the first key to be imported, as soon as it is known
+   * @throws LineError
+   */
+  async validate(progress: Progress, onFirstKey: (key: Buffer) => void): Promise<void> {
+    const { rename, trimsNewline } = this.selection;
+    for await (const pairs of this.source.read()) {
+      this.isBlank = false;
+      for (const pair of pairs) {
+        const { line, marker, warning } = pair;
+        if (!this.keys.add(pair.key))
+          throw new LineError(line, `the key ${quoteData(pair.key, false)} occurs twice`);
+        if (marker !== undefined) this.coverage.add(marker);
+        const key = withPrefixChanged(pair.key, rename);
+        const reason = this.reasonToSkip(pair, key);
+        if (reason !== undefined) {
+          this.skipped.add(reason, pair.key);
+          continue;
+        }
+        if (this.total === 0) onFirstKey(key);
+        this.total += 1;
+        if (warning !== undefined && !(trimsNewline && warning === NUMBER_WITH_NEWLINE))
+          this.warnings.add(warning, key);
+      }
+      progress.add(pairs.length);
+    }
+  }
+
+  /** Yields the pairs to import, with their final keys and values. */
+  async *batches(skipped: SkippedKeys): AsyncGenerator<InputPair[], void> {
+    const { rename, trimsNewline } = this.selection;
+    let batch: InputPair[] = [];
+    let bytes = 0;
+    let count = 0;
+    for await (const pairs of this.source.read())
+      for (const pair of pairs) {
+        const key = withPrefixChanged(pair.key, rename);
+        const reason = this.reasonToSkip(pair, key);
+        if (reason !== undefined) {
+          skipped.add(reason, pair.key);
+          continue;
+        }
+        const value = trimsNewline ? withoutNewline(pair.value) : pair.value;
+        batch.push({ key, value, line: pair.line, expiry: pair.expiry });
+        bytes += key.length + value.length;
+        count += 1;
+        if (batch.length < BATCH_KEYS && bytes < BATCH_BYTES) continue;
+        yield batch;
+        batch = [];
+        bytes = 0;
+      }
+    if (count !== this.total)
+      throw new CommandFailure(
+        ExitCode.INCOMPLETE,
+        "the input changed during the import; run the command again",
+      );
+    yield batch;
+  }
+
+  /** Returns true if the input shows that a key of the store should not exist. A doubtful key is added to `skipped`. */
+  provesAbsent(key: Buffer, skipped: SkippedKeys): boolean {
+    const { rename, exclusions } = this.selection;
+    const inputKey = withPrefixChanged(key, { from: rename.to, to: rename.from });
+    if (this.keys.has(inputKey)) return false;
+    if (exclusions.has(key) || exclusions.has(inputKey)) skipped.add(EXCLUDED, key);
+    else if (!this.coverage.includes(inputKey) || this.source.tree?.provesAbsent(inputKey) === false)
+      skipped.add(NOT_COVERED, key);
+    else return true;
+    return false;
+  }
+
+  /** @param key  the pair's key after it is renamed */
+  private reasonToSkip(pair: InputPair, key: Buffer): SkipReason | undefined {
+    const { rename, prefix, exclusions, policy } = this.selection;
+    if (!startsWith(pair.key, rename.from)) return NOT_STRIPPED;
+    if (!startsWith(key, prefix)) return OUTSIDE_PREFIX;
+    if (exclusions.has(pair.key) || exclusions.has(key)) return EXCLUDED;
+    if (startsWith(pair.key, GATEWAY_PREFIX)) return GATEWAY_RECORD;
+    if (key.length === 0 || key.length > KV_KEY_MAX) return INVALID_KEY;
+    const reason = reasonToSkip(pair.expiry, policy);
+    if (reason === HAD_LEASE) return EXPIRING;
+    return reason ?? (pair.value.length > KV_VALUE_MAX ? VALUE_TOO_LARGE : pair.unfit);
+  }
+}
+
+function withoutNewline(value: Buffer): Buffer {
+  if (value.at(-1) !== 0x0a) return value;
+  return value.subarray(0, value.at(-2) === 0x0d ? -2 : -1);
+}

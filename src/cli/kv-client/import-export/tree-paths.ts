@@ -1,0 +1,24 @@
+/* In a directory export, a key is the path of a file, and its value is the file's content. */
+import { isUtf8 } from "node:buffer";
+import { sep } from "node:path";
+
+/** This file holds an `ExportMarker` while an export runs. It remains if the export was cut short or had exclusions. */
+export const MARKER_FILE = ".sundial-export";
+
+const INVALID_NAME = sep === "/" ? /^\.{0,2}$|\0/ : /^$|[. ]$|[\0\\:]/;
+const NAME_MAX = 255;
+
+/** A key must not be able to install a hook in a repository. */
+export function isGitDirectory(name: string): boolean {
+  return name.toLowerCase() === ".git";
+}
+
+/** Returns true if a key, without its prefix, can be the relative path of a file. */
+export function isPath(rest: Buffer): boolean {
+  const isName = (name: string): boolean =>
+    !INVALID_NAME.test(name) &&
+    !isGitDirectory(name) &&
+    name !== MARKER_FILE &&
+    Buffer.byteLength(name) <= NAME_MAX;
+  return isUtf8(rest) && rest.toString().split("/").every(isName);
+}

@@ -1,0 +1,140 @@
+import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { errnoOf } from "../../../base/system-error.ts";
+import { KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
+import { startsWith } from "../bulk/key-prefix.ts";
+import type { SkipReason } from "../bulk/skipped-keys.ts";
+import { EXCLUDED, Exclusions } from "./exclusions.ts";
+import type { ExportMarker } from "./export-lines.ts";
+import { type InputPair, markerOf, VALUE_TOO_LARGE } from "./pair-file.ts";
+import { isGitDirectory, isPath, MARKER_FILE } from "./tree-paths.ts";
+
+const NOT_A_FILE: SkipReason = {
+  message: "skipped symbolic links and special files (use --exclude if that is intended)",
+  isFailure: true,
+};
+const STRAY_FILE: SkipReason = {
+  message: "imported hidden or backup files (--exclude skips them)",
+  isFailure: false,
+};
+export const NUMBER_WITH_NEWLINE: SkipReason = {
+  message: "imported numbers that end with a newline, which incr rejects (--trim-newline removes it)",
+  isFailure: false,
+};
+
+const STRAY_NAME = /^\.|~$|^#.*#$|\.(bak|orig|rej|swp)$|^(Thumbs\.db|desktop\.ini)$/;
+const SLASH = Buffer.from("/");
+const NO_VALUE = Buffer.alloc(0);
+const FILES_PER_TURN = 256;
+
+/** Reads a directory as keys. It follows no symbolic links, because they could lead to any file of the user. */
+export class TreeReader {
+  /** True if the directory overlaps an export that was cut short. This is final once the directory has been read. */
+  isCutShort = false;
+  private readonly root: string;
+  private readonly prefix: Buffer;
+  private readonly exclusions: Exclusions;
+  /** The finished exports that had exclusions, by the real path of their directory. */
+  private readonly exports = new Map<string, { readonly prefix: Buffer; readonly exclusions: Exclusions }>();
+
+  constructor(directory: string, prefix: Buffer, exclusions: Exclusions) {
+    this.root = contentOf(realpathSync(directory));
+    this.prefix = prefix;
+    this.exclusions = exclusions;
+    for (let path = this.root; path !== dirname(path); path = dirname(path)) this.readMarker(dirname(path));
+  }
+
+  async *read(): AsyncGenerator<InputPair[], void> {
+    let count = 0;
+    for (const pair of this.walk(this.root, this.prefix, false)) {
+      yield [pair];
+      // Files are read synchronously, so requests in progress need a turn now and then.
+      if (count++ % FILES_PER_TURN === 0) await setImmediate();
+    }
+  }
+
+  /** Returns true if the key would have been read, had it been in the directory. */
+  provesAbsent(key: Buffer): boolean {
+    if (!startsWith(key, this.prefix)) return false;
+    const rest = key.subarray(this.prefix.length);
+    if (!isPath(rest) || this.isExcluded(key) || this.wasExcluded(join(this.root, rest.toString())))
+      return false;
+    let path = this.root;
+    try {
+      for (const name of rest.toString().split("/")) {
+        path = join(path, name);
+        const stats = lstatSync(path);
+        if (!stats.isDirectory() && !stats.isFile()) return false;
+      }
+      return false;
+    } catch (error) {
+      return errnoOf(error) === "ENOENT" || errnoOf(error) === "ENOTDIR";
+    }
+  }
+
+  private wasExcluded(path: string): boolean {
+    return [...this.exports].some(
+      ([directory, { prefix, exclusions }]) =>
+        path.startsWith(directory) &&
+        exclusions.has(Buffer.concat([prefix, Buffer.from(relative(directory, path))])),
+    );
+  }
+
+  private *walk(directory: Buffer | string, prefix: Buffer, isInStray: boolean): Generator<InputPair, void> {
+    this.readMarker(directory.toString());
+    const content = contentOf(directory);
+    for (const name of readdirSync(content, { encoding: "buffer" }).sort(Buffer.compare)) {
+      const text = name.toString();
+      if (isGitDirectory(text) || text === MARKER_FILE) continue;
+      const path = Buffer.concat([Buffer.from(content), SLASH, name]);
+      const key = Buffer.concat([prefix, name]);
+      const stats = lstatSync(path);
+      const isStray = isInStray || STRAY_NAME.test(text);
+      const pair = { key, value: NO_VALUE, line: 0, expiry: "permanent" } as const;
+      if (this.isExcluded(key)) yield { ...pair, unfit: EXCLUDED };
+      else if (stats.isDirectory()) yield* this.walk(path, Buffer.concat([key, SLASH]), isStray);
+      else if (!stats.isFile()) yield { ...pair, unfit: NOT_A_FILE };
+      else if (stats.size > KV_VALUE_MAX) yield { ...pair, unfit: VALUE_TOO_LARGE };
+      else {
+        const value = readFileSync(path);
+        yield { ...pair, value, warning: isStray ? STRAY_FILE : warningFor(value) };
+      }
+    }
+  }
+
+  private isExcluded(key: Buffer): boolean {
+    return this.exclusions.has(key.subarray(this.prefix.length));
+  }
+
+  private readMarker(directory: string): void {
+    const path = join(directory, MARKER_FILE);
+    if (lstatSync(path, { throwIfNoEntry: false })?.isFile() !== true) return;
+    const marker = parseMarker(readFileSync(path, "utf8"));
+    if (marker?.last)
+      this.exports.set(directory, { prefix: marker.prefix, exclusions: new Exclusions(marker.exclude) });
+    else this.isCutShort = true;
+  }
+}
+
+/** Returns undefined if the file is damaged, as it can be after an interruption. */
+function parseMarker(text: string): ExportMarker | undefined {
+  try {
+    return markerOf(JSON.parse(text), 1);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Kubernetes keeps the files of a mounted ConfigMap or Secret in a subdirectory, to which the link `..data` points. */
+function contentOf<Path extends Buffer | string>(directory: Path): Path | string {
+  const link = `${directory}/..data`;
+  if (lstatSync(link, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return directory;
+  const name = readlinkSync(link);
+  const content = `${directory}/${name}`;
+  return /^\.\.[^/]+$/.test(name) && lstatSync(content).isDirectory() ? content : directory;
+}
+
+function warningFor(value: Buffer): SkipReason | undefined {
+  return value.length < 24 && /^-?\d+\r?\n$/.test(value.toString()) ? NUMBER_WITH_NEWLINE : undefined;
+}

@@ -1,0 +1,103 @@
+import { lstatSync, mkdirSync, readdirSync, unlinkSync, writeFileSync } from "node:fs";
+import { errnoOf } from "../../../base/system-error.ts";
+import type { KvEntry } from "../../../kv/client/entries.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { type Expiry, expiryOf } from "../bulk/expiry.ts";
+import { LOCK_KEY, type SkippedKeys, type SkipReason } from "../bulk/skipped-keys.ts";
+import { type ExportRange, markerText } from "./export-lines.ts";
+import { isGitDirectory, isPath, MARKER_FILE } from "./tree-paths.ts";
+
+const NOT_A_PATH: SkipReason = { message: "skipped keys that are not valid file paths", isFailure: true };
+const LEADING_SLASH: SkipReason = {
+  message: "skipped keys whose path would start with a slash (end --prefix with that slash)",
+  isFailure: true,
+};
+const ALSO_A_DIRECTORY: SkipReason = {
+  message: "skipped keys that have the name of a directory",
+  isFailure: true,
+};
+const UNKNOWN_EXPIRY: SkipReason = {
+  message: "skipped keys whose expiry is unknown (an export to a file includes them)",
+  isFailure: true,
+};
+const NOT_PERMANENT: Partial<Record<Expiry, SkipReason>> = {
+  lock: LOCK_KEY,
+  expiring: { message: "skipped keys that have a lease", isFailure: false },
+  unknown: UNKNOWN_EXPIRY,
+};
+
+/** Writes keys as files. The directory must be empty at first, so that no link leads out of it. */
+export class TreeWriter {
+  files = 0;
+  private readonly root: string;
+  private readonly range: ExportRange;
+  private readonly skipped: SkippedKeys;
+  private hasMarker = false;
+
+  /** @throws CommandFailure, or a system error */
+  constructor(root: string, range: ExportRange, skipped: SkippedKeys) {
+    this.root = root;
+    this.range = range;
+    this.skipped = skipped;
+    mkdirSync(root, { recursive: true, mode: 0o700 });
+    if (!readdirSync(root).every((name) => isGitDirectory(name) || name === MARKER_FILE))
+      throw new CommandFailure(
+        ExitCode.USAGE,
+        `${root} is not empty; use an empty directory, so that no files of deleted keys remain`,
+      );
+    this.removeMarker();
+  }
+
+  /** Keys must be added in sorted order. */
+  add(entry: KvEntry): void {
+    if (!this.hasMarker) this.writeMarker(false);
+    const reason = NOT_PERMANENT[expiryOf(entry)] ?? this.writeFile(entry);
+    if (reason === undefined) this.files += 1;
+    else this.skipped.add(reason, entry.key);
+  }
+
+  /** Marks the export as complete, unless it lacks keys that an import would take for deleted. */
+  finish(): void {
+    if (this.skipped.has(UNKNOWN_EXPIRY)) return;
+    if (this.range.exclude.length > 0) this.writeMarker(true);
+    else this.removeMarker();
+  }
+
+  private writeMarker(last: boolean): void {
+    writeFileSync(`${this.root}/${MARKER_FILE}`, `${markerText({ ...this.range, first: true, last })}\n`);
+    this.hasMarker = true;
+  }
+
+  private removeMarker(): void {
+    const path = `${this.root}/${MARKER_FILE}`;
+    if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) unlinkSync(path);
+  }
+
+  /** Returns the reason if the key cannot be written. */
+  private writeFile({ key, value }: KvEntry): SkipReason | undefined {
+    const rest = key.subarray(this.range.prefix.length);
+    const names = rest.toString().split("/");
+    if (!isPath(rest)) return rest[0] === 0x2f ? LEADING_SLASH : NOT_A_PATH;
+    try {
+      for (let depth = 1; depth < names.length; depth++) this.makeDirectory(names.slice(0, depth).join("/"));
+      writeFileSync(`${this.root}/${rest}`, value, { flag: "wx" });
+      return undefined;
+    } catch (error) {
+      // EEXIST occurs on file systems that ignore case.
+      if (["ENAMETOOLONG", "EEXIST", "EILSEQ"].includes(errnoOf(error) ?? "")) return NOT_A_PATH;
+      throw error;
+    }
+  }
+
+  private makeDirectory(relativePath: string): void {
+    const path = `${this.root}/${relativePath}`;
+    const found = lstatSync(path, { throwIfNoEntry: false });
+    if (found?.isDirectory() === true) return;
+    if (found !== undefined) {
+      unlinkSync(path);
+      this.files -= 1;
+      this.skipped.add(ALSO_A_DIRECTORY, Buffer.concat([this.range.prefix, Buffer.from(relativePath)]));
+    }
+    mkdirSync(path);
+  }
+}

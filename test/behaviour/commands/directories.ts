@@ -1,0 +1,92 @@
+import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import * as assert from "uvu/assert";
+import { SkippedKeys } from "../../../src/cli/kv-client/bulk/skipped-keys.ts";
+import { TreeWriter } from "../../../src/cli/kv-client/import-export/tree-writer.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { type CommandTests, contents, exitsWith, file, fill, output } from "./support.ts";
+
+function directory(files: Readonly<Record<string, string>>): string {
+  const root = scratchDirectory();
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, name)), { recursive: true });
+    writeFileSync(join(root, name), content);
+  }
+  return root;
+}
+
+export const DIRECTORIES: CommandTests = {
+  async "export --dir skips keys that are not paths, and import does not delete them"(site) {
+    const kv = site.client();
+    for (const name of ["../out", "/abs", ".git/hooks/x", "a", "a/b", "c//d", "n".repeat(300), "ok"])
+      await kv.put(`d1/${name}`, name);
+    const root = scratchDirectory();
+    const tree = join(root, "tree");
+    mkdirSync(join(tree, ".git"), { recursive: true });
+    assert.match(
+      (await exitsWith(6, site, `export --prefix d1/ --dir ${tree}`)).stderr,
+      /"d1\/a"\n.*exported 2 keys/s,
+    );
+    assert.equal(readdirSync(root, { recursive: true }).sort(), [
+      "tree",
+      "tree/.git",
+      "tree/a",
+      "tree/a/b",
+      "tree/ok",
+    ]);
+    await exitsWith(2, site, `export --dir ${tree}`);
+    assert.is(
+      await output(site, `import ${tree} --prefix d1/ --delete-others`),
+      "OK 0 written, 2 unchanged, 0 deleted\n",
+    );
+  },
+
+  async "import follows no link, and deletes nothing behind one"(site) {
+    const kv = site.client();
+    await fill(kv, "d2/", { "shared/dns": "1", "gone/a": "" });
+    const tree = directory({ port: "80" });
+    symlinkSync(file("secret"), join(tree, "link"));
+    symlinkSync(directory({}), join(tree, "shared"));
+    assert.match(
+      (await exitsWith(6, site, `import ${tree} --prefix d2/ --delete-others`)).stderr,
+      '"d2/link"',
+    );
+    assert.equal(await contents(kv, "d2/"), ["port=80", "shared/dns=1"]);
+  },
+
+  async "import reads a mounted ConfigMap"(site) {
+    const tree = directory({ "..2026_01_01/port": "80" });
+    symlinkSync("..2026_01_01", join(tree, "..data"));
+    symlinkSync("..data/port", join(tree, "port"));
+    await output(site, `import ${tree} --prefix d3/`);
+    assert.equal(await contents(site.client(), "d3/"), ["port=80"]);
+  },
+
+  async "import of a directory needs a separator, and warns of stray files and newlines"(site) {
+    const tree = directory({ port: "80\n", "port~": "", ".idea/x": "" });
+    await exitsWith(2, site, `import ${tree} --prefix d4`);
+    const { stderr } = await exitsWith(0, site, `import ${tree} --prefix d4/ --dry-run`);
+    assert.match(stderr, /--exclude.*"d4\/.idea\/x", "d4\/port~"\n.*--trim-newline.*"d4\/port"/);
+    await output(site, `import ${tree} --prefix d4/ --exclude .* --exclude *~ --trim-newline`);
+    assert.equal(await contents(site.client(), "d4/"), ["port=80"]);
+  },
+
+  async "import deletes no key that an interrupted or filtered export --dir left out"(site) {
+    const kv = site.client();
+    await fill(kv, "d5/", { "sub/a": "", "sub/b": "" });
+    const interrupted = scratchDirectory();
+    const writer = new TreeWriter(
+      interrupted,
+      { prefix: Buffer.from("d5/"), exclude: [] },
+      new SkippedKeys(),
+    );
+    writer.add((await kv.entry("d5/sub/a"))!);
+    const filtered = scratchDirectory();
+    await output(site, `export --prefix d5/ --dir ${filtered} --exclude d5/sub/b`);
+    for (const level of ["", "sub/"]) {
+      await exitsWith(2, site, `import ${interrupted}/${level} --prefix d5/${level} --delete-others`);
+      await output(site, `import ${filtered}/${level} --prefix d5/${level} --delete-others`);
+    }
+    assert.equal(await contents(kv, "d5/"), ["sub/a=", "sub/b="]);
+  },
+};

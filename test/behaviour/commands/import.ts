@@ -1,0 +1,95 @@
+import * as assert from "uvu/assert";
+import { type CommandTests, contents, EXPIRING, exitsWith, file, fill, numbered, output } from "./support.ts";
+
+export const IMPORT: CommandTests = {
+  async "import restores every byte of an export, and skips expiring keys"(site) {
+    const kv = site.client();
+    for (const text of ["\xff\0", "\xef\xbb\xbf\xef\xbf\xbd", '"\\\r\n\xc2\x9b', "\xf0\x9f\x98\x80"])
+      await kv.put(Buffer.from(`i1/${text}`, "latin1"), Buffer.from(text, "latin1"));
+    await fill(kv, "i1/", numbered(1_200));
+    const before = await contents(kv, "i1/");
+    await kv.put("i1/leased", "", EXPIRING);
+    const exported = file(await output(site, "export --prefix i1/"));
+    await kv.deleteRange({ prefix: "i1/" });
+    const { stdout, stderr } = await exitsWith(0, site, `import ${exported}`);
+    assert.is(stdout, "OK 1204 written, 0 unchanged, 0 deleted\n");
+    assert.match(stderr, /--with-expiring.*"i1\/leased"/);
+    assert.equal(await contents(kv, "i1/"), before);
+  },
+
+  async "import of an unsorted export writes only differences, and deletes only in the recorded range"(site) {
+    const kv = site.client();
+    await fill(kv, "i2/", numbered(1_200));
+    const before = await contents(kv, "i2/");
+    const lines = (await output(site, "export --prefix i2/")).split("\n");
+    const shuffled = file(lines.sort((a, b) => a.slice(-3).localeCompare(b.slice(-3))).join("\r\n"));
+    await fill(kv, "i2", { "/n7": "changed", "/more": "", "-outside": "" });
+    const lock = await kv.lock("i2/lock", EXPIRING);
+    assert.is(
+      await output(site, `import ${shuffled} --prefix i --delete-others --dry-run`),
+      "put\ti2/n7\ndelete\ti2/more\ndry run: 1 would be written, 1199 unchanged, 1 would be deleted\n",
+    );
+    assert.is(
+      await output(site, `import ${shuffled} --delete-others`),
+      "OK 1 written, 1199 unchanged, 1 deleted\n",
+    );
+    assert.ok((await kv.get("i2-outside")) && (await kv.get(lock.place)));
+    await lock.release();
+    assert.equal(await contents(kv, "i2/"), before);
+  },
+
+  async "import writes nothing if a key occurs twice"(site) {
+    const twice = file('{"key":"i3/1","value":""}\n\n{"key":"i3/1","value":"2"}\n');
+    assert.match((await exitsWith(2, site, `import ${twice}`)).stderr, /input:3: .*"i3\/1"/);
+    assert.equal(await contents(site.client(), "i3/"), []);
+  },
+
+  async "import --delete-others rejects a partial export, and an unmarked file without a prefix"(site) {
+    const kv = site.client();
+    await fill(kv, "i4/", { a: "", b: "", c: "" });
+    const [first, middle, last] = (await output(site, "export --prefix i4/")).split("\n").map(file);
+    for (const part of [first, last]) await exitsWith(2, site, `import ${part} --prefix i4/ --delete-others`);
+    assert.match((await exitsWith(2, site, `import ${middle} --delete-others`)).stderr, "--whole-store");
+    await exitsWith(6, site, `import ${first}`);
+    assert.is(await kv.count({ prefix: "i4/" }), 3);
+    await output(site, `import ${first} --delete-others --assume-complete`);
+    assert.equal(await contents(kv, "i4/"), ["a="]);
+  },
+
+  async "import renames the recorded ranges, and does not delete excluded keys"(site) {
+    const kv = site.client();
+    await fill(kv, "i5/old/", { "a/1": "new", "a/secret": "new", "c/1": "new", "c/x.bak": "new" });
+    await fill(kv, "i5/new/", { "a/2": "", "a/secret": "", "b/1": "", "c/2": "", "c/y.bak": "" });
+    const both =
+      (await output(site, "export --prefix i5/old/a/ --exclude secret")) +
+      (await output(site, "export --prefix i5/old/c/"));
+    await output(
+      site,
+      `import ${file(both)} --strip-prefix i5/old/ --add-prefix i5/new/ --exclude *.bak --delete-others`,
+    );
+    assert.equal(await contents(kv, "i5/new/"), ["a/1=new", "a/secret=", "b/1=", "c/1=new", "c/y.bak="]);
+  },
+
+  async "import makes a key permanent even if it already has the value"(site) {
+    await site.client().put("i6", "1", EXPIRING);
+    await output(site, `import ${file('{"key":"i6","value":"1"}')}`);
+    assert.is(await output(site, "ttl i6"), "none\n");
+  },
+
+  async "import fails on empty input and on a value that is too large"(site) {
+    await exitsWith(1, site, "import");
+    await exitsWith(1, site, `import ${file("\ufeff\r\n")}`);
+    await output(site, "import --assume-complete");
+    const large = file(`{"key":"i7/a","value":""}\n{"key":"i7/b","value":"${"v".repeat(2 ** 20 + 1)}"}`);
+    assert.match((await exitsWith(6, site, `import ${large}`)).stderr, '"i7/b"');
+  },
+
+  async "import accepts the longest key, and deletes others under --add-prefix"(site) {
+    await fill(site.client(), "i8/", { a: "", b: "" });
+    const longest = file(`{"key":"${"k".repeat(4_093)}","value":""}`);
+    assert.is(
+      await output(site, `import ${longest} --add-prefix i8/ --delete-others`),
+      "OK 1 written, 0 unchanged, 2 deleted\n",
+    );
+  },
+};

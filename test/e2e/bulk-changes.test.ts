@@ -1,0 +1,103 @@
+// test-budget-s: 20
+/** The bulk commands across an upgrade, and for a user with limited permissions. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { certificates, KvClient } from "../../src/kv/index.ts";
+import { contents, EXPIRING, fill } from "../behaviour/commands/support.ts";
+import { Release } from "../released/release.ts";
+import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../support/certificates.ts";
+import { KV_SERVER } from "../support/child-programs.ts";
+import { freePorts } from "../support/free-ports.ts";
+import { lackOf, testThatNeeds } from "../support/needs.ts";
+import { RealServer } from "../support/real-server.ts";
+import { runKvClient } from "../support/run-kv-client.ts";
+import { scratchDirectory } from "../support/scratch-directory.ts";
+
+async function newServer(...flags: string[]): Promise<RealServer> {
+  const [port] = await freePorts(1);
+  return new RealServer({ id: 1, port: port!, dataDir: scratchDirectory(), flags });
+}
+
+async function exitsWith(expected: number, { address }: RealServer, line: string): Promise<string> {
+  const { exitCode, stdout, stderr } = await runKvClient({ addresses: [address] }, [
+    "--timeout=60s",
+    ...line.split(" "),
+  ]);
+  assert.is(exitCode, expected, `${line}: ${stderr}`);
+  return stdout + stderr;
+}
+
+test("expiry that release 0.3.0 did not record is unknown, and that release still opens the data", async () => {
+  const server = await newServer();
+  const released = await new Release("0.3.0").program("kv_server");
+  const restartWith = async (executable: string): Promise<void> => {
+    if (server.isRunning) await server.kill("SIGTERM");
+    server.executable = executable;
+    server.start();
+  };
+  const kv = new KvClient({ servers: [server.address], timeoutMs: 60_000 });
+  try {
+    await restartWith(released);
+    await kv.put("k/session", "", EXPIRING);
+    const old = await fill(kv, "k/", { changed: "1", same: "1" });
+    await kv.put("k/changed", "2");
+    const checkUnknown = async (): Promise<void> => {
+      assert.match(
+        await exitsWith(0, server, `ls -l k/ --revision ${old}`),
+        /unknown\tk\/changed\n.*none\tk\/same\n.*\ds\tk\/session/,
+      );
+      assert.match(await exitsWith(0, server, `export --revision ${old}`), '"isExpiryUnknown":true');
+      assert.match(await exitsWith(1, server, `rollback --prefix k/ --to ${old}`), "--assume-permanent");
+    };
+    await checkUnknown();
+    await restartWith(KV_SERVER);
+    await kv.txn().delete("k/same").delete("k/session").commit();
+    await restartWith(KV_SERVER);
+    await checkUnknown();
+    await exitsWith(0, server, `rollback --prefix k/ --to ${old} --assume-permanent`);
+    await restartWith(released);
+    assert.equal(await contents(kv, "k/"), ["changed=1", "same=1"]);
+  } finally {
+    kv.close();
+    await server.kill("SIGKILL");
+  }
+});
+
+testThatNeeds(
+  lackOf(CERTIFICATE_TOOLS_MISSING),
+  "a user can move and roll back a prefix, and a denied move leaves no lease",
+  async () => {
+    const ca = new Authority();
+    const serverCertificate = ca.issue({
+      altNames: "DNS:localhost,IP:127.0.0.1",
+      keyUsages: "serverAuth,clientAuth",
+    });
+    const server = await newServer(`--certs=${certificateFolder("server", serverCertificate, ca.cert)}`);
+    const admin = certificateFolder("client", ca.issue({ commonName: "admin" }), ca.cert);
+    const ann = certificateFolder("client", ca.issue({ commonName: "ann" }), ca.cert);
+    const kv = new KvClient({ servers: [server.address], transport: certificates(admin), timeoutMs: 60_000 });
+    server.start();
+    try {
+      for (const rule of ["user:admin admin", "user:ann read,write ann/", "user:ann write inbox/"])
+        await exitsWith(0, server, `--certs=${admin} access grant ${rule}`);
+      await kv.put("ann/a/session", "", EXPIRING);
+      const leaseCount = async (): Promise<number> =>
+        (await exitsWith(0, server, `--certs=${admin} lease list`)).split("\n").length;
+      const leases = await leaseCount();
+      await exitsWith(4, server, `--certs=${ann} mv --prefix ann/a/ bob/`);
+      assert.is(await leaseCount(), leases);
+      await exitsWith(0, server, `--certs=${ann} mv --prefix ann/a/ inbox/`);
+      assert.ok((await kv.entry("inbox/session"))!.lease);
+      await exitsWith(0, server, `--certs=${ann} del --prefix inbox/`);
+      const { revision } = await kv.put("ann/mistake", "");
+      assert.match(await exitsWith(4, server, `--certs=${ann} rollback --undo ${revision}`), "--prefix");
+      await exitsWith(0, server, `--certs=${ann} rollback --undo ${revision} --prefix ann/`);
+      assert.equal(await contents(kv, ""), []);
+    } finally {
+      kv.close();
+      await server.kill("SIGKILL");
+    }
+  },
+);
+
+test.run();
