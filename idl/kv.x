@@ -459,8 +459,8 @@ enum kv_op_kind {
     KV_OP_PUT_NUMBERED = 7,         /* puts a new key: key followed by an ever-increasing number in 16 hex digits. This
                                        lets many callers append to one queue without conflicts. KV_INVALID where the
                                        key would be among the places of a lock (KV_LOCK) */
-    KV_OP_PUT_KEEP_LEASE = 8        /* a put after which the key expires as it did before. An older server answers
-                                       GARBAGE_ARGS */
+    KV_OP_PUT_KEEP_LEASE = 8        /* a put that keeps the key's lease. A missing or expired key is created without a
+                                       lease, so check that the key exists. An older server returns GARBAGE_ARGS */
 };
 
 /*

@@ -62,7 +62,7 @@ paths:
         - {
             name: keepTtl,
             in: query,
-            description: The key expires as it did before.,
+            description: "Keeps the key's expiry. Send `If-Match: *` too, or an expired key is created again and never expires.",
             schema: { type: boolean },
           }
         - $ref: "#/components/parameters/ifMatch"

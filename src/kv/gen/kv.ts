@@ -1400,8 +1400,8 @@ export const KvOpKind = {
    */
   KV_OP_PUT_NUMBERED: 7,
   /**
-   * a put after which the key expires as it did before. An older server answers
-   * GARBAGE_ARGS
+   * a put that keeps the key's lease. A missing or expired key is created without a
+   * lease, so check that the key exists. An older server returns GARBAGE_ARGS
    */
   KV_OP_PUT_KEEP_LEASE: 8,
 } as const;

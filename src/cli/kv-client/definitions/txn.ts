@@ -28,7 +28,8 @@ Commands:
   range --prefix PREFIX              del --prefix PREFIX
   range --range START END            del --range START END
   put --numbered KEY VALUE           creates KEY followed by an increasing 16-digit hex number
-  put KEY VALUE --ttl TIME           also --lease ID, --keep-ttl
+  put KEY VALUE --ttl TIME           also --lease ID
+  put KEY VALUE --keep-ttl           use after "if KEY exists", or an expired key returns without a TTL
 
 Put text that contains spaces or starts with # in 'single' or "double" quotes.
 Double quotes support the escape sequences \\n, \\t, \\", \\\\ and \\xff.
