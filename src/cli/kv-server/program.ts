@@ -1,9 +1,10 @@
-import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
+import { Command, CommanderError, Option } from "commander";
 import { SOFTWARE } from "../../base/version.ts";
 import { KvServerError } from "../../kv/errors.ts";
 import { KV_VALUE_MAX } from "../../kv/gen/kv.ts";
 import { toServerError } from "../../kv/server/to-server-error.ts";
 import { ARENA_LIMIT_BYTES } from "../../kv/store/index/ref.ts";
+import { integerParser, parseCommandLine } from "../command-line.ts";
 import { endWithHelpReader } from "../help-output.ts";
 import { usageText, withSuggestion } from "../usage-text.ts";
 import { certsOption } from "./certs-option.ts";
@@ -24,14 +25,6 @@ const KEY_MEMORY_MIB_MAX = ARENA_LIMIT_BYTES / 2 ** 20;
 const LOG_RETAIN_MIB = 256;
 const LOG_RETAIN_MIB_MAX = 1 << 20;
 
-function wholeNumber(least: number, most: number): (text: string) => number {
-  return (text) => {
-    const value = /^[0-9]{1,9}$/.test(text) ? Number(text) : Number.NaN;
-    if (value >= least && value <= most) return value;
-    throw new InvalidArgumentError(`It must be a whole number from ${least} to ${most}.`);
-  };
-}
-
 /** @param start  called with the checked flags */
 export function buildServerProgram(
   start: (options: EngineOptions, run: ServerRun) => Promise<void>,
@@ -44,9 +37,9 @@ export function buildServerProgram(
     .option(
       "--id <number>",
       "this server's id, unique in the cluster; auto looks up the id by this server's address",
-      (text: string) => (text === "auto" ? text : wholeNumber(1, 999_999_999)(text)),
+      (text: string) => (text === "auto" ? text : integerParser(1, 999_999_999)(text)),
     )
-    .option("--port <number>", "TCP port for clients and for the other servers", wholeNumber(1, 65_535))
+    .option("--port <number>", "TCP port for clients and for the other servers", integerParser(1, 65_535))
     .option(
       "--peers <list>",
       "initial cluster members, as host:port,… or id@host:port,…; may include this server (default: a single-server cluster)",
@@ -167,43 +160,43 @@ function addLimits(program: Command): Command {
     .option(
       "--heartbeat-ms <number>",
       "interval between an idle leader's heartbeats",
-      wholeNumber(10, 60_000),
+      integerParser(10, 60_000),
       100,
     )
     .option(
       "--election-timeout-ms <number>",
       "time without contact with the leader before a follower starts an election",
-      wholeNumber(50, 600_000),
+      integerParser(50, 600_000),
       1_000,
     )
     .option(
       "--request-timeout-ms <number>",
       "maximum time to respond to a request",
-      wholeNumber(10, 600_000),
+      integerParser(10, 600_000),
       3_000,
     )
     .option(
       "--max-connections <number>",
       "maximum number of client connections",
-      wholeNumber(1, CONNECTIONS_MAX),
+      integerParser(1, CONNECTIONS_MAX),
       4_096,
     )
     .option(
       "--max-value-bytes <number>",
       "maximum size of a value",
-      wholeNumber(1, KV_VALUE_MAX),
+      integerParser(1, KV_VALUE_MAX),
       KV_VALUE_MAX,
     )
     .option(
       "--log-retain-mib <number>",
       "MiB of log to keep for a server that is down; a server that falls further behind receives a snapshot",
-      wholeNumber(1, LOG_RETAIN_MIB_MAX),
+      integerParser(1, LOG_RETAIN_MIB_MAX),
       LOG_RETAIN_MIB,
     )
     .option(
       "--key-memory-mib <number>",
       "MiB of memory for keys and their history (default: half of the machine's memory)",
-      wholeNumber(16, KEY_MEMORY_MIB_MAX),
+      integerParser(16, KEY_MEMORY_MIB_MAX),
     );
 }
 
@@ -242,9 +235,8 @@ export async function runServer(argv: readonly string[]): Promise<void> {
   endWithHelpReader();
   const program = buildServerProgram(serve).exitOverride();
   try {
-    await program.parseAsync(argv);
+    await parseCommandLine(program, argv.slice(2));
   } catch (error) {
-    if (error instanceof CommanderError && error.exitCode === 0) return;
     exitWith(
       error instanceof CommanderError ? usageError(program, error) : toServerError(error, "kv_server"),
     );

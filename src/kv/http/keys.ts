@@ -1,5 +1,6 @@
 import type { KvReadOptions } from "../client/call-options.ts";
 import { KvConditionsError, KvDeniedError } from "../client/errors.ts";
+import { changeJson, entryJson } from "../client/json-views.ts";
 import { keyBytes } from "../client/key-value-bytes.ts";
 import { opOf, putOf } from "../client/transaction.ts";
 import {
@@ -16,7 +17,6 @@ import { etagOf, Preconditions, preconditionFailed } from "./preconditions.ts";
 import { invalid, Problem, problemOf } from "./problem.ts";
 import type { Query } from "./query.ts";
 import type { ApiRequest, Reply, Route } from "./route.ts";
-import { changeJson, entryJson } from "./views.ts";
 import type { Writes } from "./writes.ts";
 
 const READING = ["revision", "serializable"];
@@ -52,7 +52,7 @@ async function get({ kv, name, query, headers }: ApiRequest): Promise<Reply> {
   if (query.flag("metadata")) {
     const entry = await kv.entry(name, { ...readingOf(query), values: true });
     if (entry === undefined) throw notFound();
-    return { json: entryJson(entry, true) };
+    return { json: entryJson(entry) };
   }
   const preconditions = new Preconditions(headers);
   const pair = await kv.get(name, readingOf(query));
@@ -149,7 +149,7 @@ async function list({ kv, query }: ApiRequest): Promise<Reply> {
   return {
     json: {
       revision,
-      entries: entries.map((entry) => entryJson(entry, values)),
+      entries: entries.map((entry) => entryJson(entry, { values })),
       cursor: cursorText(revision, next),
     },
   };

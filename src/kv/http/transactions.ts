@@ -1,10 +1,10 @@
 import { jsonData } from "../../base/json-data.ts";
+import { pairJson } from "../client/json-views.ts";
 import type { KvPair } from "../client/results.ts";
 import { KvTransaction, type KvTransactionOutcome, type KvTransactionRange } from "../client/transaction.ts";
 import { JsonFields } from "./json-fields.ts";
 import { invalid } from "./problem.ts";
 import { type ApiRequest, JSON_BYTES, type Reply, type Route } from "./route.ts";
-import { pairJson } from "./views.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: its results are known only when the body is read
 type Transaction = KvTransaction<any, any, any>;

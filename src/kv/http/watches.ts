@@ -1,9 +1,9 @@
+import { changeJson } from "../client/json-views.ts";
 import type { KvBatch, KvWatchOptions } from "../client/watch.ts";
 import { realClock } from "../front/real-ports.ts";
 import { KV_EVENTS_MAX, KV_WAIT_MAX_MS } from "../gen/kv.ts";
 import { Problem, problemOf } from "./problem.ts";
 import type { ApiRequest, Reply, Route } from "./route.ts";
-import { changeJson } from "./views.ts";
 
 const WATCHED = ["key", "prefix", "from", "after", "values"];
 
@@ -61,7 +61,7 @@ async function poll(request: ApiRequest): Promise<Reply> {
     const next = await within(changes.length > 0 ? 0 : endMs - realClock.nowMs(), rest.next());
     if (next === LATE || next.done === true) break;
     ({ position } = next.value);
-    changes.push(...next.value.changes.map((change) => changeJson(change, hasValues)));
+    changes.push(...next.value.changes.map((change) => changeJson(change, { values: hasValues })));
   }
   rest.return().catch(() => {});
   return { json: { changes, position } };
@@ -74,7 +74,7 @@ async function stream(request: ApiRequest): Promise<Reply> {
   const eventOf = ({ kind, revision, changes, position }: KvBatch): string => {
     const data = JSON.stringify({
       revision,
-      changes: changes.map((change) => changeJson(change, hasValues)),
+      changes: changes.map((change) => changeJson(change, { values: hasValues })),
     });
     return kind === "progress" ? `id: ${position}\n\n` : `event: ${kind}\nid: ${position}\ndata: ${data}\n\n`;
   };

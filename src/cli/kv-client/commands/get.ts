@@ -1,5 +1,6 @@
 import type { KvReadOptions } from "../../../kv/client/call-options.ts";
 import type { KvEntry } from "../../../kv/client/entries.ts";
+import { pairJson } from "../../../kv/client/json-views.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvPair } from "../../../kv/client/results.ts";
 import { areTooOld } from "../../../kv/client/try-failure.ts";
@@ -39,12 +40,16 @@ export async function get(
   if (pair === undefined) throw keyNotFound([key], hex, reading.revision);
   if (raw) return io.stdout.write(pair.value);
   if (output === "simple" && !metadata && !hex) return writeValue(context, pair.value);
-  const { pairJson, pairTable, metadataText } = await import("../output/pair-views.ts");
-  const { lease } = pair as Partial<KvEntry>;
+  const { pairTable, metadataText } = await import("../output/pair-views.ts");
+  const { lease, isExpiryUnknown } = pair as Partial<KvEntry>;
   const text = await render(output, {
     simple: () =>
       metadata ? metadataText(pair, hex, io.stdout.isTerminal) : `${formatData(pair.value, hex)}\n`,
-    json: () => ({ ...pairJson(pair, hex), ...(metadata && { size: pair.value.length }), lease }),
+    json: () => ({
+      ...pairJson(pair, { hex }),
+      ...(metadata && { size: pair.value.length, isExpiryUnknown }),
+      lease,
+    }),
     table: () => pairTable([pair], hex),
   });
   await io.stdout.write(text);

@@ -1,9 +1,9 @@
 import type { KvHistoryOptions, KvVersion } from "../../../kv/client/entries.ts";
+import { changeJson } from "../../../kv/client/json-views.ts";
 import type { CommandContext } from "../command-context.ts";
-import { formatData, jsonData, keyNotFound, parseData } from "../data-text.ts";
+import { formatData, keyNotFound, parseData } from "../data-text.ts";
 import { printList } from "../output/listing.ts";
 import type { Page } from "../output/page-json.ts";
-import { pairJson } from "../output/pair-views.ts";
 
 export async function history(
   context: CommandContext,
@@ -27,10 +27,7 @@ export async function history(
     name: "changes",
     titles: [">REVISION", "CHANGE", "VALUE"],
     cells: ({ modRevision, kind, value }) => [String(modRevision), kind, formatData(value, hex)],
-    json: ({ kind, ...pair }) =>
-      kind === "put"
-        ? { kind, ...pairJson(pair, hex) }
-        : { kind, ...jsonData("key", pair.key, hex), modRevision: pair.modRevision },
+    json: (change) => changeJson(change, { hex }),
     style: ({ kind }) => (kind === "delete" ? "red" : undefined),
   });
   if (isCutOff) await context.note("older changes, if there were any, are no longer in the history");

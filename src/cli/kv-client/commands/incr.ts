@@ -28,7 +28,7 @@ export async function incr(
     const advice =
       digits === undefined
         ? ""
-        : `; editors and echo add a newline, so put the value ${digits} again without it`;
+        : `; editors and echo add a newline, so put the value ${digits} again without it, or import with --trim-newline`;
     throw new CommandFailure(ExitCode.REFUSED, `${error.message}${value}${advice}`, error.code);
   });
   const [sum] = results;

@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import type { KvListOptions } from "../../../kv/client/call-options.ts";
 import type { KvEntry } from "../../../kv/client/entries.ts";
+import { entryJson } from "../../../kv/client/json-views.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvKeyEntry } from "../../../kv/client/results.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
@@ -8,7 +9,7 @@ import type { CommandContext } from "../command-context.ts";
 import { formatData, jsonData, parseData } from "../data-text.ts";
 import { type Look, printList } from "../output/listing.ts";
 import type { Page } from "../output/page-json.ts";
-import { entryJson, leftText } from "../output/pair-views.ts";
+import { leftText } from "../output/pair-views.ts";
 import { matches } from "../wildcard.ts";
 
 export interface LsOptions {
@@ -77,7 +78,7 @@ function longLook(isHex: boolean): Look<KvEntry> {
       const facts = [size, modRevision, createRevision, keyVersion, leftText(entry)];
       return [...facts.map((fact) => (isLevel ? "-" : String(fact))), ...short.cells(entry)];
     },
-    json: (entry) => (entry.isLevel ? short.json(entry) : entryJson(entry, isHex)),
+    json: (entry) => entryJson(entry, { values: false, hex: isHex }),
   };
 }
 

@@ -1,7 +1,8 @@
+import { entryJson } from "../../../kv/client/json-views.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, keyNotFound, parseData } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
-import { entryJson, leftText } from "../output/pair-views.ts";
+import { leftText } from "../output/pair-views.ts";
 
 export async function ttl(
   { io, options: { hex, output }, connect }: CommandContext,
@@ -12,7 +13,7 @@ export async function ttl(
   if (entry === undefined) throw keyNotFound([key], hex);
   const text = await render(output, {
     simple: () => `${leftText(entry)}\n`,
-    json: () => ({ ...entryJson(entry, hex), lease: entry.lease ?? null }),
+    json: () => ({ ...entryJson(entry, { values: false, hex }), lease: entry.lease ?? null }),
     table: () => ({
       titles: ["KEY", ">TTL", "LEASE"],
       rows: [[formatData(entry.key, hex), leftText(entry), entry.lease?.id ?? ""]],

@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { KvConditionsError } from "../../../kv/client/errors.ts";
+import { pairJson } from "../../../kv/client/json-views.ts";
 import type { KvLease } from "../../../kv/client/leases.ts";
 import type { KvPair } from "../../../kv/client/results.ts";
 import type { KvTransactionOutcome, KvTransactionRange } from "../../../kv/client/transaction.ts";
@@ -9,7 +10,6 @@ import type { CommandContext } from "../command-context.ts";
 import type { CommandIo } from "../command-io.ts";
 import { formatData, jsonData, quoteData } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
-import { pairJson } from "../output/pair-views.ts";
 import { type AnyTransaction, type Operation, TransactionText } from "../txn/statements.ts";
 import { textOfFile, wordsOf } from "../txn/words.ts";
 
@@ -106,10 +106,14 @@ function jsonOf({ operation: { kind, key }, result }: Told, isHex: boolean): Rec
   const named = jsonData("key", Buffer.from(key), isHex);
   switch (kind) {
     case "get":
-      return { op: "get", ...named, pair: result === undefined ? null : pairJson(result as KvPair, isHex) };
+      return {
+        op: "get",
+        ...named,
+        pair: result === undefined ? null : pairJson(result as KvPair, { hex: isHex }),
+      };
     case "range": {
       const { pairs, more } = result as KvTransactionRange;
-      return { op: "range", pairs: pairs.map((pair) => pairJson(pair, isHex)), more };
+      return { op: "range", pairs: pairs.map((pair) => pairJson(pair, { hex: isHex })), more };
     }
     case "putNumbered":
       return { op: "put", ...jsonData("key", result as Buffer, isHex) };

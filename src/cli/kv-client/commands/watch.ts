@@ -1,15 +1,15 @@
 import type { Command } from "commander";
 import { KvRefusedError } from "../../../kv/client/errors.ts";
+import { changeJson } from "../../../kv/client/json-views.ts";
 import type { KvBatch, KvChange, KvWatchOptions } from "../../../kv/client/watch.ts";
 import { parsePosition } from "../../../kv/client/watch-position.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { atDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
-import { formatData, jsonData, parseData, quoteData } from "../data-text.ts";
+import { formatData, parseData, quoteData } from "../data-text.ts";
 import { variablesOf } from "../job/change-variables.ts";
 import { debounced } from "../job/debounce.ts";
 import { type JobOptions, JobRunner } from "../job/job-runner.ts";
-import { pairJson } from "../output/pair-views.ts";
 
 export interface WatchOptions {
   readonly prefix?: string;
@@ -163,10 +163,7 @@ function parseKeys(
 /** A watch has no end at which a table could be drawn, so `--output table` prints lines, too. */
 function lineOf(change: KvChange, { hex, output }: GlobalOptions): string {
   const { kind, key, value, modRevision } = change;
-  if (output === "json") {
-    const about = kind === "delete" ? { ...jsonData("key", key, hex), modRevision } : pairJson(change, hex);
-    return `${JSON.stringify({ kind, ...about })}\n`;
-  }
+  if (output === "json") return `${JSON.stringify(changeJson(change, { hex }))}\n`;
   const cells = [
     kind,
     modRevision,

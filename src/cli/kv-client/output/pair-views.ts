@@ -1,31 +1,11 @@
 import type { KvEntry } from "../../../kv/client/entries.ts";
+import { pairJson } from "../../../kv/client/json-views.ts";
 import type { KvPair } from "../../../kv/client/results.ts";
-import { formatData, jsonData } from "../data-text.ts";
+import { formatData } from "../data-text.ts";
 import type { Look } from "./listing.ts";
 import type { Table } from "./table.ts";
 
 const WIDEST = 60;
-
-/** A pair as a JSON object. */
-export function pairJson(pair: KvPair, isHex: boolean): Record<string, unknown> {
-  const { createRevision, modRevision, keyVersion } = pair;
-  const data = { ...jsonData("key", pair.key, isHex), ...jsonData("value", pair.value, isHex) };
-  return { ...data, createRevision, modRevision, keyVersion };
-}
-
-/** Its `lease` is there if it has one. */
-export function entryJson(entry: KvEntry, isHex: boolean): Record<string, unknown> {
-  const { createRevision, modRevision, keyVersion, size, lease, isExpiryUnknown } = entry;
-  return {
-    ...jsonData("key", entry.key, isHex),
-    createRevision,
-    modRevision,
-    keyVersion,
-    size,
-    lease,
-    isExpiryUnknown,
-  };
-}
 
 /** The time until a key expires, in whole seconds. */
 export function leftText({ lease, isExpiryUnknown }: Pick<KvEntry, "lease" | "isExpiryUnknown">): string {
@@ -39,7 +19,7 @@ export function pairLook(isHex: boolean): Look<KvPair> {
     name: "pairs",
     titles: ["KEY", "VALUE"],
     cells: ({ key, value }) => [formatData(key, isHex), formatData(value, isHex)],
-    json: (pair) => pairJson(pair, isHex),
+    json: (pair) => pairJson(pair, { hex: isHex }),
     table: (pairs) => pairTable(pairs, isHex),
   };
 }
