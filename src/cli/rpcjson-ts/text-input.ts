@@ -16,7 +16,7 @@ async function* textOf(chunks: Chunks): AsyncGenerator<string, void> {
     } catch {
       throw new Failure(
         Exit.MISFIT,
-        `the input is no text in ${decoder.encoding.toUpperCase()}: save it as UTF-8`,
+        `the input is not valid ${decoder.encoding.toUpperCase()}: save it as UTF-8`,
       );
     }
   };
@@ -51,7 +51,7 @@ export async function* bytesIn(chunks: Chunks, form: "hex" | "base64"): AsyncGen
     const lines = text.split("\n").filter((line) => line !== "");
     const last = lines.pop() ?? "";
     if (lines.some(({ length }) => length % unit !== 0))
-      throw misfit("a line is no multiple of 4 characters; pad it with =");
+      throw misfit("the length of a line is not a multiple of 4; pad it with =");
     const end = last.length - (last.length % unit);
     rest = last.slice(end) + (end < last.length && text.endsWith("\n") ? "\n" : "");
     const values = [...lines, last.slice(0, end)].join("").split(/(?<==)(?!=)/);

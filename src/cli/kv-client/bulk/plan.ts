@@ -1,6 +1,7 @@
 import type { KvEntry } from "../../../kv/client/entries.ts";
 import { type Expiry, expiryOf } from "./expiry.ts";
 import { LOCK_KEY, SkippedKeys, type SkipReason } from "./skipped-keys.ts";
+import { hasValue } from "./store-reader.ts";
 
 export interface PlannedWrite {
   readonly key: Buffer;
@@ -89,7 +90,7 @@ export class Plan {
     const hasLease = current !== undefined && expiryOf(current) !== "permanent";
     const mustLoseLease = hasLease && expiry === "permanent";
     if (reason !== undefined) this.skipped.add(reason, key);
-    else if (current?.value.equals(value) && !mustLoseLease) this.unchanged += 1;
+    else if (hasValue(current, value) && !mustLoseLease) this.unchanged += 1;
     else if (this.mayOverwrite(current)) {
       const checks = [{ key, modRevision: current?.modRevision ?? 0 }];
       this.steps.push({ writes: [{ key, value }], checks, onConflict: CHANGED });
@@ -148,5 +149,5 @@ export class Plan {
 function isCopy(source: KvEntry, target: KvEntry): boolean {
   const arePermanent = expiryOf(source) === "permanent" && expiryOf(target) === "permanent";
   const shareLease = source.lease?.id !== undefined && source.lease.id === target.lease?.id;
-  return (arePermanent || shareLease) && source.value.equals(target.value);
+  return (arePermanent || shareLease) && hasValue(target, source.value);
 }

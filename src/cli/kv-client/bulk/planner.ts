@@ -126,11 +126,7 @@ class Attempt {
     const { change, held } = this;
     const { skipped } = this.plan;
     if (skipped.has(CHANGED)) throw conflict(KEYS_CHANGED);
-    if (skipped.has(UNKNOWN_EXPIRY))
-      throw new CommandFailure(
-        ExitCode.NO,
-        "nothing written: the expiry of some keys is unknown; add --assume-permanent if they had no lease",
-      );
+    this.requireKnownExpiry();
     if (change.dryRun || held.length === 0) return this.stream(held);
     try {
       await this.writer.writeAtomically(held, change.unchanged);
@@ -147,11 +143,20 @@ class Attempt {
         ExitCode.REFUSED,
         `nothing written: the change does not fit in one transaction (${limit}); ${tooLargeAdvice}`,
       );
+    this.requireKnownExpiry();
     this.isAtomic = false;
     await this.context.note(
       `this change is not atomic: it needs several transactions, starting after revision ${this.plan.revision}. If it is interrupted, run the same command again.`,
     );
     await this.stream(this.held.splice(0));
+  }
+
+  private requireKnownExpiry(): void {
+    if (!this.plan.skipped.has(UNKNOWN_EXPIRY)) return;
+    throw new CommandFailure(
+      ExitCode.NO,
+      "nothing written: the expiry of some keys is unknown; add --assume-permanent if they had no lease",
+    );
   }
 
   private stream(steps: readonly Step[]): Promise<void> {

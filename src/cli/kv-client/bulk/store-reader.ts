@@ -6,7 +6,6 @@ import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { areTooOld } from "../../../kv/client/try-failure.ts";
 import type { CommandContext } from "../command-context.ts";
-import { mapAhead } from "./streams.ts";
 
 export interface EntryPage {
   readonly entries: readonly KvEntry[];
@@ -19,7 +18,11 @@ interface LookUpOptions {
   readonly revision?: number;
 }
 
-const CONCURRENT_READS = 500;
+const NO_VALUE = Buffer.alloc(0);
+
+export function hasValue(entry: KvEntry | undefined, value: Buffer): boolean {
+  return entry?.size === value.length && entry.value.equals(value);
+}
 
 export function hasCode(error: unknown, ...codes: readonly KvError["code"][]): boolean {
   return error instanceof KvError && codes.includes(error.code);
@@ -87,8 +90,15 @@ export class StoreReader {
     }
   }
 
-  /** Returns the entry of each key. One range read finds keys that are neighbours, and the rest are read one by one. */
-  async lookUp(keys: readonly Buffer[], options: LookUpOptions = {}): Promise<(KvEntry | undefined)[]> {
+  /**
+   * Returns the entry of each key. One range read finds keys that are neighbours, and the rest are read one by one.
+   * @param compared  the new values, if the caller only needs `hasValue`. Other values are then dropped to save memory.
+   */
+  async lookUp(
+    keys: readonly Buffer[],
+    options: LookUpOptions = {},
+    compared?: readonly { readonly value: Buffer }[],
+  ): Promise<(KvEntry | undefined)[]> {
     if (keys.length === 0) return [];
     const range = { ...options, ...spanAround(keys), limit: 2 * keys.length };
     const { entries, more } = await this.firstPage(range).catch((error: unknown) => {
@@ -102,8 +112,14 @@ export class StoreReader {
     if (!more) return found;
     const last = entries.at(-1)?.key;
     const unread = [...keys.keys()].filter((at) => last === undefined || keys[at]!.compare(last) > 0);
-    const read = async (at: number) => ({ at, entry: await this.entry(keys[at]!, options) });
-    for await (const { at, entry } of mapAhead(unread, CONCURRENT_READS, read)) found[at] = entry;
+    await Promise.all(
+      unread.map(async (at) => {
+        const entry = await this.entry(keys[at]!, options);
+        const differs =
+          entry !== undefined && compared !== undefined && !hasValue(entry, compared[at]!.value);
+        found[at] = differs ? { ...entry, value: NO_VALUE } : entry;
+      }),
+    );
     return found;
   }
 

@@ -9,7 +9,7 @@ import { type PrefixChange, startsWith, withPrefixChanged } from "../bulk/key-pr
 import type { Plan } from "../bulk/plan.ts";
 import { applyChange, conflict } from "../bulk/planner.ts";
 import { keysText } from "../bulk/skipped-keys.ts";
-import { StoreReader, spanAround } from "../bulk/store-reader.ts";
+import { hasValue, StoreReader, spanAround } from "../bulk/store-reader.ts";
 import { readAhead } from "../bulk/streams.ts";
 import { type BulkResult, countViews, printSummary, statusOf } from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -137,7 +137,11 @@ class Copy {
     const mustRead = (key: Buffer): boolean => allowsBatches || this.options.ifAbsent || looksLikePlace(key);
     for await (const { entries } of reader.pages({ ...this.span, revision, values: true })) {
       const keys = entries.map(({ key }) => this.targetOf(key));
-      const targets = await reader.lookUp(keys.filter(mustRead), { values: !this.isMove });
+      const targets = await reader.lookUp(
+        keys.filter(mustRead),
+        { values: allowsBatches && !this.isMove },
+        entries,
+      );
       let next = 0;
       yield keys.map((key, at) => ({
         source: entries[at]!,
@@ -163,7 +167,7 @@ class Copy {
       const isFromEarlierRun =
         this.allowsBatches &&
         !this.isMove &&
-        current.value.equals(source.value) &&
+        hasValue(current, source.value) &&
         expiryOf(current) === expiryOf(source);
       if (!isFromEarlierRun) throw conflict(`the key ${quoteData(key, this.context.options.hex)} exists`);
     }

@@ -174,7 +174,7 @@ async function prefixesToClean(
 async function* planPuts(plan: Plan, reader: StoreReader, input: ImportInput): AsyncGenerator<number> {
   const batches = mapAhead(input.batches(plan.skipped), CONCURRENT_LOOKUPS, async (pairs) => {
     const keys = pairs.map(({ key }) => key);
-    return { pairs, current: await reader.lookUp(keys, { values: true }) };
+    return { pairs, current: await reader.lookUp(keys, { values: true }, pairs) };
   });
   for await (const { pairs, current } of batches) {
     for (const [at, { key, value, expiry }] of pairs.entries()) plan.put(key, value, expiry, current[at]);
