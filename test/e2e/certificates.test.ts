@@ -181,7 +181,7 @@ async function refusesBadCertificates(server: RealServer, { authority }: Home): 
   const wishes: readonly (readonly [Certified | undefined, RegExp])[] = [
     [stranger.issue({ keyUsages: "clientAuth" }), /its certificate is not signed by \S+ca\.crt/],
     [authority.issue({ valid: "formerly" }), /its certificate has expired.*clock/],
-    [authority.issue({ valid: "later" }), /its certificate is not valid yet, .*the clocks .* differ/],
+    [authority.issue({ valid: "later" }), /its certificate is not valid yet.*the clocks .* differ/],
     [authority.issue({ keyUsages: "serverAuth" }), /its certificate .*extendedKeyUsage/],
     [undefined, /no certificate/],
   ];
