@@ -23,8 +23,11 @@ var (
 	withKeysOnly      = clientv3.WithKeysOnly
 	withCreatedNotify = clientv3.WithCreatedNotify
 	opPut             = clientv3.OpPut
+	opGet             = clientv3.OpGet
+	opTxn             = clientv3.OpTxn
 	compare           = clientv3.Compare
 	modRevision       = clientv3.ModRevision
 	newSession        = concurrency.NewSession
+	withTTL           = concurrency.WithTTL
 	newMutex          = concurrency.NewMutex
 )

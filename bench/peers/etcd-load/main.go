@@ -6,10 +6,11 @@
 //	etcd-load leader --endpoints=…
 //	etcd-load probe  --endpoints=… [--interval-ms=5]
 //	etcd-load work   --endpoints=… JSON
+//	etcd-load fairness --endpoints=… JSON
 //
 // It is built like etcd's own "benchmark" tool: connections with one endpoint each, shared by clients with one call
 // at a time each. Puts go through the keys in turn, gets take them at random, as "kv_client bench" does it. All but
-// probe and work print one JSON value.
+// probe, work and fairness print one JSON value.
 package main
 
 import (
@@ -37,12 +38,13 @@ type settings struct {
 type command func(ctx context.Context, s settings) (any, error)
 
 var commands = map[string]command{
-	"put":    runPuts,
-	"get":    runGets,
-	"check":  runCheck,
-	"leader": runLeader,
-	"probe":  runProbe,
-	"work":   runWork,
+	"put":      runPuts,
+	"get":      runGets,
+	"check":    runCheck,
+	"leader":   runLeader,
+	"probe":    runProbe,
+	"work":     runWork,
+	"fairness": runFairness,
 }
 
 func parse(name string, args []string) (settings, error) {
@@ -65,7 +67,7 @@ func parse(name string, args []string) (settings, error) {
 
 func run(args []string) error {
 	if len(args) == 0 || commands[args[0]] == nil {
-		return fmt.Errorf("the first argument must be put, get, check, leader, probe or work")
+		return fmt.Errorf("the first argument must be put, get, check, leader, probe, work or fairness")
 	}
 	s, err := parse(args[0], args[1:])
 	if err != nil {

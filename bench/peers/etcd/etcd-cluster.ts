@@ -73,9 +73,9 @@ export class EtcdCluster implements KvCluster {
     return this.members.map(({ running }) => running.pid);
   }
 
-  /** The client for `runWork`. */
-  worker(address: string): string[] {
-    return [this.loadProgram, "work", `--endpoints=${address}`];
+  /** The client for `runWork` or `prepareClient`. */
+  worker(address: string, command: "work" | "fairness" = "work"): string[] {
+    return [this.loadProgram, command, `--endpoints=${address}`];
   }
 
   load(load: Load): Promise<LoadSummary> {

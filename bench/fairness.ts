@@ -1,0 +1,196 @@
+/**
+ * Measures how much one heavy client hurts a quiet client. See "Fairness" in README.md.
+ *
+ *     npx tsx bench/fairness.ts [LOAD …] [--seconds=8] [--without-etcd] [--root=DIRECTORY]
+ */
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
+import { parseArgs } from "node:util";
+import { type Job, type JobResult, prepareClient } from "./harness/fairness-client.ts";
+import { freePorts } from "./harness/free-port.ts";
+import { type Contestant, SERVERS } from "./harness/kv-cluster.ts";
+import { describeMachine } from "./harness/machine.ts";
+import { poll } from "./harness/poll.ts";
+import { buildWorkers, ROOT, workerArgs } from "./harness/workers.ts";
+import { Workspace } from "./harness/workspace.ts";
+import { prepareEtcd } from "./peers/etcd/etcd.ts";
+import type { EtcdCluster } from "./peers/etcd/etcd-cluster.ts";
+import { SundialCluster } from "./sundial/sundial-cluster.ts";
+
+const QUIET: Job = { kind: "quiet", valueBytes: 256 };
+const LOADS: readonly Job[] = [
+  { kind: "ranges", concurrency: 1_000, keys: 1_000, valueBytes: 16 },
+  { kind: "listings", concurrency: 200, keys: 16, valueBytes: 1 << 20 },
+  { kind: "watches", concurrency: 1, keys: 1_000, valueBytes: 16, watchedRanges: 64_000 },
+  { kind: "transactions", concurrency: 16, keys: 1_000, valueBytes: 2_000 },
+  { kind: "json", concurrency: 4 },
+  { kind: "waiters", concurrency: 3_000 },
+];
+const HEAP_MIB = 256;
+const PROBE_TIMEOUT_MS = 60_000;
+/** By default, etcd would reject Sundial's largest transaction. */
+const ETCD_LIMITS = { ETCD_MAX_TXN_OPS: "1000", ETCD_MAX_REQUEST_BYTES: String(3 << 20) };
+const COLUMNS = [
+  "load        ",
+  "store   ",
+  "servers lost",
+  "elections",
+  "lock",
+  "failed calls",
+  "p99 (ms)",
+  "p99 / etcd",
+  "heavy completed",
+  "heavy failed",
+  "longest turn (ms)",
+];
+
+interface Measurement {
+  readonly quiet: JobResult;
+  readonly heavy: JobResult;
+  readonly serversLost: number;
+  readonly longestTurnMs?: number;
+}
+
+/** A running cluster, as the clients see it. */
+interface Subject {
+  readonly pids: readonly number[];
+  readonly clientCommand: readonly string[];
+  readonly transactionUrl: string;
+}
+
+const { values: options, positionals: names } = parseArgs({
+  allowPositionals: true,
+  options: {
+    seconds: { type: "string", default: "8" },
+    "without-etcd": { type: "boolean", default: false },
+    root: { type: "string", default: ROOT },
+  },
+});
+const workspace = new Workspace();
+
+function nodeClient(target: string): string[] {
+  return [process.execPath, ...workerArgs("fairness-client", [target])];
+}
+
+function isRunning(pid: number): boolean {
+  return existsSync(`/proc/${pid}`);
+}
+
+async function measure({ pids, clientCommand, transactionUrl }: Subject, load: Job): Promise<Measurement> {
+  const quietClient = await prepareClient(workspace, clientCommand, QUIET);
+  const heavyCommand = load.kind === "json" ? nodeClient(transactionUrl) : clientCommand;
+  const heavyClient = await prepareClient(workspace, heavyCommand, load);
+  quietClient.start();
+  heavyClient.start();
+  await pause(Number(options.seconds) * 1_000);
+  const [quiet, heavy] = await Promise.all([quietClient.finish(), heavyClient.finish()]);
+  return { quiet, heavy, serversLost: pids.filter((pid) => !isRunning(pid)).length };
+}
+
+/** Returns a server's longest turn since the previous call, or NaN if the server has exited. */
+function takeLongestTurn(pid: number): Promise<number> {
+  const path = join(workspace.directory, `turn-${pid}`);
+  rmSync(path, { force: true });
+  if (isRunning(pid)) process.kill(pid, "SIGUSR2");
+  return poll("the longest turn", PROBE_TIMEOUT_MS, async () => {
+    if (!isRunning(pid)) return Number.NaN;
+    const text = existsSync(path) ? readFileSync(path, "utf8") : "";
+    return text === "" ? undefined : Number(text);
+  });
+}
+
+/** Sets environment variables for the processes that `start` creates. */
+async function withEnvironment<T>(variables: Record<string, string>, start: () => Promise<T>): Promise<T> {
+  const original = process.env;
+  process.env = { ...original, ...variables };
+  try {
+    return await start();
+  } finally {
+    process.env = original;
+  }
+}
+
+async function measureSundial(load: Job): Promise<Measurement> {
+  const httpPorts = await freePorts(SERVERS);
+  const flags = (server: number): string[] => [`--http=${httpPorts[server]}`, "--http-data"];
+  const probe = pathToFileURL(workerArgs("turn-probe", [])[0]!);
+  const cluster = await withEnvironment(
+    { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB} --import=${probe}` },
+    () => SundialCluster.start(workspace, resolve(options.root), "", flags),
+  );
+  const { pids } = cluster;
+  const leader = await cluster.leader();
+  const addresses = cluster.addresses.split(",");
+  const clientCommand = nodeClient([...addresses.slice(leader), ...addresses.slice(0, leader)].join());
+  const transactionUrl = `http://127.0.0.1:${httpPorts[leader]}/v1/txn`;
+  await Promise.all(pids.map(takeLongestTurn));
+  const measurement = await measure({ pids, clientCommand, transactionUrl }, load);
+  const turnsMs = await Promise.all(pids.map(takeLongestTurn));
+  await cluster.stop();
+  return { ...measurement, longestTurnMs: Math.max(...turnsMs) };
+}
+
+async function measureEtcd(etcd: Contestant<EtcdCluster>, load: Job): Promise<Measurement> {
+  const cluster = await withEnvironment(ETCD_LIMITS, () => etcd.start());
+  const leader = cluster.addresses.split(",")[await cluster.leader()]!;
+  const clientCommand = cluster.worker(leader, "fairness");
+  const transactionUrl = `http://${leader}/v3/kv/txn`;
+  const measurement = await measure({ pids: cluster.pids, clientCommand, transactionUrl }, load);
+  await cluster.stop();
+  return measurement;
+}
+
+function p99Ms({ quiet }: Measurement): number {
+  const sorted = (quiet.latenciesMs ?? []).toSorted((a, b) => a - b);
+  return sorted[Math.ceil(sorted.length * 0.99) - 1] ?? Number.NaN;
+}
+
+function printRow(load: Job, store: string, measurement: Measurement, etcd?: Measurement): void {
+  const { quiet, heavy, serversLost, longestTurnMs } = measurement;
+  const cells = [
+    load.kind,
+    store,
+    serversLost,
+    quiet.elections,
+    quiet.lostLock ? "LOST" : "held",
+    `${quiet.failed} of ${quiet.failed + quiet.completed}`,
+    p99Ms(measurement).toFixed(1),
+    etcd && (p99Ms(measurement) / p99Ms(etcd)).toFixed(2),
+    heavy.completed,
+    heavy.failed,
+    longestTurnMs?.toFixed(0),
+  ];
+  const padded = cells.map((cell, column) => String(cell ?? "-").padEnd(COLUMNS[column]!.length));
+  console.log(padded.join("  ").trimEnd());
+}
+
+function loadNamed(name: string): Job {
+  const load = LOADS.find(({ kind }) => kind === name);
+  if (load !== undefined) return load;
+  throw new Error(`unknown load "${name}"; choose from ${LOADS.map(({ kind }) => kind).join(", ")}`);
+}
+
+async function main(): Promise<void> {
+  process.on("exit", () => workspace.close());
+  for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => process.exit(1));
+  if (!(Number(options.seconds) > 0)) throw new Error(`--seconds must be positive; got ${options.seconds}`);
+  const loads = names.length === 0 ? LOADS : names.map(loadNamed);
+  const etcd = options["without-etcd"] ? undefined : await prepareEtcd(workspace);
+  if (typeof etcd === "string") throw new Error(`use --without-etcd, or install ${etcd}`);
+  await buildWorkers(workspace);
+  console.log(COLUMNS.join("  "));
+  for (const load of loads) {
+    const ours = await measureSundial(load);
+    const theirs = etcd && (await measureEtcd(etcd, load));
+    printRow(load, "Sundial", ours, theirs);
+    if (etcd && theirs) printRow(load, etcd.name, theirs);
+  }
+  console.log(`\n${describeMachine().join("\n")}`);
+}
+
+await main().catch((error: unknown) => {
+  console.error(error instanceof Error ? error.message : error);
+  process.exit(2);
+});
