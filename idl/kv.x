@@ -2,7 +2,7 @@
  * kv.x: the Sundial key-value service.
  *
  * A cluster of servers holds one map of keys to values. Every server answers every procedure, so a client need not know
- * which one is the leader. A stub generated from this file by rpcgen is enough to call them:
+ * which server is the leader. A stub that rpcgen generates from this file is a sufficient client:
  *
  *     kv_get_args args = { .key = { strlen("mykey"), "mykey" } };
  *     kv_get_res *res = kv_get_1(&args, clnt);
@@ -13,8 +13,8 @@
  *
  * 64-bit numbers, including revisions and sequences, must be below 2^53. Larger ones get GARBAGE_ARGS.
  *
- * The procedures, in the order of this file; their numbers are at its end. An older server answers PROC_UNAVAIL to those
- * that it does not know (docs/upgrading.md).
+ * The procedures are listed below in the order of this file, and are numbered at its end. An older server returns
+ * PROC_UNAVAIL for a procedure that it does not support (docs/upgrading.md).
  *
  *     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
  *     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key)
@@ -22,25 +22,25 @@
  *     Watches            KV_WATCH
  *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
  *     Locks              KV_LOCK, KV_LOCK_WAIT
- *     Servers            KV_STATUS, KV_REPLICAS (who has a write), KV_METRICS, KV_JOURNAL (the log), KV_MEMBERS,
+ *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events), KV_MEMBERS,
  *                        KV_CHANGE_MEMBERS, KV_MOVE_LEADER
  *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
- *     Rights             KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
+ *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
  */
 
 const KV_KEY_MAX = 4096;            /* bytes in a key; a key has at least 1 */
 const KV_VALUE_MAX = 1048576;       /* bytes in a value */
-const KV_RANGE_MAX = 1000;          /* pairs in one answer to KV_RANGE */
-const KV_SESSION_SIZE = 8;          /* bytes in the name of a session */
+const KV_RANGE_MAX = 1000;          /* pairs in one response to KV_RANGE */
+const KV_SESSION_SIZE = 8;          /* bytes in a session id */
 const KV_SESSION_MIN_MS = 300000;   /* a session lives at least this long after its last write */
 const KV_WAIT_MAX_MS = 60000;       /* the longest wait that a call may ask for */
 const KV_MEMBERS_MAX = 64;          /* servers in a cluster */
 const KV_TEXT_MAX = 1024;           /* bytes in a human-readable text */
 const KV_ITEM_MAX = 2097152;        /* bytes in one item of a snapshot */
-const KV_ITEMS_MAX = 65536;         /* items in one answer to KV_SNAPSHOT_READ */
-const KV_SPANS_MAX = 64;            /* spans in one call */
-const KV_EVENTS_MAX = 1000;         /* changes in one answer to KV_WATCH */
+const KV_ITEMS_MAX = 65536;         /* items in one response to KV_SNAPSHOT_READ */
+const KV_SPANS_MAX = 64;            /* key ranges (spans) in one call */
+const KV_EVENTS_MAX = 1000;         /* changes in one response to KV_WATCH */
 
 typedef opaque kv_key<KV_KEY_MAX>;
 typedef opaque kv_value<KV_VALUE_MAX>;
@@ -50,18 +50,23 @@ typedef unsigned hyper kv_revision;
  * A session makes writes happen exactly once. Generate eight random bytes (getrandom(2) will do), send the first write
  * with sequence 1, the next with 2, and so on, one write at a time. If a reply is lost, resend the write with the same
  * sequence, to any server: you get the original result, and the write is not applied again. Stop retrying after
- * KV_SESSION_MIN_MS. If you give up on the write with sequence 1, draw a new session for the next one. Eight zero bytes
+ * KV_SESSION_MIN_MS. If you give up on the write with sequence 1, start a new session for the next write. Eight zero bytes
  * mean "no session": such a write is applied every time it arrives.
  */
 typedef opaque kv_session[KV_SESSION_SIZE];
 
-/* The name of a lease (see KV_LEASE_GRANT): eight random bytes chosen by its owner. All zeros mean "no lease". */
+/* A lease id (see KV_LEASE_GRANT): eight random bytes chosen by the lease's owner. All zeros mean "no lease". */
 typedef opaque kv_lease[8];
 
 /*
- * The outcome of a call. Every status except KV_OK and KV_UNCERTAIN means that this call changed nothing. If an earlier
- * try got no reply or KV_UNCERTAIN, only KV_OK, KV_NOT_FOUND, KV_CONFLICT and KV_INVALID settle it: after any other
- * status that try may still be applied. Procedures 0 to 16 never return a status greater than KV_UNSAFE.
+ * The outcome of a call. Every status except KV_OK and KV_UNCERTAIN means that this call changed nothing.
+ *
+ * If an earlier attempt got no reply or KV_UNCERTAIN, only KV_OK, KV_NOT_FOUND, KV_CONFLICT and KV_INVALID are final.
+ * After any other status, the earlier attempt may still be applied.
+ *
+ * Procedures 0 to 16 never return a status greater than KV_UNSAFE. For a compacted revision they return KV_INVALID
+ * with a message that begins with "history was compacted". Clients can rely on that prefix. The wording of other
+ * messages may change.
  */
 enum kv_status {
     KV_OK = 0,
@@ -70,25 +75,25 @@ enum kv_status {
     KV_INVALID = 3,             /* invalid arguments, for example an empty key */
     KV_TOO_LARGE = 4,           /* more than this server is configured to accept */
     KV_NO_SPACE = 5,            /* the servers' disks or memory are full; reads still work */
-    KV_BUSY = 6,                /* the server is overloaded; try again a little later */
-    KV_UNAVAILABLE = 7,         /* no majority of the servers can be reached; try again or elsewhere */
+    KV_BUSY = 6,                /* the server is overloaded; retry after a short delay */
+    KV_UNAVAILABLE = 7,         /* this server cannot reach a quorum; retry, possibly on another server */
     KV_UNCERTAIN = 8,           /* the write may or may not have been applied; resend it with the same sequence */
     KV_SESSION_EXPIRED = 9,     /* the session is unknown and the sequence is not 1: start a new session */
     KV_SEQUENCE_OLD = 10,       /* the session has already sent a write with a higher sequence */
     KV_FUTURE_REVISION = 11,    /* the store has not reached the revision asked for */
-    KV_UNSAFE = 12,             /* the change could cost the cluster its majority */
-    KV_COMPACTED = 13,          /* the revision has been compacted; the message names the oldest readable one.
-                                   Or a restore has left it out */
-    KV_GONE = 14,               /* the lease, or the place in a lock's queue, does not exist or has ended */
+    KV_UNSAFE = 12,             /* the change could leave the cluster without a quorum */
+    KV_COMPACTED = 13,          /* the revision was compacted, or was skipped by a restore. After a compaction, the
+                                   message gives the oldest readable revision */
+    KV_GONE = 14,               /* the lease or the lock queue entry has expired, was removed, or never existed */
     KV_OTHER_CLUSTER = 15       /* the server does not belong to the cluster named in the call */
 };
 
 /* Identifies the server that answered, and how up to date it was. */
 struct kv_header {
     unsigned hyper cluster;
-    unsigned int server;        /* 0: a gateway to etcd; docs/etcd.md lists what differs there */
-    unsigned hyper term;        /* of the consensus protocol: grows with each change of leader */
-    kv_revision revision;       /* of the whole store */
+    unsigned int server;        /* the server's id; 0 for a gateway to etcd (see docs/etcd.md for the differences) */
+    unsigned hyper term;        /* the Raft term, which increases with each change of leader */
+    kv_revision revision;       /* the revision of the whole store */
 };
 
 /* --- Pairs -------------------------------------------------------------------------------------------------------- */
@@ -104,7 +109,7 @@ struct kv_pair {
 /* A write can be conditional on the current state of its key. */
 enum kv_when {
     KV_ALWAYS = 0,
-    KV_IF_REVISION = 1          /* only if its mod_revision is this; 0: only if there is no such key */
+    KV_IF_REVISION = 1          /* compare-and-swap: the key must have this mod_revision, or not exist if it is 0 */
 };
 
 union kv_condition switch (kv_when when) {
@@ -124,7 +129,7 @@ struct kv_put_args {
 
 struct kv_put_ok {
     kv_revision revision;           /* the revision that this write created */
-    kv_revision prev_revision;      /* mod_revision of the pair that it replaced; 0: there was none */
+    kv_revision prev_revision;      /* mod_revision of the replaced pair, or 0 if the key is new */
     unsigned hyper key_version;
 };
 
@@ -132,7 +137,7 @@ union kv_put_result switch (kv_status status) {
 case KV_OK:
     kv_put_ok ok;
 case KV_CONFLICT:
-    kv_revision mod_revision;       /* the key's actual mod_revision; 0: there is no such key */
+    kv_revision mod_revision;       /* the key's actual mod_revision, or 0 if the key does not exist */
 default:
     string message<KV_TEXT_MAX>;    /* one human-readable line */
 };
@@ -172,12 +177,12 @@ struct kv_delete_res {
 /* How up to date a read must be. */
 enum kv_consistency {
     KV_LINEARIZABLE = 0,    /* sees every write acknowledged before the read began; needs a majority */
-    KV_SERIALIZABLE = 1     /* may miss the latest writes; answered by this server alone, even when it is cut off */
+    KV_SERIALIZABLE = 1     /* may be stale; served from this server's own data, even without a quorum */
 };
 
 struct kv_get_args {
     kv_key key;
-    kv_revision revision;           /* the revision to read at; 0: the current one */
+    kv_revision revision;           /* the revision to read at, or 0 for the current revision */
     kv_consistency consistency;
 };
 
@@ -201,12 +206,12 @@ struct kv_range_args {
     kv_key start;
     kv_key end;
     unsigned int limit;             /* maximum number of pairs; 0: KV_RANGE_MAX */
-    kv_revision revision;           /* the revision to read at; 0: the current one */
+    kv_revision revision;           /* the revision to read at, or 0 for the current revision */
     kv_consistency consistency;
 };
 
 /*
- * A large answer may stop before the limit. When more is true, call again with the same revision, and with start set to
+ * A large response may stop before the limit. When more is true, call again with the same revision, and with start set to
  * the last key followed by a zero byte.
  */
 struct kv_range_ok {
@@ -232,8 +237,8 @@ struct kv_range_res {
 struct kv_span { kv_key start; kv_key end; };
 
 /*
- * KV_LIST reads a span, with start and end as in KV_RANGE: forwards or backwards, with or without values, by level, or
- * as a count of keys. The cost of a call is proportional to the size of its answer.
+ * KV_LIST reads a key range (span), bounded as in KV_RANGE: forwards or backwards, with or without values, by level, or
+ * as a count of keys. The cost of a call is proportional to the size of its response.
  *
  * Listing by level shows keys as ls shows files. Keys that are equal up to and including a separator collapse into one
  * entry, which ends with that separator. Separators in the prefix that a key shares with the start of the span are
@@ -257,19 +262,19 @@ struct kv_list_args {
     bool backwards;                 /* the last key comes first */
     unsigned int separator;         /* for KV_LIST_LEVELS: a byte, such as '/' */
     unsigned int limit;             /* maximum number of pairs or keys; 0: KV_RANGE_MAX, or no limit for a count */
-    kv_revision revision;           /* the revision to read at; 0: the current one */
+    kv_revision revision;           /* the revision to read at, or 0 for the current revision */
     kv_consistency consistency;
-    kv_key from;                    /* empty at first; to continue, the previous answer's next */
+    kv_key from;                    /* empty at first; to continue, the previous response's next */
 };
 
 /*
- * An answer that grows large or takes long may stop before the limit, and may even have no entries. If next is not
- * empty, there is more: call again with from = next, the revision of this answer, and the other arguments unchanged.
+ * A response that grows large or takes long may stop before the limit, and may even have no entries. If next is not
+ * empty, there is more: call again with from = next, the revision of this response, and the other arguments unchanged.
  */
 struct kv_list_ok {
     kv_pair pairs<KV_RANGE_MAX>;    /* for KV_LIST_PAIRS */
     kv_key keys<KV_RANGE_MAX>;      /* for KV_LIST_KEYS and KV_LIST_LEVELS */
-    unsigned hyper count;           /* of pairs or keys, in this answer */
+    unsigned hyper count;           /* the number of pairs or keys in this response */
     kv_key next;
     kv_revision revision;           /* the revision that was read */
 };
@@ -287,17 +292,17 @@ struct kv_list_res {
 };
 
 /*
- * KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it expires.
+ * KV_ENTRIES reads or lists keys as KV_LIST does, and also returns the size of each value and its expiry.
  *
- * Whoever may read a key learns the time that its lease has left. The name of the lease is told to administrators
- * alone, since any writer who knows it can end the lease.
+ * Any client that may read a key receives the remaining time of its lease. Only administrators receive the lease id,
+ * because any writer that knows the id can revoke the lease.
  *
  * If a pair with a lease has expired or been replaced since the revision that is read, its times may no longer be known.
  * Then ttl_ms is KV_LEASE_MIN_MS and left_ms is 0. Releases up to 0.3.0 did not record whether a replaced pair had a
  * lease. For such a pair, ttl_ms is KV_TTL_UNKNOWN if the call sets KV_MARK_UNKNOWN_TTL, and 0 otherwise.
  */
 const KV_WITH_VALUES = 1;
-const KV_WITH_LEASE_NAMES = 2;      /* has no effect for a caller who may not administer */
+const KV_WITH_LEASE_NAMES = 2;      /* ignored unless the caller is an administrator */
 const KV_BY_LEVEL = 4;              /* as KV_LIST_LEVELS */
 const KV_BACKWARDS = 8;
 const KV_MARK_UNKNOWN_TTL = 16;     /* release 0.3.0 returns KV_INVALID for this flag */
@@ -309,17 +314,18 @@ struct kv_entries_args {
     unsigned int flags;             /* bitwise OR of the five flags above */
     unsigned int separator;         /* for KV_BY_LEVEL: a byte, such as '/' */
     unsigned int limit;             /* maximum number of entries; 0: KV_RANGE_MAX */
-    kv_revision revision;           /* the revision to read at; 0: the current one */
+    kv_revision revision;           /* the revision to read at, or 0 for the current revision */
     kv_consistency consistency;
-    kv_key from;                    /* empty at first; to continue, the previous answer's next */
+    kv_key from;                    /* empty at first; to continue, the previous response's next */
 };
 
 struct kv_entry {
-    kv_pair pair;                   /* the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0 */
+    kv_pair pair;                   /* the value is empty without KV_WITH_VALUES. For a level, only the key is set */
     unsigned int value_size;
-    kv_lease lease;                 /* zeros: none, not told, or the key is a place in the queue of a lock */
-    unsigned int ttl_ms;            /* of the lease; 0: the key does not expire */
-    unsigned int left_ms;           /* until it expires, unless it is renewed */
+    kv_lease lease;                 /* zeros if there is no lease, its id is withheld, or the key is a lock queue
+                                       entry */
+    unsigned int ttl_ms;            /* the TTL of the lease, or 0 if the key does not expire */
+    unsigned int left_ms;           /* the time until the key expires, unless its lease is renewed */
 };
 
 /* If next is not empty, there is more: continue as with KV_LIST. */
@@ -348,25 +354,27 @@ enum kv_event_kind {
 
 struct kv_event {
     kv_event_kind kind;
-    kv_pair pair;                   /* mod_revision is that of the change; a delete sets only mod_revision and key */
+    kv_pair pair;                   /* mod_revision is the revision of the change; a delete sets only mod_revision
+                                       and key */
     kv_pair *previous;              /* NULL if there was none, or it is no longer known, too large or not requested */
 };
 
 /*
  * KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is proportional to the
- * size of its answer.
+ * size of its response.
  */
 struct kv_history_args {
     kv_key key;
     unsigned int limit;             /* maximum number of changes; 0: KV_EVENTS_MAX */
-    kv_revision revision;           /* the latest one to report; 0: the current one. To continue, the answer's next */
+    kv_revision revision;           /* the newest revision to report, or 0 for the current revision. To continue,
+                                       pass the previous response's next */
     kv_consistency consistency;
 };
 
 struct kv_history_ok {
     kv_event events<KV_EVENTS_MAX>; /* without previous pairs */
-    kv_revision next;               /* 0: there are no more */
-    bool cut_off;                   /* with next = 0: there may have been older changes, which were compacted */
+    kv_revision next;               /* the revision to continue at, or 0 if there are no older changes */
+    bool cut_off;                   /* set with next = 0 if older changes may have been compacted */
 };
 
 union kv_history_result switch (kv_status status) {
@@ -406,9 +414,9 @@ struct kv_history_res {
  * message that names the field. KV_INVALID, KV_TOO_LARGE and KV_CONFLICT change nothing. A transaction costs as much as
  * a write, even if it only reads.
  */
-const KV_BRANCHES_MAX = 16;         /* in one call; at least one is required */
+const KV_BRANCHES_MAX = 16;         /* branches in one call; at least one is required */
 const KV_OPS_MAX = 1000;            /* operations in one call, checks in one call, and keys that one call changes */
-const KV_LOOKS_MAX = 10000;         /* in one call, see KV_SPAN_CHANGE */
+const KV_LOOKS_MAX = 10000;         /* keys or changes that one call examines; see KV_SPAN_CHANGE */
 
 /*
  * What a check compares. For a missing key, all numbers are 0 and no value compares equal. However, KV_LESS and
@@ -416,7 +424,7 @@ const KV_LOOKS_MAX = 10000;         /* in one call, see KV_SPAN_CHANGE */
  * been deleted.
  */
 enum kv_field {
-    KV_MOD_REVISION = 0,            /* so a check that sets only key means "this key does not exist" */
+    KV_MOD_REVISION = 0,            /* the default, so a check that sets only key means "this key does not exist" */
     KV_CREATE_REVISION = 1,
     KV_KEY_VERSION = 2,
     KV_VALUE = 3,                   /* compared byte by byte; more than 16 MiB in one call is KV_TOO_LARGE */
@@ -456,9 +464,9 @@ enum kv_op_kind {
     KV_OP_RANGE = 4,                /* reads from key to end, as in KV_RANGE; at most `number` pairs, 0: KV_RANGE_MAX */
     KV_OP_DELETE_SPAN = 5,          /* deletes from key to end (end must not be empty); at most `number` keys, 0: all */
     KV_OP_ADD = 6,                  /* adds `number` to the key's decimal value; a missing key counts as 0 */
-    KV_OP_PUT_NUMBERED = 7,         /* puts a new key: key followed by an ever-increasing number in 16 hex digits. This
-                                       lets many callers append to one queue without conflicts. KV_INVALID where the
-                                       key would be among the places of a lock (KV_LOCK) */
+    KV_OP_PUT_NUMBERED = 7,         /* creates a key that consists of key and an increasing number in 16 hex digits.
+                                       This lets many callers append to one queue without conflicts. Returns
+                                       KV_INVALID if the new key would fall into the queue of a lock (KV_LOCK) */
     KV_OP_PUT_KEEP_LEASE = 8        /* a put that keeps the key's lease. A missing or expired key is created without a
                                        lease, so check that the key exists. An older server returns GARBAGE_ARGS */
 };
@@ -470,9 +478,9 @@ enum kv_op_kind {
  * KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum is not
  * within 2^53. Always use it with a session: otherwise a resent call adds twice.
  *
- * KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the check that
- * the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does not exist,
- * put "0" with the lease and add; else add.
+ * KV_OP_ADD keeps the key's lease. To implement an expiring counter, such as a rate limit, first add with a check that
+ * the key exists. If that returns KV_CONFLICT, grant a lease with ends_with_keys and send two branches. The first
+ * branch checks that the key does not exist, puts "0" with the lease, and adds. The second branch only adds.
  */
 struct kv_op {
     kv_op_kind kind;
@@ -480,8 +488,8 @@ struct kv_op {
     kv_key end;
     kv_value value;
     hyper number;
-    kv_lease lease;                 /* for puts: the key is deleted when this lease ends; zeros: no lease. KV_GONE if the
-                                       lease does not exist */
+    kv_lease lease;                 /* for puts: the lease to attach the key to, or zeros for no lease. The call
+                                       returns KV_GONE if the lease does not exist */
 };
 
 struct kv_branch {
@@ -498,15 +506,15 @@ struct kv_txn_args {
 struct kv_op_result {
     kv_pair pairs<KV_RANGE_MAX>;    /* KV_OP_GET: one or none; KV_OP_RANGE: KV_VALUE_MAX bytes in one call, or one pair */
     bool more;                      /* KV_OP_RANGE, KV_OP_DELETE_SPAN: the span has more keys than were read or deleted */
-    hyper number;                   /* KV_OP_ADD: the sum; KV_OP_DELETE, KV_OP_DELETE_SPAN: how many keys are gone;
-                                       KV_OP_PUT_NUMBERED: the number */
+    hyper number;                   /* the new value for KV_OP_ADD, the number of deleted keys for KV_OP_DELETE and
+                                       KV_OP_DELETE_SPAN, or the assigned number for KV_OP_PUT_NUMBERED */
 };
 
 /*
  * All changes of a call share one revision. The next revision is greater, but not always by 1.
  *
- * A resent call gets the same answer, except that results is empty if history was compacted in the meantime, or if
- * the spans that it reads have got so many new keys since that the server cannot pass over them in time.
+ * A resent call gets the same response, but its results may be empty. This happens if history was compacted in the
+ * meantime, or if the ranges that it reads have gained too many keys for the server to skip in time.
  */
 struct kv_txn_ok {
     unsigned int branch;            /* index of the branch that was executed; check it if there is an "else" */
@@ -546,7 +554,7 @@ struct kv_txn_res {
  *     }
  *
  * A first call with from = 0 returns at once, with a `next` that is later than all previous writes. To start with the
- * current state, read it with KV_RANGE, and watch from the revision of that answer plus one.
+ * current state, read it with KV_RANGE, and watch from the revision of that response plus one.
  *
  * By default a stub times out after 25 seconds. libtirpc makes one call at a time on each CLIENT, and blocks signals
  * during the call: see examples/watch/watch.c.
@@ -557,16 +565,18 @@ const KV_WATCH_NO_VALUES = 4;       /* return empty values */
 const KV_WATCH_PREVIOUS = 8;        /* also return the pair as it was before the change */
 
 struct kv_watch_args {
-    unsigned hyper cluster;         /* the cluster that `from` refers to, as in kv_header; 0: any */
-    kv_revision from;               /* the first revision to report; 0: the next one to be created */
+    unsigned hyper cluster;         /* the id of the cluster that `from` refers to (see kv_header), or 0 for any
+                                       cluster */
+    kv_revision from;               /* the first revision to report, or 0 to start with the next write */
     kv_span spans<KV_SPANS_MAX>;    /* as in KV_RANGE; if end equals start and is not empty: that key only */
     unsigned int flags;             /* bitwise OR of KV_WATCH_ flags; 0: all changes, with their values */
     unsigned int wait_ms;           /* at most KV_WAIT_MAX_MS; the server may wait up to 1/16 less */
-    unsigned int gather_ms;         /* wait this long for more after the first change, within wait_ms; 0: answer at once */
+    unsigned int gather_ms;         /* after the first change, collect more changes for this long, but not beyond
+                                       wait_ms; 0 returns immediately */
 };
 
 struct kv_watch_ok {
-    kv_event events<KV_EVENTS_MAX>; /* in revision order; a revision is never split across answers */
+    kv_event events<KV_EVENTS_MAX>; /* in revision order; a revision is never split across responses */
     kv_revision next;               /* `from` for the next call; advances even if there were no events */
 };
 
@@ -585,23 +595,26 @@ struct kv_watch_res {
 /* --- Leases ------------------------------------------------------------------------------------------------------- */
 
 /*
- * A lease is for keys that should disappear with their owner, such as the address of a service. KV_LEASE_GRANT creates
- * a lease, a put in KV_TXN binds a key to it, and KV_LEASE_RENEW restarts its timer. The lease ends when it is not
- * renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
+ * A lease ties keys to the lifetime of their owner, for example to register the address of a service. KV_LEASE_GRANT
+ * creates a lease, a put in KV_TXN attaches a key to it, and KV_LEASE_RENEW restarts its timer. When the lease
+ * expires or is revoked with KV_LEASE_REVOKE, all of its keys are deleted atomically.
  *
- * A lease never expires early. It may expire up to a second late, plus any time during which there was no leader, or
- * that it takes to end tens of thousands of others that are due before it. Renew
- * it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a change of
- * leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
+ * A lease never expires early (but see docs/etcd.md for gateways). It may expire up to a second late. Expiry is
+ * delayed further while there is no leader, or if tens of thousands of other leases are due first. Renew a lease
+ * after a third of ttl_ms, so that one lost response does no harm.
+ *
+ * Never reuse a lease id. During a change of leader, a delayed duplicate of KV_LEASE_GRANT can recreate a revoked
+ * lease. That lease has no keys, and exists until it expires.
  */
 const KV_LEASE_MIN_MS = 2000;
-const KV_LEASE_MAX_MS = 0x9A7EC800;     /* 30 days; in decimal, Java would not take it for an int */
-const KV_LEASES_MAX = 10000;            /* in one call */
+const KV_LEASE_MAX_MS = 0x9A7EC800;     /* 30 days; written in hex because the decimal value is not a valid int in
+                                           Java */
+const KV_LEASES_MAX = 10000;            /* leases in one call */
 
 struct kv_lease_grant_args {
     kv_lease lease;                 /* if the lease exists, its timer restarts with the new ttl_ms */
     unsigned int ttl_ms;
-    bool ends_with_keys;            /* end the lease when its last key is deleted or bound to another lease */
+    bool ends_with_keys;            /* revoke the lease when its last key is deleted or attached to another lease */
 };
 
 union kv_lease_grant_result switch (kv_status status) {
@@ -621,7 +634,7 @@ struct kv_lease_renew_args {
 };
 
 struct kv_lease_renew_ok {
-    unsigned int ttl_ms<KV_LEASES_MAX>;     /* for each lease, its time to live from now; 0: it had already ended */
+    unsigned int ttl_ms<KV_LEASES_MAX>;     /* for each lease, its TTL from now, or 0 if it no longer exists */
 };
 
 union kv_lease_renew_result switch (kv_status status) {
@@ -642,8 +655,8 @@ struct kv_lease_revoke_args {
 };
 
 struct kv_lease_revoke_ok {
-    unsigned int ended;             /* leases ended by this call, not counting those that had already ended */
-    unsigned int deleted;           /* keys */
+    unsigned int ended;             /* the number of leases that this call revoked */
+    unsigned int deleted;           /* the number of deleted keys */
 };
 
 union kv_lease_revoke_result switch (kv_status status) {
@@ -659,21 +672,21 @@ struct kv_lease_revoke_res {
 };
 
 struct kv_leases_args {
-    kv_lease from;                  /* zeros at first; to continue, the previous answer's next */
+    kv_lease from;                  /* zeros at first; to continue, the previous response's next */
     kv_consistency consistency;
 };
 
 struct kv_lease_state {
     kv_lease lease;
     unsigned int ttl_ms;
-    unsigned int left_ms;           /* 0: it is about to end */
+    unsigned int left_ms;           /* the remaining time; 0 if the lease is about to expire */
     unsigned int keys;
 };
 
-/* Sorted by name. Places in the queues of locks are not listed. */
+/* The leases are sorted by id. The internal leases of locks are not listed. */
 struct kv_leases_ok {
     kv_lease_state leases<KV_LEASES_MAX>;
-    kv_lease next;                  /* zeros: there are no more */
+    kv_lease next;                  /* the lease to continue at, or zeros if the list is complete */
 };
 
 union kv_leases_result switch (kv_status status) {
@@ -691,7 +704,8 @@ struct kv_leases_res {
 /* --- Locks -------------------------------------------------------------------------------------------------------- */
 
 /*
- * A lock is a queue: the first client in it holds the lock, and the others wait their turn. It takes three calls:
+ * A lock is a queue: the first client in it holds the lock, and the others wait their turn. Each client has an entry in
+ * the queue, called its place, and a fencing token, called its ticket. Using a lock takes three calls:
  *
  *     kv_lock_args args = { .sequence = ++sequence, .name = { 4, "jobs" }, .ttl_ms = 10000 };
  *     kv_lock_res *res = kv_lock_1(&args, clnt);                      returns a place in the queue
@@ -718,7 +732,7 @@ struct kv_lock_args {
     unsigned hyper sequence;
     kv_key name;
     kv_value value;                 /* stored under the key of the place */
-    unsigned int ttl_ms;            /* as for a lease: a holder or waiter that is silent this long loses its place */
+    unsigned int ttl_ms;            /* a holder or waiter loses its place if it does not renew it within this time */
     bool only_if_free;              /* if the lock is held, return KV_CONFLICT instead of joining the queue */
 };
 
@@ -729,11 +743,12 @@ struct kv_lock_wait_args {
 
 struct kv_lock_ok {
     kv_key place;
-    kv_revision ticket;             /* create_revision of the place: greater than the ticket of every earlier holder */
+    kv_revision ticket;             /* the fencing token: the create_revision of the place, which is greater than the
+                                       token of every earlier holder */
     bool held;
     unsigned int valid_ms;          /* the place lasts at least this long, counted from before the call was sent */
     kv_key behind;                  /* the place just ahead in the queue; empty if this one is first */
-    kv_revision revision;           /* of the store: KV_WATCH from revision + 1 reports when the place ahead is freed */
+    kv_revision revision;           /* the store's revision; watch from revision + 1 to see the place ahead released */
 };
 
 /* KV_GONE: the place was lost, because it was not renewed in time or its key was deleted. */
@@ -760,14 +775,14 @@ enum kv_role {
 struct kv_member {
     unsigned int server;
     string address<KV_TEXT_MAX>;    /* host:port */
-    bool reachable;                 /* from the server that answers */
-    unsigned hyper match_index;     /* the last log entry known to be on its disk; 0 unless the leader answers */
+    bool reachable;                 /* whether the responding server can reach this member */
+    unsigned hyper match_index;     /* the last log entry known to be on the member's disk; only the leader sets it */
 };
 
-const KV_LEADER_UNTOLD = 1000000000;    /* as the leader of a gateway's etcd: it has one, and does not say which */
+const KV_LEADER_UNTOLD = 1000000000;    /* reported by a gateway if etcd has a leader whose id is unknown */
 
-const KV_ALARM_DISK_FULL = 1;       /* no writes until there is room */
-const KV_ALARM_SNAPSHOT = 2;        /* far behind: receiving a snapshot from the leader */
+const KV_ALARM_DISK_FULL = 1;       /* writes are rejected until disk space is freed */
+const KV_ALARM_SNAPSHOT = 2;        /* the server is far behind and is receiving a snapshot from the leader */
 const KV_ALARM_OLDER_MEMBER = 4;    /* a server runs an older version: new features wait until it is upgraded */
 const KV_ALARM_SESSIONS_FULL = 8;   /* no new sessions: too many were started in the last KV_SESSION_MIN_MS */
 const KV_ALARM_MEMORY_FULL = 16;    /* no writes except deletes: keys and their history fill the memory */
@@ -775,16 +790,16 @@ const KV_ALARM_QUOTA_FULL = 32;     /* no writes except deletes: keys and values
 const KV_ALARM_HISTORY_KEPT = 64;   /* all history is kept: release 0.1.0 created the data, and no limit has been set */
 const KV_ALARM_HISTORY_WAITS = 128; /* there is too much history, but it is kept until all servers are upgraded */
 const KV_ALARM_CERTIFICATE = 256;   /* the server's certificate has expired, or will soon: replace it */
-const KV_ALARM_STALLED = 512;       /* work in the background makes no progress: the server's log names it */
-const KV_ALARM_DIFFERS = 1024;      /* another server has other data than this one */
-const KV_ALARM_FAULT = 2048;        /* within the last hour a fault in the server kept it from deciding a write */
+const KV_ALARM_STALLED = 512;       /* a background task is not making progress; see the server's log */
+const KV_ALARM_DIFFERS = 1024;      /* this server's data differs from another server's */
+const KV_ALARM_FAULT = 2048;        /* an internal error made a write fail within the last hour */
 const KV_ALARM_DISK_HUNG = 4096;    /* a write or sync has been pending for seconds; KV_ALARM_STALLED is set too */
 
 struct kv_server_status {
     string software<KV_TEXT_MAX>;   /* name and version */
     kv_role role;
-    unsigned int leader;            /* 0: none is known */
-    unsigned hyper last_index;      /* of the replicated log */
+    unsigned int leader;            /* the leader's id, or 0 if no leader is known */
+    unsigned hyper last_index;      /* the index of the last entry in the Raft log */
     unsigned hyper commit_index;
     unsigned hyper applied_index;
     unsigned hyper keys;
@@ -845,8 +860,8 @@ const KV_LINES_MAX = 256;
 
 enum kv_severity {
     KV_INFO = 0,
-    KV_WARNING = 1,                 /* somebody should look at it */
-    KV_ERROR = 2                    /* something does not work */
+    KV_WARNING = 1,                 /* needs an operator's attention */
+    KV_ERROR = 2                    /* something has failed */
 };
 
 struct kv_line {
@@ -857,7 +872,7 @@ struct kv_line {
 
 struct kv_journal_res {
     kv_header header;
-    kv_line lines<KV_LINES_MAX>;    /* the latest ones, oldest first */
+    kv_line lines<KV_LINES_MAX>;    /* the most recent lines, oldest first */
 };
 
 /*
@@ -878,7 +893,7 @@ struct kv_storage_res {
 
 /* Whether a member votes. */
 enum kv_standing {
-    KV_VOTER = 0,               /* a majority of the voters has to agree to everything */
+    KV_VOTER = 0,               /* votes, and counts towards the quorum */
     KV_LEARNER = 1,             /* has a copy of the data, but no vote */
     KV_JOINING = 2              /* a learner that becomes a voter automatically once it has caught up */
 };
@@ -887,8 +902,8 @@ struct kv_seat {
     unsigned int server;
     string address<KV_TEXT_MAX>;    /* host:port */
     kv_standing standing;
-    bool reachable;                 /* from the server that answers */
-    unsigned hyper match_index;     /* the last log entry known to be on its disk; 0 unless the leader answers */
+    bool reachable;                 /* whether the responding server can reach this member */
+    unsigned hyper match_index;     /* the last log entry known to be on the member's disk; only the leader sets it */
 };
 
 struct kv_members_args {
@@ -896,8 +911,8 @@ struct kv_members_args {
 };
 
 struct kv_members_ok {
-    unsigned int leader;            /* 0: none is known */
-    unsigned hyper last_index;      /* of the replicated log */
+    unsigned int leader;            /* the leader's id, or 0 if no leader is known */
+    unsigned hyper last_index;      /* the index of the last entry in the Raft log */
     kv_seat members<KV_MEMBERS_MAX>;
 };
 
@@ -987,10 +1002,10 @@ struct kv_move_leader_res {
 /*
  * The store keeps past changes so that it can be read at older revisions. After KV_COMPACT it can be read only at the
  * given revision and later ones. Reads at older revisions return KV_INVALID, and the space of changes that are no
- * longer visible is freed. A compaction cannot be undone: the answer gives the oldest revision that is now readable.
+ * longer visible is freed. A compaction cannot be undone: the response gives the oldest revision that is now readable.
  */
 struct kv_compact_args {
-    kv_revision revision;           /* the oldest one to keep */
+    kv_revision revision;           /* the oldest revision to keep */
 };
 
 struct kv_compact_ok {
@@ -1024,7 +1039,7 @@ const KV_SETTINGS_MAX = 64;
 
 struct kv_setting {
     unsigned int name;              /* such as KV_HISTORY_BYTES; ignore unknown names, which later versions may add */
-    unsigned hyper limit;           /* 0: none */
+    unsigned hyper limit;           /* 0 means no limit */
 };
 
 struct kv_settings_args {
@@ -1091,12 +1106,12 @@ struct kv_snapshot_open_args {
 
 struct kv_snapshot_open_ok {
     unsigned hyper id;              /* for KV_SNAPSHOT_READ */
-    kv_revision revision;           /* of the last record */
-    unsigned hyper store_hash;      /* over the records 1 to revision */
-    unsigned int sessions;          /* how many there are */
-    unsigned hyper sessions_sum;    /* of their CRC-32s */
-    unsigned hyper applied_index;   /* of the replicated log: the entry that the snapshot ends with ... */
-    unsigned hyper applied_term;    /* ... and its term */
+    kv_revision revision;           /* the revision of the last record */
+    unsigned hyper store_hash;      /* the hash of the records from 1 to revision */
+    unsigned int sessions;          /* the number of sessions */
+    unsigned hyper sessions_sum;    /* the sum of the sessions' CRC-32s */
+    unsigned hyper applied_index;   /* the index of the last Raft log entry in the snapshot */
+    unsigned hyper applied_term;    /* the term of that entry */
     unsigned hyper log_time_ms;     /* the clock that the age of sessions is measured against */
 };
 
@@ -1166,22 +1181,23 @@ struct kv_snapshot_history_res {
     kv_snapshot_history_result result;
 };
 
-/* --- Rights ------------------------------------------------------------------------------------------------------- */
+/* --- Permissions -------------------------------------------------------------------------------------------------- */
 
 /*
- * Access control, for a cluster whose servers require certificates (TLS, RFC 9289). The common name of a certificate is
- * the user, and its organisations are the groups. Until the first right is added, anyone with a valid certificate may
- * do anything. After that, only what is granted is allowed, and a denial overrides any grant.
+ * Access control requires servers that use TLS client certificates (RFC 9289). The common name of a certificate is the
+ * user, and its organisations are the groups. A permission is called a right in the names below. Until the first
+ * permission is granted, anyone with a valid certificate may do anything. After that, a call needs a matching grant,
+ * and a denial overrides any grant.
  *
- * A call that lacks a right is rejected at the RPC level: AUTH_ERROR, AUTH_TOOWEAK (RFC 5531). Revoking a right also
- * affects calls in progress.
+ * A call without permission is rejected at the RPC level with AUTH_ERROR, AUTH_TOOWEAK (RFC 5531). Revoking a
+ * permission also affects calls in progress.
  *
  * A denial of all three rights to cert:SERIAL revokes the certificate with that serial number (hex, in capitals, without
  * leading zeros). Its calls are rejected with AUTH_BADCRED, and its connections closed. Such a denial does not count as
  * the first right.
  */
 const KV_WHO_MAX = 80;
-const KV_RIGHTS_MAX = 1024;         /* in the whole cluster; their total size is limited to 60,000 bytes */
+const KV_RIGHTS_MAX = 1024;         /* permissions in the cluster; their total size is limited to 60,000 bytes */
 
 const KV_MAY_READ = 1;
 const KV_MAY_WRITE = 2;
@@ -1195,9 +1211,9 @@ struct kv_right {
     kv_key end;
 };
 
-/* KV_ACCESS lists all rights. */
+/* KV_ACCESS lists all permissions. */
 struct kv_access_ok {
-    unsigned hyper rights_version;  /* increases with each change; 0: no right has ever been added */
+    unsigned hyper rights_version;  /* increases with each change; 0 if no permission has ever been granted */
     kv_right rights<KV_RIGHTS_MAX>;
 };
 
@@ -1218,9 +1234,9 @@ struct kv_access_args {
 };
 
 /*
- * KV_CHANGE_ACCESS grants and revokes rights. If an existing right has the same who, start, end and denied, the flags
- * in may are added to that right or removed from it. The call is safe to resend. A change that would leave no
- * administrator is refused, so a cluster can never return to having no rights.
+ * KV_CHANGE_ACCESS grants and revokes permissions. If an existing kv_right has the same who, start, end and denied,
+ * the flags in may are added to it or removed from it. The call is safe to resend. A change that would leave no
+ * administrator is rejected, so access control cannot be switched off again.
  */
 struct kv_change_access_args {
     kv_right granted<KV_RIGHTS_MAX>;
@@ -1239,12 +1255,12 @@ struct kv_change_access_res {
     kv_change_access_result result;
 };
 
-/* KV_WHOAMI says who the caller is, and which rights and denials apply. It needs no right. */
+/* KV_WHOAMI returns the caller's identity, and the grants and denials that apply to it. Any user may call it. */
 typedef string kv_caller_name<KV_WHO_MAX>;
 
 struct kv_whoami_ok {
     kv_caller_name names<KV_RIGHTS_MAX>;    /* user:NAME, then group:NAME; none without a certificate */
-    bool unrestricted;                      /* the cluster has no rights yet, so everybody may do everything */
+    bool unrestricted;                      /* no permissions are configured yet, so all calls are allowed */
     kv_right rights<KV_RIGHTS_MAX>;
 };
 
@@ -1262,7 +1278,7 @@ struct kv_whoami_res {
 
 /* --- The program -------------------------------------------------------------------------------------------------- */
 
-/* Program 536890198, version 1, over TCP. KV_NULL does nothing, and shows that a server answers. */
+/* Program 536890198, version 1, over TCP. KV_NULL does nothing; use it to check that a server responds. */
 program KV_PROGRAM {
     version KV_V1 {
         void KV_NULL(void) = 0;

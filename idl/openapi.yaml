@@ -3,11 +3,14 @@ info:
   title: Sundial
   version: "1"
   description: |
-    The store over HTTP, on the port of `kv_server --http=PORT --http-data`. docs/http.md is the manual.
+    The HTTP API of the Sundial key-value store, served by `kv_server --http=PORT --http-data`. See docs/http.md.
 
-    Keys, values and names are any bytes. In a URL they are percent-encoded; a slash may stay as it is. In JSON a field
-    such as `key` holds UTF-8 text, and other bytes stand in hex under the same name with `Hex` at its end. Each GET can
-    also be a HEAD. Unknown parameters and fields of a request are refused. Answers may get more fields.
+    Keys, values and names can contain any bytes. In a URL they are percent-encoded, but slashes need no encoding.
+    In JSON, a field such as `key` holds UTF-8 text. Other data is hex-encoded in a field with the suffix `Hex`, such
+    as `keyHex`.
+
+    Every GET route also accepts HEAD. Unknown request parameters and fields are rejected. Later versions may add
+    fields to responses.
   license: { name: MIT, identifier: MIT }
 servers:
   - url: http://localhost:9101/v1
@@ -26,7 +29,7 @@ paths:
         - {
             name: metadata,
             in: query,
-            description: "JSON, with size, revisions and lease.",
+            description: "Returns JSON with the size, revisions and lease instead of the raw value.",
             schema: { type: boolean },
           }
         - $ref: "#/components/parameters/revision"
@@ -35,28 +38,28 @@ paths:
         - $ref: "#/components/parameters/ifNoneMatch"
       responses:
         "200":
-          description: The value as it is, or its metadata.
+          description: The raw value, or its metadata.
           headers: { ETag: { $ref: "#/components/headers/ETag" } }
           content:
             application/octet-stream: {}
             application/json: { schema: { $ref: "#/components/schemas/Pair" } }
-        "304": { description: The key has a revision of If-None-Match. }
+        "304": { description: The key's revision matches If-None-Match. }
         default: { $ref: "#/components/responses/Problem" }
     put:
       operationId: put
       summary: Set a value
-      description: Without ttlMs, lease or keepTtl the key stays, even if it was to expire.
+      description: Without ttlMs, lease or keepTtl, the put removes any previous expiry from the key.
       parameters:
         - {
             name: ttlMs,
             in: query,
-            description: The key goes away after this time.,
+            description: Makes the key expire after this many milliseconds.,
             schema: { $ref: "#/components/schemas/Ttl" },
           }
         - {
             name: lease,
             in: query,
-            description: The key goes away with this lease.,
+            description: Attaches the key to this lease. The key is deleted when the lease expires or is revoked.,
             schema: { $ref: "#/components/schemas/LeaseId" },
           }
         - {
@@ -69,7 +72,7 @@ paths:
         - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/idempotencyKey"
       requestBody:
-        description: The value, up to 1 MiB. Its Content-Type is not kept.
+        description: The value, up to 1 MiB. The Content-Type is not stored.
         content: { "*/*": {} }
       responses:
         "200": { $ref: "#/components/responses/Written" }
@@ -94,7 +97,7 @@ paths:
         - {
             name: separator,
             in: query,
-            description: "One byte, such as /: keys are listed by level.",
+            description: "A single byte, such as /, that groups keys into levels like directories.",
             schema: { type: string },
           }
         - { name: values, in: query, schema: { type: boolean, default: false } }
@@ -105,7 +108,9 @@ paths:
         - $ref: "#/components/parameters/serializable"
       responses:
         "200":
-          description: All pages are of the revision of the first. A page may be short, or empty, before the end.
+          description: >-
+            One page of keys. All pages are read at the revision of the first page. Any page may be short or empty, so
+            continue until there is no cursor.
           content:
             application/json:
               schema:
@@ -139,7 +144,7 @@ paths:
         - $ref: "#/components/parameters/serializable"
       responses:
         "200":
-          description: Deletions are included.
+          description: One page of changes, including deletions.
           content:
             application/json:
               schema:
@@ -147,14 +152,20 @@ paths:
                 required: [changes, cutOff]
                 properties:
                   changes: { $ref: "#/components/schemas/Changes" }
-                  next: { type: integer, description: "Where there are more: the revision to ask for next." }
-                  cutOff: { type: boolean, description: Older changes may have been compacted. }
+                  next:
+                    {
+                      type: integer,
+                      description: The revision to request next. Present only if there are older changes.,
+                    }
+                  cutOff: { type: boolean, description: True if older changes may have been compacted. }
         default: { $ref: "#/components/responses/Problem" }
   /txn:
     post:
       operationId: transact
-      summary: Change several keys at once, or none
-      description: Where a condition does not hold and there is no else, the answer is 409, with its index in `failed`.
+      summary: Run an atomic transaction
+      description: >-
+        If a condition fails and there is no `else` branch, the status is 409 and `failed` has the index of that
+        condition.
       parameters:
         - $ref: "#/components/parameters/idempotencyKey"
       requestBody:
@@ -176,7 +187,7 @@ paths:
                 type: object
                 required: [succeeded, revision, results]
                 properties:
-                  succeeded: { type: boolean, description: "False: else ran." }
+                  succeeded: { type: boolean, description: "True if `then` ran, and false if `else` ran." }
                   revision: { type: integer }
                   results: { type: array, items: { $ref: "#/components/schemas/Result" } }
         default: { $ref: "#/components/responses/Problem" }
@@ -193,7 +204,7 @@ paths:
         - { name: waitMs, in: query, schema: { type: integer, minimum: 0, maximum: 60000, default: 30000 } }
       responses:
         "200":
-          description: Whole revisions; none when the wait is over.
+          description: The changes of one or more complete revisions. The list is empty if the wait timed out.
           content:
             application/json:
               schema:
@@ -201,7 +212,7 @@ paths:
                 required: [changes, position]
                 properties:
                   changes: { $ref: "#/components/schemas/Changes" }
-                  position: { type: string, description: For `after` of the next request. }
+                  position: { type: string, description: Pass this as `after` in the next request. }
         default: { $ref: "#/components/responses/Problem" }
   /events:
     get:
@@ -213,30 +224,31 @@ paths:
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/after"
         - $ref: "#/components/parameters/watchedValues"
-        - { name: state, in: query, description: Begin with the pairs that exist., schema: { type: boolean } }
+        - { name: state, in: query, description: Sends the current pairs first., schema: { type: boolean } }
         - {
             name: Last-Event-ID,
             in: header,
-            description: "As `after`, and goes before it and `from`.",
+            description: A position to resume after. It takes precedence over `after` and `from`.,
             schema: { type: string },
           }
       responses:
         "200":
           description: |
-            Events `state`, then one `ready`, then `changes` for each revision. The data of each is
-            `{"revision": …, "changes": […]}`, and its id a position. An event `problem` ends the stream.
+            The stream has `state` events if requested, then one `ready` event, then a `changes` event for each
+            revision. The data of each event is `{"revision": …, "changes": […]}`, and its id is a position to resume
+            after. A `problem` event ends the stream.
           content: { text/event-stream: {} }
         default: { $ref: "#/components/responses/Problem" }
   /leases:
     get:
       operationId: listLeases
       summary: List leases
-      description: It takes an administrator.
+      description: Requires the admin permission.
       parameters:
         - $ref: "#/components/parameters/cursor"
       responses:
         "200":
-          description: Without those of locks.
+          description: One page of leases. The internal leases of locks are not listed.
           content:
             application/json:
               schema:
@@ -265,16 +277,16 @@ paths:
       - { name: id, in: path, required: true, schema: { $ref: "#/components/schemas/LeaseId" } }
     post:
       operationId: renewLease
-      summary: Restart the timer of a lease
+      summary: Renew a lease
       responses:
         "200": { $ref: "#/components/responses/Lease" }
         default: { $ref: "#/components/responses/Problem" }
     delete:
       operationId: revokeLease
-      summary: End a lease, and delete its keys
+      summary: Revoke a lease and delete its keys
       responses:
         "200":
-          description: Also where it had ended before.
+          description: The number of deleted keys. The request also succeeds if the lease no longer exists.
           content:
             application/json:
               { schema: { type: object, required: [deleted], properties: { deleted: { type: integer } } } }
@@ -283,13 +295,13 @@ paths:
     get:
       operationId: listLocks
       summary: Find the locks that are held
-      description: A request looks through 50,000 keys. Values of more than 256 bytes are left out.
+      description: Each request scans up to 50,000 keys. Values larger than 256 bytes are omitted.
       parameters:
         - $ref: "#/components/parameters/prefix"
         - $ref: "#/components/parameters/cursor"
       responses:
         "200":
-          description: A page may be empty before the end.
+          description: One page of locks. Any page may be empty, so continue until there is no cursor.
           content:
             application/json:
               schema:
@@ -304,16 +316,16 @@ paths:
       - { name: name, in: path, required: true, schema: { type: string } }
     get:
       operationId: getLock
-      summary: Show the holder of a lock, and those who wait
+      summary: Show the holder of a lock and its waiters
       responses:
         "200":
-          description: The queue is empty where the lock is free.
+          description: The lock's queue, which is empty if the lock is free.
           content: { application/json: { schema: { $ref: "#/components/schemas/Lock" } } }
         default: { $ref: "#/components/responses/Problem" }
     post:
       operationId: lock
-      summary: Take a lock
-      description: Where somebody else still has it after waitMs, the answer is 409.
+      summary: Acquire a lock
+      description: If another client still holds the lock after waitMs, the status is 409.
       parameters:
         - $ref: "#/components/parameters/idempotencyKey"
       requestBody:
@@ -324,7 +336,7 @@ paths:
               properties:
                 ttlMs: { $ref: "#/components/schemas/Ttl", default: 10000 }
                 waitMs: { type: integer, minimum: 0, maximum: 60000, default: 0 }
-                value: { type: string, description: What others can read about the holder. }
+                value: { type: string, description: A description of the holder that other clients can read. }
                 valueHex: { $ref: "#/components/schemas/Hex" }
       responses:
         "201": { $ref: "#/components/responses/Place" }
@@ -334,8 +346,8 @@ paths:
       - { name: place, in: path, required: true, schema: { type: string } }
     post:
       operationId: renewLock
-      summary: Keep a lock
-      description: 410 means that it is lost.
+      summary: Renew a lock
+      description: Status 410 means that the lock is lost.
       responses:
         "200": { $ref: "#/components/responses/Place" }
         default: { $ref: "#/components/responses/Problem" }
@@ -350,10 +362,10 @@ paths:
   /whoami:
     get:
       operationId: whoami
-      summary: Show who calls, and with which rights
+      summary: Show the caller's identity and permissions
       responses:
         "200":
-          description: As `kv_client whoami --output json`.
+          description: The same object that `kv_client whoami --output json` prints.
           content:
             application/json:
               schema:
@@ -361,7 +373,8 @@ paths:
                 required: [names, unrestricted, rights]
                 properties:
                   names: { type: array, items: { type: string } }
-                  unrestricted: { type: boolean, description: The cluster has no rights yet. }
+                  unrestricted:
+                    { type: boolean, description: True if no permissions have been configured yet. }
                   rights: { type: array, items: { type: object } }
         default: { $ref: "#/components/responses/Problem" }
   /openapi.yaml:
@@ -373,7 +386,7 @@ paths:
         default: { $ref: "#/components/responses/Problem" }
 components:
   securitySchemes:
-    certificate: { type: mutualTLS, description: Required by a server with --certs. }
+    certificate: { type: mutualTLS, description: Required if the server runs with --certs. }
   headers:
     ETag: { description: "The revision of the key's last change, in quotes.", schema: { type: string } }
   parameters:
@@ -382,97 +395,107 @@ components:
       {
         name: key,
         in: query,
-        description: "Instead of the key in the path, for clients that take `..` out of paths.",
+        description: "An alternative to the key in the path, for clients that remove `..` from paths.",
         schema: { type: string },
       }
-    watchedKey: { name: key, in: query, description: Only this key., schema: { type: string } }
+    watchedKey: { name: key, in: query, description: Watches only this key., schema: { type: string } }
     watchedValues: { name: values, in: query, schema: { type: boolean, default: true } }
     prefix:
-      { name: prefix, in: query, description: Only keys that begin with this., schema: { type: string } }
+      { name: prefix, in: query, description: Selects the keys with this prefix., schema: { type: string } }
     limit: { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 1000, default: 1000 } }
     cursor:
       {
         name: cursor,
         in: query,
-        description: Of the page before; the other parameters stay the same.,
+        description: The cursor from the previous page. Keep the other parameters unchanged.,
         schema: { type: string },
       }
     revision:
       {
         name: revision,
         in: query,
-        description: Read the store as it was then.,
+        description: Reads the store as it was at this revision.,
         schema: { type: integer, minimum: 1 },
       }
     serializable:
       {
         name: serializable,
         in: query,
-        description: "Needs no majority, but may miss the latest writes.",
+        description: "Reads one server's own data. This works without a quorum, but the result may be stale.",
         schema: { type: boolean },
       }
     from:
       {
         name: from,
         in: query,
-        description: "The first revision. Default: the next one.",
+        description: The first revision to report. The default is the next revision.,
         schema: { type: integer, minimum: 1 },
       }
     after:
       {
         name: after,
         in: query,
-        description: "A position that any server of the cluster has given, instead of `from`.",
+        description: Resumes after a position returned by any server of the cluster. Use it instead of `from`.,
         schema: { type: string },
       }
     ifMatch:
       {
         name: If-Match,
         in: header,
-        description: "Revisions in quotes, or * for a key that exists.",
+        description: "Requires that the key has one of these quoted revisions. With *, the key must exist.",
         schema: { type: string },
       }
     ifNoneMatch:
       {
         name: If-None-Match,
         in: header,
-        description: "Revisions in quotes, or * for a key that does not exist.",
+        description: "Requires that the key has none of these quoted revisions. With *, the key must not exist.",
         schema: { type: string },
       }
     idempotencyKey:
       name: Idempotency-Key
       in: header
-      description: For 5 minutes the same request with the same key is applied once, at whichever servers it arrives.
+      description: >-
+        Makes retries safe. For 5 minutes, identical requests with the same Idempotency-Key are applied only once,
+        even if they reach different servers.
       schema: { type: string, minLength: 1, maxLength: 256 }
   responses:
     Written:
-      description: A majority of the servers has it on disk. 201 is for a new key.
+      description: The write is on disk on a majority of the servers. Status 201 means that the key is new.
       content:
         application/json:
           { schema: { type: object, required: [revision], properties: { revision: { type: integer } } } }
     Lease:
-      description: Renew it after a third of its time.
+      description: The lease. Renew it after a third of its TTL.
       content: { application/json: { schema: { $ref: "#/components/schemas/Lease" } } }
     Place:
-      description: The caller's place in the queue of a lock.
+      description: The caller's entry (place) in the queue of a lock.
       content:
         application/json:
           schema:
             type: object
             required: [ticket, held, validMs, url]
             properties:
-              ticket: { type: integer, description: Greater than that of every earlier holder. }
+              ticket:
+                {
+                  type: integer,
+                  description: The fencing token. It is greater than the token of every earlier holder.,
+                }
               held: { type: boolean }
               validMs:
                 {
                   type: integer,
-                  description: "It is held at least this long after the answer left the server.",
+                  description: The lock is held for at least this many milliseconds after the server sent the response.,
                 }
               place: { type: string, description: The key that exists as long as the lock is held. }
               placeHex: { $ref: "#/components/schemas/Hex" }
-              url: { type: string, description: "POST renews it, DELETE releases it." }
+              url:
+                {
+                  type: string,
+                  description: "POST to this URL to renew the lock, and DELETE it to release the lock.",
+                }
     Problem:
-      description: RFC 9457. Nothing was changed, unless the code is UNCERTAIN.
+      description: An error in the format of RFC 9457. Nothing was changed, unless the code is UNCERTAIN.
       content:
         application/problem+json:
           schema:
@@ -481,14 +504,18 @@ components:
             properties:
               title: { type: string }
               status: { enum: [400, 403, 404, 405, 409, 410, 412, 413, 422, 500, 503, 504, 507] }
-              code: { type: string, description: "As the `code` of the library's errors, such as NOT_FOUND." }
-              detail: { type: string, description: For people. }
+              code:
+                {
+                  type: string,
+                  description: "A stable error code, such as NOT_FOUND, as in the client libraries.",
+                }
+              detail: { type: string, description: A human-readable message. Its wording may change. }
               failed: { type: array, items: { type: integer } }
   schemas:
     Hex: { type: string, pattern: "^[0-9a-fA-F]*$" }
     Ttl: { type: integer, minimum: 2000, maximum: 2592000000 }
     LeaseId: { type: string, pattern: "^[0-9a-f]{16}$" }
-    Cursor: { type: string, description: It is there as long as there are more pages. }
+    Cursor: { type: string, description: The position of the next page. Absent on the last page. }
     Lease:
       type: object
       required: [ttlMs]
@@ -496,7 +523,7 @@ components:
         id:
           {
             $ref: "#/components/schemas/LeaseId",
-            description: "Of a key's lease, only administrators are told it.",
+            description: "The lease id. In a key's metadata, only administrators receive it.",
           }
         ttlMs: { type: integer }
         leftMs: { type: integer }
@@ -506,7 +533,10 @@ components:
       required: [modRevision]
       properties:
         kind:
-          { enum: [state, put, delete], description: Of a change. A deletion has only key and modRevision. }
+          {
+            enum: [state, put, delete],
+            description: The kind of change. A deletion has only key and modRevision.,
+          }
         key: { type: string }
         keyHex: { $ref: "#/components/schemas/Hex" }
         value: { type: string }
@@ -514,7 +544,7 @@ components:
         createRevision: { type: integer }
         modRevision: { type: integer }
         keyVersion: { type: integer }
-        size: { type: integer, description: "Of the value, in lists and metadata." }
+        size: { type: integer, description: The size of the value in bytes. Present in lists and metadata. }
         lease: { $ref: "#/components/schemas/Lease" }
         isExpiryUnknown:
           type: boolean
@@ -526,10 +556,10 @@ components:
       properties:
         name: { type: string }
         nameHex: { $ref: "#/components/schemas/Hex" }
-        more: { type: boolean, description: The queue is longer. }
+        more: { type: boolean, description: True if the queue has more entries than were returned. }
         queue:
           type: array
-          description: The first one holds the lock.
+          description: The first entry holds the lock, and the others are waiting.
           items:
             type: object
             required: [ticket, leftMs]
@@ -542,22 +572,27 @@ components:
               }
     Condition:
       type: object
-      description: A key or a prefix, and one thing that must hold of it.
+      description: A key or a prefix, with exactly one property to test.
       properties:
         key: { type: string }
         keyHex: { $ref: "#/components/schemas/Hex" }
-        prefix: { type: string, description: With exists or unchangedSince. }
+        prefix: { type: string, description: Can be tested with exists or unchangedSince. }
         prefixHex: { $ref: "#/components/schemas/Hex" }
         exists: { type: boolean }
-        revision: { type: integer, description: "Of its last change; 0: there is no such key." }
+        revision:
+          {
+            type: integer,
+            description: "The key must have last changed at this revision. With 0, it must not exist.",
+          }
         value: { type: string }
         valueHex: { $ref: "#/components/schemas/Hex" }
         notValue: { type: string }
         notValueHex: { $ref: "#/components/schemas/Hex" }
-        atLeast: { type: integer, description: The value as a decimal number. }
+        atLeast: { type: integer, description: Compares the value as a decimal integer. }
         atMost: { type: integer }
         lease: { $ref: "#/components/schemas/LeaseId" }
-        unchangedSince: { type: integer, description: A revision. }
+        unchangedSince:
+          { type: integer, description: Requires that nothing was put or deleted after this revision. }
     Operation:
       type: object
       required: [op]
@@ -565,22 +600,26 @@ components:
         op: { enum: [put, putNumbered, get, range, add, delete] }
         key: { type: string }
         keyHex: { $ref: "#/components/schemas/Hex" }
-        prefix: { type: string, description: "For range, and for delete instead of key." }
+        prefix:
+          {
+            type: string,
+            description: "The keys to read with range, or to remove with delete instead of a single key.",
+          }
         prefixHex: { $ref: "#/components/schemas/Hex" }
         value: { type: string }
         valueHex: { $ref: "#/components/schemas/Hex" }
         lease: { $ref: "#/components/schemas/LeaseId" }
         keepTtl: { type: boolean }
-        number: { type: integer, default: 1, description: For add. }
-        limit: { type: integer, minimum: 1, description: For range. }
+        number: { type: integer, default: 1, description: The amount for an add operation. }
+        limit: { type: integer, minimum: 1, description: The maximum number of pairs for a range operation. }
     Result:
       type: object
-      description: Empty for a put.
+      description: The result of one operation. It is empty for a put.
       properties:
         pair: { oneOf: [{ $ref: "#/components/schemas/Pair" }, { type: "null" }] }
         pairs: { type: array, items: { $ref: "#/components/schemas/Pair" } }
         more: { type: boolean }
         number: { type: integer }
         deleted: { type: integer }
-        key: { type: string, description: Of putNumbered. }
+        key: { type: string, description: The key that putNumbered created. }
         keyHex: { $ref: "#/components/schemas/Hex" }

@@ -24,20 +24,20 @@ import (
 	"sundial.example/kv/oncrpc"
 )
 
-// Config is what New takes. Only Servers is required.
+// Config configures a Client. Only Servers is required.
 type Config struct {
-	// Servers are "host:port" each, or "unix:PATH" for a relay.
+	// Servers lists the server addresses, each as "host:port", or as "unix:PATH" for a relay.
 	Servers []string
 	// Certs is a directory with ca.crt, client.crt and client.key, which are read for each new connection.
 	Certs string
-	// Timeout is for a call with all its tries. Default: 10 s; at most 4 minutes.
+	// Timeout limits a call, including all retries. The default is 10 seconds, and the maximum is 4 minutes.
 	Timeout time.Duration
-	// TryTimeout is for one server, before the next is asked. Default: 3.5 s.
+	// TryTimeout is how long to wait for one server before trying the next. The default is 3.5 seconds.
 	TryTimeout time.Duration
 }
 
-// Client is a client of one cluster. Goroutines may share it, and their calls share one connection;
-// those that wait, for a change or a lock, share another.
+// Client is a client of one cluster. It is safe for concurrent use. Ordinary calls share one connection. Calls that
+// wait for a change or a lock use a separate connection.
 type Client struct {
 	config Config
 	open   context.Context
@@ -75,7 +75,7 @@ func New(config Config) (*Client, error) {
 	return c, nil
 }
 
-// Close ends all calls and watches. Locks and leases are lost, and end with their time.
+// Close cancels all calls and watches. Locks and leases are no longer renewed, and expire after their TTL.
 func (c *Client) Close() error {
 	c.close(ErrClosed)
 	c.mu.Lock()
@@ -87,7 +87,7 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// Get returns a pair, or ErrNotFound.
+// Get reads a key. It returns ErrNotFound if the key does not exist.
 func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (Pair, error) {
 	var read wire.KvListArgs
 	for _, option := range options {
@@ -104,11 +104,11 @@ func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (Pa
 // PutOption is an IfRevision, IfExists, a TTL, or a *Lease that the key is attached to.
 type PutOption interface{ applyTo(*putOptions) }
 
-// IfRevision makes a write fail with a ConflictError unless this is the key's ModRevision;
-// 0: unless there is no such key.
+// IfRevision makes a write a compare-and-swap. The write fails with a ConflictError unless the key's ModRevision
+// equals this value. Use 0 to require that the key does not exist.
 type IfRevision uint64
 
-// TTL makes a key go away after this time: 2 seconds to 30 days.
+// TTL makes a key expire after this duration, which must be between 2 seconds and 30 days.
 type TTL time.Duration
 
 // IfExists makes a put fail with a ConflictError if the key does not exist.
@@ -133,7 +133,7 @@ func (ifExists) applyTo(o *putOptions)   { o.ifExists = true }
 func (t TTL) applyTo(o *putOptions)      { o.ttl = &t }
 func (set *Lease) applyTo(o *putOptions) { o.lease = set }
 
-// Put returns the revision of the write.
+// Put sets a key to a value and returns the revision of the write.
 func (c *Client) Put(ctx context.Context, key string, value []byte, options ...PutOption) (uint64, error) {
 	var o putOptions
 	for _, option := range options {
@@ -205,7 +205,7 @@ func (c *Client) putIfRevision(ctx context.Context, put Op, revision uint64) (ui
 	return 0, conflict
 }
 
-// Delete reports whether there was such a key.
+// Delete deletes a key and reports whether it existed.
 func (c *Client) Delete(ctx context.Context, key string, condition ...IfRevision) (bool, error) {
 	var o putOptions
 	for _, option := range condition {

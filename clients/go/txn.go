@@ -12,24 +12,25 @@ import (
 type (
 	// Check is a condition of a Branch.
 	Check = wire.KvCheck
-	// Op is an operation of a Branch. A put with the ID of a lease in its Lease goes away with that lease.
+	// Op is an operation of a Branch. To attach the key of a put to a lease, set the Lease field to the lease's ID.
 	Op = wire.KvOp
-	// Done has the index of the Branch that was carried out, the Revision, and Results: one for each Op.
+	// Done is the outcome of a transaction: the index of the Branch that ran, the Revision, and one entry in Results
+	// for each Op.
 	Done = wire.KvTxnOk
-	// Branch says: if all Checks hold, do all Ops.
+	// Branch is one alternative of a transaction. Its Ops run if all of its Checks hold.
 	Branch wire.KvBranch
 )
 
-// If begins a branch.
+// If returns a branch with these checks.
 func If(checks ...Check) Branch { return Branch{Checks: checks} }
 
-// Then adds operations.
+// Then adds operations to the branch.
 func (b Branch) Then(ops ...Op) Branch { return Branch{b.Checks, slices.Concat(b.Ops, ops)} }
 
-// Do is a branch without checks: the only one, or the "else".
+// Do returns a branch without checks. Use it as the only branch, or as the final "else" branch.
 func Do(ops ...Op) Branch { return Branch{Ops: ops} }
 
-// Txn carries out the first branch whose checks hold, atomically. If there is none, it fails with a ConflictError.
+// Txn atomically runs the first branch whose checks all hold. It returns a ConflictError if there is no such branch.
 func (c *Client) Txn(ctx context.Context, branches ...Branch) (Done, error) {
 	var args wire.KvTxnArgs
 	for _, branch := range branches {
@@ -51,7 +52,8 @@ func (c *Client) Txn(ctx context.Context, branches ...Branch) (Done, error) {
 	return done, nil
 }
 
-// Add adds to a decimal number, atomically, and returns the sum. A missing key counts as 0.
+// Add atomically adds number to the key's value, a decimal integer, and returns the new value. A missing key counts
+// as 0.
 // The key keeps its lease, but a key that has expired is created again without one: see AddIfExists.
 func (c *Client) Add(ctx context.Context, key string, number int64) (int64, error) {
 	return sumOf(c.Txn(ctx, Do(Add(key, number))))
@@ -69,7 +71,8 @@ func sumOf(done Done, err error) (int64, error) {
 	return done.Results[0].Number, nil
 }
 
-// DeleteSpan deletes any number of keys, a thousand at a time, and returns how many; also with an error.
+// DeleteSpan deletes a key range of any size in batches of 1000 keys. It returns the number of deleted keys, even if
+// it also returns an error.
 func (c *Client) DeleteSpan(ctx context.Context, span Span) (deleted int64, _ error) {
 	for {
 		done, err := c.Txn(ctx, Do(DeleteSpan(span, wire.KV_OPS_MAX)))
@@ -87,28 +90,31 @@ func Put(key string, value []byte) Op {
 	return Op{Kind: wire.KV_OP_PUT, Key: []byte(key), Value: value}
 }
 
-// PutNumbered puts a new key: the prefix and the result's Number, which is greater than all before it, in 16 hex digits.
+// PutNumbered creates a key that consists of the prefix and an increasing number in 16 hex digits. The result's
+// Number is that number.
 func PutNumbered(prefix string, value []byte) Op {
 	return Op{Kind: wire.KV_OP_PUT_NUMBERED, Key: []byte(prefix), Value: value}
 }
 
-// Get has one pair in its result's Pairs, or none.
+// Get reads a key. The result's Pairs is empty if the key does not exist.
 func Get(key string) Op { return Op{Kind: wire.KV_OP_GET, Key: []byte(key)} }
 
-// Delete has the Number 1 in its result if there was such a key.
+// Delete deletes a key. The result's Number is 1 if the key existed.
 func Delete(key string) Op { return Op{Kind: wire.KV_OP_DELETE, Key: []byte(key)} }
 
-// Add has the sum in its result's Number.
+// Add adds number to the key's value, a decimal integer. The result's Number is the new value.
 func Add(key string, number int64) Op {
 	return Op{Kind: wire.KV_OP_ADD, Key: []byte(key), Number: number}
 }
 
-// GetSpan reads up to limit Pairs; 0: 1000. More says whether there are more.
+// GetSpan reads up to limit pairs, or up to 1000 if limit is 0. The result's More is true if the range has more
+// pairs.
 func GetSpan(span Span, limit int64) Op {
 	return Op{Kind: wire.KV_OP_RANGE, Key: []byte(span.Start), End: []byte(span.End), Number: limit}
 }
 
-// DeleteSpan deletes up to limit keys; 0: all. The span must have an End, so an empty prefix deletes nothing.
+// DeleteSpan deletes up to limit keys, or the whole range if limit is 0. The range must have an End, so an empty
+// prefix cannot delete the whole store by accident.
 func DeleteSpan(span Span, limit int64) Op {
 	return Op{Kind: wire.KV_OP_DELETE_SPAN, Key: []byte(span.Start), End: []byte(span.End), Number: limit}
 }
@@ -123,35 +129,35 @@ func Equals(key string, value []byte) Check {
 	return check(wire.KV_VALUE, wire.KV_EQUAL, Span{Start: key}, 0, value)
 }
 
-// Differs holds if the key has another value, or there is no such key.
+// Differs holds if the key has a different value or does not exist.
 func Differs(key string, value []byte) Check {
 	return check(wire.KV_VALUE, wire.KV_NOT_EQUAL, Span{Start: key}, 0, value)
 }
 
-// Exists holds if there is such a key.
+// Exists holds if the key exists.
 func Exists(key string) Check {
 	return check(wire.KV_MOD_REVISION, wire.KV_NOT_EQUAL, Span{Start: key}, 0, nil)
 }
 
-// Missing holds if there is no such key.
+// Missing holds if the key does not exist.
 func Missing(key string) Check { return HasRevision(key, 0) }
 
-// HasRevision holds if the key is as it was read; 0: there was none.
+// HasRevision holds if the key was last changed at modRevision. With 0, it holds if the key does not exist.
 func HasRevision(key string, modRevision uint64) Check {
 	return check(wire.KV_MOD_REVISION, wire.KV_EQUAL, Span{Start: key}, int64(modRevision), nil)
 }
 
-// AtLeast holds for a decimal number, as Add makes it. A missing key counts as 0.
+// AtLeast holds if the key's value, a decimal integer, is at least number. A missing key counts as 0.
 func AtLeast(key string, number int64) Check {
 	return check(wire.KV_NUMBER, wire.KV_AT_LEAST, Span{Start: key}, number, nil)
 }
 
-// AtMost is the counterpart of AtLeast.
+// AtMost holds if the key's value, a decimal integer, is at most number. A missing key counts as 0.
 func AtMost(key string, number int64) Check {
 	return check(wire.KV_NUMBER, wire.KV_AT_MOST, Span{Start: key}, number, nil)
 }
 
-// HasLease holds if the key goes away with this lease; nil: with none.
+// HasLease holds if the key is attached to this lease. With nil, it holds if the key has no lease.
 func HasLease(key string, lease *Lease) Check {
 	var id []byte
 	if lease != nil {
@@ -160,17 +166,17 @@ func HasLease(key string, lease *Lease) Check {
 	return check(wire.KV_KEY_LEASE, wire.KV_EQUAL, Span{Start: key}, 0, id)
 }
 
-// CountAtLeast holds if the span has so many keys, or more.
+// CountAtLeast holds if the range contains at least this many keys.
 func CountAtLeast(span Span, keys int64) Check {
 	return check(wire.KV_SPAN_COUNT, wire.KV_AT_LEAST, span, keys, nil)
 }
 
-// CountAtMost holds if the span has so many keys, or fewer.
+// CountAtMost holds if the range contains at most this many keys.
 func CountAtMost(span Span, keys int64) Check {
 	return check(wire.KV_SPAN_COUNT, wire.KV_AT_MOST, span, keys, nil)
 }
 
-// UnchangedSince holds if no key of the span was put or deleted since the Revision of a Page.
+// UnchangedSince holds if no key in the range was put or deleted after revision, usually the Revision of a Page.
 func UnchangedSince(span Span, revision uint64) Check {
 	return check(wire.KV_SPAN_CHANGE, wire.KV_AT_MOST, span, int64(revision), nil)
 }

@@ -29,7 +29,10 @@ _IMPOSSIBLE_REVISION = 2**53 - 1
 
 @dataclass(frozen=True, kw_only=True)
 class Branch:
-    """If all of `when` hold (see `sundial.check`), do all of `then` (see `sundial.op`)."""
+    """One alternative of a transaction.
+
+    The operations in `then` (see `sundial.op`) run if all checks in `when` (see `sundial.check`) hold.
+    """
 
     when: Sequence[kv.KvCheck] = ()
     then: Sequence[kv.KvOp] = ()
@@ -42,14 +45,16 @@ class ReadOptions(TypedDict, total=False):
 
 
 class Client:
-    """A client of one cluster, for any number of threads. It connects at the first call.
+    """A thread-safe client of one cluster. It does not connect until the first call.
 
-    A call goes from server to server until one answers or `timeout` is over; one server has `try_timeout`. A write
-    that arrives twice is applied once. All times are in seconds. `certs` is a directory with ca.crt, client.crt and
-    client.key, which are read for each new connection.
+    A call tries the servers in turn until one responds or `timeout` expires. It waits `try_timeout` for each
+    server. A write is applied only once, even if the client has to resend it. All times are in seconds.
 
-    A read sees all that was acknowledged before it; with `serializable`, what the server that answers has; with
-    `revision`, the store as it was then.
+    `certs` is a directory with ca.crt, client.crt and client.key. The files are read for each new connection.
+
+    Reads are linearizable by default: they reflect every write that completed before the call. With
+    `serializable`, one server responds from its own data, which may be stale. With `revision`, the store is read
+    as it was at that revision.
     """
 
     def __init__(
@@ -69,7 +74,7 @@ class Client:
         self.close()
 
     def close(self) -> None:
-        """Ends the calls and watches of all threads. Locks and leases are lost, and end with their time."""
+        """Cancels the calls and watches of all threads. Locks and leases are lost, and expire after their TTL."""
         self._servers.close()
 
     def get(
@@ -142,7 +147,7 @@ class Client:
         return done.revision
 
     def delete(self, key: Bytes, *, if_revision: int | None = None, timeout: float | None = None) -> bool:
-        """Returns whether there was such a key."""
+        """Deletes a key and returns whether it existed."""
         args = kv.KvDeleteArgs(b"", 0, to_bytes(key), _condition(if_revision))
         result = self._servers.write(KvV1Client.delete, args, timeout).result
         if result.ok is None and result.status != KvStatus.KV_NOT_FOUND:
@@ -150,9 +155,9 @@ class Client:
         return result.ok is not None
 
     def txn(self, *branches: Branch, timeout: float | None = None) -> kv.KvTxnOk:
-        """Carries out the first branch whose checks hold, atomically. Raises ConflictError if there is none.
+        """Atomically runs the first branch whose checks all hold. Raises ConflictError if there is none.
 
-        Returns the index of that `branch`, the `revision`, and `results`: one for each of its operations.
+        The result has the index of that `branch`, the `revision`, and one entry in `results` for each operation.
         """
         args = kv.KvTxnArgs(b"", 0, [kv.KvBranch(list(one.when), list(one.then)) for one in branches])
         result = self._servers.write(KvV1Client.txn, args, timeout).result
@@ -177,7 +182,10 @@ class Client:
         return self._apply(op.add(key, number), if_exists, timeout).results[0].number
 
     def delete_span(self, span: Span, *, timeout: float | None = None) -> int:
-        """Deletes any number of keys, a thousand at a time, and returns how many. An error may leave the rest."""
+        """Deletes a key range of any size and returns the number of deleted keys.
+
+        Keys are deleted in batches of 1000, so an error may leave the range partly deleted.
+        """
         deleted, some = 0, Branch(then=[op.delete_span(span, limit=kv.KV_OPS_MAX)])
         while True:
             result = self.txn(some, timeout=timeout).results[0]
@@ -188,17 +196,17 @@ class Client:
     def pages(
         self, span: Span = EVERYTHING, *, reverse: bool = False, limit: int | None = None, **read: Unpack[ReadOptions]
     ) -> Iterator[kv.KvListOk]:
-        """Up to 1000 `pairs` at a time, all of one `revision`. `timeout` is for each page."""
+        """Reads a key range in pages of up to 1000 `pairs`, all at one `revision`. `timeout` applies per page."""
         return _lists.pages(self._servers, span, reverse=reverse, limit=limit, **read)
 
     def scan(
         self, span: Span = EVERYTHING, *, reverse: bool = False, limit: int | None = None, **read: Unpack[ReadOptions]
     ) -> Iterator[kv.KvPair]:
-        """The pairs of `pages`, one by one."""
+        """Like `pages`, but yields the pairs one by one."""
         return (pair for page in self.pages(span, reverse=reverse, limit=limit, **read) for pair in page.pairs)
 
     def keys(self, span: Span = EVERYTHING, *, separator: Bytes = b"", **read: Unpack[ReadOptions]) -> Iterator[bytes]:
-        """Keys without values. With a `separator` of one byte they come by level, as ls shows files."""
+        """Lists keys without their values. A one-byte `separator` groups them, as ls shows directories."""
         what = KvListWhat.KV_LIST_LEVELS if separator else KvListWhat.KV_LIST_KEYS
         pages = _lists.pages(self._servers, span, what, separator=ord(to_bytes(separator) or b"\0"), **read)
         return (key for page in pages for key in page.keys)
@@ -209,32 +217,41 @@ class Client:
     def watch_batches(
         self, span: Span = EVERYTHING, *, from_revision: int = 0, after: str | None = None, with_state: bool = False
     ) -> Iterator[Batch]:
-        """Each change once and in order, a revision at a time, through outages of any length.
+        """Yields each change exactly once and in order, in one batch per revision. Keeps retrying during outages.
 
-        It begins now, at `from_revision`, or `after` a position of an earlier watch of the same span. `with_state`
-        begins with the current pairs, unless there is a position.
+        By default, the watch starts now. It can instead start at `from_revision`, or resume `after` a position
+        from an earlier watch of the same range. `with_state` yields the current pairs first, unless `after` is
+        given.
         """
         return iter(Watch(self._servers, span, from_revision, after, with_state))
 
     def watch(
         self, span: Span = EVERYTHING, *, from_revision: int = 0, after: str | None = None, with_state: bool = False
     ) -> Iterator[Change]:
-        """The changes of `watch_batches`, one by one."""
+        """Like `watch_batches`, but yields the changes one by one."""
         batches = self.watch_batches(span, from_revision=from_revision, after=after, with_state=with_state)
         return (change for batch in batches for change in batch.changes)
 
     def lease(self, ttl: float = 10, *, timeout: float | None = None) -> Lease:
-        """Makes a lease, for `with`. It ends when its owner is silent for `ttl`: 2 seconds to 30 days."""
+        """Creates a lease that is renewed automatically. Use it as a context manager.
+
+        The lease expires if it is not renewed for `ttl`, which must be between 2 seconds and 30 days.
+        """
         return take_lease(self._servers, ttl, timeout)
 
     def lock(self, name: Bytes, *, ttl: float = 10, wait: float = math.inf, value: Bytes = b"") -> Lock:
-        """Waits for a lock, for `with`. Raises TakenError after `wait`. `holders` shows the `value` to others."""
+        """Acquires a lock, waiting if necessary. Use it as a context manager.
+
+        Raises TakenError if the lock is still held after `wait` seconds. Other clients can read `value` with
+        `holders`.
+        """
         return take_lock(self._servers, to_bytes(name), to_bytes(value), ttl, wait)
 
     def holders(self, name: Bytes) -> Iterator[kv.KvPair | None]:
-        """The holder of a lock, as the leader of an election, and then each successor. None: nobody.
+        """Yields the current holder of a lock and then each new holder, or None when the lock is free.
 
-        Its `value` is that of `lock`, and its `create_revision` the ticket.
+        Use it to observe an election. The pair's `value` is the value passed to `lock`, and its `create_revision`
+        is the fencing token (ticket).
         """
         queue = Span.prefix(to_bytes(name) + b"/00")
         last: list[kv.KvPair] | None = None

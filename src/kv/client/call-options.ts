@@ -1,17 +1,21 @@
 import type { KvBytes } from "./key-value-bytes.ts";
 
-/** Options of every call. */
+/** Options that every call accepts. */
 export interface KvCallOptions {
-  /** The time-out of this call, instead of `KvClientOptions.timeoutMs`. */
+  /** The timeout for this call, in milliseconds. Overrides `KvClientOptions.timeoutMs`. */
   readonly timeoutMs?: number;
   /**
-   * Aborting it cancels the call, which fails with `KvCancelledError`. A write may nevertheless be applied.
+   * Cancels the call when aborted. The call then fails with `KvCancelledError`, but a write may still be
+   * applied.
    */
   readonly signal?: AbortSignal;
 }
 
 export interface KvWriteOptions extends KvCallOptions {
-  /** Write only if this is the revision that last changed the key; 0: only if there is no such key. */
+  /**
+   * Compare-and-swap: the write is applied only if the key's `modRevision` equals this value. Use 0 to
+   * require that the key does not exist.
+   */
   readonly ifRevision?: number;
 }
 
@@ -24,18 +28,18 @@ export type KvLeaseId = string | { readonly id: string };
  */
 export interface KvPutOptions extends KvWriteOptions {
   /**
-   * The lease with which the key goes away, or its `id`. Default: none, and the key stays, even if it was put
-   * with one before.
+   * Attaches the key to a lease, given as an object or an id. The key is deleted when the lease expires or is
+   * revoked. By default, a put detaches the key from any previous lease, so the key does not expire.
    */
   readonly lease?: KvLeaseId;
-  /** The key goes away after this many milliseconds, from 2 seconds to 30 days, unless there is a `lease`. */
+  /** Makes the key expire after this many milliseconds (2 seconds to 30 days). Ignored if `lease` is set. */
   readonly ttlMs?: number;
   /**
    * Keeps the key's lease, so that its expiry does not change. Cannot be combined with `lease` or `ttlMs`.
    * Use it with `ifExists`: otherwise, a key that has just expired is created again and never expires.
    */
   readonly keepLease?: boolean;
-  /** True: write only if there is no such key; instead of `ifRevision: 0`. */
+  /** If true, the write is applied only if the key does not exist. Equivalent to `ifRevision: 0`. */
   readonly ifAbsent?: boolean;
   /** Writes only if the key exists, and otherwise throws a `KvConflictError`. */
   readonly ifExists?: boolean;
@@ -44,30 +48,33 @@ export interface KvPutOptions extends KvWriteOptions {
 export interface KvAddOptions extends KvCallOptions {
   /** Throws a `KvConflictError` instead of creating a missing or expired key. Cannot be combined with `ttlMs`. */
   readonly ifExists?: boolean;
-  /** If the call creates the key, it goes away after this many milliseconds. Later calls do not prolong that. */
+  /**
+   * If the call creates the key, the key expires after this many milliseconds. Later calls do not extend the
+   * TTL.
+   */
   readonly ttlMs?: number;
 }
 
 export interface KvReadOptions extends KvCallOptions {
-  /** Read the store as it was at this revision. Default: as it is now. */
+  /** Reads the store as it was at this revision. Default: the current revision. */
   readonly revision?: number;
   /**
-   * True: one server answers by itself, without a majority, and may miss the
-   * latest writes. Default: false, the answer holds all that was written before the call (linearizable).
+   * If true, one server responds from its own data without contacting a quorum, so the result may be stale.
+   * By default, reads are linearizable: they reflect every write that completed before the call.
    */
   readonly serializable?: boolean;
 }
 
 export interface KvRangeOptions extends KvReadOptions {
-  /** The first key. Default: that of the store. */
+  /** The start of the key range, inclusive. Default: the first key in the store. */
   readonly start?: KvBytes;
-  /** The first key that is not wanted. Default: the range goes to the end of the store. */
+  /** The end of the key range, exclusive. Default: no upper bound. */
   readonly end?: KvBytes;
-  /** Only keys that begin with this; instead of `start` and `end`. */
+  /** Selects the keys with this prefix. Cannot be combined with `start` or `end`. */
   readonly prefix?: KvBytes;
-  /** The most pairs to return. Default: all. */
+  /** The maximum number of pairs to return. Default: no limit. */
   readonly limit?: number;
-  /** True: from the last key to the first. */
+  /** If true, keys are returned in descending order. */
   readonly reverse?: boolean;
 }
 
@@ -76,21 +83,23 @@ export type KvCountOptions = Omit<KvRangeOptions, "reverse">;
 
 export interface KvListOptions extends KvRangeOptions {
   /**
-   * One byte, such as `/`. Keys that contain it after the prefix collapse into one entry, a level, which ends
-   * at the separator. Default: each key is its own entry.
+   * A single byte, such as `/`, that groups keys like directories. Keys that contain the separator after the
+   * prefix are collapsed into one entry (a level), which ends with the separator. By default, keys are not
+   * grouped.
    */
   readonly separator?: KvBytes;
   /**
-   * True: if the revision that is read is compacted before the end, the list goes on from the same place as
-   * of now; the `revision` of the answers tells. Default: fails with a `KvRefusedError` `COMPACTED`.
+   * If true, a listing whose revision is compacted midway continues from the same key at the current
+   * revision. Each page reports the `revision` that it read. By default, the listing fails with
+   * `KvRefusedError` (code `COMPACTED`).
    */
   readonly acrossCompaction?: boolean;
 }
 
 export interface KvReplicasOptions extends KvCallOptions {
   /**
-   * How long to wait for all servers to have the write, in milliseconds, on top of `timeoutMs`. Default: 0;
-   * at most 60 000.
+   * How long to wait for the write to reach all servers, in milliseconds, in addition to `timeoutMs`.
+   * Default: 0. Maximum: 60,000.
    */
   readonly waitMs?: number;
 }

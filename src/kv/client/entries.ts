@@ -57,7 +57,7 @@ export interface KvEntryList {
   readonly entries: readonly KvEntry[];
   /** The key at which the list continues, or undefined if the list is complete. */
   readonly next: Buffer | undefined;
-  /** The store's revision that was read. */
+  /** The revision at which the store was read. */
   readonly revision: number;
 }
 

@@ -4,7 +4,7 @@
  *
  * A cluster of servers holds one map of keys to values. Every server answers every procedure, so a client
  * need not know
- * which one is the leader. A stub generated from this file by rpcgen is enough to call them:
+ * which server is the leader. A stub that rpcgen generates from this file is a sufficient client:
  *
  *     kv_get_args args = { .key = { strlen("mykey"), "mykey" } };
  *     kv_get_res *res = kv_get_1(&args, clnt);
@@ -16,9 +16,9 @@
  *
  * 64-bit numbers, including revisions and sequences, must be below 2^53. Larger ones get GARBAGE_ARGS.
  *
- * The procedures, in the order of this file; their numbers are at its end. An older server answers
- * PROC_UNAVAIL to those
- * that it does not know (docs/upgrading.md).
+ * The procedures are listed below in the order of this file, and are numbered at its end. An older server
+ * returns
+ * PROC_UNAVAIL for a procedure that it does not support (docs/upgrading.md).
  *
  *     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
  *     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of
@@ -27,12 +27,12 @@
  *     Watches            KV_WATCH
  *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
  *     Locks              KV_LOCK, KV_LOCK_WAIT
- *     Servers            KV_STATUS, KV_REPLICAS (who has a write), KV_METRICS, KV_JOURNAL (the log),
+ *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
  *     KV_MEMBERS,
  *                        KV_CHANGE_MEMBERS, KV_MOVE_LEADER
  *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
- *     Rights             KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
+ *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
  */
 
 import type {
@@ -49,9 +49,9 @@ import { type Codec, voidCodec, XdrError } from "../../xdr/index.ts";
 export const KV_KEY_MAX = 4096;
 /** bytes in a value */
 export const KV_VALUE_MAX = 1048576;
-/** pairs in one answer to KV_RANGE */
+/** pairs in one response to KV_RANGE */
 export const KV_RANGE_MAX = 1000;
-/** bytes in the name of a session */
+/** bytes in a session id */
 export const KV_SESSION_SIZE = 8;
 /** a session lives at least this long after its last write */
 export const KV_SESSION_MIN_MS = 300000;
@@ -63,11 +63,11 @@ export const KV_MEMBERS_MAX = 64;
 export const KV_TEXT_MAX = 1024;
 /** bytes in one item of a snapshot */
 export const KV_ITEM_MAX = 2097152;
-/** items in one answer to KV_SNAPSHOT_READ */
+/** items in one response to KV_SNAPSHOT_READ */
 export const KV_ITEMS_MAX = 65536;
-/** spans in one call */
+/** key ranges (spans) in one call */
 export const KV_SPANS_MAX = 64;
-/** changes in one answer to KV_WATCH */
+/** changes in one response to KV_WATCH */
 export const KV_EVENTS_MAX = 1000;
 
 /** `typedef opaque kv_key<KV_KEY_MAX>` */
@@ -110,8 +110,8 @@ export const kvRevisionCodec: Codec<KvRevision> = {
  * the same
  * sequence, to any server: you get the original result, and the write is not applied again. Stop retrying
  * after
- * KV_SESSION_MIN_MS. If you give up on the write with sequence 1, draw a new session for the next one. Eight
- * zero bytes
+ * KV_SESSION_MIN_MS. If you give up on the write with sequence 1, start a new session for the next write.
+ * Eight zero bytes
  * mean "no session": such a write is applied every time it arrives.
  *
  * `typedef opaque kv_session[KV_SESSION_SIZE]`
@@ -127,8 +127,7 @@ export const kvSessionCodec: Codec<KvSession> = {
 };
 
 /**
- * The name of a lease (see KV_LEASE_GRANT): eight random bytes chosen by its owner. All zeros mean "no
- * lease".
+ * A lease id (see KV_LEASE_GRANT): eight random bytes chosen by the lease's owner. All zeros mean "no lease".
  *
  * `typedef opaque kv_lease[8]`
  */
@@ -143,11 +142,17 @@ export const kvLeaseCodec: Codec<KvLease> = {
 };
 
 /**
- * The outcome of a call. Every status except KV_OK and KV_UNCERTAIN means that this call changed nothing. If
- * an earlier
- * try got no reply or KV_UNCERTAIN, only KV_OK, KV_NOT_FOUND, KV_CONFLICT and KV_INVALID settle it: after any
+ * The outcome of a call. Every status except KV_OK and KV_UNCERTAIN means that this call changed nothing.
+ *
+ * If an earlier attempt got no reply or KV_UNCERTAIN, only KV_OK, KV_NOT_FOUND, KV_CONFLICT and KV_INVALID
+ * are final.
+ * After any other status, the earlier attempt may still be applied.
+ *
+ * Procedures 0 to 16 never return a status greater than KV_UNSAFE. For a compacted revision they return
+ * KV_INVALID
+ * with a message that begins with "history was compacted". Clients can rely on that prefix. The wording of
  * other
- * status that try may still be applied. Procedures 0 to 16 never return a status greater than KV_UNSAFE.
+ * messages may change.
  */
 export const KvStatus = {
   KV_OK: 0,
@@ -161,9 +166,9 @@ export const KvStatus = {
   KV_TOO_LARGE: 4,
   /** the servers' disks or memory are full; reads still work */
   KV_NO_SPACE: 5,
-  /** the server is overloaded; try again a little later */
+  /** the server is overloaded; retry after a short delay */
   KV_BUSY: 6,
-  /** no majority of the servers can be reached; try again or elsewhere */
+  /** this server cannot reach a quorum; retry, possibly on another server */
   KV_UNAVAILABLE: 7,
   /** the write may or may not have been applied; resend it with the same sequence */
   KV_UNCERTAIN: 8,
@@ -173,14 +178,14 @@ export const KvStatus = {
   KV_SEQUENCE_OLD: 10,
   /** the store has not reached the revision asked for */
   KV_FUTURE_REVISION: 11,
-  /** the change could cost the cluster its majority */
+  /** the change could leave the cluster without a quorum */
   KV_UNSAFE: 12,
   /**
-   * the revision has been compacted; the message names the oldest readable one.
-   * Or a restore has left it out
+   * the revision was compacted, or was skipped by a restore. After a compaction, the
+   * message gives the oldest readable revision
    */
   KV_COMPACTED: 13,
-  /** the lease, or the place in a lock's queue, does not exist or has ended */
+  /** the lease or the lock queue entry has expired, was removed, or never existed */
   KV_GONE: 14,
   /** the server does not belong to the cluster named in the call */
   KV_OTHER_CLUSTER: 15,
@@ -222,11 +227,11 @@ function checkKvStatus(value: number): KvStatus {
 /** Identifies the server that answered, and how up to date it was. */
 export interface KvHeader {
   readonly cluster: number;
-  /** 0: a gateway to etcd; docs/etcd.md lists what differs there */
+  /** the server's id; 0 for a gateway to etcd (see docs/etcd.md for the differences) */
   readonly server: number;
-  /** of the consensus protocol: grows with each change of leader */
+  /** the Raft term, which increases with each change of leader */
   readonly term: number;
-  /** of the whole store */
+  /** the revision of the whole store */
   readonly revision: KvRevision;
 }
 export const kvHeaderCodec: Codec<KvHeader> = {
@@ -277,7 +282,7 @@ export const kvPairCodec: Codec<KvPair> = {
 /** A write can be conditional on the current state of its key. */
 export const KvWhen = {
   KV_ALWAYS: 0,
-  /** only if its mod_revision is this; 0: only if there is no such key */
+  /** compare-and-swap: the key must have this mod_revision, or not exist if it is 0 */
   KV_IF_REVISION: 1,
 } as const;
 export type KvWhen = (typeof KvWhen)[keyof typeof KvWhen];
@@ -359,7 +364,7 @@ export const kvPutArgsCodec: Codec<KvPutArgs> = {
 export interface KvPutOk {
   /** the revision that this write created */
   readonly revision: KvRevision;
-  /** mod_revision of the pair that it replaced; 0: there was none */
+  /** mod_revision of the replaced pair, or 0 if the key is new */
   readonly prevRevision: KvRevision;
   readonly keyVersion: number;
 }
@@ -383,7 +388,7 @@ export type KvPutResult =
   | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvPutOk }
   | {
       readonly status: typeof KvStatus.KV_CONFLICT;
-      /** the key's actual mod_revision; 0: there is no such key */
+      /** the key's actual mod_revision, or 0 if the key does not exist */
       readonly modRevision: KvRevision;
     }
   | {
@@ -531,7 +536,7 @@ export const kvDeleteResCodec: Codec<KvDeleteRes> = {
 export const KvConsistency = {
   /** sees every write acknowledged before the read began; needs a majority */
   KV_LINEARIZABLE: 0,
-  /** may miss the latest writes; answered by this server alone, even when it is cut off */
+  /** may be stale; served from this server's own data, even without a quorum */
   KV_SERIALIZABLE: 1,
 } as const;
 export type KvConsistency = (typeof KvConsistency)[keyof typeof KvConsistency];
@@ -557,7 +562,7 @@ function checkKvConsistency(value: number): KvConsistency {
 /** struct kv_get_args */
 export interface KvGetArgs {
   readonly key: KvKey;
-  /** the revision to read at; 0: the current one */
+  /** the revision to read at, or 0 for the current revision */
   readonly revision: KvRevision;
   readonly consistency: KvConsistency;
 }
@@ -627,7 +632,7 @@ export interface KvRangeArgs {
   readonly end: KvKey;
   /** maximum number of pairs; 0: KV_RANGE_MAX */
   readonly limit: number;
-  /** the revision to read at; 0: the current one */
+  /** the revision to read at, or 0 for the current revision */
   readonly revision: KvRevision;
   readonly consistency: KvConsistency;
 }
@@ -651,7 +656,7 @@ export const kvRangeArgsCodec: Codec<KvRangeArgs> = {
 };
 
 /**
- * A large answer may stop before the limit. When more is true, call again with the same revision, and with
+ * A large response may stop before the limit. When more is true, call again with the same revision, and with
  * start set to
  * the last key followed by a zero byte.
  */
@@ -740,9 +745,9 @@ export const kvSpanCodec: Codec<KvSpan> = {
 };
 
 /**
- * KV_LIST reads a span, with start and end as in KV_RANGE: forwards or backwards, with or without values, by
+ * KV_LIST reads a key range (span), bounded as in KV_RANGE: forwards or backwards, with or without values, by
  * level, or
- * as a count of keys. The cost of a call is proportional to the size of its answer.
+ * as a count of keys. The cost of a call is proportional to the size of its response.
  *
  * Listing by level shows keys as ls shows files. Keys that are equal up to and including a separator collapse
  * into one
@@ -797,10 +802,10 @@ export interface KvListArgs {
   readonly separator: number;
   /** maximum number of pairs or keys; 0: KV_RANGE_MAX, or no limit for a count */
   readonly limit: number;
-  /** the revision to read at; 0: the current one */
+  /** the revision to read at, or 0 for the current revision */
   readonly revision: KvRevision;
   readonly consistency: KvConsistency;
-  /** empty at first; to continue, the previous answer's next */
+  /** empty at first; to continue, the previous response's next */
   readonly from: KvKey;
 }
 export const kvListArgsCodec: Codec<KvListArgs> = {
@@ -829,9 +834,9 @@ export const kvListArgsCodec: Codec<KvListArgs> = {
 };
 
 /**
- * An answer that grows large or takes long may stop before the limit, and may even have no entries. If next
+ * A response that grows large or takes long may stop before the limit, and may even have no entries. If next
  * is not
- * empty, there is more: call again with from = next, the revision of this answer, and the other arguments
+ * empty, there is more: call again with from = next, the revision of this response, and the other arguments
  * unchanged.
  */
 export interface KvListOk {
@@ -839,7 +844,7 @@ export interface KvListOk {
   readonly pairs: readonly KvPair[];
   /** for KV_LIST_KEYS and KV_LIST_LEVELS */
   readonly keys: readonly KvKey[];
-  /** of pairs or keys, in this answer */
+  /** the number of pairs or keys in this response */
   readonly count: number;
   readonly next: KvKey;
   /** the revision that was read */
@@ -914,12 +919,11 @@ export const kvListResCodec: Codec<KvListRes> = {
 };
 
 /**
- * KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it
- * expires.
+ * KV_ENTRIES reads or lists keys as KV_LIST does, and also returns the size of each value and its expiry.
  *
- * Whoever may read a key learns the time that its lease has left. The name of the lease is told to
- * administrators
- * alone, since any writer who knows it can end the lease.
+ * Any client that may read a key receives the remaining time of its lease. Only administrators receive the
+ * lease id,
+ * because any writer that knows the id can revoke the lease.
  *
  * If a pair with a lease has expired or been replaced since the revision that is read, its times may no
  * longer be known.
@@ -928,7 +932,7 @@ export const kvListResCodec: Codec<KvListRes> = {
  * lease. For such a pair, ttl_ms is KV_TTL_UNKNOWN if the call sets KV_MARK_UNKNOWN_TTL, and 0 otherwise.
  */
 export const KV_WITH_VALUES = 1;
-/** has no effect for a caller who may not administer */
+/** ignored unless the caller is an administrator */
 export const KV_WITH_LEASE_NAMES = 2;
 /** as KV_LIST_LEVELS */
 export const KV_BY_LEVEL = 4;
@@ -947,10 +951,10 @@ export interface KvEntriesArgs {
   readonly separator: number;
   /** maximum number of entries; 0: KV_RANGE_MAX */
   readonly limit: number;
-  /** the revision to read at; 0: the current one */
+  /** the revision to read at, or 0 for the current revision */
   readonly revision: KvRevision;
   readonly consistency: KvConsistency;
-  /** empty at first; to continue, the previous answer's next */
+  /** empty at first; to continue, the previous response's next */
   readonly from: KvKey;
 }
 export const kvEntriesArgsCodec: Codec<KvEntriesArgs> = {
@@ -978,14 +982,17 @@ export const kvEntriesArgsCodec: Codec<KvEntriesArgs> = {
 
 /** struct kv_entry */
 export interface KvEntry {
-  /** the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0 */
+  /** the value is empty without KV_WITH_VALUES. For a level, only the key is set */
   readonly pair: KvPair;
   readonly valueSize: number;
-  /** zeros: none, not told, or the key is a place in the queue of a lock */
+  /**
+   * zeros if there is no lease, its id is withheld, or the key is a lock queue
+   * entry
+   */
   readonly lease: KvLease;
-  /** of the lease; 0: the key does not expire */
+  /** the TTL of the lease, or 0 if the key does not expire */
   readonly ttlMs: number;
-  /** until it expires, unless it is renewed */
+  /** the time until the key expires, unless its lease is renewed */
   readonly leftMs: number;
 }
 export const kvEntryCodec: Codec<KvEntry> = {
@@ -1099,7 +1106,10 @@ function checkKvEventKind(value: number): KvEventKind {
 /** struct kv_event */
 export interface KvEvent {
   readonly kind: KvEventKind;
-  /** mod_revision is that of the change; a delete sets only mod_revision and key */
+  /**
+   * mod_revision is the revision of the change; a delete sets only mod_revision
+   * and key
+   */
   readonly pair: KvPair;
   /** NULL if there was none, or it is no longer known, too large or not requested */
   readonly previous: KvPair | null;
@@ -1123,13 +1133,16 @@ export const kvEventCodec: Codec<KvEvent> = {
 /**
  * KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is
  * proportional to the
- * size of its answer.
+ * size of its response.
  */
 export interface KvHistoryArgs {
   readonly key: KvKey;
   /** maximum number of changes; 0: KV_EVENTS_MAX */
   readonly limit: number;
-  /** the latest one to report; 0: the current one. To continue, the answer's next */
+  /**
+   * the newest revision to report, or 0 for the current revision. To continue,
+   * pass the previous response's next
+   */
   readonly revision: KvRevision;
   readonly consistency: KvConsistency;
 }
@@ -1154,9 +1167,9 @@ export const kvHistoryArgsCodec: Codec<KvHistoryArgs> = {
 export interface KvHistoryOk {
   /** without previous pairs */
   readonly events: readonly KvEvent[];
-  /** 0: there are no more */
+  /** the revision to continue at, or 0 if there are no older changes */
   readonly next: KvRevision;
-  /** with next = 0: there may have been older changes, which were compacted */
+  /** set with next = 0 if older changes may have been compacted */
   readonly cutOff: boolean;
 }
 export const kvHistoryOkCodec: Codec<KvHistoryOk> = {
@@ -1246,12 +1259,12 @@ export const kvHistoryResCodec: Codec<KvHistoryRes> = {
  * as much as
  * a write, even if it only reads.
  *
- * in one call; at least one is required
+ * branches in one call; at least one is required
  */
 export const KV_BRANCHES_MAX = 16;
 /** operations in one call, checks in one call, and keys that one call changes */
 export const KV_OPS_MAX = 1000;
-/** in one call, see KV_SPAN_CHANGE */
+/** keys or changes that one call examines; see KV_SPAN_CHANGE */
 export const KV_LOOKS_MAX = 10000;
 
 /**
@@ -1262,7 +1275,7 @@ export const KV_LOOKS_MAX = 10000;
  * been deleted.
  */
 export const KvField = {
-  /** so a check that sets only key means "this key does not exist" */
+  /** the default, so a check that sets only key means "this key does not exist" */
   KV_MOD_REVISION: 0,
   KV_CREATE_REVISION: 1,
   KV_KEY_VERSION: 2,
@@ -1394,9 +1407,9 @@ export const KvOpKind = {
   /** adds `number` to the key's decimal value; a missing key counts as 0 */
   KV_OP_ADD: 6,
   /**
-   * puts a new key: key followed by an ever-increasing number in 16 hex digits. This
-   * lets many callers append to one queue without conflicts. KV_INVALID where the
-   * key would be among the places of a lock (KV_LOCK)
+   * creates a key that consists of key and an increasing number in 16 hex digits.
+   * This lets many callers append to one queue without conflicts. Returns
+   * KV_INVALID if the new key would fall into the queue of a lock (KV_LOCK)
    */
   KV_OP_PUT_NUMBERED: 7,
   /**
@@ -1441,11 +1454,11 @@ function checkKvOpKind(value: number): KvOpKind {
  * is not
  * within 2^53. Always use it with a session: otherwise a resent call adds twice.
  *
- * KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the
+ * KV_OP_ADD keeps the key's lease. To implement an expiring counter, such as a rate limit, first add with a
  * check that
- * the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does
- * not exist,
- * put "0" with the lease and add; else add.
+ * the key exists. If that returns KV_CONFLICT, grant a lease with ends_with_keys and send two branches. The
+ * first
+ * branch checks that the key does not exist, puts "0" with the lease, and adds. The second branch only adds.
  */
 export interface KvOp {
   readonly kind: KvOpKind;
@@ -1454,8 +1467,8 @@ export interface KvOp {
   readonly value: KvValue;
   readonly number: number;
   /**
-   * for puts: the key is deleted when this lease ends; zeros: no lease. KV_GONE if the
-   * lease does not exist
+   * for puts: the lease to attach the key to, or zeros for no lease. The call
+   * returns KV_GONE if the lease does not exist
    */
   readonly lease: KvLease;
 }
@@ -1533,8 +1546,8 @@ export interface KvOpResult {
   /** KV_OP_RANGE, KV_OP_DELETE_SPAN: the span has more keys than were read or deleted */
   readonly more: boolean;
   /**
-   * KV_OP_ADD: the sum; KV_OP_DELETE, KV_OP_DELETE_SPAN: how many keys are gone;
-   * KV_OP_PUT_NUMBERED: the number
+   * the new value for KV_OP_ADD, the number of deleted keys for KV_OP_DELETE and
+   * KV_OP_DELETE_SPAN, or the assigned number for KV_OP_PUT_NUMBERED
    */
   readonly number: number;
 }
@@ -1560,9 +1573,9 @@ export const kvOpResultCodec: Codec<KvOpResult> = {
 /**
  * All changes of a call share one revision. The next revision is greater, but not always by 1.
  *
- * A resent call gets the same answer, except that results is empty if history was compacted in the meantime,
- * or if
- * the spans that it reads have got so many new keys since that the server cannot pass over them in time.
+ * A resent call gets the same response, but its results may be empty. This happens if history was compacted
+ * in the
+ * meantime, or if the ranges that it reads have gained too many keys for the server to skip in time.
  */
 export interface KvTxnOk {
   /** index of the branch that was executed; check it if there is an "else" */
@@ -1668,7 +1681,7 @@ export const kvTxnResCodec: Codec<KvTxnRes> = {
  *
  * A first call with from = 0 returns at once, with a `next` that is later than all previous writes. To start
  * with the
- * current state, read it with KV_RANGE, and watch from the revision of that answer plus one.
+ * current state, read it with KV_RANGE, and watch from the revision of that response plus one.
  *
  * By default a stub times out after 25 seconds. libtirpc makes one call at a time on each CLIENT, and blocks
  * signals
@@ -1683,9 +1696,12 @@ export const KV_WATCH_PREVIOUS = 8;
 
 /** struct kv_watch_args */
 export interface KvWatchArgs {
-  /** the cluster that `from` refers to, as in kv_header; 0: any */
+  /**
+   * the id of the cluster that `from` refers to (see kv_header), or 0 for any
+   * cluster
+   */
   readonly cluster: number;
-  /** the first revision to report; 0: the next one to be created */
+  /** the first revision to report, or 0 to start with the next write */
   readonly from: KvRevision;
   /** as in KV_RANGE; if end equals start and is not empty: that key only */
   readonly spans: readonly KvSpan[];
@@ -1693,7 +1709,10 @@ export interface KvWatchArgs {
   readonly flags: number;
   /** at most KV_WAIT_MAX_MS; the server may wait up to 1/16 less */
   readonly waitMs: number;
-  /** wait this long for more after the first change, within wait_ms; 0: answer at once */
+  /**
+   * after the first change, collect more changes for this long, but not beyond
+   * wait_ms; 0 returns immediately
+   */
   readonly gatherMs: number;
 }
 export const kvWatchArgsCodec: Codec<KvWatchArgs> = {
@@ -1725,7 +1744,7 @@ export const kvWatchArgsCodec: Codec<KvWatchArgs> = {
 
 /** struct kv_watch_ok */
 export interface KvWatchOk {
-  /** in revision order; a revision is never split across answers */
+  /** in revision order; a revision is never split across responses */
   readonly events: readonly KvEvent[];
   /** `from` for the next call; advances even if there were no events */
   readonly next: KvRevision;
@@ -1786,23 +1805,29 @@ export const kvWatchResCodec: Codec<KvWatchRes> = {
 };
 
 /**
- * A lease is for keys that should disappear with their owner, such as the address of a service.
- * KV_LEASE_GRANT creates
- * a lease, a put in KV_TXN binds a key to it, and KV_LEASE_RENEW restarts its timer. The lease ends when it
- * is not
- * renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
+ * A lease ties keys to the lifetime of their owner, for example to register the address of a service.
+ * KV_LEASE_GRANT
+ * creates a lease, a put in KV_TXN attaches a key to it, and KV_LEASE_RENEW restarts its timer. When the
+ * lease
+ * expires or is revoked with KV_LEASE_REVOKE, all of its keys are deleted atomically.
  *
- * A lease never expires early. It may expire up to a second late, plus any time during which there was no
- * leader, or
- * that it takes to end tens of thousands of others that are due before it. Renew
- * it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a
- * change of
- * leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
+ * A lease never expires early (but see docs/etcd.md for gateways). It may expire up to a second late. Expiry
+ * is
+ * delayed further while there is no leader, or if tens of thousands of other leases are due first. Renew a
+ * lease
+ * after a third of ttl_ms, so that one lost response does no harm.
+ *
+ * Never reuse a lease id. During a change of leader, a delayed duplicate of KV_LEASE_GRANT can recreate a
+ * revoked
+ * lease. That lease has no keys, and exists until it expires.
  */
 export const KV_LEASE_MIN_MS = 2000;
-/** 30 days; in decimal, Java would not take it for an int */
+/**
+ * 30 days; written in hex because the decimal value is not a valid int in
+ * Java
+ */
 export const KV_LEASE_MAX_MS = 0x9a7ec800;
-/** in one call */
+/** leases in one call */
 export const KV_LEASES_MAX = 10000;
 
 /** struct kv_lease_grant_args */
@@ -1810,7 +1835,7 @@ export interface KvLeaseGrantArgs {
   /** if the lease exists, its timer restarts with the new ttl_ms */
   readonly lease: KvLease;
   readonly ttlMs: number;
-  /** end the lease when its last key is deleted or bound to another lease */
+  /** revoke the lease when its last key is deleted or attached to another lease */
   readonly endsWithKeys: boolean;
 }
 export const kvLeaseGrantArgsCodec: Codec<KvLeaseGrantArgs> = {
@@ -1887,7 +1912,7 @@ export const kvLeaseRenewArgsCodec: Codec<KvLeaseRenewArgs> = {
 
 /** struct kv_lease_renew_ok */
 export interface KvLeaseRenewOk {
-  /** for each lease, its time to live from now; 0: it had already ended */
+  /** for each lease, its TTL from now, or 0 if it no longer exists */
   readonly ttlMs: readonly number[];
 }
 export const kvLeaseRenewOkCodec: Codec<KvLeaseRenewOk> = {
@@ -1968,9 +1993,9 @@ export const kvLeaseRevokeArgsCodec: Codec<KvLeaseRevokeArgs> = {
 
 /** struct kv_lease_revoke_ok */
 export interface KvLeaseRevokeOk {
-  /** leases ended by this call, not counting those that had already ended */
+  /** the number of leases that this call revoked */
   readonly ended: number;
-  /** keys */
+  /** the number of deleted keys */
   readonly deleted: number;
 }
 export const kvLeaseRevokeOkCodec: Codec<KvLeaseRevokeOk> = {
@@ -2029,7 +2054,7 @@ export const kvLeaseRevokeResCodec: Codec<KvLeaseRevokeRes> = {
 
 /** struct kv_leases_args */
 export interface KvLeasesArgs {
-  /** zeros at first; to continue, the previous answer's next */
+  /** zeros at first; to continue, the previous response's next */
   readonly from: KvLease;
   readonly consistency: KvConsistency;
 }
@@ -2050,7 +2075,7 @@ export const kvLeasesArgsCodec: Codec<KvLeasesArgs> = {
 export interface KvLeaseState {
   readonly lease: KvLease;
   readonly ttlMs: number;
-  /** 0: it is about to end */
+  /** the remaining time; 0 if the lease is about to expire */
   readonly leftMs: number;
   readonly keys: number;
 }
@@ -2071,10 +2096,10 @@ export const kvLeaseStateCodec: Codec<KvLeaseState> = {
   },
 };
 
-/** Sorted by name. Places in the queues of locks are not listed. */
+/** The leases are sorted by id. The internal leases of locks are not listed. */
 export interface KvLeasesOk {
   readonly leases: readonly KvLeaseState[];
-  /** zeros: there are no more */
+  /** the lease to continue at, or zeros if the list is complete */
   readonly next: KvLease;
 }
 export const kvLeasesOkCodec: Codec<KvLeasesOk> = {
@@ -2133,8 +2158,9 @@ export const kvLeasesResCodec: Codec<KvLeasesRes> = {
 };
 
 /**
- * A lock is a queue: the first client in it holds the lock, and the others wait their turn. It takes three
- * calls:
+ * A lock is a queue: the first client in it holds the lock, and the others wait their turn. Each client has
+ * an entry in
+ * the queue, called its place, and a fencing token, called its ticket. Using a lock takes three calls:
  *
  *     kv_lock_args args = { .sequence = ++sequence, .name = { 4, "jobs" }, .ttl_ms = 10000 };
  *     kv_lock_res *res = kv_lock_1(&args, clnt);                      returns a place in the queue
@@ -2171,7 +2197,7 @@ export interface KvLockArgs {
   readonly name: KvKey;
   /** stored under the key of the place */
   readonly value: KvValue;
-  /** as for a lease: a holder or waiter that is silent this long loses its place */
+  /** a holder or waiter loses its place if it does not renew it within this time */
   readonly ttlMs: number;
   /** if the lock is held, return KV_CONFLICT instead of joining the queue */
   readonly onlyIfFree: boolean;
@@ -2219,14 +2245,17 @@ export const kvLockWaitArgsCodec: Codec<KvLockWaitArgs> = {
 /** struct kv_lock_ok */
 export interface KvLockOk {
   readonly place: KvKey;
-  /** create_revision of the place: greater than the ticket of every earlier holder */
+  /**
+   * the fencing token: the create_revision of the place, which is greater than the
+   * token of every earlier holder
+   */
   readonly ticket: KvRevision;
   readonly held: boolean;
   /** the place lasts at least this long, counted from before the call was sent */
   readonly validMs: number;
   /** the place just ahead in the queue; empty if this one is first */
   readonly behind: KvKey;
-  /** of the store: KV_WATCH from revision + 1 reports when the place ahead is freed */
+  /** the store's revision; watch from revision + 1 to see the place ahead released */
   readonly revision: KvRevision;
 }
 export const kvLockOkCodec: Codec<KvLockOk> = {
@@ -2319,9 +2348,9 @@ export interface KvMember {
   readonly server: number;
   /** host:port */
   readonly address: string;
-  /** from the server that answers */
+  /** whether the responding server can reach this member */
   readonly reachable: boolean;
-  /** the last log entry known to be on its disk; 0 unless the leader answers */
+  /** the last log entry known to be on the member's disk; only the leader sets it */
   readonly matchIndex: number;
 }
 export const kvMemberCodec: Codec<KvMember> = {
@@ -2341,11 +2370,11 @@ export const kvMemberCodec: Codec<KvMember> = {
   },
 };
 
-/** as the leader of a gateway's etcd: it has one, and does not say which */
+/** reported by a gateway if etcd has a leader whose id is unknown */
 export const KV_LEADER_UNTOLD = 1000000000;
-/** no writes until there is room */
+/** writes are rejected until disk space is freed */
 export const KV_ALARM_DISK_FULL = 1;
-/** far behind: receiving a snapshot from the leader */
+/** the server is far behind and is receiving a snapshot from the leader */
 export const KV_ALARM_SNAPSHOT = 2;
 /** a server runs an older version: new features wait until it is upgraded */
 export const KV_ALARM_OLDER_MEMBER = 4;
@@ -2361,11 +2390,11 @@ export const KV_ALARM_HISTORY_KEPT = 64;
 export const KV_ALARM_HISTORY_WAITS = 128;
 /** the server's certificate has expired, or will soon: replace it */
 export const KV_ALARM_CERTIFICATE = 256;
-/** work in the background makes no progress: the server's log names it */
+/** a background task is not making progress; see the server's log */
 export const KV_ALARM_STALLED = 512;
-/** another server has other data than this one */
+/** this server's data differs from another server's */
 export const KV_ALARM_DIFFERS = 1024;
-/** within the last hour a fault in the server kept it from deciding a write */
+/** an internal error made a write fail within the last hour */
 export const KV_ALARM_FAULT = 2048;
 /** a write or sync has been pending for seconds; KV_ALARM_STALLED is set too */
 export const KV_ALARM_DISK_HUNG = 4096;
@@ -2375,9 +2404,9 @@ export interface KvServerStatus {
   /** name and version */
   readonly software: string;
   readonly role: KvRole;
-  /** 0: none is known */
+  /** the leader's id, or 0 if no leader is known */
   readonly leader: number;
-  /** of the replicated log */
+  /** the index of the last entry in the Raft log */
   readonly lastIndex: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
@@ -2588,9 +2617,9 @@ export const KV_LINES_MAX = 256;
 /** enum kv_severity */
 export const KvSeverity = {
   KV_INFO: 0,
-  /** somebody should look at it */
+  /** needs an operator's attention */
   KV_WARNING: 1,
-  /** something does not work */
+  /** something has failed */
   KV_ERROR: 2,
 } as const;
 export type KvSeverity = (typeof KvSeverity)[keyof typeof KvSeverity];
@@ -2639,7 +2668,7 @@ export const kvLineCodec: Codec<KvLine> = {
 /** struct kv_journal_res */
 export interface KvJournalRes {
   readonly header: KvHeader;
-  /** the latest ones, oldest first */
+  /** the most recent lines, oldest first */
   readonly lines: readonly KvLine[];
 }
 export const kvJournalResCodec: Codec<KvJournalRes> = {
@@ -2707,7 +2736,7 @@ export const kvStorageResCodec: Codec<KvStorageRes> = {
 
 /** Whether a member votes. */
 export const KvStanding = {
-  /** a majority of the voters has to agree to everything */
+  /** votes, and counts towards the quorum */
   KV_VOTER: 0,
   /** has a copy of the data, but no vote */
   KV_LEARNER: 1,
@@ -2741,9 +2770,9 @@ export interface KvSeat {
   /** host:port */
   readonly address: string;
   readonly standing: KvStanding;
-  /** from the server that answers */
+  /** whether the responding server can reach this member */
   readonly reachable: boolean;
-  /** the last log entry known to be on its disk; 0 unless the leader answers */
+  /** the last log entry known to be on the member's disk; only the leader sets it */
   readonly matchIndex: number;
 }
 export const kvSeatCodec: Codec<KvSeat> = {
@@ -2781,9 +2810,9 @@ export const kvMembersArgsCodec: Codec<KvMembersArgs> = {
 
 /** struct kv_members_ok */
 export interface KvMembersOk {
-  /** 0: none is known */
+  /** the leader's id, or 0 if no leader is known */
   readonly leader: number;
-  /** of the replicated log */
+  /** the index of the last entry in the Raft log */
   readonly lastIndex: number;
   readonly members: readonly KvSeat[];
 }
@@ -3091,11 +3120,11 @@ export const kvMoveLeaderResCodec: Codec<KvMoveLeaderRes> = {
  * only at the
  * given revision and later ones. Reads at older revisions return KV_INVALID, and the space of changes that
  * are no
- * longer visible is freed. A compaction cannot be undone: the answer gives the oldest revision that is now
+ * longer visible is freed. A compaction cannot be undone: the response gives the oldest revision that is now
  * readable.
  */
 export interface KvCompactArgs {
-  /** the oldest one to keep */
+  /** the oldest revision to keep */
   readonly revision: KvRevision;
 }
 export const kvCompactArgsCodec: Codec<KvCompactArgs> = {
@@ -3187,7 +3216,7 @@ export const KV_SETTINGS_MAX = 64;
 export interface KvSetting {
   /** such as KV_HISTORY_BYTES; ignore unknown names, which later versions may add */
   readonly name: number;
-  /** 0: none */
+  /** 0 means no limit */
   readonly limit: number;
 }
 export const kvSettingCodec: Codec<KvSetting> = {
@@ -3400,17 +3429,17 @@ export const kvSnapshotOpenArgsCodec: Codec<KvSnapshotOpenArgs> = {
 export interface KvSnapshotOpenOk {
   /** for KV_SNAPSHOT_READ */
   readonly id: number;
-  /** of the last record */
+  /** the revision of the last record */
   readonly revision: KvRevision;
-  /** over the records 1 to revision */
+  /** the hash of the records from 1 to revision */
   readonly storeHash: number;
-  /** how many there are */
+  /** the number of sessions */
   readonly sessions: number;
-  /** of their CRC-32s */
+  /** the sum of the sessions' CRC-32s */
   readonly sessionsSum: number;
-  /** of the replicated log: the entry that the snapshot ends with ... */
+  /** the index of the last Raft log entry in the snapshot */
   readonly appliedIndex: number;
-  /** ... and its term */
+  /** the term of that entry */
   readonly appliedTerm: number;
   /** the clock that the age of sessions is measured against */
   readonly logTimeMs: number;
@@ -3672,15 +3701,16 @@ export const kvSnapshotHistoryResCodec: Codec<KvSnapshotHistoryRes> = {
 };
 
 /**
- * Access control, for a cluster whose servers require certificates (TLS, RFC 9289). The common name of a
- * certificate is
- * the user, and its organisations are the groups. Until the first right is added, anyone with a valid
- * certificate may
- * do anything. After that, only what is granted is allowed, and a denial overrides any grant.
+ * Access control requires servers that use TLS client certificates (RFC 9289). The common name of a
+ * certificate is the
+ * user, and its organisations are the groups. A permission is called a right in the names below. Until the
+ * first
+ * permission is granted, anyone with a valid certificate may do anything. After that, a call needs a matching
+ * grant,
+ * and a denial overrides any grant.
  *
- * A call that lacks a right is rejected at the RPC level: AUTH_ERROR, AUTH_TOOWEAK (RFC 5531). Revoking a
- * right also
- * affects calls in progress.
+ * A call without permission is rejected at the RPC level with AUTH_ERROR, AUTH_TOOWEAK (RFC 5531). Revoking a
+ * permission also affects calls in progress.
  *
  * A denial of all three rights to cert:SERIAL revokes the certificate with that serial number (hex, in
  * capitals, without
@@ -3689,7 +3719,7 @@ export const kvSnapshotHistoryResCodec: Codec<KvSnapshotHistoryRes> = {
  * the first right.
  */
 export const KV_WHO_MAX = 80;
-/** in the whole cluster; their total size is limited to 60,000 bytes */
+/** permissions in the cluster; their total size is limited to 60,000 bytes */
 export const KV_RIGHTS_MAX = 1024;
 export const KV_MAY_READ = 1;
 export const KV_MAY_WRITE = 2;
@@ -3726,9 +3756,9 @@ export const kvRightCodec: Codec<KvRight> = {
   },
 };
 
-/** KV_ACCESS lists all rights. */
+/** KV_ACCESS lists all permissions. */
 export interface KvAccessOk {
-  /** increases with each change; 0: no right has ever been added */
+  /** increases with each change; 0 if no permission has ever been granted */
   readonly rightsVersion: number;
   readonly rights: readonly KvRight[];
 }
@@ -3802,10 +3832,11 @@ export const kvAccessArgsCodec: Codec<KvAccessArgs> = {
 };
 
 /**
- * KV_CHANGE_ACCESS grants and revokes rights. If an existing right has the same who, start, end and denied,
- * the flags
- * in may are added to that right or removed from it. The call is safe to resend. A change that would leave no
- * administrator is refused, so a cluster can never return to having no rights.
+ * KV_CHANGE_ACCESS grants and revokes permissions. If an existing kv_right has the same who, start, end and
+ * denied,
+ * the flags in may are added to it or removed from it. The call is safe to resend. A change that would leave
+ * no
+ * administrator is rejected, so access control cannot be switched off again.
  */
 export interface KvChangeAccessArgs {
   readonly granted: readonly KvRight[];
@@ -3871,7 +3902,7 @@ export const kvChangeAccessResCodec: Codec<KvChangeAccessRes> = {
 };
 
 /**
- * KV_WHOAMI says who the caller is, and which rights and denials apply. It needs no right.
+ * KV_WHOAMI returns the caller's identity, and the grants and denials that apply to it. Any user may call it.
  *
  * `typedef string kv_caller_name<KV_WHO_MAX>`
  */
@@ -3889,7 +3920,7 @@ export const kvCallerNameCodec: Codec<KvCallerName> = {
 export interface KvWhoamiOk {
   /** user:NAME, then group:NAME; none without a certificate */
   readonly names: readonly KvCallerName[];
-  /** the cluster has no rights yet, so everybody may do everything */
+  /** no permissions are configured yet, so all calls are allowed */
   readonly unrestricted: boolean;
   readonly rights: readonly KvRight[];
 }
@@ -3954,7 +3985,7 @@ export const kvWhoamiResCodec: Codec<KvWhoamiRes> = {
   },
 };
 
-/** Program 536890198, version 1, over TCP. KV_NULL does nothing, and shows that a server answers. */
+/** Program 536890198, version 1, over TCP. KV_NULL does nothing; use it to check that a server responds. */
 export const KV_PROGRAM = 0x20004b56;
 export const KV_V1 = 1;
 

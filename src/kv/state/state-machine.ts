@@ -192,7 +192,7 @@ function isOfTheMachine(error: unknown): boolean {
   return isOfTheDisk || /allocation failed|failed to allocate/i.test(error.message);
 }
 
-const FAULT = "the server has a fault, and could not decide this write; its log says more";
+const FAULT = "internal server error while applying this write; see the server's log";
 
 const TOO_MANY_SESSIONS =
-  "too many new sessions: the servers remember each for 5 minutes after its last write, and have room for no more; use one session for many writes, one after the other, or try again later";
+  "too many new sessions: the session table is full, and each session is kept for 5 minutes after its last write; reuse one session for consecutive writes, or retry later";

@@ -3,7 +3,7 @@
 // kv.x: the Sundial key-value service.
 //
 // A cluster of servers holds one map of keys to values. Every server answers every procedure, so a client need not know
-// which one is the leader. A stub generated from this file by rpcgen is enough to call them:
+// which server is the leader. A stub that rpcgen generates from this file is a sufficient client:
 //
 //     kv_get_args args = { .key = { strlen("mykey"), "mykey" } };
 //     kv_get_res *res = kv_get_1(&args, clnt);
@@ -14,8 +14,8 @@
 //
 // 64-bit numbers, including revisions and sequences, must be below 2^53. Larger ones get GARBAGE_ARGS.
 //
-// The procedures, in the order of this file; their numbers are at its end. An older server answers PROC_UNAVAIL to those
-// that it does not know (docs/upgrading.md).
+// The procedures are listed below in the order of this file, and are numbered at its end. An older server returns
+// PROC_UNAVAIL for a procedure that it does not support (docs/upgrading.md).
 //
 //     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
 //     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key)
@@ -23,11 +23,11 @@
 //     Watches            KV_WATCH
 //     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
 //     Locks              KV_LOCK, KV_LOCK_WAIT
-//     Servers            KV_STATUS, KV_REPLICAS (who has a write), KV_METRICS, KV_JOURNAL (the log), KV_MEMBERS,
+//     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events), KV_MEMBERS,
 //                        KV_CHANGE_MEMBERS, KV_MOVE_LEADER
 //     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
 //     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
-//     Rights             KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
+//     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
 
 package kv
 
@@ -44,10 +44,10 @@ const KV_KEY_MAX = 4096
 // bytes in a value
 const KV_VALUE_MAX = 1048576
 
-// pairs in one answer to KV_RANGE
+// pairs in one response to KV_RANGE
 const KV_RANGE_MAX = 1000
 
-// bytes in the name of a session
+// bytes in a session id
 const KV_SESSION_SIZE = 8
 
 // a session lives at least this long after its last write
@@ -65,13 +65,13 @@ const KV_TEXT_MAX = 1024
 // bytes in one item of a snapshot
 const KV_ITEM_MAX = 2097152
 
-// items in one answer to KV_SNAPSHOT_READ
+// items in one response to KV_SNAPSHOT_READ
 const KV_ITEMS_MAX = 65536
 
-// spans in one call
+// key ranges (spans) in one call
 const KV_SPANS_MAX = 64
 
-// changes in one answer to KV_WATCH
+// changes in one response to KV_WATCH
 const KV_EVENTS_MAX = 1000
 
 type KvKey = []byte
@@ -110,7 +110,7 @@ func WriteKvRevision(w *xdr.Writer, v KvRevision) {
 // A session makes writes happen exactly once. Generate eight random bytes (getrandom(2) will do), send the first write
 // with sequence 1, the next with 2, and so on, one write at a time. If a reply is lost, resend the write with the same
 // sequence, to any server: you get the original result, and the write is not applied again. Stop retrying after
-// KV_SESSION_MIN_MS. If you give up on the write with sequence 1, draw a new session for the next one. Eight zero bytes
+// KV_SESSION_MIN_MS. If you give up on the write with sequence 1, start a new session for the next write. Eight zero bytes
 // mean "no session": such a write is applied every time it arrives.
 type KvSession = [KV_SESSION_SIZE]byte
 
@@ -123,7 +123,7 @@ func WriteKvSession(w *xdr.Writer, v KvSession) {
 	w.FixedOpaque(v[:])
 }
 
-// The name of a lease (see KV_LEASE_GRANT): eight random bytes chosen by its owner. All zeros mean "no lease".
+// A lease id (see KV_LEASE_GRANT): eight random bytes chosen by the lease's owner. All zeros mean "no lease".
 type KvLease = [8]byte
 
 func ReadKvLease(r *xdr.Reader) (v KvLease) {
@@ -135,9 +135,14 @@ func WriteKvLease(w *xdr.Writer, v KvLease) {
 	w.FixedOpaque(v[:])
 }
 
-// The outcome of a call. Every status except KV_OK and KV_UNCERTAIN means that this call changed nothing. If an earlier
-// try got no reply or KV_UNCERTAIN, only KV_OK, KV_NOT_FOUND, KV_CONFLICT and KV_INVALID settle it: after any other
-// status that try may still be applied. Procedures 0 to 16 never return a status greater than KV_UNSAFE.
+// The outcome of a call. Every status except KV_OK and KV_UNCERTAIN means that this call changed nothing.
+//
+// If an earlier attempt got no reply or KV_UNCERTAIN, only KV_OK, KV_NOT_FOUND, KV_CONFLICT and KV_INVALID are final.
+// After any other status, the earlier attempt may still be applied.
+//
+// Procedures 0 to 16 never return a status greater than KV_UNSAFE. For a compacted revision they return KV_INVALID
+// with a message that begins with "history was compacted". Clients can rely on that prefix. The wording of other
+// messages may change.
 type KvStatus int32
 
 const (
@@ -152,9 +157,9 @@ const (
 	KV_TOO_LARGE KvStatus = 4
 	// the servers' disks or memory are full; reads still work
 	KV_NO_SPACE KvStatus = 5
-	// the server is overloaded; try again a little later
+	// the server is overloaded; retry after a short delay
 	KV_BUSY KvStatus = 6
-	// no majority of the servers can be reached; try again or elsewhere
+	// this server cannot reach a quorum; retry, possibly on another server
 	KV_UNAVAILABLE KvStatus = 7
 	// the write may or may not have been applied; resend it with the same sequence
 	KV_UNCERTAIN KvStatus = 8
@@ -164,12 +169,12 @@ const (
 	KV_SEQUENCE_OLD KvStatus = 10
 	// the store has not reached the revision asked for
 	KV_FUTURE_REVISION KvStatus = 11
-	// the change could cost the cluster its majority
+	// the change could leave the cluster without a quorum
 	KV_UNSAFE KvStatus = 12
-	// the revision has been compacted; the message names the oldest readable one.
-	// Or a restore has left it out
+	// the revision was compacted, or was skipped by a restore. After a compaction, the
+	// message gives the oldest readable revision
 	KV_COMPACTED KvStatus = 13
-	// the lease, or the place in a lock's queue, does not exist or has ended
+	// the lease or the lock queue entry has expired, was removed, or never existed
 	KV_GONE KvStatus = 14
 	// the server does not belong to the cluster named in the call
 	KV_OTHER_CLUSTER KvStatus = 15
@@ -231,11 +236,11 @@ func WriteKvStatus(w *xdr.Writer, v KvStatus) {
 // Identifies the server that answered, and how up to date it was.
 type KvHeader struct {
 	Cluster uint64
-	// 0: a gateway to etcd; docs/etcd.md lists what differs there
+	// the server's id; 0 for a gateway to etcd (see docs/etcd.md for the differences)
 	Server uint32
-	// of the consensus protocol: grows with each change of leader
+	// the Raft term, which increases with each change of leader
 	Term uint64
-	// of the whole store
+	// the revision of the whole store
 	Revision KvRevision
 }
 
@@ -285,7 +290,7 @@ type KvWhen int32
 
 const (
 	KV_ALWAYS KvWhen = 0
-	// only if its mod_revision is this; 0: only if there is no such key
+	// compare-and-swap: the key must have this mod_revision, or not exist if it is 0
 	KV_IF_REVISION KvWhen = 1
 )
 
@@ -366,7 +371,7 @@ func WriteKvPutArgs(w *xdr.Writer, v KvPutArgs) {
 type KvPutOk struct {
 	// the revision that this write created
 	Revision KvRevision
-	// mod_revision of the pair that it replaced; 0: there was none
+	// mod_revision of the replaced pair, or 0 if the key is new
 	PrevRevision KvRevision
 	KeyVersion   uint64
 }
@@ -387,7 +392,7 @@ func WriteKvPutOk(w *xdr.Writer, v KvPutOk) {
 type KvPutResult struct {
 	Status KvStatus
 	Ok     *KvPutOk
-	// the key's actual mod_revision; 0: there is no such key
+	// the key's actual mod_revision, or 0 if the key does not exist
 	ModRevision KvRevision
 	// one human-readable line
 	Message string
@@ -539,7 +544,7 @@ type KvConsistency int32
 const (
 	// sees every write acknowledged before the read began; needs a majority
 	KV_LINEARIZABLE KvConsistency = 0
-	// may miss the latest writes; answered by this server alone, even when it is cut off
+	// may be stale; served from this server's own data, even without a quorum
 	KV_SERIALIZABLE KvConsistency = 1
 )
 
@@ -570,7 +575,7 @@ func WriteKvConsistency(w *xdr.Writer, v KvConsistency) {
 
 type KvGetArgs struct {
 	Key KvKey
-	// the revision to read at; 0: the current one
+	// the revision to read at, or 0 for the current revision
 	Revision    KvRevision
 	Consistency KvConsistency
 }
@@ -643,7 +648,7 @@ type KvRangeArgs struct {
 	End   KvKey
 	// maximum number of pairs; 0: KV_RANGE_MAX
 	Limit uint32
-	// the revision to read at; 0: the current one
+	// the revision to read at, or 0 for the current revision
 	Revision    KvRevision
 	Consistency KvConsistency
 }
@@ -665,7 +670,7 @@ func WriteKvRangeArgs(w *xdr.Writer, v KvRangeArgs) {
 	WriteKvConsistency(w, v.Consistency)
 }
 
-// A large answer may stop before the limit. When more is true, call again with the same revision, and with start set to
+// A large response may stop before the limit. When more is true, call again with the same revision, and with start set to
 // the last key followed by a zero byte.
 type KvRangeOk struct {
 	Pairs []KvPair
@@ -751,8 +756,8 @@ func WriteKvSpan(w *xdr.Writer, v KvSpan) {
 	WriteKvKey(w, v.End)
 }
 
-// KV_LIST reads a span, with start and end as in KV_RANGE: forwards or backwards, with or without values, by level, or
-// as a count of keys. The cost of a call is proportional to the size of its answer.
+// KV_LIST reads a key range (span), bounded as in KV_RANGE: forwards or backwards, with or without values, by level, or
+// as a count of keys. The cost of a call is proportional to the size of its response.
 //
 // Listing by level shows keys as ls shows files. Keys that are equal up to and including a separator collapse into one
 // entry, which ends with that separator. Separators in the prefix that a key shares with the start of the span are
@@ -813,10 +818,10 @@ type KvListArgs struct {
 	Separator uint32
 	// maximum number of pairs or keys; 0: KV_RANGE_MAX, or no limit for a count
 	Limit uint32
-	// the revision to read at; 0: the current one
+	// the revision to read at, or 0 for the current revision
 	Revision    KvRevision
 	Consistency KvConsistency
-	// empty at first; to continue, the previous answer's next
+	// empty at first; to continue, the previous response's next
 	From KvKey
 }
 
@@ -843,14 +848,14 @@ func WriteKvListArgs(w *xdr.Writer, v KvListArgs) {
 	WriteKvKey(w, v.From)
 }
 
-// An answer that grows large or takes long may stop before the limit, and may even have no entries. If next is not
-// empty, there is more: call again with from = next, the revision of this answer, and the other arguments unchanged.
+// A response that grows large or takes long may stop before the limit, and may even have no entries. If next is not
+// empty, there is more: call again with from = next, the revision of this response, and the other arguments unchanged.
 type KvListOk struct {
 	// for KV_LIST_PAIRS
 	Pairs []KvPair
 	// for KV_LIST_KEYS and KV_LIST_LEVELS
 	Keys []KvKey
-	// of pairs or keys, in this answer
+	// the number of pairs or keys in this response
 	Count uint64
 	Next  KvKey
 	// the revision that was read
@@ -922,17 +927,17 @@ func WriteKvListRes(w *xdr.Writer, v KvListRes) {
 	WriteKvListResult(w, v.Result)
 }
 
-// KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it expires.
+// KV_ENTRIES reads or lists keys as KV_LIST does, and also returns the size of each value and its expiry.
 //
-// Whoever may read a key learns the time that its lease has left. The name of the lease is told to administrators
-// alone, since any writer who knows it can end the lease.
+// Any client that may read a key receives the remaining time of its lease. Only administrators receive the lease id,
+// because any writer that knows the id can revoke the lease.
 //
 // If a pair with a lease has expired or been replaced since the revision that is read, its times may no longer be known.
 // Then ttl_ms is KV_LEASE_MIN_MS and left_ms is 0. Releases up to 0.3.0 did not record whether a replaced pair had a
 // lease. For such a pair, ttl_ms is KV_TTL_UNKNOWN if the call sets KV_MARK_UNKNOWN_TTL, and 0 otherwise.
 const KV_WITH_VALUES = 1
 
-// has no effect for a caller who may not administer
+// ignored unless the caller is an administrator
 const KV_WITH_LEASE_NAMES = 2
 
 // as KV_LIST_LEVELS
@@ -954,10 +959,10 @@ type KvEntriesArgs struct {
 	Separator uint32
 	// maximum number of entries; 0: KV_RANGE_MAX
 	Limit uint32
-	// the revision to read at; 0: the current one
+	// the revision to read at, or 0 for the current revision
 	Revision    KvRevision
 	Consistency KvConsistency
-	// empty at first; to continue, the previous answer's next
+	// empty at first; to continue, the previous response's next
 	From KvKey
 }
 
@@ -983,14 +988,15 @@ func WriteKvEntriesArgs(w *xdr.Writer, v KvEntriesArgs) {
 }
 
 type KvEntry struct {
-	// the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0
+	// the value is empty without KV_WITH_VALUES. For a level, only the key is set
 	Pair      KvPair
 	ValueSize uint32
-	// zeros: none, not told, or the key is a place in the queue of a lock
+	// zeros if there is no lease, its id is withheld, or the key is a lock queue
+	// entry
 	Lease KvLease
-	// of the lease; 0: the key does not expire
+	// the TTL of the lease, or 0 if the key does not expire
 	TtlMs uint32
-	// until it expires, unless it is renewed
+	// the time until the key expires, unless its lease is renewed
 	LeftMs uint32
 }
 
@@ -1114,7 +1120,8 @@ func WriteKvEventKind(w *xdr.Writer, v KvEventKind) {
 
 type KvEvent struct {
 	Kind KvEventKind
-	// mod_revision is that of the change; a delete sets only mod_revision and key
+	// mod_revision is the revision of the change; a delete sets only mod_revision
+	// and key
 	Pair KvPair
 	// NULL if there was none, or it is no longer known, too large or not requested
 	Previous *KvPair
@@ -1134,12 +1141,13 @@ func WriteKvEvent(w *xdr.Writer, v KvEvent) {
 }
 
 // KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is proportional to the
-// size of its answer.
+// size of its response.
 type KvHistoryArgs struct {
 	Key KvKey
 	// maximum number of changes; 0: KV_EVENTS_MAX
 	Limit uint32
-	// the latest one to report; 0: the current one. To continue, the answer's next
+	// the newest revision to report, or 0 for the current revision. To continue,
+	// pass the previous response's next
 	Revision    KvRevision
 	Consistency KvConsistency
 }
@@ -1162,9 +1170,9 @@ func WriteKvHistoryArgs(w *xdr.Writer, v KvHistoryArgs) {
 type KvHistoryOk struct {
 	// without previous pairs
 	Events []KvEvent
-	// 0: there are no more
+	// the revision to continue at, or 0 if there are no older changes
 	Next KvRevision
-	// with next = 0: there may have been older changes, which were compacted
+	// set with next = 0 if older changes may have been compacted
 	CutOff bool
 }
 
@@ -1251,13 +1259,13 @@ func WriteKvHistoryRes(w *xdr.Writer, v KvHistoryRes) {
 // message that names the field. KV_INVALID, KV_TOO_LARGE and KV_CONFLICT change nothing. A transaction costs as much as
 // a write, even if it only reads.
 //
-// in one call; at least one is required
+// branches in one call; at least one is required
 const KV_BRANCHES_MAX = 16
 
 // operations in one call, checks in one call, and keys that one call changes
 const KV_OPS_MAX = 1000
 
-// in one call, see KV_SPAN_CHANGE
+// keys or changes that one call examines; see KV_SPAN_CHANGE
 const KV_LOOKS_MAX = 10000
 
 // What a check compares. For a missing key, all numbers are 0 and no value compares equal. However, KV_LESS and
@@ -1266,7 +1274,7 @@ const KV_LOOKS_MAX = 10000
 type KvField int32
 
 const (
-	// so a check that sets only key means "this key does not exist"
+	// the default, so a check that sets only key means "this key does not exist"
 	KV_MOD_REVISION    KvField = 0
 	KV_CREATE_REVISION KvField = 1
 	KV_KEY_VERSION     KvField = 2
@@ -1416,9 +1424,9 @@ const (
 	KV_OP_DELETE_SPAN KvOpKind = 5
 	// adds `number` to the key's decimal value; a missing key counts as 0
 	KV_OP_ADD KvOpKind = 6
-	// puts a new key: key followed by an ever-increasing number in 16 hex digits. This
-	// lets many callers append to one queue without conflicts. KV_INVALID where the
-	// key would be among the places of a lock (KV_LOCK)
+	// creates a key that consists of key and an increasing number in 16 hex digits.
+	// This lets many callers append to one queue without conflicts. Returns
+	// KV_INVALID if the new key would fall into the queue of a lock (KV_LOCK)
 	KV_OP_PUT_NUMBERED KvOpKind = 7
 	// a put that keeps the key's lease. A missing or expired key is created without a
 	// lease, so check that the key exists. An older server returns GARBAGE_ARGS
@@ -1470,17 +1478,17 @@ func WriteKvOpKind(w *xdr.Writer, v KvOpKind) {
 // KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum is not
 // within 2^53. Always use it with a session: otherwise a resent call adds twice.
 //
-// KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the check that
-// the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does not exist,
-// put "0" with the lease and add; else add.
+// KV_OP_ADD keeps the key's lease. To implement an expiring counter, such as a rate limit, first add with a check that
+// the key exists. If that returns KV_CONFLICT, grant a lease with ends_with_keys and send two branches. The first
+// branch checks that the key does not exist, puts "0" with the lease, and adds. The second branch only adds.
 type KvOp struct {
 	Kind   KvOpKind
 	Key    KvKey
 	End    KvKey
 	Value  KvValue
 	Number int64
-	// for puts: the key is deleted when this lease ends; zeros: no lease. KV_GONE if the
-	// lease does not exist
+	// for puts: the lease to attach the key to, or zeros for no lease. The call
+	// returns KV_GONE if the lease does not exist
 	Lease KvLease
 }
 
@@ -1543,8 +1551,8 @@ type KvOpResult struct {
 	Pairs []KvPair
 	// KV_OP_RANGE, KV_OP_DELETE_SPAN: the span has more keys than were read or deleted
 	More bool
-	// KV_OP_ADD: the sum; KV_OP_DELETE, KV_OP_DELETE_SPAN: how many keys are gone;
-	// KV_OP_PUT_NUMBERED: the number
+	// the new value for KV_OP_ADD, the number of deleted keys for KV_OP_DELETE and
+	// KV_OP_DELETE_SPAN, or the assigned number for KV_OP_PUT_NUMBERED
 	Number int64
 }
 
@@ -1563,8 +1571,8 @@ func WriteKvOpResult(w *xdr.Writer, v KvOpResult) {
 
 // All changes of a call share one revision. The next revision is greater, but not always by 1.
 //
-// A resent call gets the same answer, except that results is empty if history was compacted in the meantime, or if
-// the spans that it reads have got so many new keys since that the server cannot pass over them in time.
+// A resent call gets the same response, but its results may be empty. This happens if history was compacted in the
+// meantime, or if the ranges that it reads have gained too many keys for the server to skip in time.
 type KvTxnOk struct {
 	// index of the branch that was executed; check it if there is an "else"
 	Branch uint32
@@ -1656,7 +1664,7 @@ func WriteKvTxnRes(w *xdr.Writer, v KvTxnRes) {
 //	}
 //
 // A first call with from = 0 returns at once, with a `next` that is later than all previous writes. To start with the
-// current state, read it with KV_RANGE, and watch from the revision of that answer plus one.
+// current state, read it with KV_RANGE, and watch from the revision of that response plus one.
 //
 // By default a stub times out after 25 seconds. libtirpc makes one call at a time on each CLIENT, and blocks signals
 // during the call: see examples/watch/watch.c.
@@ -1671,9 +1679,10 @@ const KV_WATCH_NO_VALUES = 4
 const KV_WATCH_PREVIOUS = 8
 
 type KvWatchArgs struct {
-	// the cluster that `from` refers to, as in kv_header; 0: any
+	// the id of the cluster that `from` refers to (see kv_header), or 0 for any
+	// cluster
 	Cluster uint64
-	// the first revision to report; 0: the next one to be created
+	// the first revision to report, or 0 to start with the next write
 	From KvRevision
 	// as in KV_RANGE; if end equals start and is not empty: that key only
 	Spans []KvSpan
@@ -1681,7 +1690,8 @@ type KvWatchArgs struct {
 	Flags uint32
 	// at most KV_WAIT_MAX_MS; the server may wait up to 1/16 less
 	WaitMs uint32
-	// wait this long for more after the first change, within wait_ms; 0: answer at once
+	// after the first change, collect more changes for this long, but not beyond
+	// wait_ms; 0 returns immediately
 	GatherMs uint32
 }
 
@@ -1705,7 +1715,7 @@ func WriteKvWatchArgs(w *xdr.Writer, v KvWatchArgs) {
 }
 
 type KvWatchOk struct {
-	// in revision order; a revision is never split across answers
+	// in revision order; a revision is never split across responses
 	Events []KvEvent
 	// `from` for the next call; advances even if there were no events
 	Next KvRevision
@@ -1770,27 +1780,30 @@ func WriteKvWatchRes(w *xdr.Writer, v KvWatchRes) {
 	WriteKvWatchResult(w, v.Result)
 }
 
-// A lease is for keys that should disappear with their owner, such as the address of a service. KV_LEASE_GRANT creates
-// a lease, a put in KV_TXN binds a key to it, and KV_LEASE_RENEW restarts its timer. The lease ends when it is not
-// renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
+// A lease ties keys to the lifetime of their owner, for example to register the address of a service. KV_LEASE_GRANT
+// creates a lease, a put in KV_TXN attaches a key to it, and KV_LEASE_RENEW restarts its timer. When the lease
+// expires or is revoked with KV_LEASE_REVOKE, all of its keys are deleted atomically.
 //
-// A lease never expires early. It may expire up to a second late, plus any time during which there was no leader, or
-// that it takes to end tens of thousands of others that are due before it. Renew
-// it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a change of
-// leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
+// A lease never expires early (but see docs/etcd.md for gateways). It may expire up to a second late. Expiry is
+// delayed further while there is no leader, or if tens of thousands of other leases are due first. Renew a lease
+// after a third of ttl_ms, so that one lost response does no harm.
+//
+// Never reuse a lease id. During a change of leader, a delayed duplicate of KV_LEASE_GRANT can recreate a revoked
+// lease. That lease has no keys, and exists until it expires.
 const KV_LEASE_MIN_MS = 2000
 
-// 30 days; in decimal, Java would not take it for an int
+// 30 days; written in hex because the decimal value is not a valid int in
+// Java
 const KV_LEASE_MAX_MS = 2592000000
 
-// in one call
+// leases in one call
 const KV_LEASES_MAX = 10000
 
 type KvLeaseGrantArgs struct {
 	// if the lease exists, its timer restarts with the new ttl_ms
 	Lease KvLease
 	TtlMs uint32
-	// end the lease when its last key is deleted or bound to another lease
+	// revoke the lease when its last key is deleted or attached to another lease
 	EndsWithKeys bool
 }
 
@@ -1861,7 +1874,7 @@ func WriteKvLeaseRenewArgs(w *xdr.Writer, v KvLeaseRenewArgs) {
 }
 
 type KvLeaseRenewOk struct {
-	// for each lease, its time to live from now; 0: it had already ended
+	// for each lease, its TTL from now, or 0 if it no longer exists
 	TtlMs []uint32
 }
 
@@ -1940,9 +1953,9 @@ func WriteKvLeaseRevokeArgs(w *xdr.Writer, v KvLeaseRevokeArgs) {
 }
 
 type KvLeaseRevokeOk struct {
-	// leases ended by this call, not counting those that had already ended
+	// the number of leases that this call revoked
 	Ended uint32
-	// keys
+	// the number of deleted keys
 	Deleted uint32
 }
 
@@ -2006,7 +2019,7 @@ func WriteKvLeaseRevokeRes(w *xdr.Writer, v KvLeaseRevokeRes) {
 }
 
 type KvLeasesArgs struct {
-	// zeros at first; to continue, the previous answer's next
+	// zeros at first; to continue, the previous response's next
 	From        KvLease
 	Consistency KvConsistency
 }
@@ -2025,7 +2038,7 @@ func WriteKvLeasesArgs(w *xdr.Writer, v KvLeasesArgs) {
 type KvLeaseState struct {
 	Lease KvLease
 	TtlMs uint32
-	// 0: it is about to end
+	// the remaining time; 0 if the lease is about to expire
 	LeftMs uint32
 	Keys   uint32
 }
@@ -2045,10 +2058,10 @@ func WriteKvLeaseState(w *xdr.Writer, v KvLeaseState) {
 	w.Uint32(v.Keys)
 }
 
-// Sorted by name. Places in the queues of locks are not listed.
+// The leases are sorted by id. The internal leases of locks are not listed.
 type KvLeasesOk struct {
 	Leases []KvLeaseState
-	// zeros: there are no more
+	// the lease to continue at, or zeros if the list is complete
 	Next KvLease
 }
 
@@ -2111,7 +2124,8 @@ func WriteKvLeasesRes(w *xdr.Writer, v KvLeasesRes) {
 	WriteKvLeasesResult(w, v.Result)
 }
 
-// A lock is a queue: the first client in it holds the lock, and the others wait their turn. It takes three calls:
+// A lock is a queue: the first client in it holds the lock, and the others wait their turn. Each client has an entry in
+// the queue, called its place, and a fencing token, called its ticket. Using a lock takes three calls:
 //
 //	kv_lock_args args = { .sequence = ++sequence, .name = { 4, "jobs" }, .ttl_ms = 10000 };
 //	kv_lock_res *res = kv_lock_1(&args, clnt);                      returns a place in the queue
@@ -2138,7 +2152,7 @@ type KvLockArgs struct {
 	Name     KvKey
 	// stored under the key of the place
 	Value KvValue
-	// as for a lease: a holder or waiter that is silent this long loses its place
+	// a holder or waiter loses its place if it does not renew it within this time
 	TtlMs uint32
 	// if the lock is held, return KV_CONFLICT instead of joining the queue
 	OnlyIfFree bool
@@ -2182,14 +2196,15 @@ func WriteKvLockWaitArgs(w *xdr.Writer, v KvLockWaitArgs) {
 
 type KvLockOk struct {
 	Place KvKey
-	// create_revision of the place: greater than the ticket of every earlier holder
+	// the fencing token: the create_revision of the place, which is greater than the
+	// token of every earlier holder
 	Ticket KvRevision
 	Held   bool
 	// the place lasts at least this long, counted from before the call was sent
 	ValidMs uint32
 	// the place just ahead in the queue; empty if this one is first
 	Behind KvKey
-	// of the store: KV_WATCH from revision + 1 reports when the place ahead is freed
+	// the store's revision; watch from revision + 1 to see the place ahead released
 	Revision KvRevision
 }
 
@@ -2300,9 +2315,9 @@ type KvMember struct {
 	Server uint32
 	// host:port
 	Address string
-	// from the server that answers
+	// whether the responding server can reach this member
 	Reachable bool
-	// the last log entry known to be on its disk; 0 unless the leader answers
+	// the last log entry known to be on the member's disk; only the leader sets it
 	MatchIndex uint64
 }
 
@@ -2321,13 +2336,13 @@ func WriteKvMember(w *xdr.Writer, v KvMember) {
 	w.Uint64(v.MatchIndex)
 }
 
-// as the leader of a gateway's etcd: it has one, and does not say which
+// reported by a gateway if etcd has a leader whose id is unknown
 const KV_LEADER_UNTOLD = 1000000000
 
-// no writes until there is room
+// writes are rejected until disk space is freed
 const KV_ALARM_DISK_FULL = 1
 
-// far behind: receiving a snapshot from the leader
+// the server is far behind and is receiving a snapshot from the leader
 const KV_ALARM_SNAPSHOT = 2
 
 // a server runs an older version: new features wait until it is upgraded
@@ -2351,13 +2366,13 @@ const KV_ALARM_HISTORY_WAITS = 128
 // the server's certificate has expired, or will soon: replace it
 const KV_ALARM_CERTIFICATE = 256
 
-// work in the background makes no progress: the server's log names it
+// a background task is not making progress; see the server's log
 const KV_ALARM_STALLED = 512
 
-// another server has other data than this one
+// this server's data differs from another server's
 const KV_ALARM_DIFFERS = 1024
 
-// within the last hour a fault in the server kept it from deciding a write
+// an internal error made a write fail within the last hour
 const KV_ALARM_FAULT = 2048
 
 // a write or sync has been pending for seconds; KV_ALARM_STALLED is set too
@@ -2367,9 +2382,9 @@ type KvServerStatus struct {
 	// name and version
 	Software string
 	Role     KvRole
-	// 0: none is known
+	// the leader's id, or 0 if no leader is known
 	Leader uint32
-	// of the replicated log
+	// the index of the last entry in the Raft log
 	LastIndex    uint64
 	CommitIndex  uint64
 	AppliedIndex uint64
@@ -2561,9 +2576,9 @@ type KvSeverity int32
 
 const (
 	KV_INFO KvSeverity = 0
-	// somebody should look at it
+	// needs an operator's attention
 	KV_WARNING KvSeverity = 1
-	// something does not work
+	// something has failed
 	KV_ERROR KvSeverity = 2
 )
 
@@ -2616,7 +2631,7 @@ func WriteKvLine(w *xdr.Writer, v KvLine) {
 
 type KvJournalRes struct {
 	Header KvHeader
-	// the latest ones, oldest first
+	// the most recent lines, oldest first
 	Lines []KvLine
 }
 
@@ -2679,7 +2694,7 @@ func WriteKvStorageRes(w *xdr.Writer, v KvStorageRes) {
 type KvStanding int32
 
 const (
-	// a majority of the voters has to agree to everything
+	// votes, and counts towards the quorum
 	KV_VOTER KvStanding = 0
 	// has a copy of the data, but no vote
 	KV_LEARNER KvStanding = 1
@@ -2719,9 +2734,9 @@ type KvSeat struct {
 	// host:port
 	Address  string
 	Standing KvStanding
-	// from the server that answers
+	// whether the responding server can reach this member
 	Reachable bool
-	// the last log entry known to be on its disk; 0 unless the leader answers
+	// the last log entry known to be on the member's disk; only the leader sets it
 	MatchIndex uint64
 }
 
@@ -2757,9 +2772,9 @@ func WriteKvMembersArgs(w *xdr.Writer, v KvMembersArgs) {
 }
 
 type KvMembersOk struct {
-	// 0: none is known
+	// the leader's id, or 0 if no leader is known
 	Leader uint32
-	// of the replicated log
+	// the index of the last entry in the Raft log
 	LastIndex uint64
 	Members   []KvSeat
 }
@@ -3087,9 +3102,9 @@ func WriteKvMoveLeaderRes(w *xdr.Writer, v KvMoveLeaderRes) {
 
 // The store keeps past changes so that it can be read at older revisions. After KV_COMPACT it can be read only at the
 // given revision and later ones. Reads at older revisions return KV_INVALID, and the space of changes that are no
-// longer visible is freed. A compaction cannot be undone: the answer gives the oldest revision that is now readable.
+// longer visible is freed. A compaction cannot be undone: the response gives the oldest revision that is now readable.
 type KvCompactArgs struct {
-	// the oldest one to keep
+	// the oldest revision to keep
 	Revision KvRevision
 }
 
@@ -3187,7 +3202,7 @@ const KV_SETTINGS_MAX = 64
 type KvSetting struct {
 	// such as KV_HISTORY_BYTES; ignore unknown names, which later versions may add
 	Name uint32
-	// 0: none
+	// 0 means no limit
 	Limit uint64
 }
 
@@ -3385,17 +3400,17 @@ func WriteKvSnapshotOpenArgs(w *xdr.Writer, v KvSnapshotOpenArgs) {
 type KvSnapshotOpenOk struct {
 	// for KV_SNAPSHOT_READ
 	Id uint64
-	// of the last record
+	// the revision of the last record
 	Revision KvRevision
-	// over the records 1 to revision
+	// the hash of the records from 1 to revision
 	StoreHash uint64
-	// how many there are
+	// the number of sessions
 	Sessions uint32
-	// of their CRC-32s
+	// the sum of the sessions' CRC-32s
 	SessionsSum uint64
-	// of the replicated log: the entry that the snapshot ends with ...
+	// the index of the last Raft log entry in the snapshot
 	AppliedIndex uint64
-	// ... and its term
+	// the term of that entry
 	AppliedTerm uint64
 	// the clock that the age of sessions is measured against
 	LogTimeMs uint64
@@ -3659,19 +3674,20 @@ func WriteKvSnapshotHistoryRes(w *xdr.Writer, v KvSnapshotHistoryRes) {
 	WriteKvSnapshotHistoryResult(w, v.Result)
 }
 
-// Access control, for a cluster whose servers require certificates (TLS, RFC 9289). The common name of a certificate is
-// the user, and its organisations are the groups. Until the first right is added, anyone with a valid certificate may
-// do anything. After that, only what is granted is allowed, and a denial overrides any grant.
+// Access control requires servers that use TLS client certificates (RFC 9289). The common name of a certificate is the
+// user, and its organisations are the groups. A permission is called a right in the names below. Until the first
+// permission is granted, anyone with a valid certificate may do anything. After that, a call needs a matching grant,
+// and a denial overrides any grant.
 //
-// A call that lacks a right is rejected at the RPC level: AUTH_ERROR, AUTH_TOOWEAK (RFC 5531). Revoking a right also
-// affects calls in progress.
+// A call without permission is rejected at the RPC level with AUTH_ERROR, AUTH_TOOWEAK (RFC 5531). Revoking a
+// permission also affects calls in progress.
 //
 // A denial of all three rights to cert:SERIAL revokes the certificate with that serial number (hex, in capitals, without
 // leading zeros). Its calls are rejected with AUTH_BADCRED, and its connections closed. Such a denial does not count as
 // the first right.
 const KV_WHO_MAX = 80
 
-// in the whole cluster; their total size is limited to 60,000 bytes
+// permissions in the cluster; their total size is limited to 60,000 bytes
 const KV_RIGHTS_MAX = 1024
 
 const KV_MAY_READ = 1
@@ -3709,9 +3725,9 @@ func WriteKvRight(w *xdr.Writer, v KvRight) {
 	WriteKvKey(w, v.End)
 }
 
-// KV_ACCESS lists all rights.
+// KV_ACCESS lists all permissions.
 type KvAccessOk struct {
-	// increases with each change; 0: no right has ever been added
+	// increases with each change; 0 if no permission has ever been granted
 	RightsVersion uint64
 	Rights        []KvRight
 }
@@ -3788,9 +3804,9 @@ func WriteKvAccessArgs(w *xdr.Writer, v KvAccessArgs) {
 	WriteKvConsistency(w, v.Consistency)
 }
 
-// KV_CHANGE_ACCESS grants and revokes rights. If an existing right has the same who, start, end and denied, the flags
-// in may are added to that right or removed from it. The call is safe to resend. A change that would leave no
-// administrator is refused, so a cluster can never return to having no rights.
+// KV_CHANGE_ACCESS grants and revokes permissions. If an existing kv_right has the same who, start, end and denied,
+// the flags in may are added to it or removed from it. The call is safe to resend. A change that would leave no
+// administrator is rejected, so access control cannot be switched off again.
 type KvChangeAccessArgs struct {
 	Granted []KvRight
 	Revoked []KvRight
@@ -3850,7 +3866,7 @@ func WriteKvChangeAccessRes(w *xdr.Writer, v KvChangeAccessRes) {
 	WriteKvChangeAccessResult(w, v.Result)
 }
 
-// KV_WHOAMI says who the caller is, and which rights and denials apply. It needs no right.
+// KV_WHOAMI returns the caller's identity, and the grants and denials that apply to it. Any user may call it.
 type KvCallerName = string
 
 func ReadKvCallerName(r *xdr.Reader) (v KvCallerName) {
@@ -3865,7 +3881,7 @@ func WriteKvCallerName(w *xdr.Writer, v KvCallerName) {
 type KvWhoamiOk struct {
 	// user:NAME, then group:NAME; none without a certificate
 	Names []KvCallerName
-	// the cluster has no rights yet, so everybody may do everything
+	// no permissions are configured yet, so all calls are allowed
 	Unrestricted bool
 	Rights       []KvRight
 }
@@ -3931,7 +3947,7 @@ func WriteKvWhoamiRes(w *xdr.Writer, v KvWhoamiRes) {
 	WriteKvWhoamiResult(w, v.Result)
 }
 
-// Program 536890198, version 1, over TCP. KV_NULL does nothing, and shows that a server answers.
+// Program 536890198, version 1, over TCP. KV_NULL does nothing; use it to check that a server responds.
 const KV_PROGRAM = 536890198
 const KV_V1 = 1
 

@@ -2,7 +2,7 @@
 """kv.x: the Sundial key-value service.
 
 A cluster of servers holds one map of keys to values. Every server answers every procedure, so a client need not know
-which one is the leader. A stub generated from this file by rpcgen is enough to call them:
+which server is the leader. A stub that rpcgen generates from this file is a sufficient client:
 
     kv_get_args args = { .key = { strlen("mykey"), "mykey" } };
     kv_get_res *res = kv_get_1(&args, clnt);
@@ -13,8 +13,8 @@ created it and the one that last changed it, and the store can be read as it was
 
 64-bit numbers, including revisions and sequences, must be below 2^53. Larger ones get GARBAGE_ARGS.
 
-The procedures, in the order of this file; their numbers are at its end. An older server answers PROC_UNAVAIL to those
-that it does not know (docs/upgrading.md).
+The procedures are listed below in the order of this file, and are numbered at its end. An older server returns
+PROC_UNAVAIL for a procedure that it does not support (docs/upgrading.md).
 
     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key)
@@ -22,11 +22,11 @@ that it does not know (docs/upgrading.md).
     Watches            KV_WATCH
     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
     Locks              KV_LOCK, KV_LOCK_WAIT
-    Servers            KV_STATUS, KV_REPLICAS (who has a write), KV_METRICS, KV_JOURNAL (the log), KV_MEMBERS,
+    Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events), KV_MEMBERS,
                        KV_CHANGE_MEMBERS, KV_MOVE_LEADER
     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
-    Rights             KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
+    Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
 """
 
 from __future__ import annotations
@@ -43,9 +43,9 @@ import sundial.xdr as xdr
 KV_KEY_MAX: Final = 4096
 # bytes in a value
 KV_VALUE_MAX: Final = 1048576
-# pairs in one answer to KV_RANGE
+# pairs in one response to KV_RANGE
 KV_RANGE_MAX: Final = 1000
-# bytes in the name of a session
+# bytes in a session id
 KV_SESSION_SIZE: Final = 8
 # a session lives at least this long after its last write
 KV_SESSION_MIN_MS: Final = 300000
@@ -57,11 +57,11 @@ KV_MEMBERS_MAX: Final = 64
 KV_TEXT_MAX: Final = 1024
 # bytes in one item of a snapshot
 KV_ITEM_MAX: Final = 2097152
-# items in one answer to KV_SNAPSHOT_READ
+# items in one response to KV_SNAPSHOT_READ
 KV_ITEMS_MAX: Final = 65536
-# spans in one call
+# key ranges (spans) in one call
 KV_SPANS_MAX: Final = 64
-# changes in one answer to KV_WATCH
+# changes in one response to KV_WATCH
 KV_EVENTS_MAX: Final = 1000
 
 
@@ -101,7 +101,7 @@ def write_kv_revision(w: xdr.Writer, v: KvRevision) -> None:
 # A session makes writes happen exactly once. Generate eight random bytes (getrandom(2) will do), send the first write
 # with sequence 1, the next with 2, and so on, one write at a time. If a reply is lost, resend the write with the same
 # sequence, to any server: you get the original result, and the write is not applied again. Stop retrying after
-# KV_SESSION_MIN_MS. If you give up on the write with sequence 1, draw a new session for the next one. Eight zero bytes
+# KV_SESSION_MIN_MS. If you give up on the write with sequence 1, start a new session for the next write. Eight zero bytes
 # mean "no session": such a write is applied every time it arrives.
 KvSession: TypeAlias = "bytes"
 
@@ -114,7 +114,7 @@ def write_kv_session(w: xdr.Writer, v: KvSession) -> None:
     w.fixed_opaque(v, KV_SESSION_SIZE, "kv_session")
 
 
-# The name of a lease (see KV_LEASE_GRANT): eight random bytes chosen by its owner. All zeros mean "no lease".
+# A lease id (see KV_LEASE_GRANT): eight random bytes chosen by the lease's owner. All zeros mean "no lease".
 KvLease: TypeAlias = "bytes"
 
 
@@ -127,9 +127,14 @@ def write_kv_lease(w: xdr.Writer, v: KvLease) -> None:
 
 
 class KvStatus(IntEnum):
-    """The outcome of a call. Every status except KV_OK and KV_UNCERTAIN means that this call changed nothing. If an earlier
-    try got no reply or KV_UNCERTAIN, only KV_OK, KV_NOT_FOUND, KV_CONFLICT and KV_INVALID settle it: after any other
-    status that try may still be applied. Procedures 0 to 16 never return a status greater than KV_UNSAFE.
+    """The outcome of a call. Every status except KV_OK and KV_UNCERTAIN means that this call changed nothing.
+
+    If an earlier attempt got no reply or KV_UNCERTAIN, only KV_OK, KV_NOT_FOUND, KV_CONFLICT and KV_INVALID are final.
+    After any other status, the earlier attempt may still be applied.
+
+    Procedures 0 to 16 never return a status greater than KV_UNSAFE. For a compacted revision they return KV_INVALID
+    with a message that begins with "history was compacted". Clients can rely on that prefix. The wording of other
+    messages may change.
     """
     KV_OK = 0
     # no such key
@@ -142,9 +147,9 @@ class KvStatus(IntEnum):
     KV_TOO_LARGE = 4
     # the servers' disks or memory are full; reads still work
     KV_NO_SPACE = 5
-    # the server is overloaded; try again a little later
+    # the server is overloaded; retry after a short delay
     KV_BUSY = 6
-    # no majority of the servers can be reached; try again or elsewhere
+    # this server cannot reach a quorum; retry, possibly on another server
     KV_UNAVAILABLE = 7
     # the write may or may not have been applied; resend it with the same sequence
     KV_UNCERTAIN = 8
@@ -154,12 +159,12 @@ class KvStatus(IntEnum):
     KV_SEQUENCE_OLD = 10
     # the store has not reached the revision asked for
     KV_FUTURE_REVISION = 11
-    # the change could cost the cluster its majority
+    # the change could leave the cluster without a quorum
     KV_UNSAFE = 12
-    # the revision has been compacted; the message names the oldest readable one.
-    # Or a restore has left it out
+    # the revision was compacted, or was skipped by a restore. After a compaction, the
+    # message gives the oldest readable revision
     KV_COMPACTED = 13
-    # the lease, or the place in a lock's queue, does not exist or has ended
+    # the lease or the lock queue entry has expired, was removed, or never existed
     KV_GONE = 14
     # the server does not belong to the cluster named in the call
     KV_OTHER_CLUSTER = 15
@@ -180,11 +185,11 @@ def write_kv_status(w: xdr.Writer, v: KvStatus) -> None:
 class KvHeader:
     """Identifies the server that answered, and how up to date it was."""
     cluster: int
-    # 0: a gateway to etcd; docs/etcd.md lists what differs there
+    # the server's id; 0 for a gateway to etcd (see docs/etcd.md for the differences)
     server: int
-    # of the consensus protocol: grows with each change of leader
+    # the Raft term, which increases with each change of leader
     term: int
-    # of the whole store
+    # the revision of the whole store
     revision: KvRevision
 
 
@@ -230,7 +235,7 @@ def write_kv_pair(w: xdr.Writer, v: KvPair) -> None:
 class KvWhen(IntEnum):
     """A write can be conditional on the current state of its key."""
     KV_ALWAYS = 0
-    # only if its mod_revision is this; 0: only if there is no such key
+    # compare-and-swap: the key must have this mod_revision, or not exist if it is 0
     KV_IF_REVISION = 1
 
 
@@ -297,7 +302,7 @@ def write_kv_put_args(w: xdr.Writer, v: KvPutArgs) -> None:
 class KvPutOk:
     # the revision that this write created
     revision: KvRevision
-    # mod_revision of the pair that it replaced; 0: there was none
+    # mod_revision of the replaced pair, or 0 if the key is new
     prev_revision: KvRevision
     key_version: int
 
@@ -316,7 +321,7 @@ def write_kv_put_ok(w: xdr.Writer, v: KvPutOk) -> None:
 class KvPutResult:
     status: KvStatus
     ok: KvPutOk | None = None
-    # the key's actual mod_revision; 0: there is no such key
+    # the key's actual mod_revision, or 0 if the key does not exist
     mod_revision: KvRevision | None = None
     # one human-readable line
     message: str | None = None
@@ -448,7 +453,7 @@ class KvConsistency(IntEnum):
     """How up to date a read must be."""
     # sees every write acknowledged before the read began; needs a majority
     KV_LINEARIZABLE = 0
-    # may miss the latest writes; answered by this server alone, even when it is cut off
+    # may be stale; served from this server's own data, even without a quorum
     KV_SERIALIZABLE = 1
 
 
@@ -466,7 +471,7 @@ def write_kv_consistency(w: xdr.Writer, v: KvConsistency) -> None:
 @dataclass(slots=True)
 class KvGetArgs:
     key: KvKey
-    # the revision to read at; 0: the current one
+    # the revision to read at, or 0 for the current revision
     revision: KvRevision
     consistency: KvConsistency
 
@@ -528,7 +533,7 @@ class KvRangeArgs:
     end: KvKey
     # maximum number of pairs; 0: KV_RANGE_MAX
     limit: int
-    # the revision to read at; 0: the current one
+    # the revision to read at, or 0 for the current revision
     revision: KvRevision
     consistency: KvConsistency
 
@@ -553,7 +558,7 @@ def write_kv_range_args(w: xdr.Writer, v: KvRangeArgs) -> None:
 
 @dataclass(slots=True)
 class KvRangeOk:
-    """A large answer may stop before the limit. When more is true, call again with the same revision, and with start set to
+    """A large response may stop before the limit. When more is true, call again with the same revision, and with start set to
     the last key followed by a zero byte.
     """
     pairs: list[KvPair]
@@ -631,8 +636,8 @@ def write_kv_span(w: xdr.Writer, v: KvSpan) -> None:
 
 
 class KvListWhat(IntEnum):
-    """KV_LIST reads a span, with start and end as in KV_RANGE: forwards or backwards, with or without values, by level, or
-    as a count of keys. The cost of a call is proportional to the size of its answer.
+    """KV_LIST reads a key range (span), bounded as in KV_RANGE: forwards or backwards, with or without values, by level, or
+    as a count of keys. The cost of a call is proportional to the size of its response.
 
     Listing by level shows keys as ls shows files. Keys that are equal up to and including a separator collapse into one
     entry, which ends with that separator. Separators in the prefix that a key shares with the start of the span are
@@ -674,10 +679,10 @@ class KvListArgs:
     separator: int
     # maximum number of pairs or keys; 0: KV_RANGE_MAX, or no limit for a count
     limit: int
-    # the revision to read at; 0: the current one
+    # the revision to read at, or 0 for the current revision
     revision: KvRevision
     consistency: KvConsistency
-    # empty at first; to continue, the previous answer's next
+    # empty at first; to continue, the previous response's next
     from_: KvKey
 
 
@@ -707,14 +712,14 @@ def write_kv_list_args(w: xdr.Writer, v: KvListArgs) -> None:
 
 @dataclass(slots=True)
 class KvListOk:
-    """An answer that grows large or takes long may stop before the limit, and may even have no entries. If next is not
-    empty, there is more: call again with from = next, the revision of this answer, and the other arguments unchanged.
+    """A response that grows large or takes long may stop before the limit, and may even have no entries. If next is not
+    empty, there is more: call again with from = next, the revision of this response, and the other arguments unchanged.
     """
     # for KV_LIST_PAIRS
     pairs: list[KvPair]
     # for KV_LIST_KEYS and KV_LIST_LEVELS
     keys: list[KvKey]
-    # of pairs or keys, in this answer
+    # the number of pairs or keys in this response
     count: int
     next: KvKey
     # the revision that was read
@@ -779,16 +784,16 @@ def write_kv_list_res(w: xdr.Writer, v: KvListRes) -> None:
     write_kv_list_result(w, v.result)
 
 
-# KV_ENTRIES reads or lists keys as KV_LIST does, and says of each how large its value is and when it expires.
+# KV_ENTRIES reads or lists keys as KV_LIST does, and also returns the size of each value and its expiry.
 #
-# Whoever may read a key learns the time that its lease has left. The name of the lease is told to administrators
-# alone, since any writer who knows it can end the lease.
+# Any client that may read a key receives the remaining time of its lease. Only administrators receive the lease id,
+# because any writer that knows the id can revoke the lease.
 #
 # If a pair with a lease has expired or been replaced since the revision that is read, its times may no longer be known.
 # Then ttl_ms is KV_LEASE_MIN_MS and left_ms is 0. Releases up to 0.3.0 did not record whether a replaced pair had a
 # lease. For such a pair, ttl_ms is KV_TTL_UNKNOWN if the call sets KV_MARK_UNKNOWN_TTL, and 0 otherwise.
 KV_WITH_VALUES: Final = 1
-# has no effect for a caller who may not administer
+# ignored unless the caller is an administrator
 KV_WITH_LEASE_NAMES: Final = 2
 # as KV_LIST_LEVELS
 KV_BY_LEVEL: Final = 4
@@ -808,10 +813,10 @@ class KvEntriesArgs:
     separator: int
     # maximum number of entries; 0: KV_RANGE_MAX
     limit: int
-    # the revision to read at; 0: the current one
+    # the revision to read at, or 0 for the current revision
     revision: KvRevision
     consistency: KvConsistency
-    # empty at first; to continue, the previous answer's next
+    # empty at first; to continue, the previous response's next
     from_: KvKey
 
 
@@ -839,14 +844,15 @@ def write_kv_entries_args(w: xdr.Writer, v: KvEntriesArgs) -> None:
 
 @dataclass(slots=True)
 class KvEntry:
-    # the value is empty without KV_WITH_VALUES. A level has only its key: the rest is 0
+    # the value is empty without KV_WITH_VALUES. For a level, only the key is set
     pair: KvPair
     value_size: int
-    # zeros: none, not told, or the key is a place in the queue of a lock
+    # zeros if there is no lease, its id is withheld, or the key is a lock queue
+    # entry
     lease: KvLease
-    # of the lease; 0: the key does not expire
+    # the TTL of the lease, or 0 if the key does not expire
     ttl_ms: int
-    # until it expires, unless it is renewed
+    # the time until the key expires, unless its lease is renewed
     left_ms: int
 
 
@@ -949,7 +955,8 @@ def write_kv_event_kind(w: xdr.Writer, v: KvEventKind) -> None:
 @dataclass(slots=True)
 class KvEvent:
     kind: KvEventKind
-    # mod_revision is that of the change; a delete sets only mod_revision and key
+    # mod_revision is the revision of the change; a delete sets only mod_revision
+    # and key
     pair: KvPair
     # NULL if there was none, or it is no longer known, too large or not requested
     previous: KvPair | None
@@ -970,12 +977,13 @@ def write_kv_event(w: xdr.Writer, v: KvEvent) -> None:
 @dataclass(slots=True)
 class KvHistoryArgs:
     """KV_HISTORY lists the changes of one key, newest first, deletions included. The cost of a call is proportional to the
-    size of its answer.
+    size of its response.
     """
     key: KvKey
     # maximum number of changes; 0: KV_EVENTS_MAX
     limit: int
-    # the latest one to report; 0: the current one. To continue, the answer's next
+    # the newest revision to report, or 0 for the current revision. To continue,
+    # pass the previous response's next
     revision: KvRevision
     consistency: KvConsistency
 
@@ -1000,9 +1008,9 @@ def write_kv_history_args(w: xdr.Writer, v: KvHistoryArgs) -> None:
 class KvHistoryOk:
     # without previous pairs
     events: list[KvEvent]
-    # 0: there are no more
+    # the revision to continue at, or 0 if there are no older changes
     next: KvRevision
-    # with next = 0: there may have been older changes, which were compacted
+    # set with next = 0 if older changes may have been compacted
     cut_off: bool
 
 
@@ -1081,11 +1089,11 @@ def write_kv_history_res(w: xdr.Writer, v: KvHistoryRes) -> None:
 # message that names the field. KV_INVALID, KV_TOO_LARGE and KV_CONFLICT change nothing. A transaction costs as much as
 # a write, even if it only reads.
 #
-# in one call; at least one is required
+# branches in one call; at least one is required
 KV_BRANCHES_MAX: Final = 16
 # operations in one call, checks in one call, and keys that one call changes
 KV_OPS_MAX: Final = 1000
-# in one call, see KV_SPAN_CHANGE
+# keys or changes that one call examines; see KV_SPAN_CHANGE
 KV_LOOKS_MAX: Final = 10000
 
 
@@ -1094,7 +1102,7 @@ class KvField(IntEnum):
     KV_AT_MOST never hold for the revisions of a missing key; otherwise "not changed since" would hold for a key that has
     been deleted.
     """
-    # so a check that sets only key means "this key does not exist"
+    # the default, so a check that sets only key means "this key does not exist"
     KV_MOD_REVISION = 0
     KV_CREATE_REVISION = 1
     KV_KEY_VERSION = 2
@@ -1194,9 +1202,9 @@ class KvOpKind(IntEnum):
     KV_OP_DELETE_SPAN = 5
     # adds `number` to the key's decimal value; a missing key counts as 0
     KV_OP_ADD = 6
-    # puts a new key: key followed by an ever-increasing number in 16 hex digits. This
-    # lets many callers append to one queue without conflicts. KV_INVALID where the
-    # key would be among the places of a lock (KV_LOCK)
+    # creates a key that consists of key and an increasing number in 16 hex digits.
+    # This lets many callers append to one queue without conflicts. Returns
+    # KV_INVALID if the new key would fall into the queue of a lock (KV_LOCK)
     KV_OP_PUT_NUMBERED = 7
     # a put that keeps the key's lease. A missing or expired key is created without a
     # lease, so check that the key exists. An older server returns GARBAGE_ARGS
@@ -1222,17 +1230,17 @@ class KvOp:
     KV_OP_ADD with number 0 only reads. KV_OP_ADD returns KV_INVALID if the value is not a number, or the sum is not
     within 2^53. Always use it with a session: otherwise a resent call adds twice.
 
-    KV_OP_ADD keeps the key's lease. For a counter that expires, such as that of a rate limit, add under the check that
-    the key exists. On KV_CONFLICT grant a lease with ends_with_keys, and send two branches: if the key does not exist,
-    put "0" with the lease and add; else add.
+    KV_OP_ADD keeps the key's lease. To implement an expiring counter, such as a rate limit, first add with a check that
+    the key exists. If that returns KV_CONFLICT, grant a lease with ends_with_keys and send two branches. The first
+    branch checks that the key does not exist, puts "0" with the lease, and adds. The second branch only adds.
     """
     kind: KvOpKind
     key: KvKey
     end: KvKey
     value: KvValue
     number: int
-    # for puts: the key is deleted when this lease ends; zeros: no lease. KV_GONE if the
-    # lease does not exist
+    # for puts: the lease to attach the key to, or zeros for no lease. The call
+    # returns KV_GONE if the lease does not exist
     lease: KvLease
 
 
@@ -1304,8 +1312,8 @@ class KvOpResult:
     pairs: list[KvPair]
     # KV_OP_RANGE, KV_OP_DELETE_SPAN: the span has more keys than were read or deleted
     more: bool
-    # KV_OP_ADD: the sum; KV_OP_DELETE, KV_OP_DELETE_SPAN: how many keys are gone;
-    # KV_OP_PUT_NUMBERED: the number
+    # the new value for KV_OP_ADD, the number of deleted keys for KV_OP_DELETE and
+    # KV_OP_DELETE_SPAN, or the assigned number for KV_OP_PUT_NUMBERED
     number: int
 
 
@@ -1328,8 +1336,8 @@ def write_kv_op_result(w: xdr.Writer, v: KvOpResult) -> None:
 class KvTxnOk:
     """All changes of a call share one revision. The next revision is greater, but not always by 1.
 
-    A resent call gets the same answer, except that results is empty if history was compacted in the meantime, or if
-    the spans that it reads have got so many new keys since that the server cannot pass over them in time.
+    A resent call gets the same response, but its results may be empty. This happens if history was compacted in the
+    meantime, or if the ranges that it reads have gained too many keys for the server to skip in time.
     """
     # index of the branch that was executed; check it if there is an "else"
     branch: int
@@ -1415,7 +1423,7 @@ def write_kv_txn_res(w: xdr.Writer, v: KvTxnRes) -> None:
 #     }
 #
 # A first call with from = 0 returns at once, with a `next` that is later than all previous writes. To start with the
-# current state, read it with KV_RANGE, and watch from the revision of that answer plus one.
+# current state, read it with KV_RANGE, and watch from the revision of that response plus one.
 #
 # By default a stub times out after 25 seconds. libtirpc makes one call at a time on each CLIENT, and blocks signals
 # during the call: see examples/watch/watch.c.
@@ -1429,9 +1437,10 @@ KV_WATCH_PREVIOUS: Final = 8
 
 @dataclass(slots=True)
 class KvWatchArgs:
-    # the cluster that `from` refers to, as in kv_header; 0: any
+    # the id of the cluster that `from` refers to (see kv_header), or 0 for any
+    # cluster
     cluster: int
-    # the first revision to report; 0: the next one to be created
+    # the first revision to report, or 0 to start with the next write
     from_: KvRevision
     # as in KV_RANGE; if end equals start and is not empty: that key only
     spans: list[KvSpan]
@@ -1439,7 +1448,8 @@ class KvWatchArgs:
     flags: int
     # at most KV_WAIT_MAX_MS; the server may wait up to 1/16 less
     wait_ms: int
-    # wait this long for more after the first change, within wait_ms; 0: answer at once
+    # after the first change, collect more changes for this long, but not beyond
+    # wait_ms; 0 returns immediately
     gather_ms: int
 
 
@@ -1466,7 +1476,7 @@ def write_kv_watch_args(w: xdr.Writer, v: KvWatchArgs) -> None:
 
 @dataclass(slots=True)
 class KvWatchOk:
-    # in revision order; a revision is never split across answers
+    # in revision order; a revision is never split across responses
     events: list[KvEvent]
     # `from` for the next call; advances even if there were no events
     next: KvRevision
@@ -1523,18 +1533,21 @@ def write_kv_watch_res(w: xdr.Writer, v: KvWatchRes) -> None:
     write_kv_watch_result(w, v.result)
 
 
-# A lease is for keys that should disappear with their owner, such as the address of a service. KV_LEASE_GRANT creates
-# a lease, a put in KV_TXN binds a key to it, and KV_LEASE_RENEW restarts its timer. The lease ends when it is not
-# renewed in time, or on KV_LEASE_REVOKE. All of its keys are then deleted atomically.
+# A lease ties keys to the lifetime of their owner, for example to register the address of a service. KV_LEASE_GRANT
+# creates a lease, a put in KV_TXN attaches a key to it, and KV_LEASE_RENEW restarts its timer. When the lease
+# expires or is revoked with KV_LEASE_REVOKE, all of its keys are deleted atomically.
 #
-# A lease never expires early. It may expire up to a second late, plus any time during which there was no leader, or
-# that it takes to end tens of thousands of others that are due before it. Renew
-# it after a third of ttl_ms, so that one lost answer does no harm. Never reuse the name of a lease: during a change of
-# leader, a late copy of KV_LEASE_GRANT can bring a revoked lease back, without keys, until it expires.
+# A lease never expires early (but see docs/etcd.md for gateways). It may expire up to a second late. Expiry is
+# delayed further while there is no leader, or if tens of thousands of other leases are due first. Renew a lease
+# after a third of ttl_ms, so that one lost response does no harm.
+#
+# Never reuse a lease id. During a change of leader, a delayed duplicate of KV_LEASE_GRANT can recreate a revoked
+# lease. That lease has no keys, and exists until it expires.
 KV_LEASE_MIN_MS: Final = 2000
-# 30 days; in decimal, Java would not take it for an int
+# 30 days; written in hex because the decimal value is not a valid int in
+# Java
 KV_LEASE_MAX_MS: Final = 2592000000
-# in one call
+# leases in one call
 KV_LEASES_MAX: Final = 10000
 
 
@@ -1543,7 +1556,7 @@ class KvLeaseGrantArgs:
     # if the lease exists, its timer restarts with the new ttl_ms
     lease: KvLease
     ttl_ms: int
-    # end the lease when its last key is deleted or bound to another lease
+    # revoke the lease when its last key is deleted or attached to another lease
     ends_with_keys: bool
 
 
@@ -1611,7 +1624,7 @@ def write_kv_lease_renew_args(w: xdr.Writer, v: KvLeaseRenewArgs) -> None:
 
 @dataclass(slots=True)
 class KvLeaseRenewOk:
-    # for each lease, its time to live from now; 0: it had already ended
+    # for each lease, its TTL from now, or 0 if it no longer exists
     ttl_ms: list[int]
 
 
@@ -1686,9 +1699,9 @@ def write_kv_lease_revoke_args(w: xdr.Writer, v: KvLeaseRevokeArgs) -> None:
 
 @dataclass(slots=True)
 class KvLeaseRevokeOk:
-    # leases ended by this call, not counting those that had already ended
+    # the number of leases that this call revoked
     ended: int
-    # keys
+    # the number of deleted keys
     deleted: int
 
 
@@ -1741,7 +1754,7 @@ def write_kv_lease_revoke_res(w: xdr.Writer, v: KvLeaseRevokeRes) -> None:
 
 @dataclass(slots=True)
 class KvLeasesArgs:
-    # zeros at first; to continue, the previous answer's next
+    # zeros at first; to continue, the previous response's next
     from_: KvLease
     consistency: KvConsistency
 
@@ -1759,7 +1772,7 @@ def write_kv_leases_args(w: xdr.Writer, v: KvLeasesArgs) -> None:
 class KvLeaseState:
     lease: KvLease
     ttl_ms: int
-    # 0: it is about to end
+    # the remaining time; 0 if the lease is about to expire
     left_ms: int
     keys: int
 
@@ -1777,9 +1790,9 @@ def write_kv_lease_state(w: xdr.Writer, v: KvLeaseState) -> None:
 
 @dataclass(slots=True)
 class KvLeasesOk:
-    """Sorted by name. Places in the queues of locks are not listed."""
+    """The leases are sorted by id. The internal leases of locks are not listed."""
     leases: list[KvLeaseState]
-    # zeros: there are no more
+    # the lease to continue at, or zeros if the list is complete
     next: KvLease
 
 
@@ -1836,7 +1849,8 @@ def write_kv_leases_res(w: xdr.Writer, v: KvLeasesRes) -> None:
 
 @dataclass(slots=True)
 class KvLockArgs:
-    """A lock is a queue: the first client in it holds the lock, and the others wait their turn. It takes three calls:
+    """A lock is a queue: the first client in it holds the lock, and the others wait their turn. Each client has an entry in
+    the queue, called its place, and a fencing token, called its ticket. Using a lock takes three calls:
 
         kv_lock_args args = { .sequence = ++sequence, .name = { 4, "jobs" }, .ttl_ms = 10000 };
         kv_lock_res *res = kv_lock_1(&args, clnt);                      returns a place in the queue
@@ -1863,7 +1877,7 @@ class KvLockArgs:
     name: KvKey
     # stored under the key of the place
     value: KvValue
-    # as for a lease: a holder or waiter that is silent this long loses its place
+    # a holder or waiter loses its place if it does not renew it within this time
     ttl_ms: int
     # if the lock is held, return KV_CONFLICT instead of joining the queue
     only_if_free: bool
@@ -1908,14 +1922,15 @@ def write_kv_lock_wait_args(w: xdr.Writer, v: KvLockWaitArgs) -> None:
 @dataclass(slots=True)
 class KvLockOk:
     place: KvKey
-    # create_revision of the place: greater than the ticket of every earlier holder
+    # the fencing token: the create_revision of the place, which is greater than the
+    # token of every earlier holder
     ticket: KvRevision
     held: bool
     # the place lasts at least this long, counted from before the call was sent
     valid_ms: int
     # the place just ahead in the queue; empty if this one is first
     behind: KvKey
-    # of the store: KV_WATCH from revision + 1 reports when the place ahead is freed
+    # the store's revision; watch from revision + 1 to see the place ahead released
     revision: KvRevision
 
 
@@ -2000,9 +2015,9 @@ class KvMember:
     server: int
     # host:port
     address: str
-    # from the server that answers
+    # whether the responding server can reach this member
     reachable: bool
-    # the last log entry known to be on its disk; 0 unless the leader answers
+    # the last log entry known to be on the member's disk; only the leader sets it
     match_index: int
 
 
@@ -2017,11 +2032,11 @@ def write_kv_member(w: xdr.Writer, v: KvMember) -> None:
     w.uint64(v.match_index)
 
 
-# as the leader of a gateway's etcd: it has one, and does not say which
+# reported by a gateway if etcd has a leader whose id is unknown
 KV_LEADER_UNTOLD: Final = 1000000000
-# no writes until there is room
+# writes are rejected until disk space is freed
 KV_ALARM_DISK_FULL: Final = 1
-# far behind: receiving a snapshot from the leader
+# the server is far behind and is receiving a snapshot from the leader
 KV_ALARM_SNAPSHOT: Final = 2
 # a server runs an older version: new features wait until it is upgraded
 KV_ALARM_OLDER_MEMBER: Final = 4
@@ -2037,11 +2052,11 @@ KV_ALARM_HISTORY_KEPT: Final = 64
 KV_ALARM_HISTORY_WAITS: Final = 128
 # the server's certificate has expired, or will soon: replace it
 KV_ALARM_CERTIFICATE: Final = 256
-# work in the background makes no progress: the server's log names it
+# a background task is not making progress; see the server's log
 KV_ALARM_STALLED: Final = 512
-# another server has other data than this one
+# this server's data differs from another server's
 KV_ALARM_DIFFERS: Final = 1024
-# within the last hour a fault in the server kept it from deciding a write
+# an internal error made a write fail within the last hour
 KV_ALARM_FAULT: Final = 2048
 # a write or sync has been pending for seconds; KV_ALARM_STALLED is set too
 KV_ALARM_DISK_HUNG: Final = 4096
@@ -2052,9 +2067,9 @@ class KvServerStatus:
     # name and version
     software: str
     role: KvRole
-    # 0: none is known
+    # the leader's id, or 0 if no leader is known
     leader: int
-    # of the replicated log
+    # the index of the last entry in the Raft log
     last_index: int
     commit_index: int
     applied_index: int
@@ -2240,9 +2255,9 @@ KV_LINES_MAX: Final = 256
 
 class KvSeverity(IntEnum):
     KV_INFO = 0
-    # somebody should look at it
+    # needs an operator's attention
     KV_WARNING = 1
-    # something does not work
+    # something has failed
     KV_ERROR = 2
 
 
@@ -2278,7 +2293,7 @@ def write_kv_line(w: xdr.Writer, v: KvLine) -> None:
 @dataclass(slots=True)
 class KvJournalRes:
     header: KvHeader
-    # the latest ones, oldest first
+    # the most recent lines, oldest first
     lines: list[KvLine]
 
 
@@ -2338,7 +2353,7 @@ def write_kv_storage_res(w: xdr.Writer, v: KvStorageRes) -> None:
 
 class KvStanding(IntEnum):
     """Whether a member votes."""
-    # a majority of the voters has to agree to everything
+    # votes, and counts towards the quorum
     KV_VOTER = 0
     # has a copy of the data, but no vote
     KV_LEARNER = 1
@@ -2363,9 +2378,9 @@ class KvSeat:
     # host:port
     address: str
     standing: KvStanding
-    # from the server that answers
+    # whether the responding server can reach this member
     reachable: bool
-    # the last log entry known to be on its disk; 0 unless the leader answers
+    # the last log entry known to be on the member's disk; only the leader sets it
     match_index: int
 
 
@@ -2403,9 +2418,9 @@ def write_kv_members_args(w: xdr.Writer, v: KvMembersArgs) -> None:
 
 @dataclass(slots=True)
 class KvMembersOk:
-    # 0: none is known
+    # the leader's id, or 0 if no leader is known
     leader: int
-    # of the replicated log
+    # the index of the last entry in the Raft log
     last_index: int
     members: list[KvSeat]
 
@@ -2677,9 +2692,9 @@ def write_kv_move_leader_res(w: xdr.Writer, v: KvMoveLeaderRes) -> None:
 class KvCompactArgs:
     """The store keeps past changes so that it can be read at older revisions. After KV_COMPACT it can be read only at the
     given revision and later ones. Reads at older revisions return KV_INVALID, and the space of changes that are no
-    longer visible is freed. A compaction cannot be undone: the answer gives the oldest revision that is now readable.
+    longer visible is freed. A compaction cannot be undone: the response gives the oldest revision that is now readable.
     """
-    # the oldest one to keep
+    # the oldest revision to keep
     revision: KvRevision
 
 
@@ -2764,7 +2779,7 @@ KV_SETTINGS_MAX: Final = 64
 class KvSetting:
     # such as KV_HISTORY_BYTES; ignore unknown names, which later versions may add
     name: int
-    # 0: none
+    # 0 means no limit
     limit: int
 
 
@@ -2951,17 +2966,17 @@ def write_kv_snapshot_open_args(w: xdr.Writer, v: KvSnapshotOpenArgs) -> None:
 class KvSnapshotOpenOk:
     # for KV_SNAPSHOT_READ
     id: int
-    # of the last record
+    # the revision of the last record
     revision: KvRevision
-    # over the records 1 to revision
+    # the hash of the records from 1 to revision
     store_hash: int
-    # how many there are
+    # the number of sessions
     sessions: int
-    # of their CRC-32s
+    # the sum of the sessions' CRC-32s
     sessions_sum: int
-    # of the replicated log: the entry that the snapshot ends with ...
+    # the index of the last Raft log entry in the snapshot
     applied_index: int
-    # ... and its term
+    # the term of that entry
     applied_term: int
     # the clock that the age of sessions is measured against
     log_time_ms: int
@@ -3195,18 +3210,19 @@ def write_kv_snapshot_history_res(w: xdr.Writer, v: KvSnapshotHistoryRes) -> Non
     write_kv_snapshot_history_result(w, v.result)
 
 
-# Access control, for a cluster whose servers require certificates (TLS, RFC 9289). The common name of a certificate is
-# the user, and its organisations are the groups. Until the first right is added, anyone with a valid certificate may
-# do anything. After that, only what is granted is allowed, and a denial overrides any grant.
+# Access control requires servers that use TLS client certificates (RFC 9289). The common name of a certificate is the
+# user, and its organisations are the groups. A permission is called a right in the names below. Until the first
+# permission is granted, anyone with a valid certificate may do anything. After that, a call needs a matching grant,
+# and a denial overrides any grant.
 #
-# A call that lacks a right is rejected at the RPC level: AUTH_ERROR, AUTH_TOOWEAK (RFC 5531). Revoking a right also
-# affects calls in progress.
+# A call without permission is rejected at the RPC level with AUTH_ERROR, AUTH_TOOWEAK (RFC 5531). Revoking a
+# permission also affects calls in progress.
 #
 # A denial of all three rights to cert:SERIAL revokes the certificate with that serial number (hex, in capitals, without
 # leading zeros). Its calls are rejected with AUTH_BADCRED, and its connections closed. Such a denial does not count as
 # the first right.
 KV_WHO_MAX: Final = 80
-# in the whole cluster; their total size is limited to 60,000 bytes
+# permissions in the cluster; their total size is limited to 60,000 bytes
 KV_RIGHTS_MAX: Final = 1024
 KV_MAY_READ: Final = 1
 KV_MAY_WRITE: Final = 2
@@ -3246,8 +3262,8 @@ def write_kv_right(w: xdr.Writer, v: KvRight) -> None:
 
 @dataclass(slots=True)
 class KvAccessOk:
-    """KV_ACCESS lists all rights."""
-    # increases with each change; 0: no right has ever been added
+    """KV_ACCESS lists all permissions."""
+    # increases with each change; 0 if no permission has ever been granted
     rights_version: int
     rights: list[KvRight]
 
@@ -3318,9 +3334,9 @@ def write_kv_access_args(w: xdr.Writer, v: KvAccessArgs) -> None:
 
 @dataclass(slots=True)
 class KvChangeAccessArgs:
-    """KV_CHANGE_ACCESS grants and revokes rights. If an existing right has the same who, start, end and denied, the flags
-    in may are added to that right or removed from it. The call is safe to resend. A change that would leave no
-    administrator is refused, so a cluster can never return to having no rights.
+    """KV_CHANGE_ACCESS grants and revokes permissions. If an existing kv_right has the same who, start, end and denied,
+    the flags in may are added to it or removed from it. The call is safe to resend. A change that would leave no
+    administrator is rejected, so access control cannot be switched off again.
     """
     granted: list[KvRight]
     revoked: list[KvRight]
@@ -3378,7 +3394,7 @@ def write_kv_change_access_res(w: xdr.Writer, v: KvChangeAccessRes) -> None:
     write_kv_change_access_result(w, v.result)
 
 
-# KV_WHOAMI says who the caller is, and which rights and denials apply. It needs no right.
+# KV_WHOAMI returns the caller's identity, and the grants and denials that apply to it. Any user may call it.
 KvCallerName: TypeAlias = "str"
 
 
@@ -3394,7 +3410,7 @@ def write_kv_caller_name(w: xdr.Writer, v: KvCallerName) -> None:
 class KvWhoamiOk:
     # user:NAME, then group:NAME; none without a certificate
     names: list[KvCallerName]
-    # the cluster has no rights yet, so everybody may do everything
+    # no permissions are configured yet, so all calls are allowed
     unrestricted: bool
     rights: list[KvRight]
 
@@ -3453,7 +3469,7 @@ def write_kv_whoami_res(w: xdr.Writer, v: KvWhoamiRes) -> None:
     write_kv_whoami_result(w, v.result)
 
 
-# Program 536890198, version 1, over TCP. KV_NULL does nothing, and shows that a server answers.
+# Program 536890198, version 1, over TCP. KV_NULL does nothing; use it to check that a server responds.
 KV_PROGRAM: Final = 536890198
 KV_V1: Final = 1
 
