@@ -1,81 +1,46 @@
-import { endOfPrefix } from "../key-prefix.ts";
 import type { KeySpan } from "../procedures.ts";
+import { type Interval, IntervalTree } from "./interval-tree.ts";
 import { toLatin1 } from "./latin1.ts";
 
-/** A span with one character for each key byte. `end` is exclusive; empty means no upper bound. */
-interface TextSpan {
-  readonly start: string;
-  readonly end: string;
-}
-
-interface Range<Owner> extends TextSpan {
-  readonly owners: Set<Owner>;
-}
+/** Sorts after every key, because keys have one character per byte. */
+const AFTER_ALL_KEYS = "\u0100";
 
 /** Whether the span means only its start key, as `idl/kv.x` defines for KV_WATCH. */
 export function isSingleKey({ start, end }: KeySpan): boolean {
   return end.length > 0 && Buffer.compare(start, end) === 0;
 }
 
-function has({ start, end }: TextSpan, key: string): boolean {
-  return key >= start && (end === "" || key < end);
+function intervalOf(span: KeySpan): Interval {
+  const start = toLatin1(span.start);
+  if (isSingleKey(span)) return { start, end: `${start}\0` };
+  return { start, end: span.end.length === 0 ? AFTER_ALL_KEYS : toLatin1(span.end) };
 }
 
-/** Tells whether one of the spans has a key. */
+/** Returns a function that checks whether one of the spans contains a key. */
 export function spanMatcher(spans: readonly KeySpan[]): (key: Uint8Array) => boolean {
-  const keys = new Set(spans.filter(isSingleKey).map(({ start }) => toLatin1(start)));
-  const ranges = spans.filter((span) => !isSingleKey(span)).map(textOf);
+  const intervals = spans.map(intervalOf);
   return (key) => {
     const text = toLatin1(key);
-    return keys.has(text) || ranges.some((range) => has(range, text));
+    return intervals.some(({ start, end }) => text >= start && text < end);
   };
 }
 
-function textOf({ start, end }: KeySpan): TextSpan {
-  return { start: toLatin1(start), end: toLatin1(end) };
-}
-
-/**
- * Finds the owners of the spans that contain a key. Single keys and prefixes are looked up at a cost
- * independent of their number. Other spans are scanned, each once, however many owners it has.
- */
+/** Finds the owners of the spans that contain a key, in time that is logarithmic in the number of spans. */
 export class SpanIndex<Owner> {
-  private readonly keys = new Map<string, Set<Owner>>();
-  /** By their lengths, of which there are few. */
-  private readonly prefixes = new Map<number, Map<string, Set<Owner>>>();
-  private readonly ranges = new Map<string, Range<Owner>>();
+  private readonly tree = new IntervalTree<Set<Owner>>();
 
   add(span: KeySpan, owner: Owner): void {
-    const { start, end } = textOf(span);
-    if (isSingleKey(span)) {
-      addTo(this.keys, start, owner);
-    } else if (isPrefix(span)) {
-      const ofLength = this.prefixes.get(start.length) ?? new Map<string, Set<Owner>>();
-      this.prefixes.set(start.length, ofLength);
-      addTo(ofLength, start, owner);
-    } else {
-      const name = nameOf({ start, end });
-      const range = this.ranges.get(name) ?? { start, end, owners: new Set() };
-      this.ranges.set(name, range);
-      range.owners.add(owner);
-    }
+    const interval = intervalOf(span);
+    const owners = this.tree.get(interval);
+    if (owners === undefined) this.tree.add(interval, new Set([owner]));
+    else owners.add(owner);
   }
 
   delete(span: KeySpan, owner: Owner): void {
-    const { start, end } = textOf(span);
-    if (isSingleKey(span)) {
-      deleteFrom(this.keys, start, owner);
-    } else if (isPrefix(span)) {
-      const ofLength = this.prefixes.get(start.length);
-      if (ofLength === undefined) return;
-      deleteFrom(ofLength, start, owner);
-      if (ofLength.size === 0) this.prefixes.delete(start.length);
-    } else {
-      const name = nameOf({ start, end });
-      const range = this.ranges.get(name);
-      range?.owners.delete(owner);
-      if (range?.owners.size === 0) this.ranges.delete(name);
-    }
+    const interval = intervalOf(span);
+    const owners = this.tree.get(interval);
+    owners?.delete(owner);
+    if (owners?.size === 0) this.tree.delete(interval);
   }
 
   /**
@@ -83,31 +48,6 @@ export class SpanIndex<Owner> {
    * `visit` may delete owners.
    */
   forEach(key: Uint8Array, visit: (owner: Owner) => void): void {
-    const text = toLatin1(key);
-    this.keys.get(text)?.forEach(visit);
-    for (const [length, ofLength] of this.prefixes)
-      if (length <= text.length) ofLength.get(text.slice(0, length))?.forEach(visit);
-    for (const range of this.ranges.values()) if (has(range, text)) range.owners.forEach(visit);
+    for (const owners of this.tree.containing(toLatin1(key))) owners.forEach(visit);
   }
-}
-
-function isPrefix({ start, end }: KeySpan): boolean {
-  return Buffer.compare(endOfPrefix(start), end) === 0;
-}
-
-/** A name that is unique to the span. */
-function nameOf({ start, end }: TextSpan): string {
-  return `${start.length} ${start}${end}`;
-}
-
-function addTo<Owner>(index: Map<string, Set<Owner>>, text: string, owner: Owner): void {
-  const owners = index.get(text);
-  if (owners === undefined) index.set(text, new Set([owner]));
-  else owners.add(owner);
-}
-
-function deleteFrom<Owner>(index: Map<string, Set<Owner>>, text: string, owner: Owner): void {
-  const owners = index.get(text);
-  owners?.delete(owner);
-  if (owners?.size === 0) index.delete(text);
 }

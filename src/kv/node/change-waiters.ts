@@ -8,6 +8,10 @@ import type { MvccStore } from "../store/mvcc-store.ts";
 
 /** How many watchers are answered in one turn of the event loop, which takes a few milliseconds. */
 const ANSWERS_PER_TURN = 250;
+/** The number of matches between changes and watched ranges that applying one slice of the log may cause. */
+const MATCHES_MAX = 100_000;
+/** The number of ranges of ended groups that each sweep removes from the index. */
+const PURGED_PER_SWEEP = 1_000;
 
 /** The changes that a watcher wants to hear of. */
 export interface Interest {
@@ -69,7 +73,10 @@ export interface ChangeWaitersOptions {
  */
 export class ChangeWaiters {
   private readonly options: ChangeWaitersOptions;
-  private readonly index = new SpanIndex<Group>();
+  private index = new SpanIndex<Group>();
+  /** Ended groups that are still in the index. Thousands can end at once, so they are removed a few at a time. */
+  private unpurged: Group[] = [];
+  private matchesLeft = 0;
   private readonly groups = new Set<Group>();
   /** Groups that have found nothing yet and can still be joined, by interest name. */
   private readonly open = new Map<string, Group>();
@@ -143,11 +150,7 @@ export class ChangeWaiters {
     const first = this.seen + 1;
     if (this.groups.size > 0 && first <= revision) {
       if (first < changes.firstInMemory) this.endAll({ kind: "look" });
-      else
-        changes.scan(first, revision, (change) => {
-          this.tell(change);
-          return true;
-        });
+      else this.match(first, revision);
     }
     this.seen = revision;
     for (const group of this.ripe) this.endWithFound(group);
@@ -161,6 +164,7 @@ export class ChangeWaiters {
   /** Checks that there is still a leader to receive changes from. */
   sweep(nowMs: number): void {
     const { raft, electionTimeoutMs } = this.options;
+    this.purge(PURGED_PER_SWEEP);
     if (raft.leader !== 0) this.ledMs = nowMs;
     else if (nowMs - this.ledMs >= electionTimeoutMs) this.endAll({ kind: "noLeader" });
   }
@@ -184,14 +188,41 @@ export class ChangeWaiters {
     };
     this.open.set(interest.name, group);
     this.groups.add(group);
+    this.purge(2 * interest.spans.length);
     for (const span of interest.spans) this.index.add(span, group);
     return group;
+  }
+
+  /**
+   * Hands the changes to the groups that wait for them. If there are too many matches, all watchers search for their
+   * changes themselves instead, in later turns, so that they do not delay the log.
+   */
+  private match(first: number, last: number): void {
+    this.matchesLeft = MATCHES_MAX;
+    this.options.store.changes.scan(first, last, (change) => {
+      this.tell(change);
+      return this.matchesLeft > 0;
+    });
+    if (this.matchesLeft > 0) return;
+    this.full = [];
+    for (const group of [...this.groups]) this.end(group, { kind: "look" });
+  }
+
+  /** Removes about this many ranges of ended groups from the index. */
+  private purge(ranges: number): void {
+    for (let left = ranges; left > 0 && this.unpurged.length > 0; ) {
+      const group = this.unpurged.pop()!;
+      for (const span of group.interest.spans) this.index.delete(span, group);
+      left -= group.interest.spans.length;
+    }
   }
 
   private tell(change: Change): void {
     const { revision, key, value } = change;
     this.index.forEach(key, (group) => {
       const { revisions, interest } = group;
+      this.matchesLeft -= 1;
+      if (!this.groups.has(group)) return;
       // Several of its spans may have the key.
       if (revisions.at(-1) === revision || !interest.wants(change)) return;
       revisions.push(revision);
@@ -241,11 +272,14 @@ export class ChangeWaiters {
   }
 
   private remove(group: Group): void {
-    const { name, spans } = group.interest;
+    const { name } = group.interest;
     if (!this.groups.delete(group)) return;
     group.cancelGathering?.();
     if (this.open.get(name) === group) this.open.delete(name);
-    for (const span of spans) this.index.delete(span, group);
+    this.unpurged.push(group);
+    if (this.groups.size > 0) return;
+    this.index = new SpanIndex();
+    this.unpurged = [];
   }
 
   /** Answers watchers whose groups have ended, as many as fit into this turn. */

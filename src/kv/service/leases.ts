@@ -1,3 +1,4 @@
+import { LateResult } from "../../oncrpc/late-result.ts";
 import { KV_LEASES_MAX, type KvLeasesOk, KvStatus } from "../gen/kv.ts";
 import { StoreLeaseKind } from "../gen/store.ts";
 import type { KvHandlers } from "../handlers.ts";
@@ -14,10 +15,11 @@ export interface LeaseAnswerParts extends AnswerHeaderParts {
 /** All leases, as this server knows them. */
 export function leaseAnswers(parts: LeaseAnswerParts): Pick<KvHandlers, "leases"> {
   return {
-    leases: ({ from }) => {
-      const ok = leasesFrom(parts.machine, toLatin1(from));
-      return { header: answerHeader(parts), result: { status: KvStatus.KV_OK, ok } };
-    },
+    leases: ({ from }) =>
+      new LateResult(() => {
+        const ok = leasesFrom(parts.machine, toLatin1(from));
+        return { header: answerHeader(parts), result: { status: KvStatus.KV_OK, ok } };
+      }),
   };
 }
 

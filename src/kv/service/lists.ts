@@ -2,6 +2,7 @@ import { LateResult, type Reply } from "../../oncrpc/late-result.ts";
 import {
   KV_MARK_UNKNOWN_TTL,
   KV_RANGE_MAX,
+  KV_WITH_VALUES,
   type KvEntriesOk,
   type KvHeader,
   type KvListArgs,
@@ -108,15 +109,20 @@ function queryOf(args: KvListArgs, revision: number): ListQuery {
 function readEntries({ machine, limits }: PairAnswerParts, flags: number, search: ListSearch): KvEntriesOk {
   const { store } = machine;
   const { leaseHistory } = machine.sections;
+  const needsValues = (flags & KV_WITH_VALUES) !== 0;
   const mayBeUnknown = (flags & KV_MARK_UNKNOWN_TTL) !== 0 && search.revision < leaseHistory.completeFrom;
-  const { items: entries, next = NOTHING.next } = search.entries(limits.rangeBytes, (pair, record) => {
-    const lease = machine.leases.ownerOf(record);
-    if (lease !== undefined) return pairEntry(flags, pair, leaseState(lease, machine.logTimeMs));
-    if (leaseHistory.has(record)) return pairEntry(flags, pair, PAST_LEASE);
-    const isUnknown =
-      mayBeUnknown && store.recordAt(store.locate(pair.key), leaseHistory.completeFrom) !== record;
-    return pairEntry(flags, pair, isUnknown ? UNKNOWN_LEASE : undefined);
-  });
+  const { items: entries, next = NOTHING.next } = search.entries(
+    limits.rangeBytes,
+    needsValues,
+    (pair, record) => {
+      const lease = machine.leases.ownerOf(record);
+      if (lease !== undefined) return pairEntry(flags, pair, leaseState(lease, machine.logTimeMs));
+      if (leaseHistory.has(record)) return pairEntry(flags, pair, PAST_LEASE);
+      const isUnknown =
+        mayBeUnknown && store.recordAt(store.locate(pair.key), leaseHistory.completeFrom) !== record;
+      return pairEntry(flags, pair, isUnknown ? UNKNOWN_LEASE : undefined);
+    },
+  );
   return { entries, next, revision: search.revision };
 }
 

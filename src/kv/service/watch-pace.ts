@@ -1,3 +1,4 @@
+import { RoundRobinQueue } from "../model/round-robin-queue.ts";
 import type { Clock } from "../ports.ts";
 
 /** How many answers leave in one turn of the event loop. */
@@ -12,7 +13,7 @@ const REST = 9;
  */
 export class WatchPace {
   private readonly clock: Clock;
-  private readonly waiting: (() => void)[] = [];
+  private readonly waiting = new RoundRobinQueue<string, () => void>();
   /** Answers of this turn. */
   private answers = 0;
   private isResting = false;
@@ -21,19 +22,19 @@ export class WatchPace {
     this.clock = clock;
   }
 
-  /** Resolves when an answer may leave: at once, as a rule. */
-  turn(): Promise<void> {
+  /** Resolves when an answer may leave: at once, as a rule. Callers that have to wait take turns. */
+  turn(caller: string): Promise<void> {
     return new Promise((resolve) => {
-      this.waiting.push(resolve);
+      this.waiting.add(caller, resolve);
       this.goOn();
     });
   }
 
   private goOn(): void {
-    while (!this.isResting && this.answers < ANSWERS_PER_TURN && this.waiting.length > 0) {
+    while (!this.isResting && this.answers < ANSWERS_PER_TURN && !this.waiting.isEmpty) {
       if (this.answers === 0) this.measure();
       this.answers += 1;
-      this.waiting.shift()!();
+      this.waiting.take()();
     }
   }
 

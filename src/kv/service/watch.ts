@@ -117,16 +117,19 @@ async function changesFrom(
   const { machine, clock, random, searches, waiters, reads, limits, pace, finds } = parts;
   const { store } = machine;
   const interest = interestOf(args);
-  const hasKey = spanMatcher(args.spans);
-  const isSought = (change: Change): boolean =>
-    interest.wants(change) && hasKey(change.key) && !isLeap(change);
+  // Created on first use, because it copies the spans and most watchers have no past changes to search.
+  let hasKey: ((key: Uint8Array) => boolean) | undefined;
+  const isSought = (change: Change): boolean => {
+    hasKey ??= spanMatcher(args.spans);
+    return interest.wants(change) && hasKey(change.key) && !isLeap(change);
+  };
   const waitMs = PROCEDURES.watch.waitMs!(args) * (1 - (EARLIER * random.identifier()) / RANDOM_RANGE);
   const deadlineMs = clock.nowMs() + waitMs;
   const onGone = (listener: () => void): (() => void) => context.onGone(listener);
   let { from } = args;
   for (let isTimeUp = false; ; ) {
     if (from <= store.revision) {
-      await pace.turn();
+      await pace.turn(context.peer);
       const isKept = obstacleTo(store, from) === undefined;
       if (isKept && store.changes.leapOver(from - 1) !== undefined)
         return refusal(KvStatus.KV_COMPACTED, LEFT_OUT);
@@ -147,7 +150,7 @@ async function changesFrom(
     const waited: Waited =
       leftMs > 0 ? await waiters.wait(interest, from, leftMs, onGone) : { kind: "timeIsUp", next };
     if (waited.kind === "found") {
-      await pace.turn();
+      await pace.turn(context.peer);
       return waited.found;
     }
     if (waited.kind === "stopping") return refusal(KvStatus.KV_UNAVAILABLE, STOPPING);
@@ -164,8 +167,7 @@ function interestOf(args: KvWatchArgs): Interest {
   const { spans, flags, gatherMs } = args;
   return {
     name: toLatin1(encodeXdr(kvWatchArgsCodec, { cluster: 0, from: 0, spans, flags, waitMs: 0, gatherMs })),
-    // Copied, because the call's buffer does not outlive the wait.
-    spans: spans.map(({ start, end }) => ({ start: Uint8Array.from(start), end: Uint8Array.from(end) })),
+    spans,
     gatherMs,
     wants: ({ kind }) => isWanted(flags, kind === StoreRecordKind.STORE_PUT),
   };

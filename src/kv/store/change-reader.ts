@@ -8,6 +8,9 @@ import type { RecordStore } from "./format/record-store.ts";
 import type { RecentRecords } from "./recent-records.ts";
 import { recordOrDamaged } from "./recover-store.ts";
 
+/** A record up to this size shares its page with its metadata, so verifying its checksum reads nothing more. */
+const CHECKED_BYTES_MAX = 4096;
+
 /** Finds changes by their revisions: in memory, as long as no checkpoint has them, and then on the disk. */
 export class ChangeReader {
   /** The file, for messages to people. */
@@ -76,6 +79,22 @@ export class ChangeReader {
    */
   glance(revision: number): Change {
     return this.decoded(this.viewOf(revision), revision);
+  }
+
+  /**
+   * Returns a pair for its metadata. Only the length of its value may be used. The checksum covers the value, so a
+   * large record is checked against the key index and its own length instead, and its value is not read.
+   * @throws StoreDamagedError
+   */
+  metadataAt(revision: number, key: Uint8Array): Pair {
+    const item = this.viewOf(revision);
+    const change =
+      item.length <= CHECKED_BYTES_MAX
+        ? recordOrDamaged(item, this.path, revision)
+        : this.decoded(item, revision);
+    if (change.revision !== revision || Buffer.compare(change.key, key) !== 0)
+      throw new StoreDamagedError(this.path, revision, "the record does not match the key index");
+    return { ...pairOf(change), key };
   }
 
   private viewOf(revision: number): Uint8Array {

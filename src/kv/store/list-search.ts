@@ -99,15 +99,24 @@ export class ListSearch {
 
   /**
    * Levels and pairs.
+   * @param needsValues  if false, `entryOf` may use only the length of the value
    * @param entryOf  makes the entry of a pair, which this record has made
    * @throws StoreDamagedError
    */
-  entries(limitBytes: number, entryOf: (pair: Pair, record: number) => KvEntry): Fitting<KvEntry> {
+  entries(
+    limitBytes: number,
+    needsValues: boolean,
+    entryOf: (pair: Pair, record: number) => KvEntry,
+  ): Fitting<KvEntry> {
     const entryAt = (at: number): KvEntry => {
       const key = this.index.entries.key(this.refs[at]!);
       const level = levelOf(key, this.query);
       const record = this.records[at]!;
-      return level > 0 ? levelEntry(key.subarray(0, level)) : entryOf(this.changes.pairAt(record), record);
+      if (level > 0) return levelEntry(key.subarray(0, level));
+      return entryOf(
+        needsValues ? this.changes.pairAt(record) : this.changes.metadataAt(record, key),
+        record,
+      );
     };
     return this.fitting(limitBytes, entryAt, weightOf);
   }

@@ -60,7 +60,19 @@ test("nothing stays of those who have left", () => {
   const spans = ["a", "b", ""].map((end) => ({ start: Buffer.from("a"), end: Buffer.from(end) }));
   for (const span of spans) index.add(span, "one");
   for (const span of spans) index.delete(span, "one");
-  for (const part of ["keys", "prefixes", "ranges"] as const) assert.is(index[part].size, 0, part);
+  assert.is(index["tree"]["root"], undefined);
+});
+
+test("the index stays balanced when ranges are added and removed in order", () => {
+  const index = new SpanIndex<number>();
+  const spanOf = (at: number): KeySpan => ({
+    start: Buffer.from(`${1e6 + at}/a`),
+    end: Buffer.from(`${1e6 + at}/m`),
+  });
+  for (let at = 0; at < 4_096; at++) index.add(spanOf(at), at);
+  assert.ok(index["tree"]["root"]!.height <= 13);
+  for (let at = 0; at < 4_080; at++) index.delete(spanOf(at), at);
+  assert.ok(index["tree"]["root"]!.height <= 5);
 });
 
 test.run();

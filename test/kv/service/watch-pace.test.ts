@@ -22,7 +22,7 @@ test("some answers leave at once; the others when nine times as long has passed 
   };
   const pace = new WatchPace(clock);
   let left = 0;
-  for (let i = 0; i < 25; i++) void pace.turn().then(() => left++);
+  for (let i = 0; i < 25; i++) void pace.turn("client").then(() => left++);
   await turns();
   assert.is(left, 10);
   nowMs = 4;

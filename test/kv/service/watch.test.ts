@@ -322,4 +322,19 @@ test("questions that make no sense, or are for another cluster", async () => {
   assert.is(await status({ spans: [{ start: EMPTY, end: EMPTY }] }), KvStatus.KV_OK);
 });
 
+test("watchers whose ranges match too often for one turn still receive every change once", async () => {
+  const bench = new Bench();
+  const keys = Array.from({ length: 40 }, (_, at) => `k${at}`);
+  const watchers = Array.from({ length: 50 }, (_, watcher) => {
+    const spans = Array.from({ length: 64 }, (_, at) => spanOf("a", `z${watcher}/${at}`));
+    return ask(bench, { from: 1, spans, waitMs: 60_000 });
+  });
+  await bench.clock.advance(1);
+  bench.fill(...keys);
+  assert.ok(bench.waiters["matchesLeft"] <= 0, "the limit on matches was not reached");
+  await bench.clock.advance(1_000);
+  const expected = told(await bench.watch({ from: 1, spans: [spanOf("a", "z")] }));
+  for (const { answer } of watchers) assert.equal(told(answer!), expected);
+});
+
 test.run();

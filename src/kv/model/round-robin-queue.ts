@@ -1,0 +1,35 @@
+/** A queue in which owners take turns. The items of one owner keep their order. */
+export class RoundRobinQueue<Owner, Item> {
+  /** The owner whose turn is next comes first. No owner has an empty list. */
+  private readonly queues = new Map<Owner, Item[]>();
+
+  get isEmpty(): boolean {
+    return this.queues.size === 0;
+  }
+
+  has(owner: Owner): boolean {
+    return this.queues.has(owner);
+  }
+
+  add(owner: Owner, item: Item): void {
+    const items = this.queues.get(owner);
+    if (items === undefined) this.queues.set(owner, [item]);
+    else items.push(item);
+  }
+
+  /** Removes and returns the next item. The queue must not be empty. */
+  take(): Item {
+    const [owner, items] = this.queues.entries().next().value!;
+    const item = items.shift()!;
+    this.queues.delete(owner);
+    if (items.length > 0) this.queues.set(owner, items);
+    return item;
+  }
+
+  /** Removes and returns all items of each owner whose oldest item matches. */
+  takeOwnersWhere(matches: (oldest: Item) => boolean): Item[] {
+    const taken = [...this.queues].filter(([, items]) => matches(items[0]!));
+    for (const [owner] of taken) this.queues.delete(owner);
+    return taken.flatMap(([, items]) => items);
+  }
+}
