@@ -1,5 +1,6 @@
 import type { Codec } from "../xdr/index.ts";
 import type { CallCredential } from "./call-credential.ts";
+import type { CallReservation, ConnectionBudget } from "./connection-budget.ts";
 import type { GssIdentity } from "./gss-context.ts";
 import type { TlsSession } from "./tls-session.ts";
 
@@ -103,6 +104,21 @@ export interface CallContext {
    * @internal
    */
   observe?(observer: CallObserver): void;
+  /**
+   * The whole call, as it arrived.
+   * @internal
+   */
+  readonly message?: Uint8Array;
+  /**
+   * The budget of the caller's connection, if the server has budgets.
+   * @internal
+   */
+  readonly budget?: ConnectionBudget | undefined;
+  /**
+   * A handler sets this to have the reservation released when the call ends.
+   * @internal
+   */
+  reservation?: CallReservation | undefined;
 }
 
 /** An observer sees very many calls, so it is passed numbers to avoid an allocation per call. */

@@ -5,6 +5,7 @@ import { KvSeverity } from "../../kv/gen/kv.ts";
 import { type RaftSeat, RaftStanding } from "../../kv/gen/raft.ts";
 import type { Shortage } from "../../kv/log/errors.ts";
 import type { Awaited } from "../../kv/members/formation.ts";
+import type { ThrottleReason } from "../../kv/monitor/meters.ts";
 import type { ServerEvent } from "../../kv/server/events.ts";
 import type { FileSystemKind } from "../../kv/server/file-system.ts";
 
@@ -39,6 +40,8 @@ export function describeEvent(
     case "restoreSourceChanged":
     case "restoreIgnored":
       return describeRestore(event);
+    case "heavyClient":
+      return `throttling ${event.client} to protect other clients: ${THROTTLE_TEXTS[event.reason]}`;
     case "elected":
       return `elected leader in term ${event.term}`;
     case "following":
@@ -222,6 +225,13 @@ function awaitedText(awaited: readonly Awaited[], separator: string): string {
     .join(separator);
 }
 
+const THROTTLE_TEXTS: Readonly<Record<ThrottleReason, string>> = {
+  cpu: "its requests need more than its share of CPU time",
+  memory: "its requests in flight hold as much memory as one connection may",
+  queue: "its requests are queued, because the server is busy with large requests",
+  refused: "its requests are rejected with KV_BUSY",
+};
+
 const SHORTAGE_TEXTS: Readonly<Record<Shortage, string>> = {
   space: "the disk is full: writes are rejected, but reads still work",
   files: "too many open files (ulimit -n): writes are rejected, but reads still work",
@@ -266,6 +276,7 @@ const SEVERITIES: Partial<Readonly<Record<(ServerEvent | EtcdEvent)["kind"], KvS
   expectedAt: KvSeverity.KV_WARNING,
   finding: KvSeverity.KV_WARNING,
   fewerConnections: KvSeverity.KV_WARNING,
+  heavyClient: KvSeverity.KV_WARNING,
   notReadmitted: KvSeverity.KV_WARNING,
   peerLost: KvSeverity.KV_WARNING,
   peerNotTrusted: KvSeverity.KV_WARNING,

@@ -58,7 +58,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
     else if (event.kind === "removed") void leave();
     else if (event.kind === "identified") log.server = event.server;
     else if (event.kind === "leasesExpired") audit?.expired(event);
-    else log.say({ text: describeEvent(event), severity: severityOf(event), event: event.kind });
+    else logEvent(log, event);
   };
   const listing = new RpcbindListing(say);
   const api = http && httpNames && (await newApi(http, httpNames, options, onEvent));
@@ -105,6 +105,12 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
     await server.stop().catch(fail);
     fail(error);
   });
+}
+
+/** A heavy client's name stays out of the journal, which every user may read. */
+function logEvent(log: ServerLog, event: Parameters<typeof describeEvent>[0]): void {
+  const isPrivate = event.kind === "heavyClient";
+  log.say({ text: describeEvent(event), severity: severityOf(event), event: event.kind, isPrivate });
 }
 
 function observationAndLog(

@@ -5,7 +5,8 @@ import { RpcServer } from "../../oncrpc/server/server.ts";
 import type { ByteStream, ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { memoryTransport } from "../../oncrpc/stream/memory-stream.ts";
 import type { KvLimits } from "../arguments.ts";
-import { KV_WATCH_NO_VALUES, type KvEvent, KvStatus } from "../gen/kv.ts";
+import { Fairness } from "../fairness/fairness.ts";
+import { KV_WATCH_NO_VALUES, type KvEvent, type KvHeader, KvStatus } from "../gen/kv.ts";
 import { callHandler, handlersFrom, kvService } from "../handlers.ts";
 import type { ProcessHoldings } from "../monitor/families.ts";
 import { Journal } from "../monitor/journal.ts";
@@ -14,8 +15,9 @@ import { Monitor, type MonitoredEngine } from "../monitor/monitor.ts";
 import { type SlowCall, SlowCalls } from "../monitor/slow-calls.ts";
 import { TimeSpent } from "../monitor/time-spent.ts";
 import type { Network } from "../ports.ts";
+import { nameOf } from "../procedures.ts";
 import type { PortEvent } from "./events.ts";
-import { following, type Guard, guarded, observed } from "./guard.ts";
+import { following, type Guard, guarded, observed, withHandlers } from "./guard.ts";
 import { connectionsWithin, openFilesLimit } from "./open-files.ts";
 import { busyMs, realClock } from "./real-ports.ts";
 import { type KnownRights, withRights } from "./rights-guard.ts";
@@ -73,6 +75,8 @@ export interface EngineNeeds {
 
 /** The share of connections that may only wait. They do not make room for others, as idle ones do. */
 const WATCHERS_SHARE = 7 / 8;
+/** The header of a server that is in no cluster yet. */
+const NO_HEADER: KvHeader = { cluster: 0, server: 0, term: 0, revision: 0 };
 
 /** All that stands between clients and an engine: the socket, certificates, rights, guards and metrics. */
 export class ClientPort {
@@ -81,6 +85,7 @@ export class ClientPort {
   /** The way to other servers. */
   readonly network: Network;
   readonly monitor: Monitor;
+  readonly fairness: Fairness;
   /** How many connections may be there for nothing but waiting. */
   readonly watchersLimit: number;
   readonly options: PortOptions;
@@ -113,8 +118,20 @@ export class ClientPort {
     this.watchersLimit = Math.max(1, Math.floor(connections * WATCHERS_SHARE));
     const current = following(() => this.service);
     const checked = withRights(current, () => this.engine.rights, this.certificates);
+    this.fairness = new Fairness({
+      clock: realClock,
+      meters: observation.meters,
+      queueTimeoutMs: options.requestTimeoutMs,
+      header: () => this.engine.rights?.header ?? NO_HEADER,
+      isEager: () => this.engine.gateway !== undefined,
+      onHeavyClient: (client, reason) => onEvent({ kind: "heavyClient", client, reason }),
+    });
+    const admitted = withHandlers(guards.reduce(guarded, checked), (proc, { handler }) =>
+      this.fairness.admitting(nameOf(proc)!, handler),
+    );
     this.rpc = new RpcServer({
-      services: [observed(guards.reduce(guarded, checked), observation.meters.counterOf), ...forServers],
+      budgetFor: this.fairness.budgetFor,
+      services: [observed(admitted, observation.meters.counterOf), ...forServers],
       limits: {
         ...(forServers.length > 0 ? limits : { connectionsLimit: connections }),
         idleTimeoutMs: IDLE_TIMEOUT_MS,

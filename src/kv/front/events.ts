@@ -1,3 +1,5 @@
+import type { ThrottleReason } from "../monitor/meters.ts";
+
 /** What concerns certificates, see `--certs`. */
 export type CertificateEvent =
   /** The certificate of this server or of its authority has expired, or will soon. */
@@ -43,4 +45,6 @@ export type PortEvent =
     }
   /** A fault in the program has ended one connection, handshake or HTTP request; the server goes on. */
   | { readonly kind: "connectionFailed"; readonly peer: string; readonly error: unknown }
+  /** A client is being throttled. It is named by its user, if it has one, and its address. */
+  | { readonly kind: "heavyClient"; readonly client: string; readonly reason: ThrottleReason }
   | CertificateEvent;

@@ -88,10 +88,10 @@ export function withRights(
     const read = (member: KnownRights, args: unknown, context: CallContext): unknown => {
       const { version } = member.access;
       const returned: unknown = handler(args, context);
-      if (!isPromise(returned)) return returned;
       const look = (): void => {
         if (member.access.version !== version) require(member, args, context);
       };
+      if (!isPromise(returned)) return seeResult(returned, look);
       return returned.then((result: unknown) => seeResult(result, look));
     };
     const revoke = async (member: KnownRights, args: unknown, context: CallContext): Promise<unknown> => {

@@ -185,6 +185,11 @@ function ofCalls({ meters }: Findings): MetricFamily[] {
       calls.filter(({ times }) => !times.isEmpty).map(({ name, times }) => [{ procedure: name }, times]),
     ),
     counter(
+      "throttled_total",
+      "How often a client was delayed or refused to protect other clients.",
+      Object.entries(meters.throttled).map(([reason, count]) => [{ reason }, count] as const),
+    ),
+    counter(
       "proposals_failed_total",
       "Writes that the cluster could not do, or not in time.",
       failed.reduce((sum, [outcome, , count]) => sum + (FAILURES.has(outcome) ? count : 0), 0),

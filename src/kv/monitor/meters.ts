@@ -6,11 +6,16 @@ import { measuredNetwork, PeerMeter } from "./peer-meter.ts";
 import { TimeSpent } from "./time-spent.ts";
 import { TurnClock } from "./turn-clock.ts";
 
+/** A client had to wait for CPU time, for memory or for its turn in the queue, or it received KV_BUSY. */
+export type ThrottleReason = "cpu" | "memory" | "queue" | "refused";
+
 /** What a server counts and measures while it does its work, from its start on. */
 export class Meters {
   readonly calls: readonly CallCounter[];
   /** How long it took until the log was on the disk. */
   readonly logSyncs: Histogram = new Histogram();
+  /** How often clients were delayed or refused to protect other clients. */
+  readonly throttled: Record<ThrottleReason, number> = { cpu: 0, memory: 0, queue: 0, refused: 0 };
   readonly checkpoints: Histogram = new Histogram();
   /** By the addresses of the other servers. */
   readonly peers: ReadonlyMap<string, PeerMeter>;

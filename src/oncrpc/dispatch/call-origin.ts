@@ -1,4 +1,5 @@
 import type { XdrWriter } from "../../xdr/index.ts";
+import type { CallReservation, ConnectionBudget } from "../connection-budget.ts";
 import type { OpaqueAuth } from "../gen/rpc.ts";
 import type { GssIdentity, SecuredCall } from "../gss-context.ts";
 import type { CredentialReader } from "../message/credential.ts";
@@ -37,6 +38,11 @@ export interface CallOrigin {
    * room.
    */
   room(): Promise<void>;
+  readonly budget?: ConnectionBudget | undefined;
+  /** Whether the reply to a call that has waited can be written now. If not, use `deferReply`. */
+  mayReply(call: Uint8Array): boolean;
+  /** Calls `write` when the reply can be written, or when the caller is gone. It must not throw. */
+  deferReply(write: () => void): void;
   /** Begins the message of a reply. Returns where it begins; truncating to there takes it back. */
   beginReply(): number;
   endReply(start: number): void;
@@ -94,6 +100,7 @@ export class ServedCall implements CallContext {
   readonly verifier: OpaqueAuth | undefined;
   /** undefined: it came without RPCSEC_GSS. */
   readonly secured: SecuredCall | undefined;
+  reservation: CallReservation | undefined;
   private oneWay = false;
   private observer: CallObserver | undefined;
   private began = 0;
@@ -122,6 +129,10 @@ export class ServedCall implements CallContext {
 
   get tls(): TlsSession | undefined {
     return this.origin.tls;
+  }
+
+  get budget(): ConnectionBudget | undefined {
+    return this.origin.budget;
   }
 
   get gss(): GssIdentity | undefined {
@@ -168,8 +179,10 @@ export class ServedCall implements CallContext {
    * @param result  as `CallObserver.ended` gets it
    */
   ended(result: unknown): void {
-    const { observer } = this;
+    const { observer, reservation } = this;
     this.observer = undefined;
+    this.reservation = undefined;
+    reservation?.release();
     observer?.ended(this.began, result, this);
   }
 }

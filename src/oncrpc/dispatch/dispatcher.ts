@@ -223,35 +223,44 @@ export class Dispatcher {
   }
 
   private replyWhenTold(procedure: AnyProcedure, call: ServedCall, pending: PendingResult<unknown>): void {
-    pending.listen((result) => {
-      try {
-        if (call.origin.hasRoom) {
-          if (call.origin.isOpen) this.reply(procedure, call, result);
-          call.ended(Unanswered.GONE);
-        } else void this.replyLater(procedure, call, result);
-      } catch (error) {
-        call.origin.fail(error);
-      }
-      callEnded(call);
-    });
+    pending.listen((result) => this.replyInTurn(procedure, call, result));
     callBegan(call);
   }
 
   private async replyLater(procedure: AnyProcedure, call: ServedCall, returned: unknown): Promise<void> {
-    const { origin } = call;
     callBegan(call);
+    let result: unknown;
     try {
-      try {
-        const result = await returned;
-        // Many calls may become ready in the same moment; replies are made as the caller takes them.
-        if (!origin.hasRoom) await origin.room();
-        if (origin.isOpen) this.reply(procedure, call, result);
-      } catch (error) {
-        if (origin.isOpen) this.handlerFailed(procedure, call, error);
-      }
+      result = await returned;
+    } catch (error) {
+      this.finish(procedure, call, error, this.handlerFailed);
+      return;
+    }
+    this.replyInTurn(procedure, call, result);
+  }
+
+  /** Many calls can become ready at the same moment. Their replies are produced as the connection can take them. */
+  private replyInTurn(procedure: AnyProcedure, call: ServedCall, result: unknown): void {
+    if (call.origin.mayReply(call.message)) {
+      this.finish(procedure, call, result, this.reply);
+      return;
+    }
+    call.reservation?.executed();
+    call.origin.deferReply(() => this.finish(procedure, call, result, this.reply));
+  }
+
+  /** Ends a call that has waited, and responds with its result or error if the caller is still there. */
+  private finish(
+    procedure: AnyProcedure,
+    call: ServedCall,
+    outcome: unknown,
+    respond: Dispatcher["reply"],
+  ): void {
+    try {
+      if (call.origin.isOpen) respond.call(this, procedure, call, outcome);
       call.ended(Unanswered.GONE);
     } catch (error) {
-      origin.fail(error);
+      call.origin.fail(error);
     }
     callEnded(call);
   }

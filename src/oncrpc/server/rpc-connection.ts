@@ -1,4 +1,5 @@
 import type { XdrReaderOptions } from "../../xdr/index.ts";
+import type { ConnectionBudget } from "../connection-budget.ts";
 import type { OnConnectionError } from "../contain.ts";
 import type { Dispatcher } from "../dispatch/dispatcher.ts";
 import type { Credential, RpcCaller, RpcSender, TransportKind } from "../procedure.ts";
@@ -37,12 +38,16 @@ export interface ServeOptions {
   readonly credential?: Credential;
 }
 
+/** Creates the budget of a new connection. The budget calls `resume` when a throttled connection may continue. */
+export type BudgetFactory = (connection: RpcConnection, resume: () => void) => ConnectionBudget;
+
 /** What the connections of a server share. */
 export interface ServerConnectionOwner<Connection extends RpcConnection> {
   readonly dispatcher: Dispatcher;
   readonly limits: ServerLimits;
   readonly unfinished: UnfinishedRecords;
   readonly unread: UnreadReplies;
+  readonly budgetFor: BudgetFactory | undefined;
   /** undefined: a client that asks for TLS is told that there is none. */
   readonly tls: TlsOffer | undefined;
   /** How strictly results of callbacks are read. */

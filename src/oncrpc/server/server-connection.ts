@@ -1,5 +1,6 @@
 import { logFor } from "../../base/debug-log.ts";
 import type { XdrWriter } from "../../xdr/index.ts";
+import type { ConnectionBudget } from "../connection-budget.ts";
 import type { CallOrigin } from "../dispatch/call-origin.ts";
 import { GoneListeners } from "../dispatch/gone-listeners.ts";
 import { RpcProtocolError } from "../errors.ts";
@@ -26,6 +27,10 @@ const FLUSH_BYTES = 128 * 1024;
 const LINGER_MS = 2000;
 /** What a call in flight takes in memory besides its arguments, about. */
 const CALL_BYTES = 1024;
+/** How far a connection with a budget reads past its waiting calls, to find calls that may overtake them. */
+const READ_AHEAD_BYTES = 512 * 1024;
+/** Calls that overtake may exceed the connection's limits by this factor. */
+const OVERTAKING_FACTOR = 4;
 
 /**
  * One connection of a server: records in, calls to the dispatcher, replies out. Both sides may call: what
@@ -43,6 +48,8 @@ const CALL_BYTES = 1024;
  * (`isFull`). Records that had arrived by then wait in `held`. Where this side waits for replies it reads on,
  * and holds the calls, as far as the memory for one record goes: two sides that wait for each other would
  * else wait until their calls time out.
+ *
+ * With a `ConnectionBudget`, calls and replies also wait for CPU time and memory.
  */
 export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConnection {
   readonly kind: TransportKind;
@@ -69,8 +76,11 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private isTurnScheduled = false;
   private readonly goneListeners = new GoneListeners(this);
   private reverse: ConnectionCaller | undefined;
-  /** Calls that could be replied to if there were room for the reply, oldest first. */
+  /** Authenticated calls that wait for room before they start, oldest first. */
   private roomWaiters: (() => void)[] = [];
+  /** Replies that wait for room or for CPU time, oldest first. */
+  private readonly deferredReplies: (() => void)[] = [];
+  readonly budget: ConnectionBudget | undefined;
 
   /** Moments on the clock of `performance.now()`; undefined: not in that state. */
   private activeMs: number = performance.now();
@@ -86,6 +96,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.isTurnScheduled = false;
     this.activeMs = performance.now();
     try {
+      this.writeDeferredReplies();
       this.serveHeld();
       this.settle();
     } catch (error) {
@@ -99,6 +110,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.stream = new ContainedStream(stream, this.fail);
     this.owner = owner;
     this.limits = owner.limits;
+    this.budget = owner.budgetFor?.(this, this.turn);
     this.reader = new CallInput(owner.limits, owner.unfinished, () =>
       this.close(
         "unfinishedLimitBytes was exceeded, and this connection held the most memory for the longest time",
@@ -234,6 +246,16 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     return new Promise((resolve) => this.roomWaiters.push(resolve));
   }
 
+  mayReply(call: Uint8Array): boolean {
+    if (!this.isOpen || (this.deferredReplies.length === 0 && this.hasRoom && this.takeStep())) return true;
+    return this.budget?.mayOvertake(call) === true;
+  }
+
+  deferReply(write: () => void): void {
+    this.deferredReplies.push(write);
+    this.scheduleTurn();
+  }
+
   beginReply(): number {
     return beginRecord(this.output.writer);
   }
@@ -269,9 +291,28 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       // After a probe for TLS, records are only kept, so that the handshake can check that there are none.
       else if (this.state === "securing") this.held.add(record);
       else if (!isCall(record)) this.takeReply(record);
-      else if (this.state === "open") this.held.add(record);
-      else this.turnAway(record);
+      else if (this.state !== "open") this.turnAway(record);
+      else if (this.mayOvertake(record)) this.serve(record);
+      else this.held.add(record);
     }
+  }
+
+  private mayOvertake(record: Uint8Array): boolean {
+    const { callsInFlightLimit, unsentLimitBytes } = this.limits;
+    return (
+      this.callsInFlight < OVERTAKING_FACTOR * callsInFlightLimit &&
+      this.output.unsentBytes < OVERTAKING_FACTOR * unsentLimitBytes &&
+      this.budget?.mayOvertake(record) === true
+    );
+  }
+
+  private takeStep(): boolean {
+    return this.budget === undefined || this.isKept || this.budget.takeStep();
+  }
+
+  private writeDeferredReplies(): void {
+    while (this.deferredReplies.length > 0 && this.hasRoom && this.takeStep())
+      this.deferredReplies.shift()!();
   }
 
   /**
@@ -305,6 +346,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       this.output.flush();
       if (this.isFull()) return false;
     }
+    if (this.budget?.hasMemory() === false || !this.takeStep()) return false;
     if (this.securing?.isAskedForBy(record) !== true) return true;
     // A probe waits until nothing is under way in plaintext.
     this.output.flush();
@@ -363,6 +405,9 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (this.state === "securing" && this.securing?.sinceMs === undefined) this.secure();
     this.output.behindBytes = this.held.bytes + this.callsInFlight * CALL_BYTES;
     this.output.flush();
+    this.budget?.endSteps();
+    if (this.deferredReplies.length > 0 && this.hasRoom && this.budget?.isThrottled !== true)
+      this.scheduleTurn();
     // One at a time: the remaining room is known only after each reply is written.
     if (this.hasRoom) this.roomWaiters.shift()?.();
     if (this.hasPeerEnded && this.state === "open" && this.held.length === 0) this.state = "finishing";
@@ -381,7 +426,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   private pauseOrResume(): void {
     // Replies are looked for behind calls that have to wait, as far as the memory for one record goes.
-    const readsAhead = this.dependsOnReading && this.held.bytes < this.limits.recordLimitBytes;
+    const seeksReplies = this.dependsOnReading && this.held.bytes < this.limits.recordLimitBytes;
+    const readsAhead = seeksReplies || (this.budget !== undefined && this.held.bytes < READ_AHEAD_BYTES);
     const mustPause = (this.held.length > 0 || this.isFull()) && !readsAhead;
     if (mustPause === this.isPaused) return;
     this.isPaused = mustPause;
@@ -415,6 +461,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.output.close();
     this.reader.close();
     this.owner.onClosed(this);
+    for (const write of this.deferredReplies.splice(0)) write();
     for (const tell of this.roomWaiters.splice(0)) tell();
     this.reverse?.close();
     this.goneListeners.tell();

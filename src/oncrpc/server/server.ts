@@ -32,7 +32,7 @@ import {
   type UdpServerStats,
 } from "../udp/udp-listener.ts";
 import { ConnectionSlots } from "./connection-slots.ts";
-import type { RpcConnection, ServeOptions, ServerConnectionOwner } from "./rpc-connection.ts";
+import type { BudgetFactory, RpcConnection, ServeOptions, ServerConnectionOwner } from "./rpc-connection.ts";
 import { ServerConnection } from "./server-connection.ts";
 import { DEFAULT_SERVER_LIMITS, type ServerLimits, sweepIntervalMs } from "./server-limits.ts";
 import { UnfinishedRecords } from "./unfinished-records.ts";
@@ -75,6 +75,11 @@ export interface RpcServerOptions {
    * no TLS.
    */
   readonly tls?: TlsServerOptions;
+  /**
+   * Rations the work of each connection that is not kept by `keepConnection`. Default: no budgets.
+   * @internal
+   */
+  readonly budgetFor?: BudgetFactory;
 }
 
 /** Counters since the server was created. */
@@ -146,6 +151,7 @@ export class RpcServer {
       limits: this.limits,
       unfinished: new UnfinishedRecords(this.limits.unfinishedLimitBytes),
       unread: new UnreadReplies(this.limits.allUnsentLimitBytes),
+      budgetFor: options.budgetFor,
       tls: this.tls,
       xdr: options.xdr,
       credential,

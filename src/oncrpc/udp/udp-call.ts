@@ -89,6 +89,14 @@ export class UdpCall implements CallOrigin, CallKey {
     return Promise.resolve();
   }
 
+  mayReply(): boolean {
+    return true;
+  }
+
+  deferReply(write: () => void): void {
+    write();
+  }
+
   beginReply(): number {
     return this.owner.writer.position;
   }
