@@ -1,4 +1,5 @@
-# Alerts for Sundial. "page": clients notice it, or will soon. "look": somebody should look at it today.
+# Alerts for Sundial. Severity "page" means that clients are or will soon be affected.
+# Severity "look" means that an operator should investigate today.
 groups:
   - name: sundial
     interval: 15s
@@ -8,24 +9,24 @@ groups:
         for: 30s
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} knows no leader: no writes, and no reads but of its own state"
-          action: "Start the servers that are down; kv_client status names them."
+          summary: "{{ $labels.instance }} has no leader and can serve only serializable reads"
+          action: "Start the servers that are down; kv_client status lists them."
       # Any target that exported Sundial metrics within a day counts, whatever its job is called.
       - alert: SundialNobodyAnswers
         expr: max by (job) (up and on (job, instance) last_over_time(sundial_has_leader[1d])) == 0
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: "No server of {{ $labels.job }} answers Prometheus"
-          action: "Start the servers; if they run, look at the way from Prometheus to their --http ports."
+          summary: "No server of {{ $labels.job }} can be scraped"
+          action: "Start the servers. If they are running, check the network path from Prometheus to their --http ports."
       - alert: SundialServerNotScraped
         expr: up == 0 and on (job, instance) last_over_time(sundial_has_leader[1d])
         for: 1m
         labels: { severity: look }
         annotations:
-          summary: "{{ $labels.instance }} does not answer Prometheus"
-          action: "kv_client status says whether it runs; if so, look at the way from Prometheus to its --http port."
-      # What the leader says counts. Without one, and at gateways, what all say.
+          summary: "{{ $labels.instance }} cannot be scraped"
+          action: "Run kv_client status. If the server is running, check the network path from Prometheus to its --http port."
+      # Uses the leader's view. If there is no leader, and for gateways, uses the view of all servers.
       - alert: SundialServerDown
         expr: >-
           max by (job, to) (sundial_peer_reachable and on (job, instance) sundial_is_leader == 1) == 0
@@ -33,8 +34,8 @@ groups:
         for: 1m
         labels: { severity: look }
         annotations:
-          summary: "Server {{ $labels.to }} does not answer the leader"
-          action: "Start it again, or replace it if it is gone for good."
+          summary: "Server {{ $labels.to }} is unreachable from the leader"
+          action: "Restart the server, or replace it if it is permanently lost."
       - alert: SundialLeaderChanges
         expr: increase(sundial_leader_changes_total[15m]) >= 4
         labels: { severity: look }
@@ -46,80 +47,80 @@ groups:
         for: 5m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} cannot do {{ $value | humanize }} writes a second"
-          action: "kv_client status says why."
+          summary: "{{ $labels.instance }} is failing {{ $value | humanize }} writes per second"
+          action: "Run kv_client status to find the cause."
       - alert: SundialFaults
         expr: increase(sundial_calls_total{status="FAILED"}[5m]) > 0
         labels: { severity: look }
         annotations:
-          summary: "Calls of {{ $labels.procedure }} meet a fault in {{ $labels.instance }}"
-          action: "Its log has the fault; report it."
+          summary: "Calls of {{ $labels.procedure }} fail with an internal error on {{ $labels.instance }}"
+          action: "Find the error in the server log and report it as a bug."
       - alert: SundialAlarm
         expr: sundial_alarm{alarm=~"disk_full|memory_full|quota_full|sessions_full"} == 1
         for: 1m
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} refuses writes: {{ $labels.alarm }}"
-          action: "kv_client status says what to do."
+          action: "Run kv_client status for instructions."
       - alert: SundialStoresDiffer
         expr: sundial_alarm{alarm="store_differs"} == 1
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} has other data than another server"
-          action: 'Its log says how; see "STORE DIFFERS" in docs/troubleshooting.md.'
+          summary: "{{ $labels.instance }} has data that differs from another server"
+          action: 'The server log describes the difference; see "STORE DIFFERS" in docs/troubleshooting.md.'
       - alert: SundialWorkStalled
         expr: sundial_alarm{alarm="stalled"} == 1
         labels: { severity: look }
         annotations:
           summary: "Background work on {{ $labels.instance }} makes no progress"
-          action: 'Its log says which; see "makes no progress" in docs/troubleshooting.md.'
+          action: 'The server log names the task; see "makes no progress" in docs/troubleshooting.md.'
       - alert: SundialWriteUndecided
         expr: sundial_alarm{alarm="fault"} == 1
         labels: { severity: look }
         annotations:
-          summary: "A fault kept {{ $labels.instance }} from deciding a write"
-          action: "Its log has the fault; report it."
+          summary: "An internal error made a write fail on {{ $labels.instance }}"
+          action: "Find the error in the server log and report it as a bug."
       - alert: SundialQuotaSoonUsed
         expr: sundial_live_bytes / sundial_quota_bytes > 0.8
         for: 10m
         labels: { severity: look }
         annotations:
           summary: "{{ $value | humanizePercentage }} of the quota is used"
-          action: "Delete keys, or kv_client settings quota=…"
+          action: "Delete keys, or raise the quota with kv_client settings quota=…"
       - alert: SundialKeyMemorySoonUsed
         expr: sundial_key_memory_bytes / sundial_key_memory_limit_bytes > 0.8
         for: 10m
         labels: { severity: look }
         annotations:
-          summary: "Keys take {{ $value | humanizePercentage }} of their memory on {{ $labels.instance }}"
-          action: "Start the servers with a larger --key-memory-mib, one after the other."
+          summary: "Keys use {{ $value | humanizePercentage }} of their memory limit on {{ $labels.instance }}"
+          action: "Restart the servers one at a time with a larger --key-memory-mib."
       - alert: SundialDiskSoonFull
         expr: predict_linear(sundial_disk_free_bytes[6h], 24 * 3600) < 0
         for: 30m
         labels: { severity: look }
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full within a day"
-          action: "Make room; kv_client settings shows how much history is kept."
+          summary: "The disk of {{ $labels.instance }} will be full within a day"
+          action: "Free some disk space; kv_client settings shows how much history is kept."
       - alert: SundialSlowDisk
         expr: histogram_quantile(0.99, rate(sundial_log_sync_seconds_bucket[5m])) > 0.5
         for: 10m
         labels: { severity: look }
         annotations:
           summary: "A sync of the log takes {{ $value | humanizeDuration }} on {{ $labels.instance }}"
-          action: "Writes wait for it: give the log a faster disk, or one of its own."
+          action: "Every write waits for a sync. Move the log to a faster or dedicated disk."
       - alert: SundialBusy
         expr: rate(sundial_busy_seconds_total[5m]) > 0.9
         for: 10m
         labels: { severity: look }
         annotations:
-          summary: "The thread of {{ $labels.instance }} is busy {{ $value | humanizePercentage }} of the time"
-          action: "It can do little more: spread clients over the servers."
+          summary: "The main thread of {{ $labels.instance }} is busy {{ $value | humanizePercentage }} of the time"
+          action: "The server is near its maximum throughput. Spread clients across the servers."
       - alert: SundialCertificateEnds
         expr: sundial_certificate_expiry_seconds - time() and on (job, instance) sundial_alarm{alarm="certificate_ends"} == 1
         labels: { severity: look }
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
-          action: "Replace the files; kv_client cert server makes them. No restart is needed."
+          summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          action: "Create a new certificate with kv_client cert server and replace the files. No restart is needed."
   # This group is evaluated every second, so that the alert fires at the first scrape that shows the alarm.
   - name: sundial-disk
     interval: 1s

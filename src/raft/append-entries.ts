@@ -78,7 +78,7 @@ export class FollowerLog {
       const own = log.termAt(nearest)!;
       if (nearest === index ? term === own : term <= own) return;
       throw new LostCommitError(
-        `entry ${nearest} of term ${own} is committed, and server ${from} leads with one of term ${term} at ${index}`,
+        `entry ${nearest} of term ${own} is committed, but the leader, server ${from}, has an entry of term ${term} at ${index}`,
       );
     };
     if (prevIndex <= commitIndex) check(prevIndex, prevTerm);

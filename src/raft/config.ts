@@ -51,6 +51,9 @@ export function checkConfig(config: RaftConfig): void {
     Number.isSafeInteger(config.id) && config.id > 0,
     `server id ${config.id} is not a positive integer`,
   );
-  invariant(config.heartbeatTicks >= 1, "heartbeatTicks is below 1");
-  invariant(config.electionTicks > config.heartbeatTicks, "electionTicks does not exceed heartbeatTicks");
+  invariant(config.heartbeatTicks >= 1, "heartbeatTicks must be at least 1");
+  invariant(
+    config.electionTicks > config.heartbeatTicks,
+    "electionTicks must be greater than heartbeatTicks",
+  );
 }

@@ -201,7 +201,7 @@ export class Leadership {
   private accepted(progress: Progress, response: AppendResponse): void {
     invariant(
       response.matchIndex <= this.state.log.lastIndex,
-      `server ${response.from} has more than its leader`,
+      `server ${response.from} acknowledged entries beyond the end of the leader's log`,
     );
     const isNews = progress.acknowledged(response.matchIndex);
     if (progress.state === "stranded" && isNews) progress.becomeProbe(progress.matchIndex + 1);

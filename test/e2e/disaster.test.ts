@@ -126,7 +126,7 @@ test("a new cluster begins with all that is in the log of a survivor, running or
       }
       heir.flags = [`--restore=${third.dataDir}`];
       heir.start();
-      assert.match((await heir.ended()).stderr, "belongs to a cluster already, which did not begin with");
+      assert.match((await heir.ended()).stderr, "already belongs to a cluster");
     }
   }));
 

@@ -231,7 +231,7 @@ testOnSmallDisks("a new server on a full disk says so and ends with exit code 7"
   late.start();
   const { code, stderr } = await late.ended();
   assert.is(code, 7, stderr);
-  assert.match(stderr, /^server 1: .*: the disk is full; make room \(ENOSPC\)\n$/);
+  assert.match(stderr, /^server 1: .*: the disk is full; free some space \(ENOSPC\)\n$/);
 });
 
 test.run();

@@ -74,11 +74,11 @@ for (const [how, signal] of inTurn([
       ] as const) {
         flipBit(path, offset, bit);
         const message = await refusalWithoutChange(cluster, server);
-        const later = /there is a later one, whole, at byte (\d+)/.exec(message)?.[1];
+        const later = /later record follows at byte (\d+)/.exec(message)?.[1];
         assert.ok(records.includes(Number(later)), message);
         assert.is(
           message,
-          `${path}, byte ${record}: record ${number} is damaged: there is a later one, whole, at byte ${later}; nothing was changed on disk: ${ADVICE}`,
+          `${path}, byte ${record}: record ${number} is damaged: an intact later record follows at byte ${later}; nothing was changed on disk: ${ADVICE}`,
         );
         flipBit(path, offset, bit);
       }
@@ -130,7 +130,7 @@ test("a missing segment is named; a missing log is not taken for a new one", () 
       if (leave === "an empty directory") mkdirSync(directory);
       assert.is(
         await refusal(server),
-        `${server.dataDir}: this server belongs to a cluster, but there is no log; files are missing or from elsewhere: ${ADVICE}`,
+        `${server.dataDir}: this server belongs to a cluster, but there is no log; files are missing or were copied from another directory: ${ADVICE}`,
       );
       rmSync(directory, { recursive: true });
       renameSync(`${directory}.away`, directory);
@@ -152,7 +152,7 @@ test("a damaged identity is refused, whatever is wrong with it; a missing one is
     rmSync(path);
     assert.is(
       await refusal(server),
-      `${server.dataDir}: there is a log, but identity.json does not say whose; files are missing or from elsewhere: ${ADVICE}`,
+      `${server.dataDir}: there is a log, but identity.json does not identify its server; files are missing or were copied from another directory: ${ADVICE}`,
     );
     renameSync(`${path}.away`, path);
     await comesBack(cluster, server);

@@ -67,8 +67,8 @@ test("where the others are no majority it is for the operator to say that the lo
     server.start();
     const { code, stderr } = await server.ended();
     assert.is(code, 6);
-    assert.match(stderr, /the end of the log is lost, perhaps with writes that were acknowledged/);
-    assert.match(stderr, /start it with --accept-loss to go on with what is left/);
+    assert.match(stderr, /the end of the log is lost.*acknowledged/);
+    assert.match(stderr, /--accept-loss to continue/);
     const careless = cluster.variant(server, { flags: [...server.flags, "--accept-loss"] });
     careless.start();
     await careless.line(/elected leader/);

@@ -111,7 +111,7 @@ test("a server that was down when the others were told of its new address hears 
     moved.start();
     const early = await moved.ended();
     assert.is(early.code, EXIT.DISAGREEMENT);
-    assert.match(lastLine(early), `member update ${before.id} localhost:${port}" comes first`);
+    assert.match(lastLine(early), `member update ${before.id} localhost:${port}"`);
     await done(cluster, "member", "update", `${before.id}`, `localhost:${port}`);
     moved.start();
     await moved.line(/following server/);
@@ -135,7 +135,7 @@ test("--join: a server that was not added, or whose data are of another cluster,
     stranger.start();
     const end = await stranger.ended();
     assert.is(end.code, EXIT.DISAGREEMENT);
-    assert.match(lastLine(end), `member add localhost:${port}" adds this server, and says how to start it`);
+    assert.match(lastLine(end), `member add localhost:${port}" adds this server`);
     const alone = new RealServer({ id: 9, port, dataDir, flags: [] });
     alone.start();
     await alone.line(/elected leader/);

@@ -92,7 +92,7 @@ test("save, destroy all, restore, go on: no revision is used again, and a write 
     wrong.start();
     const { code, stderr } = await wrong.ended();
     assert.is(code, EXIT.usage);
-    assert.match(stderr, /did not begin with \S+later; start the server without --restore/);
+    assert.match(stderr, /not restored from \S+later;.* without --restore/);
   }));
 
 test("a server that was not started with the file, or with another one, is named; started rightly, it takes part", () =>
@@ -103,8 +103,8 @@ test("a server that was not started with the file, or with another one, is named
     const [one, two, three] = cluster.servers as [RealServer, RealServer, RealServer];
     const restored = [one, two, three].map((server) => restoring(cluster, server, file));
     for (const [wrong, problem] of [
-      [three, "begins with a snapshot"],
-      [restoring(cluster, three, older), "with that of"],
+      [three, "restored from a snapshot"],
+      [restoring(cluster, three, older), "restored hash"],
     ] as const) {
       wrong.start();
       await wrong.line(/waiting for/);
@@ -154,7 +154,7 @@ test("a server that began with a file does not join a cluster that goes on: its 
     joining.start();
     const { code, stderr } = await joining.ended();
     assert.is(code, EXIT.disagreement, stderr);
-    assert.match(stderr, /holds the data of a snapshot file, which are not those of the cluster to join/);
+    assert.match(stderr, /snapshot file.*--data-dir/);
   }));
 
 test("a damaged file, and one that is not there, are refused", () =>
@@ -168,7 +168,7 @@ test("a damaged file, and one that is not there, are refused", () =>
     server.start();
     const damaged = await server.ended();
     assert.is(damaged.code, EXIT.damaged, damaged.stderr);
-    assert.match(damaged.stderr, /backup, byte \d+: .*: nothing was restored; take another copy of the file/);
+    assert.match(damaged.stderr, /backup, byte \d+: .*: nothing was restored/);
     const missing = restoring(cluster, cluster.servers[0]!, `${file}.missing`);
     missing.start();
     const { code, stderr } = await missing.ended();

@@ -180,17 +180,17 @@ test("refused: a data directory that is a file, lies below one, or is a link to 
   writeFileSync(file, "mine");
   assert.is(
     await refused([...VALID, `--data-dir=${file}`]),
-    `--data-dir=${file} is no directory; choose another one`,
+    `--data-dir=${file} is not a directory; choose another path`,
   );
   assert.is(
     await refused([...VALID, `--data-dir=${file}/data`]),
-    `--data-dir=${file}/data is no path: a part of it is no directory; choose another one`,
+    `--data-dir=${file}/data has a path component that is not a directory; choose another path`,
   );
   const link = join(directory, "link");
   symlinkSync("nowhere", link);
   assert.is(
     await refused([...VALID, `--data-dir=${link}`]),
-    `--data-dir=${link} is no directory; choose another one`,
+    `--data-dir=${link} is not a directory; choose another path`,
   );
   rmSync(directory, { recursive: true });
 });
@@ -198,7 +198,7 @@ test("refused: a data directory that is a file, lies below one, or is a link to 
 test("refused: a data directory in a file system that takes none", async () => {
   assert.is(
     await refused([...VALID, "--data-dir=/proc/sundial"]),
-    "--data-dir=/proc/sundial cannot be made: the file system there takes no new directories; choose another one",
+    "--data-dir=/proc/sundial cannot be created, because the file system does not allow new directories; choose another path",
   );
 });
 
@@ -206,7 +206,7 @@ test("refused: a data directory with a path too long for its lock", async () => 
   const directory = `/tmp/${"long/".repeat(19)}`;
   assert.is(
     await refused([...VALID, `--data-dir=${directory}`]),
-    `--data-dir=${directory} is too long: it may have 93 bytes, since a Unix socket lies in it; give a shorter one, or a relative one`,
+    `--data-dir=${directory} is too long: the limit is 93 bytes, because it contains a Unix socket; use a shorter or a relative path`,
   );
 });
 

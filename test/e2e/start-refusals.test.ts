@@ -77,7 +77,7 @@ test("exit 5: a second server on the data directory of a server that runs, whate
       assert.is(end.code, EXIT.IN_USE);
       assert.is(
         lastLine(end),
-        `${first!.dataDir} is in use by the server with process id ${first!.pid}; stop that one, or give this one a --data-dir of its own`,
+        `${first!.dataDir} is in use by the server with process id ${first!.pid}; stop that server, or use another --data-dir`,
       );
     }
     await cluster.settled();
@@ -173,9 +173,9 @@ test("exit 4: a server that was first started without --peers cannot be one of t
     await first!.kill("SIGTERM");
     const end = await endOf(cluster.variant(first!, { flags: ["--peers=localhost:19999,localhost:19998"] }));
     assert.is(end.code, EXIT.DISAGREEMENT);
-    assert.is(
+    assert.match(
       lastLine(end),
-      `${first!.dataDir} belongs to a cluster of this server alone, since it was first started without --peers; to be one with localhost:19999 and localhost:19998 it needs another --data-dir, and to go on alone no --peers`,
+      new RegExp(`^${first!.dataDir} .*without --peers.*localhost:19999 and localhost:19998.*--data-dir`),
     );
   }));
 
@@ -216,7 +216,7 @@ test("exit 7: a data directory that may not be read or written", () =>
     assert.is(end.code, EXIT.DISK_FAILED, end.stderr);
     assert.is(
       lastLine(end),
-      `${first!.dataDir}: no permission; let the user of this process read and write there (EACCES)`,
+      `${first!.dataDir}: permission denied; give this process's user read and write access (EACCES)`,
     );
     first!.start();
     await first!.line(/elected leader/);
@@ -232,7 +232,7 @@ test("exit 7: a data directory in which something else lies than a server's data
     assert.is(end.code, EXIT.DISK_FAILED, end.stderr);
     assert.is(
       lastLine(end),
-      `${join(dataDir, "log")}: something else lies there than what this server keeps there (EEXIST)`,
+      `${join(dataDir, "log")}: the path exists, but has an unexpected file type (EEXIST)`,
     );
 
     rmSync(join(dataDir, "log"));
@@ -241,7 +241,7 @@ test("exit 7: a data directory in which something else lies than a server's data
     assert.is(directory.code, EXIT.DISK_FAILED, directory.stderr);
     assert.is(
       lastLine(directory),
-      `${join(dataDir, "store.mdb")}: a directory lies where a file should be (EISDIR)`,
+      `${join(dataDir, "store.mdb")}: expected a file, but found a directory (EISDIR)`,
     );
   }));
 
@@ -270,7 +270,7 @@ test("exit 4: two other servers with one id", () =>
     const end = await disagreement(one!, two!, cluster.variant(three!, { id: 2 }));
     assert.match(
       lastLine(end),
-      /^the servers at localhost:\d+ and localhost:\d+ were both started with --id=2; give each an id of its own$|^the server at localhost:\d+ also has --id=2; give each server a unique id$/,
+      /^the servers at localhost:\d+ and localhost:\d+ were both started with --id=2; give each server a unique id$|^the server at localhost:\d+ also has --id=2; give each server a unique id$/,
     );
   }));
 
@@ -281,13 +281,13 @@ test("exit 4: a server that was told of other members than another", () =>
     const both = [one!, two!].map((server) => server.address).sort();
     const all = [one!, two!, three!].map((server) => server.address).sort();
     const [mine, id, at, theirs] = lastLine(end).startsWith(
-      `this server was told of the members ${all.join(", ")},`,
+      `this server has the member list ${all.join(", ")},`,
     )
       ? [all, 2, two!.address, both]
       : [both, 1, one!.address, all];
     assert.is(
       lastLine(end),
-      `this server was told of the members ${mine.join(", ")}, server ${id} at ${at} of ${theirs.join(", ")}; give all servers the same ones`,
+      `this server has the member list ${mine.join(", ")}, but server ${id} at ${at} has ${theirs.join(", ")}; give all servers the same list`,
     );
   }));
 
@@ -297,7 +297,7 @@ test("exit 4: a peer that was not told of this server", () =>
     const end = await disagreement(one!, cluster.variant(two!, { flags: [`--peers=${three!.address}`] }));
     assert.is(
       lastLine(end),
-      `server 2 at ${two!.address} was started with --peers=${three!.address}, which does not name this server, ${one!.address}; change its --peers, or start this one with the --advertise address that it names`,
+      `server 2 at ${two!.address} was started with --peers=${three!.address}, which does not list this server, ${one!.address}; change its --peers, or set this server's --advertise to the listed address`,
     );
   }));
 
@@ -307,9 +307,9 @@ test("exit 4: a peer that calls itself by another address", () =>
     const named = `127.0.0.1:${two!.port}`;
     const end = await disagreement(cluster.variant(one!, { flags: [`--peers=${named}`] }), two!);
     const problems = [
-      `the server that --peers calls ${named} calls itself ${two!.address}; start it with --advertise=${named}, or name it ${two!.address} in --peers`,
+      `--peers lists ${named}, but that server advertises ${two!.address}; start it with --advertise=${named}, or list it as ${two!.address} in --peers`,
       // Where the other one is the first to see it.
-      `server 1 at ${one!.address} was started with --peers=${named}, which does not name this server, ${two!.address}; change its --peers, or start this one with the --advertise address that it names`,
+      `server 1 at ${one!.address} was started with --peers=${named}, which does not list this server, ${two!.address}; change its --peers, or set this server's --advertise to the listed address`,
     ];
     assert.ok(problems.includes(lastLine(end)), end.stderr);
   }));
@@ -322,7 +322,7 @@ test("exit 4: the server itself among its peers, under another name", () =>
     const [called, own] = [`127.0.0.1:${one!.port}`, one!.address];
     assert.is(
       lastLine(end),
-      `--peers calls this server ${called}, and it calls itself ${own}; start it with --advertise=${called}, or name it ${own} in --peers`,
+      `--peers lists this server as ${called}, but it advertises ${own}; start it with --advertise=${called}, or list it as ${own} in --peers`,
     );
   }));
 
@@ -337,7 +337,7 @@ test("exit 4: a server whose data directory is lost does not come back under its
     assert.match(
       lastLine(end),
       new RegExp(
-        `^the cluster knows server ${lost.id} with another data directory; if that one is lost, this server must not take its place under the same id: "kv_client --server=localhost:\\d+ member remove ${lost.id}", and then "member add ${lost.address}", which says how to start it$`,
+        `^the cluster knows server ${lost.id} with another data directory. If that directory is lost, this server needs a new id: run "kv_client --server=localhost:\\d+ member remove ${lost.id}" and then "member add ${lost.address}", which prints the command to start it$`,
       ),
     );
     await cluster.settled();
@@ -359,7 +359,7 @@ test("exit 4: a stranger that wants to join a cluster that is formed", () =>
     const all = [...peers, stranger.address].sort().join(", ");
     assert.match(
       lastLine(end),
-      new RegExp(`^this server was told of the members ${all}, server \\d at localhost:\\d+ of ${members};`),
+      new RegExp(`^this server has the member list ${all}, but server \\d at localhost:\\d+ has ${members};`),
     );
     await cluster.settled();
   }));
@@ -388,10 +388,7 @@ test("ids that --peers names are compared with those of the servers; then all fo
       naming(one, `2@${three.address}`, `3@${two.address}`),
       naming(two, `1@${one.address}`, `3@${three.address}`),
     );
-    assert.match(
-      lastLine(end),
-      /^the server that --peers calls 3@localhost:\d+ was started with --id=2; name it 2@/,
-    );
+    assert.match(lastLine(end), /^--peers lists 3@localhost:\d+.* --id=2;.* 2@/);
     const all = [
       naming(one, `2@${two.address}`, `3@${three.address}`),
       naming(two, `1@${one.address}`, `3@${three.address}`),

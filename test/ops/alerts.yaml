@@ -15,8 +15,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: look, job: s, to: "3" }
             exp_annotations:
-              summary: Server 3 does not answer the leader
-              action: Start it again, or replace it if it is gone for good.
+              summary: Server 3 is unreachable from the leader
+              action: Restart the server, or replace it if it is permanently lost.
   - name: an election is no reason to wake somebody, a cluster without a leader is
     interval: 10s
     input_series:
@@ -28,8 +28,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, instance: b }
             exp_annotations:
-              summary: "b knows no leader: no writes, and no reads but of its own state"
-              action: Start the servers that are down; kv_client status names them.
+              summary: "b has no leader and can serve only serializable reads"
+              action: Start the servers that are down; kv_client status lists them.
   - name: a quota without a limit is never used up
     interval: 1m
     input_series:
@@ -58,8 +58,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, job: s }
             exp_annotations:
-              summary: No server of s answers Prometheus
-              action: "Start the servers; if they run, look at the way from Prometheus to their --http ports."
+              summary: No server of s can be scraped
+              action: "Start the servers. If they are running, check the network path from Prometheus to their --http ports."
   - name: what a server finds in checking itself is told at once, each alarm by its own alert
     interval: 30s
     input_series:
@@ -74,21 +74,21 @@ tests:
           - exp_labels: { severity: look, instance: a, alarm: stalled }
             exp_annotations:
               summary: Background work on a makes no progress
-              action: Its log says which; see "makes no progress" in docs/troubleshooting.md.
+              action: The server log names the task; see "makes no progress" in docs/troubleshooting.md.
       - alertname: SundialStoresDiffer
         eval_time: 1m
         exp_alerts:
           - exp_labels: { severity: page, instance: b, alarm: store_differs }
             exp_annotations:
-              summary: b has other data than another server
-              action: Its log says how; see "STORE DIFFERS" in docs/troubleshooting.md.
+              summary: b has data that differs from another server
+              action: The server log describes the difference; see "STORE DIFFERS" in docs/troubleshooting.md.
       - alertname: SundialWriteUndecided
         eval_time: 1m
         exp_alerts:
           - exp_labels: { severity: look, instance: c, alarm: fault }
             exp_annotations:
-              summary: A fault kept c from deciding a write
-              action: Its log has the fault; report it.
+              summary: An internal error made a write fail on c
+              action: Find the error in the server log and report it as a bug.
   - name: a server that the leader misses is down, whatever a follower says
     interval: 1m
     input_series:

@@ -86,7 +86,10 @@ test("a follower that claims more than the leader has breaks the rules", () => {
   const leader = new Solo();
   leader.becomeLeader();
   leader.work();
-  assert.throws(() => leader.receive(leader.accept(2, 5)), /server 2 has more than its leader/);
+  assert.throws(
+    () => leader.receive(leader.accept(2, 5)),
+    /server 2 acknowledged entries beyond the end of the leader's log/,
+  );
 });
 
 test("§5.3: followers learn the commit index with the next entries", () => {

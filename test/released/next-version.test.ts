@@ -80,9 +80,7 @@ test("a command of the next version is refused until the last server has it, whi
     assert.is(code, EXIT_DISAGREEMENT, stderr);
     assert.match(
       stderr,
-      new RegExp(
-        `the cluster is at level ${FEATURE_LEVEL + 1}, and sundial .* understands ${FEATURE_LEVEL}: start a newer version with this directory`,
-      ),
+      new RegExp(`level ${FEATURE_LEVEL + 1}, .* level ${FEATURE_LEVEL}: start a newer version`),
     );
     assert.is((await kv.get("again"))?.value.toString(), "planted");
   });

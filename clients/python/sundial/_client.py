@@ -97,9 +97,12 @@ class Client:
         ttl: float | None = None,
         timeout: float | None = None,
     ) -> int:
-        """Returns the revision of the write. The key goes away with `lease`, or after `ttl`.
+        """Sets a key to a value and returns the revision of the write.
 
-        Raises ConflictError unless the key's `mod_revision` is `if_revision`; 0: unless there is no such key.
+        The key expires together with `lease`, or after `ttl` seconds.
+
+        `if_revision` makes the write a compare-and-swap: it raises ConflictError unless the key's `mod_revision`
+        equals that value. Use 0 to require that the key does not exist.
         With `if_exists`, raises ConflictError if the key does not exist.
         """
         if if_exists and if_revision is not None:

@@ -25,7 +25,8 @@ export async function refusalInTrial(
   const problem = chainProblem(chain, role);
   if (problem !== undefined) return problem;
   const options = { ...tlsContextOptions(tls), rejectUnauthorized: false };
-  const [up, down] = [new PassThrough(), new PassThrough()];
+  const up = new PassThrough();
+  const down = new PassThrough();
   const near = Duplex.from({ readable: down, writable: up }).on("error", () => {});
   const far = Duplex.from({ readable: up, writable: down }).on("error", () => {});
   const refusal = await new Promise<unknown>((resolve) => {

@@ -15,21 +15,24 @@ import type { Delivery } from "./delivery.ts";
 import { OF_NEW_MEMBER } from "./known-options.ts";
 
 export interface KvMembersOptions extends KvCallOptions {
-  /** True: one server says which members it knows of, without a majority. Default: false. */
+  /** If true, one server returns the members that it knows, without contacting a quorum. Default: false. */
   readonly serializable?: boolean;
 }
 
 export interface KvAddMemberOptions extends KvCallOptions {
-  /** The server gets a copy of the data, but no vote until it is promoted. Default: false. */
+  /**
+   * If true, the server is a learner: it receives the data, but does not vote until it is promoted. Default:
+   * false.
+   */
   readonly learner?: boolean;
 }
 
 /**
- * The members and the leader of a cluster. Servers are named by their ids.
+ * Manages the members and the leader of a cluster. Servers are identified by their ids.
  *
- * Every call can safely be repeated. Calls fail like those of `KvClient`; a refused change is a
- * `KvRefusedError`: `NOT_FOUND` for a server that is not a member, `UNSAFE` where the cluster could lose its
- * majority, `INVALID`.
+ * Every call is safe to retry, and can fail in the same ways as the calls of `KvClient`. A rejected change
+ * throws `KvRefusedError`. Its code is `NOT_FOUND` if the server is not a member, `UNSAFE` if the cluster
+ * could lose its quorum, and `INVALID` for other invalid changes.
  */
 export class KvCluster {
   private readonly deliver: (call: KvCall, options: KvCallOptions) => Delivery;
@@ -38,6 +41,7 @@ export class KvCluster {
     this.deliver = deliver;
   }
 
+  /** Returns the members of the cluster and the current leader. */
   async members(options: KvMembersOptions = {}): Promise<KvMembersOk> {
     const consistency =
       options.serializable === true ? KvConsistency.KV_SERIALIZABLE : KvConsistency.KV_LINEARIZABLE;
@@ -48,33 +52,34 @@ export class KvCluster {
   }
 
   /**
-   * Adds a server, which is to be started with the id that comes back. It votes as soon as it has caught up.
-   * @param address  `host:port` under which the others will reach it
+   * Adds a server. Start the server with the returned id. Unless it is a learner, it becomes a voter once it
+   * has caught up.
+   * @param address  the `host:port` at which the other servers will reach it
    */
   async addMember(address: string, options: KvAddMemberOptions = {}): Promise<KvChangeMembersOk> {
     const add = { address, learner: OF_NEW_MEMBER.check(options).learner === true };
     return this.change({ kind: KvChangeKind.KV_ADD_MEMBER, add }, options);
   }
 
-  /** Gives a learner a vote as soon as it has caught up. */
+  /** Promotes a learner to a voter once it has caught up. */
   promoteMember(server: number, options: KvCallOptions = {}): Promise<KvChangeMembersOk> {
     return this.change({ kind: KvChangeKind.KV_PROMOTE_MEMBER, promote: server }, options);
   }
 
-  /** Removes a server for good: it stops, and its id is not used again. */
+  /** Permanently removes a server. The server stops, and its id is never reused. */
   removeMember(server: number, options: KvCallOptions = {}): Promise<KvChangeMembersOk> {
     return this.change({ kind: KvChangeKind.KV_REMOVE_MEMBER, remove: server }, options);
   }
 
-  /** Tells the cluster the new address of a server, which is then to be started there. */
+  /** Changes the address of a server. Restart the server at the new address afterwards. */
   updateMember(server: number, address: string, options: KvCallOptions = {}): Promise<KvChangeMembersOk> {
     return this.change({ kind: KvChangeKind.KV_UPDATE_MEMBER, update: { server, address } }, options);
   }
 
   /**
-   * Makes another server the leader.
-   * @param server  which one; 0: whichever is ready soonest
-   * @returns who leads now
+   * Transfers leadership to another server.
+   * @param server  the id of the new leader, or 0 for the server that is ready first
+   * @returns the id of the new leader
    */
   async moveLeader(server: number = 0, options: KvCallOptions = {}): Promise<number> {
     const delivery = this.deliver(KV_MOVE_LEADER, options);

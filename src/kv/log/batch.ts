@@ -27,7 +27,7 @@ export function requireForward(before: HardState, { currentTerm, votedFor }: Har
     (currentTerm === before.currentTerm && (before.votedFor === 0 || votedFor === before.votedFor));
   if (isForward) return;
   const was = `term ${before.currentTerm}, vote ${before.votedFor}`;
-  throw new RangeError(`the hard state goes back: term ${currentTerm}, vote ${votedFor} after ${was}`);
+  throw new RangeError(`the hard state went backwards: term ${currentTerm}, vote ${votedFor} after ${was}`);
 }
 
 /**
@@ -36,7 +36,9 @@ export function requireForward(before: HardState, { currentTerm, votedFor }: Har
  */
 export function requirePlace(index: LogIndex, firstIndex: LogIndex, lastIndex: LogIndex): LogIndex {
   if (index >= firstIndex && index <= lastIndex + 1) return index;
-  throw new RangeError(`entry ${index} does not join a log of ${firstIndex} to ${lastIndex}`);
+  throw new RangeError(
+    `entry ${index} is not contiguous with the log, which holds ${firstIndex} to ${lastIndex}`,
+  );
 }
 
 /**

@@ -81,9 +81,10 @@ export function decodeHeader(bytes: Uint8Array, path: string, segment: number): 
   }
   const header = decodeChecked(logSegmentHeaderCodec, bytes.subarray(0, HEADER_BYTES), damaged);
   if (header.format !== LOG_FORMAT) {
-    throw damaged(`the segment has format ${header.format}; this version knows only ${LOG_FORMAT}`);
+    throw damaged(`the segment has format ${header.format}; this version supports only ${LOG_FORMAT}`);
   }
-  if (header.segment !== segment) throw damaged(`this is segment ${header.segment} under a wrong name`);
+  if (header.segment !== segment)
+    throw damaged(`the file contains segment ${header.segment}, which does not match its name`);
   return header;
 }
 

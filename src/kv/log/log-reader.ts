@@ -97,7 +97,7 @@ export class LogReader {
       new LogDamagedError(`${this.disk.path}/${segment.name}`, part.offset, problem);
     const framed = recordAt(bytes, at, this.seed);
     if (framed === undefined) {
-      throw damaged(`the record with entry ${part.from}, which was whole before, fails its checksum`);
+      throw damaged(`the record with entry ${part.from} was intact earlier, but now fails its checksum`);
     }
     const record = decodeChecked(logRecordCodec, framed.body, damaged);
     const first = part.from - record.firstIndex;
@@ -105,7 +105,7 @@ export class LogReader {
       record.entries[first]?.term !== part.firstTerm ||
       part.to - record.firstIndex >= record.entries.length
     ) {
-      throw damaged(`another record is in the place of the one with entry ${part.from}`);
+      throw damaged(`found a different record where entry ${part.from} was expected`);
     }
     for (let index = part.from; index <= part.to; index++) {
       const { term, kind, data } = record.entries[index - record.firstIndex]!;

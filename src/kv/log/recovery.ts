@@ -240,7 +240,7 @@ class Recovery {
     if (header.beginsAnew) {
       this.beginAnew(header);
     } else if (header.prevIndex > this.table.lastIndex || !this.agrees(header.prevIndex, header.prevTerm)) {
-      throw this.damaged(name, 0, "the segment does not continue the one before it");
+      throw this.damaged(name, 0, "the segment does not continue the previous segment");
     }
   }
 
@@ -287,7 +287,7 @@ class Recovery {
     this.configurations = this.configurations.filter(({ index }) => index < record.firstIndex);
     const entries: Entry[] = [];
     for (const { term, kind, data } of record.entries) {
-      if (term < this.terms.lastTerm) throw damaged("has terms that go back");
+      if (term < this.terms.lastTerm) throw damaged("has decreasing terms");
       const index = record.firstIndex + entries.length;
       entries.push({ index, term, kind, data });
       this.terms.append(index, term);
@@ -307,7 +307,7 @@ class Recovery {
     const dirtyEnd = endBeforeZeros(this.bytes, from);
     const later = findLaterRecord(this.bytes, from, this.nextSequence, this.seed);
     if (later !== undefined) {
-      const problem = `record ${this.nextSequence} is damaged: there is a later one, whole, at byte ${later}`;
+      const problem = `record ${this.nextSequence} is damaged: an intact later record follows at byte ${later}`;
       throw this.damaged(last.name, from, problem);
     }
     this.end = { ...this.end, tornBytes: dirtyEnd - from };

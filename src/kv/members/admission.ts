@@ -31,6 +31,6 @@ export function admitToCluster(
 
 function otherCluster(clusterId: number, address: string, other: string): string {
   return clusterId === 0
-    ? `the servers at ${address} and ${other} belong to different clusters; name the members of one`
-    : `the server at ${other} belongs to another cluster than this data directory; choose another --data-dir, or name others`;
+    ? `the servers at ${address} and ${other} belong to different clusters; list the members of only one cluster`
+    : `the server at ${other} belongs to another cluster than this data directory; choose another --data-dir, or correct the server addresses`;
 }

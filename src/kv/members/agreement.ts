@@ -100,7 +100,7 @@ function clusterIdOf(unsorted: readonly RaftMember[]): number {
 function findProblem(newcomer: Newcomer, address: string, answer: RaftHelloRes): string | undefined {
   const { self } = newcomer;
   if (answer.self.incarnation === self.incarnation) {
-    return `--peers calls this server ${address}, and it calls itself ${self.address}; start it with --advertise=${address}, or name it ${self.address} in --peers`;
+    return `--peers lists this server as ${address}, but it advertises ${self.address}; start it with --advertise=${address}, or list it as ${self.address} in --peers`;
   }
   const isFormed = answer.cluster.id !== 0;
   const difference = isFormed ? undefined : findOtherBeginning(newcomer.beganWith ?? "", address, answer);
@@ -110,20 +110,20 @@ function findProblem(newcomer: Newcomer, address: string, answer: RaftHelloRes):
   }
   const named = newcomer.peerIds?.get(address) ?? answer.self.server;
   if (answer.self.server !== named) {
-    return `the server that --peers calls ${named}@${address} was started with --id=${answer.self.server}; name it ${answer.self.server}@${address} in --peers, or start it with --id=${named}`;
+    return `--peers lists ${named}@${address}, but that server has --id=${answer.self.server}; list it as ${answer.self.server}@${address} in --peers, or start it with --id=${named}`;
   }
   if (answer.self.address !== address) {
-    return `the server that --peers calls ${address} calls itself ${answer.self.address}; start it with --advertise=${address}, or name it ${answer.self.address} in --peers`;
+    return `--peers lists ${address}, but that server advertises ${answer.self.address}; start it with --advertise=${address}, or list it as ${answer.self.address} in --peers`;
   }
   const theirs = answer.cluster.members.map((member) => member.address);
   if (!isFormed && !theirs.includes(self.address)) {
-    return `server ${answer.self.server} at ${address} was started with --peers=${theirs.join(",")}, which does not name this server, ${self.address}; change its --peers, or start this one with the --advertise address that it names`;
+    return `server ${answer.self.server} at ${address} was started with --peers=${theirs.join(",")}, which does not list this server, ${self.address}; change its --peers, or set this server's --advertise to the listed address`;
   }
   const ours = [self.address, ...newcomer.peerAddresses].sort();
   const all = !isFormed ? [answer.self.address, ...theirs].sort() : theirs.sort();
   if (ours.join() !== all.join()) {
-    const advice = isFormed ? ", or add this one to the cluster with kv_client member add" : "";
-    return `this server was told of the members ${ours.join(", ")}, server ${answer.self.server} at ${address} of ${all.join(", ")}; give all servers the same ones${advice}`;
+    const advice = isFormed ? ", or add this server to the cluster with kv_client member add" : "";
+    return `this server has the member list ${ours.join(", ")}, but server ${answer.self.server} at ${address} has ${all.join(", ")}; give all servers the same list${advice}`;
   }
   return undefined;
 }
@@ -142,9 +142,9 @@ function findOtherBeginning(
   if (theirs === ours) return undefined;
   const them = `server ${self.server} at ${address}`;
   const same = "all servers of a new cluster must be started with --restore of the same file";
-  if (theirs === "") return `this server begins with a snapshot, and ${them} does not: ${same}`;
-  if (ours === "") return `${them} begins with a snapshot, and this one does not: ${same}`;
-  return `this server begins with the snapshot of the hash ${ours}, ${them} with that of ${theirs}: ${same}`;
+  if (theirs === "") return `this server was restored from a snapshot, but ${them} was not: ${same}`;
+  if (ours === "") return `${them} was restored from a snapshot, but this server was not: ${same}`;
+  return `this server restored a snapshot with hash ${ours}, but ${them} restored hash ${theirs}: ${same}`;
 }
 
 function findSharedId(
@@ -154,7 +154,7 @@ function findSharedId(
 ): string | undefined {
   for (const [other, { self }] of answers) {
     if (other !== address && self.server === answer.self.server) {
-      return `the servers at ${address} and ${other} were both started with --id=${self.server}; give each an id of its own`;
+      return `the servers at ${address} and ${other} were both started with --id=${self.server}; give each server a unique id`;
     }
   }
   return undefined;
@@ -167,7 +167,7 @@ function findOtherCluster(
 ): string | undefined {
   for (const [other, { cluster }] of answers) {
     if (cluster.id !== 0 && cluster.id !== answer.cluster.id) {
-      return `the servers at ${address} and ${other} belong to different clusters; move the data directory of one of them away, or name other --peers`;
+      return `the servers at ${address} and ${other} belong to different clusters; move one server's data directory away, or correct --peers`;
     }
   }
   return undefined;

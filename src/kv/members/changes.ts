@@ -140,11 +140,11 @@ export class MemberChanges {
     const problem = to === 0 ? null : this.problemWithLeader(to);
     if (problem !== null) return problem;
     if (!raft.isTransferring && raft.transferLeadership(to) === 0)
-      return unsafe("no other server is ready to lead; kv_client member list shows how they are");
+      return unsafe("no other server is ready to lead; kv_client member list shows their state");
     wake();
     while (raft.role === "leader" || raft.leader === 0) {
       const isOver = raft.role === "leader" && !raft.isTransferring;
-      if (isOver) return unsafe(`${nameOf(to)} did not take over in time; server ${self} goes on`);
+      if (isOver) return unsafe(`${nameOf(to)} did not take over in time; server ${self} remains the leader`);
       if (clock.nowMs() >= deadlineMs || this.isStopped) return null;
       await this.pause();
     }
@@ -180,7 +180,7 @@ export class MemberChanges {
     if ((await peers.incarnationNow(server)) !== incarnation) {
       const { address } = memberOf(configuration, server)!;
       return notNow(
-        `a server with another data directory answers at ${address}, where the members look for server ${server}; if this is a copy, stop it, and if the server has moved, see "A server that moves" in docs/operations.md`,
+        `the cluster expects server ${server} at ${address}, but a server with another data directory responds there. If this server is a copy, stop it. If it has moved, see "A server that moves" in docs/operations.md`,
       );
     }
     const danger = dangerOfReadmitting(server, this.situationIn(configuration));
@@ -270,12 +270,12 @@ function outOfTime(plan: Plan): ChangeOutcome {
   if (plan.kind === "handOver")
     return {
       status: KvStatus.KV_BUSY,
-      message: "another server has to lead before this is done, and none took over",
+      message: "this change requires a new leader, but no other server took over",
     };
   if (plan.kind === "propose")
-    return { status: KvStatus.KV_BUSY, message: "another change of the members is under way" };
+    return { status: KvStatus.KV_BUSY, message: "another membership change is in progress" };
   // The entry is in the log, and may still be committed.
-  return { status: KvStatus.KV_UNCERTAIN, message: "no majority has agreed to the change so far" };
+  return { status: KvStatus.KV_UNCERTAIN, message: "a quorum has not confirmed the change yet" };
 }
 
 function unsafe(message: string): ChangeOutcome {

@@ -14,13 +14,13 @@ export function findExclusion(self: RaftMember, address: string, cluster: RaftCl
     if (atAddress !== undefined)
       return `the cluster knows the server at ${self.address} as server ${atAddress.server}, not ${server}; start it with --id=${atAddress.server}`;
     const problem = hasLeft(cluster, server)
-      ? `server ${server} was removed from the cluster, and no id is used twice`
+      ? `server ${server} was removed from the cluster, and ids are never reused`
       : `server ${server} is not a member of the cluster yet`;
-    return `${problem}; "${client} member add ${self.address}" adds this server, and says how to start it`;
+    return `${problem}; "${client} member add ${self.address}" adds this server and prints the command to start it`;
   }
   if (member.incarnation !== 0 && member.incarnation !== self.incarnation)
-    return `the cluster knows server ${server} with another data directory; if that one is lost, this server must not take its place under the same id: "${client} member remove ${server}", and then "member add ${self.address}", which says how to start it`;
+    return `the cluster knows server ${server} with another data directory. If that directory is lost, this server needs a new id: run "${client} member remove ${server}" and then "member add ${self.address}", which prints the command to start it`;
   if (member.address !== self.address)
-    return `the cluster knows server ${server} as ${member.address}, not ${self.address}; start it with that --host and --port, or with --advertise=${member.address}; if it has moved, "${client} member update ${server} ${self.address}" comes first`;
+    return `the cluster knows server ${server} as ${member.address}, not ${self.address}; start it with that --host and --port, or with --advertise=${member.address}. If it has moved, first run "${client} member update ${server} ${self.address}"`;
   return undefined;
 }

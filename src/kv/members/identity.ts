@@ -112,7 +112,7 @@ export async function renewIdentity(disk: Disk, random: Random, identity: Identi
   if (votersOf(cluster).every((voter) => voter.server === server))
     throw new KvServerError(
       "DAMAGED",
-      `${disk.path}: the end of the log is lost, perhaps with writes that were acknowledged, and there is no other server that has them; start it with --accept-loss to go on with what is left, or begin a new cluster with a backup (--restore)`,
+      `${disk.path}: the end of the log is lost, possibly including acknowledged writes, and no other server has a copy; use --accept-loss to continue with the remaining data, or start a new cluster from a backup (--restore)`,
     );
   const renewed = { ...identity, incarnation: random.identifier(), former: incarnation };
   await saveIdentity(disk, renewed);
@@ -133,7 +133,7 @@ export async function settleIdentity(disk: Disk, { former: _, ...identity }: Ide
 export function removedError(): KvServerError {
   return new KvServerError(
     "REMOVED",
-    "this server was removed from its cluster, which goes on without it; its data directory is of no use any more, and can be deleted",
+    "this server was removed from its cluster; its data directory is no longer needed and can be deleted",
   );
 }
 

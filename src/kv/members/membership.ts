@@ -178,7 +178,7 @@ export class Membership {
     if (cluster.id !== this.clusterId)
       return refusal(
         RaftStatus.RAFT_WRONG_CLUSTER,
-        `the server at ${address} belongs to another cluster than the data directory of this one; was that directory recreated, or mixed up with another?`,
+        `the server at ${address} belongs to another cluster than this server's data directory; check whether that directory was recreated or swapped`,
       );
     if (self.server !== server)
       return refusal(RaftStatus.RAFT_WRONG_SERVER, `${address} is server ${self.server}, not ${server}`);
@@ -217,7 +217,10 @@ export class Membership {
       this.learning.set(server, incarnation);
       this.save();
     }
-    return refusal(RaftStatus.RAFT_NOT_FORMED, `meeting server ${server} for the first time`);
+    return refusal(
+      RaftStatus.RAFT_NOT_FORMED,
+      `still recording the identity of server ${server}, which has connected for the first time`,
+    );
   }
 
   private notMember(server: number): Refusal {

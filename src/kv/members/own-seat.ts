@@ -31,16 +31,17 @@ export function findOwnSeat(
   if (latest === undefined && mayFound) return agreeOnMembers(newcomer, answers);
   if (latest === undefined) {
     const role =
-      formerCluster === 0 ? `--peers does not name ${self.address}` : "it was removed from its own";
+      formerCluster === 0 ? `--peers does not list ${self.address}` : "it was removed from its cluster";
     return {
       kind: "excluded",
-      message: `none of ${peerAddresses.join(", ")} answers as a member of a cluster, and this server forms none, since ${role}`,
+      message: `none of ${peerAddresses.join(", ")} responds as a cluster member, and this server will not form a cluster because ${role}`,
     };
   }
   const [address, { cluster }] = latest;
   const [other] = formed.find(([, answer]) => answer.cluster.id !== (formerCluster || cluster.id)) ?? [];
   if (other !== undefined) {
-    const than = formerCluster === 0 ? `the one at ${address}` : "this data directory, which can be deleted";
+    const than =
+      formerCluster === 0 ? `the server at ${address}` : "this data directory, which can be deleted";
     return { kind: "excluded", message: `the server at ${other} belongs to another cluster than ${than}` };
   }
   const seat = seatAt(cluster, self.address);

@@ -52,11 +52,11 @@ function planAddition({ address: text, learner }: KvAddMember, { configuration }
   if (member?.standing === RaftStanding.RAFT_VOTER)
     return refuse(
       KvStatus.KV_INVALID,
-      `${address} is the address of server ${member.server}, which is a member already; if it is gone for good, remove it first: kv_client member remove ${member.server}`,
+      `${address} is the address of server ${member.server}, which is already a member; if that server is permanently lost, remove it first: kv_client member remove ${member.server}`,
     );
   if (member !== undefined) return { kind: "done", server: member.server };
   if (configuration.members.length >= RAFT_MEMBERS_MAX)
-    return refuse(KvStatus.KV_INVALID, `a cluster has ${RAFT_MEMBERS_MAX} members at most`);
+    return refuse(KvStatus.KV_INVALID, `a cluster can have at most ${RAFT_MEMBERS_MAX} members`);
   const standing = learner ? RaftStanding.RAFT_LEARNER : RaftStanding.RAFT_JOINING;
   const changed = withNewMember(configuration, address, standing);
   return { kind: "propose", server: changed.lastServer, configuration: changed };
@@ -112,17 +112,17 @@ export function dangerOfReadmitting(server: ServerId, situation: Situation): str
   const others = votersOf(configuration).filter((voter) => voter.server !== server);
   const gone = others.filter((voter) => !isReachable(voter.server));
   if ((others.length - gone.length) * 2 > others.length) return null;
-  return `that takes a majority of the other servers, and ${namesOf(gone)} cannot be reached, or waits for the same; if that lasts, see --accept-loss in docs/troubleshooting.md`;
+  return `readmission requires a quorum of the other servers, but ${namesOf(gone)} cannot be reached or must also be readmitted; if this persists, see --accept-loss in docs/troubleshooting.md`;
 }
 
 /** Why a voter must not go; null: nothing speaks against it. */
 function dangerOfLosing({ server }: RaftSeat, { configuration, isReachable }: Situation): string | null {
   const others = votersOf(configuration).filter((voter) => voter.server !== server);
   if (others.length === 0)
-    return `server ${server} is the last one that votes: without it there is no cluster`;
+    return `server ${server} is the last voting member, and a cluster needs at least one voter`;
   const gone = others.filter((voter) => !isReachable(voter.server));
   if ((others.length - gone.length) * 2 > others.length) return null;
-  return `without server ${server} no majority would be left, since ${namesOf(gone)} cannot be reached; bring that back, or remove it first`;
+  return `without server ${server} there would be no quorum, because ${namesOf(gone)} cannot be reached; restart or remove the unreachable servers first`;
 }
 
 /**
@@ -133,7 +133,7 @@ function dangerOfMoving(server: ServerId, { configuration, isReachable }: Situat
   const others = voters.filter((voter) => voter.server !== server);
   const gone = others.filter((voter) => !isReachable(voter.server));
   if (gone.length === 0 || (others.length - gone.length) * 2 > voters.length) return null;
-  return `while server ${server} moves no majority would be left, since ${namesOf(gone)} cannot be reached; start that first`;
+  return `moving server ${server} would leave no quorum, because ${namesOf(gone)} cannot be reached; restart the unreachable servers first`;
 }
 
 function namesOf(members: readonly RaftSeat[]): string {

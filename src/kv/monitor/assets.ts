@@ -57,7 +57,8 @@ const ASSETS: ReadonlyMap<string, Asset> = new Map([
 /** A file of the status page. */
 export async function assetAt(path: string): Promise<HttpAnswer> {
   const asset = ASSETS.get(path);
-  if (asset === undefined) return plain(404, "there are /, /metrics, /livez and /readyz");
+  if (asset === undefined)
+    return plain(404, "not found; the available paths are /, /metrics, /livez and /readyz");
   const { file, ...rest } = asset;
   return { status: 200, ...rest, body: await readFile(file) };
 }

@@ -66,7 +66,7 @@ export interface HttpService {
 }
 
 export const NEEDS_CERTIFICATE =
-  "show a certificate that ca.crt of the servers has signed: kv_client cert client makes one";
+  "a client certificate signed by the servers' ca.crt is required; create one with kv_client cert client";
 
 export interface HttpOptions {
   /** Default: nothing can be changed here, and no key is shown. */
@@ -88,11 +88,11 @@ const TIMEOUTS = {
 };
 
 /** A service has bodies, and keys in its paths. */
-const OF_SERVICE = { ...TIMEOUTS, requestTimeout: 30_000, maxHeaderSize: 32 << 10 };
+const API_SERVER_OPTIONS = { ...TIMEOUTS, requestTimeout: 30_000, maxHeaderSize: 32 << 10 };
 /** Longer than any request may wait: a client that reads nothing for this long is cut off. */
 const STALLED_MS = 90_000;
 const UNDER_V1 = /^(?:https?:\/\/[^/]*)?(\/v1(?:[/?].*)?)$/s;
-const NO_SERVICE = "keys are served only by a server that is started with --http-data";
+const NO_SERVICE = "the HTTP API is disabled; start the server with --http-data";
 
 /** Our pages run only our own scripts, and cannot be embedded in other pages. */
 const SAFETY: Readonly<Record<string, string>> = {
@@ -130,7 +130,7 @@ export class HttpServer {
     this.answer = answer;
     this.isLocal = isLoopbackHost(address.host);
     this.report = (error, socket) => onError(error, peerOf(socket));
-    const limits = service === undefined ? TIMEOUTS : OF_SERVICE;
+    const limits = service === undefined ? TIMEOUTS : API_SERVER_OPTIONS;
     this.server =
       certificates === undefined ? createServer(limits) : secureServer(limits, certificates, this.report);
     this.server.timeout = STALLED_MS;
@@ -161,7 +161,8 @@ export class HttpServer {
   private visitorOf(socket: Socket): HttpVisitor & { readonly peer: string } {
     const known = this.visitors.get(socket);
     if (known !== undefined) return known;
-    const [address, peer] = [socket.remoteAddress ?? "unknown", peerOf(socket)];
+    const address = socket.remoteAddress ?? "unknown";
+    const peer = peerOf(socket);
     const tls = socket instanceof TLSSocket ? sessionOf(socket) : undefined;
     const name = `${address} ${tls?.peerCertificate && fingerprintsOf(tls.peerCertificate)}`;
     const isKnown = tls === undefined || tls.peerCertificate !== undefined;
@@ -178,7 +179,7 @@ export class HttpServer {
   ): Promise<void> {
     const answer = await this.answerTo(request, visitor).catch((error: unknown) => {
       this.report(error, request.socket);
-      return plain(500, `this did not work: ${String(error)}`);
+      return plain(500, `internal server error: ${String(error)}`);
     });
     const { status, contentType, body, maxAgeSeconds = 0 } = answer;
     response.writeHead(status, {
@@ -198,10 +199,10 @@ export class HttpServer {
       return plain(405, isOfService ? NO_SERVICE : "this site is read-only");
     if (isOfService) return plain(404, NO_SERVICE);
     if (this.isLocal && !isLocalName(headers.host ?? ""))
-      return plain(403, "this address is for this machine alone: open it as localhost");
+      return plain(403, "this address accepts only local requests; use the host name localhost");
     // RFC 9112 §3.2.2: a server must accept a whole URL, too.
     const whole = /^https?:\/\//i.test(url) ? url : `http://here${url}`;
-    if (!URL.canParse(whole)) return plain(400, "this is not a path");
+    if (!URL.canParse(whole)) return plain(400, "invalid request path");
     const { pathname: path, searchParams: query } = new URL(whole);
     return this.answer({
       path,

@@ -60,8 +60,16 @@ const SEVERITIES: Readonly<Record<KvSeverity, EventData["severity"]>> = {
   [KvSeverity.KV_ERROR]: "error",
 };
 const SHOWN: ReadonlySet<string> = new Set([
-  ...["keys", "live_bytes", "quota_bytes", "history_bytes", "history_limit_bytes", "sessions"],
-  ...["key_memory_bytes", "key_memory_limit_bytes", "disk_free_bytes", "connections"],
+  "keys",
+  "live_bytes",
+  "quota_bytes",
+  "history_bytes",
+  "history_limit_bytes",
+  "sessions",
+  "key_memory_bytes",
+  "key_memory_limit_bytes",
+  "disk_free_bytes",
+  "connections",
   "certificate_expiry_seconds",
 ]);
 

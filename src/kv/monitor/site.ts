@@ -24,7 +24,7 @@ export class Site {
   private monitor: Monitor | undefined;
   private watch: ClusterWatch | undefined;
   /** A reason for not being ready that overrides the server's own answer. */
-  private obstacle: string | undefined = "the server is starting: it is opening its data";
+  private obstacle: string | undefined = "the server is starting and is still loading its data";
 
   /**
    * Starts listening before the server exists: opening the data can take minutes, and liveness probes must
@@ -68,7 +68,7 @@ export class Site {
     if (path === "/readyz") return this.readiness();
     if (!isKnown) return plain(403, NEEDS_CERTIFICATE);
     const lapse = certificate && this.monitor?.lapseOf(certificate);
-    if (lapse !== undefined) return plain(403, `this client is not trusted any more: ${lapse}`);
+    if (lapse !== undefined) return plain(403, `the client certificate is no longer accepted: ${lapse}`);
     if (path === "/metrics") return this.metrics(accept.includes(OPEN_METRICS));
     if (path === "/cluster.json") return this.cluster(Number(query.get("since") ?? 0));
     return assetAt(path);
@@ -97,7 +97,7 @@ export class Site {
   /** A server is ready if its disk responds and it can answer a linearizable read. */
   private problem(): Promise<string | undefined> {
     return new Promise((resolve, reject) => {
-      const late = `no read was possible within ${READY_WITHIN_MS} ms: is a majority of the servers up?`;
+      const late = `a read did not complete within ${READY_WITHIN_MS} ms; check that a majority of the servers is running`;
       const cancel = this.clock.after(READY_WITHIN_MS, () => resolve(late));
       this.monitor!.read().then(resolve, reject).finally(cancel);
     });

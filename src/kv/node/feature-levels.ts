@@ -41,7 +41,7 @@ export class FeatureLevels {
   requireKnown(): void {
     const { machine, level } = this.parts;
     if (machine.featureLevel <= level) return;
-    const problem = `the cluster is at level ${machine.featureLevel}, and ${SOFTWARE} understands ${level}`;
+    const problem = `the cluster is at feature level ${machine.featureLevel}, but ${SOFTWARE} supports only level ${level}`;
     throw new KvServerError("DISAGREEMENT", `${problem}: start a newer version with this directory`);
   }
 
@@ -72,7 +72,7 @@ export class FeatureLevels {
     const behind = asked.flatMap(({ server, address }) => {
       const isSelf = server === membership.self.server;
       const version = isSelf ? { software: SOFTWARE, level: own } : peers.versionOf(server);
-      if (version === undefined) return [`server ${server} (${address}) has not said what it understands`];
+      if (version === undefined) return [`server ${server} (${address}) has not reported its version`];
       return version.level < level ? [`server ${server} (${address}) runs ${version.software}`] : [];
     });
     return behind.length === 0 ? undefined : `${behind.join(", ")}: upgrade all servers first`;

@@ -254,7 +254,7 @@ export class HashCheck {
 
   private fail(problem: string): false {
     const { server } = this.parts.membership.self;
-    const advice = `start it again, and if it says the same then, replace it (kv_client member remove ${server}, then member add), but keep its data: the others may be the ones that are wrong, if they were upgraded from 0.2.0 or put back to older copies; see "differs from that of" in docs/troubleshooting.md`;
+    const advice = `restart it. If the error recurs, replace it (kv_client member remove ${server}, then member add), but keep its data: the other servers may be wrong if they were upgraded from 0.2.0 or rolled back to older copies; see "differs from that of" in docs/troubleshooting.md`;
     this.stop();
     this.parts.onFailure(new KvServerError("DAMAGED", `${problem}; ${advice}`));
     return false;

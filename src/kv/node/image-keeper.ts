@@ -121,8 +121,7 @@ export class ImageKeeper {
 
   private async write(): Promise<void> {
     const { disk, freeBytes, store } = this.parts;
-    if ((await freeBytes()) < SPARE_BYTES + 2 * store.indexBytes)
-      throw new Error("the disk has no room for it");
+    if ((await freeBytes()) < SPARE_BYTES + 2 * store.indexBytes) throw new Error("not enough disk space");
     const { revision } = store;
     await removeIfThere(disk, UNFINISHED);
     const file = await disk.create(UNFINISHED);
@@ -154,7 +153,7 @@ export class ImageKeeper {
   }
 
   private pause(): Promise<void> {
-    if (this.isStopped) return Promise.reject(new Error("the server stops"));
+    if (this.isStopped) return Promise.reject(new Error("the server is stopping"));
     return new Promise((resolve) => {
       this.parts.clock.after(PAUSE_MS, resolve);
     });

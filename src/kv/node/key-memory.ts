@@ -50,12 +50,12 @@ export class KeyMemory implements Room {
     if (frees === true && !this.isExhausted) return undefined;
     const mayDelete = this.taken <= DELETING_SHARE && this.parts.store.indexBytes <= DELETING_BYTES_MAX;
     if (adds ? !this.isFull : mayDelete) return undefined;
-    const taken = `keys and their history take ${megabytes(this.parts.store.indexBytes)} MB`;
-    const goesOn = mayDelete ? "reads and deletes go on" : "reads go on";
+    const taken = `keys and their history use ${megabytes(this.parts.store.indexBytes)} MB`;
+    const goesOn = mayDelete ? "but reads and deletes still work" : "but reads still work";
     const more = "start the servers with a larger --key-memory-mib";
     const advice = this.isExhausted
       ? more
-      : `${mayDelete ? "delete keys, " : ""}give up history (kv_client compact), or ${more}`;
+      : `${mayDelete ? "delete keys, " : ""}discard history (kv_client compact), or ${more}`;
     return `the servers' memory is full: ${taken}; nothing was written, ${goesOn}; ${advice}`;
   }
 

@@ -30,9 +30,9 @@ export class Quota implements Room {
 
   obstacleTo({ adds }: RoomNeed): string | undefined {
     if (!adds || !this.isFull) return undefined;
-    const taken = `keys and values take ${sizeText(this.machine.store.liveBytes)} of ${sizeText(this.limitBytes)}`;
-    const advice = `delete some, or allow more: kv_client settings quota=${sizeText(2 * this.limitBytes, "")}`;
-    return `the cluster's quota is used up: ${taken}; nothing was written, reads and deletes go on; ${advice}`;
+    const taken = `keys and values use ${sizeText(this.machine.store.liveBytes)} of ${sizeText(this.limitBytes)}`;
+    const advice = `delete keys, or raise the quota: kv_client settings quota=${sizeText(2 * this.limitBytes, "")}`;
+    return `the cluster's quota is used up: ${taken}; nothing was written, but reads and deletes still work; ${advice}`;
   }
 
   private get limitBytes(): number {

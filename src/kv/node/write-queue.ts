@@ -130,7 +130,7 @@ export class WriteQueue {
     const command = encodeCommand(procedure, argBytes, rightsVersion);
     if (command.length > LOG_ENTRY_MAX)
       return Promise.resolve(
-        reply(refusal(KvStatus.KV_TOO_LARGE, "the call has more than 2 MiB; use several")),
+        reply(refusal(KvStatus.KV_TOO_LARGE, "the request exceeds 2 MiB; split it into several requests")),
       );
     this.turn ??= { deadlineMs: clock.nowMs() + requestTimeoutMs, takenAtMs: clock.timeOfDayMs() };
     const { deadlineMs, takenAtMs } = this.turn;

@@ -28,7 +28,7 @@ export function approachOf(options: ApproachOptions, identity: Identity): Approa
   if (join.length > 0 && cluster === null && identity.beganWith !== undefined)
     throw new KvServerError(
       "DISAGREEMENT",
-      `${dataDir} holds the data of a snapshot file, which are not those of the cluster to join; give this server another --data-dir`,
+      `${dataDir} was restored from a snapshot file, so it cannot join this cluster; give this server another --data-dir`,
     );
   if (cluster === null)
     return join.length > 0 ? { kind: "join", members: join, clusterId: 0 } : { kind: "form", peers };

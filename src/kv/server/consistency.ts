@@ -65,21 +65,21 @@ export function requireConsistent(
   dataDir: string,
 ): void {
   if (cluster === null && beganWith === undefined && (log.lastIndex > 0 || appliedIndex > 0)) {
-    throw missing(dataDir, "there is a log, but identity.json does not say whose");
+    throw missing(dataDir, "there is a log, but identity.json does not identify its server");
   }
   const { logId } = store.recovered;
-  if (logId !== 0 && logId !== log.id) throw missing(dataDir, "the store was made beside another log");
+  if (logId !== 0 && logId !== log.id) throw missing(dataDir, "the store belongs to a different log");
   const { firstIndex, lastIndex } = log;
   // The log must begin at or before the place where the store ends, and reach it.
   if (appliedIndex < firstIndex - 1 || appliedIndex > lastIndex) {
     throw missing(
       dataDir,
-      `the store ends at entry ${appliedIndex}, the log has ${firstIndex} to ${lastIndex}`,
+      `the store ends at entry ${appliedIndex}, but the log has entries ${firstIndex} to ${lastIndex}`,
     );
   }
   if (!holds(log, { index: appliedIndex, term: appliedTerm })) {
     const term = log.termAt(appliedIndex);
-    const problem = `the store ends at entry ${appliedIndex} of term ${appliedTerm}, where the log has one of term ${term}`;
+    const problem = `the store ends at entry ${appliedIndex} of term ${appliedTerm}, but that entry has term ${term} in the log`;
     throw missing(dataDir, problem);
   }
 }
@@ -96,6 +96,6 @@ export function logMissing(dataDir: string): KvServerError {
 function missing(dataDir: string, problem: string): KvServerError {
   return new KvServerError(
     "DAMAGED",
-    `${dataDir}: ${problem}; files are missing or from elsewhere: ${DAMAGE_ADVICE}`,
+    `${dataDir}: ${problem}; files are missing or were copied from another directory: ${DAMAGE_ADVICE}`,
   );
 }

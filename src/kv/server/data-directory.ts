@@ -184,9 +184,9 @@ function originOf(
 
 /** Why a data directory cannot be made, if its name is the reason. */
 const NO_DIRECTORY: Readonly<Record<string, string>> = {
-  EEXIST: "is no directory",
-  ENOTDIR: "is no path: a part of it is no directory",
-  ENOENT: "cannot be made: the file system there takes no new directories",
+  EEXIST: "is not a directory",
+  ENOTDIR: "has a path component that is not a directory",
+  ENOENT: "cannot be created, because the file system does not allow new directories",
 };
 
 /** Makes the directory if need be. */
@@ -196,7 +196,7 @@ async function openDirectory(dataDir: string, requireHeld: RequireHeld): Promise
   } catch (error) {
     const problem = NO_DIRECTORY[errnoOf(error) ?? ""];
     if (problem === undefined) throw error;
-    throw new KvServerError("USAGE", `--data-dir=${dataDir} ${problem}; choose another one`, error);
+    throw new KvServerError("USAGE", `--data-dir=${dataDir} ${problem}; choose another path`, error);
   }
 }
 

@@ -72,7 +72,7 @@ export class DirectoryLock {
     if (Buffer.byteLength(join(directory, name)) <= SOCKET_PATH_MAX) return;
     throw new KvServerError(
       "USAGE",
-      `--data-dir=${directory} is too long: it may have ${most} bytes, since a Unix socket lies in it; give a shorter one, or a relative one`,
+      `--data-dir=${directory} is too long: the limit is ${most} bytes, because it contains a Unix socket; use a shorter or a relative path`,
     );
   }
 
@@ -246,7 +246,7 @@ function remove(path: string): void {
 function inUse(directory: string, processId: string): KvServerError {
   return new KvServerError(
     "IN_USE",
-    `${directory} is in use by the server with process id ${processId}; stop that one, or give this one a --data-dir of its own`,
+    `${directory} is in use by the server with process id ${processId}; stop that server, or use another --data-dir`,
   );
 }
 
@@ -257,6 +257,6 @@ function taken(directory: string): KvServerError {
     : `${path} was removed, so another server may use the directory`;
   return new KvServerError(
     "IN_USE",
-    `${what}: this server stops, and has acknowledged nothing since; a directory is for one server at a time`,
+    `${what}: this server is stopping, and has acknowledged no writes since then; only one server can use a data directory`,
   );
 }

@@ -19,8 +19,8 @@ const NETWORK: ReadonlyMap<number, string> = new Map([
   [0x19830326, "BeeGFS"],
   [0x01161970, "GFS2"],
   [0x7461636f, "OCFS2"],
-  [0x786f4256, "a folder of VirtualBox's host"],
-  [0xbacbacbc, "a folder of VMware's host"],
+  [0x786f4256, "a VirtualBox shared folder"],
+  [0xbacbacbc, "a VMware shared folder"],
 ]);
 /** A program provides the file system. Nobody can tell what it does with the data, or who else sees them. */
 const FUSE = 0x65735546;
@@ -56,7 +56,7 @@ export function fileSystemOf(type: number): FileSystem {
 export function networkRefused(dataDir: string, name: string): KvServerError {
   return new KvServerError(
     "USAGE",
-    `${dataDir} is on a network file system (${name}): locks do not keep a server on another machine out, and what is synced need not be on a disk; choose a --data-dir on a disk of this machine, or add --accept-network-disk if only one server can ever see it`,
+    `${dataDir} is on a network file system (${name}), where locks may not exclude other machines and synced data may not be durable; choose a --data-dir on a local disk, or add --accept-network-disk if only one server can ever access it`,
   );
 }
 

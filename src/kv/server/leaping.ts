@@ -35,7 +35,7 @@ export async function leap(
   if (index > 0)
     throw new KvServerError(
       "DISAGREEMENT",
-      "the members of the restored cluster were changed before this server had begun: replace it (kv_client member remove, then member add)",
+      "the membership of the restored cluster changed before this server first started: replace it (kv_client member remove, then member add)",
     );
   const revision =
     Math.ceil(Math.max(...members.map(({ incarnation }) => incarnation)) / LEAP_UNIT) * LEAP_UNIT;

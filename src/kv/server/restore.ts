@@ -70,7 +70,7 @@ export async function restoreIfAsked(
   if (identity.beganWith !== UNFINISHED) return identity;
   throw new KvServerError(
     "USAGE",
-    `${disk.path}: the server ended before the snapshot was restored; start it with --restore again, or remove the directory`,
+    `${disk.path}: the server exited before the restore finished; start it with --restore again, or remove the directory`,
   );
 }
 
@@ -111,7 +111,7 @@ async function restore(file: StoredSnapshotFile, parts: RestoreParts): Promise<I
     const where = error instanceof SnapshotFileError ? "" : `${file.path}: `;
     throw new KvServerError(
       "DAMAGED",
-      `${where}${error.message}: nothing was restored; take another copy of the file, or another file`,
+      `${where}${error.message}: nothing was restored; use another copy of the file, or another backup`,
       error,
     );
   }
@@ -166,7 +166,7 @@ function ofAnotherCluster(disk: Disk, { path }: { readonly path: string }): KvSe
     );
   return new KvServerError(
     "USAGE",
-    `${disk.path} belongs to a cluster already, which did not begin with ${path}; start the server without --restore to go on with what it has, or give it another --data-dir`,
+    `${disk.path} already belongs to a cluster that was not restored from ${path}; start the server without --restore to keep its data, or give it another --data-dir`,
   );
 }
 
@@ -182,7 +182,7 @@ async function requireNoData({ disk, openLog, openRecords }: RestoreParts): Prom
   if (log.lastIndex === 0 && appliedIndex === 0) return;
   throw new KvServerError(
     "USAGE",
-    `${disk.path} holds data already, though identity.json does not say whose; nothing was restored: give the server another --data-dir`,
+    `${disk.path} already contains data, but identity.json does not identify its server; nothing was restored: give the server another --data-dir`,
   );
 }
 

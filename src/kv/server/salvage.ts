@@ -122,7 +122,7 @@ async function copyAtRest(directory: string, scratch: string): Promise<void> {
   }
   throw new KvServerError(
     "USAGE",
-    `the server of ${directory} keeps writing: stop it, or take kv_client snapshot save`,
+    `a running server is still writing to ${directory}; stop it, or use kv_client snapshot save`,
   );
 }
 
@@ -141,7 +141,10 @@ async function applyAll({ log, machine }: OpenState): Promise<OutgoingSnapshot |
       )
         machine.apply(run, index);
     if (machine.featureLevel > FEATURE_LEVEL)
-      throw new KvServerError("USAGE", "the directory is of a later version: restore it with that one");
+      throw new KvServerError(
+        "USAGE",
+        "the directory was written by a later version; use that version to restore it",
+      );
     if (store.uncheckpointedBytes >= CHECKPOINT_BYTES) await checkpoint();
   }
   if (machine.appliedIndex === 0) return null;

@@ -7,14 +7,14 @@ import { LogDamagedError } from "../log/errors.ts";
 import { StoreDamagedError, StoreTooLargeError } from "../store/format/errors.ts";
 
 const DISK_ADVICE: Readonly<Record<string, string>> = {
-  EACCES: "no permission; let the user of this process read and write there",
-  EDQUOT: "the disk quota is used up; make room",
-  EEXIST: "something else lies there than what this server keeps there",
-  EISDIR: "a directory lies where a file should be",
+  EACCES: "permission denied; give this process's user read and write access",
+  EDQUOT: "the disk quota is exceeded; free some space",
+  EEXIST: "the path exists, but has an unexpected file type",
+  EISDIR: "expected a file, but found a directory",
   EIO: "the disk reports an error; replace it, and restore this server's data",
-  ENOENT: "it is gone; was the data directory moved or removed while the server ran?",
-  ENOSPC: "the disk is full; make room",
-  EPERM: "no permission; let the user of this process read and write there",
+  ENOENT: "not found; check whether the data directory was moved or removed while the server was running",
+  ENOSPC: "the disk is full; free some space",
+  EPERM: "permission denied; give this process's user read and write access",
   EROFS: "the file system is read-only",
 };
 
@@ -29,7 +29,7 @@ export function toServerError(error: unknown, dataDir: string): KvServerError {
     return new KvServerError("DAMAGED", error.message, error);
   }
   if (error instanceof StoreTooLargeError) {
-    return new KvServerError("USAGE", `${error.message}; start the server with a larger one`, error);
+    return new KvServerError("USAGE", `${error.message}; restart the server with a higher limit`, error);
   }
   if (error instanceof RpcTransportError && error.code === "LISTEN_FAILED") {
     return new KvServerError("CANNOT_LISTEN", `${error.message}; choose another --port or --host`, error);

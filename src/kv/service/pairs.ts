@@ -23,7 +23,7 @@ export interface PairAnswerParts extends AnswerHeaderParts {
   readonly searches: Searches;
 }
 
-export const TAKING_IN = "this server was far behind, and is taking in a snapshot; ask another one";
+export const TAKING_IN = "this server was far behind and is installing a snapshot; try another server";
 
 const USUAL_PAIR_BYTES = 192;
 
@@ -49,7 +49,7 @@ function readPair({ machine }: PairAnswerParts, { key, revision }: KvGetArgs): K
   return pair === undefined ? refusal(KvStatus.KV_NOT_FOUND) : { status: KvStatus.KV_OK, pair };
 }
 
-export const LEFT_OUT: string = `${HISTORY_COMPACTED} or lost: the cluster was restored from a backup, and that revision is of the time after the backup`;
+export const LEFT_OUT: string = `${HISTORY_COMPACTED} or lost: the cluster was restored from a backup that is older than this revision`;
 
 /**
  * Why the store cannot be read as of `revision`; undefined: it can.
@@ -87,7 +87,7 @@ async function rangeOfThePast(parts: PairAnswerParts, args: KvRangeArgs): Promis
   return new LateResult(() => readRange(parts, search));
 }
 
-const TOO_LONG = "the range could not be read as of that revision in time; try again, or ask for less of it";
+const TOO_LONG = "timed out while reading the range at that revision; retry, or request a smaller range";
 
 function searchFor({ machine }: PairAnswerParts, { start, end, limit, revision }: KvRangeArgs): ListSearch {
   const limitPairs = limit === 0 ? KV_RANGE_MAX : Math.min(limit, KV_RANGE_MAX);

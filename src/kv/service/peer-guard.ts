@@ -37,7 +37,7 @@ export function forServers(
     const address = args?.self?.address ?? (server === undefined ? undefined : addressOf(server));
     const names = known.get(certificate) ?? new Set();
     if (!names.has(address ?? "")) {
-      if (!isOfServer(certificate)) throw notFor("it is not a server's");
+      if (!isOfServer(certificate)) throw notFor("it is not a server certificate");
       if (address !== undefined && !isForHost(certificate, parseAddress(address).host))
         throw notFor(`it is not for ${address}`);
       known.set(certificate, names.add(address ?? ""));

@@ -78,7 +78,10 @@ export function raftHandlers(parts: RaftServiceParts): RaftHandlers {
       return reads.pass().then((isCurrent) => {
         if (isCurrent) return membership.hello(self);
         const refusedWith = { acceptStat: AcceptStat.SYSTEM_ERR } as const;
-        throw new CallRefusal(`no majority can say whether ${self.address} is a member`, refusedWith);
+        throw new CallRefusal(
+          `cannot reach a quorum to check whether ${self.address} is a member`,
+          refusedWith,
+        );
       });
     },
 
@@ -86,7 +89,7 @@ export function raftHandlers(parts: RaftServiceParts): RaftHandlers {
       const stranger = membership.checkReceiver({ cluster: args.cluster, to: membership.self.server });
       const outcome = stranger ?? (await changes.readmit(args));
       if (outcome === null)
-        return refused(RAFT_NOT_LEADING, "this server does not lead, or could not do it in time");
+        return refused(RAFT_NOT_LEADING, "this server is not the leader, or the request timed out");
       return "status" in outcome
         ? refused(outcome.status, outcome.message)
         : { status: RAFT_OK, ok: outcome };
@@ -128,7 +131,8 @@ function consensusHandlers(
       const { entries } = args;
       if (entries.length > 0 && !hasRoomFor(entries.dataBytes, entries.length)) return diskFull();
       return node.request(fromAppendArgs(args)).then((response) => {
-        if (response.kind !== "appendResponse") throw new TypeError(`a ${response.kind} answers an append`);
+        if (response.kind !== "appendResponse")
+          throw new TypeError(`unexpected ${response.kind} in response to an append`);
         return { status: RAFT_OK, ok: response };
       });
     }),
@@ -227,5 +231,8 @@ function answerForwarded(
   }));
 }
 
-const STORE_IN_DOUBT = refused(RAFT_NO_SNAPSHOT, "another server has a different store: one is damaged");
+const STORE_IN_DOUBT = refused(
+  RAFT_NO_SNAPSHOT,
+  "the stores of two servers differ, so one of them is damaged",
+);
 const NO_SNAPSHOT = refused(RAFT_NO_SNAPSHOT, "no such snapshot is open");

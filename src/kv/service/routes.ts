@@ -113,7 +113,8 @@ export function whyBehind({
   isDiskFull,
   isFetchingSnapshot,
 }: Pick<RouteParts, "isDiskFull" | "isFetchingSnapshot">): string | undefined {
-  if (isDiskFull()) return "this server cannot catch up, since its disk is full; ask another one";
-  if (isFetchingSnapshot()) return "this server is far behind, and is getting a snapshot; ask another one";
+  if (isDiskFull()) return "this server cannot catch up because its disk is full; try another server";
+  if (isFetchingSnapshot())
+    return "this server is far behind and is receiving a snapshot; try another server";
   return undefined;
 }

@@ -13,7 +13,7 @@ export interface SnapshotAnswerParts extends AnswerHeaderParts {
 const NOT_OPEN = refusal(KvStatus.KV_NOT_FOUND, "no such snapshot is open");
 const UNEXPLAINED = refusal(
   KvStatus.KV_INVALID,
-  "the history of this store was compacted, and the program that asks is too old to save it: use a newer one",
+  "this client is too old to save a store with compacted history; upgrade the client",
 );
 
 /** The whole store, piece by piece. */
@@ -25,7 +25,7 @@ export function snapshotAnswers(
     snapshotOpen: async ({ revision, consistency }): Promise<KvSnapshotOpenRes> => {
       // Another server has it, or this one will: no reason to give up.
       if (revision > machine.revision) {
-        const message = `this server has come to revision ${machine.revision} only`;
+        const message = `this server has only reached revision ${machine.revision}`;
         return { header: answerHeader(parts), result: refusal(KvStatus.KV_BUSY, message) };
       }
       const opened = await snapshots.openNow(consistency === KvConsistency.KV_SERIALIZABLE);

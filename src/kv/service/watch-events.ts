@@ -19,7 +19,7 @@ import type { MvccStore } from "../store/mvcc-store.ts";
 type Result = KvWatchRes["result"];
 
 export function compacted(oldest: number): Extract<Result, { readonly message: string }> {
-  const message = `${HISTORY_COMPACTED}: the oldest revision that can be read is ${oldest}; read the state, and watch from the revision after it`;
+  const message = `${HISTORY_COMPACTED}: the oldest revision that can be read is ${oldest}; read the keys again, then watch from the next revision`;
   return refusal(KvStatus.KV_COMPACTED, message);
 }
 

@@ -288,7 +288,7 @@ function decodeItem(state: Uint8Array): Item {
   try {
     return decodeXdr(itemCodec, state);
   } catch (error) {
-    if (error instanceof XdrError) throw new SnapshotError(`a session makes no sense: ${error.message}`);
+    if (error instanceof XdrError) throw new SnapshotError(`a session cannot be decoded: ${error.message}`);
     throw error;
   }
 }

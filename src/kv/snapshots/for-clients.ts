@@ -38,7 +38,7 @@ const TOO_MANY: NoSnapshot = {
 const LATE: NoSnapshot = { status: KvStatus.KV_BUSY, message: "a checkpoint is still being written" };
 const FULL: NoSnapshot = {
   status: KvStatus.KV_UNAVAILABLE,
-  message: "the disk is full, so the latest writes are in no checkpoint",
+  message: "the disk is full, so the latest writes cannot be checkpointed",
 };
 const UNCLEAN: NoSnapshot = {
   status: KvStatus.KV_BUSY,

@@ -89,7 +89,7 @@ export class SnapshotInstaller {
     if (appliedIndex <= raft.commitIndex) return false;
     membership.hear(offer.cluster);
     if (!(await membership.secure()))
-      throw new CheckpointError("ENOSPC", "the members of the cluster could not be written down");
+      throw new CheckpointError("ENOSPC", "the member list could not be saved");
     const position = { appliedIndex, appliedTerm, logTimeMs };
     const origin = { term, logSequence: log.durableSequence };
     const pause = (): Promise<void> => this.pause();

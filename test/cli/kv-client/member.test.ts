@@ -136,7 +136,7 @@ test("what cannot be done ends with 1 for a server that is no member, else with 
   cluster.membership.gone.add(3);
   const unsafe = await runKvClient(cluster, ["member", "remove", "2"]);
   assert.is(unsafe.exitCode, 4);
-  assert.match(unsafe.stderr, /no majority would be left/);
+  assert.match(unsafe.stderr, /no quorum/);
 });
 
 test("a change of which nobody knows what became: exit code 3, and what to do", async () => {

@@ -132,7 +132,7 @@ test("two servers that are both to be removed do not hand leadership to and fro"
   removals.push(remove(second));
   const ends = await cluster.complete(Promise.all(removals), "both are answered");
   assert.is(ends[0], "removed");
-  assert.match(ends[1]!, /the last one that votes/);
+  assert.match(ends[1]!, /last voting member/);
   assert.is(second.node.status.term, term + 1);
 });
 
@@ -141,10 +141,10 @@ test("a removal that would cost the majority is refused; the last voter stays", 
   const [dead, alive] = cluster.followers() as [SimulatedServer, SimulatedServer];
   dead.crash();
   await cluster.until(() => !reachable(cluster.leader!, dead), "it is known to be down");
-  await refusal(cluster.remove(alive), /no majority would be left, since \d cannot be reached/);
+  await refusal(cluster.remove(alive), /no quorum.* \d cannot be reached/);
   await cluster.remove(dead);
   await cluster.remove(alive);
-  await refusal(cluster.remove(cluster.leader!), /the last one that votes/);
+  await refusal(cluster.remove(cluster.leader!), /last voting member/);
   assert.is((await cluster.complete(cluster.client().put("k", "v"), "put")).kind, "ok");
 });
 

@@ -211,7 +211,7 @@ test("a lost sector in the middle of the last segment is damage: a whole record 
   disk.overwrite(FIRST, content);
   const error = await damageOf(disk);
   assert.is(error.offset, second);
-  assert.match(error.message, `record 2 is damaged: there is a later one, whole, at byte ${third}`);
+  assert.match(error.message, `record 2 is damaged: an intact later record follows at byte ${third}`);
   assert.match(error.message, /restore the data directory/);
 });
 
@@ -280,7 +280,7 @@ test("a segment under the name of another stops the server", async () => {
   const { disk } = await diskWithThreeSegments();
   disk.overwrite(SECOND, disk.contentOf(THIRD));
   disk.lose(THIRD);
-  assert.match((await damageOf(disk)).message, /this is segment 3 under a wrong name/);
+  assert.match((await damageOf(disk)).message, /the file contains segment 3, which does not match its name/);
 });
 
 test("a segment of another log stops the server", async () => {
@@ -359,7 +359,7 @@ test("a record that another one was put in the place of is not served, though it
   whole.copy(whole, second, first, first + third - second);
   disk.overwrite(FIRST, whole);
   const error = await failureOfClass(LogDamagedError, Promise.resolve(driver.log.entriesFrom(2, 2, 100)));
-  assert.match(error.message, /another record is in the place/);
+  assert.match(error.message, /different record/);
 });
 
 test("the hard state survives a truncation, a restart and a new segment", async () => {

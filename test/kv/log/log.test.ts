@@ -117,10 +117,16 @@ test("checklist 3: a vote is never taken back within its term, and a term never 
   log.append({ id: 1, hardState: hardState(2, 1), entries: EntryRun.NONE });
   assert.throws(
     () => log.append({ id: 2, hardState: hardState(2, 0), entries: EntryRun.NONE }),
-    /goes back: term 2, vote 0/,
+    /went backwards: term 2, vote 0/,
   );
-  assert.throws(() => log.append({ id: 2, hardState: hardState(2, 3), entries: EntryRun.NONE }), /goes back/);
-  assert.throws(() => log.append({ id: 2, hardState: hardState(1, 1), entries: EntryRun.NONE }), /goes back/);
+  assert.throws(
+    () => log.append({ id: 2, hardState: hardState(2, 3), entries: EntryRun.NONE }),
+    /went backwards/,
+  );
+  assert.throws(
+    () => log.append({ id: 2, hardState: hardState(1, 1), entries: EntryRun.NONE }),
+    /went backwards/,
+  );
   log.append({ id: 2, hardState: hardState(3, 0), entries: EntryRun.NONE });
   log.append({ id: 3, hardState: hardState(3, 2), entries: EntryRun.NONE });
 });
@@ -158,8 +164,8 @@ test("batches that contradict the log are refused as a whole", async () => {
     assert.throws(() => log.append({ id: 2, hardState: null, entries: EntryRun.of(batch) }), message);
     assert.is(log.lastIndex, 3);
   };
-  refused([entry(5, 5)], /entry 5 does not join/);
-  refused([entry(0, 5)], /entry 0 does not join/);
+  refused([entry(5, 5)], /entry 5 is not contiguous/);
+  refused([entry(0, 5)], /entry 0 is not contiguous/);
   refused([entry(4, 5), entry(6, 5)], /entry 6 found where 5 was expected/);
   refused([entry(4, 4)], /entry 4 of term 4 follows term 5/);
   refused([entry(4, 5, "x".repeat(9000))], /entry 4 has 9000 bytes/);

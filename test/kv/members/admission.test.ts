@@ -53,7 +53,7 @@ test("a server that was added joins as soon as one member answers, by the latest
 test("a server that was not added is told how to do that", () => {
   assert.is(
     problem({ ...SELF, address: "s4:9", server: 4 }),
-    `server 4 is not a member of the cluster yet; "kv_client --server=s1:9 member add s4:9" adds this server, and says how to start it`,
+    `server 4 is not a member of the cluster yet; "kv_client --server=s1:9 member add s4:9" adds this server and prints the command to start it`,
   );
 });
 
@@ -76,21 +76,21 @@ test("a server that was removed does not come back under its id", () => {
   const without = { ...CLUSTER, ...withoutMember(CLUSTER, 3) };
   assert.match(
     problem(SELF, without),
-    /^server 3 was removed from the cluster, and no id is used twice; "kv_client/,
+    /^server 3 was removed from the cluster, and ids are never reused; "kv_client/,
   );
 });
 
 test("a server at another address than it was added with is told both ways out", () => {
   assert.is(
     problem({ ...SELF, address: "s4:9" }),
-    `the cluster knows server 3 as s3:9, not s4:9; start it with that --host and --port, or with --advertise=s3:9; if it has moved, "kv_client --server=s1:9 member update 3 s4:9" comes first`,
+    `the cluster knows server 3 as s3:9, not s4:9; start it with that --host and --port, or with --advertise=s3:9. If it has moved, first run "kv_client --server=s1:9 member update 3 s4:9"`,
   );
 });
 
 test("a server that lost its data directory is told how to replace it (checklist 22)", () => {
   assert.is(
     problem({ server: 2, incarnation: 999, address: "s2:9" }),
-    `the cluster knows server 2 with another data directory; if that one is lost, this server must not take its place under the same id: "kv_client --server=s1:9 member remove 2", and then "member add s2:9", which says how to start it`,
+    `the cluster knows server 2 with another data directory. If that directory is lost, this server needs a new id: run "kv_client --server=s1:9 member remove 2" and then "member add s2:9", which prints the command to start it`,
   );
 });
 
@@ -98,7 +98,7 @@ test("members of two clusters, or of another one than the data directory's, are 
   const other = answer(2, { ...CLUSTER, id: 66 });
   const mixed = admit(SELF, [answer(1), other]);
   assert.is(mixed.kind, "disagreement");
-  assert.match(JSON.stringify(mixed), /belong to different clusters; name the members of one/);
+  assert.match(JSON.stringify(mixed), /belong to different clusters/);
   const strange = admit(SELF, [other], 55);
   assert.match(
     JSON.stringify(strange),

@@ -89,7 +89,7 @@ test("who began with a snapshot waits for one that did not: that one has to be s
   const answers = new Map([["b:2", unformed(TWO, "a:1")]]);
   const ours = agreeOnMembers({ self: ONE, peerAddresses: ["b:2"], beganWith: "aa" }, answers);
   assert.is(ours.kind, "waiting");
-  assert.match(JSON.stringify(ours), /server 2 at b:2 does not: all servers .* --restore of the same file/);
+  assert.match(JSON.stringify(ours), /server 2 at b:2 was not: all servers .* --restore of the same file/);
   const told = new Map([["a:1", { ...unformed(ONE, "b:2"), beganWith: Uint8Array.of(0xaa) }]]);
   assert.is(agreeOnMembers({ self: TWO, peerAddresses: ["a:1"] }, told).kind, "disagreement");
 });
@@ -97,7 +97,7 @@ test("who began with a snapshot waits for one that did not: that one has to be s
 test("disagreement: a server that names itself", () => {
   assert.is(
     disagreement({ "b:2": unformed({ ...ONE, address: "b:2" }, "b:2", "c:3") }),
-    "--peers calls this server b:2, and it calls itself a:1; start it with --advertise=b:2, or name it a:1 in --peers",
+    "--peers lists this server as b:2, but it advertises a:1; start it with --advertise=b:2, or list it as a:1 in --peers",
   );
 });
 
@@ -111,32 +111,32 @@ test("disagreement: a peer with this server's id", () => {
 test("disagreement: two peers with one id (checklist 23)", () => {
   assert.is(
     disagreement({ "c:3": unformed({ ...THREE, server: 2 }, "a:1", "b:2") }),
-    "the servers at b:2 and c:3 were both started with --id=2; give each an id of its own",
+    "the servers at b:2 and c:3 were both started with --id=2; give each server a unique id",
   );
 });
 
 test("disagreement: a peer that calls itself by another address", () => {
   assert.is(
     disagreement({ "b:2": unformed({ ...TWO, address: "localhost:2" }, "a:1", "c:3") }),
-    "the server that --peers calls b:2 calls itself localhost:2; start it with --advertise=b:2, or name it localhost:2 in --peers",
+    "--peers lists b:2, but that server advertises localhost:2; start it with --advertise=b:2, or list it as localhost:2 in --peers",
   );
 });
 
 test("disagreement: a peer that was not told of this server, or by another address", () => {
   assert.is(
     disagreement({ "b:2": unformed(TWO, "localhost:1", "c:3") }),
-    "server 2 at b:2 was started with --peers=localhost:1,c:3, which does not name this server, a:1; change its --peers, or start this one with the --advertise address that it names",
+    "server 2 at b:2 was started with --peers=localhost:1,c:3, which does not list this server, a:1; change its --peers, or set this server's --advertise to the listed address",
   );
 });
 
 test("disagreement: a peer that was told of more servers, or fewer", () => {
   assert.is(
     disagreement({ "b:2": unformed(TWO, "a:1", "c:3", "d:4") }),
-    "this server was told of the members a:1, b:2, c:3, server 2 at b:2 of a:1, b:2, c:3, d:4; give all servers the same ones",
+    "this server has the member list a:1, b:2, c:3, but server 2 at b:2 has a:1, b:2, c:3, d:4; give all servers the same list",
   );
   assert.is(
     disagreement({ "b:2": unformed(TWO, "a:1") }),
-    "this server was told of the members a:1, b:2, c:3, server 2 at b:2 of a:1, b:2; give all servers the same ones",
+    "this server has the member list a:1, b:2, c:3, but server 2 at b:2 has a:1, b:2; give all servers the same list",
   );
 });
 
@@ -165,14 +165,14 @@ test("disagreement: a formed cluster without this server's id", () => {
 test("disagreement: a formed cluster at other addresses", () => {
   assert.is(
     disagreement({ "b:2": formed(TWO, [ONE, TWO, { ...THREE, address: "d:4" }]) }),
-    "this server was told of the members a:1, b:2, c:3, server 2 at b:2 of a:1, b:2, d:4; give all servers the same ones, or add this one to the cluster with kv_client member add",
+    "this server has the member list a:1, b:2, c:3, but server 2 at b:2 has a:1, b:2, d:4; give all servers the same list, or add this server to the cluster with kv_client member add",
   );
 });
 
 test("disagreement: the data directory was lost (checklist 22)", () => {
   assert.is(
     disagreement({ "b:2": formed(TWO, ALL) }, { ...ONE, incarnation: 999 }),
-    'the cluster knows server 1 with another data directory; if that one is lost, this server must not take its place under the same id: "kv_client --server=b:2 member remove 1", and then "member add a:1", which says how to start it',
+    'the cluster knows server 1 with another data directory. If that directory is lost, this server needs a new id: run "kv_client --server=b:2 member remove 1" and then "member add a:1", which prints the command to start it',
   );
 });
 
@@ -184,7 +184,7 @@ test("a server that lost its disk hears of that, not that the cluster began with
 test("disagreement: two formed clusters", () => {
   assert.is(
     disagreement({ "b:2": formed(TWO, ALL, 55), "c:3": formed(THREE, ALL, 66) }),
-    "the servers at b:2 and c:3 belong to different clusters; move the data directory of one of them away, or name other --peers",
+    "the servers at b:2 and c:3 belong to different clusters; move one server's data directory away, or correct --peers",
   );
 });
 
@@ -194,7 +194,7 @@ test("disagreement: a server with another id than --peers names", () => {
   assert.equal(agreement, {
     kind: "disagreement",
     message:
-      "the server that --peers calls 3@b:2 was started with --id=2; name it 2@b:2 in --peers, or start it with --id=3",
+      "--peers lists 3@b:2, but that server has --id=2; list it as 2@b:2 in --peers, or start it with --id=3",
   });
 });
 
@@ -215,8 +215,8 @@ test("servers that begin with different stores form no cluster, and are told wha
       new Map([["b:2", began(theirs)]]),
     );
   for (const [ours, theirs, message] of [
-    [undefined, "bb", "server 2 at b:2 begins with a snapshot, and this one does not"],
-    ["aa", "bb", "this server begins with the snapshot of the hash aa, server 2 at b:2 with that of bb"],
+    [undefined, "bb", "server 2 at b:2 was restored from a snapshot, but this server was not"],
+    ["aa", "bb", "this server restored a snapshot with hash aa, but server 2 at b:2 restored hash bb"],
   ] as const)
     assert.equal(verdict(ours, theirs), { kind: "disagreement", message: `${message}: ${same}` });
   assert.is(verdict("aa", "aa").kind, "waiting");

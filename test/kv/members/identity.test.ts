@@ -96,7 +96,7 @@ test("a server that was removed does not start again", async () => {
   await saveIdentity(disk.mount(), { ...NEW, cluster });
   assert.is(
     await refusal(load(disk)),
-    "REMOVED: this server was removed from its cluster, which goes on without it; its data directory is of no use any more, and can be deleted",
+    "REMOVED: this server was removed from its cluster; its data directory is no longer needed and can be deleted",
   );
 });
 

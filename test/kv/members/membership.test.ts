@@ -131,7 +131,7 @@ test("named members: the first data directory that speaks for an id is taken for
   const bench = new NamedBench();
   assert.equal(bench.membership.check(header({ cluster: 556 })), {
     status: RaftStatus.RAFT_NOT_FORMED,
-    message: "meeting server 2 for the first time",
+    message: "still recording the identity of server 2, which has connected for the first time",
   });
   assert.is(bench.check(2, 102), RaftStatus.RAFT_NOT_FORMED, "not before it is on disk");
   await bench.clock.advance(100);

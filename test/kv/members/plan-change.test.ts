@@ -66,7 +66,7 @@ test("a new server gets the next id and joins as a learner; asked for again, it 
 test("a server at the address of one that votes is no new one: that has to be removed first", () => {
   assert.equal(refusal(plan(add("s3:9"))), [
     KvStatus.KV_INVALID,
-    "s3:9 is the address of server 3, which is a member already; if it is gone for good, remove it first: kv_client member remove 3",
+    "s3:9 is the address of server 3, which is already a member; if that server is permanently lost, remove it first: kv_client member remove 3",
   ]);
 });
 
@@ -84,7 +84,10 @@ test("addresses at which nobody can be are refused, and so is one member too man
   let full = THREE;
   while (full.members.length < RAFT_MEMBERS_MAX)
     full = withNewMember(full, `t${full.lastServer}:9`, RaftStanding.RAFT_LEARNER);
-  assert.equal(refusal(plan(add("s4:9"), full)), [KvStatus.KV_INVALID, "a cluster has 64 members at most"]);
+  assert.equal(refusal(plan(add("s4:9"), full)), [
+    KvStatus.KV_INVALID,
+    "a cluster can have at most 64 members",
+  ]);
 });
 
 test("a learner that is promoted joins first, and votes by itself", () => {
@@ -117,7 +120,7 @@ test("a removal must leave a majority that can be reached", () => {
   assert.is(plan(remove(3), THREE, [3]).kind, "propose", "the dead one may go");
   assert.equal(refusal(plan(remove(2), THREE, [3])), [
     KvStatus.KV_UNSAFE,
-    "without server 2 no majority would be left, since 3 cannot be reached; bring that back, or remove it first",
+    "without server 2 there would be no quorum, because 3 cannot be reached; restart or remove the unreachable servers first",
   ]);
   const learner = withNewMember(THREE, "s4:9", RaftStanding.RAFT_LEARNER);
   assert.is(plan(remove(4), learner, [2, 3]).kind, "propose", "a learner counts for nothing");
@@ -127,7 +130,7 @@ test("the last voter stays", () => {
   const alone = withoutMember(withoutMember(THREE, 2), 3);
   const [status, message] = refusal(plan(remove(1), alone));
   assert.is(status, KvStatus.KV_UNSAFE);
-  assert.is(message, "server 1 is the last one that votes: without it there is no cluster");
+  assert.is(message, "server 1 is the last voting member, and a cluster needs at least one voter");
 });
 
 test("a server that moves keeps its id and all else; two cannot be at one address (checklist 23)", () => {
@@ -152,7 +155,7 @@ test("a server moves only where the others are a majority without it; to say it 
   assert.is(plan(update(2, "elsewhere:9"), THREE, [2]).kind, "propose");
   assert.equal(refusal(plan(update(2, "elsewhere:9"), THREE, [3])), [
     KvStatus.KV_UNSAFE,
-    "while server 2 moves no majority would be left, since 3 cannot be reached; start that first",
+    "moving server 2 would leave no quorum, because 3 cannot be reached; restart the unreachable servers first",
   ]);
   assert.is(
     refusal(plan(update(3, "elsewhere:9"), THREE, [1]))[0],

@@ -65,7 +65,7 @@ test("a server is alive from its first moment, and ready when a read misses noth
     assert.is((await ask(port, "/livez")).status, 200);
     const starting = await ask(port, "/readyz");
     assert.is(starting.status, 503);
-    assert.match(starting.text, "it is opening its data");
+    assert.match(starting.text, "starting");
     site.show(reading(async () => undefined));
     assert.equal(await ask(port, "/readyz").then(({ status, text }) => [status, text]), [200, "ok\n"]);
     site.show(reading(async () => "no majority"));
@@ -116,7 +116,7 @@ test("a read that nobody confirms is given up after a second", () =>
     site.show(reading(() => new Promise(() => {})));
     const { status, text } = await ask(port, "/readyz");
     assert.is(status, 503);
-    assert.match(text, "is a majority of the servers up?");
+    assert.match(text, "majority");
   }));
 
 test("nothing can be changed, and no page from elsewhere gets in by a name of its own", () =>

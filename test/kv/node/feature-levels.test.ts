@@ -89,7 +89,7 @@ test("servers that do not understand it are named, and nothing is put into the l
   assert.is(await bench.levels.reach(2), "server 3 (s3:9) runs sundial 0.1.0: upgrade all servers first");
   assert.ok(bench.levels.isWaiting);
   bench.versions.delete(3);
-  assert.match((await bench.levels.reach(2))!, "server 3 (s3:9) has not said what it understands");
+  assert.match((await bench.levels.reach(2))!, "server 3 (s3:9) has not reported its version");
   assert.ok(bench.levels.isWaiting);
   assert.equal(bench.proposed, []);
   bench.all(3);
@@ -100,7 +100,7 @@ test("a follower looks at the leader's version alone, which knows those of all",
   const bench = new Bench();
   bench.role = "follower";
   bench.leader = 2;
-  assert.match(bench.levels.obstacleTo(2)!, "server 2 (s2:9) has not said");
+  assert.match(bench.levels.obstacleTo(2)!, "server 2 (s2:9) has not reported");
   bench.versions.set(2, { software: "sundial 0.2.0", level: 2 });
   assert.is(bench.levels.obstacleTo(2), undefined);
   assert.match(bench.levels.obstacleTo(3)!, "runs sundial 0.2.0");
@@ -134,7 +134,10 @@ test("a server that finds the cluster at a level above its own does not go on", 
   bench.commit(Uint8Array.of(0, 0, 0, 3));
   bench.levels.requireKnown();
   bench.commit(Uint8Array.of(0, 0, 0, 4));
-  assert.throws(() => bench.levels.requireKnown(), /the cluster is at level 4, and sundial .* understands 3/);
+  assert.throws(
+    () => bench.levels.requireKnown(),
+    /the cluster is at feature level 4, but sundial .* supports only level 3/,
+  );
 });
 
 test("the level survives a checkpoint, and an older one behind it in the log changes nothing", async () => {

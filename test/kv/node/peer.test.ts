@@ -170,7 +170,7 @@ test("a server that belongs to another cluster: the operator is told", async () 
   await bench.heartbeat();
   assert.is(bench.appends, 0);
   assert.equal(bench.events, [
-    "refused 2: the server at s2:9 belongs to another cluster than the data directory of this one; was that directory recreated, or mixed up with another?",
+    "refused 2: the server at s2:9 belongs to another cluster than this server's data directory; check whether that directory was recreated or swapped",
     "lost 2",
   ]);
 });

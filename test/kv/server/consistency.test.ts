@@ -18,7 +18,7 @@ const MEMBER: Identity = {
   cluster: foundingCluster(9, [{ server: 1, incarnation: 5, address: "a:1" }]),
 };
 const ADVICE =
-  "files are missing or from elsewhere: restore the data directory from a copy made after this server last ran. If there is no such copy, replace the server (kv_client member remove, then member add), or restore a single-server cluster from a backup (--restore)";
+  "files are missing or were copied from another directory: restore the data directory from a copy made after this server last ran. If there is no such copy, replace the server (kv_client member remove, then member add), or restore a single-server cluster from a backup (--restore)";
 
 /** A log that was opened before, with entries 1 to `lastIndex`. */
 async function logWith(lastIndex: number): Promise<Log> {
@@ -88,7 +88,7 @@ test("a new directory, and one whose store ends within the log, are in order", a
 test("a store that is ahead of the log: the log's files are missing, or older", async () => {
   assert.is(
     problemOf(MEMBER, await logWith(5), 6),
-    `/data: the store ends at entry 6, the log has 1 to 5; ${ADVICE}`,
+    `/data: the store ends at entry 6, but the log has entries 1 to 5; ${ADVICE}`,
   );
 });
 
@@ -110,7 +110,8 @@ test("a store that ends before the log begins: the store's file is missing, or o
   };
   assert.throws(
     () => requireConsistent(MEMBER, log, machineAt(9), "/data"),
-    (error: Error) => error.message === `/data: the store ends at entry 9, the log has 11 to 20; ${ADVICE}`,
+    (error: Error) =>
+      error.message === `/data: the store ends at entry 9, but the log has entries 11 to 20; ${ADVICE}`,
   );
   requireConsistent(MEMBER, log, machineAt(10), "/data");
 });
@@ -120,13 +121,13 @@ test("a store that another log has made, or another history of the same one, is 
   requireConsistent(MEMBER, log, machineAt(5, { logId: log.id }), "/data");
   assert.throws(
     () => requireConsistent(MEMBER, log, machineAt(5, { logId: log.id + 1 }), "/data"),
-    (error: Error) => error.message === `/data: the store was made beside another log; ${ADVICE}`,
+    (error: Error) => error.message === `/data: the store belongs to a different log; ${ADVICE}`,
   );
   assert.throws(
     () => requireConsistent(MEMBER, log, machineAt(4, { appliedTerm: 3 }), "/data"),
     (error: Error) =>
       error.message ===
-      `/data: the store ends at entry 4 of term 3, where the log has one of term 1; ${ADVICE}`,
+      `/data: the store ends at entry 4 of term 3, but that entry has term 1 in the log; ${ADVICE}`,
   );
 });
 
@@ -162,7 +163,7 @@ test("nothing else makes a log begin anew: neither a store that this server made
   const origin = { term: 9, logSequence: log.durableSequence };
   const refused = (machine: ReturnType<typeof machineAt>): void => {
     assert.is(newBeginning(log, machine), null);
-    assert.match(problemOfMachine(log, machine) ?? "", /files are missing or from elsewhere/);
+    assert.match(problemOfMachine(log, machine) ?? "", /files are missing/);
   };
   refused(machineAt(8, { logId: log.id }));
   refused(machineAt(3, { appliedTerm: 4, logId: log.id }));
@@ -178,7 +179,7 @@ test("an older copy of the log beside a snapshot is one: it lacks records that w
   assert.is(newBeginning(log, machine), null);
   assert.is(
     problemOfMachine(log, machine),
-    `/data: the store ends at entry 8, the log has 1 to 5; ${ADVICE}`,
+    `/data: the store ends at entry 8, but the log has entries 1 to 5; ${ADVICE}`,
   );
 });
 
@@ -243,7 +244,7 @@ test("a log that has lost how its end gave way to entries of a later term begins
 test("data without an identity are not taken over by a new server", async () => {
   assert.is(
     problemOf(NEWCOMER, await logWith(5), 5),
-    `/data: there is a log, but identity.json does not say whose; ${ADVICE}`,
+    `/data: there is a log, but identity.json does not identify its server; ${ADVICE}`,
   );
 });
 

@@ -40,7 +40,7 @@ test("a directory that is taken is refused, with the process id of the owner, un
     assert.is(error.code, "IN_USE");
     assert.is(
       error.message,
-      `${directory} is in use by the server with process id ${process.pid}; stop that one, or give this one a --data-dir of its own`,
+      `${directory} is in use by the server with process id ${process.pid}; stop that server, or use another --data-dir`,
     );
     await first.release();
     assert.equal(readdirSync(directory), []);
@@ -116,7 +116,7 @@ test("whoever takes the directory after its lock was removed ends the time of th
     for (const error of [thrown, heard]) {
       assert.is(error.code, "IN_USE");
       assert.match(error.message, `process ${process.pid} on `);
-      assert.match(error.message, ` has begun to use ${directory}: this server stops`);
+      assert.match(error.message, ` has begun to use ${directory}: this server is stopping`);
     }
     await first.release();
     second.requireHeld();
@@ -143,7 +143,7 @@ test("a path that no socket can have is refused before anything is made", () => 
     (error: unknown) =>
       error instanceof KvServerError &&
       error.code === "USAGE" &&
-      error.message.includes("is too long: it may have 93 bytes"),
+      error.message.includes("is too long: the limit is 93 bytes"),
   );
 });
 

@@ -21,7 +21,7 @@ test("the one of temporary files can be asked about", async () => {
 test("a refusal says why, and what to do", () => {
   const { code, message } = networkRefused("/data", "NFS");
   assert.is(code, "USAGE");
-  assert.match(message, /^\/data is on a network file system \(NFS\): .*--accept-network-disk/);
+  assert.match(message, /^\/data is on a network file system \(NFS\).*--accept-network-disk/);
 });
 
 test.run();

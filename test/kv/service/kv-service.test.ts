@@ -158,7 +158,7 @@ test("a server that cannot confirm a read since it is behind says why it is", as
   };
   assert.match(await message(), /^this server is far behind/);
   bench.diskFull = true;
-  assert.match(await message(), /^this server cannot catch up, since its disk is full; ask another one$/);
+  assert.match(await message(), /^this server cannot catch up because its disk is full; try another server$/);
 });
 
 test("a read sees what was applied while it waited", async () => {
@@ -234,7 +234,7 @@ test("when keys fill the memory the leader takes no puts, and says why; deletes,
   assert.is(bench.status().status.alarms, KV_ALARM_MEMORY_FULL);
   const { result } = await bench.put({ session, sequence: 8 });
   assert.is(result.status, KvStatus.KV_NO_SPACE);
-  assert.match(result.message, /^the servers' memory is full: .* deletes go on; .*--key-memory-mib/);
+  assert.match(result.message, /^the servers' memory is full: .* deletes still work; .*--key-memory-mib/);
   assert.is(bench.submitted.length, 0);
   await bench.delete();
   await bench.put({ session, sequence: 7 });
@@ -245,7 +245,7 @@ test("when keys fill the memory the leader takes no puts, and says why; deletes,
   assert.is(bench.submitted.length, 3, "the leader is to say");
   bench.role = "leader";
   bench.keyMemoryBytes = bench.machine.store.indexBytes / 1.4;
-  assert.match((await bench.delete()).result.message, /reads go on/);
+  assert.match((await bench.delete()).result.message, /reads still work/);
 });
 
 test("when the quota is used up the leader takes no puts, and says how much is taken and what to do; all else goes on", async () => {
@@ -264,7 +264,7 @@ test("when the quota is used up the leader takes no puts, and says how much is t
   const { result } = await bench.put({ session, sequence: 8 });
   assert.is(result.status, KvStatus.KV_NO_SPACE);
   const told =
-    /^the cluster's quota is used up: keys and values take \d+ B of \d+ B; nothing was written, .*quota=\d+B$/;
+    /^the cluster's quota is used up: keys and values use \d+ B of \d+ B; nothing was written, .*quota=\d+B$/;
   assert.match(result.message, told);
   await bench.put({ session, sequence: 7 });
   await bench.delete();

@@ -126,7 +126,7 @@ test("a newcomer is not told that it is a stranger by a server that may have mis
     asking.catch((error: unknown) => error),
     "it is refused",
   );
-  assert.match(String(answer), /no majority can say whether s4:9000 is a member/);
+  assert.match(String(answer), /cannot reach a quorum to check whether s4:9000 is a member/);
 });
 
 test("a newcomer that is in the log, and not known to be committed, is not told that it is a stranger", async () => {

@@ -56,7 +56,7 @@ test("from 0 is refused where nobody can say what was written before", async () 
   const bench = new Bench();
   bench.passes = false;
   bench.fetching = true;
-  const message = "this server is far behind, and is getting a snapshot; ask another one";
+  const message = "this server is far behind and is receiving a snapshot; try another server";
   assert.equal((await bench.watch({ from: 0 })).result, failure(KvStatus.KV_UNAVAILABLE, message));
 });
 
@@ -164,7 +164,7 @@ test("a server that nobody confirms does not say that there was nothing", async 
   const bench = new Bench();
   bench.passes = false;
   bench.diskFull = true;
-  const message = "this server cannot catch up, since its disk is full; ask another one";
+  const message = "this server cannot catch up because its disk is full; try another server";
   const { result } = await bench.watch({ from: 1, waitMs: 0 });
   assert.equal(result, failure(KvStatus.KV_UNAVAILABLE, message));
 });

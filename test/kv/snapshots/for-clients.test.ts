@@ -45,7 +45,7 @@ test("a server that has not come to the revision that is asked for sends the cli
   const bench = new KvServiceBench();
   bench.fill("a");
   const { result } = await open(bench, KvConsistency.KV_SERIALIZABLE, 2);
-  assert.equal(result, failure(KvStatus.KV_BUSY, "this server has come to revision 1 only"));
+  assert.equal(result, failure(KvStatus.KV_BUSY, "this server has only reached revision 1"));
 });
 
 test("a full disk lets the last checkpoint be had, by those who take that", async () => {
@@ -58,7 +58,7 @@ test("a full disk lets the last checkpoint be had, by those who take that", asyn
   await open(bench);
   bench.reached = "full";
   bench.fill("b");
-  const message = "the disk is full, so the latest writes are in no checkpoint";
+  const message = "the disk is full, so the latest writes cannot be checkpointed";
   assert.equal((await open(bench)).result, failure(KvStatus.KV_UNAVAILABLE, message));
   assert.is((await open(bench, KvConsistency.KV_SERIALIZABLE)).result.ok.revision, 1);
 });

@@ -80,7 +80,7 @@ export const LOST_DIRECTORY: FaultKind = {
     return async () => {
       // Where it has reached none of the others, it waits for them; other faults do not last. If one of them is being
       // replaced, it may notice first that the members are not those that it was told of.
-      await requireEnd(victim, EXIT_DISAGREEMENT, /with another data directory|was told of the members/);
+      await requireEnd(victim, EXIT_DISAGREEMENT, /with another data directory|has the member list/);
       rmSync(victim.dataDir, { recursive: true });
       renameSync(away, victim.dataDir);
       victims.startWithChanged(victim);
