@@ -881,8 +881,8 @@ struct kv_journal_res {
  */
 struct kv_storage {
     unsigned hyper cluster;         /* the cluster that the directory belongs to; 0 for none, and at a gateway */
-    unsigned hyper last_term;       /* the term of the last log entry */
-    unsigned hyper last_index;      /* the index of the last log entry */
+    unsigned hyper last_term;       /* the term of the last log entry that is synced to disk */
+    unsigned hyper last_index;      /* the index of that entry */
     string obstacle<KV_TEXT_MAX>;   /* why the server is not an active member, and what to do; may be empty */
 };
 

@@ -63,6 +63,10 @@ spec:
           command: ["/bin/sh", "-c"]
           args:
             - |
+              # A damaged file would keep the container from running, and so from receiving another one.
+              if [ -e /data/restore.sundial ] && ! kv_client snapshot status /data/restore.sundial; then
+                mv /data/restore.sundial /data/rejected.sundial
+              fi
               if [ -e /data/restore.sundial ]; then
                 # Every attempt keeps the previous data, which may be the only copy of some writes.
                 if [ -e /data/server ]; then

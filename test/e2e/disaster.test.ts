@@ -2,7 +2,7 @@
 // test-budget-s: 30
 /** What is left after a disaster, and what becomes of the numbers that programs have kept. */
 
-import { readdirSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -138,6 +138,10 @@ test("a restored server starts after its backup was overwritten or deleted, but 
     const kv = await restore(cluster, `--restore=${file}`);
     await kv.put("key", "rotated");
     await save(cluster, "backup");
+    assert.ok(
+      readdirSync(cluster.directory).some((name) => name.startsWith("backup.cluster-")),
+      "the old cluster's backup is kept",
+    );
     await kv.put("key", "latest");
     for (const changeFile of [() => {}, () => writeFileSync(file, ""), () => rmSync(file)]) {
       await server.kill("SIGTERM");
@@ -172,15 +176,25 @@ test("--inspect and --salvage show the log position that status showed, and over
   withCluster({ size: 1 }, async (cluster) => {
     const server = cluster.server(1);
     await cluster.client().put("key", "value");
-    const [{ lastTerm, lastIndex }] = JSON.parse((await cluster.kvClient("status", "-o", "json")).stdout);
+    const [{ syncedTerm, syncedIndex }] = JSON.parse((await cluster.kvClient("status", "-o", "json")).stdout);
     await server.kill("SIGKILL");
     const examine = (flag: string) =>
       run([process.execPath, KV_SERVER, `--data-dir=${server.dataDir}`, flag]);
     const salvage = `--salvage=${join(cluster.directory, "file")}`;
     for (const flag of ["--inspect", salvage])
-      assert.match((await examine(flag)).stdout, `term ${lastTerm}, index ${lastIndex}\nrevision: 1\n`);
+      assert.match((await examine(flag)).stdout, `term ${syncedTerm}, index ${syncedIndex}\nrevision: 1\n`);
+    const ofFile = await cluster.kvClient(
+      "snapshot",
+      "status",
+      "--log-position",
+      join(cluster.directory, "file"),
+    );
+    assert.match(ofFile.stdout, `term ${syncedTerm}, index ${syncedIndex}\n`);
     assert.is((await examine(salvage)).code, 2);
     assert.equal(readdirSync(cluster.directory).sort(), ["file", "server-1"]);
+    const [segment] = readdirSync(join(server.dataDir, "log")).sort();
+    truncateSync(join(server.dataDir, "log", segment!), 100_000);
+    assert.match((await examine("--inspect")).stderr, "end of the log");
   }));
 
 test("a server starts although every server in its --join has left the cluster", () =>

@@ -36,6 +36,10 @@ testThatNeeds(lack, "a hung sync shows in status, /readyz, the log and the metri
     const { code, stderr } = await cluster.kvClient("status", "--check");
     assert.is(code, 1);
     assert.match(stderr, new RegExp(`Server ${server.id} .*disk`));
+    const [row] = JSON.parse(
+      (await cluster.kvClient(`--server=${server.address}`, "status", "-o", "json")).stdout,
+    );
+    assert.ok(row.syncedIndex < row.lastIndex, "an entry that is only in memory does not count for recovery");
     assert.is((await get("/readyz")).status, 503);
     assert.is((await get("/livez")).status, 200);
     const metrics = await (await get("/metrics")).text();

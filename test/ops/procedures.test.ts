@@ -2,7 +2,7 @@
 // test-limit-ms: 300000
 
 /** The procedures of docs/deployment.md, one after the other, with the one command of ops/kubernetes.yaml. */
-import { copyFileSync } from "node:fs";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -38,6 +38,8 @@ testThatNeeds(
         .at(-1).server,
       2,
     );
+    // A truncated backup is set aside, and the pod keeps its data.
+    writeFileSync(join(pods.volumeOf(1), "restore.sundial"), readFileSync(backup).subarray(0, -1));
     pods.start(1);
     await pods.says(1, /back in the cluster/);
   },

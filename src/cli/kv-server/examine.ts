@@ -1,10 +1,10 @@
 /** `kv_server --inspect` and `--salvage`, which read a data directory and start no server. */
-import { existsSync, mkdtempSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, statSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describeSystemError } from "../../base/system-error.ts";
-import { KvServerError } from "../../kv/errors.ts";
-import { type SurvivorSummary, salvage } from "../../kv/server/salvage.ts";
+import { DAMAGE_ADVICE, KvServerError } from "../../kv/errors.ts";
+import { lostEndWarning, type SurvivorSummary, salvage } from "../../kv/server/salvage.ts";
 import { toServerError } from "../../kv/server/to-server-error.ts";
 import { CommandFailure } from "../exit-codes.ts";
 import { sayLine } from "../operator-output.ts";
@@ -30,11 +30,13 @@ export async function examine({ dataDir, salvage: file }: ServerFlags): Promise<
     const summary = await salvage(dataDir, copy, async (chunks) => {
       if (file !== undefined) await writeBackup(file, chunks);
     });
-    process.stdout.write(summaryText(summary));
+    if (summary.hasLostEnd) sayLine(`kv_server: ${lostEndWarning(dataDir)}`);
+    writeSync(process.stdout.fd, summaryText(summary));
   } catch (error) {
     if (error instanceof CommandFailure) throw new KvServerError("DISK_FAILED", error.message, error);
-    const { code, message } = toServerError(error, `copying ${dataDir} to ${dirname(scratch)}`);
-    throw new KvServerError(code, message.split(copy).join(dataDir), error);
+    const { code, message } = toServerError(error, `examining ${dataDir} in ${dirname(scratch)}`);
+    const text = message.split(copy).join(dataDir).replace(DAMAGE_ADVICE, "use another survivor or a backup");
+    throw new KvServerError(code, text, error);
   }
   if (file !== undefined)
     sayLine(`kv_server: wrote ${file}. It lacks any acknowledged writes that reached only other servers.`);

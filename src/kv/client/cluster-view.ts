@@ -1,4 +1,5 @@
 import {
+  KV_ALARM_DIFFERS,
   KV_ALARM_DISK_HUNG,
   KV_ALARM_SNAPSHOT,
   KV_ALARM_STALLED,
@@ -81,10 +82,12 @@ export function mainCluster(reports: readonly UpReport[]): number {
 /** Orders servers by their logs, newest first, as an election does (Raft §5.4.1). An unknown term sorts last. */
 export function byNewestLog(a: UpReport, b: UpReport): number {
   const termOf = ({ storage }: UpReport): number => storage?.lastTerm ?? 0;
-  return termOf(b) - termOf(a) || lastIndexOf(b) - lastIndexOf(a);
+  const isSuspect = ({ status }: UpReport): number =>
+    Math.sign(status.alarms & (KV_ALARM_DISK_HUNG | KV_ALARM_DIFFERS));
+  return termOf(b) - termOf(a) || lastIndexOf(b) - lastIndexOf(a) || isSuspect(a) - isSuspect(b);
 }
 
-export function lastIndexOf({ storage, status }: UpReport): number {
+function lastIndexOf({ storage, status }: UpReport): number {
   return storage?.lastIndex ?? status.lastIndex;
 }
 

@@ -130,6 +130,8 @@ export function diagnose(views: readonly MemberView[], cluster?: number): Diagno
   const members = survivors.filter((report) => !isUnformed(report));
   const problems = [
     ...withoutCluster(views, up),
+    ...displaced(views, up, id),
+    ...withoutStoringQuorum(views, members),
     ...(members.length === 0
       ? []
       : [...withoutLeader(views, members, survivors), ...missing(views, members)]),
@@ -232,7 +234,7 @@ function withoutLeader(
 ): Problem[] {
   if (members.some(({ status }) => status.leader !== 0)) return [];
   const voters = votersOf(views);
-  const active = activeAmong(voters, members);
+  const active = seatedAmong(voters, members);
   const needed = Math.floor(voters.length / 2) + 1;
   if (active.length >= needed) {
     // The alarm of a hung disk gives the cause.
@@ -243,7 +245,7 @@ function withoutLeader(
     ];
   }
   const text = `no server leads, since ${active.length} of ${voters.length} answer as members and ${needed} are needed`;
-  const waiting = survivors.filter(isUnformed);
+  const waiting = seatedAmong(voters, survivors.filter(isUnformed));
   // The servers that wait to return still have their data, so the cluster can be saved without a restore.
   if (active.length + waiting.length >= needed) {
     const first = inactive(waiting[0]!);
@@ -253,8 +255,44 @@ function withoutLeader(
   return [serious(0, text, advice)];
 }
 
-/** The active members that fill these seats. An empty server at a member's address does not. */
-function activeAmong(views: readonly MemberView[], members: readonly UpReport[]): UpReport[] {
+/** A leader stays in office as long as its followers respond, even if they cannot store its entries. */
+function withoutStoringQuorum(views: readonly MemberView[], members: readonly UpReport[]): Problem[] {
+  const voters = votersOf(views);
+  const active = seatedAmong(voters, members);
+  const failing = active.filter(({ status }) => status.alarms & (KV_ALARM_DISK_HUNG | KV_ALARM_DISK_FULL));
+  const isQuorum = (count: number): boolean => 2 * count > voters.length;
+  if (voters.length === 1 || !isQuorum(active.length) || isQuorum(active.length - failing.length)) return [];
+  const names = failing.map(
+    ({ header, status }) =>
+      `server ${header.server} (${status.alarms & KV_ALARM_DISK_HUNG ? "does not respond" : "full"})`,
+  );
+  const advice = `repair the disk of ${names.join(" and ")}, or start any server that is down`;
+  return [serious(0, "no write can succeed, because too few voters can store it", advice)];
+}
+
+/** Finds the survivors of a cluster whose other members have lost their disks and formed a new cluster. */
+function displaced(views: readonly MemberView[], up: readonly UpReport[], cluster: number): Problem[] {
+  const isSeatHere = ({ address }: { readonly address: string }): boolean =>
+    views.some(({ seat }) => seat?.address === address);
+  const unseated = up.filter((report) =>
+    views.some((view) => view.report === report && view.seat === undefined),
+  );
+  const others = unseated.filter(
+    ({ header, status }) =>
+      header.cluster !== 0 &&
+      header.cluster !== cluster &&
+      status.leader === 0 &&
+      status.members.some(isSeatHere),
+  );
+  const survivors = others.filter(({ header }) => header.cluster === mainCluster(others));
+  if (survivors.length === 0) return [];
+  const text = `${survivors[0]!.address} holds the data of another cluster that had the same addresses`;
+  const advice = `if it is left over from before a restore, stop it. If the other servers have lost their disks and formed a new cluster, ${recoveryAdvice(survivors)}`;
+  return [serious(0, text, advice)];
+}
+
+/** The servers that fill these seats. An empty server at a member's address does not. */
+function seatedAmong(views: readonly MemberView[], members: readonly UpReport[]): UpReport[] {
   return members.filter((member) =>
     views.some(
       ({ seat, report }) => report === member && (seat === undefined || seat.server === member.header.server),
@@ -264,7 +302,7 @@ function activeAmong(views: readonly MemberView[], members: readonly UpReport[])
 
 function missing(views: readonly MemberView[], members: readonly UpReport[]): Problem[] {
   const voters = votersOf(views);
-  const hasMajority = 2 * activeAmong(voters, members).length > voters.length;
+  const hasMajority = 2 * seatedAmong(voters, members).length > voters.length;
   return views.flatMap(({ seat, report }) => {
     if (report.up) return [];
     const server = seat?.server ?? 0;
@@ -301,7 +339,7 @@ function cutOff(views: readonly MemberView[], members: readonly UpReport[]): Pro
       minor(
         self,
         `server ${self} cannot reach server ${server} (${address})`,
-        "check the network between them",
+        "check the network between them, and that the server runs at that address",
       ),
     );
     return status.leader === 0 && members.some((other) => other.status.leader !== 0)

@@ -82,6 +82,8 @@ class SnapshotCalls {
 export class KvSnapshot implements AsyncIterable<Uint8Array> {
   /** The revision of the store in the snapshot. */
   readonly revision: number;
+  /** @internal The id of the cluster that the snapshot comes from. */
+  readonly cluster: number;
   private readonly calls: SnapshotCalls;
   private readonly sessions: readonly Uint8Array[];
   private readonly file: SnapshotFileWriter;
@@ -110,6 +112,7 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
   ) {
     this.calls = calls;
     this.revision = ok.revision;
+    this.cluster = cluster;
     this.source = ok;
     this.sessions = sessions;
     const { id: _, ...position } = ok;

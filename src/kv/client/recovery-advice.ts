@@ -5,7 +5,7 @@ const STEPS =
 
 /** A minority can never prove that it has every write: the lost servers were a quorum, or may have become one. */
 const WARNING =
-  "The survivors may lack acknowledged writes that only the lost servers had, so first check whether a stopped server (kv_server --inspect) or a backup is newer";
+  "The survivors may lack acknowledged writes that only the lost servers had, so first check whether a stopped server (kv_server --inspect) or a backup (kv_client snapshot status --log-position) has a newer log";
 
 /**
  * Explains how to start a new cluster after the quorum is permanently lost.

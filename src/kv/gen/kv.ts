@@ -2695,9 +2695,9 @@ export const kvJournalResCodec: Codec<KvJournalRes> = {
 export interface KvStorage {
   /** the cluster that the directory belongs to; 0 for none, and at a gateway */
   readonly cluster: number;
-  /** the term of the last log entry */
+  /** the term of the last log entry that is synced to disk */
   readonly lastTerm: number;
-  /** the index of the last log entry */
+  /** the index of that entry */
   readonly lastIndex: number;
   /** why the server is not an active member, and what to do; may be empty */
   readonly obstacle: string;

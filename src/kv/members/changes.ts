@@ -1,4 +1,11 @@
-import type { ConfigurationResult, PlacedConfiguration, Raft, ServerId, Term } from "../../raft/index.ts";
+import type {
+  ConfigurationResult,
+  LogIndex,
+  PlacedConfiguration,
+  Raft,
+  ServerId,
+  Term,
+} from "../../raft/index.ts";
 import { type KvChange, KvStatus } from "../gen/kv.ts";
 import {
   type RaftConfiguration,
@@ -48,6 +55,8 @@ export interface MemberChangesParts {
 
 /** How long a promotion waits for the learner to catch up. After that the learner becomes a voter later. */
 const PROMOTION_WAIT_MS = 1_000;
+/** How long a change waits for the voters that it depends on to store the entries from before the request. */
+const LAG_WAIT_MS = 2_000;
 /** After this time a server that wants to be readmitted gets an answer, and asks again. */
 const READMISSION_WAIT_MS = 2_000;
 /** How often the result of a step is checked. */
@@ -83,9 +92,16 @@ export class MemberChanges {
   async change(change: KvChange, deadlineMs: number): Promise<ChangeOutcome | null> {
     const { raft, clock } = this.parts;
     const startedMs = clock.nowMs();
+    const { lastIndex } = raft.status();
     while (raft.role === "leader" && !this.isStopped) {
-      const plan = planChange(change, this.situationIn(decodeConfiguration(raft.configuration.data)));
-      if (plan.kind === "refuse") return plan;
+      const configuration = decodeConfiguration(raft.configuration.data);
+      const plan = planChange(change, this.situationIn(configuration, lastIndex));
+      if (plan.kind === "refuse") {
+        const isOnlyLag = planChange(change, this.situationIn(configuration, 0)).kind !== "refuse";
+        if (!isOnlyLag || clock.nowMs() >= Math.min(deadlineMs, startedMs + LAG_WAIT_MS)) return plan;
+        await this.pause();
+        continue;
+      }
       const isCommitted = raft.configuration === raft.committedConfiguration;
       const isPatient = clock.nowMs() < Math.min(deadlineMs, startedMs + PROMOTION_WAIT_MS);
       if (isCommitted && (plan.kind === "done" || (plan.kind === "wait" && !isPatient)))
@@ -174,7 +190,7 @@ export class MemberChanges {
     { server, incarnation, former }: RaftReadmitArgs,
     configuration: RaftConfiguration,
   ): Promise<Refusal | null> {
-    const { membership, peers } = this.parts;
+    const { raft, membership, peers } = this.parts;
     const refusal = membership.refusalToReadmit(server, former);
     if (refusal !== null) return refusal;
     if ((await peers.incarnationNow(server)) !== incarnation) {
@@ -183,17 +199,19 @@ export class MemberChanges {
         `the cluster expects server ${server} at ${address}, but a server with another data directory responds there. If this server is a copy, stop it. If it has moved, see "A server that moves" in docs/operations.md`,
       );
     }
-    const danger = dangerOfReadmitting(server, this.situationIn(configuration));
+    const danger = dangerOfReadmitting(server, this.situationIn(configuration, raft.status().commitIndex));
     return danger === null ? null : notNow(danger);
   }
 
-  private situationIn(configuration: RaftConfiguration): Situation {
+  /** @param storedIndex  another server counts only if it has stored this entry, which a hung or full disk prevents */
+  private situationIn(configuration: RaftConfiguration, storedIndex: LogIndex): Situation {
+    const { matchIndex } = this.parts.raft.status();
     const { self } = this.parts.membership;
     const leader = self.server;
     const isReachable = (server: ServerId): boolean =>
       server === leader
         ? memberOf(configuration, leader)?.address === self.address
-        : this.parts.peers.isReachable(server);
+        : this.parts.peers.isReachable(server) && (matchIndex.get(server) ?? 0) >= storedIndex;
     return { configuration, leader, isReachable };
   }
 

@@ -34,7 +34,7 @@ export function findOwnSeat(
       formerCluster === 0 ? `--peers does not list ${self.address}` : "it was removed from its cluster";
     return {
       kind: "excluded",
-      message: `none of ${peerAddresses.join(", ")} responds as a cluster member, and this server will not form a cluster because ${role}`,
+      message: `none of ${peerAddresses.join(", ")} responds as a member of a cluster that has a quorum, and this server will not form a cluster because ${role}`,
     };
   }
   const [address, { cluster }] = latest;

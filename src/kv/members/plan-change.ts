@@ -122,7 +122,7 @@ function dangerOfLosing({ server }: RaftSeat, { configuration, isReachable }: Si
     return `server ${server} is the last voting member, and a cluster needs at least one voter`;
   const gone = others.filter((voter) => !isReachable(voter.server));
   if ((others.length - gone.length) * 2 > others.length) return null;
-  return `without server ${server} there would be no quorum, because ${namesOf(gone)} cannot be reached; restart or remove the unreachable servers first`;
+  return `without server ${server} there would be no quorum, because ${namesOf(gone)} cannot be reached or has not stored the latest entries; repair or remove the failed servers first`;
 }
 
 /**
@@ -133,7 +133,7 @@ function dangerOfMoving(server: ServerId, { configuration, isReachable }: Situat
   const others = voters.filter((voter) => voter.server !== server);
   const gone = others.filter((voter) => !isReachable(voter.server));
   if (gone.length === 0 || (others.length - gone.length) * 2 > voters.length) return null;
-  return `moving server ${server} would leave no quorum, because ${namesOf(gone)} cannot be reached; restart the unreachable servers first`;
+  return `moving server ${server} would leave no quorum, because ${namesOf(gone)} cannot be reached or has not stored the latest entries; repair the failed servers first`;
 }
 
 function namesOf(members: readonly RaftSeat[]): string {

@@ -97,7 +97,7 @@ export class Site {
   /** A server is ready if its disk responds and it can answer a linearizable read. */
   private problem(): Promise<string | undefined> {
     return new Promise((resolve, reject) => {
-      const late = `a read did not complete within ${READY_WITHIN_MS} ms; check that a majority of the servers is running`;
+      const late = `a read did not complete within ${READY_WITHIN_MS} ms; check that a majority of the servers is running, and that this server's disk is not full`;
       const cancel = this.clock.after(READY_WITHIN_MS, () => resolve(late));
       this.monitor!.read().then(resolve, reject).finally(cancel);
     });

@@ -15,6 +15,7 @@ import {
 import { type OnSync, timedDisk } from "../monitor/timed-disk.ts";
 import { IMAGE_FILES, openImage } from "../node/image-keeper.ts";
 import { openingLimitBytes } from "../node/key-memory.ts";
+import type { Disk } from "../ports.ts";
 import type { StoredSnapshotFile } from "../snapshot-file/reader.ts";
 import type { RecordStore } from "../store/format/record-store.ts";
 import type { KeyImage } from "../store/index/key-image.ts";
@@ -92,30 +93,32 @@ export async function openDataDirectory(
   requireStart: () => Promise<void>,
 ): Promise<DataDirectory> {
   const { dataDir, acceptLoss = false, keyMemoryBytes = KEY_MEMORY_BYTES } = options;
+  const watch = options.watchdog?.watch ?? ((operation) => operation);
   const undo: (() => Promise<void>)[] = [];
   try {
     const lock = new DirectoryLock(dataDir);
     const requireHeld = (withinMs?: number): void => lock.requireHeld(withinMs);
-    const disk = await openDirectory(dataDir, requireHeld);
+    const disk = await watch(openDirectory(dataDir, requireHeld));
     undo.push(() => disk.close());
     const fileSystem = await requireOwnDisk(options);
     await lock.acquire();
     undo.push(() => lock.release());
     await requireStart();
     lock.take((error) => options.onEvent({ kind: "failed", error }));
-    const logDisk = await RealDisk.open(join(dataDir, LOG_DIRECTORY), requireHeld);
+    const logDisk = await watch(RealDisk.open(join(dataDir, LOG_DIRECTORY), requireHeld));
     undo.push(() => logDisk.close());
     if (fileSystem.kind === "copyOnWrite") await prepareCopyOnWrite(options, disk, logDisk);
-    const found = await identityFor(options, disk, logDisk);
+    const watched = options.watchdog?.watchDisk(disk) ?? disk;
+    const found = await identityFor(options, watched, logDisk);
     const openLog = (how?: LogOpening): Promise<Log> => openLogIn(logDisk, options, how);
     const openRecords = (): Promise<RecordStore> =>
-      LmdbRecordStore.open(join(dataDir, STORE_FILE), undefined, requireHeld, options.watchdog?.watch);
+      LmdbRecordStore.open(join(dataDir, STORE_FILE), undefined, requireHeld, watch);
     const restored = await restoreIfAsked(originOf(options, found), {
       propose: options.keepRevisions
         ? undefined
         : (revision) => proposalOf(revision, realClock.timeOfDayMs(), realRandom.identifier()),
       identity: found,
-      disk,
+      disk: watched,
       logDisk,
       storeFiles: STORE_FILES,
       openLog,
@@ -126,7 +129,7 @@ export async function openDataDirectory(
     });
     const identity = acceptLoss ? await acceptEarlierLoss(disk, restored) : restored;
     const renew = async (): Promise<Identity> =>
-      acceptLoss ? identity : renewIdentity(disk, realRandom, identity);
+      acceptLoss ? identity : renewIdentity(watched, realRandom, identity);
     const hashKey = { low: realRandom.identifier() | 0, high: realRandom.identifier() | 0 };
     const limits = { indexBytes: openingLimitBytes(keyMemoryBytes), hashKey };
     const openIndex = (): Promise<KeyImage | undefined> => openImage(disk, hashKey);
@@ -156,7 +159,7 @@ function openLogIn(logDisk: RealDisk, options: DataDirectoryOptions, how?: LogOp
   return Log.open(disk, { random: realRandom, firstSegmentBytes: FIRST_SEGMENT_BYTES, ...how });
 }
 
-function identityFor(options: DataDirectoryOptions, disk: RealDisk, logDisk: RealDisk): Promise<Identity> {
+function identityFor(options: DataDirectoryOptions, disk: Disk, logDisk: Disk): Promise<Identity> {
   const { id: server, advertise: address } = options;
   if (options.isAdded !== true)
     return (options.isIdAutomatic ? loadAnyIdentity : loadIdentity)(disk, realRandom, server, address);
@@ -179,7 +182,8 @@ function originOf(
     onEvent({ kind: "restoreIgnored" });
     return undefined;
   }
-  return restore !== undefined && "directory" in restore ? survivorAt(restore.directory, dataDir) : restore;
+  if (restore === undefined || !("directory" in restore)) return restore;
+  return survivorAt(restore.directory, dataDir, (message) => onEvent({ kind: "finding", message }));
 }
 
 /** Why a data directory cannot be made, if its name is the reason. */

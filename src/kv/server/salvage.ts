@@ -30,10 +30,16 @@ export interface SurvivorSummary {
   readonly lastIndex: number;
   readonly revision: number;
   readonly keys: number;
+  /** The disk has lost entries that it had synced. */
+  readonly hasLostEnd: boolean;
+}
+
+export function lostEndWarning(directory: string): string {
+  return `the end of the log in ${directory} is lost, so acknowledged writes may be missing; check whether another server or a backup has a newer log`;
 }
 
 /** @param dataDir  of the new server, where there is room for the copies */
-export function survivorAt(path: string, dataDir: string): Survivor {
+export function survivorAt(path: string, dataDir: string, warn: (message: string) => void): Survivor {
   const file = join(dataDir, "salvaged.tmp");
   return {
     path,
@@ -44,7 +50,10 @@ export function survivorAt(path: string, dataDir: string): Survivor {
     },
     salvage: (use) =>
       salvage(path, join(dataDir, "salvaging.tmp"), (chunks) => writeFile(file, chunks, { mode: 0o600 }))
-        .then(() => use({ ...snapshotFileAt(file), path }))
+        .then(({ hasLostEnd }) => {
+          if (hasLostEnd) warn(lostEndWarning(path));
+          return use({ ...snapshotFileAt(file), path });
+        })
         .finally(() => rm(file, { force: true })),
   };
 }
@@ -98,6 +107,7 @@ export async function salvage(
       lastIndex: log.lastIndex,
       revision: machine.revision,
       keys: machine.store.keyCount,
+      hasLostEnd: state.hasLostEnd || identity.former !== undefined,
     };
   } finally {
     for (const step of undo.reverse()) await step();

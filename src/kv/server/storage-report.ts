@@ -8,15 +8,17 @@ const AWAITS_READMISSION =
 
 /** Builds the answer to KV_STORAGE. */
 export function storageReport(identity: Identity, log: Log, obstacle: string): KvStorage {
+  // Entries that are only in memory cannot be recovered. The start of the log is always on disk, in the store.
+  const lastIndex = Math.max(log.durableIndex, log.firstIndex - 1);
   return {
     cluster: identity.cluster?.id ?? 0,
-    lastTerm: log.termAt(log.lastIndex),
-    lastIndex: log.lastIndex,
+    lastTerm: log.termAt(lastIndex),
+    lastIndex,
     obstacle: identity.former === undefined ? fitting(obstacle) : AWAITS_READMISSION,
   };
 }
 
 /** Explains why a server that was started at a new address is not an active member. */
 export function wrongAddressText({ server, address }: Identity, advertised: string): string {
-  return `the data directory belongs to server ${server} at ${address}, but the server was started at ${advertised}. Start it at ${address}. To move it, run "kv_client member update ${server} ${advertised}" while the cluster has a quorum. To start a new cluster instead, give every server an empty --data-dir`;
+  return `the data directory belongs to server ${server} at ${address}, but the server was started at ${advertised}. Start it at ${address}. To move it, run "kv_client member update ${server} ${advertised}" while the cluster has a quorum. If neither is possible, keep the data with kv_server --salvage and --restore (see docs/backup.md). Only if you do not need the data, give every server an empty --data-dir`;
 }

@@ -83,7 +83,30 @@ test("a server that waits to return is a survivor, and no restore is advised if 
 
 test("a hung disk that prevents an election is named as the cause", async () => {
   const text = await advice(3, server(1), server(2, { alarms: KV_ALARM_DISK_HUNG | KV_ALARM_STALLED }));
-  assert.match(text, /^Server 2 .*disk/);
+  assert.match(text, /^No write can succeed.*disk of server 2/);
+});
+
+test("of two equal logs, the one on a working disk is recommended", async () => {
+  assert.match(
+    await advice(5, server(1, { alarms: KV_ALARM_DISK_HUNG }), server(2)),
+    "directory of server 2 ",
+  );
+});
+
+test("a removed server that waits to be added again does not count towards the quorum", async () => {
+  assert.match(
+    await advice(2, server(1), server(3, { isActive: false, lastIndex: 5 })),
+    "directory of server 1 ",
+  );
+});
+
+test("a survivor is named although the empty servers have formed a cluster of their own", async () => {
+  const old = server(4, { cluster: 8 });
+  const survivor = {
+    ...old,
+    status: { ...old.status, members: [...old.status.members, ...server(1).status.members] },
+  };
+  assert.match(await advice(3, server(1), server(2), server(3), survivor), "directory of server 4 ");
 });
 
 test.run();

@@ -226,4 +226,18 @@ async function refusal(promise: Promise<void>, message: RegExp): Promise<void> {
   assert.match(String(thrown), message);
 }
 
+test("a voter whose disk hangs does not count towards the quorum that a removal leaves", async () => {
+  const cluster = await start();
+  const [hung, healthy] = cluster.servers.filter((server) => !server.isLeader);
+  const client = cluster.client();
+  const at = cluster.leader!.id;
+  hung!.diskDelayMs = Number.POSITIVE_INFINITY;
+  await cluster.complete(client.put("k", "v", { at }), "put");
+  const remove = ({ id }: SimulatedServer) =>
+    cluster.complete(client.changeMembers({ kind: KvChangeKind.KV_REMOVE_MEMBER, remove: id }, at), "remove");
+  assert.is(await remove(healthy!).catch((error) => error.status), KvStatus.KV_UNSAFE);
+  await remove(hung!);
+  assert.is((await cluster.complete(client.put("k", "w", { at }), "put")).kind, "ok");
+});
+
 test.run();

@@ -120,7 +120,7 @@ test("a removal must leave a majority that can be reached", () => {
   assert.is(plan(remove(3), THREE, [3]).kind, "propose", "the dead one may go");
   assert.equal(refusal(plan(remove(2), THREE, [3])), [
     KvStatus.KV_UNSAFE,
-    "without server 2 there would be no quorum, because 3 cannot be reached; restart or remove the unreachable servers first",
+    "without server 2 there would be no quorum, because 3 cannot be reached or has not stored the latest entries; repair or remove the failed servers first",
   ]);
   const learner = withNewMember(THREE, "s4:9", RaftStanding.RAFT_LEARNER);
   assert.is(plan(remove(4), learner, [2, 3]).kind, "propose", "a learner counts for nothing");
@@ -155,7 +155,7 @@ test("a server moves only where the others are a majority without it; to say it 
   assert.is(plan(update(2, "elsewhere:9"), THREE, [2]).kind, "propose");
   assert.equal(refusal(plan(update(2, "elsewhere:9"), THREE, [3])), [
     KvStatus.KV_UNSAFE,
-    "moving server 2 would leave no quorum, because 3 cannot be reached; restart the unreachable servers first",
+    "moving server 2 would leave no quorum, because 3 cannot be reached or has not stored the latest entries; repair the failed servers first",
   ]);
   assert.is(
     refusal(plan(update(3, "elsewhere:9"), THREE, [1]))[0],

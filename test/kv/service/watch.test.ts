@@ -324,8 +324,8 @@ test("questions that make no sense, or are for another cluster", async () => {
 
 test("watchers whose ranges match too often for one turn still receive every change once", async () => {
   const bench = new Bench();
-  const keys = Array.from({ length: 40 }, (_, at) => `k${at}`);
-  const watchers = Array.from({ length: 50 }, (_, watcher) => {
+  const keys = Array.from({ length: 5 }, (_, at) => `k${at}`);
+  const watchers = Array.from({ length: 400 }, (_, watcher) => {
     const spans = Array.from({ length: 64 }, (_, at) => spanOf("a", `z${watcher}/${at}`));
     return ask(bench, { from: 1, spans, waitMs: 60_000 });
   });

@@ -2651,9 +2651,9 @@ func WriteKvJournalRes(w *xdr.Writer, v KvJournalRes) {
 type KvStorage struct {
 	// the cluster that the directory belongs to; 0 for none, and at a gateway
 	Cluster uint64
-	// the term of the last log entry
+	// the term of the last log entry that is synced to disk
 	LastTerm uint64
-	// the index of the last log entry
+	// the index of that entry
 	LastIndex uint64
 	// why the server is not an active member, and what to do; may be empty
 	Obstacle string

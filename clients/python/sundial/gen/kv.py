@@ -2317,9 +2317,9 @@ class KvStorage:
     """
     # the cluster that the directory belongs to; 0 for none, and at a gateway
     cluster: int
-    # the term of the last log entry
+    # the term of the last log entry that is synced to disk
     last_term: int
-    # the index of the last log entry
+    # the index of that entry
     last_index: int
     # why the server is not an active member, and what to do; may be empty
     obstacle: str

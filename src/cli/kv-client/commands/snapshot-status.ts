@@ -4,20 +4,50 @@ import { SnapshotFileError } from "../../../kv/snapshot-file/errors.ts";
 import { SnapshotFileReader } from "../../../kv/snapshot-file/reader.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
+import { type OutputFormat, render } from "../output/output-format.ts";
 import { type SnapshotSummary, summaryText } from "../output/snapshot-summary.ts";
 
-export async function snapshotStatus({ io, options }: CommandContext, file: string): Promise<void> {
-  await io.stdout.write(await summaryText(options.output, "good:", file, await summaryOf(file)));
+export interface SnapshotStatusOptions {
+  readonly logPosition?: boolean;
 }
 
-/** Reads all of the file, and so checks it. */
-async function summaryOf(path: string): Promise<SnapshotSummary> {
+export async function snapshotStatus(
+  context: CommandContext,
+  file: string,
+  { logPosition }: SnapshotStatusOptions,
+): Promise<void> {
+  const { output } = context.options;
+  const reader = await verified(file);
+  const text = logPosition
+    ? positionText(output, reader)
+    : summaryText(output, "good:", file, summaryOf(reader));
+  await context.io.stdout.write(await text);
+}
+
+function summaryOf({ about, tally, sizeBytes, hash }: SnapshotFileReader): SnapshotSummary {
+  return {
+    revision: about.revision,
+    keys: tally.keys,
+    bytes: sizeBytes,
+    hash: Buffer.from(hash).toString("hex"),
+  };
+}
+
+function positionText(format: OutputFormat, { about }: SnapshotFileReader): Promise<string> {
+  const { cluster, appliedTerm: term, appliedIndex: index } = about;
+  return render(format, {
+    simple: () => `backup of cluster ${cluster}\nlast log entry: term ${term}, index ${index}\n`,
+    json: () => ({ cluster, term, index }),
+    table: () => ({ titles: ["CLUSTER", ">TERM", ">INDEX"], rows: [[cluster, term, index].map(String)] }),
+  });
+}
+
+/** Reads the whole file, and so checks it. */
+async function verified(path: string): Promise<SnapshotFileReader> {
   try {
     const reader = await SnapshotFileReader.open(snapshotFileAt(path));
     for await (const _ of reader.pieces());
-    const { about, tally, sizeBytes, hash } = reader;
-    const { revision } = about;
-    return { revision, keys: tally.keys, bytes: sizeBytes, hash: Buffer.from(hash).toString("hex") };
+    return reader;
   } catch (error) {
     if (error instanceof SnapshotFileError)
       throw new CommandFailure(ExitCode.NO, error.message, "SNAPSHOT_DAMAGED");

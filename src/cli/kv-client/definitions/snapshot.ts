@@ -18,5 +18,9 @@ export function addSnapshot(program: Command, run: Runner): void {
   snapshot
     .command("status <file>")
     .description("Verify a whole backup file, and print a summary.")
+    .option(
+      "--log-position",
+      "print the cluster and the last log entry instead, to compare the file with a surviving server",
+    )
     .action(run(() => import("../commands/snapshot-status.ts"), "snapshotStatus"));
 }

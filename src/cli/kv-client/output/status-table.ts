@@ -3,7 +3,6 @@ import {
   haveOtherData,
   isGateway,
   isUnformed,
-  lastIndexOf,
   type ServerReport,
   type UpReport,
 } from "../../../kv/client/cluster-view.ts";
@@ -37,7 +36,7 @@ export function statusTable(reports: readonly ServerReport[]): Table {
       "ROLE",
       ...columns.map((title) => `>${title}`),
       "VERSION",
-      ">LOG-TERM",
+      ">SYNCED",
       "NOTE",
     ],
     rows: reports.map((report) =>
@@ -96,13 +95,13 @@ function upRow(report: UpReport, comparisons: ReadonlyMap<ServerReport, string>)
     roleOf(report),
     String(header.term),
     String(header.revision),
-    String(lastIndexOf(report)),
+    String(status.lastIndex),
     String(status.appliedIndex),
     String(status.keys),
     isGateway(report) ? "-" : String(status.sessions),
     megabytes(status.memoryBytes),
     status.software.replace(/^sundial /, ""),
-    String(report.storage?.lastTerm ?? "-"),
+    report.storage === undefined ? "-" : `${report.storage.lastTerm}/${report.storage.lastIndex}`,
     notes.join("; "),
   ];
 }
@@ -163,8 +162,8 @@ export function reportJson(report: ServerReport): Record<string, unknown> {
     ...header,
     ...status,
     role: roleOf(report),
-    lastIndex: lastIndexOf(report),
-    lastTerm: report.storage?.lastTerm,
+    syncedTerm: report.storage?.lastTerm,
+    syncedIndex: report.storage?.lastIndex,
   };
 }
 
