@@ -1,6 +1,7 @@
 // test-mostly-waits
 /** Jobs under wrappers such as su and nohup, with extra descriptors, and on a terminal. */
 
+import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
@@ -10,6 +11,7 @@ import { KV_CLIENT, KV_SERVER, type RunningProgram, run, start } from "../suppor
 import { eventually } from "../support/eventually.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { type LocalServer, withLocalServer } from "../support/local-server.ts";
+import { lackOf, testThatNeeds } from "../support/needs.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { Terminal } from "../support/terminal.ts";
 
@@ -54,6 +56,53 @@ for (const [name, text] of [
       assert.is(await server.kv.count({ prefix: "l/" }), 1);
       holder.process.kill("SIGKILL");
       await exited(pid);
+    }));
+
+const THREADED_WORKER = String.raw`
+#include <pthread.h>
+#include <stdio.h>
+#include <unistd.h>
+static void *work(void *unused) { printf("thread %d\n", gettid()); fflush(stdout); sleep(100); return unused; }
+int main(void) { pthread_t thread; pthread_create(&thread, NULL, work, NULL); pthread_exit(NULL); }
+`;
+
+testThatNeeds(
+  lackOf(spawnSync("gcc", ["--version"]).status === 0 ? [] : ["gcc"]),
+  "a process whose main thread has exited keeps the lock and dies with kv_client",
+  () =>
+    withLocalServer(async (server) => {
+      const worker = join(scratchDirectory(), "worker");
+      const compiled = await run([
+        "gcc",
+        "-D_GNU_SOURCE",
+        "-pthread",
+        "-xc",
+        script(THREADED_WORKER),
+        "-o",
+        worker,
+      ]);
+      assert.is(compiled.code, 0, compiled.stderr);
+      const holder = start(["sh", "-c", `exec ${client(server)} lock l -- setsid -f ${worker}`]);
+      const thread = Number((await printed(holder, /thread (\d+)/))[1]);
+      await printed(holder, /waiting for .*setsid/);
+      holder.process.kill("SIGKILL");
+      await exited(thread);
+    }),
+);
+
+for (const [signal, exitCode] of [
+  ["SIGTERM", 143],
+  ["SIGHUP", 129],
+] as const)
+  test(`${signal} to a shell lets its job clean up, releases the lock and skips the remaining lines`, () =>
+    withLocalServer(async (server) => {
+      const job = script("trap 'echo cleaned; exit 0' TERM; (echo ready; exec sleep 100) & wait");
+      const lines = script(`lock l --ttl=1h -- sh ${job}\nput later 1`);
+      const shell = start(["sh", "-c", `exec ${client(server)} shell <${lines}`]);
+      await printed(shell, /ready/);
+      shell.process.kill(signal);
+      const { code, stdout } = await shell.ended;
+      assert.equal([code, stdout, await server.kv.count({})], [exitCode, "ready\ncleaned\n", 0]);
     }));
 
 test("a job inherits files and pipes, also through two locks, but no connection to a server", () =>

@@ -1,6 +1,6 @@
 /** A cluster that was named is used, or the command fails. */
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -95,6 +95,27 @@ test("a job can name another cluster, which is called without the job's certific
     assert.is((await run("get name", { ...job, SUNDIAL_SERVERS: prod })).stdout, "prod\n");
     assert.is((await run("get name", { ...job, SUNDIAL_CONTEXT: "prod" })).stdout, "prod\n");
     assert.is((await run("context use prod", job)).exitCode, 2);
+  }));
+
+test("a contexts file that a job selects is used, and one that comes with another HOME is ambiguous", () =>
+  withContexts(async (prod, staging) => {
+    const home = scratchDirectory();
+    const file = join(home, ".config/sundial/config.json");
+    const job = { ...jobVariables({ server: [prod] }), SUNDIAL_CONFIG: "", XDG_CONFIG_HOME: "", HOME: home };
+    assert.is((await run("get name", job)).stdout, "prod\n");
+    mkdirSync(join(home, ".config/sundial"), { recursive: true });
+    writeFileSync(file, JSON.stringify({ contexts: { own: { server: [staging] } } }));
+    assert.is((await run("context use own", { ...job, SUNDIAL_CONFIG: file })).exitCode, 0);
+    assert.is((await run("get name", { ...job, SUNDIAL_CONFIG: file })).stdout, "staging\n");
+    assert.is(
+      (await run("get name", { ...job, XDG_CONFIG_HOME: join(home, ".config") })).stdout,
+      "staging\n",
+    );
+    assert.is((await run("get name", job)).exitCode, 2);
+    const pinned = await withEnvironment({ SUNDIAL_SERVERS: prod }, async () =>
+      jobVariables({ server: [prod] }),
+    );
+    assert.is((await run("get name", { ...pinned, SUNDIAL_CONFIG: file })).stdout, "prod\n");
   }));
 
 test("a job keeps the output format of the current context", () =>

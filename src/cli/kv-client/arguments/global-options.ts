@@ -49,12 +49,13 @@ export function addGlobalOptions(program: Command): void {
  * @throws CommandFailure if a context is unknown, or if the environment names two clusters
  */
 export async function completeOptions(program: Command, shell: Command | undefined): Promise<void> {
-  const { server, context: typed } = program.opts<Partial<GlobalOptions>>();
+  const { context: typed } = program.opts<Partial<GlobalOptions>>();
   const job = process.env["SUNDIAL_JOB_CLUSTER"] ? await import("../job/cluster-variables.ts") : undefined;
   const usesEnvironment = shell === undefined && !isTyped(program, "server");
   const named = typed ?? ((usesEnvironment && process.env["SUNDIAL_CONTEXT"]) || undefined);
   if (shell !== undefined) inheritOptions(program, shell);
   else if (named === undefined) job?.applyJobCluster(program);
+  const { server } = program.opts<Partial<GlobalOptions>>();
   if (named === undefined && (server !== undefined || shell !== undefined)) return;
 
   const { contextNamed, missingFileError, readConfiguration } = await import("./contexts.ts");

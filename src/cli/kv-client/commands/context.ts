@@ -12,7 +12,7 @@ import {
 } from "../arguments/contexts.ts";
 import { switchContext } from "../arguments/global-options.ts";
 import type { CommandContext } from "../command-context.ts";
-import { hasJobServers } from "../job/cluster-variables.ts";
+import { hasJobServers, hasOwnContextsFile } from "../job/cluster-variables.ts";
 import { render } from "../output/output-format.ts";
 
 export async function contextSet(
@@ -46,14 +46,15 @@ export async function contextUse(context: CommandContext, name: string): Promise
   const configuration = readConfiguration();
   const chosen = contextNamed(configuration, name);
   const shell = context.session?.program;
-  if (shell === undefined && hasJobServers() && chosen.server.join(",") !== process.env["SUNDIAL_SERVERS"])
+  const isPinnedByJob = shell === undefined && hasJobServers() && !hasOwnContextsFile();
+  if (isPinnedByJob && chosen.server.join(",") !== process.env["SUNDIAL_SERVERS"])
     throw new CommandFailure(
       ExitCode.USAGE,
       `context use cannot change the cluster of a running job; use --context ${name}, or set SUNDIAL_CONTEXT=${name}`,
     );
   await save(context, { ...configuration, current: name });
   if (shell !== undefined) return switchContext(shell, name, chosen);
-  for (const variable of ["SUNDIAL_SERVERS", "SUNDIAL_CONTEXT"])
+  for (const variable of hasJobServers() ? ["SUNDIAL_CONTEXT"] : ["SUNDIAL_SERVERS", "SUNDIAL_CONTEXT"])
     if (process.env[variable])
       await context.note(`${variable} is set and overrides the current context; unset it to use ${name}`);
 }

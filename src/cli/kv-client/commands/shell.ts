@@ -1,4 +1,6 @@
+import { constants } from "node:os";
 import type { Command } from "commander";
+import { isUnderNohup } from "../../../base/nohup.ts";
 import { CommandEnd, CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { globalOptionsOf } from "../arguments/global-options.ts";
 import type { CommandContext, RunAgain, Session } from "../command-context.ts";
@@ -62,7 +64,10 @@ function parseLine(program: Command, line: string): ParsedLine {
   };
 }
 
-/** Ctrl-C ends what the command waits for, or else its calls. */
+/**
+ * Runs one line. Ctrl-C interrupts the command's wait, or else cancels its requests. SIGTERM and SIGHUP let a
+ * long-running command end its job and release its lock, and then end the shell.
+ */
 async function runLine(
   { again }: CommandContext,
   session: Session,
@@ -78,12 +83,21 @@ async function runLine(
     wasInterrupted = true;
     interrupt();
   };
+  let stopSignal: NodeJS.Signals | undefined;
+  const onStop = (signal: NodeJS.Signals): void => {
+    if (signal === "SIGHUP" && isUnderNohup()) return;
+    stopSignal = signal;
+    wasInterrupted = true;
+    interrupt();
+  };
   const own: Partial<ProcessIo> = {
     async *stdin() {
       for (const line of await readInput()) yield Buffer.from(`${line}\n`);
     },
     orInterrupted: (wait, handleCtrlC) =>
       new Promise((resolve, reject) => {
+        // A second SIGTERM ends the process immediately, as it does outside the shell.
+        if (!isLasting) process.once("SIGTERM", onStop).on("SIGHUP", onStop);
         isLasting = true;
         ctrlCHandler = handleCtrlC;
         interrupt = () => resolve(undefined);
@@ -94,9 +108,10 @@ async function runLine(
   process.on("SIGINT", onInterrupt);
   try {
     const code = await again(words, { io: own, session });
+    if (stopSignal !== undefined) throw new CommandEnd(128 + constants.signals[stopSignal]);
     return wasInterrupted ? code || ExitCode.NO : code;
   } finally {
-    process.off("SIGINT", onInterrupt);
+    process.off("SIGINT", onInterrupt).off("SIGTERM", onStop).off("SIGHUP", onStop);
     // Watches and renewals end with their client.
     if (isLasting) closeClients(session);
   }

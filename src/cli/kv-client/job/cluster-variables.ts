@@ -1,7 +1,15 @@
 /** Passes the cluster of a `kv_client` to the job that it runs, and reads it in a `kv_client` inside the job. */
+
 import { resolve } from "node:path";
 import type { Command } from "commander";
-import { absoluteServer } from "../arguments/contexts.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import {
+  absoluteServer,
+  configurationFile,
+  contextNamed,
+  missingFileError,
+  readConfiguration,
+} from "../arguments/contexts.ts";
 import type { GlobalOptions } from "../command-context.ts";
 
 /** Lets a `kv_client` in the job distinguish the passed variables from variables that the user set. */
@@ -11,6 +19,8 @@ interface PassedCluster {
   /** The value that SUNDIAL_CERTS had outside the job. */
   readonly outerCerts: string | undefined;
   readonly contextOutput: string | undefined;
+  /** The contexts file outside the job. Undefined if the user's own SUNDIAL_SERVERS overrides every such file. */
+  readonly contextsFile: string | undefined;
 }
 
 /** Returns the job's environment variables. Paths are absolute, because the job may change its directory. */
@@ -20,6 +30,7 @@ export function clusterVariables({ server, certs, contextOutput }: GlobalOptions
     certs: certs === undefined ? undefined : resolve(certs),
     outerCerts: userCerts(),
     contextOutput,
+    contextsFile: hasUserServers() ? undefined : configurationFile(),
   };
   return {
     SUNDIAL_SERVERS: passed.servers,
@@ -35,10 +46,42 @@ export function hasJobServers(): boolean {
   return passed !== undefined && passed.servers === process.env["SUNDIAL_SERVERS"];
 }
 
+function hasUserServers(): boolean {
+  return hasJobServers()
+    ? passedCluster()?.contextsFile === undefined
+    : Boolean(process.env["SUNDIAL_SERVERS"]);
+}
+
+/** Whether the job has switched to another contexts file, through SUNDIAL_CONFIG, XDG_CONFIG_HOME or HOME. */
+export function hasOwnContextsFile(): boolean {
+  return hasJobServers() && !hasUserServers() && passedCluster()?.contextsFile !== configurationFile();
+}
+
+/**
+ * Whether the job's own contexts file selects the cluster, in place of the passed servers.
+ * @throws CommandFailure if it is unclear which of the two is meant
+ */
+function usesOwnContext({ servers }: PassedCluster): boolean {
+  if (!hasOwnContextsFile()) return false;
+  const configuration = readConfiguration();
+  const { current } = configuration;
+  if (current === undefined) return missingFileError() !== undefined;
+  if (process.env["SUNDIAL_CONFIG"] || process.env["XDG_CONFIG_HOME"]) return true;
+  // su and sudo change HOME as a side effect, so HOME alone does not show that another cluster is meant.
+  if (contextNamed(configuration, current).server.some((server) => servers.split(",").includes(server)))
+    return true;
+  throw new CommandFailure(
+    ExitCode.USAGE,
+    `this job runs against ${servers}, but the current context in ${configurationFile()} names other servers; choose with --server=${servers} or --context=${current}`,
+  );
+}
+
 /** Applies the job's certificates and output format only to a command that calls the job's servers. */
 export function applyJobCluster(program: Command): void {
   const passed = passedCluster();
   if (passed === undefined) return;
+  if (program.getOptionValueSource("server") === "env" && usesOwnContext(passed))
+    program.setOptionValueWithSource("server", undefined, "default");
   const { server } = program.opts<Partial<GlobalOptions>>();
   if (program.getOptionValueSource("server") === "env" && hasJobServers()) {
     program.setOptionValue("contextOutput", passed.contextOutput);

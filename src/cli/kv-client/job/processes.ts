@@ -29,6 +29,7 @@ interface ProcessEntry {
   readonly session: number;
   readonly isInForeground: boolean;
   readonly startTicks: number;
+  readonly isMainThreadGone: boolean;
 }
 
 /**
@@ -128,14 +129,23 @@ export class JobProcesses {
     return entries;
   }
 
-  private isMember({ pid, session, startTicks }: ProcessEntry): boolean {
+  private isMember({ pid, session, startTicks, isMainThreadGone }: ProcessEntry): boolean {
     const { members, sessions, mark, markDescriptor } = this.identity;
-    return (
-      members[pid] === startTicks ||
-      sessions.includes(session) ||
-      readProcessFile(pid, "environ").includes(mark) ||
-      (markDescriptor !== undefined && descriptorTarget(pid, markDescriptor).includes(mark))
+    if (members[pid] === startTicks || sessions.includes(session)) return true;
+    // The environment and the descriptors can only be read through a running thread.
+    return (isMainThreadGone ? threadsOf(pid) : [pid]).some(
+      (thread) =>
+        readProcessFile(thread, "environ").includes(mark) ||
+        (markDescriptor !== undefined && descriptorTarget(thread, markDescriptor).includes(mark)),
     );
+  }
+}
+
+function threadsOf(pid: number): number[] {
+  try {
+    return readdirSync(`/proc/${pid}/task`).map(Number);
+  } catch {
+    return [];
   }
 }
 
@@ -163,7 +173,9 @@ function entryOf(pid: number): ProcessEntry | undefined {
   const stat = readProcessFile(pid, "stat");
   const nameEnd = stat.lastIndexOf(")");
   const [state, parent, group, session, , foregroundGroup, ...rest] = stat.slice(nameEnd + 2).split(" ");
-  if (stat === "" || state === "Z" || state === "X") return undefined;
+  // A process whose main thread has exited is shown as a zombie while its other threads still run.
+  const threads = Number(rest[11]);
+  if (stat === "" || (state === "Z" && threads <= 1) || state === "X") return undefined;
   return {
     pid,
     name: stat.slice(stat.indexOf("(") + 1, nameEnd),
@@ -171,6 +183,7 @@ function entryOf(pid: number): ProcessEntry | undefined {
     session: Number(session),
     isInForeground: group === foregroundGroup,
     startTicks: Number(rest[13]),
+    isMainThreadGone: state === "Z",
   };
 }
 
