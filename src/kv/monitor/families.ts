@@ -97,33 +97,43 @@ function ofCluster({ meters, status: { header, status } }: Findings): MetricFami
     ({ server, matchIndex }) => [to(server), Math.max(0, status.lastIndex - matchIndex)] as const,
   );
   return [
-    gauge("has_leader", "1 while this server knows who leads the cluster.", flag(status.leader !== 0)),
-    gauge("is_leader", "1 while this server leads.", flag(isLeader)),
-    counter("leader_changes_total", "How often this server has got another leader.", meters.leaderChanges),
-    gauge("members", "Servers in the cluster, as this one knows them.", status.members.length),
+    gauge("has_leader", "1 if this server knows the current leader.", flag(status.leader !== 0)),
+    gauge("is_leader", "1 if this server is the leader.", flag(isLeader)),
+    counter(
+      "leader_changes_total",
+      "Number of leader changes that this server has seen.",
+      meters.leaderChanges,
+    ),
+    gauge("members", "Number of cluster members known to this server.", status.members.length),
     gauge(
       "peer_reachable",
-      "1 while the other server answers this one.",
+      "1 if the peer responds to this server.",
       others.map(({ server, reachable }) => [to(server), flag(reachable)]),
     ),
-    gauge("peer_behind_entries", "Log entries that the other server lacks; only the leader knows.", [
-      ...(isLeader ? behind : []),
-    ]),
+    gauge(
+      "peer_behind_entries",
+      "Number of log entries that the peer is behind. Reported only by the leader.",
+      [...(isLeader ? behind : [])],
+    ),
     counter(
       "peer_failures_total",
-      "Connections to the other server that broke.",
+      "Number of broken connections to the peer.",
       met.map(([labels, { failures }]) => [labels, failures]),
     ),
     histogram(
       "peer_round_trip_seconds",
-      "How long a question to the other server takes that needs no disk.",
+      "Round-trip time to the peer, for requests that do not use the disk.",
       met.map(([labels, { roundTrips }]) => [labels, roundTrips]),
     ),
-    gauge("log_last_index", "The last entry of this server's log.", status.lastIndex),
-    gauge("log_applied_index", "The last entry that is in this server's store.", status.appliedIndex),
+    gauge("log_last_index", "Index of the last entry in this server's log.", status.lastIndex),
+    gauge(
+      "log_applied_index",
+      "Index of the last entry applied to this server's store.",
+      status.appliedIndex,
+    ),
     gauge(
       "alarm",
-      "1 while there is something to be done: see kv_client status.",
+      "1 if the alarm is active. Run kv_client status for details.",
       ALARMS.map(([alarm, name]) => [{ alarm: name }, flag((status.alarms & alarm) !== 0)]),
     ),
   ];
@@ -131,18 +141,26 @@ function ofCluster({ meters, status: { header, status } }: Findings): MetricFami
 
 function ofStore({ status: { header, status }, settings, holdings }: Findings): MetricFamily[] {
   const data = [
-    gauge("revision", "The latest change in this server's store.", header.revision),
-    gauge("keys", "Keys that exist.", status.keys),
+    gauge("revision", "Current revision of this server's store.", header.revision),
+    gauge("keys", "Number of keys.", status.keys),
   ];
   if (!("diskFreeBytes" in holdings)) return data;
   const setting = (name: number): KvSettingInUse | undefined =>
     settings.find((one) => one.setting.name === name);
   const limit = (name: number): number => setting(name)?.setting.limit || Number.POSITIVE_INFINITY;
   const quotas: MetricFamily[] = [
-    gauge("live_bytes", "Keys and values as of now.", setting(KV_QUOTA_BYTES)?.used ?? 0),
-    gauge("quota_bytes", "What these may take; the cluster's setting quota.", limit(KV_QUOTA_BYTES)),
-    gauge("history_bytes", "Earlier values and deleted keys.", setting(KV_HISTORY_BYTES)?.used ?? 0),
-    gauge("history_limit_bytes", "What these may take.", limit(KV_HISTORY_BYTES)),
+    gauge("live_bytes", "Size of the current keys and values.", setting(KV_QUOTA_BYTES)?.used ?? 0),
+    gauge(
+      "quota_bytes",
+      "Limit on the size of the current keys and values (the cluster setting quota).",
+      limit(KV_QUOTA_BYTES),
+    ),
+    gauge(
+      "history_bytes",
+      "Size of the history: old values and deleted keys.",
+      setting(KV_HISTORY_BYTES)?.used ?? 0,
+    ),
+    gauge("history_limit_bytes", "Limit on the size of the history.", limit(KV_HISTORY_BYTES)),
   ];
   return [
     ...data,
@@ -151,15 +169,19 @@ function ofStore({ status: { header, status }, settings, holdings }: Findings): 
       "How much of a snapshot has arrived, from 0 to 1; present only during a transfer.",
       holdings.snapshotPercent === undefined ? [] : holdings.snapshotPercent / 100,
     ),
-    gauge("sessions", "Sessions of clients that are remembered.", status.sessions),
+    gauge("sessions", "Number of stored client sessions.", status.sessions),
     ...(settings.length === 0 ? [] : quotas),
-    gauge("key_memory_bytes", "What keys take in memory.", holdings.keyMemoryBytes),
-    gauge("key_memory_limit_bytes", "What they may take: --key-memory-mib.", holdings.keyMemoryLimitBytes),
-    gauge("file_bytes", "What the server's files take on its disk.", [
+    gauge("key_memory_bytes", "Memory used by the key index.", holdings.keyMemoryBytes),
+    gauge(
+      "key_memory_limit_bytes",
+      "Memory limit of the key index (--key-memory-mib).",
+      holdings.keyMemoryLimitBytes,
+    ),
+    gauge("file_bytes", "Disk space used by the server's files.", [
       [{ file: "store" }, holdings.storeFileBytes],
       [{ file: "log" }, holdings.logFileBytes],
     ]),
-    gauge("disk_free_bytes", "What is left for it on that disk.", holdings.diskFreeBytes),
+    gauge("disk_free_bytes", "Disk space available to the server.", holdings.diskFreeBytes),
     gauge(
       "disk_pending_seconds",
       "Age of the oldest unfinished write or sync.",
@@ -174,14 +196,14 @@ function ofCalls({ meters }: Findings): MetricFamily[] {
   return [
     counter(
       "calls_total",
-      "Calls of clients to this server, by what they came to.",
+      "Number of client requests to this server, by outcome.",
       calls.flatMap((call) =>
         [...call.byOutcome()].map(([, status, count]) => [{ procedure: call.name, status }, count] as const),
       ),
     ),
     histogram(
       "call_seconds",
-      "How long they took; those that may wait for something to happen, and those of monitoring, are left out.",
+      "Latency of client requests, excluding long polls and monitoring requests.",
       calls.filter(({ times }) => !times.isEmpty).map(({ name, times }) => [{ procedure: name }, times]),
     ),
     counter(
@@ -191,15 +213,11 @@ function ofCalls({ meters }: Findings): MetricFamily[] {
     ),
     counter(
       "proposals_failed_total",
-      "Writes that the cluster could not do, or not in time.",
+      "Number of writes that the cluster could not complete, including timeouts.",
       failed.reduce((sum, [outcome, , count]) => sum + (FAILURES.has(outcome) ? count : 0), 0),
     ),
-    histogram("log_sync_seconds", "How long the disk takes to make the log durable.", [
-      [{}, meters.logSyncs],
-    ]),
-    histogram("checkpoint_seconds", "How long it takes to bring the store to the disk.", [
-      [{}, meters.checkpoints],
-    ]),
+    histogram("log_sync_seconds", "Latency of syncing the log to disk.", [[{}, meters.logSyncs]]),
+    histogram("checkpoint_seconds", "Duration of store checkpoints.", [[{}, meters.checkpoints]]),
   ];
 }
 
@@ -211,7 +229,7 @@ function ofProcess({ meters, status: { status }, holdings }: Findings): MetricFa
       : [
           gauge(
             "certificate_expiry_seconds",
-            "When its certificate ends, in seconds since 1970.",
+            "Expiry time of the server's certificate, in seconds since 1970.",
             certificateEndMs / 1_000,
           ),
         ];
@@ -223,19 +241,24 @@ function ofProcess({ meters, status: { status }, holdings }: Findings): MetricFa
     samples: [{ labels: {}, value: ms / 1_000 }],
   });
   return [
-    gauge("build_info", "Which version runs.", [[{ version }, 1]]),
+    gauge("build_info", "Version of the running server.", [[{ version }, 1]]),
     ...certificates,
-    gauge("connections", "Connections of clients and of other servers.", connections),
+    gauge("connections", "Number of open connections from clients and peers.", connections),
     counter(
       "busy_seconds_total",
-      "How long the server's thread was not waiting; 1 a second is all.",
+      "Time that the main thread was busy. A rate of 1 means that it is saturated.",
       busyMs / 1_000,
     ),
-    seconds("process_cpu_seconds_total", "Processor time of the process.", "counter", processorMs),
-    seconds("process_start_time_seconds", "When it began, in seconds since 1970.", "gauge", meters.startedMs),
+    seconds("process_cpu_seconds_total", "CPU time used by the process.", "counter", processorMs),
+    seconds(
+      "process_start_time_seconds",
+      "Start time of the process, in seconds since 1970.",
+      "gauge",
+      meters.startedMs,
+    ),
     {
       name: "process_resident_memory_bytes",
-      help: "Memory of the process.",
+      help: "Resident memory of the process.",
       type: "gauge",
       samples: [{ labels: {}, value: status.memoryBytes }],
     },

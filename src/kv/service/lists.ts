@@ -22,7 +22,7 @@ import { type PairAnswerParts, revisionFor, unreadable } from "./pairs.ts";
 
 type Refusal = Exclude<KvListRes["result"], { readonly ok: unknown }>;
 
-const TOO_LONG = "the keys could not be looked at in time; try again a little later";
+const TOO_LONG = "timed out while scanning the keys; retry later";
 const NOTHING: Pick<KvListOk, "pairs" | "keys" | "next"> = { pairs: [], keys: [], next: new Uint8Array(0) };
 
 /** Reads by level, backwards, without values, with sizes and leases, and counts. */

@@ -49,9 +49,9 @@ const GLANCE = 200;
 const EARLIER = 1 / 16;
 const RANDOM_RANGE = 2 ** 53;
 
-const TOO_MANY = "too many clients are watching at this server; ask another one";
-const STOPPING = "this server is stopping; ask another one";
-const NO_LEADER = "no server leads now, so no changes can be reported; try again, or ask another server";
+const TOO_MANY = "too many clients are watching at this server; try another server";
+const STOPPING = "this server is stopping; try another server";
+const NO_LEADER = "the cluster has no leader, so changes cannot be reported; retry, or try another server";
 
 /** Reports changes, waiting for them if necessary. No state is kept between calls. */
 export function watchAnswers(parts: WatchAnswerParts): Pick<KvHandlers, "watch"> {

@@ -98,7 +98,7 @@ test("a server that stops answers those who wait before anything else", async ()
   const { result } = await cluster.complete(asked, "it is told", 50);
   assert.equal(result, {
     status: KvStatus.KV_UNAVAILABLE,
-    message: "this server is stopping; ask another one",
+    message: "this server is stopping; try another server",
   });
   await cluster.complete(leaving, "another one leads");
 });

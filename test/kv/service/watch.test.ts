@@ -263,7 +263,7 @@ test("a server that stops answers all who wait, and whoever comes later", async 
   await bench.clock.advance(0);
   bench.waiters.stop();
   await bench.clock.advance(0);
-  const stopping = failure(KvStatus.KV_UNAVAILABLE, "this server is stopping; ask another one");
+  const stopping = failure(KvStatus.KV_UNAVAILABLE, "this server is stopping; try another server");
   for (const { answer } of asked) assert.equal(answer!.result, stopping);
   assert.equal((await bench.watch({ from: 1 })).result, stopping);
 });
@@ -301,7 +301,7 @@ test("connections that only wait leave places for others", async () => {
   void bench.watch({}, from("c:1"));
   // The bench allows three connections, each with any number of calls.
   void bench.watch({}, from("c:1"));
-  const message = "too many clients are watching at this server; ask another one";
+  const message = "too many clients are watching at this server; try another server";
   assert.equal((await bench.watch({}, from("d:1"))).result, failure(KvStatus.KV_BUSY, message));
   // Who has hung up needs no place any more.
   for (const gone of listeners) gone();
