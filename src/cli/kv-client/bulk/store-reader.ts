@@ -107,6 +107,8 @@ export class StoreReader {
       throw error;
     });
     if (entries.length === 0 && !more) return keys.map(() => undefined);
+    if (entries.length === keys.length && entries.every(({ key }, at) => key.equals(keys[at]!)))
+      return [...entries];
     const byKey = new Map(entries.map((entry) => [entry.key.toString("latin1"), entry]));
     const found = keys.map((key) => byKey.get(key.toString("latin1")));
     if (!more) return found;
