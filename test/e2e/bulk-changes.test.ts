@@ -3,7 +3,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { certificates, KvClient } from "../../src/kv/index.ts";
-import { contents, EXPIRING, fill } from "../behaviour/commands/support.ts";
+import { contents, EXPIRING, file, fill, numbered } from "../behaviour/commands/support.ts";
 import { Release } from "../released/release.ts";
 import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../support/certificates.ts";
 import { KV_SERVER } from "../support/child-programs.ts";
@@ -26,6 +26,35 @@ async function exitsWith(expected: number, { address }: RealServer, line: string
   assert.is(exitCode, expected, `${line}: ${stderr}`);
   return stdout + stderr;
 }
+
+/** Rewrites the last key after the first page of an export has been read. */
+async function checkLiveExport({ address }: RealServer, kv: KvClient): Promise<void> {
+  await fill(kv, "live/", { ...numbered(2_000), z: "old" });
+  const { entries } = KvClient.prototype;
+  KvClient.prototype.entries = async function* (options) {
+    for await (const page of entries.call(this, options)) {
+      await kv.put("live/z", "new");
+      yield page;
+    }
+  };
+  try {
+    const { stdout } = await runKvClient({ addresses: [address] }, ["--timeout=60s", "export", "--plain"]);
+    assert.match(stdout, '{"key":"live/z","value":"old"}');
+  } finally {
+    KvClient.prototype.entries = entries;
+  }
+}
+
+test("import skips a value above the server's own limit, and writes the other keys", async () => {
+  const server = await newServer("--max-value-bytes=1024");
+  const lines = ["", "x".repeat(2_000), ""].map((value, at) => JSON.stringify({ key: `k${at}`, value }));
+  server.start();
+  try {
+    assert.match(await exitsWith(6, server, `import ${file(lines.join("\n"))}`), /2 written.*"k1"/s);
+  } finally {
+    await server.kill("SIGKILL");
+  }
+});
 
 test("expiry that release 0.3.0 did not record is unknown, and that release still opens the data", async () => {
   const server = await newServer();
@@ -50,6 +79,8 @@ test("expiry that release 0.3.0 did not record is unknown, and that release stil
       assert.match(await exitsWith(1, server, `rollback --prefix k/ --to ${old}`), "--assume-permanent");
     };
     await checkUnknown();
+    await exitsWith(6, server, `export --plain --revision ${old}`);
+    await checkLiveExport(server, kv);
     await restartWith(KV_SERVER);
     await kv.txn().delete("k/same").delete("k/session").commit();
     await restartWith(KV_SERVER);

@@ -73,4 +73,24 @@ export const CP_AND_MV: CommandTests = {
     assert.match(stderr, /not atomic.*"m6\/a\/late"/s);
     assert.equal(await contents(kv, "m6/a/"), ["late="]);
   },
+
+  async "cp --batches does not add keys to the lease of the source"(site) {
+    const kv = site.client();
+    await kv.put("m7/a/1", "", EXPIRING);
+    await output(site, "cp --prefix m7/a/ m7/b/ --batches");
+    assert.is.not((await kv.entry("m7/b/1"))!.lease!.id, (await kv.entry("m7/a/1"))!.lease!.id);
+  },
+
+  async "only a gateway has the lock keys and the transaction limit of etcd"(site) {
+    const kv = site.client();
+    const isGateway = site.engine.addresses.length === 1;
+    await kv.put("m8/owner", "", EXPIRING);
+    const lease = (await kv.entry("m8/owner"))!.lease!.id!;
+    await kv.put(`m8/a/lock/${lease}`, "", { lease });
+    await fill(kv, "m8/a/", numbered(70));
+    const { stderr } = await exitsWith(0, site, "mv --prefix m8/a/ m8/b/ --dry-run");
+    assert.equal([stderr.includes("--max-txn-ops"), stderr.includes(lease)], [isGateway, isGateway]);
+    await output(site, "del --prefix m8/a/");
+    assert.is(await kv.count({ prefix: "m8/a/" }), isGateway ? 1 : 0);
+  },
 };

@@ -89,4 +89,12 @@ export const DIRECTORIES: CommandTests = {
     }
     assert.equal(await contents(kv, "d5/"), ["sub/a=", "sub/b="]);
   },
+
+  async "an export --dir that fails before its first key is not taken for an empty prefix"(site) {
+    const tree = directory({ a: "" });
+    await exitsWith(4, site, `export --prefix d6/b/ --dir ${tree}/b --revision 999999999`);
+    await exitsWith(2, site, `import ${tree} --prefix d6/ --delete-others`);
+    await output(site, `export --prefix d6/b/ --dir ${tree}/b`);
+    await output(site, `import ${tree} --prefix d6/ --delete-others`);
+  },
 };

@@ -26,7 +26,7 @@ export const EXPORT: CommandTests = {
     await output(site, `import ${exported} --add-prefix a/`);
     assert.equal(await contents(kv, "a/x2/"), ["permanent="]);
     await output(site, `import ${exported} --add-prefix b/ --with-expiring`);
-    assert.match((await exitsWith(0, site, `import ${listing} --add-prefix c/`)).stderr, "expiry is unknown");
+    assert.match((await exitsWith(6, site, `import ${listing} --add-prefix c/`)).stderr, "expiry is unknown");
     for (const prefix of ["b/x2/", "c/x2/"])
       assert.equal(await contents(kv, prefix), ["counter=1", "expired=", "permanent="]);
   },

@@ -92,4 +92,24 @@ export const IMPORT: CommandTests = {
       "OK 1 written, 0 unchanged, 2 deleted\n",
     );
   },
+
+  async "import does not trust the recorded prefix of an export whose keys were renamed"(site) {
+    const kv = site.client();
+    await fill(kv, "i9/", { "prod/a": "1", "test/b": "2" });
+    const renamed = file((await output(site, "export --prefix i9/prod/")).replace("prod/a", "test/a"));
+    await exitsWith(2, site, `import ${renamed} --delete-others`);
+    await output(site, `import ${renamed} --delete-others --prefix i9/test/`);
+    assert.equal(await contents(kv, "i9/"), ["prod/a=1", "test/a=1"]);
+  },
+
+  async "import fails on a key that may be a lock key, unless --assume-no-locks is given"(site) {
+    const input = file(
+      '{"key":"i10/a","value":""}\n{"key":"i10/000000000000002a","value":"","isExpiryUnknown":true}',
+    );
+    await exitsWith(6, site, `import ${input} --assume-permanent`);
+    assert.is(
+      await output(site, `import ${input} --assume-no-locks`),
+      "OK 1 written, 1 unchanged, 0 deleted\n",
+    );
+  },
 };

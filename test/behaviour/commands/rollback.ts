@@ -101,4 +101,19 @@ export const ROLLBACK: CommandTests = {
       await exitsWith(2, site, `rollback ${args}`);
     assert.equal(await contents(kv, "r6/"), ["a=2", "b=2"]);
   },
+
+  async "rollback of a move keeps the only copy of an expiring value, and warns of a partial undo"(site) {
+    const kv = site.client();
+    await kv.put("r7/a/session", "1", EXPIRING);
+    const good = await fill(kv, "r7/a/", { port: "80" });
+    const { revision } = JSON.parse(await output(site, "mv --prefix r7/a/ r7/b/ -o json"));
+    assert.match(
+      (await exitsWith(0, site, `rollback --undo ${revision} --prefix r7/b/ --dry-run`)).stderr,
+      /partial undo.* 2 keys/,
+    );
+    for (const args of [`--undo ${revision}`, `--prefix r7/ --to ${good}`]) {
+      await exitsWith(6, site, `rollback ${args} --replace-expiring`);
+      assert.equal(await contents(kv, "r7/"), ["a/port=80", "b/session=1"]);
+    }
+  },
 };

@@ -26,6 +26,8 @@ export interface ExpiryPolicy {
   readonly writesExpiring?: boolean | undefined;
   /** Write values whose expiry is unknown as permanent keys. */
   readonly writesUnknown?: boolean | undefined;
+  /** Write keys of unknown expiry even if they have the form of a lock key. */
+  readonly writesPossibleLocks?: boolean | undefined;
   /** Overwrite keys that currently have a lease. */
   readonly replacesExpiring?: boolean | undefined;
   /** Delete keys that currently have a lease. */
@@ -45,6 +47,10 @@ export const HAD_LEASE: SkipReason = {
   message: "skipped keys that had a lease, so that they do not become permanent",
   isFailure: false,
 };
+const POSSIBLE_LOCK: SkipReason = {
+  message: "skipped keys that are either lock keys or numbered keys (--assume-no-locks writes them)",
+  isFailure: true,
+};
 const NOT_DELETED: SkipReason = { message: "did not delete keys that have a lease", isFailure: false };
 const NOT_REPLACED: SkipReason = {
   message: "did not overwrite keys that now have a lease (--replace-expiring overwrites them)",
@@ -55,6 +61,7 @@ const TARGET_IS_LOCK: SkipReason = { message: "did not overwrite lock keys", isF
 /** Returns the reason why a value from a file or from history must not be written, if there is one. */
 export function reasonToSkip(expiry: Expiry, policy: ExpiryPolicy): SkipReason | undefined {
   if (expiry === "lock") return LOCK_KEY;
+  if (expiry === "possibleLock" && !policy.writesPossibleLocks) return POSSIBLE_LOCK;
   if (expiry === "expiring" && !policy.writesExpiring) return HAD_LEASE;
   if (expiry === "unknown" && !policy.writesUnknown) return UNKNOWN_EXPIRY;
   return undefined;
@@ -110,8 +117,14 @@ export class Plan {
    * Plans to copy or move a value, with its lease, to `key`.
    * @param current  the target's entry, undefined if it must not exist, or "unread" to overwrite it without a check
    */
-  copy(source: KvEntry, key: Buffer, current: KvEntry | undefined | "unread", deletesSource: boolean): void {
-    const { value, lease } = source;
+  copy(
+    source: KvEntry,
+    key: Buffer,
+    current: KvEntry | undefined | "unread",
+    { deletesSource, sharesLease }: Readonly<Record<"deletesSource" | "sharesLease", boolean>>,
+  ): void {
+    const { value } = source;
+    const lease = sharesLease ? source.lease : source.lease && { ...source.lease, id: undefined };
     const expiry = expiryOf(source);
     const target = current === "unread" ? undefined : current;
     if (expiry === "lock") this.skipped.add(LOCK_KEY, source.key);

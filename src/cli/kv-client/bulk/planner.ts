@@ -16,6 +16,8 @@ import { type BulkResult, printSteps } from "./summary.ts";
 export interface BulkChange {
   readonly dryRun: boolean;
   readonly policy: ExpiryPolicy;
+  /** Set if a key of unknown expiry stops the change, provided that nothing has been written yet. */
+  readonly needsKnownExpiry?: boolean;
   /** The number of keys to process, if it is known. */
   readonly total?: number;
   /** Set if the change must fit in one transaction. The text is the advice for a change that does not. */
@@ -32,6 +34,8 @@ export interface BulkChange {
   verify?(plan: Plan): Promise<void>;
 }
 
+/** A transaction with this many writes fits within the default limit of etcd, which a dry run cannot query. */
+const ETCD_WRITES_MAX = 124;
 const ATTEMPTS = 10;
 const KEYS_CHANGED = "another client changed some of the keys; check them, and run the command again";
 
@@ -44,7 +48,13 @@ export async function applyChange(
   for (let attempt = 0; attempt < (change.attempts ?? ATTEMPTS); attempt++) {
     const plan = new Plan(await change.revision(), change.policy);
     try {
-      return await new Attempt(context, change, plan, new StepWriter(reader, plan)).run();
+      const result = await new Attempt(context, change, plan, new StepWriter(reader, plan)).run();
+      const mayNotFit = result.dryRun && result.isAtomic && result.written + result.deleted > ETCD_WRITES_MAX;
+      if (mayNotFit && (await reader.isGateway()))
+        await context.note(
+          `this change does not fit in one transaction unless etcd's --max-txn-ops was raised; ${change.tooLargeAdvice ?? "it would not be atomic"}`,
+        );
+      return result;
     } catch (error) {
       if (!isConflict(error)) throw error;
     }
@@ -152,7 +162,7 @@ class Attempt {
   }
 
   private requireKnownExpiry(): void {
-    if (!this.plan.skipped.has(UNKNOWN_EXPIRY)) return;
+    if (!this.change.needsKnownExpiry || !this.plan.skipped.has(UNKNOWN_EXPIRY)) return;
     throw new CommandFailure(
       ExitCode.NO,
       "nothing written: the expiry of some keys is unknown; add --assume-permanent if they had no lease",

@@ -2,9 +2,8 @@ import { KvConditionsError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvKeysDeleted, KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { KV_OPS_MAX } from "../../../kv/gen/kv.ts";
-import { looksLikePlace } from "../../../kv/lease.ts";
 import type { AnyTransaction } from "../txn/statements.ts";
-import { expiryOf } from "./expiry.ts";
+import { expiryOf, mayBeLock } from "./expiry.ts";
 import { LOCK_KEY, type SkippedKeys } from "./skipped-keys.ts";
 import { isTooLarge } from "./step-writer.ts";
 import { hasCode, type StoreReader, spanAround } from "./store-reader.ts";
@@ -28,7 +27,7 @@ export async function* dataKeys(
   let revision = 0;
   for await (const page of readAhead(reader.kv.list({ ...span, acrossCompaction: true }))) {
     const keys = page.entries.map(({ key }) => key);
-    const candidates = keys.filter(looksLikePlace);
+    const candidates = keys.filter(mayBeLock);
     const entries = await reader.lookUp(candidates);
     const locks = new Set(
       candidates.filter((_, at) => entries[at] !== undefined && expiryOf(entries[at]) === "lock"),

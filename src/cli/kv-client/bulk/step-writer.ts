@@ -3,6 +3,7 @@ import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { KV_LEASE_MIN_MS, KV_OPS_MAX } from "../../../kv/gen/kv.ts";
 import type { AnyTransaction } from "../txn/statements.ts";
 import type { Plan, PlannedWrite, Step } from "./plan.ts";
+import type { SkipReason } from "./skipped-keys.ts";
 import { hasCode, type StoreReader, spanAround } from "./store-reader.ts";
 
 export interface WriteCounts {
@@ -43,6 +44,7 @@ export class StepWriter {
   private batchBytes = 0;
   /** The batch size shrinks to the server's limit. By default, etcd accepts 128 operations in a transaction. */
   private stepsMax = BATCH_STEPS;
+  private tooLarge: SkipReason | undefined;
   private expectsEmptyRanges = true;
 
   constructor(reader: StoreReader, plan: Plan) {
@@ -105,10 +107,25 @@ export class StepWriter {
       if (!(await this.writeIntoEmptyRange(steps))) await this.writeAtomically(steps);
     } catch (error) {
       if (isConflict(error)) return this.resolveConflict(steps);
-      if (!isTooLarge(error) || steps.length === 1) throw error;
-      this.stepsMax = Math.min(this.stepsMax, Math.ceil(steps.length / 2));
-      await this.writeHalves(steps);
+      if (!isTooLarge(error)) throw error;
+      await this.splitTooLarge(steps, error as Error);
     }
+  }
+
+  /** Either the batch is too large, or one of its values is. Only the first case makes later batches smaller. */
+  private async splitTooLarge(steps: readonly Step[], { message }: Error): Promise<void> {
+    const { skipped } = this.plan;
+    if (steps.length === 1) {
+      this.tooLarge ??= {
+        message: `skipped keys that exceed a limit of the server (${message})`,
+        isFailure: true,
+      };
+      skipped.add(this.tooLarge, steps[0]!.writes[0]!.key);
+      return;
+    }
+    const { failures } = skipped;
+    await this.writeHalves(steps);
+    if (skipped.failures === failures) this.stepsMax = Math.min(this.stepsMax, Math.ceil(steps.length / 2));
   }
 
   /** When sorted keys are loaded into an empty range, one check of that range is cheaper than a check of each key. */
@@ -178,7 +195,7 @@ export class StepWriter {
     }
   }
 
-  /** Only administrators can read the id of a lease. For other users, a copy gets a new lease for the remaining time. */
+  /** A write whose lease has no id gets a new lease for the remaining time. */
   private async grantLeases(
     puts: readonly PlannedWrite[],
     granted: Map<PlannedWrite, string>,

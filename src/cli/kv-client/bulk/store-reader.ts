@@ -5,7 +5,9 @@ import { keyAfter } from "../../../kv/client/key-value-bytes.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { areTooOld } from "../../../kv/client/try-failure.ts";
+import { KV_WHOAMI, KvConsistency } from "../../../kv/gen/kv.ts";
 import type { CommandContext } from "../command-context.ts";
+import { type BulkEntry, leaseIdInName } from "./expiry.ts";
 
 export interface EntryPage {
   readonly entries: readonly KvEntry[];
@@ -45,6 +47,7 @@ export class StoreReader {
   private readonly context: CommandContext;
   private readonly acceptsOldServers: boolean;
   private areServersOld = false;
+  private gateway: Promise<boolean> | undefined;
 
   /** @param acceptsOldServers  whether to read from release 0.2.0 and earlier, which do not report expiry */
   constructor(context: CommandContext, acceptsOldServers: boolean) {
@@ -68,7 +71,7 @@ export class StoreReader {
       if (!this.areServersOld) {
         for await (const { entries, next, revision } of this.kv.entries({ ...range, values })) {
           hasBegun = true;
-          yield { entries, more: next !== undefined, revision };
+          yield { entries: await this.markEtcdLocks(entries), more: next !== undefined, revision };
         }
         return;
       }
@@ -125,8 +128,30 @@ export class StoreReader {
     return found;
   }
 
+  /** Returns true if the server is a gateway to etcd. */
+  isGateway(): Promise<boolean> {
+    this.gateway ??= this.kv
+      .delivery(KV_WHOAMI, {})
+      .carryOut(KV_WHOAMI, { consistency: KvConsistency.KV_SERIALIZABLE })
+      .then(
+        ({ header }) => header.server === 0,
+        (error: unknown) => (areTooOld(error) ? false : Promise.reject(error)),
+      );
+    return this.gateway;
+  }
+
+  private async markEtcdLocks(entries: readonly KvEntry[]): Promise<readonly BulkEntry[]> {
+    const isNamedAfterLease = ({ key, lease }: KvEntry): boolean =>
+      lease?.id !== undefined && lease.id === leaseIdInName(key);
+    if (!entries.some(isNamedAfterLease) || !(await this.isGateway())) return entries;
+    return entries.map((entry) => (isNamedAfterLease(entry) ? { ...entry, isEtcdLock: true } : entry));
+  }
+
   private async entry(key: Buffer, options: LookUpOptions): Promise<KvEntry | undefined> {
-    if (!this.areServersOld) return this.kv.entry(key, options);
+    if (!this.areServersOld) {
+      const entry = await this.kv.entry(key, options);
+      return entry && (await this.markEtcdLocks([entry]))[0];
+    }
     return (await this.firstPage({ ...options, ...spanAround([key]) })).entries[0];
   }
 

@@ -124,8 +124,10 @@ class Copy {
     for await (const page of readAhead(this.pairings(plan.revision))) {
       if (this.options.ifAbsent && !checksFirst) this.requireAbsent(page);
       for (const { source, key, current } of page) {
-        plan.copy(source, key, current, this.isMove);
-        this.needsNewLeases ||= expiryOf(source) === "expiring" && source.lease!.id === undefined;
+        // A lease holds a limited number of keys, and a large copy must not use up the room of the lease's owner.
+        const sharesLease = (this.isMove || !this.allowsBatches) && source.lease?.id !== undefined;
+        plan.copy(source, key, current, { deletesSource: this.isMove, sharesLease });
+        this.needsNewLeases ||= expiryOf(source) === "expiring" && !sharesLease;
       }
       yield page.length;
     }

@@ -56,6 +56,7 @@ class Export {
   private readonly exclusions: Exclusions;
   private readonly skipped = new SkippedKeys();
   private keys = 0;
+  private unknown = 0;
   private revision = 0;
 
   constructor(context: CommandContext, options: ExportOptions) {
@@ -69,17 +70,12 @@ class Export {
   async writeLines(write: (text: string) => Promise<void>, showsProgress: boolean): Promise<void> {
     const { context } = this;
     const lines = new ExportLines(this.options.plain ? undefined : this.range, context.options.hex);
-    let unknown = 0;
     await this.read(showsProgress, (entries) => {
       this.keys += entries.length;
-      unknown += entries.filter(({ isExpiryUnknown }) => isExpiryUnknown).length;
+      this.unknown += entries.filter(({ isExpiryUnknown }) => isExpiryUnknown).length;
       return write(lines.add(entries));
     });
     await write(lines.end());
-    if (unknown > 0)
-      await context.note(
-        `the expiry of ${keysText(unknown)} is unknown, because older servers did not record it; import does not write such keys by default`,
-      );
   }
 
   async writeTree(directory: string): Promise<void> {
@@ -104,6 +100,15 @@ class Export {
     await skipped.print(context);
     await context.note(`exported ${keysText(this.keys)} of revision ${this.revision}`);
     skipped.requireComplete();
+    if (this.unknown > 0) {
+      const problem = `the expiry of ${keysText(this.unknown)} is unknown, because older servers did not record it`;
+      if (this.options.plain)
+        throw new CommandFailure(
+          ExitCode.INCOMPLETE,
+          `${problem}; --plain had to mark such keys as expiring`,
+        );
+      await context.note(`${problem}; import skips such keys without --assume-permanent`);
+    }
     if (this.keys === 0 && skipped.count > skipped.countOf(EXCLUDED))
       throw new CommandFailure(
         ExitCode.INCOMPLETE,
@@ -122,10 +127,25 @@ class Export {
           if (this.exclusions.has(entry.key)) this.skipped.add(EXCLUDED, entry.key);
           else included.push(entry);
         }
-        await take(included);
+        await take(revision === 0 ? await withCurrentExpiry(reader, included) : included);
         this.revision = page.revision;
         if (showsProgress) progress.add(included.length);
       }
     });
   }
+}
+
+/** A server of release 0.3.0 forgets the lease of a value that is replaced during the export. The key's current lease applies. */
+async function withCurrentExpiry(
+  reader: StoreReader,
+  entries: readonly KvEntry[],
+): Promise<readonly KvEntry[]> {
+  const replaced = entries.filter(({ isExpiryUnknown }) => isExpiryUnknown);
+  if (replaced.length === 0) return entries;
+  const current = await reader.lookUp(replaced.map(({ key }) => key));
+  let next = 0;
+  return entries.map((entry) => {
+    const successor = entry.isExpiryUnknown && current[next++];
+    return successor ? { ...successor, value: entry.value } : entry;
+  });
 }

@@ -25,6 +25,7 @@ export interface ImportOptions {
   readonly assumeComplete?: boolean;
   readonly withExpiring?: boolean;
   readonly assumePermanent?: boolean;
+  readonly assumeNoLocks?: boolean;
   readonly emptyValues?: boolean;
   readonly trimNewline?: boolean;
   readonly dryRun?: boolean;
@@ -84,6 +85,7 @@ function selectionOf(options: ImportOptions, isHex: boolean): Selection {
     exclusions: new Exclusions(options.exclude),
     policy: {
       writesExpiring: withExpiring,
+      writesPossibleLocks: options.assumeNoLocks,
       writesUnknown: withExpiring ?? options.assumePermanent,
       replacesExpiring: true,
     },

@@ -1,10 +1,14 @@
+import type { KvEntry } from "../../../kv/client/entries.ts";
+import { KvError } from "../../../kv/client/errors.ts";
 import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { changesBetween, joinByKey, type KeyVersions } from "../bulk/differences.ts";
 import { expiryOf } from "../bulk/expiry.ts";
+import { KeySet } from "../bulk/key-set.ts";
 import type { Plan } from "../bulk/plan.ts";
 import { applyChange, conflict } from "../bulk/planner.ts";
-import { hasCode, StoreReader, spanAround } from "../bulk/store-reader.ts";
+import { keysText, type SkipReason } from "../bulk/skipped-keys.ts";
+import { hasCode, hasValue, StoreReader, spanAround } from "../bulk/store-reader.ts";
 import { readAhead } from "../bulk/streams.ts";
 import { countViews, printSummary, statusOf } from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -18,11 +22,18 @@ export interface RollbackOptions {
   readonly batches?: boolean;
   readonly replaceExpiring?: boolean;
   readonly assumePermanent?: boolean;
+  readonly assumeNoLocks?: boolean;
   readonly dryRun?: boolean;
 }
 
 /** Returns the keys to restore, page by page. */
 type Versions = () => AsyncIterable<readonly KeyVersions[]>;
+
+const MOVED_WITH_LEASE: SkipReason = {
+  message:
+    "kept expiring keys that seem to have been moved here (move them back with mv, or delete them with del)",
+  isFailure: true,
+};
 
 /** An undo reads this many keys at a time, so that large values do not fill the memory. */
 const UNDO_PAGE_KEYS = 32;
@@ -58,6 +69,7 @@ export async function rollback(
   const result = await applyChange(context, reader, {
     dryRun,
     policy: {
+      writesPossibleLocks: options.assumeNoLocks,
       writesUnknown: options.assumePermanent,
       replacesExpiring: replaceExpiring,
       deletesExpiring: replaceExpiring,
@@ -65,9 +77,12 @@ export async function rollback(
     tooLargeAdvice:
       undo !== undefined && !options.batches ? "add --batches to use several transactions" : undefined,
     attempts: 1,
+    needsKnownExpiry: true,
     revision: async () => before,
-    describe: (plan) => restore(plan, versions),
+    describe: (plan) => restore(plan, versions, replaceExpiring === true),
   });
+  if (undo !== undefined && (keyText ?? options.prefix) !== undefined)
+    await warnOfPartialUndo(context, reader, span, undo);
   const { revision, transactions, unchanged, skipped, isAtomic } = result;
   if (result.written + result.deleted + unchanged === 0)
     throw skipped.count > 0
@@ -79,7 +94,7 @@ export async function rollback(
         );
   if (transactions > 0)
     await context.note(
-      `to reverse this rollback, roll the same keys back with ${isAtomic ? `--undo ${revision}` : `--to ${before}`}`,
+      `to reverse this rollback, roll the same keys back with ${isAtomic ? `--undo ${revision}` : `--to ${before}`}${replaceExpiring ? ", which does not restore values that had a lease" : ""}`,
     );
   const fields = { revision, startRevision: before, atomic: isAtomic };
   await printSummary(context, result, countViews(result, statusOf(result), fields));
@@ -100,14 +115,51 @@ function spanOf(keyText: string | undefined, options: RollbackOptions, isHex: bo
     : spanAround([parseData(keyText, isHex)]);
 }
 
-async function* restore(plan: Plan, versions: Versions): AsyncGenerator<number> {
+async function* restore(plan: Plan, versions: Versions, removesExpiring: boolean): AsyncGenerator<number> {
+  const vanished = removesExpiring ? await vanishedExpiringValues(versions) : undefined;
+  const mayHaveMoved = (entry: KvEntry): boolean =>
+    expiryOf(entry) === "expiring" && vanished?.has(entry.value) === true;
   for await (const page of versions()) {
     for (const { past, current } of page) {
       if (past?.modRevision === current?.modRevision) plan.unchanged += 1;
+      else if (current !== undefined && mayHaveMoved(current))
+        plan.skipped.add(MOVED_WITH_LEASE, current.key);
       else if (past === undefined) plan.delete(current!);
       else plan.put(past.key, past.value, expiryOf(past), current);
     }
     yield page.length;
+  }
+}
+
+/** Returns the expiring values that have left their keys. They are not restored, so a moved copy must not be removed. */
+async function vanishedExpiringValues(versions: Versions): Promise<KeySet> {
+  const values = new KeySet();
+  for await (const page of versions())
+    for (const { past, current } of page)
+      if (past?.lease !== undefined && !hasValue(current, past.value)) values.add(past.value);
+  return values;
+}
+
+async function warnOfPartialUndo(
+  { note }: CommandContext,
+  { kv }: StoreReader,
+  span: KvSpanOptions,
+  revision: number,
+): Promise<void> {
+  const countIn = async (keys: KvSpanOptions): Promise<number> => {
+    let count = 0;
+    for await (const _ of changesBetween(kv, keys, revision, revision)) count += 1;
+    return count;
+  };
+  try {
+    const others = (await countIn({})) - (await countIn(span));
+    if (others > 0)
+      await note(
+        `this is a partial undo: revision ${revision} also changed ${keysText(others)} outside the selection`,
+      );
+  } catch (error) {
+    if (!(error instanceof KvError)) throw error;
+    await note(`only the selected keys are undone; revision ${revision} may also have changed other keys`);
   }
 }
 

@@ -30,6 +30,10 @@ export function addImport(program: Command, run: Runner): void {
     .option("--assume-permanent", "also import keys whose expiry the export marks as unknown")
     .option("--empty-values", "accept an etcdctl file in which all values are empty")
     .option("--trim-newline", "remove one trailing newline from each value")
+    .option(
+      "--assume-no-locks",
+      "treat keys of unknown expiry that look like lock keys as permanent numbered keys",
+    )
     .option("--dry-run", "print the changes without making them")
     .action(run(() => import("../commands/import.ts"), "importPairs"));
 }

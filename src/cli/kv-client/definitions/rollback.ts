@@ -24,6 +24,10 @@ export function addRollback(program: Command, run: Runner): void {
     .option("--batches", "allow --undo to use several transactions, as --to always may")
     .option("--replace-expiring", "also overwrite or delete keys that now have a lease")
     .option("--assume-permanent", "restore values whose expiry an older server did not record")
+    .option(
+      "--assume-no-locks",
+      "treat keys of unknown expiry that look like lock keys as permanent numbered keys",
+    )
     .option("--dry-run", "print the changes without making them")
     .action(run(() => import("../commands/rollback.ts"), "rollback"));
 }

@@ -12,9 +12,11 @@ interface RecordedRange {
 /** The key ranges that a file covers, according to its markers. A file can consist of several exports. */
 export class Coverage {
   private readonly ranges = new Map<string, RecordedRange>();
+  private areKeysRenamed = false;
 
+  /** False if there are no markers, or if the keys were renamed after the export, which makes its prefix meaningless. */
   get isRecorded(): boolean {
-    return this.ranges.size > 0;
+    return this.ranges.size > 0 && !this.areKeysRenamed;
   }
 
   get lacksLastLine(): boolean {
@@ -25,7 +27,9 @@ export class Coverage {
     return [...this.ranges.values()].some(({ balance }) => balance < 0);
   }
 
-  add(marker: ExportMarker): void {
+  /** @param key  the key of the line that has the marker */
+  add(marker: ExportMarker, key: Buffer): void {
+    this.areKeysRenamed ||= !startsWith(key, marker.prefix);
     const name = markerText({ ...marker, first: false, last: false });
     const range = this.ranges.get(name) ?? {
       prefix: marker.prefix,
@@ -39,8 +43,8 @@ export class Coverage {
   /** Returns true if an export would have included the key. For a file without markers, the user states the range. */
   includes(key: Buffer): boolean {
     for (const { prefix, exclusions } of this.ranges.values())
-      if (startsWith(key, prefix) && !exclusions.has(key)) return true;
-    return !this.isRecorded;
+      if ((this.areKeysRenamed || startsWith(key, prefix)) && !exclusions.has(key)) return true;
+    return this.ranges.size === 0;
   }
 
   /** Returns the covered prefixes after `rename`, limited to `within`. They do not overlap. */

@@ -58,7 +58,8 @@ export class ExportLines {
     const isPlain = this.range === undefined;
     if (entry.isExpiryUnknown) return isPlain ? `,"ttlMs":${KV_LEASE_MIN_MS}` : ',"isExpiryUnknown":true';
     if (entry.lease === undefined) return "";
-    const lock = !isPlain && looksLikePlace(entry.key) ? `,"isLock":${expiryOf(entry) === "lock"}` : "";
+    const isLock = expiryOf(entry) === "lock";
+    const lock = !isPlain && (isLock || looksLikePlace(entry.key)) ? `,"isLock":${isLock}` : "";
     return `,"ttlMs":${entry.lease.ttlMs}${lock}`;
   }
 }

@@ -2,6 +2,7 @@ import { KV_KEY_MAX, KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { LineError } from "../../json-splitter.ts";
 import { type PrefixChange, startsWith, withPrefixChanged } from "../bulk/key-prefix.ts";
+import { KeySet } from "../bulk/key-set.ts";
 import { type ExpiryPolicy, HAD_LEASE, reasonToSkip } from "../bulk/plan.ts";
 import { SkippedKeys, type SkipReason } from "../bulk/skipped-keys.ts";
 import { quoteData } from "../data-text.ts";
@@ -9,7 +10,6 @@ import type { Progress } from "../output/progress.ts";
 import { Coverage } from "./coverage.ts";
 import { EXCLUDED, type Exclusions } from "./exclusions.ts";
 import type { ImportSource } from "./import-source.ts";
-import { KeySet } from "./key-set.ts";
 import { type InputPair, VALUE_TOO_LARGE } from "./pair-file.ts";
 import { NUMBER_WITH_NEWLINE } from "./tree-reader.ts";
 
@@ -84,7 +84,7 @@ export class ImportInput {
         const { line, marker, warning } = pair;
         if (!this.keys.add(pair.key))
           throw new LineError(line, `the key ${quoteData(pair.key, false)} occurs twice`);
-        if (marker !== undefined) this.coverage.add(marker);
+        if (marker !== undefined) this.coverage.add(marker, pair.key);
         const key = withPrefixChanged(pair.key, rename);
         const reason = this.reasonToSkip(pair, key);
         if (reason !== undefined) {

@@ -2,7 +2,7 @@
 import { encodingOf } from "../../../base/text-encoding.ts";
 import { KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
 import { JsonSplitter, LineError, type SplitOptions, type SplitValue } from "../../json-splitter.ts";
-import { type Expiry, unlessLock } from "../bulk/expiry.ts";
+import { type Expiry, leaseIdInName, unlessLock } from "../bulk/expiry.ts";
 import type { SkipReason } from "../bulk/skipped-keys.ts";
 import type { ExportMarker } from "./export-lines.ts";
 
@@ -170,9 +170,10 @@ function pairOf({ value: object, line, isListed }: SplitValue): InputPair {
 }
 
 function expiryIn(fields: Fields, key: Buffer): Expiry {
+  const isEtcdLock = Boolean(fields["lease"]) && fields["lease"] === Number(`0x${leaseIdInName(key)}`);
+  if (fields["isLock"] === true || isEtcdLock) return "lock";
   if (fields["ttlMs"] ?? fields["lease"])
     return fields["isLock"] === false ? "expiring" : unlessLock(key, "expiring");
-  if (fields["isLock"] === true) return "lock";
   if (fields["isExpiryUnknown"] === true) return unlessLock(key, "unknown");
   return "modRevision" in fields ? unlessLock(key, "unrecorded") : "permanent";
 }

@@ -24,6 +24,7 @@ const NOT_PERMANENT: Partial<Record<Expiry, SkipReason>> = {
   lock: LOCK_KEY,
   expiring: { message: "skipped keys that have a lease", isFailure: false },
   unknown: UNKNOWN_EXPIRY,
+  possibleLock: UNKNOWN_EXPIRY,
 };
 
 /** Writes keys as files. The directory must be empty at first, so that no link leads out of it. */
@@ -32,7 +33,6 @@ export class TreeWriter {
   private readonly root: string;
   private readonly range: ExportRange;
   private readonly skipped: SkippedKeys;
-  private hasMarker = false;
 
   /** @throws CommandFailure, or a system error */
   constructor(root: string, range: ExportRange, skipped: SkippedKeys) {
@@ -45,12 +45,13 @@ export class TreeWriter {
         ExitCode.USAGE,
         `${root} is not empty; use an empty directory, so that no files of deleted keys remain`,
       );
+    // The old marker could be a link.
     this.removeMarker();
+    this.writeMarker(false);
   }
 
   /** Keys must be added in sorted order. */
   add(entry: KvEntry): void {
-    if (!this.hasMarker) this.writeMarker(false);
     const reason = NOT_PERMANENT[expiryOf(entry)] ?? this.writeFile(entry);
     if (reason === undefined) this.files += 1;
     else this.skipped.add(reason, entry.key);
@@ -65,7 +66,6 @@ export class TreeWriter {
 
   private writeMarker(last: boolean): void {
     writeFileSync(`${this.root}/${MARKER_FILE}`, `${markerText({ ...this.range, first: true, last })}\n`);
-    this.hasMarker = true;
   }
 
   private removeMarker(): void {
