@@ -148,7 +148,7 @@ test("without an rpcbind it fails, and says where it looked", async () => {
 test("an address that does not match its netid is rejected, and the error names the right netid", () =>
   withRpcbind({}, async (rpcbind) => {
     const mismatches: [ServedProgram, RegExp][] = [
-      [at(9001, "::"), /"tcp6".*0\.0\.0\.0/],
+      [at(9001, "::1"), /"tcp6"/],
       [{ ...at(9001), netid: "udp6" }, /"udp"/],
       [{ ...at(9001), netid: "local" }, /"tcp"/],
       [{ ...ECHO_TCP, at: { path: "/tmp/echo.sock" } }, /"local"/],
@@ -192,5 +192,35 @@ test("RpcbindServer.start listens on host, and rejects unknown options", async (
   const misspelled = { port: 0, socket: "/tmp/rpcbind.sock" };
   assert.match((await failureOfClass(TypeError, RpcbindServer.start(misspelled))).message, '"socket"');
 });
+
+test("a failed registration keeps an identical entry that existed before", () =>
+  withRpcbind({}, async (rpcbind) => {
+    await registerWithRpcbind([at(9001)], rpcbind);
+    const invalid = { ...at(9001), netid: "no such netid" };
+    await failureOfClass(RpcBindingError, registerWithRpcbind([at(9001), invalid], rpcbind));
+    assert.is((await registered(rpcbind)).length, 1);
+  }));
+
+test("a stale entry is replaced if its port now belongs to this server or to another program", () =>
+  withRpcbind({}, async (rpcbind) => {
+    const unrelated = new RpcServer({ services: [] });
+    const server = new RpcServer({ services: [echoService()] });
+    const { port } = await server.listen();
+    for (const stale of [at((await unrelated.listen()).port), at(port, "0.0.0.0")]) {
+      await registerWithRpcbind([stale], rpcbind);
+      const registration = await registerWithRpcbind([at(port)], rpcbind);
+      assert.equal(await registered(rpcbind), [`${ECHO_VERS} tcp 127.0.0.1.${port >> 8}.${port & 255}`]);
+      await registration.unregister();
+    }
+    await Promise.all([unrelated.close(), server.close()]);
+  }));
+
+test("a dual-stack listener is registered for IPv4 clients as 0.0.0.0", () =>
+  withRpcbind({}, async (rpcbind) => {
+    const registration = await registerWithRpcbind([at(9001, "::")], rpcbind);
+    assert.equal(await registered(rpcbind), [`${ECHO_VERS} tcp 0.0.0.0.35.41`]);
+    await registration.unregister();
+    assert.equal(await registered(rpcbind), []);
+  }));
 
 test.run();

@@ -43,6 +43,11 @@ export function addressMismatch(netid: string, at: ServiceAddress): string | und
   if (!isIPv6(at.host))
     return netid === protocol ? undefined : `${at.host} is an IPv4 address; use the netid "${protocol}"`;
   if (transport.family === "inet6") return undefined;
-  const problem = `${at.host} is an IPv6 address; use the netid "${protocol}6"`;
-  return at.host === "::" ? `${problem}, and register 0.0.0.0 as "${protocol}" for IPv4 clients` : problem;
+  return `${at.host} is an IPv6 address; use the netid "${protocol}6"`;
+}
+
+/** Returns the address to register for a netid. IPv4 clients reach a dual-stack listener on `::` as 0.0.0.0. */
+export function addressFor(netid: string, at: ServiceAddress): ServiceAddress {
+  const isDualStack = "host" in at && at.host === "::" && transportOf(netid)?.family === "inet";
+  return isDualStack ? { host: "0.0.0.0", port: at.port } : at;
 }

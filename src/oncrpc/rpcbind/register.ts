@@ -1,8 +1,14 @@
 import { voidCodec } from "../../xdr/index.ts";
-import { RpcAddressError, RpcBindingError, RpcError, RpcTransportError } from "../errors.ts";
+import {
+  RpcAcceptedError,
+  RpcAddressError,
+  RpcBindingError,
+  RpcError,
+  RpcTransportError,
+} from "../errors.ts";
 import type { Procedure } from "../procedure.ts";
 import { connectRpcbind, type RpcbindAddress } from "./connect-rpcbind.ts";
-import { addressMismatch } from "./netid.ts";
+import { addressFor, addressMismatch } from "./netid.ts";
 import type { BoundProgram, Registration } from "./registration.ts";
 import type { RpcbindClient } from "./rpcbind-client.ts";
 import { serviceClient } from "./service-client.ts";
@@ -17,7 +23,8 @@ export interface ServedProgram extends BoundProgram {
 export interface RpcbindRegistration {
   /**
    * Removes the registrations, except those that a newer server has taken over. Call it before closing the
-   * server: rpcbind cannot distinguish this server from another process that later uses the same address.
+   * server: rpcbind cannot distinguish this server from another process that uses the same address. With
+   * `node:cluster`, register and unregister in the primary.
    *
    * A port mapper that supports only version 2 removes a program version from all transports at once.
    *
@@ -76,15 +83,16 @@ export async function registerWithRpcbind(
  * address of the wrong family, and clients then fail with "Unknown host".
  */
 export function checkedAddress(program: ServedProgram): string {
-  const address = toUniversalAddress(program.at);
-  const mismatch = addressMismatch(program.netid, program.at);
+  const at = addressFor(program.netid, program.at);
+  const address = toUniversalAddress(at);
+  const mismatch = addressMismatch(program.netid, at);
   if (mismatch !== undefined) throw refusal(program, mismatch);
   return address;
 }
 
 function isEntryOf({ prog, vers, netid, at }: ServedProgram, entry: Registration): boolean {
   if (entry.prog !== prog || entry.vers !== vers || entry.netid !== netid) return false;
-  if (entry.address === toUniversalAddress(at)) return true;
+  if (entry.address === toUniversalAddress(addressFor(netid, at))) return true;
   // A version 2 port mapper stores neither the host nor the owner.
   return (
     entry.owner === "unknown" &&
@@ -94,11 +102,16 @@ function isEntryOf({ prog, vers, netid, at }: ServedProgram, entry: Registration
 }
 
 async function registerAll(programs: readonly ServedProgram[], rpcbind: RpcbindClient): Promise<void> {
+  // SET also succeeds for an identical entry, such as that of another cluster worker. A rollback must keep that entry.
+  const existing = programs.length > 1 ? await rpcbind.dump().catch(() => []) : [];
+  // Workers share TCP ports but not UDP ports. If two start together, the loser then fails before it touches TCP.
+  const isUdp = ({ netid }: ServedProgram): boolean => netid.startsWith("udp");
+  const udpFirst = [...programs.filter(isUdp), ...programs.filter((program) => !isUdp(program))];
   const done: ServedProgram[] = [];
   try {
-    for (const program of programs) {
+    for (const program of udpFirst) {
       await register(program, rpcbind);
-      done.push(program);
+      if (!existing.some((entry) => isEntryOf(program, entry))) done.push(program);
     }
   } catch (error) {
     // Report the original error even if the rollback fails too.
@@ -120,7 +133,7 @@ async function withRpcbind<T>(
 }
 
 async function register(program: ServedProgram, rpcbind: RpcbindClient): Promise<void> {
-  const registration = { ...program, address: toUniversalAddress(program.at) };
+  const registration = { ...program, address: checkedAddress(program) };
   if (await rpcbind.set(registration)) return;
   const { prog, vers, netid } = program;
   const present = await makingSense(program, async () => {
@@ -129,7 +142,7 @@ async function register(program: ServedProgram, rpcbind: RpcbindClient): Promise
     return found && { address: found.address, at: parseUniversalAddress(found.address) };
   });
   if (present === undefined) throw refusal(program, "rpcbind rejected the request");
-  if (await isServed({ ...program, at: present.at }))
+  if (!overlaps(program.at, present.at) && (await isServed({ ...program, at: present.at })))
     throw refusal(program, `another server is registered at ${present.address} and is still running`);
   if (!(await rpcbind.unset(program)) || !(await rpcbind.set(registration)))
     throw refusal(
@@ -148,7 +161,13 @@ async function makingSense<T>(program: ServedProgram, read: () => Promise<T>): P
   }
 }
 
-/** Whether any server is at the address, whatever its program. Only a refused connection counts as no. */
+/** Whether two addresses have the same port and one is a wildcard, so that two servers cannot listen on them. */
+function overlaps(one: ServiceAddress, other: ServiceAddress): boolean {
+  if (!("port" in one && "port" in other) || one.port !== other.port) return false;
+  return [one.host, other.host].some((host) => host === "0.0.0.0" || host === "::");
+}
+
+/** Whether the program may still be served at the address. A server that hangs or denies the ping counts as running. */
 async function isServed({ prog, vers, netid, at }: ServedProgram): Promise<boolean> {
   const name = `program ${prog} version ${vers}`;
   const ping: Procedure<void, void> = { name, prog, vers, proc: 0, args: voidCodec, result: voidCodec };
@@ -158,6 +177,8 @@ async function isServed({ prog, vers, netid, at }: ServedProgram): Promise<boole
     return true;
   } catch (error) {
     if (!(error instanceof RpcError)) throw error;
+    if (error instanceof RpcAcceptedError)
+      return error.code !== "PROG_UNAVAIL" && error.code !== "PROG_MISMATCH";
     return !(error instanceof RpcTransportError && error.code === "CONNECT_FAILED");
   } finally {
     client.close();
