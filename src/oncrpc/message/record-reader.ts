@@ -4,7 +4,7 @@ import type { ByteBudget } from "./byte-budget.ts";
 export interface RecordReaderOptions {
   /** The maximum size of a record, excluding fragment headers. Default: 4 MiB. */
   readonly recordLimitBytes?: number;
-  /** The maximum number of fragments in a record. Default: 1024. */
+  /** The maximum number of fragments below 512 bytes in a record. Default: 1024. */
   readonly fragmentsLimit?: number;
   /**
    * For devices that never set the last-fragment bit. A fragment also ends its record if the record then has at
@@ -20,6 +20,8 @@ export const DEFAULT_FRAGMENTS_LIMIT: number = 1024;
 
 const HEADER_BYTES = 4;
 const LENGTH_MASK = 0x7fff_ffff;
+/** Larger fragments cost little per byte, so `recordLimitBytes` is enough to bound their number. */
+const SMALL_FRAGMENT_BYTES = 512;
 const JOINED_BYTES_MIN = 4096;
 const GROWTH_FACTOR = 4;
 const NO_BYTES = new Uint8Array(0);
@@ -48,6 +50,7 @@ export class RecordReader {
 
   /** The number of fragments of the current record that have begun. */
   private fragments = 0;
+  private smallFragments = 0;
   /** The complete fragments of the current record. They are concatenated once, when the record ends. */
   private earlier: Uint8Array[] = [];
   private earlierBytes = 0;
@@ -140,14 +143,15 @@ export class RecordReader {
     this.isLastFragment = header < 0 || this.earlierBytes + length >= this.enoughBytes;
     this.fragmentRemaining = length;
     this.fragments += 1;
+    if (length < SMALL_FRAGMENT_BYTES) this.smallFragments += 1;
     if (this.earlierBytes + length > this.recordLimitBytes) {
       const bytes = this.earlierBytes + length;
       this.fail(
         "RECORD_TOO_LARGE",
         `a record has ${bytes} bytes or more, the limit is ${this.recordLimitBytes} (recordLimitBytes)`,
       );
-    } else if (this.fragments > this.fragmentsLimit) {
-      const problem = `a record has more than ${this.fragmentsLimit} fragments (fragmentsLimit)`;
+    } else if (this.smallFragments > this.fragmentsLimit) {
+      const problem = `a record has more than ${this.fragmentsLimit} small fragments (fragmentsLimit)`;
       this.fail("TOO_MANY_FRAGMENTS", problem);
     } else if (length === 0 && !this.isLastFragment) {
       this.fail("EMPTY_FRAGMENT", "a fragment is empty and not the last of its record");
@@ -223,6 +227,7 @@ export class RecordReader {
     this.records.push(new Uint8Array(whole.buffer, 0, whole.length));
     this.release();
     this.fragments = 0;
+    this.smallFragments = 0;
   }
 
   private fail(code: RpcProtocolError["code"], message: string): void {

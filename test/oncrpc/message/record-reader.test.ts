@@ -196,4 +196,12 @@ test("a record in many fragments is not copied again for each fragment", () => {
   assert.is(allocatedBytes, 2_000_000);
 });
 
+test("a record within recordLimitBytes may consist of libtirpc's 4,000-byte fragments", () => {
+  const fragment = Buffer.alloc(4_000);
+  fragment.writeUInt32BE(3_996);
+  const reader = new RecordReader();
+  for (let count = 0; count < 1_040; count++) reader.push(fragment);
+  assert.is(reader.push(Uint8Array.of(0x80, 0, 0, 0))[0]!.length, 1_040 * 3_996);
+});
+
 test.run();
