@@ -114,12 +114,20 @@ export class Gssapi {
     const target = pointerIn(name);
     const mechanism = memory.describe(KERBEROS);
     const own = place();
+    const lifetime = place();
     const context: NativeContext = new NativeContext(this, async (token, output) => {
       const none: Pointer = null;
-      const request = [target, mechanism, REQUESTED_FLAGS, 0, none, token, none, output, none, none];
+      const request = [target, mechanism, REQUESTED_FLAGS, 0, none, token, none, output, none, lifetime];
       try {
         if (token === null) await this.acquire(options, own);
-        return await this.later(functions.gss_init_sec_context, pointerIn(own), context.handle, ...request);
+        const status = await this.later(
+          functions.gss_init_sec_context,
+          pointerIn(own),
+          context.handle,
+          ...request,
+        );
+        if (status === 0) context.expiresAtMs = expiryOf(lifetime);
+        return status;
       } catch (error) {
         throw error instanceof GssError ? this.explained(error, service, options) : error;
       }
@@ -188,8 +196,7 @@ export class Gssapi {
       );
       if (status === 0) {
         context.peer = this.nameOf(client);
-        const seconds = lifetime.readUInt32LE();
-        if (seconds !== INDEFINITE) context.expiresAtMs = Date.now() + 1000 * seconds;
+        context.expiresAtMs = expiryOf(lifetime);
       }
       return status;
     });
@@ -255,6 +262,11 @@ export class Gssapi {
     });
     return Buffer.from(text).toString();
   }
+}
+
+function expiryOf(lifetime: Buffer): number | undefined {
+  const seconds = lifetime.readUInt32LE();
+  return seconds === INDEFINITE ? undefined : Date.now() + 1000 * seconds;
 }
 
 /** One step of establishing a context. Returns the status, whose errors it throws. */

@@ -17,6 +17,10 @@ export interface CallCredential {
   readonly sign?: (header: Uint8Array) => Uint8Array;
   /** `onVerifier` sees the verifiers of all accepted replies, even empty ones. */
   readonly expectsVerifier?: boolean;
+  /** True for a call that the runtime makes on its own. Such a call neither closes nor confirms a batch. */
+  readonly isControl?: boolean;
+  /** Receives the errors with which the server rejects one-way calls. All calls of a security context share one function. */
+  readonly onRejected?: (error: Error) => void;
   /** Looks at the verifier of a reply. If it throws, the call fails with that error. */
   onVerifier(verifier: OpaqueAuth): void;
 }

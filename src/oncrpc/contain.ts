@@ -1,4 +1,4 @@
-import { inspect } from "node:util";
+import { createRequire } from "node:module";
 import { isPromise } from "./late-result.ts";
 
 /*
@@ -27,7 +27,10 @@ export function contain(work: () => unknown, onError: (error: unknown) => void):
 /** Formats a thrown value for a process warning. */
 export function errorDetail(error: unknown): string {
   if (typeof error === "string") return error;
-  return (error instanceof Error ? error.stack : undefined) ?? inspect(error);
+  if (error instanceof Error && error.stack !== undefined) return error.stack;
+  // Importing node:util at the top would slow down the start of every command.
+  const { inspect }: typeof import("node:util") = createRequire(import.meta.url)("node:util");
+  return inspect(error);
 }
 
 /** Where errors go that the program does not ask for. */

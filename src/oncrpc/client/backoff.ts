@@ -2,7 +2,10 @@
 export interface BackoffOptions {
   /** The delay after the first failure, in milliseconds. Default: 20. */
   readonly minMs?: number;
-  /** The maximum delay, in milliseconds. Each failure doubles the delay up to this value. Default: 1000. */
+  /**
+   * The maximum delay, in milliseconds. Each failure doubles the delay up to this value. Default: 1000, or `minMs`
+   * if that is larger.
+   */
   readonly maxMs?: number;
 }
 
@@ -18,7 +21,7 @@ const DEFAULT_MAX_MS = 1000;
 export function backoffDelayMs(failures: number, random: number, options: BackoffOptions = {}): number {
   if (failures === 0) return 0;
   const minMs = options.minMs ?? DEFAULT_MIN_MS;
-  const maxMs = options.maxMs ?? DEFAULT_MAX_MS;
+  const maxMs = options.maxMs ?? Math.max(minMs, DEFAULT_MAX_MS);
   const fullMs = Math.min(maxMs, minMs * 2 ** (failures - 1));
   return fullMs * (0.5 + random / 2);
 }

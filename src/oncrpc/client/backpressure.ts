@@ -1,4 +1,5 @@
 import { timerDelay } from "../../base/timer-delay.ts";
+import { RpcTransportError } from "../errors.ts";
 import type { CorkedOutput } from "../stream/corked-output.ts";
 
 /** One-way calls are buffered up to this size, so that many of them share one write. */
@@ -20,15 +21,24 @@ export class Backpressure {
   }
 
   /** Whether the buffer is over its limit even after an attempt to write it. */
-  isFull(): boolean {
+  private isFull(): boolean {
     if (this.output.unsentBytes <= this.limitBytes) return false;
     this.output.flush();
     return this.output.unsentBytes > this.limitBytes;
   }
 
-  /** Whether a one-way call must be rejected. A sender that awaits each call is rejected only if the peer is stalled. */
-  rejectsSend(): boolean {
-    return this.stalledAtBytes === this.output.sentBytes || (this.waitingSends > 0 && this.isFull());
+  /** Returns the error for a call that cannot be buffered. A sender that awaits each send fails only after a stall. */
+  refusal(name: string, target: string, isOneWay: boolean): RpcTransportError | undefined {
+    if (isOneWay && this.stalledAtBytes === this.output.sentBytes)
+      return bufferFullError(
+        name,
+        `nothing could be written to ${target} for ${this.timeoutMs} ms (writeTimeoutMs)`,
+      );
+    if ((isOneWay && this.waitingSends === 0) || !this.isFull()) return undefined;
+    return bufferFullError(
+      name,
+      `${target} does not read calls as fast as they are made (unsentLimitBytes is ${this.limitBytes})`,
+    );
   }
 
   /** Whether the sender of the call that was just buffered has to {@link wait}. */
@@ -37,7 +47,7 @@ export class Backpressure {
   }
 
   /**
-   * Waits until the buffered bytes have been written, or the peer has read nothing for `timeoutMs`.
+   * Waits until the buffered bytes have been written, or nothing could be written for `timeoutMs`.
    * @returns false if the connection ended first
    */
   async wait(): Promise<boolean> {
@@ -61,4 +71,8 @@ export class Backpressure {
     this.waitingSends -= 1;
     return isOpen;
   }
+}
+
+function bufferFullError(name: string, problem: string): RpcTransportError {
+  return new RpcTransportError("SEND_BUFFER_FULL", `${name}: ${problem}`, false);
 }

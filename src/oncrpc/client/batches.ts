@@ -1,10 +1,16 @@
+import type { CallCredential } from "../call-credential.ts";
 import { RpcTransportError } from "../errors.ts";
 import type { PendingCall, PendingCalls } from "./pending-calls.ts";
 
-/** Consecutive one-way calls. No normal call has an xid between `firstXid` and `lastXid`. */
-interface Batch {
+interface XidRange {
   readonly firstXid: number;
   lastXid: number;
+}
+
+/** Consecutive one-way calls. */
+interface Batch extends XidRange {
+  /** The `onRejected` function of each security context in the batch, with the range of its calls. */
+  readonly listeners: Map<(error: Error) => void, XidRange>;
   /** The xid of the normal call that followed the batch, if one was sent. */
   closingXid: number | undefined;
   hasFailed: boolean;
@@ -15,6 +21,7 @@ interface Batch {
  *
  * A batch ends with the next normal call, its closing call. A successful reply to that call, or to a later one,
  * confirms the batch. A failure is reported once: by the closing call if it is waiting, and otherwise by the next call.
+ * After a closing call has failed, the caller may retry that call, so the batch is tracked until a new batch begins.
  */
 export class Batches {
   private readonly pending: PendingCalls;
@@ -22,7 +29,7 @@ export class Batches {
   private unconfirmed: Batch[] = [];
   /** The batch that the next one-way call joins. */
   private open: Batch | undefined;
-  private unreported: Error | undefined;
+  private unreported: { readonly cause: Error; readonly batch: Batch } | undefined;
 
   constructor(pending: PendingCalls) {
     this.pending = pending;
@@ -32,32 +39,34 @@ export class Batches {
     return this.unconfirmed.length > 0;
   }
 
-  addOneWayCall(xid: number): void {
-    if (this.open === undefined) {
-      this.open = { firstXid: xid, lastXid: xid, closingXid: undefined, hasFailed: false };
-      this.unconfirmed.push(this.open);
-    }
+  addOneWayCall(xid: number, credential: CallCredential | undefined): void {
+    this.open ??= this.begin(xid);
     this.open.lastXid = xid;
+    const listener = credential?.onRejected;
+    if (listener === undefined) return;
+    const { listeners } = this.open;
+    listeners.set(listener, { firstXid: listeners.get(listener)?.firstXid ?? xid, lastXid: xid });
   }
 
   /** Returns the error with which the next normal call must fail, if there is one. This ends the batch. */
-  takeFailure(name: string): RpcTransportError | undefined {
-    const cause = this.unreported;
-    if (cause === undefined) return undefined;
+  takeFailure(name: string, credential: CallCredential | undefined): RpcTransportError | undefined {
+    const cause = this.unreported?.cause;
+    if (cause === undefined || credential?.isControl === true) return undefined;
     if (this.open !== undefined) this.open.hasFailed = true;
     this.open = undefined;
     this.unreported = undefined;
     return batchFailedError(name, cause);
   }
 
-  addNormalCall(xid: number): void {
-    if (this.open === undefined) return;
+  addNormalCall({ xid, credential }: PendingCall): void {
+    if (this.open === undefined || credential.isControl === true) return;
     this.open.closingXid = xid;
     this.open = undefined;
   }
 
-  /** Confirms the batches that were sent before the successful call `xid`. */
-  confirmBefore(xid: number): void {
+  /** Confirms the batches that were sent before a successful call. */
+  confirmBefore({ xid, credential }: PendingCall): void {
+    if (credential.isControl === true) return;
     const { unconfirmed } = this;
     while (unconfirmed.length > 0 && isAfter(xid, unconfirmed[0]!.lastXid)) unconfirmed.shift();
   }
@@ -72,23 +81,25 @@ export class Batches {
     xid: number,
     errorInReply: () => Error | undefined,
   ): { call: PendingCall; error: Error } | undefined {
-    const batch = this.unconfirmed.find(
-      ({ firstXid, lastXid }) => (xid - firstXid) >>> 0 <= (lastXid - firstXid) >>> 0,
-    );
-    if (batch === undefined || batch.hasFailed) return undefined;
+    const batch = this.unconfirmed.find((range) => contains(range, xid));
+    if (batch === undefined) return undefined;
     const cause = errorInReply();
     if (cause === undefined) return undefined;
+    for (const [listener, range] of batch.listeners) if (contains(range, xid)) listener(cause);
+    if (batch.hasFailed) return undefined;
     batch.hasFailed = true;
     const call = this.firstCallAfter(batch);
     if (call !== undefined) return { call, error: batchFailedError(call.procedure.name, cause) };
-    this.unreported ??= cause;
+    // If a newer batch has begun, the error of the closing call was the report.
+    if (batch === this.unconfirmed.at(-1)) this.unreported ??= { cause, batch };
     return undefined;
   }
 
   /** Fails the unconfirmed batches. Call this before the pending calls are rejected, since they may report the loss. */
   connectionLost(cause: Error): void {
-    const last = this.unconfirmed.findLast((batch) => !batch.hasFailed);
-    if (last !== undefined && this.firstCallAfter(last) === undefined) this.unreported ??= cause;
+    const batch = this.unconfirmed.at(-1);
+    if (batch !== undefined && !batch.hasFailed && this.firstCallAfter(batch) === undefined)
+      this.unreported ??= { cause, batch };
     this.clear();
   }
 
@@ -98,14 +109,35 @@ export class Batches {
     this.open = undefined;
   }
 
-  /** Finds the closing call or, if that has timed out or was cancelled, the next call that still waits. */
-  private firstCallAfter({ closingXid }: Batch): PendingCall | undefined {
+  private begin(xid: number): Batch {
+    // The closing call of that batch has failed, so the caller already knows that it is unconfirmed.
+    if (this.unreported?.batch.closingXid !== undefined) this.unreported = undefined;
+    const batch: Batch = {
+      firstXid: xid,
+      lastXid: xid,
+      listeners: new Map(),
+      closingXid: undefined,
+      hasFailed: false,
+    };
+    this.unconfirmed.push(batch);
+    return batch;
+  }
+
+  /** Finds the closing call or, if that has failed and no new batch has begun, the next call that still waits. */
+  private firstCallAfter(batch: Batch): PendingCall | undefined {
+    const { closingXid } = batch;
     if (closingXid === undefined) return undefined;
     const closing = this.pending.get(closingXid);
-    if (closing !== undefined) return closing;
-    const later = this.pending.list().filter((call) => isAfter(call.xid, closingXid));
+    if (closing !== undefined || batch !== this.unconfirmed.at(-1)) return closing;
+    const later = this.pending
+      .list()
+      .filter((call) => isAfter(call.xid, closingXid) && call.credential.isControl !== true);
     return later.sort((a, b) => (a.xid - b.xid) | 0)[0];
   }
+}
+
+function contains({ firstXid, lastXid }: XidRange, xid: number): boolean {
+  return (xid - firstXid) >>> 0 <= (lastXid - firstXid) >>> 0;
 }
 
 /** Compares two xids, which wrap around at 2^32. */

@@ -6,7 +6,6 @@ import {
   RpcDeniedError,
   RpcProtocolError,
   RpcTimeoutError,
-  RpcTransportError,
 } from "../errors.ts";
 import { encodeCallHeader } from "../message/call-header.ts";
 import { beginRecord, endRecord } from "../message/record-writer.ts";
@@ -187,7 +186,7 @@ export class CallTable {
       datagram: undefined,
     };
     this.pending.add(call);
-    this.batches.addNormalCall(xid);
+    this.batches.addNormalCall(call);
     this.timer.ref();
     this.timer.arm(call.deadlineMs, nowMs);
     const signal = options?.signal;
@@ -235,7 +234,7 @@ export class CallTable {
       this.failed(call, error as Error);
       return call;
     }
-    this.batches.confirmBefore(call.xid);
+    this.batches.confirmBefore(call);
     call.resolve(result);
     return call;
   }
@@ -305,10 +304,4 @@ export class CallTable {
 
 export function abortedError(name: string, signal: AbortSignal, sent: boolean): RpcCancelledError {
   return new RpcCancelledError("CALL_ABORTED", `${name}: cancelled by the caller`, sent, signal.reason);
-}
-
-/** The error for a call that is rejected because the peer has not read the earlier ones. */
-export function notReadError(name: string, target: string, limitBytes: number): RpcTransportError {
-  const problem = `${target} does not read calls as fast as they are made (unsentLimitBytes is ${limitBytes})`;
-  return new RpcTransportError("SEND_BUFFER_FULL", `${name}: ${problem}`, false);
 }

@@ -1,3 +1,4 @@
+import { timerDelay } from "../../base/timer-delay.ts";
 import type { HostPort } from "../address.ts";
 import { RpcProtocolError } from "../errors.ts";
 import { RecordReader, type RecordReaderOptions } from "../message/record-reader.ts";
@@ -7,14 +8,16 @@ import { CorkedOutput } from "../stream/corked-output.ts";
 import type { TlsSession } from "../tls-session.ts";
 import { Backpressure } from "./backpressure.ts";
 
-/** A closing connection is dropped if the server makes no progress for this long. */
-const DRAIN_TIMEOUT_MS = 30_000;
-/** The same timeout once the kernel has all the data, which it still delivers after the socket is closed. */
-const SOCKET_LINGER_MS = 5_000;
+/**
+ * Once all output is in the kernel, the server's progress is invisible until it closes its side. The wait for that grows
+ * with the data sent, so that a hung server does not hold up a process for long because of a few calls.
+ */
+const LINGER_MS = 30_000;
+const LINGER_MS_PER_BYTE = 1;
 
 export interface ClientConnectionOptions extends RecordReaderOptions {
   readonly unsentLimitBytes: number;
-  readonly timeoutMs: number;
+  readonly writeTimeoutMs: number;
 }
 
 /** The receiver of what happens on a {@link ClientConnection}. */
@@ -37,6 +40,7 @@ export class ClientConnection implements ByteStreamReceiver {
   private readonly stream: ByteStream;
   private readonly reader: RecordReader;
   private readonly owner: ClientConnectionOwner;
+  private readonly writeTimeoutMs: number;
   private isOpen = true;
   /** Set while the connection delivers its remaining output; see {@link drainAndClose}. */
   private drainTimer: NodeJS.Timeout | undefined;
@@ -52,9 +56,10 @@ export class ClientConnection implements ByteStreamReceiver {
     this.stream = new ContainedStream(stream, this.fail);
     this.local = stream.local;
     this.output = new CorkedOutput(this.stream);
-    this.backpressure = new Backpressure(this.output, options.unsentLimitBytes, options.timeoutMs);
+    this.backpressure = new Backpressure(this.output, options.unsentLimitBytes, options.writeTimeoutMs);
     this.reader = new RecordReader(options);
     this.owner = owner;
+    this.writeTimeoutMs = options.writeTimeoutMs;
     this.stream.start(this);
   }
 
@@ -82,22 +87,27 @@ export class ClientConnection implements ByteStreamReceiver {
 
   /**
    * Sends the remaining output and waits for the server to close its side. Input is discarded meanwhile, because
-   * closing a socket with unread input resets the connection.
+   * any input for a closed socket resets the connection and discards what the kernel has not sent.
    */
   drainAndClose(): void {
     this.isOpen = false;
-    this.closeAfter(DRAIN_TIMEOUT_MS);
+    this.closeAfter(this.writeTimeoutMs);
     this.output.flush();
     this.output.whenSent((isSent) => {
       if (!isSent) return;
-      if (this.stream.kind !== "stream") this.closeAfter(SOCKET_LINGER_MS);
+      this.closeAfter(Math.min(this.writeTimeoutMs, LINGER_MS + this.output.sentBytes * LINGER_MS_PER_BYTE));
       this.stream.end();
     });
   }
 
   private closeAfter(delayMs: number): void {
     clearTimeout(this.drainTimer);
-    this.drainTimer = setTimeout(() => this.close(), delayMs).unref();
+    this.drainTimer = setTimeout(() => {
+      process.emitWarning(
+        `one-way calls to ${this.stream.peer} may be lost: the server made no visible progress for ${delayMs} ms after close()`,
+      );
+      this.close();
+    }, timerDelay(delayMs)).unref();
   }
 
   /** Ends the connection at once, and tells the owner. */

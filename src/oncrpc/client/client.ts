@@ -8,7 +8,7 @@ import type { CallOptions, Credential, Procedure, RpcCaller, RpcSender, SendOpti
 import type { ClientTransport } from "../stream/byte-stream.ts";
 import type { TlsSession } from "../tls-session.ts";
 import type { BackoffOptions } from "./backoff.ts";
-import { abortedError, CallTable, notReadError } from "./call-table.ts";
+import { abortedError, CallTable } from "./call-table.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { ClientCredential } from "./client-credential.ts";
 import { ClientLink, type ClientState } from "./client-link.ts";
@@ -30,6 +30,11 @@ export interface RpcClientOptions extends RecordReaderOptions {
    * Default: 64 MiB.
    */
   readonly unsentLimitBytes?: number;
+  /**
+   * How long `send` and `close` wait when no more data can be written. The kernel frees its send buffer in steps of a
+   * megabyte or more, so the value must exceed the time that the server needs for that many calls. Default: 10 minutes.
+   */
+  readonly writeTimeoutMs?: number;
   /** The delay before reconnecting after a failure. */
   readonly backoff?: BackoffOptions;
   /** The credential for calls that do not set one. Default: AUTH_NONE. */
@@ -50,6 +55,7 @@ export interface RpcClientOptions extends RecordReaderOptions {
 const UNFINISHED = "; only part of a record has arrived (see lastFragmentAfterBytes)";
 const DEFAULT_TIMEOUT_MS = 30_000;
 const DEFAULT_CONNECT_TIMEOUT_MS = 5_000;
+const DEFAULT_WRITE_TIMEOUT_MS = 600_000;
 const DEFAULT_UNSENT_LIMIT_BYTES = 64 << 20;
 
 /** Counters for events that are otherwise invisible. */
@@ -139,7 +145,7 @@ export class RpcClient implements RpcCaller, RpcSender {
       transport,
       {
         ...options,
-        timeoutMs,
+        writeTimeoutMs: options.writeTimeoutMs ?? DEFAULT_WRITE_TIMEOUT_MS,
         unsentLimitBytes: this.unsentLimitBytes,
         connectTimeoutMs,
         backoff: options.backoff ?? {},
@@ -199,7 +205,8 @@ export class RpcClient implements RpcCaller, RpcSender {
   call<Args, Result>(procedure: Procedure<Args, Result>, args: Args, options?: CallOptions): Promise<Result> {
     const signal = options?.signal;
     const refusal =
-      this.refusal(procedure.name, signal, false) ?? this.calls.batches.takeFailure(procedure.name);
+      this.refusal(procedure.name, signal, false) ??
+      this.calls.batches.takeFailure(procedure.name, options?.secured);
     if (refusal !== undefined) return Promise.reject(refusal);
     const { connection, calls } = this;
     const writer = connection === undefined ? this.unsentWriter : connection.output.writer;
@@ -234,7 +241,7 @@ export class RpcClient implements RpcCaller, RpcSender {
     const writer = this.connection?.output.writer ?? this.unsentWriter;
     const xid = calls.nextXid();
     calls.encodeRecord(writer, xid, procedure, args, calls.credentialOf(options), true);
-    calls.batches.addOneWayCall(xid);
+    calls.batches.addOneWayCall(xid, options?.secured);
     const { output, backpressure } =
       this.connection ??
       (await new Promise<ClientConnection>((resolve, reject) => this.keepUnsent({ name, resolve, reject })));
@@ -247,7 +254,7 @@ export class RpcClient implements RpcCaller, RpcSender {
    * Closes the client. Calls in flight and later calls fail with `RpcCancelledError` `CLIENT_CLOSED`.
    *
    * One-way calls that `send` has accepted are still delivered. The connection keeps the process running until the
-   * server has read them, or has read nothing for 30 seconds.
+   * server has read them, or a timeout passes (see `writeTimeoutMs`).
    */
   close(): void {
     if (this.link.state === "closed") return;
@@ -262,10 +269,7 @@ export class RpcClient implements RpcCaller, RpcSender {
     if (this.link.state === "closed") return this.closedError(name, false);
     if (signal?.aborted) return abortedError(name, signal, false);
     const { connection, target, unsentLimitBytes } = this;
-    if (connection !== undefined) {
-      const isFull = isOneWay ? connection.backpressure.rejectsSend() : connection.backpressure.isFull();
-      return isFull ? notReadError(name, target, unsentLimitBytes) : undefined;
-    }
+    if (connection !== undefined) return connection.backpressure.refusal(name, target, isOneWay);
     if (this.unsentBytes <= unsentLimitBytes) return undefined;
     const problem = `calls of ${unsentLimitBytes} bytes or more (unsentLimitBytes) wait for a connection to ${target}`;
     return new RpcTransportError("SEND_BUFFER_FULL", `${name}: ${problem}`, false);

@@ -1,9 +1,7 @@
-import { RpcDeniedError, RpcTransportError } from "../errors.ts";
-import { AuthStat } from "../gen/rpc.ts";
 import type { GssContext, GssProtection } from "../gss-context.ts";
 import type { CallOptions, Procedure, RpcCaller, RpcSender } from "../procedure.ts";
 import { CallTime } from "./call-time.ts";
-import { type GssProgram, GssSession } from "./gss-session.ts";
+import { type GssProgram, GssSession, isForgotten } from "./gss-session.ts";
 
 export interface GssCallerOptions extends GssProgram {
   /**
@@ -48,8 +46,6 @@ export class GssCaller implements RpcCaller, RpcSender {
     try {
       if (session.isFresh) return await session.call(procedure, args, time);
     } catch (error) {
-      // A batch that was denied is not sent again, but the next batch needs a new context.
-      if (error instanceof RpcTransportError && isForgotten(error.cause)) this.discard(established, session);
       // RFC 2203 §5.3.3.3: the call was not carried out.
       if (!isForgotten(error)) throw error;
     }
@@ -107,11 +103,4 @@ function within(time: CallTime, session: Promise<GssSession>): Promise<GssSessio
     session.then(resolve, reject);
     return () => {};
   });
-}
-
-function isForgotten(error: unknown): boolean {
-  return (
-    error instanceof RpcDeniedError &&
-    (error.authStat === AuthStat.RPCSEC_GSS_CREDPROBLEM || error.authStat === AuthStat.RPCSEC_GSS_CTXPROBLEM)
-  );
 }

@@ -1,6 +1,6 @@
 import { encodeXdr, voidCodec } from "../../xdr/index.ts";
 import type { CallCredential } from "../call-credential.ts";
-import { RpcProtocolError } from "../errors.ts";
+import { RpcDeniedError, RpcProtocolError } from "../errors.ts";
 import {
   RPCSEC_GSS_MAXSEQ,
   RPCSEC_GSS_VERS_1,
@@ -12,7 +12,7 @@ import {
   rpcGssInitArgCodec,
   rpcGssInitResCodec,
 } from "../gen/gss.ts";
-import { AuthFlavor, type OpaqueAuth, opaqueAuthCodec } from "../gen/rpc.ts";
+import { AuthFlavor, AuthStat, type OpaqueAuth, opaqueAuthCodec } from "../gen/rpc.ts";
 import { type GssContext, GssError, type GssProtection } from "../gss-context.ts";
 import type { CallOptions, Procedure, RpcCaller, RpcSender } from "../procedure.ts";
 import { CallTime } from "./call-time.ts";
@@ -43,8 +43,12 @@ class SignedCredential implements CallCredential {
   private readonly context: GssContext;
   private readonly seqNum: number;
   readonly sign: (header: Uint8Array) => Uint8Array;
+  readonly isControl: boolean;
+  readonly onRejected: (error: Error) => void;
 
-  constructor(context: GssContext, call: RpcGssCredVers1) {
+  constructor(context: GssContext, call: RpcGssCredVers1, onRejected: (error: Error) => void) {
+    this.isControl = call.gssProc !== RpcGssProc.RPCSEC_GSS_DATA;
+    this.onRejected = onRejected;
     this.context = context;
     this.seqNum = call.seqNum;
     this.encoded = encodeCredential(call);
@@ -69,6 +73,7 @@ class FirstCredential implements CallCredential {
   readonly full: Uint8Array;
   readonly isShort = false;
   readonly expectsVerifier = true;
+  readonly isControl = true;
   verifier: OpaqueAuth | undefined;
 
   constructor(gssProc: RpcGssProc, handle: Uint8Array, protection: GssProtection) {
@@ -93,6 +98,14 @@ function checkVerifier(context: GssContext, signed: number, verifier: OpaqueAuth
   }
 }
 
+/** Whether the server has denied a call because its context is unknown or has expired. */
+export function isForgotten(error: unknown): boolean {
+  return (
+    error instanceof RpcDeniedError &&
+    (error.authStat === AuthStat.RPCSEC_GSS_CREDPROBLEM || error.authStat === AuthStat.RPCSEC_GSS_CTXPROBLEM)
+  );
+}
+
 function notGenuine(what: string, cause: unknown): RpcProtocolError {
   const problem = cause instanceof Error ? cause.message : String(cause);
   return new RpcProtocolError("BAD_REPLY", `the reply failed authentication: ${what}: ${problem}`, cause);
@@ -108,6 +121,10 @@ export class GssSession {
   private readonly window: CallWindow;
   private callsUnderWay = 0;
   private isRetired = false;
+  private isDropped = false;
+  private readonly onRejected = (error: Error): void => {
+    if (isForgotten(error)) this.isDropped = true;
+  };
 
   private constructor(
     rpc: RpcCaller & RpcSender,
@@ -130,11 +147,13 @@ export class GssSession {
   }
 
   /**
-   * False: the context was abandoned or ran out of sequence numbers (RFC 2203 §5.3.3.1), and must be
+   * False: the context was abandoned, has expired or ran out of sequence numbers (RFC 2203 §5.3.3.1), and must be
    * replaced.
    */
   get isFresh(): boolean {
-    return !this.isRetired && this.window.last + this.callsUnderWay < RPCSEC_GSS_MAXSEQ - 1;
+    const { expiresAtMs = Number.POSITIVE_INFINITY } = this.context;
+    if (this.isRetired || this.isDropped || expiresAtMs <= Date.now()) return false;
+    return this.window.last + this.callsUnderWay < RPCSEC_GSS_MAXSEQ - 1;
   }
 
   /**
@@ -229,12 +248,16 @@ export class GssSession {
     let seqNum = 0;
     try {
       seqNum = await time.wait<number>((begin) => window.take(begin));
-      const secured = new SignedCredential(context, {
-        gssProc,
-        seqNum,
-        service: SERVICES[protection],
-        handle,
-      });
+      const secured = new SignedCredential(
+        context,
+        {
+          gssProc,
+          seqNum,
+          service: SERVICES[protection],
+          handle,
+        },
+        this.onRejected,
+      );
       return await time.spend((options) => send(this.sealed(procedure, seqNum), { ...options, secured }));
     } finally {
       window.end(seqNum);

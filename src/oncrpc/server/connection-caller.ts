@@ -1,7 +1,7 @@
 import type { XdrReaderOptions } from "../../xdr/index.ts";
 import type { CallCredential } from "../call-credential.ts";
 import { Backpressure } from "../client/backpressure.ts";
-import { abortedError, CallTable, notReadError } from "../client/call-table.ts";
+import { abortedError, CallTable } from "../client/call-table.ts";
 import { ClientCredential } from "../client/client-credential.ts";
 import { RpcTransportError } from "../errors.ts";
 import type { CallOptions, Credential, Procedure, RpcCaller, RpcSender, SendOptions } from "../procedure.ts";
@@ -12,6 +12,7 @@ export interface ConnectionCallerOptions {
   readonly callTimeoutMs: number;
   readonly recordLimitBytes: number;
   readonly unsentLimitBytes: number;
+  readonly writeTimeoutMs: number;
   /** The credential for calls that do not set one. Default: AUTH_NONE. */
   readonly credential?: Credential | undefined;
   readonly xdr?: XdrReaderOptions | undefined;
@@ -24,7 +25,6 @@ export interface ConnectionCallerOptions {
 export class ConnectionCaller implements RpcCaller, RpcSender {
   private readonly peer: string;
   private readonly output: CorkedOutput;
-  private readonly options: ConnectionCallerOptions;
   private readonly calls: CallTable;
   private readonly backpressure: Backpressure;
   private readonly onActivity: () => void;
@@ -35,8 +35,7 @@ export class ConnectionCaller implements RpcCaller, RpcSender {
     this.onActivity = onActivity;
     this.peer = peer;
     this.output = output;
-    this.options = options;
-    this.backpressure = new Backpressure(output, options.unsentLimitBytes, options.callTimeoutMs);
+    this.backpressure = new Backpressure(output, options.unsentLimitBytes, options.writeTimeoutMs);
     this.calls = new CallTable(
       {
         target: peer,
@@ -69,7 +68,7 @@ export class ConnectionCaller implements RpcCaller, RpcSender {
   ): Promise<Result> {
     const signal = options?.signal;
     if (signal?.aborted) throw abortedError(procedure.name, signal, false);
-    const batchFailure = this.calls.batches.takeFailure(procedure.name);
+    const batchFailure = this.calls.batches.takeFailure(procedure.name, options?.secured);
     if (batchFailure !== undefined) throw batchFailure;
     const credential = this.calls.credentialOf(options);
     const xid = this.write(procedure, args, credential, false);
@@ -80,7 +79,10 @@ export class ConnectionCaller implements RpcCaller, RpcSender {
 
   async send<Args>(procedure: Procedure<Args, unknown>, args: Args, options?: SendOptions): Promise<void> {
     const { calls, backpressure } = this;
-    calls.batches.addOneWayCall(this.write(procedure, args, calls.credentialOf(options), true));
+    calls.batches.addOneWayCall(
+      this.write(procedure, args, calls.credentialOf(options), true),
+      options?.secured,
+    );
     if (backpressure.mustWait && !(await backpressure.wait())) throw this.lostError(procedure.name, true);
   }
 
@@ -103,10 +105,9 @@ export class ConnectionCaller implements RpcCaller, RpcSender {
     isOneWay: boolean,
   ): number {
     const { output, calls } = this;
-    const { unsentLimitBytes } = this.options;
-    const isFull = isOneWay ? this.backpressure.rejectsSend() : this.backpressure.isFull();
+    const refusal = this.backpressure.refusal(procedure.name, this.peer, isOneWay);
     if (!this.isOpen) throw this.lostError(procedure.name, false);
-    if (isFull) throw notReadError(procedure.name, this.peer, unsentLimitBytes);
+    if (refusal !== undefined) throw refusal;
     const xid = calls.nextXid();
     calls.encodeRecord(output.writer, xid, procedure, args, credential, isOneWay);
     this.onActivity();

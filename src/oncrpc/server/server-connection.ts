@@ -70,6 +70,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private callsInFlight = 0;
   private readonly held = new RecordQueue();
   private isPaused = false;
+  /** The stream has closed normally, but calls that it delivered have yet to finish. */
+  private isStreamClosed = false;
   /** True: most likely nobody waits for the answers any more. */
   hasPeerEnded = false;
   isKept = false;
@@ -218,6 +220,14 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   onClose(error: Error | undefined): void {
     if (this.state === "closed") return;
     log("%s: closed by the peer%s", this.peer, error === undefined ? "" : `: ${error.message}`);
+    // Some streams cannot stay half open. The calls that arrived before their end still run, without replies.
+    const isServing = this.state === "open" || this.state === "finishing";
+    if (isServing && this.kind === "stream" && this.hasPeerEnded && error === undefined) {
+      this.isStreamClosed = true;
+      this.output.close();
+      this.turn();
+      return;
+    }
     this.gone(error?.message ?? "closed by the peer", error);
   }
 
@@ -420,7 +430,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       if (this.isPaused) this.stream.resume();
       this.isPaused = false;
     } else if (this.callsInFlight === 0 && this.output.unsentBytes === 0) {
-      this.end();
+      if (this.isStreamClosed) this.gone("closed by the peer");
+      else this.end();
     }
   }
 

@@ -8,7 +8,10 @@ import { DEFAULT_ALL_UNSENT_LIMIT_BYTES } from "./unread-replies.ts";
 export interface ServerLimits {
   /** The maximum size of a record. A connection that sends a larger record is closed. Default: 4 MiB. */
   readonly recordLimitBytes: number;
-  /** The maximum number of fragments in a record. A connection that sends more is closed. Default: 1024. */
+  /**
+   * The maximum number of fragments below 512 bytes in a record. A connection that sends more is closed. Larger fragments
+   * are bounded by `recordLimitBytes`. Default: 1024.
+   */
   readonly fragmentsLimit: number;
   /**
    * The total memory for partly received records on all connections. When it runs out, the server closes the
@@ -52,7 +55,10 @@ export interface ServerLimits {
    * s.
    */
   readonly recordTimeoutMs: number;
-  /** A client that has replies to read and reads nothing for this long is disconnected. Default: 60 s. */
+  /**
+   * A connection is closed if none of its pending output can be written for this long. The kernel frees its send buffer
+   * in steps of a megabyte or more, so raise the value for very slow readers. Default: 60 s.
+   */
   readonly writeTimeoutMs: number;
   /** The timeout for a TLS handshake, counted from the reply to the AUTH_TLS probe. Default: 10 s. */
   readonly handshakeTimeoutMs: number;

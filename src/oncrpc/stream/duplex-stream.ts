@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { type HostPort, plainIp } from "../address.ts";
+import { formatAddress, type HostPort, plainIp } from "../address.ts";
 import type { TransportKind } from "../procedure.ts";
 import type { TlsSession, TlsUpgrade } from "../tls-session.ts";
 import type { ByteStream, ByteStreamReceiver, ClientTransport } from "./byte-stream.ts";
@@ -185,14 +185,21 @@ export class DuplexStream implements ByteStream {
  * Wraps a `Duplex` as a connection for `RpcServer.serve` or {@link streamTransport}. The runtime takes ownership
  * of the stream.
  *
- * @param peer  the name of the peer in messages
+ * @param peer  the name of the peer. The default is the remote address of a socket, and otherwise `stream`.
  * @throws TypeError if the stream carries objects or text instead of bytes
  */
-export function duplexStream(duplex: Duplex, peer: string = "stream"): ByteStream {
+export function duplexStream(duplex: Duplex, peer: string = peerOf(duplex)): ByteStream {
   if (duplex.readableObjectMode || duplex.writableObjectMode || duplex.readableEncoding !== null)
     throw new TypeError("an RPC connection needs a stream of bytes, not of objects or text");
+  // Calls that arrived before the end of the input must still be executed and answered.
+  duplex.allowHalfOpen = true;
   ensureClose(duplex);
   return new DuplexStream(duplex, "stream", peer, false);
+}
+
+function peerOf(duplex: Duplex): string {
+  const { remoteAddress, remotePort = 0 } = duplex as Partial<Socket>;
+  return remoteAddress === undefined ? "stream" : formatAddress(plainIp(remoteAddress), remotePort);
 }
 
 /** A transport over an existing connection. It cannot reconnect: once the stream ends, calls fail. */

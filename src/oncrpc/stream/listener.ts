@@ -4,6 +4,9 @@ import { formatAddress, type HostPort, PORT_MAX } from "../address.ts";
 import { type OnConnectionError, warn } from "../contain.ts";
 import { RpcTransportError } from "../errors.ts";
 
+/** How many clients may connect at the same moment, as they do after a failover. The system may allow fewer. */
+const BACKLOG = 4_096;
+
 /** Where to listen. */
 export interface ListenAddress extends HostPort {
   /** When listening on `::`, accept IPv6 only. Default: false. */
@@ -44,7 +47,8 @@ export function listenSocket(
     });
     server.on("error", (error) => reject(listenFailed(name, error)));
     try {
-      server.listen(on, () => resolve(server));
+      // For a descriptor, Node reads the backlog only from this argument.
+      server.listen(on, BACKLOG, () => resolve(server));
     } catch (error) {
       reject(listenFailed(name, error));
     }

@@ -17,8 +17,8 @@ export interface LocalEnd {
 const FIRST_PORT = 665;
 const PORTS = 1024 - FIRST_PORT;
 const BLACKLIST_FILE = "/etc/bindresvport.blacklist";
-/** Used where that file is missing: kadmin, spamd, rsync, FTPS, IMAPS and POP3S. */
-const DEFAULT_BLACKLIST = [749, 783, 873, 989, 990, 993, 995].join("\n");
+/** These ports are skipped even if that file omits them: kadmin, spamd, rsync, FTPS, IMAPS and POP3S. */
+const SERVICE_PORTS = [749, 783, 873, 989, 990, 993, 995];
 
 /**
  * Lists the reserved ports that a client may use.
@@ -27,7 +27,7 @@ const DEFAULT_BLACKLIST = [749, 783, 873, 989, 990, 993, 995].join("\n");
 export function reservedPorts(blacklist: string): number[] {
   const excluded = new Set(blacklist.split("\n").map((line) => Number.parseInt(line, 10)));
   return Array.from({ length: PORTS }, (_, index) => FIRST_PORT + index).filter(
-    (port) => !excluded.has(port),
+    (port) => !excluded.has(port) && !SERVICE_PORTS.includes(port),
   );
 }
 
@@ -35,7 +35,7 @@ function readBlacklist(): string {
   try {
     return readFileSync(BLACKLIST_FILE, "utf8");
   } catch {
-    return DEFAULT_BLACKLIST;
+    return "";
   }
 }
 

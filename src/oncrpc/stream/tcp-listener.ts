@@ -6,11 +6,6 @@ import { type ListenAddress, type Listener, listenSocket } from "./listener.ts";
 import { tcpStream } from "./tcp-stream.ts";
 
 /**
- * How many clients may connect at the same moment, as they do after a failover; the system may allow fewer.
- */
-const BACKLOG = 4_096;
-
-/**
  * Listens on a TCP port, and hands each connection to `accept`.
  * @throws RpcTransportError `LISTEN_FAILED`
  */
@@ -20,7 +15,7 @@ export async function listenTcp(
   onError?: OnConnectionError,
 ): Promise<Listener<HostPort>> {
   const server = await listenSocket(
-    { host, port, ipv6Only, backlog: BACKLOG },
+    { host, port, ipv6Only },
     formatAddress(host, port),
     (socket) => accept(tcpStream(socket)),
     onError,

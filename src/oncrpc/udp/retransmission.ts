@@ -6,7 +6,10 @@ export interface RetransmissionOptions {
    * an unknown round-trip time.
    */
   readonly minMs?: number;
-  /** The maximum delay, in milliseconds. Each retransmission doubles the delay up to this value. Default: 16,000. */
+  /**
+   * The maximum delay, in milliseconds. Each retransmission doubles the delay up to this value. Default: 16,000,
+   * or `minMs` if that is larger.
+   */
   readonly maxMs?: number;
 }
 
@@ -20,6 +23,6 @@ const DEFAULT_MAX_MS = 16_000;
  * @param random  a number from 0 to 1
  */
 export function retransmissionDelayMs(sends: number, random: number, options: RetransmissionOptions): number {
-  const { minMs = DEFAULT_MIN_MS, maxMs = DEFAULT_MAX_MS } = options;
+  const { minMs = DEFAULT_MIN_MS, maxMs = Math.max(minMs, DEFAULT_MAX_MS) } = options;
   return Math.min(maxMs, minMs * 2 ** (sends - 1)) * (1 + random / 2);
 }

@@ -29,6 +29,7 @@ export interface RpcUdpClientOptions extends UdpOrigin {
   readonly xdr?: XdrReaderOptions;
 }
 
+const ANY_ADDRESS_HINT = "; if the server replies from another of its addresses, set anyAddress";
 const DEFAULT_TIMEOUT_MS = 30_000;
 /** Calls that have to be sent again within this time are sent together. */
 const GRAIN_MS = 10;
@@ -100,6 +101,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
       },
       {
         onTimer: (nowMs) => this.sendOverdue(nowMs),
+        timeoutHint: () => (this.link.mayMissReplies ? ANY_ADDRESS_HINT : ""),
         onTimeout: (call) => this.link.timedOut(call.datagram?.via, call.deadlineMs - call.timeoutMs),
         call: (procedure, args, callOptions) => this.call(procedure, args, callOptions),
       },

@@ -1,5 +1,6 @@
 import type { RemoteInfo, Socket } from "node:dgram";
 import { logFor } from "../../base/debug-log.ts";
+import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import { type HostPort, PORT_MAX } from "../address.ts";
 import { RpcTransportError } from "../errors.ts";
@@ -76,6 +77,12 @@ export class UdpLink {
 
   get isUp(): boolean {
     return this.state === "up";
+  }
+
+  /** Whether the silence of the server could be explained by replies from another of its addresses. */
+  get mayMissReplies(): boolean {
+    const isRemote = this.place !== undefined && !isLoopbackHost(this.place.host);
+    return isRemote && !this.hasHeard && this.origin.anyAddress !== true;
   }
 
   get isClosed(): boolean {

@@ -1,7 +1,10 @@
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
   AuthStat,
+  duplexStream,
   memoryStreamPair,
   memoryTransport,
   RpcAcceptedError,
@@ -10,9 +13,11 @@ import {
   type RpcServerOptions,
   RpcTransportError,
   streamTransport,
+  tcpTransport,
 } from "../../../src/oncrpc/index.ts";
 import { ECHO, echoService, NULL } from "../../support/echo-service.ts";
 import { failureOf, failureOfClass } from "../../support/failure.ts";
+import { withStoppedTime } from "../../support/stopped-time.ts";
 import { turns, until } from "../../support/until.ts";
 
 const ONE = Uint8Array.of(1);
@@ -118,5 +123,67 @@ test("authenticate hooks run concurrently, and their calls start in the order of
   assert.equal(await seenWhenConfirmed, [1, 2, 3]);
   client.close();
 });
+
+test("a batch whose closing call has failed does not fail the next batch", async () => {
+  const { client, cut, confirm } = connect();
+  await client.send(ECHO, ONE);
+  await failureOf(client.call({ ...NULL, proc: 99 }, undefined));
+  await cut();
+  await client.send(ECHO, ONE);
+  await confirm();
+  client.close();
+});
+
+test("send and close wait for a server that shows no progress for minutes", () =>
+  withStoppedTime(async (pass) => {
+    const { server, seen } = connect();
+    const [near, far] = memoryStreamPair();
+    const client = new RpcClient(streamTransport(Object.assign(near, { kind: "tcp" })), { timeoutMs: 100 });
+    const large = client.send(ECHO, new Uint8Array(200_000));
+    await turns();
+    pass(120_000);
+    const next = client.send(ECHO, ONE);
+    server.serve(far);
+    await Promise.all([large, next]);
+    far.pause();
+    await client.send(ECHO, ONE);
+    client.close();
+    pass(120_000);
+    far.resume();
+    await until(() => server.stats.connections === 0, "the connection has ended");
+    assert.is(seen.length, 3);
+  }));
+
+test("close warns when it gives up on one-way calls", async () => {
+  const [near] = memoryStreamPair({ peer: "hung" });
+  const client = new RpcClient(streamTransport(near), { writeTimeoutMs: 1 });
+  const warnings: Error[] = [];
+  process.once("warning", (warning) => warnings.push(warning));
+  await client.send(ECHO, ONE);
+  client.close();
+  await until(() => warnings.length > 0, "the client has given up");
+  assert.match(warnings[0]!.message, "hung");
+});
+
+for (const destroysAtEnd of [false, true]) {
+  test(`calls received on a wrapped socket still run after it ${destroysAtEnd ? "closes" : "ends"}`, async () => {
+    const listener = createServer().listen(0, "127.0.0.1");
+    await once(listener, "listening");
+    const client = new RpcClient(
+      tcpTransport({ host: "127.0.0.1", port: (listener.address() as AddressInfo).port }),
+    );
+    const [[socket]] = await Promise.all([once(listener, "connection"), client.send(ECHO, ONE)]);
+    listener.close();
+    const ended = once(socket, "end").then(() => {
+      if (destroysAtEnd) socket.destroy();
+      return turns();
+    });
+    const { server, seen } = connect({ authenticate: () => ended.then(() => AuthStat.AUTH_OK) });
+    assert.is(server.serve(duplexStream(socket))!.peer, `127.0.0.1:${client.local!.port}`);
+    client.close();
+    await until(() => server.stats.connections === 0, "the connection has ended");
+    assert.equal(seen, [1]);
+  });
+}
 
 test.run();

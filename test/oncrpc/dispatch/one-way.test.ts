@@ -140,7 +140,7 @@ test("to a server that does not read, calls without replies wait in bounded memo
   });
   const client = new RpcClient(tcpTransport(await server.listen()), {
     unsentLimitBytes: 100_000,
-    timeoutMs: 50,
+    writeTimeoutMs: 50,
   });
   const data = new Uint8Array(50_000);
   let error: unknown;

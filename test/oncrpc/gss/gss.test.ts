@@ -425,4 +425,32 @@ test("a batch in a context that the server has dropped fails, and the next batch
     { gss: { contextsLimit: 1 } },
   ));
 
+test("a caller that only sends replaces each dropped context, and its closing call still reports the loss", () =>
+  secured(
+    async ({ caller, make, contexts }) => {
+      await caller.peer();
+      for (const delivered of [1, 2]) {
+        await make().peer();
+        await caller.send(ECHO, SECRET);
+        await turns();
+        await caller.send(ECHO, SECRET);
+        await until(() => contexts.length === delivered, "the call in the new context has arrived");
+      }
+      assert.is((await failureOfClass(RpcTransportError, caller.call(NULL, undefined))).code, "BATCH_FAILED");
+    },
+    {},
+    { gss: { contextsLimit: 1 } },
+  ));
+
+test("an expired context is replaced before a one-way call uses it", () =>
+  secured(async ({ make, served, contexts }) => {
+    const own = [initiator(), initiator()];
+    const caller = make({ initiate: () => own[served.length]! });
+    await caller.peer();
+    for (const context of [own[0]!, served[0]!]) context.expiresAtMs = 0;
+    await caller.send(ECHO, SECRET);
+    await caller.call(NULL, undefined);
+    assert.is(contexts.length, 1);
+  }));
+
 test.run();

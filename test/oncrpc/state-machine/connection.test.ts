@@ -106,7 +106,17 @@ class Scenario {
     else if (draw < 0.74) close();
     else if (draw < 0.77 && this.hasCuts) this.server.closeConnections(() => "cut by the test");
     else if (draw < 0.8 && this.hasCuts) this.streams.at(-1)?.stream.destroy();
+    else if (draw < 0.84 && this.hasCuts) await this.loseBatch(start);
     else await turns(pick(this.random, [1, 3, 10]));
+  }
+
+  /** Cuts the connection under a one-way call, and closes the batch only after the client has noticed. */
+  private async loseBatch(start: (method: Operation["method"]) => void): Promise<void> {
+    start("send");
+    this.streams.at(-1)?.stream.destroy();
+    await turns();
+    start("call");
+    await turns();
   }
 
   private unstall(): void {
