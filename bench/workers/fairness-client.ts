@@ -71,10 +71,15 @@ async function runQuiet(): Promise<JobResult> {
   const firstTerm = await highestTerm();
   await waitForStart();
   const calls: Promise<number>[] = [];
-  const timer = setInterval(() => {
+  const startCall = (): void => {
     const startMs = performance.now();
     const call = attempt(() => (calls.length % 2 === 0 ? kv.put("quiet", value) : kv.get("quiet")));
     calls.push(call.then(() => performance.now() - startMs));
+  };
+  const beganMs = performance.now();
+  const timer = setInterval(() => {
+    // A late timer must not lower the rate.
+    while (calls.length * QUIET_INTERVAL_MS < performance.now() - beganMs) startCall();
   }, QUIET_INTERVAL_MS);
   await once(process.stdin, "end");
   clearInterval(timer);

@@ -87,11 +87,15 @@ func (j *job) runQuiet(ctx context.Context, endpoint string) jobResult {
 	}
 	ended := waitForStart()
 	ticks := time.Tick(quietInterval)
-	for number := 0; ; number++ {
+	began := time.Now()
+	for number := 0; ; {
 		select {
 		case <-ticks:
-			calls.Add(1)
-			go call(operations[number%2], time.Now())
+			// A late tick must not lower the rate.
+			for ; time.Duration(number)*quietInterval < time.Since(began); number++ {
+				calls.Add(1)
+				go call(operations[number%2], time.Now())
+			}
 		case <-ended:
 			calls.Wait()
 			result.Elections = must(j.etcd.Status(ctx, endpoint)).RaftTerm - firstTerm
