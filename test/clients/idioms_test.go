@@ -20,6 +20,7 @@ import (
 
 	"sundial.example/kv"
 	"sundial.example/kv/oncrpc"
+	"sundial.example/kv/xdr"
 )
 
 var ctx = context.Background()
@@ -35,6 +36,33 @@ func is(t *testing.T, err, wanted error) {
 	t.Helper()
 	if !errors.Is(err, wanted) {
 		t.Fatalf("%v is not %v", err, wanted)
+	}
+}
+
+func TestACallThatIsCancelledBehindABlockedCallHasNotRun(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	is(t, err, nil)
+	defer listener.Close()
+	conn, err := oncrpc.Dial(ctx, listener.Addr().String(), 1, 1, oncrpc.Options{RecordLimit: 128 << 20})
+	is(t, err, nil)
+	defer conn.Close()
+	call := func(ctx context.Context, bytes int) error {
+		write := func(w *xdr.Writer) { w.Data = append(w.Data, make([]byte, bytes)...) }
+		_, err := oncrpc.Call(ctx, conn, 1, 1, 1, write, func(*xdr.Reader) int { return 0 })
+		return err
+	}
+	// This call does not fit in the socket's buffers, and the server reads only its first byte.
+	go call(ctx, 64<<20)
+	server, err := listener.Accept()
+	is(t, err, nil)
+	defer server.Close()
+	_, err = server.Read(make([]byte, 1))
+	is(t, err, nil)
+	limited, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
+	defer cancel()
+	var failure *oncrpc.Error
+	if err = call(limited, 0); !errors.As(err, &failure) || failure.MayHaveRun {
+		t.Fatalf("expected an error for a call that has not run; got %#v", err)
 	}
 }
 

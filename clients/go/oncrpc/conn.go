@@ -24,7 +24,7 @@ type Conn struct {
 	socket      net.Conn
 	credential  []byte
 	recordLimit int
-	calls       chan []byte
+	calls       chan *queuedCall
 	ended       context.Context
 	end         context.CancelCauseFunc
 	// Replies that have come and whose callers have not run yet. These are likely to call again at once,
@@ -36,9 +36,18 @@ type Conn struct {
 	waiting map[uint32]chan []byte
 }
 
+// queuedCall is a call that waits to be written to the socket.
+type queuedCall struct {
+	record []byte
+	taken  atomic.Bool
+}
+
+// take succeeds only once: either for the sender, or for a caller that gives up before the call is sent.
+func (q *queuedCall) take() bool { return q.taken.CompareAndSwap(false, true) }
+
 func newConn(socket net.Conn, credential []byte, recordLimit int) *Conn {
 	c := &Conn{socket: socket, credential: credential, recordLimit: recordLimit, xid: rand.Uint32()}
-	c.calls, c.waiting = make(chan []byte, 256), map[uint32]chan []byte{}
+	c.calls, c.waiting = make(chan *queuedCall, 256), map[uint32]chan []byte{}
 	c.ended, c.end = context.WithCancelCause(context.Background())
 	context.AfterFunc(c.ended, func() { socket.Close() })
 	go c.send()
@@ -89,11 +98,12 @@ func (c *Conn) exchange(ctx context.Context, call []byte) ([]byte, error) {
 	c.waiting[xid] = reply
 	c.mu.Unlock()
 	finishCall(call, xid)
-	calls, isSent := c.calls, false
+	calls := c.calls
+	queued := &queuedCall{record: call}
 	for ctx.Err() == nil && c.IsOpen() {
 		select {
-		case calls <- call:
-			calls, isSent = nil, true
+		case calls <- queued:
+			calls = nil
 		case record := <-reply:
 			c.claim()
 			return record, nil
@@ -105,6 +115,7 @@ func (c *Conn) exchange(ctx context.Context, call []byte) ([]byte, error) {
 		defer c.claim()
 		return <-reply, nil
 	}
+	isSent := !queued.take()
 	if ctx.Err() != nil {
 		return nil, &Error{ErrCanceled, isSent, ctx.Err()}
 	}
@@ -135,7 +146,10 @@ func (c *Conn) send() {
 	for {
 		select {
 		case call := <-c.calls:
-			_, err := out.Write(call)
+			var err error
+			if call != nil && call.take() {
+				_, err = out.Write(call.record)
+			}
 			if err == nil && out.Buffered() > 0 && len(c.calls) == 0 && c.unclaimed.Load() == 0 {
 				// The last of the callers gets its turn, too.
 				if runtime.Gosched(); len(c.calls) == 0 {
