@@ -32,6 +32,8 @@ export interface ClientWorld extends Pick<Clock, "nowMs" | "timeOfDayMs" | "afte
   bootMs(): number;
   /** Calls go in plain text, so nobody knows who makes them. Default: false. */
   readonly isPlain?: boolean;
+  /** KV_BUSY ends a call at once, because a front end leaves the retry to its own client. Default: false. */
+  readonly failsWhenBusy?: boolean;
   /** From 0 to 1. */
   random(): number;
   /** `count` bytes that nobody can foresee. */

@@ -1,8 +1,11 @@
 import { backoffDelayMs } from "../../oncrpc/client/backoff.ts";
+import type { ExtendableCallOptions, TimeoutExtender } from "../../oncrpc/client/pending-calls.ts";
 import { RpcCancelledError, RpcTimeoutError } from "../../oncrpc/errors.ts";
-import type { CallOptions, Procedure } from "../../oncrpc/procedure.ts";
+import type { Procedure } from "../../oncrpc/procedure.ts";
 import { KV_SESSION_MIN_MS, KvStatus } from "../gen/kv.ts";
 import { HISTORY_COMPACTED } from "../refusal.ts";
+import { copyArguments, payloadBytes } from "./call-payload.ts";
+import type { DeliveryLimits } from "./delivery-limits.ts";
 import type { Endpoint } from "./endpoint.ts";
 import {
   KvCancelledError,
@@ -15,7 +18,9 @@ import {
 import { missingRight } from "./missing-right.ts";
 import type { ServerList } from "./server-list.ts";
 import {
+  failureOfAnswer,
   failureOfError,
+  failuresText,
   HOPELESS,
   isDenial,
   isOfRevoked,
@@ -31,43 +36,28 @@ export interface StatusResult {
   readonly result: { readonly status: KvStatus };
 }
 
-export interface DeliveryLimits {
-  /** For all tries together. */
-  readonly timeoutMs: number;
-  /** For one try in the first round over the servers; it doubles with each round. */
-  readonly tryTimeoutMs: number;
-  /**
-   * How long the server is asked to wait for something to happen, at each try. This time does not count
-   * towards the time-outs. Default: 0.
-   */
-  readonly waitMs?: number;
-  /** How much of that time does not count, in all tries together. Default: all of it. */
-  readonly waitedLimitMs?: number;
-  /** Only the first try waits: a server that takes its time to refuse looks like one that waits. */
-  readonly waitsOnce?: boolean;
-  readonly signal: AbortSignal | undefined;
-  /** The call is a write: a try without an answer may have changed the store. */
-  readonly isWrite: boolean;
-}
-
 /** The call is to be made again, with arguments that were changed in place. */
 export const AGAIN: unique symbol = Symbol("again");
 
 /** Who a call is carried out for. */
-export interface Recipient<Res, Outcome> {
+export interface Recipient<Args, Res, Outcome> {
+  /** The call has left the queue, and will be sent with these arguments. */
+  begin(args: Args): void;
   /** Gets an answer that says what became of the call. What it throws is the outcome, too. */
   take(res: Res): Outcome | typeof AGAIN;
-  /** The call has ended, in whichever way. */
+  /** A call that began has ended, in whichever way. */
   end(): void;
 }
 
-const AS_IT_IS: Recipient<unknown, unknown> = { take: (res) => res, end: () => {} };
+const AS_IT_IS: Recipient<unknown, unknown, unknown> = { begin: () => {}, take: (res) => res, end: () => {} };
 
 /** Between two rounds over the servers. An election takes some tenths of a second. */
 const ROUND_BACKOFF = { minMs: 25, maxMs: 400 };
 
 /** The first try leaves time for another at the next server, however short the time for all is. */
 const FIRST_TRY_SHARE = 0.7;
+/** The share of its timeout that a call may spend queued. A write sent any later would probably end as uncertain. */
+const QUEUE_SHARE = 0.9;
 
 /**
  * One call on its way to an answer.
@@ -77,7 +67,7 @@ const FIRST_TRY_SHARE = 0.7;
  * until one answers or the time is up. A write is sent again as it was, with the same session and sequence,
  * so it does not matter how many servers have seen it.
  */
-export class Delivery {
+export class Delivery implements TimeoutExtender {
   private readonly servers: ServerList;
   private readonly limits: DeliveryLimits;
   readonly startedMs: number;
@@ -90,6 +80,7 @@ export class Delivery {
   private noMajorityMs = 0;
   /** How long servers have waited since they were asked to. */
   private waitedMs = 0;
+  private queuedMs = 0;
   private wasMayBeApplied = false;
   private failures: Map<Endpoint, TryFailure> | undefined;
 
@@ -119,34 +110,44 @@ export class Delivery {
    * Carries out the call, and may be used again with other arguments within the same limits.
    *
    * @returns an answer whose status says what became of the call: neither "unavailable", "busy" nor
-   *   "uncertain"
+   *   "uncertain" (but see `ClientWorld.failsWhenBusy`)
    * @throws KvUnavailableError, KvUncertainError, KvCancelledError
    */
   carryOut<Args, Res extends StatusResult>(procedure: Procedure<Args, Res>, args: Args): Promise<Res> {
-    return this.carryOutFor(AS_IT_IS as Recipient<Res, Res>, procedure, args);
+    return this.carryOutFor(AS_IT_IS as Recipient<Args, Res, Res>, procedure, args);
   }
 
   /** The same, with what `recipient` makes of the answer. That saves a write an async function of its own. */
   async carryOutFor<Args, Res extends StatusResult, Outcome>(
-    recipient: Recipient<Res, Outcome>,
+    recipient: Recipient<Args, Res, Outcome>,
     procedure: Procedure<Args, Res>,
-    args: Args,
+    callerArgs: Args,
   ): Promise<Outcome> {
+    const queue = this.limits.usesQueue === true ? this.servers.queue : undefined;
+    const bytes = queue === undefined ? 0 : payloadBytes(callerArgs);
+    let args = callerArgs;
+    if (queue?.tryAdmit(bytes) === false) {
+      args = copyArguments(callerArgs);
+      await this.waitInQueue(bytes);
+    }
     try {
+      recipient.begin(args);
       for (;;) {
         if (this.servers.isClosed) throw new KvCancelledError("CLOSED", this.mayBeApplied);
         const { endpoint } = this;
         const { rpc, answers } = endpoint;
         let res: Res;
+        let isCalled = false;
         try {
           if (this.mustMeet(endpoint)) await this.meet(endpoint);
           this.requireMemory();
+          isCalled = true;
           res = await rpc.call(procedure, args, this.callOptions());
           endpoint.answers += 1;
           this.requireCluster(endpoint, res.header.cluster);
         } catch (error) {
           if (error instanceof RpcTimeoutError && error.sent) endpoint.timedOut(rpc, answers);
-          await this.moveOn(this.failureOf(error, procedure, args));
+          await this.moveOn(this.failureOf(error, isCalled, procedure, args));
           continue;
         }
         if (!this.isFinal(res.result.status)) {
@@ -154,18 +155,60 @@ export class Delivery {
           continue;
         }
         if (this.tries > 0) this.servers.prefer(endpoint);
+        if (queue !== undefined) {
+          endpoint.lastCompleted.sentMs = this.tryBeganMs;
+          endpoint.lastCompleted.answeredMs = this.servers.world.nowMs();
+        }
         const outcome = recipient.take(res);
         if (outcome !== AGAIN) return outcome;
       }
     } finally {
+      queue?.release(bytes);
       recipient.end();
     }
   }
 
-  /** @throws KvCancelledError */
-  private failureOf<Args>(error: unknown, procedure: Procedure<Args, StatusResult>, args: Args): TryFailure {
-    if (error instanceof RpcCancelledError) this.throwIfOwn(error);
-    const failure = failureOfError(error);
+  /**
+   * Extends a try while the server is working through a backlog, which it shows by completing calls that are about as
+   * old as this one. If it is silent, or completes only much newer calls, this call is stuck and must move on.
+   */
+  extensionMs(tryMs: number): number {
+    const { sentMs, answeredMs } = this.endpoint.lastCompleted;
+    const marginMs = tryMs / 2;
+    if (sentMs > this.tryBeganMs + marginMs) return 0;
+    return Math.min(answeredMs + marginMs - this.servers.world.nowMs(), this.remainingMs());
+  }
+
+  /** @throws KvCancelledError or KvUnavailableError if the call leaves the queue without being admitted */
+  private async waitInQueue(bytes: number): Promise<void> {
+    const { servers } = this;
+    const { timeoutMs, signal } = this.limits;
+    const queuedAtMs = servers.world.nowMs();
+    const isAdmitted = await servers.queue.wait(bytes, timeoutMs * QUEUE_SHARE, signal);
+    this.endpoint = servers.preferred;
+    this.tryBeganMs = servers.world.nowMs();
+    this.queuedMs = this.tryBeganMs - queuedAtMs;
+    if (isAdmitted) return;
+    if (signal?.aborted) throw new KvCancelledError("ABORTED", false, signal.reason);
+    if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
+    const reason = `the call was not sent, because it waited ${Math.round(this.queuedMs)} ms behind earlier calls`;
+    throw new KvUnavailableError(`${reason}; make fewer calls at a time, or allow a longer timeout`, [
+      { server: this.endpoint.address, reason },
+    ]);
+  }
+
+  /**
+   * @param isCalled  false if the error comes from `meet`, before the call itself was made
+   * @throws KvCancelledError
+   */
+  private failureOf<Args>(
+    error: unknown,
+    isCalled: boolean,
+    procedure: Procedure<Args, StatusResult>,
+    args: Args,
+  ): TryFailure {
+    if (error instanceof RpcCancelledError) this.throwIfOwn(error, isCalled);
+    const failure = { ...failureOfError(error), ...(!isCalled && { mayBeApplied: false }) };
     if (isDenial(error) && this.servers.world.isPlain !== true) this.missing = missingRight(procedure, args);
     // This try was cut short: the server had no time to say again that there is no majority.
     const isPremature = error instanceof RpcTimeoutError && error.timeoutMs < this.noMajorityMs;
@@ -242,9 +285,10 @@ export class Delivery {
   private isFinal(status: KvStatus): boolean {
     switch (status) {
       case KvStatus.KV_UNAVAILABLE:
-      case KvStatus.KV_BUSY:
       case KvStatus.KV_UNCERTAIN:
         return false;
+      case KvStatus.KV_BUSY:
+        return this.servers.world.failsWhenBusy === true && !this.mayBeApplied;
       // If one server refuses a write, another one may nevertheless have applied it before.
       case KvStatus.KV_TOO_LARGE:
       case KvStatus.KV_NO_SPACE:
@@ -254,16 +298,22 @@ export class Delivery {
     }
   }
 
-  private callOptions(): CallOptions {
-    const { timeoutMs, tryTimeoutMs, signal } = this.limits;
-    const { waitMs } = this;
+  private callOptions(): ExtendableCallOptions {
+    const { signal, usesQueue } = this.limits;
+    const timeoutMs = this.waitMs + this.tryTimeoutMs();
+    const extender = usesQueue === true ? this : undefined;
+    return signal === undefined ? { timeoutMs, extender } : { timeoutMs, extender, signal };
+  }
+
+  private tryTimeoutMs(): number {
+    const { timeoutMs, tryTimeoutMs } = this.limits;
     const count = this.servers.endpoints.length;
     if (this.tries === 0) {
-      const mostMs = count === 1 ? timeoutMs : timeoutMs * FIRST_TRY_SHARE;
-      return callOptions(waitMs + Math.min(tryTimeoutMs, mostMs), signal);
+      const leftMs = Math.max(timeoutMs - this.queuedMs, 1);
+      return Math.min(tryTimeoutMs, count === 1 ? leftMs : leftMs * FIRST_TRY_SHARE);
     }
     const roundTryMs = tryTimeoutMs * 2 ** Math.floor(this.tries / count);
-    return callOptions(waitMs + Math.min(roundTryMs, Math.max(this.remainingMs(), 1)), signal);
+    return Math.min(roundTryMs, Math.max(this.remainingMs(), 1));
   }
 
   private remainingMs(): number {
@@ -320,8 +370,8 @@ export class Delivery {
   }
 
   /** The call was cancelled: by the caller, or because a silent connection was given up. */
-  private throwIfOwn(error: RpcCancelledError): void {
-    const uncertain = this.limits.isWrite && (this.mayBeApplied || error.sent);
+  private throwIfOwn(error: RpcCancelledError, isCalled: boolean): void {
+    const uncertain = this.limits.isWrite && (this.mayBeApplied || (isCalled && error.sent));
     if (error.code === "CALL_ABORTED") throw new KvCancelledError("ABORTED", uncertain, error.cause);
     if (this.servers.isClosed) throw new KvCancelledError("CLOSED", uncertain);
   }
@@ -329,22 +379,4 @@ export class Delivery {
 
 function isOfRights({ error }: TryFailure): boolean {
   return isDenial(error);
-}
-
-function callOptions(timeoutMs: number, signal: AbortSignal | undefined): CallOptions {
-  return signal === undefined ? { timeoutMs } : { timeoutMs, signal };
-}
-
-function failureOfAnswer(result: { readonly status: KvStatus; readonly message?: string }): TryFailure {
-  const { status, message = "" } = result;
-  const mayBeApplied = status === KvStatus.KV_UNCERTAIN;
-  return { reason: message, mayBeApplied, isLasting: false, isPremature: false, status, error: undefined };
-}
-
-/** Each reason once, after the servers that gave it. */
-function failuresText(failures: readonly ServerFailure[]): string {
-  const serversOf = new Map<string, string[]>();
-  for (const { server, reason } of failures)
-    serversOf.set(reason, [...(serversOf.get(reason) ?? []), server]);
-  return [...serversOf].map(([reason, servers]) => `${servers.join(", ")}: ${reason}`).join("; ");
 }

@@ -19,6 +19,11 @@ export class Endpoint {
   readonly address: string;
   /** Calls that came back from it. */
   answers = 0;
+  /** When the most recently completed call was sent and answered. Renewals and long polls do not count. */
+  readonly lastCompleted: { sentMs: number; answeredMs: number } = {
+    sentMs: Number.NEGATIVE_INFINITY,
+    answeredMs: Number.NEGATIVE_INFINITY,
+  };
   /** The cluster that has answered on the current connection; 0: there was no answer yet. */
   private met = 0;
   private asking: Promise<number> | undefined;

@@ -36,6 +36,7 @@ import type {
   KvReplicasOptions,
   KvWriteOptions,
 } from "./call-options.ts";
+import { bypassesQueue } from "./call-queue.ts";
 import { type ClientWorld, realWorld, type TransportFactory } from "./client-world.ts";
 import type { ServerReport } from "./cluster-view.ts";
 import { Delivery, type StatusResult } from "./delivery.ts";
@@ -112,7 +113,7 @@ export interface KvClientOptions {
   readonly timeoutMs?: number;
   /**
    * How long to wait for one server before trying the next, in milliseconds. The time doubles after each
-   * round through all servers. Default: 3,500.
+   * round through all servers. It is extended while the server works through a backlog. Default: 3,500.
    *
    * Keep it longer than the servers' `--request-timeout-ms`. A server without a quorum responds after that
    * time, and only its response proves that a write was not applied. A hung server is detected sooner.
@@ -151,7 +152,8 @@ const NO_OPTIONS = {};
  *
  * Any number of calls can run concurrently. They share one connection to the first working server in
  * `servers`, and fail over automatically. Each write is applied exactly once, even if the client has to
- * resend it. Do not modify a key or value buffer until its call has finished.
+ * resend it. Do not modify a key or value buffer until its call has finished. Beyond 1,000 calls or 8 MiB in
+ * flight, calls wait in a queue, and that time counts towards their timeout.
  *
  * A failed call rejects with a {@link KvError}:
  * - `KvLimitError`: a key or value has an invalid size, and nothing was sent.
@@ -205,7 +207,7 @@ export class KvClient {
       transact: (branches, rest) => this.transact(branches, rest),
       take: (args, rest) =>
         this.write(rest, KV_LOCK, lockOutcome, () => ({ session: NO_SESSION, sequence: 0, ...args })),
-      leave: (place, timeoutMs) => this.delete(place, { timeoutMs }),
+      leave: (place, timeoutMs) => this.leaveLock(place, timeoutMs),
     };
   }
 
@@ -510,6 +512,18 @@ export class KvClient {
     this.servers.close();
   }
 
+  /** Bypasses the queue, because other clients are waiting for the lock. */
+  private leaveLock(key: Uint8Array, timeoutMs: number): Promise<unknown> {
+    const args = { session: NO_SESSION, sequence: 0, key, condition: conditionOf(NO_OPTIONS) };
+    const delivery = this.delivery(KV_DELETE, { timeoutMs }, 0, false);
+    return writeInSession(this.sessions, delivery, KV_DELETE, args, deleteOutcome);
+  }
+
+  /** @internal The connections for long polls. */
+  get lines(): WatchLines {
+    return this.parts.lines;
+  }
+
   private transact(branches: readonly KvBranch[], options: KvCallOptions): Promise<KvTxnOk> {
     return this.write(options, KV_TXN, transactionOutcome, () => ({
       session: NO_SESSION,
@@ -519,13 +533,19 @@ export class KvClient {
   }
 
   /** @internal */
-  delivery({ proc }: KvCall, options: KvCallOptions, extraMs: number = 0): Delivery {
+  delivery(
+    { proc }: KvCall,
+    options: KvCallOptions,
+    extraMs: number = 0,
+    usesQueue: boolean = !bypassesQueue(proc),
+  ): Delivery {
     const timeoutMs = options.timeoutMs === undefined ? this.timeoutMs : checkedTimeout(options.timeoutMs);
     return new Delivery(this.servers, {
       timeoutMs: timeoutMs + extraMs,
       tryTimeoutMs: this.tryTimeoutMs + extraMs,
       signal: options.signal,
       isWrite: PROCEDURES[nameOf(proc)!].again !== "nothing",
+      usesQueue,
     });
   }
 

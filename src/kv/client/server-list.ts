@@ -1,3 +1,4 @@
+import { CallQueue } from "./call-queue.ts";
 import type { ClientWorld } from "./client-world.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { Pauses } from "./pauses.ts";
@@ -7,6 +8,7 @@ export class ServerList {
   readonly endpoints: readonly Endpoint[];
   readonly world: ClientWorld;
   readonly pauses: Pauses;
+  readonly queue: CallQueue;
   private readonly home: { cluster: number };
   private preferredEndpoint: Endpoint;
   private closed = false;
@@ -18,6 +20,7 @@ export class ServerList {
   ) {
     this.world = world;
     this.pauses = new Pauses(world);
+    this.queue = new CallQueue(world);
     this.endpoints = endpoints;
     this.home = home;
     this.preferredEndpoint = endpoints[0]!;
@@ -70,5 +73,6 @@ export class ServerList {
     this.closed = true;
     for (const endpoint of this.endpoints) endpoint.close();
     this.pauses.endAll();
+    this.queue.rejectAll();
   }
 }

@@ -41,29 +41,32 @@ export function writeInSession<Args extends SessionArgs, Res extends StatusResul
   args: Args,
   outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED,
 ): Promise<Outcome> {
-  return delivery.carryOutFor(new SessionWrite(sessions, delivery, args, outcomeOf), procedure, args);
+  return delivery.carryOutFor(new SessionWrite(sessions, delivery, outcomeOf), procedure, args);
 }
 
 /** Holds a session for as long as its write is under way. */
-class SessionWrite<Res extends StatusResult, Outcome> implements Recipient<Res, Outcome> {
+class SessionWrite<Res extends StatusResult, Outcome> implements Recipient<SessionArgs, Res, Outcome> {
   private readonly sessions: SessionPool;
   private readonly delivery: Delivery;
-  private readonly args: SessionArgs;
   private readonly outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED;
-  private session: WriteSession;
+  /** `begin` sets these two, so a queued write holds no session. */
+  private args!: SessionArgs;
+  private session!: WriteSession;
   private hasOutcome = false;
 
   constructor(
     sessions: SessionPool,
     delivery: Delivery,
-    args: SessionArgs,
     outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED,
   ) {
     this.sessions = sessions;
     this.delivery = delivery;
-    this.args = args;
     this.outcomeOf = outcomeOf;
-    this.session = this.enter(sessions.take(delivery.startedMs));
+  }
+
+  begin(args: SessionArgs): void {
+    this.args = args;
+    this.session = this.enter(this.sessions.take(this.delivery.startedMs));
   }
 
   take({ result }: Res): Outcome | typeof AGAIN {

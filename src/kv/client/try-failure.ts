@@ -10,8 +10,8 @@ import {
 } from "../../oncrpc/errors.ts";
 import { AuthStat } from "../../oncrpc/gen/rpc.ts";
 import { CertificateError } from "../certs/errors.ts";
-import type { KvStatus } from "../gen/kv.ts";
-import { KvUnavailableError } from "./errors.ts";
+import { KvStatus } from "../gen/kv.ts";
+import { KvUnavailableError, type ServerFailure } from "./errors.ts";
 
 /** Whether a call failed because the servers do not know the procedure. */
 export function areTooOld(error: unknown): boolean {
@@ -135,4 +135,21 @@ function reasonOf(error: RpcError): string {
     default:
       return error.message;
   }
+}
+
+export function failureOfAnswer(result: {
+  readonly status: KvStatus;
+  readonly message?: string;
+}): TryFailure {
+  const { status, message = "" } = result;
+  const mayBeApplied = status === KvStatus.KV_UNCERTAIN;
+  return { reason: message, mayBeApplied, isLasting: false, isPremature: false, status, error: undefined };
+}
+
+/** Each reason once, after the servers that gave it. */
+export function failuresText(failures: readonly ServerFailure[]): string {
+  const serversOf = new Map<string, string[]>();
+  for (const { server, reason } of failures)
+    serversOf.set(reason, [...(serversOf.get(reason) ?? []), server]);
+  return [...serversOf].map(([reason, servers]) => `${servers.join(", ")}: ${reason}`).join("; ");
 }

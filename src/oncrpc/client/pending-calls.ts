@@ -2,6 +2,17 @@ import type { CallCredential } from "../call-credential.ts";
 import type { CallOptions, Procedure } from "../procedure.ts";
 import type { CallDatagram } from "./call-datagram.ts";
 
+/** Lets a caller keep waiting for a slow server, without sending the call again. */
+export interface TimeoutExtender {
+  /** Called when a sent call is overdue. Returns how much longer to wait; the call fails unless that is positive. */
+  extensionMs(timeoutMs: number): number;
+}
+
+/** Call options for use within this package. */
+export interface ExtendableCallOptions extends CallOptions {
+  readonly extender?: TimeoutExtender | undefined;
+}
+
 /** A call that waits for its reply. */
 export interface PendingCall {
   readonly xid: number;
@@ -9,7 +20,8 @@ export interface PendingCall {
   readonly procedure: Procedure<any, any>;
   readonly timeoutMs: number;
   /** When the time is up, on the clock of `performance.now()`; may be infinite. */
-  readonly deadlineMs: number;
+  deadlineMs: number;
+  readonly extender?: TimeoutExtender | undefined;
   /** Resolves to the result. */
   readonly promise: Promise<unknown>;
   readonly resolve: (result: unknown) => void;
