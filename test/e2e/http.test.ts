@@ -177,6 +177,29 @@ test("unread answers to transactions and pipelined requests are bounded, and a b
   }
 });
 
+test("lock waiters do not block their address, and listings beyond the limit wait their turn", async () => {
+  const { cluster, ports } = await startHttpCluster(1, PATIENT);
+  const http = new HttpCaller(ports[0]!);
+  try {
+    const { place } = (await http.ask("POST locks/jobs", { body: { ttlMs: 600_000 } })).json;
+    // More than one RPC connection can have in flight.
+    for (let waiters = 100; waiters <= 1_100; waiters += 100) {
+      for (let count = 0; count < 100; count++)
+        http.open("POST locks/jobs", { body: { ttlMs: 600_000, waitMs: 60_000 } }).catch(() => {});
+      await eventually(
+        "the waiters are queued",
+        async () => (await http.ask("GET keys?limit=1")).json.revision > waiters || undefined,
+      );
+    }
+    assert.is(await http.outcome("PUT keys/a"), "201");
+    assert.is(await http.outcome(`POST places/${place}`), "200");
+    const listings = Array.from({ length: 80 }, () => http.outcome("GET keys?limit=1"));
+    assert.equal([...new Set(await Promise.all(listings))], ["200"]);
+  } finally {
+    await cluster.stop();
+  }
+});
+
 test("without a majority a write that may be applied is UNCERTAIN, its retry settles it, and streams end", async () => {
   const { cluster, ports } = await startHttpCluster(3, [
     "--request-timeout-ms=1000",

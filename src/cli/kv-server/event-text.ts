@@ -114,7 +114,7 @@ function describeConnections(event: ConnectionEvent): string {
     case "ownNameIsLoopback":
       return `${event.host} resolves to the loopback address ${event.ip} on this machine, so other machines cannot connect; start the server with --host=0.0.0.0 --advertise=${event.advertised}, or correct the entry for ${event.host} in /etc/hosts`;
     case "fewerConnections":
-      return `accepting at most ${event.connections} connections, because the open file limit is ${event.openFiles} (ulimit -n)`;
+      return `accepting at most ${event.connections} ${event.isHttp ? "HTTP " : ""}connections, because the open file limit is ${event.openFiles} (ulimit -n)`;
     case "callFailed":
       return `internal error in ${event.procedure} for ${event.peer}: ${inspect(event.error)}`;
     case "connectionFailed":

@@ -49,6 +49,8 @@ export async function openSite(
 
 /** As many as the status page alone gets. */
 const CONNECTIONS_MIN = 64;
+/** HTTP's share of the open file limit. The rest is for RPC connections and the server's data. */
+const FILES_SHARE = 1 / 3;
 
 /** @param names  those of `--http-names` */
 export async function newApi(
@@ -59,10 +61,11 @@ export async function newApi(
 ): Promise<HttpApi> {
   const { HttpApi } = await import("../../kv/http/api.ts");
   const own = isLoopbackHost(address.host) ? [] : [address.host, parseAddress(advertise).host, hostname()];
-  // The clients' port and the server's own work come first.
-  const spareFiles = Math.floor((openFilesLimit() - wanted) / 2);
+  const openFiles = openFilesLimit();
+  const connections = Math.max(CONNECTIONS_MIN, Math.min(wanted, Math.floor(openFiles * FILES_SHARE)));
+  if (connections < wanted) onEvent({ kind: "fewerConnections", connections, openFiles, isHttp: true });
   return new HttpApi({
-    connectionsLimit: Math.max(CONNECTIONS_MIN, Math.min(wanted, spareFiles)),
+    connectionsLimit: connections,
     names: [...own, ...names].map((name) => name.toLowerCase()),
     onError: errorsTo(onEvent),
   });

@@ -91,7 +91,8 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   };
   onStop(stop);
   const guards = [...callLog(), ...(audit === undefined ? [] : [audit])];
-  server = await startEngine({ ...options, guards, observation, onEvent }).catch(fail);
+  const reservedFiles = api?.connectionsLimit ?? 0;
+  server = await startEngine({ ...options, reservedFiles, guards, observation, onEvent }).catch(fail);
   if (audit !== undefined) audit.port = server.port;
   news = new PeerNews(server.port.monitor, realClock, onEvent);
   site?.show(server.port.monitor);

@@ -81,14 +81,15 @@ export class ClientBudget implements ConnectionBudget {
     return this.share.run(work);
   }
 
-  /** The port is left out of the name, so that all connections of a client count together. */
   report(reason: ThrottleReason): void {
     const { peer, tls } = this.connection;
     this.user ??= tls?.peerCertificate && holderOf(tls.peerCertificate)?.user;
-    const host = peer.replace(/:\d+$/, "");
-    this.shared.report(
-      this.user === undefined ? host : `user ${JSON.stringify(this.user)} at ${host}`,
-      reason,
-    );
+    this.shared.report(clientName(peer, this.user), reason);
   }
+}
+
+/** The port is left out of the name, so that all connections of a client count together. */
+export function clientName(peer: string, user: string | undefined): string {
+  const host = peer.replace(/:\d+$/, "");
+  return user === undefined ? host : `user ${JSON.stringify(user)} at ${host}`;
 }

@@ -55,6 +55,8 @@ export interface PortOptions {
   /** A client gets an answer within this time, whatever happens. */
   readonly requestTimeoutMs: number;
   readonly connectionsLimit: number;
+  /** Open files to leave for the connections of a front end. Default: 0. */
+  readonly reservedFiles?: number;
   readonly limits: KvLimits;
   /** How callers and this server prove who they are. Default: nobody does, and nothing is encrypted. */
   readonly certs?: CertificateOptions;
@@ -112,7 +114,11 @@ export class ClientPort {
       lapseOf: (shown) => this.certificates?.lapseOf(shown),
     });
     const openFiles = openFilesLimit();
-    const limits = connectionsWithin(openFiles, options.connectionsLimit, dataFiles);
+    const limits = connectionsWithin(
+      openFiles,
+      options.connectionsLimit,
+      dataFiles + (options.reservedFiles ?? 0),
+    );
     const connections = limits.connectionsLimit;
     if (connections < options.connectionsLimit) onEvent({ kind: "fewerConnections", connections, openFiles });
     this.watchersLimit = Math.max(1, Math.floor(connections * WATCHERS_SHARE));

@@ -35,7 +35,12 @@ export type PortEvent =
    * The system lets this process open so few files that clients get fewer connections than
    * `--max-connections`.
    */
-  | { readonly kind: "fewerConnections"; readonly connections: number; readonly openFiles: number }
+  | {
+      readonly kind: "fewerConnections";
+      readonly connections: number;
+      readonly openFiles: number;
+      readonly isHttp?: boolean;
+    }
   /** A fault in the program: the caller was answered SYSTEM_ERR, the server goes on. */
   | {
       readonly kind: "callFailed";

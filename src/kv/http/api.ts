@@ -4,6 +4,7 @@ import type { ClientPort } from "../front/client-port.ts";
 import { realClock } from "../front/real-ports.ts";
 import { openApi } from "../monitor/assets.ts";
 import { type HttpService, type HttpVisitor, NEEDS_CERTIFICATE } from "../monitor/http.ts";
+import { TOO_MANY_CONNECTIONS } from "../monitor/newest-connections.ts";
 import { namesOfRights } from "../right-text.ts";
 import { type Caller, Callers } from "./callers.ts";
 import { refuseForeignPages } from "./foreign-pages.ts";
@@ -13,7 +14,7 @@ import { LOCK_ROUTES } from "./locks.ts";
 import { MemoryBudget } from "./memory-budget.ts";
 import { invalid, Problem, problemOf } from "./problem.ts";
 import { percentDecoded, Query } from "./query.ts";
-import { problemReply, Replies } from "./replies.ts";
+import { encodedReply, problemReply, Replies } from "./replies.ts";
 import type { ApiRequest, Reply, Route } from "./route.ts";
 import { TRANSACTION_ROUTES } from "./transactions.ts";
 import { WATCH_ROUTES } from "./watches.ts";
@@ -56,7 +57,7 @@ export class HttpApi implements HttpService {
   private readonly options: HttpApiOptions;
   private readonly budget = new MemoryBudget();
   private readonly replies = new Replies(this.budget);
-  private readonly visitors = new WeakSet<HttpVisitor>();
+  private readonly callersOf = new WeakMap<HttpVisitor, Set<Caller>>();
   private callers: Callers | undefined;
   private obstacle: string | undefined = "the server is starting and is still loading its data";
   private readonly pipelines = new WeakMap<object, { length: number }>();
@@ -131,14 +132,16 @@ export class HttpApi implements HttpService {
     const idempotencyKey = idempotencyKeyOf(request);
     const body = await this.budget.readBody(request, route.bodyBytes ?? 0);
     ends.push(() => this.budget.release(body.length));
-    const caller = callers.take(visitor);
+    const { lane = "keys" } = route;
+    const caller = callers.take(visitor, lane);
     ends.push(caller.release);
     // The client stays for the next request of the connection.
-    if (!this.visitors.has(visitor) && !request.socket.destroyed) {
-      this.visitors.add(visitor);
-      request.socket.once("close", callers.take(visitor).release);
+    const retained = this.callersOf.get(visitor) ?? new Set();
+    if (!retained.has(caller) && !request.socket.destroyed) {
+      this.callersOf.set(visitor, retained.add(caller));
+      request.socket.once("close", callers.take(visitor, lane).release);
     }
-    return route.answer({
+    const apiRequest: ApiRequest = {
       kv: caller.kv,
       writes: new Writes(caller, idempotencyKey),
       name: nameOf(route, rest, query),
@@ -147,7 +150,10 @@ export class HttpApi implements HttpService {
       body,
       timeoutMs: callers.timeoutMs,
       beginWait: () => this.beginWait(response, caller, visitor, ends),
-    });
+      compute: caller.compute,
+    };
+    const release = keepConnection(visitor);
+    return answerInLane(caller, route, apiRequest).finally(release);
   }
 
   private admit({ headers }: IncomingMessage, { tls, isKnown }: HttpVisitor): Callers {
@@ -173,7 +179,7 @@ export class HttpApi implements HttpService {
       );
     const wait = new AbortController();
     const leave = (): void => wait.abort(LEFT);
-    const release = visitor.keep();
+    const release = keepConnection(visitor);
     this.waiting += 1;
     waits.add(wait);
     socket.on("close", leave);
@@ -186,6 +192,27 @@ export class HttpApi implements HttpService {
       release();
     });
     return wait.signal;
+  }
+}
+
+/** Protects the connection from being closed for a newer one, until the result is called. */
+function keepConnection(visitor: HttpVisitor): () => void {
+  const release = visitor.keep();
+  if (release !== undefined) return release;
+  throw new Problem("BUSY", TOO_MANY_CONNECTIONS, { headers: { connection: "close" } });
+}
+
+async function answerInLane({ queue }: Caller, route: Route, request: ApiRequest): Promise<Reply> {
+  if (queue?.tryAdmit(0) === false && !(await queue.wait(0, request.timeoutMs, undefined)))
+    throw new Problem(
+      "BUSY",
+      "too many requests of this kind from your address are in progress; retry later",
+    );
+  try {
+    const reply = await route.answer(request);
+    return reply.buildJson === undefined ? reply : await request.compute(() => encodedReply(reply));
+  } finally {
+    queue?.release(0);
   }
 }
 

@@ -1,13 +1,24 @@
 import type { X509Certificate } from "node:crypto";
 import { formatAddress } from "../../oncrpc/address.ts";
 import { holderOf } from "../certs/certificate.ts";
+import { CallQueue } from "../client/call-queue.ts";
 import { type ClientWorld, realWorld } from "../client/client-world.ts";
 import { KvClient } from "../client/kv-client.ts";
+import { clientName } from "../fairness/client-budget.ts";
 import type { ClientPort } from "../front/client-port.ts";
 import type { HttpVisitor } from "../monitor/http.ts";
 import { Problem } from "./problem.ts";
 
-/** All connections from one address with one certificate. They share a client, and so its sessions and batches. */
+/**
+ * A class of requests with similar costs. Behind a proxy, everyone has the same address, so each class gets its own
+ * connection and budgets. One user's listings then do not hold up another user's reads or renewals.
+ */
+export type Lane = "keys" | "renewals" | "watches" | "transactions" | "listings";
+
+/** Results wait in memory until they are encoded, so lanes with large results run only this many requests at a time. */
+const CONCURRENCY: Partial<Record<Lane, number>> = { transactions: 256, listings: 32 };
+
+/** The requests of one lane, address and certificate. They share a client, and so its sessions and batches. */
 export interface Caller {
   readonly kv: KvClient;
   readonly world: ClientWorld;
@@ -15,6 +26,10 @@ export interface Caller {
   readonly user: string;
   /** Of its requests that wait for something to happen. */
   readonly waits: Set<AbortController>;
+  /** Limits concurrent requests, if the lane has a limit. */
+  readonly queue: CallQueue | undefined;
+  /** See `ApiRequest.compute`. */
+  compute<Result>(work: () => Result): Promise<Result>;
   /** To be called once for each `Callers.take`. */
   release(): void;
 }
@@ -33,8 +48,9 @@ export class Callers {
     this.timeoutMs = Math.min(TIMEOUT_MAX_MS, port.options.requestTimeoutMs + GRACE_MS);
   }
 
-  take(visitor: HttpVisitor): Caller {
-    const caller = this.known.get(visitor.name) ?? this.open(visitor);
+  take(visitor: HttpVisitor, lane: Lane): Caller {
+    const name = `${lane} ${visitor.name}`;
+    const caller = this.known.get(name) ?? this.open(name, visitor, lane);
     caller.uses += 1;
     return caller;
   }
@@ -51,7 +67,7 @@ export class Callers {
       throw new Problem("DENIED", `the client certificate is no longer accepted: ${lapse}`);
   }
 
-  private open({ name, address, tls }: HttpVisitor): Caller & { uses: number } {
+  private open(name: string, { address, tls }: HttpVisitor, lane: Lane): Caller & { uses: number } {
     const { port, timeoutMs } = this;
     const certificate = tls?.peerCertificate;
     const waits = new Set<AbortController>();
@@ -70,7 +86,11 @@ export class Callers {
       return inProcess.connect(signal);
     };
     // The server is in this process, and cannot hang by itself.
-    const world = { ...realWorld(() => ({ ...inProcess, connect })), every: () => () => {} };
+    const world = {
+      ...realWorld(() => ({ ...inProcess, connect })),
+      every: () => () => {},
+      failsWhenBusy: true,
+    };
     const kv = new KvClient({
       servers: [port.options.advertise],
       timeoutMs,
@@ -84,10 +104,16 @@ export class Callers {
       this.known.delete(name);
       kv.close();
     };
+    const user = (certificate && holderOf(certificate)?.user) ?? "";
+    const logName = clientName(formatAddress(address, 0), user || undefined);
+    const share = port.fairness.turns.newShare(() => port.fairness.report(logName, "cpu"));
+    const concurrency = CONCURRENCY[lane];
     const caller = {
       kv,
       world,
-      user: (certificate && holderOf(certificate)?.user) ?? "",
+      user,
+      queue: concurrency === undefined ? undefined : new CallQueue(world, concurrency),
+      compute: <Result>(work: () => Result): Promise<Result> => share.run(work),
       waits,
       uses: 0,
       release,

@@ -1,6 +1,7 @@
 import { encodingOf } from "../../base/text-encoding.ts";
 import { KV_OPS_MAX } from "../gen/kv.ts";
-import { invalid } from "./problem.ts";
+import { checkJsonLimits } from "./json-limits.ts";
+import { invalid, Problem } from "./problem.ts";
 
 /** An object in the body of a request. Each method throws a `Problem` that names the field. */
 export class JsonFields {
@@ -12,8 +13,11 @@ export class JsonFields {
   static of(body: Buffer): JsonFields {
     let parsed: unknown;
     try {
-      parsed = JSON.parse(new TextDecoder(encodingOf(body), { fatal: true }).decode(body).trim() || "{}");
+      const text = new TextDecoder(encodingOf(body), { fatal: true }).decode(body).trim();
+      checkJsonLimits(text);
+      parsed = JSON.parse(text || "{}");
     } catch (error) {
+      if (error instanceof Problem) throw error;
       throw invalid(`the body is not valid UTF-8 JSON: ${(error as Error).message}`);
     }
     return new JsonFields(parsed, "");

@@ -35,9 +35,16 @@ export const KEY_ROUTES: readonly Route[] = [
     method: "GET",
     path: "keys",
     parameters: ["prefix", "separator", "values", "reverse", "limit", "cursor", ...READING],
+    lane: "listings",
     answer: list,
   },
-  { method: "GET", path: "history/{key}", parameters: ["key", "limit", ...READING], answer: history },
+  {
+    method: "GET",
+    path: "history/{key}",
+    parameters: ["key", "limit", ...READING],
+    lane: "listings",
+    answer: history,
+  },
 ];
 
 function readingOf(query: Query): KvReadOptions {
@@ -52,7 +59,7 @@ async function get({ kv, name, query, headers }: ApiRequest): Promise<Reply> {
   if (query.flag("metadata")) {
     const entry = await kv.entry(name, { ...readingOf(query), values: true });
     if (entry === undefined) throw notFound();
-    return { json: entryJson(entry) };
+    return { buildJson: () => entryJson(entry) };
   }
   const preconditions = new Preconditions(headers);
   const pair = await kv.get(name, readingOf(query));
@@ -147,16 +154,18 @@ async function list({ kv, query }: ApiRequest): Promise<Reply> {
   });
   const { entries, next, revision } = (await pages.next()).value!;
   return {
-    json: {
+    buildJson: () => ({
       revision,
       entries: entries.map((entry) => entryJson(entry, { values })),
       cursor: cursorText(revision, next),
-    },
+    }),
   };
 }
 
 async function history({ kv, name, query }: ApiRequest): Promise<Reply> {
   const limit = query.integer("limit", 1, KV_RANGE_MAX) ?? KV_RANGE_MAX;
   const { changes, next, isCutOff } = (await kv.history(name, { ...readingOf(query), limit }).next()).value!;
-  return { json: { changes: changes.map((change) => changeJson(change)), next, cutOff: isCutOff } };
+  return {
+    buildJson: () => ({ changes: changes.map((change) => changeJson(change)), next, cutOff: isCutOff }),
+  };
 }

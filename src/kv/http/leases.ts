@@ -5,10 +5,10 @@ import { invalid, Problem } from "./problem.ts";
 import type { ApiRequest, Reply, Route } from "./route.ts";
 
 export const LEASE_ROUTES: readonly Route[] = [
-  { method: "GET", path: "leases", parameters: ["cursor"], answer: list },
+  { method: "GET", path: "leases", parameters: ["cursor"], lane: "listings", answer: list },
   { method: "POST", path: "leases", parameters: [], bodyBytes: 1_024, answer: grant },
-  { method: "POST", path: "leases/{id}", parameters: [], answer: renew },
-  { method: "DELETE", path: "leases/{id}", parameters: [], answer: revoke },
+  { method: "POST", path: "leases/{id}", parameters: [], lane: "renewals", answer: renew },
+  { method: "DELETE", path: "leases/{id}", parameters: [], lane: "renewals", answer: revoke },
 ];
 
 const GONE = "there is no such lease; it may have expired or been revoked";
@@ -46,6 +46,10 @@ async function list({ kv, query }: ApiRequest): Promise<Reply> {
   if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
   const hex = (lease: Uint8Array): string => Buffer.from(lease).toString("hex");
   const { leases, next } = result.ok;
-  const json = leases.map(({ lease, ...state }) => ({ id: hex(lease), ...state }));
-  return { json: { leases: json, cursor: next.some(Boolean) ? hex(next) : undefined } };
+  return {
+    buildJson: () => ({
+      leases: leases.map(({ lease, ...state }) => ({ id: hex(lease), ...state })),
+      cursor: next.some(Boolean) ? hex(next) : undefined,
+    }),
+  };
 }

@@ -1,4 +1,6 @@
 import { jsonData } from "../../base/json-data.ts";
+import { Delivery } from "../client/delivery.ts";
+import { KvError } from "../client/errors.ts";
 import { keyAfter, keyBytes, valueBytes } from "../client/key-value-bytes.ts";
 import type { KvClient } from "../client/kv-client.ts";
 import { opOf } from "../client/transaction.ts";
@@ -17,21 +19,23 @@ import { type ApiRequest, JSON_BYTES, type Reply, type Route } from "./route.ts"
 /* The client renews its lock, not the server: a lock has to end when its holder does. */
 
 export const LOCK_ROUTES: readonly Route[] = [
-  { method: "GET", path: "locks", parameters: ["prefix", "cursor"], answer: list },
+  { method: "GET", path: "locks", parameters: ["prefix", "cursor"], lane: "listings", answer: list },
   {
     method: "GET",
     path: "locks/{name}",
     parameters: [],
-    answer: async ({ kv, name }) => ({ json: await queueJson(kv, name) }),
+    lane: "listings",
+    answer: show,
   },
   { method: "POST", path: "locks/{name}", parameters: [], bodyBytes: JSON_BYTES, answer: take },
   {
     method: "POST",
     path: "places/{place}",
     parameters: [],
+    lane: "renewals",
     answer: async ({ kv, name }) => ({ json: heldJson((await renew(kv, placeIn(name))).ok) }),
   },
-  { method: "DELETE", path: "places/{place}", parameters: [], answer: release },
+  { method: "DELETE", path: "places/{place}", parameters: [], lane: "renewals", answer: release },
 ];
 
 const DEFAULT_TTL_MS = 10_000;
@@ -43,14 +47,19 @@ const PLACES_SHOWN = 100;
 /** In the list of all locks. */
 const VALUE_SHOWN_BYTES = 256;
 
-async function take(request: ApiRequest): Promise<Reply> {
-  const { kv, writes, name, body } = request;
+function parseLockBody(body: Buffer): { ttlMs: number; waitMs: number; value: Buffer } {
   const fields = JsonFields.of(body);
   const ttlMs = checkedTtl(fields.integer("ttlMs") ?? DEFAULT_TTL_MS);
   const waitMs = fields.integer("waitMs") ?? 0;
   const value = fields.bytes("value") ?? Buffer.alloc(0);
   fields.end();
   if (waitMs < 0 || waitMs > KV_WAIT_MAX_MS) throw invalid(`waitMs must be between 0 and ${KV_WAIT_MAX_MS}`);
+  return { ttlMs, waitMs, value };
+}
+
+async function take(request: ApiRequest): Promise<Reply> {
+  const { kv, writes, name, body } = request;
+  const { ttlMs, waitMs, value } = await request.compute(() => parseLockBody(body));
   const signal = waitMs === 0 ? undefined : request.beginWait();
   const endMs = realClock.nowMs() + waitMs;
   const sentMs = realClock.nowMs();
@@ -66,14 +75,35 @@ async function take(request: ApiRequest): Promise<Reply> {
   try {
     let state = await waitUntilFirst(request, { ok, sentMs }, endMs, signal);
     // Renew once more after a wait, so that the holder starts with most of its TTL.
-    if (!state.ok.held || ageMs(state) > ttlMs / 4) state = await renew(kv, place, 0, signal);
+    if (!state.ok.held || ageMs(state) > ttlMs / 4) state = await renew(kv, place, signal);
     const validMs = Math.max(0, Math.floor(state.ok.validMs - ageMs(state)));
     return { status: 201, headers: { location: urlOf(place) }, json: heldJson({ ...state.ok, validMs }) };
   } catch (error) {
     // A request with an Idempotency-Key keeps its queue entry, because a retry will use it.
-    if (!writes.isIdempotent) await kv.delete(place).catch(() => {});
+    if (!writes.isIdempotent) await retryWhileBusy(request, () => kv.delete(place)).catch(() => {});
     throw error;
   }
+}
+
+/** An abandoned queue entry would hold the lock until it expires, so its removal does not give up at KV_BUSY. */
+async function retryWhileBusy<Result>(
+  { timeoutMs }: ApiRequest,
+  call: () => Promise<Result>,
+): Promise<Result> {
+  const endMs = realClock.nowMs() + timeoutMs;
+  for (;;) {
+    try {
+      return await call();
+    } catch (error) {
+      const isBusy = error instanceof KvError && error.code === "BUSY";
+      if (!isBusy || realClock.nowMs() >= endMs) throw error;
+    }
+    await pause();
+  }
+}
+
+function pause(): Promise<void> {
+  return new Promise((resolve) => realClock.after(PAUSE_MS, resolve));
 }
 
 /** The latest response about a queue entry, and the time at which its request was sent. */
@@ -92,24 +122,33 @@ function ageMs({ sentMs }: PlaceState): number {
  * @throws Problem `CONFLICT` if another client still holds the lock at `endMs`
  */
 async function waitUntilFirst(
-  { kv, writes }: ApiRequest,
+  request: ApiRequest,
   initial: PlaceState,
   endMs: number,
   signal: AbortSignal | undefined,
 ): Promise<PlaceState> {
   const place = Buffer.from(initial.ok.place);
+  const { kv, writes, timeoutMs } = request;
   let state = initial;
-  while (!state.ok.held) {
-    const leftMs = Math.ceil(endMs - realClock.nowMs());
-    if (leftMs <= 0) {
-      if (!writes.isIdempotent || (await leaveUnlessFirst(kv, place))) throw taken();
-      break;
+  // Waiters use the connections for long polls, so that they cannot hold up other requests.
+  const line = kv.lines.take();
+  try {
+    while (!state.ok.held) {
+      const leftMs = Math.ceil(endMs - realClock.nowMs());
+      if (leftMs <= 0) {
+        if (!writes.isIdempotent || (await retryWhileBusy(request, () => leaveUnlessFirst(kv, place))))
+          throw taken();
+        break;
+      }
+      const limitMs = timeoutMs + leftMs;
+      const limits = { timeoutMs: limitMs, tryTimeoutMs: limitMs, signal, isWrite: false };
+      state = await renewAndWait(new Delivery(line.servers, limits), place, leftMs);
+      if (!state.ok.held && ageMs(state) < PAUSE_MS) await pause();
     }
-    state = await renew(kv, place, leftMs, signal);
-    if (!state.ok.held && ageMs(state) < PAUSE_MS)
-      await new Promise<void>((resolve) => realClock.after(PAUSE_MS, resolve));
+    return state;
+  } finally {
+    kv.lines.giveBack(line);
   }
-  return state;
 }
 
 /** A copy of the request has the same place, and may have been told that it holds the lock. */
@@ -126,10 +165,13 @@ function lost(): Problem {
   return new Problem("GONE", "the entry in the lock's queue has expired or was released");
 }
 
-async function renew(kv: KvClient, place: Buffer, waitMs = 0, signal?: AbortSignal): Promise<PlaceState> {
+function renew(kv: KvClient, place: Buffer, signal?: AbortSignal): Promise<PlaceState> {
+  // A renewal that is not answered changes nothing that the caller could rely on, so it counts as a read.
+  return renewAndWait(kv.delivery(KV_GET, signal === undefined ? {} : { signal }, 0, false), place, 0);
+}
+
+async function renewAndWait(delivery: Delivery, place: Buffer, waitMs: number): Promise<PlaceState> {
   const sentMs = realClock.nowMs();
-  // A renewal that is not answered changes nothing that the caller could rely on.
-  const delivery = kv.delivery(KV_GET, signal === undefined ? {} : { signal }, waitMs);
   const { result } = await delivery.carryOut(KV_LOCK_WAIT, { place, waitMs });
   if (result.status === KvStatus.KV_OK) return { ok: result.ok, sentMs };
   throw result.status === KvStatus.KV_GONE ? lost() : delivery.refusal(result);
@@ -154,6 +196,11 @@ function urlOf(place: Buffer): string {
 
 function heldJson({ place, ticket, held, validMs }: KvLockOk): object {
   return { ticket, held, validMs, ...jsonData("place", Buffer.from(place)), url: urlOf(Buffer.from(place)) };
+}
+
+async function show({ kv, name }: ApiRequest): Promise<Reply> {
+  const json = await queueJson(kv, name);
+  return { buildJson: () => json };
 }
 
 /** The first of the queue holds the lock. Numbered keys look like places, but have no lease without a name. */
@@ -197,5 +244,7 @@ async function list({ kv, query }: ApiRequest): Promise<Reply> {
     }
     locks.push(await queueJson(kv, name, VALUE_SHOWN_BYTES));
   }
-  return { json: { locks: locks.filter(({ queue }) => queue.length > 0), cursor: cursorText(0, next) } };
+  return {
+    buildJson: () => ({ locks: locks.filter(({ queue }) => queue.length > 0), cursor: cursorText(0, next) }),
+  };
 }

@@ -25,6 +25,12 @@ export function problemReply(problem: Problem): Reply {
   return { status, headers: { ...headers, "content-type": "application/problem+json" }, json: problem };
 }
 
+/** Encodes the result of `buildJson`. A buffer keeps an unread response outside the V8 heap. */
+export function encodedReply({ buildJson, ...reply }: Reply): Reply {
+  const bytes = Buffer.from(`${JSON.stringify(buildJson!())}\n`);
+  return { ...reply, headers: { ...reply.headers, "content-type": "application/json" }, bytes };
+}
+
 /** Writes replies, within the room that there is for them. */
 export class Replies {
   private readonly budget: MemoryBudget;
@@ -58,7 +64,7 @@ export class Replies {
   private async stream(
     request: IncomingMessage,
     response: ServerResponse,
-    events: AsyncIterable<string>,
+    events: AsyncIterable<Uint8Array>,
   ): Promise<void> {
     response.writeHead(200, { ...SAFETY, "content-type": "text/event-stream", "x-accel-buffering": "no" });
     const keepAlive = (): void => {

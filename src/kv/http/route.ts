@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { KvClient } from "../client/kv-client.ts";
+import type { Lane } from "./callers.ts";
 import type { Query } from "./query.ts";
 import type { Writes } from "./writes.ts";
 
@@ -21,16 +22,20 @@ export interface ApiRequest {
    * @throws Problem when too many wait
    */
   beginWait(): AbortSignal;
+  /** Runs work whose cost depends on the size of the data, within the caller's share of the server's CPU time. */
+  compute<Result>(work: () => Result): Promise<Result>;
 }
 
 export interface Reply {
   /** Default: 200. */
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
-  /** One of the three. */
+  /** A reply has one of these four bodies. `json` must be small. */
   readonly json?: object;
+  /** Builds JSON that may be large. It runs within the caller's share of CPU time. */
+  readonly buildJson?: () => object;
   readonly bytes?: Uint8Array;
-  readonly events?: AsyncIterable<string>;
+  readonly events?: AsyncIterable<Uint8Array>;
 }
 
 /** An operation of `idl/openapi.yaml`. */
@@ -41,6 +46,8 @@ export interface Route {
   readonly parameters: readonly string[];
   /** Default: it takes no body. */
   readonly bodyBytes?: number;
+  /** Default: `keys`. */
+  readonly lane?: Lane;
   readonly answer: (request: ApiRequest) => Promise<Reply>;
 }
 

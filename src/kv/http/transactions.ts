@@ -12,12 +12,41 @@ type Transaction = KvTransaction<any, any, any>;
 /** Makes JSON of the result of an operation; undefined: the library gives none for it. */
 type View = ((result: never) => object) | undefined;
 
+/** Closures in `addOperation` would keep the parsed body in memory until the transaction ends. */
+const VIEWS = {
+  putNumbered: (key: Buffer) => jsonData("key", key),
+  get: (pair: KvPair | undefined) => ({ pair: pair === undefined ? null : pairJson(pair) }),
+  range: ({ pairs, more }: KvTransactionRange) => ({ pairs: pairs.map((pair) => pairJson(pair)), more }),
+  add: (number: number) => ({ number }),
+  delete: (deleted: number | boolean) => ({ deleted: Number(deleted) }),
+} satisfies Record<string, View>;
+
 export const TRANSACTION_ROUTES: readonly Route[] = [
-  { method: "POST", path: "txn", parameters: [], bodyBytes: JSON_BYTES, answer: transact },
+  {
+    method: "POST",
+    path: "txn",
+    parameters: [],
+    bodyBytes: JSON_BYTES,
+    lane: "transactions",
+    answer: transact,
+  },
 ];
 
-async function transact({ writes, body }: ApiRequest): Promise<Reply> {
+async function transact({ writes, body, compute }: ApiRequest): Promise<Reply> {
   const txn: Transaction = new KvTransaction((branches) => writes.transact(branches));
+  const views = await compute(() => addBody(txn, body));
+  const { branch, revision, results }: KvTransactionOutcome<number, never[]> = await txn.commit();
+  return {
+    buildJson: () => ({
+      succeeded: branch === 0,
+      revision,
+      results: views[branch]!.map((view) => (view === undefined ? {} : view(results.shift()!))),
+    }),
+  };
+}
+
+/** Adds the body's conditions and operations to `txn`, and returns the views for each branch. */
+function addBody(txn: Transaction, body: Buffer): View[][] {
   const fields = JsonFields.of(body);
   const conditions = fields.objects("if");
   const lists = [fields.objects("then"), fields.objects("else")];
@@ -25,13 +54,10 @@ async function transact({ writes, body }: ApiRequest): Promise<Reply> {
   if (lists.flat().length === 0)
     throw invalid('the transaction is empty; expected {"if": […], "then": […], "else": […]}');
   for (const condition of conditions) addCondition(txn, condition);
-  const views = lists.map((operations, at) => {
+  return lists.map((operations, at) => {
     if (at > 0 && operations.length > 0) txn.else();
     return operations.map((operation) => addOperation(txn, operation));
   });
-  const { branch, revision, results }: KvTransactionOutcome<number, never[]> = await txn.commit();
-  const told = views[branch]!.map((view) => (view === undefined ? {} : view(results.shift()!)));
-  return { json: { succeeded: branch === 0, revision, results: told } };
 }
 
 function addCondition(txn: Transaction, fields: JsonFields): void {
@@ -77,25 +103,22 @@ function addOperation(txn: Transaction, fields: JsonFields): View {
         return undefined;
       case "putNumbered":
         txn.putNumbered(bytes("key"), bytes("value"), binding());
-        return (key: Buffer) => jsonData("key", key);
+        return VIEWS.putNumbered;
       case "get":
         txn.get(bytes("key"));
-        return (pair: KvPair | undefined) => ({ pair: pair === undefined ? null : pairJson(pair) });
+        return VIEWS.get;
       case "range":
         txn.range({ prefix: bytes("prefix"), limit: fields.integer("limit") ?? Number.MAX_SAFE_INTEGER });
-        return ({ pairs, more }: KvTransactionRange) => ({
-          pairs: pairs.map((pair) => pairJson(pair)),
-          more,
-        });
+        return VIEWS.range;
       case "add":
         txn.add(bytes("key"), fields.integer("number"));
-        return (number: number) => ({ number });
+        return VIEWS.add;
       case "delete": {
         const prefix = fields.bytes("prefix");
         if (prefix?.length === 0) throw invalid("the prefix is empty, and that would delete every key");
         if (prefix === undefined) txn.delete(bytes("key"));
         else txn.deleteRange({ prefix });
-        return (deleted: number | boolean) => ({ deleted: Number(deleted) });
+        return VIEWS.delete;
       }
       default:
         throw invalid("op must be put, putNumbered, get, range, add or delete");

@@ -1,5 +1,5 @@
 import { changeJson } from "../client/json-views.ts";
-import type { KvBatch, KvWatchOptions } from "../client/watch.ts";
+import type { KvBatch, KvChange, KvWatchOptions } from "../client/watch.ts";
 import { realClock } from "../front/real-ports.ts";
 import { KV_EVENTS_MAX, KV_WAIT_MAX_MS } from "../gen/kv.ts";
 import { Problem, problemOf } from "./problem.ts";
@@ -8,8 +8,8 @@ import type { ApiRequest, Reply, Route } from "./route.ts";
 const WATCHED = ["key", "prefix", "from", "after", "values"];
 
 export const WATCH_ROUTES: readonly Route[] = [
-  { method: "GET", path: "watch", parameters: [...WATCHED, "waitMs"], answer: poll },
-  { method: "GET", path: "events", parameters: [...WATCHED, "state"], answer: stream },
+  { method: "GET", path: "watch", parameters: [...WATCHED, "waitMs"], lane: "watches", answer: poll },
+  { method: "GET", path: "events", parameters: [...WATCHED, "state"], lane: "watches", answer: stream },
 ];
 
 const DEFAULT_WAIT_MS = 30_000;
@@ -55,16 +55,21 @@ async function poll(request: ApiRequest): Promise<Reply> {
   const endMs = realClock.nowMs() + (query.integer("waitMs", 0, KV_WAIT_MAX_MS) ?? DEFAULT_WAIT_MS);
   const hasValues = query.flag("values", true);
   const { first, rest } = await begin(request, {});
-  const changes: object[] = [];
+  const changes: KvChange[] = [];
   let { position } = first;
   while (changes.length < KV_EVENTS_MAX) {
     const next = await within(changes.length > 0 ? 0 : endMs - realClock.nowMs(), rest.next());
     if (next === LATE || next.done === true) break;
     ({ position } = next.value);
-    changes.push(...next.value.changes.map((change) => changeJson(change, { values: hasValues })));
+    changes.push(...next.value.changes);
   }
   rest.return().catch(() => {});
-  return { json: { changes, position } };
+  return {
+    buildJson: () => ({
+      changes: changes.map((change) => changeJson(change, { values: hasValues })),
+      position,
+    }),
+  };
 }
 
 /** Server-sent events: one for each revision, whose id is the position after it. */
@@ -78,14 +83,14 @@ async function stream(request: ApiRequest): Promise<Reply> {
     });
     return kind === "progress" ? `id: ${position}\n\n` : `event: ${kind}\nid: ${position}\ndata: ${data}\n\n`;
   };
-  async function* events(): AsyncGenerator<string> {
+  async function* events(): AsyncGenerator<Uint8Array> {
     try {
-      yield `retry: 1000\n${eventOf(first)}`;
-      for await (const batch of rest) yield eventOf(batch);
+      yield request.compute(() => Buffer.from(`retry: 1000\n${eventOf(first)}`));
+      for await (const batch of rest) yield request.compute(() => Buffer.from(eventOf(batch)));
     } catch (error) {
       const problem = problemOf(error);
       if (problem === undefined) throw error;
-      yield `event: problem\ndata: ${JSON.stringify(problem)}\n\n`;
+      yield Buffer.from(`event: problem\ndata: ${JSON.stringify(problem)}\n\n`);
     } finally {
       await rest.return();
     }

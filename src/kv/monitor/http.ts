@@ -49,8 +49,8 @@ export interface HttpVisitor {
   /** See `HttpRequest`. */
   readonly isKnown: boolean;
   readonly tls: TlsSession | undefined;
-  /** Until the result is called, the connection is not closed to make room for another. */
-  keep(): () => void;
+  /** See `NewestConnections.keep`. */
+  keep(): (() => void) | undefined;
 }
 
 /** Answers all requests under `/v1` by itself. */
@@ -134,7 +134,11 @@ export class HttpServer {
     this.server =
       certificates === undefined ? createServer(limits) : secureServer(limits, certificates, this.report);
     this.server.timeout = STALLED_MS;
-    this.connections = new NewestConnections(this.server, service?.connectionsLimit ?? CONNECTIONS_LIMIT);
+    this.connections = new NewestConnections(
+      this.server,
+      service?.connectionsLimit ?? CONNECTIONS_LIMIT,
+      service !== undefined && certificates === undefined,
+    );
     this.server.on("request", (request, response) => {
       const visitor = this.visitorOf(request.socket);
       const target = UNDER_V1.exec(request.url ?? "")?.[1];

@@ -4,6 +4,27 @@ import { formatAddress } from "../../oncrpc/address.ts";
 
 export type Socket = IncomingMessage["socket"];
 
+export const TOO_MANY_CONNECTIONS =
+  "this server has too many HTTP connections; retry later, or try another server";
+
+/** The share of connections that may have a request in progress. The rest can still serve probes and rejections. */
+const KEPT_SHARE = 15 / 16;
+const REFUSAL_BODY = JSON.stringify({
+  title: "Service Unavailable",
+  status: 503,
+  code: "BUSY",
+  detail: TOO_MANY_CONNECTIONS,
+});
+const REFUSAL = [
+  "HTTP/1.1 503 Service Unavailable",
+  "connection: close",
+  "retry-after: 1",
+  "content-type: application/problem+json",
+  `content-length: ${REFUSAL_BODY.length}`,
+  "",
+  REFUSAL_BODY,
+].join("\r\n");
+
 /** The same for a TLS socket and the one under it. */
 export function peerOf({ remoteAddress = "unknown", remotePort = 0 }: Socket): string {
   return formatAddress(remoteAddress, remotePort);
@@ -18,8 +39,13 @@ export class NewestConnections {
   private readonly byPeer = new Map<string, Socket>();
   /** Those that may be closed, the oldest first. */
   private readonly idle = new Set<Socket>();
+  /** The number of active `keep` calls, for each connection that has ever had one. */
+  private readonly keeps = new WeakMap<Socket, number>();
+  private readonly limit: number;
 
-  constructor(server: EventEmitter, limit: number) {
+  /** @param sendsRefusal  a connection that is closed before its first request gets a 503; not possible with TLS */
+  constructor(server: EventEmitter, limit: number, sendsRefusal: boolean) {
+    this.limit = limit;
     server.on("connection", (socket: Socket) => {
       const peer = peerOf(socket);
       this.byPeer.set(peer, socket);
@@ -30,8 +56,9 @@ export class NewestConnections {
         if (this.byPeer.get(peer) === socket) this.byPeer.delete(peer);
       });
       if (this.open.size <= limit) return;
-      const [oldest] = this.idle;
-      this.forget(oldest!.destroy());
+      const [oldest = socket] = this.idle;
+      if (sendsRefusal && oldest.bytesWritten === 0 && !this.keeps.has(oldest)) oldest.write(REFUSAL);
+      this.forget(oldest.destroy());
     });
   }
 
@@ -40,12 +67,20 @@ export class NewestConnections {
     if (socket !== undefined && this.idle.delete(socket)) this.idle.add(socket);
   }
 
-  /** @returns what lets it be closed again */
-  keep(peer: string): () => void {
-    const socket = this.byPeer.get(peer)!;
+  /**
+   * Protects a connection from being closed while it has a request in progress.
+   * @returns a function that ends the protection, or undefined if the request must be rejected
+   */
+  keep(peer: string): (() => void) | undefined {
+    const socket = this.byPeer.get(peer);
+    if (socket === undefined || !this.open.has(socket)) return undefined;
+    if (this.idle.has(socket) && this.open.size - this.idle.size >= this.limit * KEPT_SHARE) return undefined;
     this.idle.delete(socket);
+    this.keeps.set(socket, (this.keeps.get(socket) ?? 0) + 1);
     return () => {
-      if (this.open.has(socket)) this.idle.add(socket);
+      const remaining = this.keeps.get(socket)! - 1;
+      this.keeps.set(socket, remaining);
+      if (remaining === 0 && this.open.has(socket)) this.idle.add(socket);
     };
   }
 

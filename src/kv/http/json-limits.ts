@@ -1,0 +1,39 @@
+import { invalid } from "./problem.ts";
+
+/** A valid body has three levels. */
+const DEPTH_MAX = 16;
+/** The largest valid transaction has about 10,000 items. */
+const ITEMS_MAX = 20_000;
+
+const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,[]{}');
+
+/**
+ * Rejects JSON that would be expensive to parse. `JSON.parse` cannot be interrupted, and a few megabytes of brackets
+ * cost it a second and hundreds of megabytes. Syntax errors are left for the parser to report.
+ * @throws Problem
+ */
+export function checkJsonLimits(text: string): void {
+  let depth = 0;
+  let items = 0;
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code === QUOTE) {
+      at = closingQuote(text, at);
+    } else if (code === CLOSE_ARRAY || code === CLOSE_OBJECT) {
+      depth -= 1;
+    } else if (code === COMMA || code === OPEN_ARRAY || code === OPEN_OBJECT) {
+      if (code !== COMMA) depth += 1;
+      items += 1;
+      if (depth > DEPTH_MAX) throw invalid(`the body is nested more than ${DEPTH_MAX} levels deep`);
+      if (items > ITEMS_MAX) throw invalid(`the body has more than ${ITEMS_MAX} fields and array items`);
+    }
+  }
+}
+
+function closingQuote(text: string, opening: number): number {
+  const next = text.indexOf('"', opening + 1);
+  if (next !== -1 && text.charCodeAt(next - 1) !== BACKSLASH) return next;
+  let at = opening + 1;
+  while (at < text.length && text.charCodeAt(at) !== QUOTE) at += text.charCodeAt(at) === BACKSLASH ? 2 : 1;
+  return at;
+}

@@ -1,0 +1,25 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { KV_OPS_MAX } from "../../../src/kv/gen/kv.ts";
+import { JsonFields } from "../../../src/kv/http/json-fields.ts";
+
+for (const encoding of ["utf8", "utf16le"] as const) {
+  const parse = (text: string): JsonFields => JsonFields.of(Buffer.from(text, encoding));
+
+  test(`${encoding}: deep or wide JSON is rejected before it is parsed`, () => {
+    assert.throws(() => parse("[".repeat(17)), /nested more than 16/);
+    assert.throws(() => parse('{"\\\\":'.repeat(17)), /nested more than 16/);
+    assert.throws(() => parse(`[${"{},".repeat(10_000)}`), /more than 20000/);
+    assert.throws(() => parse(`{${'"k":0,'.repeat(20_000)}`), /more than 20000/);
+    assert.throws(() => parse('{"unfinished'), /not valid/);
+  });
+
+  test(`${encoding}: the largest transaction is accepted, whatever its strings contain`, () => {
+    const value = `"${"[{,".repeat(20)}\\`;
+    const puts = Array(KV_OPS_MAX).fill({ op: "put", key: "[,", value, lease: "", keepTtl: false });
+    const fields = parse(JSON.stringify({ if: puts, else: puts }));
+    assert.is(fields.objects("else").at(-1)?.text("value"), value);
+  });
+}
+
+test.run();
