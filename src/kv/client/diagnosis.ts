@@ -131,10 +131,10 @@ export function diagnose(views: readonly MemberView[], cluster?: number): Diagno
   const problems = [
     ...withoutCluster(views, up),
     ...displaced(views, up, id),
-    ...withoutStoringQuorum(views, members),
     ...(members.length === 0
       ? []
       : [...withoutLeader(views, members, survivors), ...missing(views, members)]),
+    ...withoutStoringQuorum(views, members),
     ...alarms(up),
     ...(members.length === 0
       ? []
