@@ -17,7 +17,7 @@ import type { KvListOptions, KvReadOptions } from "./call-options.ts";
 import type { Delivery } from "./delivery.ts";
 import { KvRefusedError } from "./errors.ts";
 import { boundBytes, type KvBytes, keyBytes } from "./key-value-bytes.ts";
-import { OF_ENTRIES, OF_ENTRY, OF_HISTORY } from "./known-options.ts";
+import { ENTRIES_OPTIONS, ENTRY_OPTIONS, HISTORY_OPTIONS } from "./known-options.ts";
 import { separatorOf } from "./lists.ts";
 import { boundsOf, consistencyOf, limitOf, revisionOf } from "./read-arguments.ts";
 import { type KvPair, ownBytes, ownPair } from "./results.ts";
@@ -89,7 +89,7 @@ export async function readEntry(
   options: KvEntryOptions,
 ): Promise<KvEntry | undefined> {
   const start = keyBytes(key);
-  const { values = false } = OF_ENTRY.check(options);
+  const { values = false } = ENTRY_OPTIONS.check(options);
   const reading = { revision: revisionOf(options), serializable: options.serializable === true, values };
   const [entry] = (await ask(deliver, { ...reading, start, end: start }, true)).entries;
   return entry && ownEntry(entry);
@@ -99,7 +99,7 @@ export async function* listEntries(
   deliver: Deliver,
   options: KvEntriesOptions,
 ): AsyncGenerator<KvEntryList, void> {
-  let left = OF_ENTRIES.check(options).limit ?? Number.POSITIVE_INFINITY;
+  let left = ENTRIES_OPTIONS.check(options).limit ?? Number.POSITIVE_INFINITY;
   for (let asked = options; ; ) {
     const { entries, next: from, revision } = await ask(deliver, asked, false);
     const next = from.length === 0 ? undefined : ownBytes(from);
@@ -198,7 +198,7 @@ export async function* listHistory(
   key: KvBytes,
   options: KvHistoryOptions,
 ): AsyncGenerator<KvHistoryPage, void> {
-  let left = OF_HISTORY.check(options).limit ?? Number.POSITIVE_INFINITY;
+  let left = HISTORY_OPTIONS.check(options).limit ?? Number.POSITIVE_INFINITY;
   const asked = { key: keyBytes(key), consistency: consistencyOf(options) };
   for (let revision = revisionOf(options); ; ) {
     const delivery = deliver();

@@ -6,9 +6,9 @@ import { kindOf } from "./key-value-bytes.ts";
  * something that the method would not do.
  */
 
-const OF_CALLS = ["timeoutMs", "signal"];
-const OF_READS = [...OF_CALLS, "revision", "serializable"];
-const OF_SPANS = ["prefix", "start", "end"];
+const CALL_OPTION_NAMES = ["timeoutMs", "signal"];
+const READ_OPTION_NAMES = [...CALL_OPTION_NAMES, "revision", "serializable"];
+const SPAN_OPTION_NAMES = ["prefix", "start", "end"];
 const FLAGS: ReadonlySet<string> = new Set([
   "serializable",
   "reverse",
@@ -91,7 +91,7 @@ export class KnownOptions {
     const meant = this.names.find((known) => !(known in options) && isMeant(known, name));
     if (meant !== undefined) return `unknown option; did you mean ${meant}?`;
     if (/^if[A-Z_]/.test(name) && this.names.includes("ifRevision")) return "unknown condition";
-    if (name === "key" && OF_SPANS.some((bound) => bound in options)) return undefined;
+    if (name === "key" && SPAN_OPTION_NAMES.some((bound) => bound in options)) return undefined;
     return value === false
       ? undefined
       : Object.entries(this.refused).find(([known]) => isMeant(known, name))?.[1];
@@ -115,68 +115,77 @@ function isOneSlipApart(a: string, b: string, onlySwapped: boolean): boolean {
   return isSwapped || (!onlySwapped && (sameFrom(1, 0) || sameFrom(0, 1) || sameFrom(1, 1)));
 }
 
-export const OF_CLIENT: KnownOptions = new KnownOptions([
+export const CLIENT_OPTIONS: KnownOptions = new KnownOptions([
   "servers",
   "timeoutMs",
   "tryTimeoutMs",
   "transport",
   "onOutage",
 ]);
-export const OF_CALL: KnownOptions = new KnownOptions(OF_CALLS);
-export const OF_PUT: KnownOptions = new KnownOptions([
+export const CALL_OPTIONS: KnownOptions = new KnownOptions(CALL_OPTION_NAMES);
+export const PUT_OPTIONS: KnownOptions = new KnownOptions([
   "ifRevision",
   "ifAbsent",
   "ifExists",
   "lease",
   "ttlMs",
   "keepLease",
-  ...OF_CALLS,
+  ...CALL_OPTION_NAMES,
 ]);
-export const OF_DELETE: KnownOptions = new KnownOptions(["ifRevision", ...OF_CALLS], {
+export const DELETE_OPTIONS: KnownOptions = new KnownOptions(["ifRevision", ...CALL_OPTION_NAMES], {
   ifAbsent: "only put accepts this condition",
 });
-export const OF_TRANSACTION: KnownOptions = new KnownOptions(OF_CALLS, NO_CONDITIONS);
-export const OF_ADD: KnownOptions = new KnownOptions([...OF_CALLS, "ttlMs", "ifExists"], {
+export const TRANSACTION_OPTIONS: KnownOptions = new KnownOptions(CALL_OPTION_NAMES, NO_CONDITIONS);
+export const ADD_OPTIONS: KnownOptions = new KnownOptions([...CALL_OPTION_NAMES, "ttlMs", "ifExists"], {
   ...NO_CONDITIONS,
   lease: "only put can attach a key to a lease",
 });
 /** Of what takes none. */
-export const OF_STEP: KnownOptions = new KnownOptions([], NO_CONDITIONS);
-export const OF_PUT_IN_TRANSACTION: KnownOptions = new KnownOptions(["lease", "keepLease"], {
+export const STEP_OPTIONS: KnownOptions = new KnownOptions([], NO_CONDITIONS);
+export const PUT_IN_TRANSACTION_OPTIONS: KnownOptions = new KnownOptions(["lease", "keepLease"], {
   ...NO_CONDITIONS,
   ifExists: CONDITION,
   ttlMs: "not supported in a transaction; pass a lease from leases.grant instead",
 });
-export const OF_GET: KnownOptions = new KnownOptions(OF_READS);
-export const OF_RANGE: KnownOptions = new KnownOptions(
-  [...OF_SPANS, "limit", "reverse", "separator", "acrossCompaction", ...OF_READS],
+export const GET_OPTIONS: KnownOptions = new KnownOptions(READ_OPTION_NAMES);
+export const RANGE_OPTIONS: KnownOptions = new KnownOptions(
+  [...SPAN_OPTION_NAMES, "limit", "reverse", "separator", "acrossCompaction", ...READ_OPTION_NAMES],
   NO_KEY,
 );
-export const OF_ENTRY: KnownOptions = new KnownOptions(["values", ...OF_READS]);
-export const OF_ENTRIES: KnownOptions = new KnownOptions(
-  [...OF_SPANS, "limit", "reverse", "separator", "from", "values", ...OF_READS],
+export const ENTRY_OPTIONS: KnownOptions = new KnownOptions(["values", ...READ_OPTION_NAMES]);
+export const ENTRIES_OPTIONS: KnownOptions = new KnownOptions(
+  [...SPAN_OPTION_NAMES, "limit", "reverse", "separator", "from", "values", ...READ_OPTION_NAMES],
   NO_KEY,
 );
-export const OF_HISTORY: KnownOptions = new KnownOptions(["limit", ...OF_READS]);
-export const OF_SPAN: KnownOptions = new KnownOptions([...OF_SPANS, "limit"], NO_KEY);
-export const OF_DELETED_SPAN: KnownOptions = new KnownOptions(OF_SPANS, {
+export const HISTORY_OPTIONS: KnownOptions = new KnownOptions(["limit", ...READ_OPTION_NAMES]);
+export const SPAN_OPTIONS: KnownOptions = new KnownOptions([...SPAN_OPTION_NAMES, "limit"], NO_KEY);
+export const DELETED_SPAN_OPTIONS: KnownOptions = new KnownOptions(SPAN_OPTION_NAMES, {
   ...NO_KEY,
   ...NO_CONDITIONS,
   limit: "not supported; every key in the range would be deleted",
 });
-export const OF_WATCH: KnownOptions = new KnownOptions([
-  ...OF_SPANS,
+export const WATCH_OPTIONS: KnownOptions = new KnownOptions([
+  ...SPAN_OPTION_NAMES,
   "key",
   "from",
   "after",
   "withState",
-  ...OF_CALLS,
+  ...CALL_OPTION_NAMES,
 ]);
-export const OF_LOCK: KnownOptions = new KnownOptions(["ttlMs", "waitMs", "value", ...OF_CALLS]);
-export const OF_LEASE: KnownOptions = new KnownOptions(["keepAlive", "endsWithKeys", ...OF_CALLS]);
-export const OF_REPLICAS: KnownOptions = new KnownOptions(["waitMs", ...OF_CALLS]);
-export const OF_NEW_MEMBER: KnownOptions = new KnownOptions(["learner", ...OF_CALLS]);
-export const OF_SETTINGS: KnownOptions = new KnownOptions([
+export const LOCK_OPTIONS: KnownOptions = new KnownOptions([
+  "ttlMs",
+  "waitMs",
+  "value",
+  ...CALL_OPTION_NAMES,
+]);
+export const LEASE_OPTIONS: KnownOptions = new KnownOptions([
+  "keepAlive",
+  "endsWithKeys",
+  ...CALL_OPTION_NAMES,
+]);
+export const REPLICAS_OPTIONS: KnownOptions = new KnownOptions(["waitMs", ...CALL_OPTION_NAMES]);
+export const NEW_MEMBER_OPTIONS: KnownOptions = new KnownOptions(["learner", ...CALL_OPTION_NAMES]);
+export const SETTINGS_OPTIONS: KnownOptions = new KnownOptions([
   "quotaBytes",
   "historyBytes",
   "historyMs",

@@ -56,17 +56,17 @@ import { type HolderParts, holdersOf, type KvHolder } from "./holders.ts";
 import type { KeepAlive } from "./keep-alive.ts";
 import { type KvBytes, keyBytes, valueBytes } from "./key-value-bytes.ts";
 import {
-  OF_ADD,
-  OF_CALL,
-  OF_CLIENT,
-  OF_DELETE,
-  OF_GET,
-  OF_LOCK,
-  OF_PUT,
-  OF_RANGE,
-  OF_REPLICAS,
-  OF_TRANSACTION,
-  OF_WATCH,
+  ADD_OPTIONS,
+  CALL_OPTIONS,
+  CLIENT_OPTIONS,
+  DELETE_OPTIONS,
+  GET_OPTIONS,
+  LOCK_OPTIONS,
+  PUT_OPTIONS,
+  RANGE_OPTIONS,
+  REPLICAS_OPTIONS,
+  TRANSACTION_OPTIONS,
+  WATCH_OPTIONS,
 } from "./known-options.ts";
 import { KvAccess } from "./kv-access.ts";
 import { KvCluster } from "./kv-cluster.ts";
@@ -187,7 +187,7 @@ export class KvClient {
   constructor(options: KvClientOptions) {
     if (typeof options !== "object" || options === null || Array.isArray(options))
       throw new TypeError('options: expected an object, such as { servers: ["localhost:9001"] }');
-    OF_CLIENT.check(options);
+    CLIENT_OPTIONS.check(options);
     const { servers, transport = tcpTransport, world = realWorld(transport) } = options;
     this.timeoutMs = checkedTimeout(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
     this.tryTimeoutMs = checkedTimeout(options.tryTimeoutMs ?? DEFAULT_TRY_TIMEOUT_MS);
@@ -231,7 +231,7 @@ export class KvClient {
       ifAbsent,
       ifExists,
       ifRevision = ifAbsent ? 0 : undefined,
-    } = OF_PUT.check(options);
+    } = PUT_OPTIONS.check(options);
     if (ifAbsent && ifRevision !== 0) throw new ArgumentError("ifAbsent cannot be combined with ifRevision");
     if (options instanceof KvLease) throw new TypeError("options: pass a lease as { lease }");
     const limits = limitsOf(options);
@@ -255,7 +255,7 @@ export class KvClient {
       session: NO_SESSION,
       sequence: 0,
       key: keyBytes(key),
-      condition: conditionOf(OF_DELETE.check(options)),
+      condition: conditionOf(DELETE_OPTIONS.check(options)),
     }));
   }
 
@@ -265,7 +265,7 @@ export class KvClient {
    * @returns the new value
    */
   async add(key: KvBytes, number: number = 1, options: KvAddOptions = NO_OPTIONS): Promise<number> {
-    const { results } = await addExpiring(this, key, number, OF_ADD.check(options));
+    const { results } = await addExpiring(this, key, number, ADD_OPTIONS.check(options));
     return results[0];
   }
 
@@ -281,7 +281,7 @@ export class KvClient {
 
   /** @internal Like `deleteRange`, but yields after each thousand keys. */
   deletions(range: KvSpanOptions, options: KvCallOptions = NO_OPTIONS): AsyncGenerator<KvKeysDeleted, void> {
-    OF_TRANSACTION.check(options);
+    TRANSACTION_OPTIONS.check(options);
     return deleteKeys((branches) => this.transact(branches, options), range);
   }
 
@@ -290,14 +290,14 @@ export class KvClient {
    * KvTransaction}.
    */
   txn(options: KvCallOptions = NO_OPTIONS): KvTransaction {
-    OF_TRANSACTION.check(options);
+    TRANSACTION_OPTIONS.check(options);
     return new KvTransaction((branches) => this.transact(branches, options));
   }
 
   /** Reads `key`. Returns undefined if the key does not exist. */
   async get(key: KvBytes, options: KvReadOptions = NO_OPTIONS): Promise<KvPair | undefined> {
     // As the callback of `map` it is given an index.
-    if (typeof options !== "number") OF_GET.check(options);
+    if (typeof options !== "number") GET_OPTIONS.check(options);
     const args = { key: keyBytes(key), revision: revisionOf(options), consistency: consistencyOf(options) };
     const delivery = this.delivery(KV_GET, options);
     const { result } = await delivery.carryOut(KV_GET, args);
@@ -311,7 +311,7 @@ export class KvClient {
    * whole range.
    */
   async range(options: KvRangeOptions = NO_OPTIONS): Promise<KvRange> {
-    if (OF_RANGE.check(options).reverse === true) return (await this.pages(options).next()).value!;
+    if (RANGE_OPTIONS.check(options).reverse === true) return (await this.pages(options).next()).value!;
     const { start, end } = boundsOf(options);
     const args = {
       start,
@@ -329,7 +329,7 @@ export class KvClient {
 
   /** Reads a key range page by page. All pages are read at the revision of the first page. */
   async *pages(options: KvRangeOptions = NO_OPTIONS): AsyncGenerator<KvRange, void> {
-    if (OF_RANGE.check(options).reverse === true)
+    if (RANGE_OPTIONS.check(options).reverse === true)
       return yield* pagesBackwards(() => this.delivery(KV_LIST, options), options);
     yield* pagesForwards((rest) => this.range(rest), options);
   }
@@ -413,7 +413,7 @@ export class KvClient {
    * ```
    */
   async lock(name: KvBytes, options: KvLockOptions = NO_OPTIONS): Promise<KvLock> {
-    return takeLock(this.parts, name, OF_LOCK.check(options));
+    return takeLock(this.parts, name, LOCK_OPTIONS.check(options));
   }
 
   /** Runs `work` while holding the lock. `work` must stop when `lock.signal` is aborted. */
@@ -435,12 +435,12 @@ export class KvClient {
    * free. Use this to observe an election, which is a lock with a value.
    */
   holders(name: KvBytes, options: KvCallOptions = NO_OPTIONS): AsyncGenerator<KvHolder | undefined, void> {
-    return holdersOf(this.parts, name, OF_CALL.check(options));
+    return holdersOf(this.parts, name, CALL_OPTIONS.check(options));
   }
 
   /** Returns how many servers have `revision` on disk. An acknowledged write is always on a majority. */
   async replicas(revision: number, options: KvReplicasOptions = NO_OPTIONS): Promise<KvReplicasOk> {
-    const waitMs = checkedInteger("waitMs", OF_REPLICAS.check(options).waitMs ?? 0);
+    const waitMs = checkedInteger("waitMs", REPLICAS_OPTIONS.check(options).waitMs ?? 0);
     if (waitMs > KV_WAIT_MAX_MS)
       throw new ArgumentError(`waitMs must be at most ${KV_WAIT_MAX_MS}; got ${waitMs}`);
     const delivery = this.delivery(KV_REPLICAS, options, waitMs);
@@ -457,7 +457,7 @@ export class KvClient {
    *   further
    */
   async compact(revision: number, options: KvCallOptions = NO_OPTIONS): Promise<number> {
-    const delivery = this.delivery(KV_COMPACT, OF_CALL.check(options));
+    const delivery = this.delivery(KV_COMPACT, CALL_OPTIONS.check(options));
     const { result } = await delivery.carryOut(KV_COMPACT, {
       revision: checkedInteger("revision", revision),
     });
@@ -578,7 +578,7 @@ function isPlain(options: KvPutOptions): boolean {
 }
 
 function checkedWatch(options: KvWatchOptions): KvWatchOptions {
-  const { timeoutMs } = OF_WATCH.check(options);
+  const { timeoutMs } = WATCH_OPTIONS.check(options);
   if (timeoutMs !== undefined) checkedTimeout(timeoutMs);
   return options;
 }

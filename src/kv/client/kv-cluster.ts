@@ -12,7 +12,7 @@ import {
 import type { KvCall } from "../procedures.ts";
 import type { KvCallOptions } from "./call-options.ts";
 import type { Delivery } from "./delivery.ts";
-import { OF_NEW_MEMBER } from "./known-options.ts";
+import { NEW_MEMBER_OPTIONS } from "./known-options.ts";
 
 export interface KvMembersOptions extends KvCallOptions {
   /** If true, one server returns the members that it knows, without contacting a quorum. Default: false. */
@@ -57,7 +57,7 @@ export class KvCluster {
    * @param address  the `host:port` at which the other servers will reach it
    */
   async addMember(address: string, options: KvAddMemberOptions = {}): Promise<KvChangeMembersOk> {
-    const add = { address, learner: OF_NEW_MEMBER.check(options).learner === true };
+    const add = { address, learner: NEW_MEMBER_OPTIONS.check(options).learner === true };
     return this.change({ kind: KvChangeKind.KV_ADD_MEMBER, add }, options);
   }
 

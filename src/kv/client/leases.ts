@@ -12,7 +12,7 @@ import { ArgumentError } from "./argument-error.ts";
 import type { KvCallOptions, KvLeaseId } from "./call-options.ts";
 import type { Delivery } from "./delivery.ts";
 import { type Held, KeepAlive, type Keeping, now, type Renew } from "./keep-alive.ts";
-import { OF_LEASE } from "./known-options.ts";
+import { LEASE_OPTIONS } from "./known-options.ts";
 import type { Outages } from "./outages.ts";
 
 /** The state of a lease on the servers. */
@@ -81,7 +81,7 @@ export class KvLeases {
    */
   async grant(ttlMs: number, options: KvLeaseOptions = {}): Promise<KvLease> {
     const { world, deliver } = this.parts;
-    OF_LEASE.check(options);
+    LEASE_OPTIONS.check(options);
     const lease = world.bytes(ID_BYTES);
     // A gateway to etcd ignores the first bit, and would list the lease under another name.
     lease[0]! &= 0x7f;

@@ -3,7 +3,7 @@ import { ArgumentError } from "./argument-error.ts";
 import type { KvCountOptions, KvListOptions, KvRangeOptions } from "./call-options.ts";
 import type { Delivery } from "./delivery.ts";
 import { type KvBytes, keyAfter, toBytes } from "./key-value-bytes.ts";
-import { OF_RANGE } from "./known-options.ts";
+import { RANGE_OPTIONS } from "./known-options.ts";
 import { boundsOf, consistencyOf, limitOf, revisionOf } from "./read-arguments.ts";
 import { type KvKeyList, type KvRange, ownPair } from "./results.ts";
 
@@ -14,7 +14,7 @@ const START = new Uint8Array(0);
 const LIMIT_MAX = 2 ** 32 - 1;
 
 export async function* listKeys(deliver: Deliver, options: KvListOptions): AsyncGenerator<KvKeyList, void> {
-  const { separator } = OF_RANGE.check(options);
+  const { separator } = RANGE_OPTIONS.check(options);
   const byte = separator === undefined ? undefined : separatorOf(separator);
   const what = byte === undefined ? KvListWhat.KV_LIST_KEYS : KvListWhat.KV_LIST_LEVELS;
   const { start } = boundsOf(options);
@@ -57,7 +57,7 @@ export async function* pagesBackwards(
 }
 
 export async function countKeys(deliver: Deliver, options: KvCountOptions): Promise<number> {
-  OF_RANGE.check(options);
+  RANGE_OPTIONS.check(options);
   let sum = 0;
   for await (const { count } of answers(deliver, options, KvListWhat.KV_LIST_COUNT)) sum += count;
   return sum;

@@ -10,7 +10,7 @@ import {
 } from "../gen/kv.ts";
 import { ArgumentError } from "./argument-error.ts";
 import type { Delivery } from "./delivery.ts";
-import { OF_SETTINGS } from "./known-options.ts";
+import { SETTINGS_OPTIONS } from "./known-options.ts";
 import { NO_SESSION } from "./session-writes.ts";
 
 /** A cluster-wide limit, and its current usage on the responding server. */
@@ -61,7 +61,7 @@ export async function readSettings(delivery: Delivery, consistency: KvConsistenc
 
 /** @throws RangeError for a limit that is none */
 export function settingsArgs(wanted: KvSettingChanges): KvChangeSettingsArgs {
-  OF_SETTINGS.check(wanted);
+  SETTINGS_OPTIONS.check(wanted);
   const changes = NAMES.filter((name) => wanted[name] !== undefined).map((name) => {
     const limit = wanted[name]!;
     if (limit !== null && !(Number.isSafeInteger(limit) && limit > 0))

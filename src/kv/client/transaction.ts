@@ -16,7 +16,12 @@ import type { KvPutOptions, KvRangeOptions } from "./call-options.ts";
 import { KvKeyCondition, KvRangeCondition, wholeNumber } from "./conditions.ts";
 import { KvLimitError, KvUncertainError } from "./errors.ts";
 import { type KvBytes, keyBytes, valueBytes } from "./key-value-bytes.ts";
-import { OF_DELETED_SPAN, OF_PUT_IN_TRANSACTION, OF_SPAN, OF_STEP } from "./known-options.ts";
+import {
+  DELETED_SPAN_OPTIONS,
+  PUT_IN_TRANSACTION_OPTIONS,
+  SPAN_OPTIONS,
+  STEP_OPTIONS,
+} from "./known-options.ts";
 import { leaseBytes } from "./leases.ts";
 import { boundsOf, limitOf } from "./read-arguments.ts";
 import { type KvPair, ownPair } from "./results.ts";
@@ -104,7 +109,9 @@ export class KvTransaction<
     if (steps.length > 0)
       throw new ArgumentError("if: conditions must come before operations; start another branch with else()");
     const isKey = typeof what === "string" || ArrayBuffer.isView(what);
-    const { start: key, end } = isKey ? { start: keyBytes(what), end: EMPTY } : boundsOf(OF_SPAN.check(what));
+    const { start: key, end } = isKey
+      ? { start: keyBytes(what), end: EMPTY }
+      : boundsOf(SPAN_OPTIONS.check(what));
     const add = ({ field, relation, number, value }: Omit<KvCheck, "key" | "end">): this => {
       checks.push({ field, relation, key, end, number, value });
       this.isHalfSaid = false;
@@ -191,7 +198,7 @@ export class KvTransaction<
   range(
     range: KvSpanOptions & Pick<KvRangeOptions, "limit">,
   ): KvTransaction<Outcome, Earlier, [...Results, KvTransactionRange]> {
-    const { start, end } = boundsOf(OF_SPAN.check(range));
+    const { start, end } = boundsOf(SPAN_OPTIONS.check(range));
     const op = { ...opOf(KvOpKind.KV_OP_RANGE, start), end, number: limitOf(range) };
     return this.step([op], ([result]) => ({ pairs: result!.pairs.map(ownPair), more: result!.more }));
   }
@@ -278,7 +285,7 @@ function bytesOf(items: readonly (KvCheck | KvOp)[]): number {
 
 /** Where a method takes no options, JavaScript lets a caller give some nevertheless. */
 function refuseConditions(options: object | undefined): void {
-  if (options?.constructor === Object) OF_STEP.check(options);
+  if (options?.constructor === Object) STEP_OPTIONS.check(options);
 }
 
 export function opOf(kind: KvOpKind, key: Uint8Array, value: Uint8Array = EMPTY): KvOp {
@@ -286,7 +293,7 @@ export function opOf(kind: KvOpKind, key: Uint8Array, value: Uint8Array = EMPTY)
 }
 
 export function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, options: Binding): KvOp {
-  const { lease, keepLease = false } = OF_PUT_IN_TRANSACTION.check(options);
+  const { lease, keepLease = false } = PUT_IN_TRANSACTION_OPTIONS.check(options);
   if (keepLease && (lease !== undefined || kind !== KvOpKind.KV_OP_PUT))
     throw new ArgumentError("keepLease cannot be combined with lease or used for a new key");
   const op = opOf(keepLease ? KvOpKind.KV_OP_PUT_KEEP_LEASE : kind, keyBytes(key), valueBytes(value));
@@ -296,7 +303,7 @@ export function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, options: Bin
 /** On the wire a deletion needs an explicit end, and no key sorts after the greatest possible one. */
 function deletionsOf(range: KvSpanOptions): KvOp[] {
   // A string is refused as a range without keys.
-  const { start, end } = boundsOf(typeof range === "string" ? {} : OF_DELETED_SPAN.check(range));
+  const { start, end } = boundsOf(typeof range === "string" ? {} : DELETED_SPAN_OPTIONS.check(range));
   // An unset variable in the caller's program must not empty the store.
   if (start.length === 0 && end.length === 0)
     throw new ArgumentError(String.raw`deleteRange: name the keys; { start: "\0" } means all keys`);
