@@ -10,12 +10,12 @@ import {
 import { encodeCallHeader } from "../message/call-header.ts";
 import { beginRecord, endRecord } from "../message/record-writer.ts";
 import { decodeReply, isRejectedCredential, replyXid } from "../message/reply.ts";
-import type { CallOptions, Procedure, RpcCaller, SendOptions } from "../procedure.ts";
+import type { Procedure, RpcCaller, SendOptions } from "../procedure.ts";
 import { onAbort } from "./abort-watch.ts";
 import { Batches } from "./batches.ts";
 import { ClientCredential } from "./client-credential.ts";
 import { DeadlineTimer } from "./deadline-timer.ts";
-import { type PendingCall, PendingCalls } from "./pending-calls.ts";
+import { type ExtendableCallOptions, type PendingCall, PendingCalls } from "./pending-calls.ts";
 
 export interface CallTableOptions {
   /** The name of the called server, for messages. */
@@ -166,7 +166,7 @@ export class CallTable {
     nowMs: number,
     isSent: boolean,
     credential: CallCredential,
-    options: CallOptions | undefined,
+    options: ExtendableCallOptions | undefined,
   ): PendingCall {
     const timeoutMs = options?.timeoutMs ?? this.options.timeoutMs;
     const promise = new Promise<unknown>(captureSettlers);
@@ -175,6 +175,7 @@ export class CallTable {
       procedure,
       timeoutMs,
       deadlineMs: nowMs + timeoutMs,
+      extender: options?.extender,
       promise,
       resolve: newResolve as (result: unknown) => void,
       reject: newReject,
@@ -284,6 +285,10 @@ export class CallTable {
     const overdue: PendingCall[] = [];
     let nextMs = Number.POSITIVE_INFINITY;
     for (const call of this.pending.list()) {
+      if (call.deadlineMs <= nowMs && call.isSent) {
+        const extensionMs = call.extender?.extensionMs(call.timeoutMs) ?? 0;
+        if (extensionMs > 0) call.deadlineMs = nowMs + extensionMs;
+      }
       if (call.deadlineMs <= nowMs) overdue.push(call);
       else nextMs = Math.min(nextMs, call.deadlineMs);
     }
