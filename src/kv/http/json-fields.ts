@@ -13,9 +13,9 @@ export class JsonFields {
   static of(body: Buffer): JsonFields {
     let parsed: unknown;
     try {
-      const text = new TextDecoder(encodingOf(body), { fatal: true }).decode(body).trim();
-      checkJsonLimits(text);
-      parsed = JSON.parse(text || "{}");
+      const decoder = new TextDecoder(encodingOf(body), { fatal: true });
+      checkJsonLimits(decoder.encoding === "utf-8" ? body : Buffer.from(decoder.decode(body)));
+      parsed = JSON.parse(decoder.decode(body).trim() || "{}");
     } catch (error) {
       if (error instanceof Problem) throw error;
       throw invalid(`the body is not valid UTF-8 JSON: ${(error as Error).message}`);

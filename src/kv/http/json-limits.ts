@@ -12,13 +12,17 @@ const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJE
  * cost it a second and hundreds of megabytes. Syntax errors are left for the parser to report.
  * @throws Problem
  */
-export function checkJsonLimits(text: string): void {
+export function checkJsonLimits(utf8: Buffer): void {
   let depth = 0;
   let items = 0;
-  for (let at = 0; at < text.length; at++) {
-    const code = text.charCodeAt(at);
+  let strings = 0;
+  for (let at = 0; at < utf8.length; at++) {
+    const code = utf8[at];
     if (code === QUOTE) {
-      at = closingQuote(text, at);
+      // A field has at most two strings. More is a syntax error, at which the parser stops.
+      strings += 1;
+      if (strings > 2 * items + 1) return;
+      at = closingQuote(utf8, at);
     } else if (code === CLOSE_ARRAY || code === CLOSE_OBJECT) {
       depth -= 1;
     } else if (code === COMMA || code === OPEN_ARRAY || code === OPEN_OBJECT) {
@@ -30,10 +34,10 @@ export function checkJsonLimits(text: string): void {
   }
 }
 
-function closingQuote(text: string, opening: number): number {
-  const next = text.indexOf('"', opening + 1);
-  if (next !== -1 && text.charCodeAt(next - 1) !== BACKSLASH) return next;
+function closingQuote(utf8: Buffer, opening: number): number {
+  const next = utf8.indexOf(QUOTE!, opening + 1);
+  if (next !== -1 && utf8[next - 1] !== BACKSLASH) return next;
   let at = opening + 1;
-  while (at < text.length && text.charCodeAt(at) !== QUOTE) at += text.charCodeAt(at) === BACKSLASH ? 2 : 1;
+  while (at < utf8.length && utf8[at] !== QUOTE) at += utf8[at] === BACKSLASH ? 2 : 1;
   return at;
 }

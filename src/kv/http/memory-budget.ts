@@ -1,9 +1,12 @@
 import type { IncomingMessage } from "node:http";
+import { realClock } from "../front/real-ports.ts";
 import { Problem } from "./problem.ts";
 
 const BYTES_MAX = 128 << 20;
 /** A request, and a reply of no more than this, count as the connection's own. */
 const FREE_BYTES = 16 << 10;
+/** Node.js would read up to 2 MiB from each connection in one turn of the event loop. */
+const BYTES_PER_TURN = 32 << 10;
 const NO_BODY = Buffer.alloc(0);
 
 /** The memory for bodies that are being received, and for replies that their clients have not read. */
@@ -49,6 +52,7 @@ export class MemoryBudget {
       // One buffer: a chunk of one byte takes a hundred.
       let body: Buffer = NO_BODY;
       let bytes = 0;
+      let pauseAtBytes = BYTES_PER_TURN;
       const end = (problem?: Problem): void => {
         request.off("data", add).off("end", end).off("close", cutOff);
         if (problem === undefined) resolve(body.subarray(0, bytes));
@@ -65,6 +69,11 @@ export class MemoryBudget {
         this.bytes += chunk.length;
         if (bytes > limitBytes) end(tooLarge());
         else if (bytes > FREE_BYTES && this.bytes > BYTES_MAX) end(budgetExceeded());
+        else if (bytes >= pauseAtBytes) {
+          pauseAtBytes = bytes + BYTES_PER_TURN;
+          request.pause();
+          realClock.endOfTurn(() => request.resume());
+        }
       };
       request.on("data", add).on("end", end).on("close", cutOff);
     });

@@ -1,5 +1,5 @@
-import { EventEmitter } from "node:events";
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
+import { PassThrough } from "node:stream";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { MemoryBudget } from "../../../src/kv/http/memory-budget.ts";
@@ -17,8 +17,8 @@ function upload(
   chunks: readonly string[],
   lastEvent: "end" | "close" = "end",
 ): Promise<unknown> {
-  const request = Object.assign(new EventEmitter(), { headers });
-  const body = budget.readBody(request as IncomingMessage, LIMIT_BYTES);
+  const request = Object.assign(new PassThrough(), { headers });
+  const body = budget.readBody(request as unknown as IncomingMessage, LIMIT_BYTES);
   for (const chunk of chunks) request.emit("data", Buffer.from(chunk));
   request.emit(lastEvent);
   request.emit("close");
