@@ -22,8 +22,8 @@
  *     Watches            KV_WATCH
  *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
  *     Locks              KV_LOCK, KV_LOCK_WAIT
- *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events), KV_MEMBERS,
- *                        KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+ *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
+ *                        KV_STORAGE (the data directory), KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
  *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
  *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
@@ -320,7 +320,8 @@ struct kv_entries_args {
 };
 
 struct kv_entry {
-    kv_pair pair;                   /* the value is empty without KV_WITH_VALUES. For a level, only the key is set */
+    kv_pair pair;                   /* the value is empty without KV_WITH_VALUES. For a level, only the key is set,
+                                       and all other fields are 0 */
     unsigned int value_size;
     kv_lease lease;                 /* zeros if there is no lease, its id is withheld, or the key is a lock queue
                                        entry */
@@ -655,7 +656,8 @@ struct kv_lease_revoke_args {
 };
 
 struct kv_lease_revoke_ok {
-    unsigned int ended;             /* the number of leases that this call revoked */
+    unsigned int ended;             /* the number of leases that this call revoked, not counting those that had
+                                       already ended */
     unsigned int deleted;           /* the number of deleted keys */
 };
 
@@ -732,7 +734,8 @@ struct kv_lock_args {
     unsigned hyper sequence;
     kv_key name;
     kv_value value;                 /* stored under the key of the place */
-    unsigned int ttl_ms;            /* a holder or waiter loses its place if it does not renew it within this time */
+    unsigned int ttl_ms;            /* a holder or waiter loses its place if it does not renew it within this time.
+                                       The limits and timing are those of a lease */
     bool only_if_free;              /* if the lock is held, return KV_CONFLICT instead of joining the queue */
 };
 
@@ -776,7 +779,8 @@ struct kv_member {
     unsigned int server;
     string address<KV_TEXT_MAX>;    /* host:port */
     bool reachable;                 /* whether the responding server can reach this member */
-    unsigned hyper match_index;     /* the last log entry known to be on the member's disk; only the leader sets it */
+    unsigned hyper match_index;     /* the last log entry known to be on the member's disk; 0 unless the leader
+                                       responds */
 };
 
 const KV_LEADER_UNTOLD = 1000000000;    /* reported by a gateway if etcd has a leader whose id is unknown */
@@ -876,8 +880,9 @@ struct kv_journal_res {
 };
 
 /*
- * Describes a server's data directory, also while the server is not an active member. Of two logs of one cluster,
- * the one with the higher last_term is newer. If the terms are equal, the one with the higher last_index is newer.
+ * KV_STORAGE describes a server's data directory, even if the server is not an active member. Of two logs of one
+ * cluster, the one with the higher last_term is newer. If the terms are equal, the one with the higher last_index is
+ * newer.
  */
 struct kv_storage {
     unsigned hyper cluster;         /* the cluster that the directory belongs to; 0 for none, and at a gateway */
@@ -903,7 +908,8 @@ struct kv_seat {
     string address<KV_TEXT_MAX>;    /* host:port */
     kv_standing standing;
     bool reachable;                 /* whether the responding server can reach this member */
-    unsigned hyper match_index;     /* the last log entry known to be on the member's disk; only the leader sets it */
+    unsigned hyper match_index;     /* the last log entry known to be on the member's disk; 0 unless the leader
+                                       responds */
 };
 
 struct kv_members_args {
@@ -1001,8 +1007,9 @@ struct kv_move_leader_res {
 
 /*
  * The store keeps past changes so that it can be read at older revisions. After KV_COMPACT it can be read only at the
- * given revision and later ones. Reads at older revisions return KV_INVALID, and the space of changes that are no
- * longer visible is freed. A compaction cannot be undone: the response gives the oldest revision that is now readable.
+ * given revision and later ones. Reads at older revisions return KV_COMPACTED, or KV_INVALID from KV_GET and KV_RANGE.
+ * The space of changes that are no longer visible is freed. A compaction cannot be undone: the response gives the
+ * oldest revision that is now readable.
  */
 struct kv_compact_args {
     kv_revision revision;           /* the oldest revision to keep */
@@ -1213,7 +1220,7 @@ struct kv_right {
 
 /* KV_ACCESS lists all permissions. */
 struct kv_access_ok {
-    unsigned hyper rights_version;  /* increases with each change; 0 if no permission has ever been granted */
+    unsigned hyper rights_version;  /* increases with each change; 0 if no kv_right has ever been added */
     kv_right rights<KV_RIGHTS_MAX>;
 };
 

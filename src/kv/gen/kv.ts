@@ -28,8 +28,7 @@
  *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
  *     Locks              KV_LOCK, KV_LOCK_WAIT
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
- *     KV_MEMBERS,
- *                        KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+ *                        KV_STORAGE (the data directory), KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
  *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
  *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
@@ -982,7 +981,10 @@ export const kvEntriesArgsCodec: Codec<KvEntriesArgs> = {
 
 /** struct kv_entry */
 export interface KvEntry {
-  /** the value is empty without KV_WITH_VALUES. For a level, only the key is set */
+  /**
+   * the value is empty without KV_WITH_VALUES. For a level, only the key is set,
+   * and all other fields are 0
+   */
   readonly pair: KvPair;
   readonly valueSize: number;
   /**
@@ -1993,7 +1995,10 @@ export const kvLeaseRevokeArgsCodec: Codec<KvLeaseRevokeArgs> = {
 
 /** struct kv_lease_revoke_ok */
 export interface KvLeaseRevokeOk {
-  /** the number of leases that this call revoked */
+  /**
+   * the number of leases that this call revoked, not counting those that had
+   * already ended
+   */
   readonly ended: number;
   /** the number of deleted keys */
   readonly deleted: number;
@@ -2197,7 +2202,10 @@ export interface KvLockArgs {
   readonly name: KvKey;
   /** stored under the key of the place */
   readonly value: KvValue;
-  /** a holder or waiter loses its place if it does not renew it within this time */
+  /**
+   * a holder or waiter loses its place if it does not renew it within this time.
+   * The limits and timing are those of a lease
+   */
   readonly ttlMs: number;
   /** if the lock is held, return KV_CONFLICT instead of joining the queue */
   readonly onlyIfFree: boolean;
@@ -2350,7 +2358,10 @@ export interface KvMember {
   readonly address: string;
   /** whether the responding server can reach this member */
   readonly reachable: boolean;
-  /** the last log entry known to be on the member's disk; only the leader sets it */
+  /**
+   * the last log entry known to be on the member's disk; 0 unless the leader
+   * responds
+   */
   readonly matchIndex: number;
 }
 export const kvMemberCodec: Codec<KvMember> = {
@@ -2687,9 +2698,10 @@ export const kvJournalResCodec: Codec<KvJournalRes> = {
 };
 
 /**
- * Describes a server's data directory, also while the server is not an active member. Of two logs of one
- * cluster,
- * the one with the higher last_term is newer. If the terms are equal, the one with the higher last_index is
+ * KV_STORAGE describes a server's data directory, even if the server is not an active member. Of two logs of
+ * one
+ * cluster, the one with the higher last_term is newer. If the terms are equal, the one with the higher
+ * last_index is
  * newer.
  */
 export interface KvStorage {
@@ -2772,7 +2784,10 @@ export interface KvSeat {
   readonly standing: KvStanding;
   /** whether the responding server can reach this member */
   readonly reachable: boolean;
-  /** the last log entry known to be on the member's disk; only the leader sets it */
+  /**
+   * the last log entry known to be on the member's disk; 0 unless the leader
+   * responds
+   */
   readonly matchIndex: number;
 }
 export const kvSeatCodec: Codec<KvSeat> = {
@@ -3118,10 +3133,11 @@ export const kvMoveLeaderResCodec: Codec<KvMoveLeaderRes> = {
 /**
  * The store keeps past changes so that it can be read at older revisions. After KV_COMPACT it can be read
  * only at the
- * given revision and later ones. Reads at older revisions return KV_INVALID, and the space of changes that
- * are no
- * longer visible is freed. A compaction cannot be undone: the response gives the oldest revision that is now
- * readable.
+ * given revision and later ones. Reads at older revisions return KV_COMPACTED, or KV_INVALID from KV_GET and
+ * KV_RANGE.
+ * The space of changes that are no longer visible is freed. A compaction cannot be undone: the response gives
+ * the
+ * oldest revision that is now readable.
  */
 export interface KvCompactArgs {
   /** the oldest revision to keep */
@@ -3758,7 +3774,7 @@ export const kvRightCodec: Codec<KvRight> = {
 
 /** KV_ACCESS lists all permissions. */
 export interface KvAccessOk {
-  /** increases with each change; 0 if no permission has ever been granted */
+  /** increases with each change; 0 if no kv_right has ever been added */
   readonly rightsVersion: number;
   readonly rights: readonly KvRight[];
 }

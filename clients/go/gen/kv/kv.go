@@ -23,8 +23,8 @@
 //     Watches            KV_WATCH
 //     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
 //     Locks              KV_LOCK, KV_LOCK_WAIT
-//     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events), KV_MEMBERS,
-//                        KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+//     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
+//                        KV_STORAGE (the data directory), KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
 //     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
 //     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
 //     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
@@ -988,7 +988,8 @@ func WriteKvEntriesArgs(w *xdr.Writer, v KvEntriesArgs) {
 }
 
 type KvEntry struct {
-	// the value is empty without KV_WITH_VALUES. For a level, only the key is set
+	// the value is empty without KV_WITH_VALUES. For a level, only the key is set,
+	// and all other fields are 0
 	Pair      KvPair
 	ValueSize uint32
 	// zeros if there is no lease, its id is withheld, or the key is a lock queue
@@ -1953,7 +1954,8 @@ func WriteKvLeaseRevokeArgs(w *xdr.Writer, v KvLeaseRevokeArgs) {
 }
 
 type KvLeaseRevokeOk struct {
-	// the number of leases that this call revoked
+	// the number of leases that this call revoked, not counting those that had
+	// already ended
 	Ended uint32
 	// the number of deleted keys
 	Deleted uint32
@@ -2152,7 +2154,8 @@ type KvLockArgs struct {
 	Name     KvKey
 	// stored under the key of the place
 	Value KvValue
-	// a holder or waiter loses its place if it does not renew it within this time
+	// a holder or waiter loses its place if it does not renew it within this time.
+	// The limits and timing are those of a lease
 	TtlMs uint32
 	// if the lock is held, return KV_CONFLICT instead of joining the queue
 	OnlyIfFree bool
@@ -2317,7 +2320,8 @@ type KvMember struct {
 	Address string
 	// whether the responding server can reach this member
 	Reachable bool
-	// the last log entry known to be on the member's disk; only the leader sets it
+	// the last log entry known to be on the member's disk; 0 unless the leader
+	// responds
 	MatchIndex uint64
 }
 
@@ -2646,8 +2650,9 @@ func WriteKvJournalRes(w *xdr.Writer, v KvJournalRes) {
 	xdr.WriteArray(w, v.Lines, KV_LINES_MAX, WriteKvLine, "kv_journal_res.lines")
 }
 
-// Describes a server's data directory, also while the server is not an active member. Of two logs of one cluster,
-// the one with the higher last_term is newer. If the terms are equal, the one with the higher last_index is newer.
+// KV_STORAGE describes a server's data directory, even if the server is not an active member. Of two logs of one
+// cluster, the one with the higher last_term is newer. If the terms are equal, the one with the higher last_index is
+// newer.
 type KvStorage struct {
 	// the cluster that the directory belongs to; 0 for none, and at a gateway
 	Cluster uint64
@@ -2736,7 +2741,8 @@ type KvSeat struct {
 	Standing KvStanding
 	// whether the responding server can reach this member
 	Reachable bool
-	// the last log entry known to be on the member's disk; only the leader sets it
+	// the last log entry known to be on the member's disk; 0 unless the leader
+	// responds
 	MatchIndex uint64
 }
 
@@ -3101,8 +3107,9 @@ func WriteKvMoveLeaderRes(w *xdr.Writer, v KvMoveLeaderRes) {
 }
 
 // The store keeps past changes so that it can be read at older revisions. After KV_COMPACT it can be read only at the
-// given revision and later ones. Reads at older revisions return KV_INVALID, and the space of changes that are no
-// longer visible is freed. A compaction cannot be undone: the response gives the oldest revision that is now readable.
+// given revision and later ones. Reads at older revisions return KV_COMPACTED, or KV_INVALID from KV_GET and KV_RANGE.
+// The space of changes that are no longer visible is freed. A compaction cannot be undone: the response gives the
+// oldest revision that is now readable.
 type KvCompactArgs struct {
 	// the oldest revision to keep
 	Revision KvRevision
@@ -3727,7 +3734,7 @@ func WriteKvRight(w *xdr.Writer, v KvRight) {
 
 // KV_ACCESS lists all permissions.
 type KvAccessOk struct {
-	// increases with each change; 0 if no permission has ever been granted
+	// increases with each change; 0 if no kv_right has ever been added
 	RightsVersion uint64
 	Rights        []KvRight
 }

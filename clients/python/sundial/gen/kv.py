@@ -22,8 +22,8 @@ PROC_UNAVAIL for a procedure that it does not support (docs/upgrading.md).
     Watches            KV_WATCH
     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
     Locks              KV_LOCK, KV_LOCK_WAIT
-    Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events), KV_MEMBERS,
-                       KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+    Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
+                       KV_STORAGE (the data directory), KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
@@ -844,7 +844,8 @@ def write_kv_entries_args(w: xdr.Writer, v: KvEntriesArgs) -> None:
 
 @dataclass(slots=True)
 class KvEntry:
-    # the value is empty without KV_WITH_VALUES. For a level, only the key is set
+    # the value is empty without KV_WITH_VALUES. For a level, only the key is set,
+    # and all other fields are 0
     pair: KvPair
     value_size: int
     # zeros if there is no lease, its id is withheld, or the key is a lock queue
@@ -1699,7 +1700,8 @@ def write_kv_lease_revoke_args(w: xdr.Writer, v: KvLeaseRevokeArgs) -> None:
 
 @dataclass(slots=True)
 class KvLeaseRevokeOk:
-    # the number of leases that this call revoked
+    # the number of leases that this call revoked, not counting those that had
+    # already ended
     ended: int
     # the number of deleted keys
     deleted: int
@@ -1877,7 +1879,8 @@ class KvLockArgs:
     name: KvKey
     # stored under the key of the place
     value: KvValue
-    # a holder or waiter loses its place if it does not renew it within this time
+    # a holder or waiter loses its place if it does not renew it within this time.
+    # The limits and timing are those of a lease
     ttl_ms: int
     # if the lock is held, return KV_CONFLICT instead of joining the queue
     only_if_free: bool
@@ -2017,7 +2020,8 @@ class KvMember:
     address: str
     # whether the responding server can reach this member
     reachable: bool
-    # the last log entry known to be on the member's disk; only the leader sets it
+    # the last log entry known to be on the member's disk; 0 unless the leader
+    # responds
     match_index: int
 
 
@@ -2312,8 +2316,9 @@ def write_kv_journal_res(w: xdr.Writer, v: KvJournalRes) -> None:
 
 @dataclass(slots=True)
 class KvStorage:
-    """Describes a server's data directory, also while the server is not an active member. Of two logs of one cluster,
-    the one with the higher last_term is newer. If the terms are equal, the one with the higher last_index is newer.
+    """KV_STORAGE describes a server's data directory, even if the server is not an active member. Of two logs of one
+    cluster, the one with the higher last_term is newer. If the terms are equal, the one with the higher last_index is
+    newer.
     """
     # the cluster that the directory belongs to; 0 for none, and at a gateway
     cluster: int
@@ -2380,7 +2385,8 @@ class KvSeat:
     standing: KvStanding
     # whether the responding server can reach this member
     reachable: bool
-    # the last log entry known to be on the member's disk; only the leader sets it
+    # the last log entry known to be on the member's disk; 0 unless the leader
+    # responds
     match_index: int
 
 
@@ -2691,8 +2697,9 @@ def write_kv_move_leader_res(w: xdr.Writer, v: KvMoveLeaderRes) -> None:
 @dataclass(slots=True)
 class KvCompactArgs:
     """The store keeps past changes so that it can be read at older revisions. After KV_COMPACT it can be read only at the
-    given revision and later ones. Reads at older revisions return KV_INVALID, and the space of changes that are no
-    longer visible is freed. A compaction cannot be undone: the response gives the oldest revision that is now readable.
+    given revision and later ones. Reads at older revisions return KV_COMPACTED, or KV_INVALID from KV_GET and KV_RANGE.
+    The space of changes that are no longer visible is freed. A compaction cannot be undone: the response gives the
+    oldest revision that is now readable.
     """
     # the oldest revision to keep
     revision: KvRevision
@@ -3263,7 +3270,7 @@ def write_kv_right(w: xdr.Writer, v: KvRight) -> None:
 @dataclass(slots=True)
 class KvAccessOk:
     """KV_ACCESS lists all permissions."""
-    # increases with each change; 0 if no permission has ever been granted
+    # increases with each change; 0 if no kv_right has ever been added
     rights_version: int
     rights: list[KvRight]
 
