@@ -1,5 +1,5 @@
 import { ARENA_LIMIT_BYTES } from "../store/index/ref.ts";
-import type { Room, RoomNeed } from "./quota.ts";
+import type { CapacityLimit, SpaceEffect } from "./quota.ts";
 
 /** How much more memory deletes may use: a deletion costs memory until history is compacted. */
 const DELETING_SHARE = 4 / 3;
@@ -28,7 +28,7 @@ export interface KeyMemoryParts {
  * system would kill the process, and again at every start; servers with equal memory would all die on the
  * same write. So writes are refused before that point.
  */
-export class KeyMemory implements Room {
+export class KeyMemory implements CapacityLimit {
   private readonly parts: KeyMemoryParts;
 
   constructor(parts: KeyMemoryParts) {
@@ -46,7 +46,7 @@ export class KeyMemory implements Room {
   }
 
   /** Why a write is refused, in one line for people; undefined: it is not. */
-  obstacleTo({ adds, frees }: RoomNeed): string | undefined {
+  obstacleTo({ adds, frees }: SpaceEffect): string | undefined {
     if (frees === true && !this.isExhausted) return undefined;
     const mayDelete = this.taken <= DELETING_SHARE && this.parts.store.indexBytes <= DELETING_BYTES_MAX;
     if (adds ? !this.isFull : mayDelete) return undefined;

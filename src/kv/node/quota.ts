@@ -4,20 +4,20 @@ import { limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
 /** What a write does to the size of the store. */
-export interface RoomNeed {
+export interface SpaceEffect {
   readonly adds: boolean;
   /** It changes no key, and may be the way to make room. */
   readonly frees?: boolean | undefined;
 }
 
 /** A limited resource that writes use up. */
-export interface Room {
+export interface CapacityLimit {
   /** Why a write is refused, in one line for people; undefined: it is not. */
-  obstacleTo(write: RoomNeed): string | undefined;
+  obstacleTo(write: SpaceEffect): string | undefined;
 }
 
 /** Limits the size of current keys and their values. History has its own limits. */
-export class Quota implements Room {
+export class Quota implements CapacityLimit {
   private readonly machine: StateMachine;
 
   constructor(machine: StateMachine) {
@@ -28,7 +28,7 @@ export class Quota implements Room {
     return this.machine.store.liveBytes >= this.limitBytes;
   }
 
-  obstacleTo({ adds }: RoomNeed): string | undefined {
+  obstacleTo({ adds }: SpaceEffect): string | undefined {
     if (!adds || !this.isFull) return undefined;
     const taken = `keys and values use ${sizeText(this.machine.store.liveBytes)} of ${sizeText(this.limitBytes)}`;
     const advice = `delete keys, or raise the quota: kv_client settings quota=${sizeText(2 * this.limitBytes, "")}`;

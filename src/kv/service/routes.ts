@@ -4,7 +4,7 @@ import { hasSession } from "../arguments.ts";
 import { KvConsistency, KvStatus } from "../gen/kv.ts";
 import { type AnyHandler, handlersFrom, type KvHandlers } from "../handlers.ts";
 import { toLatin1 } from "../model/latin1.ts";
-import type { Room, RoomNeed } from "../node/quota.ts";
+import type { CapacityLimit, SpaceEffect } from "../node/quota.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { WriteAnswer, WriteQueue } from "../node/write-queue.ts";
 import {
@@ -30,8 +30,8 @@ export interface RouteParts extends AnswerHeaderParts {
   readonly writes: Pick<WriteQueue, "submitFor">;
   readonly reads: Pick<ReadBarriers, "pass">;
   readonly limits: KvLimits;
-  readonly memory: Room;
-  readonly quota: Room;
+  readonly memory: CapacityLimit;
+  readonly quota: CapacityLimit;
   readonly isDiskFull: () => boolean;
   readonly isFetchingSnapshot: () => boolean;
 }
@@ -92,7 +92,7 @@ function wayTo(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler 
 function obstacleTo(
   name: WriteName,
   args: ArgsOf<WriteName>,
-  need: RoomNeed,
+  need: SpaceEffect,
   { raft, machine, memory, quota }: RouteParts,
 ): Extract<WriteAnswer, { message: string }> | undefined {
   if (raft.role !== "leader") return undefined;
