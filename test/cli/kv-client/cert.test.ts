@@ -136,4 +136,18 @@ test("cert show tells until when each is valid, and what is wrong", async () => 
   assert.match(await made(home, "show"), /^FILE +KIND +FOR +GROUPS +UNTIL +NOTE\n/);
 });
 
+test("no command overwrites the ca.crt of another CA, or recommends doing so", async () => {
+  const home = scratchDirectory();
+  await made(home, "ca");
+  await made(home, "client", "alice");
+  const alice = join(home, "alice");
+  assert.not.match(await refused(2, alice, "client", "bob"), "cert ca");
+  assert.match(await refused(1, alice, "ca"), "ca.crt");
+  assert.equal(certificateIn(alice, "ca.crt").raw, certificateIn(home, "ca.crt").raw);
+  assert.not.ok(existsSync(join(alice, "ca.key")));
+
+  await made(join(home, "staging"), "ca");
+  assert.match(await refused(1, home, "server", "staging"), "ca.crt");
+});
+
 test.run();

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { makeDirectory } from "../../../base/make-directory.ts";
@@ -43,6 +43,12 @@ export async function certCa(context: CommandContext, { days }: CertOptions): Pr
     throw new CommandFailure(
       ExitCode.NO,
       `a CA already exists: ${keyPath}; replacing it would require reissuing all certificates`,
+    );
+  const trustedPath = join(directory, AUTHORITY_FILE);
+  if (existsSync(trustedPath))
+    throw new CommandFailure(
+      ExitCode.NO,
+      `${trustedPath} already exists, and certificates may depend on it; to create a separate CA, choose a new directory with --certs`,
     );
   // Two authorities with the same name would be confused, and the errors would not help.
   const name = `Sundial authority ${randomBytes(4).toString("hex")}`;
@@ -100,6 +106,11 @@ async function certify(
   const authority = authorityIn(home);
   const made = await makeCertificate(subject, days, authority);
   const directory = join(home, name);
+  if (existsSync(join(directory, AUTHORITY_KEY_FILE)))
+    throw new CommandFailure(
+      ExitCode.NO,
+      `${directory} holds a CA, whose ca.crt would be overwritten; move that directory, or choose another name`,
+    );
   makeFolder(directory);
   await write(directory, AUTHORITY_FILE, authority.certificate);
   await write(directory, keyFile(role), made.key);
@@ -126,9 +137,13 @@ function authorityIn(directory: string): MadeCertificate {
     try {
       return readFileSync(file);
     } catch (error) {
+      const hasCa = [AUTHORITY_FILE, AUTHORITY_KEY_FILE].some((one) => existsSync(join(directory, one)));
+      const advice = hasCa
+        ? "set --certs to the CA's own directory, which has both ca.crt and ca.key"
+        : "create a CA with kv_client cert ca, or set its directory with --certs";
       throw new CommandFailure(
         ExitCode.USAGE,
-        `${file} cannot be read: ${describeSystemError(error)}; create a CA with kv_client cert ca, or set its directory with --certs`,
+        `${file} cannot be read: ${describeSystemError(error)}; ${advice}`,
       );
     }
   }) as [Buffer, Buffer];
