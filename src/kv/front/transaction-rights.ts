@@ -1,4 +1,5 @@
-import { type KvCheck, KvField, KvOpKind, type KvTxnArgs } from "../gen/kv.ts";
+import { type KvBranch, type KvCheck, KvField, KvOpKind, KvRelation, type KvTxnArgs } from "../gen/kv.ts";
+import { lockOf, looksLikePlace, queueOf } from "../lease.ts";
 import type { Touched } from "../procedures.ts";
 import { touchedByTransaction } from "../transaction.ts";
 
@@ -11,9 +12,14 @@ const SINGLE_KEY_WRITES: readonly KvOpKind[] = [
 /**
  * Returns the keys that the caller of a transaction needs permissions for. A branch may check the revision of a key that
  * it puts or deletes without read permission, because a conditional KV_PUT reveals that revision to any writer.
+ * Likewise, leaving a lock's queue needs only the permission to join it, because KV_LOCK reveals who is first.
  */
 export function rightsForTransaction(args: KvTxnArgs): Touched {
   const branches = args.branches.map(({ checks, ops }) => {
+    if (leavesQueueUnlessFirst({ checks, ops })) {
+      const { start, end } = queueOf(lockOf(ops[0]!.key));
+      return { checks: [], ops: [{ ...ops[0]!, kind: KvOpKind.KV_OP_DELETE_SPAN, key: start, end }] };
+    }
     if (checks.length === 0) return { checks, ops };
     const written = new Set(ops.filter(({ kind }) => SINGLE_KEY_WRITES.includes(kind)).map(keyText));
     const needsRead = (check: KvCheck): boolean =>
@@ -21,6 +27,22 @@ export function rightsForTransaction(args: KvTxnArgs): Touched {
     return { checks: checks.filter(needsRead), ops };
   });
   return touchedByTransaction({ ...args, branches });
+}
+
+/** Whether all that the branch does is to delete a lock's queue entry if another entry is ahead of it. */
+function leavesQueueUnlessFirst({ checks, ops }: KvBranch): boolean {
+  if (checks.length !== 1 || ops.length !== 1) return false;
+  const check = checks[0]!;
+  const { kind, key: place } = ops[0]!;
+  return (
+    kind === KvOpKind.KV_OP_DELETE &&
+    looksLikePlace(place) &&
+    check.field === KvField.KV_SPAN_COUNT &&
+    check.relation === KvRelation.KV_AT_LEAST &&
+    check.number === 1 &&
+    Buffer.compare(check.key, queueOf(lockOf(place)).start) === 0 &&
+    Buffer.compare(check.end, place) === 0
+  );
 }
 
 function keyText({ key }: { readonly key: Uint8Array }): string {
