@@ -231,7 +231,7 @@ async function takesNewFiles(cluster: RealCluster, home: Home, alice: string): P
   ]);
   await one.line(/new certificates in /);
   // The connection by which it is asked has the new ones.
-  assert.match(status.stdout, /its certificate ends soon/);
+  assert.match(status.stdout, /its certificate expires soon/);
   const client = cluster.client({ transport: certificates(alice) });
   assert.is((await client.put("after", "all")).revision > 0, true);
 }

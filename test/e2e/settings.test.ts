@@ -68,7 +68,7 @@ test("a quota that is used up refuses what adds to it, but no cleaner; when ther
     assert.is((refusal as KvRefusedError).code, "NO_SPACE");
     assert.ok(keys > 45 && keys < 52, String(keys));
     const { stdout } = await cluster.kvClient("status");
-    assert.is(stdout.split("quota used up: no writes but deletes").length, 4, stdout);
+    assert.is(stdout.split("quota used up: only deletes are accepted").length, 4, stdout);
     const put = await cluster.kvClient("put", "one", "more");
     assert.match(put.stderr, /quota is used up: .* nothing was written, .* kv_client settings quota=\S+iB$/m);
 

@@ -60,7 +60,7 @@ test("a command of the next version is refused until the last server has it, whi
       return statuses.some(({ status }) => (status.alarms & KV_ALARM_OLDER_MEMBER) !== 0) || undefined;
     });
     const { stdout } = await cluster.kvClient("status");
-    assert.match(stdout, `${software}: upgrade it, what is new in ${NEXT_SOFTWARE} waits`);
+    assert.match(stdout, `${software}: upgrade it to enable the features of ${NEXT_SOFTWARE}`);
 
     await replace(cluster, third, next);
     for (const server of cluster.servers) await planted(server, `new ${server.id}`);

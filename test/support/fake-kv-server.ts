@@ -73,8 +73,8 @@ export type Fault =
   | { readonly kind: "hang-up"; readonly isApplied: boolean }
   /** The handler throws, which is SYSTEM_ERR on the wire. */
   | { readonly kind: "throw"; readonly isApplied: boolean }
-  /** The caller has no right to that. */
-  | { readonly kind: "deny"; readonly isApplied: false };
+  /** Denies the call. The default `authStat` means that a permission is missing. */
+  | { readonly kind: "deny"; readonly isApplied: false; readonly authStat?: typeof AuthStat.AUTH_BADCRED };
 
 /** Answers with `status`, after `delayMs`; nothing is carried out. */
 export function answering(status: Failure, message = "no", delayMs = 0): Fault {
@@ -441,7 +441,7 @@ export class FakeKvServer implements Omit<KvV1Handlers, "entries" | "history" | 
       case "throw":
         throw new Error("the fake server is told to fail");
       case "deny":
-        throw new CallRefusal("no right", { authStat: AuthStat.AUTH_TOOWEAK });
+        throw new CallRefusal("no right", { authStat: fault.authStat ?? AuthStat.AUTH_TOOWEAK });
     }
   }
 }

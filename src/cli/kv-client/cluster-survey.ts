@@ -7,9 +7,10 @@ import {
   type ServerReport,
   viewOf,
 } from "../../kv/client/cluster-view.ts";
-import { type Diagnosis, diagnose } from "../../kv/client/diagnosis.ts";
+import { diagnose } from "../../kv/client/diagnosis.ts";
 import { KvUnavailableError } from "../../kv/client/errors.ts";
 import type { KvClient } from "../../kv/client/kv-client.ts";
+import type { Diagnosis } from "../../kv/client/problems.ts";
 import { parseAddress } from "../../oncrpc/address.ts";
 import type { CommandContext } from "./command-context.ts";
 

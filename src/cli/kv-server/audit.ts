@@ -3,6 +3,7 @@ import { holderOf } from "../../kv/certs/certificate.ts";
 import type { ClientPort } from "../../kv/front/client-port.ts";
 import type { CallEnd, Guard } from "../../kv/front/guard.ts";
 import { KV_LEASE_REVOKE, KvEventKind, type KvHeader, KvStatus } from "../../kv/gen/kv.ts";
+import type { HttpDenial } from "../../kv/monitor/http.ts";
 import type { ExpiredLeases } from "../../kv/node/lease-keeper.ts";
 import { isWrite, type KvName, PROCEDURES, type Touched } from "../../kv/procedures.ts";
 import { spanText } from "../../kv/span-text.ts";
@@ -68,6 +69,11 @@ export class Audit implements Guard {
     };
   }
 
+  deniedOverHttp({ request, reason, ...caller }: HttpDenial): void {
+    const time = new Date().toISOString();
+    this.write({ time, ...callerOf(caller), procedure: "HTTP", request, outcome: "DENIED", reason });
+  }
+
   /** This server leads, and has ended leases that were not renewed. */
   expired({ leases, deleted, revision }: ExpiredLeases): void {
     const line = {
@@ -114,7 +120,7 @@ function answerIn(name: KvName, answer: unknown): Answer {
 
 const CALLERS = new WeakMap<object, Fields>();
 
-function callerOf({ tls, peer }: CallContext): Fields {
+function callerOf({ tls, peer }: Pick<CallContext, "tls" | "peer">): Fields {
   const certificate = tls?.peerCertificate;
   if (certificate === undefined) return { user: null, address: peer };
   if (!CALLERS.has(certificate))

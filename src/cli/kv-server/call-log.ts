@@ -42,10 +42,11 @@ export function describeSlowCall({ name, touched, peer, outcome, ms, spent, othe
     [rest, "elsewhere (other servers, the network, a busy machine)"],
   ] as const;
   const shares = parts.filter(([part]) => part >= 1).map(([part, what]) => `${Math.round(part)} ms ${what}`);
+  const overlap = disk + busy + leaderless - ms >= 1 ? " (these times overlap)" : "";
   const end = typeof outcome === "number" ? STATUS_NAMES.get(outcome) : outcome;
   const more =
     others === 0 ? "" : `; ${others} other${others === 1 ? " was" : "s were"} slow since the last such line`;
-  return `slow: ${calledText(name, touched)} from ${peer}: ${end} after ${Math.round(ms)} ms: ${shares.join(", ")}${more}`;
+  return `slow: ${calledText(name, touched)} from ${peer}: ${end} after ${Math.round(ms)} ms: ${shares.join(", ")}${overlap}${more}`;
 }
 
 const STATUS_NAMES: ReadonlyMap<KvStatus, string> = new Map(

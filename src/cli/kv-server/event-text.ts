@@ -47,7 +47,7 @@ export function describeEvent(
     case "following":
       return `following server ${event.leader} in term ${event.term}`;
     case "leaderless":
-      return "no leader: a majority of the servers is unreachable or cannot write to disk, so writes and linearizable reads are blocked. Run kv_client status to see which servers are down. If all members known to this server were replaced, restart it with --join=<a current member>";
+      return "no leader: a majority of the servers is unreachable or cannot write to disk, so writes and linearizable reads are blocked. Run kv_client status to see which servers are down. If the others are running, check their logs: they may reject this server's certificate. If all members known to this server were replaced, restart it with --join=<a current member>";
     case "shortage":
       return event.of === null ? "disk space is available again" : SHORTAGE_TEXTS[event.of];
     case "ownNameIsLoopback":

@@ -7,6 +7,7 @@ import { newObservation, type Observation } from "../../kv/front/client-port.ts"
 import { realClock } from "../../kv/front/real-ports.ts";
 import { KvSeverity } from "../../kv/gen/kv.ts";
 import { removedError } from "../../kv/members/identity.ts";
+import type { HttpDenial } from "../../kv/monitor/http.ts";
 import type { ServerEvent } from "../../kv/server/events.ts";
 import { PeerNews } from "../../kv/server/peer-news.ts";
 import { KvServer, type KvServerOptions } from "../../kv/server/server.ts";
@@ -62,7 +63,8 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   };
   const listing = new RpcbindListing(say);
   const api = http && httpNames && (await newApi(http, httpNames, options, onEvent));
-  const site = http && (await openSite(http, options.certs?.directory, api, onEvent).catch(fail));
+  const onDenied = (denial: HttpDenial): void => audit?.deniedOverHttp(denial);
+  const site = http && (await openSite(http, options.certs?.directory, api, onEvent, onDenied).catch(fail));
   let server: KvServer | EtcdGateway | undefined;
   let news: PeerNews | undefined;
   let isStopping = false;

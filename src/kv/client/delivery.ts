@@ -261,9 +261,14 @@ export class Delivery implements TimeoutExtender {
     for (const [{ address }, { reason }] of this.failures ?? []) failures.push({ server: address, reason });
     const all = [...(this.failures?.values() ?? [])];
     const status = all.find((failure) => failure.status !== undefined)?.status;
-    // An error that every try would repeat says most.
+    // A denial explains most, followed by any other error that every try would repeat.
     const withError = all.filter((failure) => failure.error !== undefined);
-    const cause = (withError.find((failure) => failure.isLasting) ?? withError[0])?.error;
+    const cause = (
+      withError.find(isOfRevocation) ??
+      withError.find((failure) => this.missing !== undefined && isOfRights(failure)) ??
+      withError.find((failure) => failure.isLasting) ??
+      withError[0]
+    )?.error;
     if (this.missing !== undefined && !this.mayBeApplied && isDenial(cause))
       return new KvDeniedError(this.missing, cause);
     if (!this.mayBeApplied && isOfRevoked(cause)) return new KvDeniedError(REVOKED, cause);
@@ -272,7 +277,7 @@ export class Delivery implements TimeoutExtender {
       return new KvRefusedError(stranger.server, KvStatus.KV_OTHER_CLUSTER, OTHER_CLUSTER);
     const elapsedMs = Math.round(this.servers.world.nowMs() - this.startedMs);
     const areRefusals = all.length > 0 && all.every(({ isLasting }) => isLasting);
-    const why = `${areRefusals ? "no server takes the call" : `no answer within ${elapsedMs} ms`} (${failuresText(failures)})`;
+    const why = `${areRefusals ? "every server rejected the request" : `no answer within ${elapsedMs} ms`} (${failuresText(failures)})`;
     if (this.mayBeApplied) {
       const message = `the write may or may not have been applied: ${why}`;
       return new KvUncertainError(message, failures, status, cause);
@@ -366,6 +371,7 @@ export class Delivery implements TimeoutExtender {
   private isHopeless(): boolean {
     if (this.failures?.size !== this.servers.endpoints.length) return false;
     const all = [...this.failures.values()];
+    if (all.some(isOfRevocation)) return true;
     return all.every((failure) => failure.isLasting) || (this.missing !== undefined && all.some(isOfRights));
   }
 
@@ -375,6 +381,10 @@ export class Delivery implements TimeoutExtender {
     if (error.code === "CALL_ABORTED") throw new KvCancelledError("ABORTED", uncertain, error.cause);
     if (this.servers.isClosed) throw new KvCancelledError("CLOSED", uncertain);
   }
+}
+
+function isOfRevocation({ error }: TryFailure): boolean {
+  return isOfRevoked(error);
 }
 
 function isOfRights({ error }: TryFailure): boolean {

@@ -1,20 +1,6 @@
+import { KV_ALARM_DISK_FULL, KV_ALARM_DISK_HUNG, KvStanding } from "../gen/kv.ts";
+import { alarmProblems } from "./alarm-problems.ts";
 import {
-  KV_ALARM_CERTIFICATE,
-  KV_ALARM_DIFFERS,
-  KV_ALARM_DISK_FULL,
-  KV_ALARM_DISK_HUNG,
-  KV_ALARM_FAULT,
-  KV_ALARM_HISTORY_WAITS,
-  KV_ALARM_MEMORY_FULL,
-  KV_ALARM_QUOTA_FULL,
-  KV_ALARM_SESSIONS_FULL,
-  KV_ALARM_SNAPSHOT,
-  KV_ALARM_STALLED,
-  KV_LEADER_UNTOLD,
-  KvStanding,
-} from "../gen/kv.ts";
-import {
-  alarmsOf,
   clusterOf,
   haveOtherData,
   isGateway,
@@ -23,100 +9,18 @@ import {
   mainCluster,
   type UpReport,
 } from "./cluster-view.ts";
+import { diagnoseGateways } from "./gateway-diagnosis.ts";
+import {
+  CHECK_CERTIFICATES,
+  concluded,
+  type Diagnosis,
+  isCertificateFailure,
+  minor,
+  type Problem,
+  serious,
+} from "./problems.ts";
 import { recoveryAdvice } from "./recovery-advice.ts";
-
-/** Something that is not as it should be, and what to do about it. */
-export interface Problem {
-  /** Whose it is; 0: that of the whole cluster. */
-  readonly server: number;
-  readonly text: string;
-  readonly advice: string;
-  /** Clients notice it: some of what they ask for is not done. */
-  readonly isSerious: boolean;
-}
-
-/** How a cluster is, in words for people. */
-export interface Diagnosis {
-  /** The worst comes first. */
-  readonly problems: readonly Problem[];
-  /** All of it: healthy, or what is wrong and what to do. */
-  readonly sentence: string;
-}
-
-interface Alarm {
-  readonly alarm: number;
-  readonly text: string;
-  readonly advice: string;
-  readonly isSerious?: true;
-  /** Every server says it, since it is true of the cluster. */
-  readonly isShared?: true;
-}
-
-const ALARMS: readonly Alarm[] = [
-  {
-    alarm: KV_ALARM_DIFFERS,
-    text: "has other data than another server",
-    advice: 'see "STORE DIFFERS" in docs/troubleshooting.md',
-    isSerious: true,
-  },
-  {
-    alarm: KV_ALARM_DISK_HUNG,
-    text: "cannot store writes, because its disk does not respond",
-    advice: "check the disk or replace the server, and do not stop any other server",
-    isSerious: true,
-  },
-  {
-    alarm: KV_ALARM_DISK_FULL,
-    text: "has no room on its disk",
-    advice: "make room there",
-    isSerious: true,
-  },
-  {
-    alarm: KV_ALARM_MEMORY_FULL,
-    text: "has no memory for more keys, so puts are refused",
-    advice: "delete keys and give up history (kv_client compact), or start it with a larger --key-memory-mib",
-    isSerious: true,
-  },
-  {
-    alarm: KV_ALARM_QUOTA_FULL,
-    text: "the quota is used up, so puts are refused",
-    advice: "delete keys, or allow more with kv_client settings quota=…",
-    isSerious: true,
-    isShared: true,
-  },
-  {
-    alarm: KV_ALARM_SESSIONS_FULL,
-    text: "takes no new sessions for now",
-    advice: "have clients use theirs for more than one write",
-    isSerious: true,
-  },
-  {
-    alarm: KV_ALARM_SNAPSHOT,
-    text: "is far behind and gets a snapshot",
-    advice: "wait until it has come up with the others, and stop none of them",
-  },
-  {
-    alarm: KV_ALARM_STALLED,
-    text: "has background work that makes no progress",
-    advice: 'its log says which; see "makes no progress" in docs/troubleshooting.md',
-  },
-  {
-    alarm: KV_ALARM_FAULT,
-    text: "could not decide a write, since it has a fault",
-    advice: "report what its log says",
-  },
-  {
-    alarm: KV_ALARM_HISTORY_WAITS,
-    text: "there is too much history, and it stays",
-    advice: "upgrade all servers",
-    isShared: true,
-  },
-  {
-    alarm: KV_ALARM_CERTIFICATE,
-    text: "has a certificate that ends soon, or has ended",
-    advice: "replace it (kv_client cert server)",
-  },
-];
+import { isOfRevoked } from "./try-failure.ts";
 
 /**
  * Finds the problems of a cluster in the reports of its members.
@@ -135,72 +39,12 @@ export function diagnose(views: readonly MemberView[], cluster?: number): Diagno
       ? []
       : [...withoutLeader(views, members, survivors), ...missing(views, members)]),
     ...withoutStoringQuorum(views, members),
-    ...alarms(up),
+    ...alarmProblems(up),
     ...(members.length === 0
       ? []
       : [...cutOff(views, members), ...differing(members), ...strangers(views, id)]),
   ];
   return concluded(problems, () => healthy(views, members));
-}
-
-function diagnoseGateways(views: readonly MemberView[], [first]: readonly UpReport[]): Diagnosis {
-  const all = views.flatMap(({ report }) =>
-    report.up
-      ? ofGateway(report)
-      : [minor(0, `${report.address} does not answer: ${report.reason}`, "start it again")],
-  );
-  const { leader, members } = first!.status;
-  const answering = members.length === 1 ? "it is alone" : `all ${members.length} members answer`;
-  // Each gateway says the same of etcd.
-  const problems = [...new Map(all.map((problem) => [problem.text, problem])).values()];
-  const who = leader === KV_LEADER_UNTOLD ? "a member" : `member ${leader}`;
-  return concluded(problems, () => `Healthy: ${who} of etcd leads, and ${answering}.`);
-}
-
-function ofGateway({ address, status: { members, leader, alarms } }: UpReport): Problem[] {
-  const away = members.filter(({ reachable }) => !reachable);
-  if (away.length === members.length)
-    return [serious(0, `the gateway ${address} does not reach etcd`, "its log says why")];
-  const room = "make room with etcdctl del, compact and defrag, then etcdctl alarm disarm";
-  return [
-    ...(leader === 0 ? [serious(0, "no member of etcd leads", "start those that are down")] : []),
-    ...(alarms & KV_ALARM_QUOTA_FULL ? [serious(0, "writes are refused, since etcd is full", room)] : []),
-    ...(alarms & KV_ALARM_DIFFERS
-      ? [
-          serious(
-            0,
-            "writes are refused, since etcd has the alarm CORRUPT",
-            "etcdctl alarm list names the member to replace",
-          ),
-        ]
-      : []),
-    ...(alarms & KV_ALARM_FAULT ? [minor(0, "etcd reports an error", "the gateway's log has it")] : []),
-    ...away.map((member) =>
-      minor(0, `member ${member.server} of etcd (${member.address}) does not answer`, "start it again"),
-    ),
-    ...(alarms & KV_ALARM_CERTIFICATE
-      ? [
-          minor(
-            0,
-            `the certificate of ${address} ends soon, or has ended`,
-            "replace it (kv_client cert server)",
-          ),
-        ]
-      : []),
-  ];
-}
-
-function concluded(problems: readonly Problem[], allIsWell: () => string): Diagnosis {
-  const sorted = [...problems.filter(isSerious), ...problems.filter((problem) => !isSerious(problem))];
-  return { problems: sorted, sentence: sorted.length === 0 ? allIsWell() : wrong(sorted) };
-}
-
-const isSerious = (problem: Problem): boolean => problem.isSerious;
-
-function wrong([worst, ...others]: readonly Problem[]): string {
-  const more = others.length === 0 ? "" : ` (and ${counted(others.length, "other problem")})`;
-  const { text, advice } = worst!;
-  return `${text[0]!.toUpperCase()}${text.slice(1)}; ${advice}${more}.`;
 }
 
 function healthy(views: readonly MemberView[], members: readonly UpReport[]): string {
@@ -213,8 +57,19 @@ function healthy(views: readonly MemberView[], members: readonly UpReport[]): st
 
 function withoutCluster(views: readonly MemberView[], up: readonly UpReport[]): Problem[] {
   if (up.length === 0) {
+    const failed = views.flatMap(({ report }) => (report.up ? [] : [report]));
+    const rejected =
+      failed.find(({ error }) => isOfRevoked(error.cause)) ?? failed.find(isCertificateFailure);
+    if (rejected !== undefined)
+      return [
+        serious(
+          0,
+          "the cluster's health is unknown because of a certificate problem",
+          `${rejected.address}: ${rejected.reason}`,
+        ),
+      ];
     const text = views.length === 1 ? "the server does not answer" : "no server answers";
-    return [serious(0, text, "start the servers, or name others with --server")];
+    return [serious(0, text, "start the servers, or choose others with --server")];
   }
   if (!up.every(isUnformed)) return [];
   const blocked = up.filter((report) => clusterOf(report) !== 0 || report.storage?.obstacle);
@@ -241,7 +96,11 @@ function withoutLeader(
     if (active.some(({ status }) => status.alarms & KV_ALARM_DISK_HUNG)) return [];
     const text = "no server leads, though enough of them run";
     return [
-      serious(0, text, "check again in a few seconds; if this lasts, check the network between the servers"),
+      serious(
+        0,
+        text,
+        "check again in a few seconds; if this lasts, check the servers' logs and the network between them",
+      ),
     ];
   }
   const text = `no server leads, since ${active.length} of ${voters.length} answer as members and ${needed} are needed`;
@@ -307,24 +166,13 @@ function missing(views: readonly MemberView[], members: readonly UpReport[]): Pr
     if (report.up) return [];
     const server = seat?.server ?? 0;
     const name = seat === undefined ? report.address : `server ${server} (${report.address})`;
+    if (isCertificateFailure(report))
+      return [minor(server, `${name} cannot be checked: ${report.reason}`, CHECK_CERTIFICATES)];
     const advice = hasMajority
-      ? "start it again, or replace it if it is gone for good (kv_client member remove)"
+      ? "start it again, or replace it if it is permanently lost (kv_client member remove)"
       : "start it again";
     return [minor(server, `${name} does not answer: ${report.reason}`, advice)];
   });
-}
-
-function alarms(up: readonly UpReport[]): Problem[] {
-  const told = new Set<Alarm>();
-  return up.flatMap((report) =>
-    ALARMS.filter((one) => (alarmsOf(report) & one.alarm) !== 0 && !told.has(one)).map((one) => {
-      const { server } = report.header;
-      if (one.isShared) told.add(one);
-      const text = one.isShared ? one.text : `server ${server} ${one.text}`;
-      const of = one.isShared ? 0 : server;
-      return { server: of, text, advice: one.advice, isSerious: one.isSerious === true };
-    }),
-  );
 }
 
 /** Servers that run, and do not reach each other. */
@@ -339,11 +187,11 @@ function cutOff(views: readonly MemberView[], members: readonly UpReport[]): Pro
       minor(
         self,
         `server ${self} cannot reach server ${server} (${address})`,
-        "check the network between them, and that the server runs at that address",
+        "check both servers' logs for a revoked or rejected certificate, then check the address and the network between them",
       ),
     );
     return status.leader === 0 && members.some((other) => other.status.leader !== 0)
-      ? [...problems, minor(self, `server ${self} knows no leader`, "look again in some seconds")]
+      ? [...problems, minor(self, `server ${self} knows no leader`, "check again in a few seconds")]
       : problems;
   });
 }
@@ -368,7 +216,9 @@ function strangers(views: readonly MemberView[], cluster: number): Problem[] {
     if (isUnformed(report)) return [inactive(report)];
     const { address, header } = report;
     if (header.cluster !== cluster)
-      return [minor(0, `${address} belongs to another cluster`, "name servers of one cluster")];
+      return [
+        minor(0, `${address} belongs to another cluster`, "list only the servers of one cluster in --server"),
+      ];
     if (header.server === seat?.server) return [];
     const text = `the member list does not have server ${header.server} at ${address}`;
     return [minor(0, text, "check the addresses with kv_client member list")];
@@ -388,16 +238,4 @@ function inactive({ header: { server }, address, storage }: UpReport): Problem {
 function votersOf(views: readonly MemberView[]): readonly MemberView[] {
   if (views.every(({ seat }) => seat === undefined)) return views;
   return views.filter(({ seat }) => seat?.standing === KvStanding.KV_VOTER);
-}
-
-function serious(server: number, text: string, advice: string): Problem {
-  return { server, text, advice, isSerious: true };
-}
-
-function minor(server: number, text: string, advice: string): Problem {
-  return { server, text, advice, isSerious: false };
-}
-
-function counted(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? "" : "s"}`;
 }

@@ -1,5 +1,5 @@
 import type { ClientWorld } from "./client-world.ts";
-import { KvLostError } from "./errors.ts";
+import { KvDeniedError, KvLostError } from "./errors.ts";
 
 /** Renew after this fraction of the time to live, so that one lost answer does no harm. */
 const RENEW_PART = 1 / 3;
@@ -49,6 +49,8 @@ export class KeepAlive {
   private since: Moment;
   private validMs: number;
   private isRenewing = false;
+  /** The latest denial since the last successful renewal. */
+  private denial: KvDeniedError | undefined;
   private cancelLook: () => void = () => {};
 
   /**
@@ -79,6 +81,12 @@ export class KeepAlive {
     return !this.ended.signal.aborted && !this.signal.aborted && this.leftMs > 0;
   }
 
+  /** Explains an overdue renewal, as the rest of a sentence about the lease or lock. */
+  get renewalProblem(): string {
+    const cause = this.denial === undefined ? "" : ` (${this.denial.message})`;
+    return `could not be renewed in time${cause}`;
+  }
+
   /** Stops renewing. No signal is aborted after this. */
   end(): void {
     this.ended.abort();
@@ -95,7 +103,7 @@ export class KeepAlive {
     if (this.ended.signal.aborted) return;
     const { leftMs } = this;
     if (leftMs <= 0) {
-      this.lose("it could not be renewed in time");
+      this.lose(`it ${this.renewalProblem}`);
       return;
     }
     if (leftMs <= this.validMs * WARNING_PART) this.warned.abort();
@@ -117,7 +125,9 @@ export class KeepAlive {
       }
       this.since = since;
       this.validMs = validMs;
-    } catch {
+      this.denial = undefined;
+    } catch (error) {
+      if (error instanceof KvDeniedError) this.denial = error;
       // There may be time for another try; otherwise the loss is signalled soon.
     } finally {
       this.isRenewing = false;

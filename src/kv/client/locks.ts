@@ -97,6 +97,11 @@ export class KvLock {
     return this.alive.warning;
   }
 
+  /** @internal See `KeepAlive.renewalProblem`. */
+  get renewalProblem(): string {
+    return this.alive.renewalProblem;
+  }
+
   /** @internal For how many milliseconds that is certain. */
   get leftMs(): number {
     return this.alive.leftMs;

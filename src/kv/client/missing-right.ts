@@ -15,7 +15,8 @@ export function missingRight<Args>({ proc }: Procedure<Args, unknown>, args: Arg
     ...(cluster === true ? ["administer the cluster"] : []),
   ];
   if (rights.length === 0) return "the server requires a client certificate";
-  return `this requires permission to ${rights.join(" and to ")}; kv_client whoami shows your permissions, and kv_client access grants them`;
+  const lack = rights.length > 1 ? ", and you lack at least one of these" : "";
+  return `this requires permission to ${rights.join(" and to ")}${lack}; kv_client whoami shows your permissions, and kv_client access grants them`;
 }
 
 function spansText(spans: NonNullable<Touched["reads"]>): string {

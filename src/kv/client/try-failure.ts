@@ -38,7 +38,7 @@ export function isOfRevoked(error: unknown): boolean {
 }
 
 /** Whether a call failed since one side wants, or does not accept, the other's certificate. */
-export function isOfCertificates({ cause }: KvUnavailableError): boolean {
+export function isOfCertificates({ cause }: Error): boolean {
   if (isDenial(cause)) return true;
   return cause instanceof RpcTransportError && cause.cause instanceof CertificateError;
 }

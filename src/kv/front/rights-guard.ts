@@ -52,7 +52,7 @@ export type CertificateInUse = readonly [owner: string, certificate: X509Certifi
  * Rights are checked before a call is handled, and again if they change before its reply is written, so a slow
  * read or a long poll never shows what its caller may no longer see. A write carries the version of the rights it
  * was checked against, and is not applied after a later version. The server catches up before it denies a call,
- * so a right granted before the call always counts.
+ * so a right granted before the call always counts. A known revocation applies even if the server cannot catch up.
  *
  * @param known  null: the server takes part in no cluster, and answers nothing that needs a right
  * @param certificates  undefined if the server runs without TLS
@@ -111,7 +111,7 @@ export function withRights(
       args: unknown,
       context: CallContext,
     ): Promise<unknown> => {
-      if (!(await member.catchUp()))
+      if (!(await member.catchUp()) && problem(member, args, context) !== REVOKED)
         return { header: member.header, result: refusal(KvStatus.KV_UNAVAILABLE) };
       require(member, args, context);
       return answer(member, args, context);
@@ -163,7 +163,7 @@ async function lockOut(
     ? "the caller"
     : (await certificates.inUse(member.peerAddresses ?? [])).find(([, shown]) => isMeant(shown))?.[0];
   if (owner === undefined) return undefined;
-  const message = `revoking this certificate would lock out ${owner}; give it a certificate that is not affected first`;
+  const message = `revoking this certificate would lock out ${owner}; first switch ${owner} to a certificate that this revocation does not cover`;
   return { header: member.header, result: refusal(KvStatus.KV_INVALID, message) };
 }
 

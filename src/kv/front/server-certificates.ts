@@ -32,6 +32,7 @@ export interface CertificateOptions {
 
 type EventClock = Pick<Clock, "after" | "nowMs">;
 
+const REVOKED = "its certificate, or a CA above it, was revoked";
 const DAY_MS = 86_400_000;
 /** The same message is logged at most once in this time. */
 const NEWS_MS = 600_000;
@@ -157,7 +158,7 @@ export class ServerCertificates implements CertificateChecks {
       if (trustedUntilMs === undefined) return "its certificate authority was removed from ca.crt";
       if (isPast(trustedUntilMs)) return "its certificate has expired";
     }
-    return this.isRevoked(shown) ? "its certificate was revoked" : undefined;
+    return this.isRevoked(shown) ? REVOKED : undefined;
   }
 
   /** When the first certificate in the chain expires, in ms since 1970. */
@@ -229,7 +230,7 @@ export class ServerCertificates implements CertificateChecks {
     if (shown === undefined) return stream;
     if (this.isRevoked(shown)) {
       stream.destroy();
-      const message = "its certificate was revoked";
+      const message = REVOKED;
       throw new RpcTransportError("TLS_FAILED", message, false, new CertificateError(message));
     }
     return whileOpen(stream, this.outgoing);

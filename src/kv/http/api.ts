@@ -102,6 +102,8 @@ export class HttpApi implements HttpService {
     this.answering += 1;
     try {
       const reply = await this.answer(request, response, target, visitor, ends).catch((error: unknown) => {
+        // The store audits its own denials, which arrive here as a KvError.
+        if (error instanceof Problem && error.code === "DENIED") visitor.reportDenial(request, error.message);
         const problem = problemOf(error);
         if (problem === undefined) this.options.onError(error, visitor.address);
         const fault =

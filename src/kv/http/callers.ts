@@ -63,8 +63,7 @@ export class Callers {
   /** @throws Problem */
   requireTrusted(certificate: X509Certificate | undefined): void {
     const lapse = certificate && this.port.monitor.lapseOf(certificate);
-    if (lapse !== undefined)
-      throw new Problem("DENIED", `the client certificate is no longer accepted: ${lapse}`);
+    if (lapse !== undefined) throw new Problem("DENIED", `this client is no longer accepted: ${lapse}`);
   }
 
   private open(name: string, { address, tls }: HttpVisitor, lane: Lane): Caller & { uses: number } {

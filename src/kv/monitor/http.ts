@@ -49,8 +49,19 @@ export interface HttpVisitor {
   /** See `HttpRequest`. */
   readonly isKnown: boolean;
   readonly tls: TlsSession | undefined;
+  /** Reports a request that was denied before it reached the store. */
+  reportDenial(request: IncomingMessage, reason: string): void;
   /** See `NewestConnections.keep`. */
   keep(): (() => void) | undefined;
+}
+
+/** A request with a verified certificate that was denied before it reached the store. */
+export interface HttpDenial {
+  readonly peer: string;
+  readonly tls: TlsSession;
+  /** The method and the path, without the query. */
+  readonly request: string;
+  readonly reason: string;
 }
 
 /** Answers all requests under `/v1` by itself. */
@@ -76,6 +87,7 @@ export interface HttpOptions {
   readonly certificates?: CertificateDirectory | undefined;
   /** Told of what was thrown for one request or connection. No other is affected. */
   readonly onError: OnConnectionError;
+  readonly onDenied?: (denial: HttpDenial) => void;
 }
 
 /** The maximum number of connections. Viewers are few, and must never get in the way of clients. */
@@ -111,6 +123,7 @@ export class HttpServer {
   private readonly isLocal: boolean;
   private readonly answer: Answerer;
   private readonly report: Report;
+  private readonly onDenied: HttpOptions["onDenied"];
   private readonly connections: NewestConnections;
   private readonly visitors = new WeakMap<Socket, HttpVisitor & { readonly peer: string }>();
 
@@ -126,8 +139,9 @@ export class HttpServer {
     return http;
   }
 
-  private constructor({ address, certificates, onError, service }: HttpOptions, answer: Answerer) {
+  private constructor({ address, certificates, onError, onDenied, service }: HttpOptions, answer: Answerer) {
     this.answer = answer;
+    this.onDenied = onDenied;
     this.isLocal = isLoopbackHost(address.host);
     this.report = (error, socket) => onError(error, peerOf(socket));
     const limits = service === undefined ? TIMEOUTS : API_SERVER_OPTIONS;
@@ -170,7 +184,20 @@ export class HttpServer {
     const tls = socket instanceof TLSSocket ? sessionOf(socket) : undefined;
     const name = `${address} ${tls?.peerCertificate && fingerprintsOf(tls.peerCertificate)}`;
     const isKnown = tls === undefined || tls.peerCertificate !== undefined;
-    const visitor = { address, peer, name, isKnown, tls, keep: () => this.connections.keep(peer) };
+    const reportDenial = ({ method, url = "/" }: IncomingMessage, reason: string): void => {
+      // Anonymous clients must not be able to fill the audit log.
+      if (tls?.peerCertificate === undefined) return;
+      this.onDenied?.({ peer, tls, request: `${method} ${url.split("?")[0]}`, reason });
+    };
+    const visitor = {
+      address,
+      peer,
+      name,
+      isKnown,
+      tls,
+      reportDenial,
+      keep: () => this.connections.keep(peer),
+    };
     // Each request of a pipeline listens for its end.
     this.visitors.set(socket.setMaxListeners(0), visitor);
     return visitor;
@@ -186,6 +213,7 @@ export class HttpServer {
       return plain(500, `internal server error: ${String(error)}`);
     });
     const { status, contentType, body, maxAgeSeconds = 0 } = answer;
+    if (status === 403) visitor.reportDenial(request, String(body).trimEnd());
     response.writeHead(status, {
       ...SAFETY,
       ...(status === 405 && { allow: "GET, HEAD" }),

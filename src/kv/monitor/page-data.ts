@@ -1,5 +1,6 @@
 import { isGateway } from "../client/cluster-view.ts";
-import { diagnose, type Problem } from "../client/diagnosis.ts";
+import { diagnose } from "../client/diagnosis.ts";
+import type { Problem } from "../client/problems.ts";
 import { type KvMetric, KvRole, KvSeverity, KvStanding } from "../gen/kv.ts";
 import type { ClusterWatch, ObservedMember } from "./cluster-watch.ts";
 import type { Figures } from "./figures.ts";

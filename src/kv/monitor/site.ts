@@ -68,7 +68,7 @@ export class Site {
     if (path === "/readyz") return this.readiness();
     if (!isKnown) return plain(403, NEEDS_CERTIFICATE);
     const lapse = certificate && this.monitor?.lapseOf(certificate);
-    if (lapse !== undefined) return plain(403, `the client certificate is no longer accepted: ${lapse}`);
+    if (lapse !== undefined) return plain(403, `this client is no longer accepted: ${lapse}`);
     if (path === "/metrics") return this.metrics(accept.includes(OPEN_METRICS));
     if (path === "/cluster.json") return this.cluster(Number(query.get("since") ?? 0));
     return assetAt(path);

@@ -25,7 +25,7 @@ test("status says of a server that is far behind that it gets a snapshot", async
   const cluster = new FakeCluster(2);
   cluster.servers[1]!.alarms = 3;
   const { stdout } = await runKvClient(cluster, ["status"]);
-  assert.match(stdout.split("\n")[2]!, "disk full: no writes; far behind: gets a snapshot");
+  assert.match(stdout.split("\n")[2]!, "disk full: no writes; far behind: receiving a snapshot");
 });
 
 test("status names servers of another cluster", async () => {
@@ -83,7 +83,7 @@ test("status says of servers that have not formed their cluster that this is so"
   }
   const { exitCode, stdout, stderr } = await runKvClient(cluster, ["status"]);
   assert.is(exitCode, 3);
-  assert.match(stdout, "takes no part in a cluster yet");
+  assert.match(stdout, "not an active cluster member yet");
   assert.match(stderr, /not formed yet.*--peers/);
 });
 

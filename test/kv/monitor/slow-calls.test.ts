@@ -106,4 +106,11 @@ test("when all calls are slow, few are told of, and the rest is counted", async 
   assert.is(told[1]!.others, 4);
 });
 
+test("a slow call whose causes add up to more than its duration is marked as overlapping", () => {
+  const spent = { disk: 31, busy: 82, leaderless: 277 };
+  const call = { name: "get", touched: {}, peer: "a:1", outcome: KvStatus.KV_OK, spent, others: 0 } as const;
+  assert.match(describeSlowCall({ ...call, ms: 315 }), "overlap");
+  assert.not.match(describeSlowCall({ ...call, ms: 400 }), "overlap");
+});
+
 test.run();

@@ -61,6 +61,12 @@ export async function accessRevoke(
       .map((right) => `revoked: ${who} ${right.denied ? "may not" : "may"} ${rightText(right)}`)
       .join("\n"),
   );
+  for (const denial of revoked.filter(({ denied }) => denied))
+    await context.note(
+      isRevocation(denial)
+        ? `warning: this changed the revocation of ${who}; kv_client cert revoke restores it`
+        : `warning: this removed a denial (${rightText(denial)}), so ${who} may now have more access; kv_client access deny restores it`,
+    );
 }
 
 export async function accessList({ io, options, connect }: CommandContext): Promise<void> {

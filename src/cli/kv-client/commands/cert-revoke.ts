@@ -1,3 +1,4 @@
+import type { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { describeSystemError } from "../../../base/system-error.ts";
@@ -5,6 +6,7 @@ import { serialName } from "../../../kv/certs/certificate.ts";
 import { isRoot } from "../../../kv/certs/chain.ts";
 import { certificatesIn } from "../../../kv/certs/pem.ts";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE } from "../../../kv/gen/kv.ts";
+import { nameOf } from "../../../oncrpc/tls/certificate-host.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { render } from "../output/output-format.ts";
@@ -24,7 +26,9 @@ export async function certRevoke(
   which: string,
   options: CertRevokeOptions,
 ): Promise<void> {
-  const names = [...new Set((options.serial ? [which] : serialsIn(which)).map(serialName))];
+  const certificates = options.serial ? [] : revocableIn(which);
+  const given = options.serial ? [which] : certificates.map(({ serialNumber }) => serialNumber);
+  const names = [...new Set(given.map(serialName))];
   if (!names.every((who) => /^cert:[0-9A-F]{1,64}$/.test(who)))
     throw new CommandFailure(
       ExitCode.USAGE,
@@ -48,13 +52,20 @@ export async function certRevoke(
     table: () => ({ titles: [], rows: [] }),
   });
   await context.io.stdout.write(text);
+  for (const certificate of certificates) await context.note(describe(certificate));
+}
+
+/** Gives the serial number with its leading zeros, as OpenSSL and the audit log print it. */
+function describe(certificate: X509Certificate): string {
+  const owner = `serial number ${certificate.serialNumber} belongs to ${nameOf(certificate)}`;
+  return certificate.ca ? `${owner}, a CA: the change applies to every certificate below it` : owner;
 }
 
 /**
- * Of all certificates in a file that have issued none of the others: it may hold an old one and its renewal.
+ * Returns the certificates in a file that have issued none of the others: it may hold an old one and its renewal.
  * @param path  the file, or the directory with it
  */
-function serialsIn(path: string): string[] {
+function revocableIn(path: string): X509Certificate[] {
   const stateOf = (name: string) => statSync(name, { throwIfNoEntry: false });
   const file = stateOf(path)?.isDirectory()
     ? (FILES.map((name) => join(path, name)).find(stateOf) ?? path)
@@ -70,7 +81,7 @@ function serialsIn(path: string): string[] {
   }
   const all = certificatesIn(content, file);
   const own = all.filter((one) => !isRoot(one) && !all.some((other) => other.checkIssued(one)));
-  if (own.length > 0) return own.map(({ serialNumber }) => serialNumber);
+  if (own.length > 0) return own;
   throw new CommandFailure(
     ExitCode.USAGE,
     `${file} is a root CA: remove it from ca.crt on the servers instead`,

@@ -56,8 +56,13 @@ async function* deleteData(
     await reader.kv.count({ ...span, limit: 1 });
   } catch (error) {
     if (!hasCode(error, "DENIED")) throw error;
-    yield* reader.kv.deletions(span);
-    await context.note("you may not read this range, so any lock keys in it were deleted too");
+    let deleted = 0;
+    for await (const step of reader.kv.deletions(span)) {
+      deleted += step.keys;
+      yield step;
+    }
+    if (deleted > 0)
+      await context.note("you may not read this range, so any lock keys in it were deleted too");
     return;
   }
   yield* deleteListed(reader.kv, dataKeys(reader, span, skipped));

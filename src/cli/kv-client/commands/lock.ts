@@ -74,7 +74,7 @@ export async function runHeld(
   };
   try {
     const { code } = await runJob(context, toRun, { env, lock: held });
-    const why = (held.signal.reason as Error | undefined)?.message ?? "the lock could not be renewed in time";
+    const why = (held.signal.reason as Error | undefined)?.message ?? `the lock ${held.renewalProblem}`;
     if (held.warning.aborted || !held.isHeld)
       throw new CommandFailure(ExitCode.LOCK_LOST, `${why}; ${toRun[0]} was terminated`);
     if (code !== 0) throw new CommandEnd(code);

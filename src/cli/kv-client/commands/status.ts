@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 import type { ServerReport } from "../../../kv/client/cluster-view.ts";
+import { isCertificateFailure } from "../../../kv/client/problems.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { ClusterSurvey, type Survey } from "../cluster-survey.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -33,7 +34,7 @@ export async function status(
   if (options.check !== true) await stdout.write(await (isNamed ? namedText : wholeText)(context, look));
   const reports = isNamed ? look.named : look.members.map(({ report }) => report);
   if (!reports.some(knowsLeader)) {
-    const isSilent = isNamed && reports.every((report) => !report.up);
+    const isSilent = isNamed && reports.every((report) => !report.up && !isCertificateFailure(report));
     throw new CommandFailure(ExitCode.UNAVAILABLE, isSilent ? "none of the servers answers" : sentence);
   }
   if (options.check === true && problems.length > 0) throw new CommandFailure(ExitCode.NO, sentence);

@@ -18,7 +18,10 @@ export function addAccess(program: Command, run: Runner): void {
   add("deny", "Deny permissions to a user or group, overriding any grant.");
   access
     .command("revoke <who> [rights] [prefix]")
-    .description("Remove a grant or a denial.")
+    .summary("Remove grants and denials.")
+    .description(
+      "Remove the matching grants and denials of a user or group. Without PREFIX, this applies to every prefix; without RIGHTS, to every permission. Removing a denial can increase access.",
+    )
     .action(run(code, "accessRevoke"));
   access
     .command("list")

@@ -55,21 +55,21 @@ function comparisonsOf(reports: readonly ServerReport[]): ReadonlyMap<ServerRepo
 const ETCD_NOTES: Readonly<Record<number, string>> = {
   [KV_ALARM_QUOTA_FULL]: "etcd is full: no writes",
   [KV_ALARM_DIFFERS]: "etcd has the alarm CORRUPT: no writes",
-  [KV_ALARM_FAULT]: "etcd reports an error: the log has it",
+  [KV_ALARM_FAULT]: "etcd reports an error: see the gateway's log",
 };
 
 const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
-  [KV_ALARM_DIFFERS, "STORE DIFFERS from that of another server: its log says how"],
+  [KV_ALARM_DIFFERS, "STORE DIFFERS from another server's: see its log"],
   [KV_ALARM_DISK_HUNG, "disk does not respond: cannot store writes"],
   [KV_ALARM_DISK_FULL, "disk full: no writes"],
-  [KV_ALARM_MEMORY_FULL, "memory full of keys: no writes but deletes"],
-  [KV_ALARM_QUOTA_FULL, "quota used up: no writes but deletes"],
-  [KV_ALARM_SESSIONS_FULL, "too many new sessions: no more for now"],
-  [KV_ALARM_SNAPSHOT, "far behind: gets a snapshot"],
-  [KV_ALARM_STALLED, "background work makes no progress: its log says which"],
-  [KV_ALARM_FAULT, "could not decide a write: its log has the fault"],
-  [KV_ALARM_HISTORY_WAITS, "too much history: it stays until all servers are upgraded"],
-  [KV_ALARM_CERTIFICATE, "its certificate ends soon: its log says when"],
+  [KV_ALARM_MEMORY_FULL, "memory full of keys: only deletes are accepted"],
+  [KV_ALARM_QUOTA_FULL, "quota used up: only deletes are accepted"],
+  [KV_ALARM_SESSIONS_FULL, "too many new sessions: further sessions are rejected"],
+  [KV_ALARM_SNAPSHOT, "far behind: receiving a snapshot"],
+  [KV_ALARM_STALLED, "background work makes no progress: see its log"],
+  [KV_ALARM_FAULT, "could not decide a write: see the internal error in its log"],
+  [KV_ALARM_HISTORY_WAITS, "too much history: not compacted until all servers are upgraded"],
+  [KV_ALARM_CERTIFICATE, "its certificate expires soon or has expired: see its log"],
   [KV_ALARM_HISTORY_KEPT, "keeps all history: kv_client settings history-size=1GiB limits it"],
 ];
 
@@ -81,7 +81,7 @@ function notesOf(report: UpReport): string[] {
       ([alarm, note]) => (isGateway(report) ? ETCD_NOTES[alarm] : undefined) ?? note,
     ),
     ...unreachableNotes(status.members, header.server),
-    ...(isUnformed(report) ? ["takes no part in a cluster yet"] : []),
+    ...(isUnformed(report) ? ["not an active cluster member yet"] : []),
     ...(!isUnformed(report) && status.leader === 0 ? ["knows no leader"] : []),
   ];
 }
@@ -120,7 +120,10 @@ function olderNotes(reports: readonly ServerReport[]): Map<ServerReport, string>
   const older = newer.length === 0 ? [] : up.filter(({ status }) => !versions.has(status.software));
   const waiting = [...versions].join(", ");
   return new Map(
-    older.map((report) => [report, `${report.status.software}: upgrade it, what is new in ${waiting} waits`]),
+    older.map((report) => [
+      report,
+      `${report.status.software}: upgrade it to enable the features of ${waiting}`,
+    ]),
   );
 }
 

@@ -1,0 +1,99 @@
+// test-limit-ms: 300000
+/** A denial leaves nothing behind, is audited, and is not mistaken for an outage. */
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { certificates } from "../../src/kv/certs/transport.ts";
+import { KvDeniedError } from "../../src/kv/index.ts";
+import { AuthStat } from "../../src/oncrpc/index.ts";
+import { eventually } from "../support/eventually.ts";
+import { failureOfClass } from "../support/failure.ts";
+import { FakeCluster } from "../support/fake-kv-server.ts";
+import { type SecureHttp, startSecureHttp } from "../support/http-cluster.ts";
+import { type CommandResult, runKvClient } from "../support/run-kv-client.ts";
+import { scratchDirectory } from "../support/scratch-directory.ts";
+
+const auditFile = join(scratchDirectory(), "audit");
+let secure: SecureHttp;
+
+function runAs(user: string, ...args: string[]): Promise<CommandResult> {
+  const { addresses } = secure.cluster;
+  return runKvClient({ addresses }, [`--certs=${join(secure.home, user)}`, "--timeout=60s", ...args]);
+}
+
+test.before(async () => {
+  secure = await startSecureHttp([`--audit=${auditFile}`]);
+  await runAs("root", "access", "grant", "user:ann", "write", "drop/");
+});
+
+test.after(async () => {
+  await secure.cluster.stop();
+});
+
+test("a write-only HTTP waiter with an Idempotency-Key leaves the queue when its wait ends", async () => {
+  const { root, ann } = secure;
+  const body = { ttlMs: 600_000, waitMs: 1 };
+  assert.is(await root.outcome("POST locks/drop/l", { body }), "201");
+  const headers = { "idempotency-key": "1" };
+  assert.is(await ann.outcome("POST locks/drop/l", { body, headers }), "409 CONFLICT");
+  assert.is((await root.ask("GET locks/drop/l")).json.queue.length, 1);
+});
+
+test("leaving a queue does not let a write-only user count other keys", async () => {
+  const kv = secure.cluster.client({ transport: certificates(join(secure.home, "ann")) });
+  const place = "drop/m/0000000000000009";
+  const leave = (start: string, end: string, count: number): Promise<unknown> =>
+    kv.txn().if({ start, end }).hasAtLeast(count).delete(place).else().commit();
+  await leave("drop/m/00", place, 1);
+  await failureOfClass(KvDeniedError, leave("b", place, 1));
+  await failureOfClass(KvDeniedError, leave("drop/m/00", "z", 1));
+  await failureOfClass(KvDeniedError, leave("drop/m/00", place, 2));
+});
+
+test("a write-only range deletion warns about lock keys only if it deleted something", async () => {
+  await runAs("ann", "put", "drop/d/a", "1");
+  assert.match((await runAs("ann", "del", "--prefix", "drop/d/")).stderr, "lock keys");
+  assert.not.match((await runAs("ann", "del", "--prefix", "drop/d/")).stderr, "lock keys");
+});
+
+test("access revoke warns when it removes a denial", async () => {
+  await runAs("root", "access", "grant", "user:bob", "read,write", "own/");
+  await runAs("root", "access", "deny", "user:bob", "write", "config/");
+  assert.is((await runAs("root", "access", "revoke", "user:bob", "read")).stderr, "");
+  const { exitCode, stderr } = await runAs("root", "access", "revoke", "user:bob", "write");
+  assert.is(exitCode, 0);
+  assert.match(stderr, /warning.*config\//);
+});
+
+test("a revocation is named by status, by a lost lock and by the audit of HTTP requests", async () => {
+  const home = join(secure.home, "ann");
+  const lock = await secure.cluster.client({ transport: certificates(home) }).lock("drop/held");
+  const lost = once(lock.signal, "abort");
+  assert.match((await runAs("root", "cert", "revoke", home)).stderr, "CN=ann");
+
+  assert.is(await secure.ann.outcome("PUT keys/drop/x?ttlMs=5000"), "403 DENIED");
+  const line = /"user":"ann".*"request":"PUT \/v1\/keys\/drop\/x","outcome":"DENIED".*revoked/;
+  await eventually("the request is audited", () => line.exec(readFileSync(auditFile, "utf8")) ?? undefined);
+
+  // The server may close the connection before it responds.
+  await eventually("status names the revocation", async () => {
+    const { stderr } = await runAs("ann", "status", "--check");
+    return /health is unknown.*revoked/.exec(stderr) ?? undefined;
+  });
+  await lost;
+  assert.match(lock.signal.reason.message, "certificate was revoked");
+});
+
+test("a revoked client tries each server once, even if one is down", async () => {
+  const cluster = new FakeCluster(2);
+  cluster.servers[0]!.isDown = true;
+  // A second attempt would succeed.
+  cluster.servers[1]!.faults.push({ kind: "deny", isApplied: false, authStat: AuthStat.AUTH_BADCRED });
+  const { exitCode, stderr } = await runKvClient(cluster, ["put", "key", "value"]);
+  assert.is(exitCode, 4);
+  assert.match(stderr, "revoked");
+});
+
+test.run();
