@@ -4,7 +4,7 @@ import { holderOf } from "../certs/certificate.ts";
 import { KV_LEASE_RENEW, KV_LOCK_WAIT, KV_PROGRAM } from "../gen/kv.ts";
 import type { ThrottleReason } from "../monitor/meters.ts";
 import type { TurnBudget, TurnShare } from "./turn-budget.ts";
-import { WINDOW_BYTES } from "./work-window.ts";
+import { WINDOW_BYTES, type WindowUser } from "./work-window.ts";
 
 /** The offsets of two fields in a call message (RFC 5531 §9). */
 const PROGRAM_AT = 12;
@@ -35,7 +35,8 @@ export interface SharedBudgets {
 }
 
 /** The CPU time and memory that one connection uses. */
-export class ClientBudget implements ConnectionBudget {
+export class ClientBudget implements ConnectionBudget, WindowUser {
+  engineBytes = 0;
   /** The cost of the calls in flight, apart from long polls. */
   activeBytes = 0;
   /** The cost of the long polls in flight. */

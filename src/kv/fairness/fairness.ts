@@ -90,7 +90,7 @@ export class Fairness {
         return this.refuse(client, OUT_OF_MEMORY);
       const call = new ActiveCall(this, client, bytes);
       context.reservation = call;
-      if (this.window.isOpenFor(client, client.activeBytes) || isRenewal(message)) {
+      if (this.window.admits(client, bytes) || isRenewal(message)) {
         call.start();
         return handler(args, context);
       }
@@ -108,6 +108,7 @@ export class Fairness {
     client.report("queue");
     return new Promise((resolve) => {
       this.window.enqueue(client, {
+        bytes: call.bytes,
         deadlineMs: clock.nowMs() + queueTimeoutMs,
         start() {
           call.start();
@@ -128,7 +129,7 @@ export class Fairness {
 class ActiveCall implements CallReservation {
   private readonly fairness: Fairness;
   private readonly client: ClientBudget;
-  private readonly bytes: number;
+  readonly bytes: number;
   private isInWindow = false;
 
   constructor(fairness: Fairness, client: ClientBudget, bytes: number) {
@@ -141,11 +142,11 @@ class ActiveCall implements CallReservation {
 
   start(): void {
     this.isInWindow = true;
-    this.fairness.window.enter(this.bytes);
+    this.fairness.window.enter(this.client, this.bytes);
   }
 
   executed(): void {
-    if (this.isInWindow) this.fairness.window.leave(this.bytes);
+    if (this.isInWindow) this.fairness.window.leave(this.client, this.bytes);
     this.isInWindow = false;
   }
 

@@ -3,11 +3,21 @@ import type { Clock } from "../ports.ts";
 
 /** The total cost of the calls that the engine works on at a time. */
 export const WINDOW_BYTES: number = 8 << 20;
-/** A connection whose calls cost no more than this in total never waits for the window. */
-export const LIGHT_BYTES: number = 64 << 10;
+/** What one connection may have in the engine while other connections are active, in addition to one call. */
+const SHARE_BYTES = 512 << 10;
+/** What one connection may have in the engine even when the window is full. */
+const GUARANTEED_BYTES = 128 << 10;
+/** A connection may use the whole window when no other connection has called for this long. */
+const ALONE_AFTER_MS = 250;
 const EXPIRY_CHECK_MS = 100;
 
+export interface WindowUser {
+  /** The cost of this connection's calls in the engine. */
+  engineBytes: number;
+}
+
 export interface QueuedCall {
+  readonly bytes: number;
   readonly deadlineMs: number;
   /** Starts the call, which enters the window. It must not throw. */
   start(): void;
@@ -21,8 +31,10 @@ export interface QueuedCall {
  */
 export class WorkWindow {
   private readonly clock: Clock;
-  private readonly queue = new RoundRobinQueue<object, QueuedCall>();
+  private readonly queue = new RoundRobinQueue<WindowUser, QueuedCall>();
   private usedBytes = 0;
+  private lastCaller: WindowUser | undefined;
+  private sharedUntilMs = 0;
   private isStartScheduled = false;
   private isExpiryScheduled = false;
 
@@ -30,17 +42,23 @@ export class WorkWindow {
     this.clock = clock;
   }
 
-  /** @param heldBytes  the cost of all of the connection's calls, including the new one */
-  isOpenFor(connection: object, heldBytes: number): boolean {
-    if (this.queue.isEmpty && this.usedBytes < WINDOW_BYTES) return true;
-    return heldBytes <= LIGHT_BYTES && !this.queue.has(connection);
+  /** Notes a new call, and returns whether it may start without waiting. */
+  admits(connection: WindowUser, bytes: number): boolean {
+    if (connection !== (this.lastCaller ?? connection))
+      this.sharedUntilMs = this.clock.nowMs() + ALONE_AFTER_MS;
+    this.lastCaller = connection;
+    if (this.queue.has(connection)) return false;
+    // Room that has just become free goes to the queued calls first.
+    return isGuaranteed(connection, bytes) || (!this.isStartScheduled && this.hasRoomFor(connection));
   }
 
-  enter(bytes: number): void {
+  enter(connection: WindowUser, bytes: number): void {
+    connection.engineBytes += bytes;
     this.usedBytes += bytes;
   }
 
-  leave(bytes: number): void {
+  leave(connection: WindowUser, bytes: number): void {
+    connection.engineBytes -= bytes;
     this.usedBytes -= bytes;
     if (this.queue.isEmpty || this.isStartScheduled) return;
     // At most one window of queued calls starts in each turn, even if they complete at once.
@@ -48,14 +66,21 @@ export class WorkWindow {
     this.clock.endOfTurn(() => this.startQueued());
   }
 
-  enqueue(connection: object, call: QueuedCall): void {
+  enqueue(connection: WindowUser, call: QueuedCall): void {
     this.queue.add(connection, call);
     this.scheduleExpiry();
   }
 
   private startQueued(): void {
     this.isStartScheduled = false;
-    while (!this.queue.isEmpty && this.usedBytes < WINDOW_BYTES) this.queue.take().start();
+    const mayStart = (connection: WindowUser, { bytes }: QueuedCall): boolean =>
+      isGuaranteed(connection, bytes) || this.hasRoomFor(connection);
+    for (const call of this.queue.takeWhile(mayStart)) call.start();
+  }
+
+  private hasRoomFor({ engineBytes }: WindowUser): boolean {
+    if (this.usedBytes >= WINDOW_BYTES) return false;
+    return engineBytes < SHARE_BYTES || this.clock.nowMs() >= this.sharedUntilMs;
   }
 
   private scheduleExpiry(): void {
@@ -68,4 +93,8 @@ export class WorkWindow {
       this.scheduleExpiry();
     });
   }
+}
+
+function isGuaranteed({ engineBytes }: WindowUser, bytes: number): boolean {
+  return engineBytes + bytes <= GUARANTEED_BYTES;
 }

@@ -20,6 +20,18 @@ export class RoundRobinQueue<Owner, Item> {
   /** Removes and returns the next item. The queue must not be empty. */
   take(): Item {
     const [owner, items] = this.queues.entries().next().value!;
+    return this.takeFrom(owner, items);
+  }
+
+  /** Removes and yields items in turn. An owner whose next item is not ready is skipped, and keeps its position. */
+  *takeWhile(isReady: (owner: Owner, item: Item) => boolean): Generator<Item> {
+    // An owner that has had its turn moves to the end of the map, where the loop finds it again.
+    for (const [owner, items] of this.queues) {
+      if (isReady(owner, items[0]!)) yield this.takeFrom(owner, items);
+    }
+  }
+
+  private takeFrom(owner: Owner, items: Item[]): Item {
     const item = items.shift()!;
     this.queues.delete(owner);
     if (items.length > 0) this.queues.set(owner, items);
