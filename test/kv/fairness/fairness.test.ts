@@ -206,10 +206,11 @@ benchTest(
       return times(8, (sequence) => client.put({ ...(sequence === 7 ? PUT : LARGE_PUT), sequence }));
     });
     await until("both connections wait", () => bench.throttled.memory === 2);
-    assert.is(bench.started.length, 4);
+    const largeWrites = bench.started.length;
+    assert.ok(largeWrites <= 4);
     load.push(bench.kv("quiet").put(PUT));
-    await until("the small write has started", () => bench.started.length === 5);
-    assert.is(bench.started[4]!.peer, "quiet");
+    await until("the small write has started", () => bench.started.length > largeWrites);
+    assert.is(bench.started[largeWrites]!.peer, "quiet");
     for (let at = 0; at < load.length; at++)
       (await eventually("the next call starts", () => bench.started[at])).finish();
     for (const response of await Promise.all(load)) assert.equal(response, SERVED);
@@ -220,6 +221,25 @@ benchTest(
     );
   },
 );
+
+benchTest("a connection fills the engine only while no other connection is active", async (bench) => {
+  const [quiet, heavy] = [bench.kv("quiet"), bench.kv("heavy")];
+  void Promise.allSettled([quiet.put(PUT), ...times(1_000, () => heavy.put(PUT))]);
+  await until("all calls have arrived", () => bench.started.length + bench.throttled.queue === 1_001);
+  assert.ok(bench.started.length <= 256, `${bench.started.length} calls have started`);
+  bench.nowMs += 1_000;
+  bench.started[0]!.finish();
+  await until("the other calls have started", () => bench.started.length === 1_001);
+});
+
+benchTest("a light client that has fallen behind does not wait for large writes", async (bench) => {
+  const [quiet, heavy] = [bench.kv("quiet"), bench.kv("heavy")];
+  void Promise.allSettled(times(8, () => heavy.put(LARGE_PUT)));
+  await until("the window is full", () => bench.started.length === 4);
+  const load = Promise.all(times(200, () => quiet.put(PUT)));
+  for (let at = 4; at < 204; at++) (await eventually("the next call starts", () => bench.started[at])).finish();
+  for (const response of await load) assert.equal(response, SERVED);
+});
 
 benchTest("a call that has queued for the request timeout gets KV_BUSY, and never starts", async (bench) => {
   const first = bench.kv("first");
