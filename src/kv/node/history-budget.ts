@@ -48,6 +48,13 @@ export class HistoryBudget {
     return goal > this.floor ? goal : 0;
   }
 
+  /** Some history will be compacted when it is old enough, even without further writes. */
+  get isAging(): boolean {
+    const { machine, floor } = this;
+    const hasAgeLimit = limitOf(machine, KV_HISTORY_MS) < Number.POSITIVE_INFINITY;
+    return (hasAgeLimit ? machine.revision : this.lastSurplusChange()) > floor;
+  }
+
   /** A compaction up to here changes nothing. */
   get floor(): number {
     return Math.max(1, this.machine.store.oldestRevision);
@@ -80,15 +87,17 @@ export class HistoryBudget {
   }
 
   private goalByChanges(nowMs: number): number {
+    return Math.min(this.lastSurplusChange(), this.machine.settings.revisionAt(nowMs - KV_SESSION_MIN_MS));
+  }
+
+  /** The revision up to which changes exceed the limit on their number, or 0 if too few do. */
+  private lastSurplusChange(): number {
     const { store } = this.machine;
     const { oldestRevision, changes } = store;
     const limit = limitOf(this.machine, KV_HISTORY_CHANGES);
     if (limit === Number.POSITIVE_INFINITY) return 0;
     const surplus = countChangesAfter(store, oldestRevision) - limit;
     if (surplus <= limit * SURPLUS_SHARE) return 0;
-    return Math.min(
-      changes.lastUpTo(advanceByChanges(store, oldestRevision, surplus)),
-      this.machine.settings.revisionAt(nowMs - KV_SESSION_MIN_MS),
-    );
+    return changes.lastUpTo(advanceByChanges(store, oldestRevision, surplus));
   }
 }

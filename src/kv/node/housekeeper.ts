@@ -5,7 +5,6 @@ import {
   KV_CHANGE_SETTINGS,
   KV_COMPACT,
   KV_HISTORY_BYTES,
-  KV_HISTORY_MS,
   KV_SESSION_SIZE,
   kvChangeSettingsArgsCodec,
   kvCompactArgsCodec,
@@ -50,6 +49,8 @@ export class Housekeeper {
   private nextLookMs = 0;
   private readonly budget: HistoryBudget;
   private isWriting = false;
+  /** `HistoryBudget.isAging` as of the last check. */
+  private isAging = false;
   /** The last term in which this server led, and when it first checked in that term. */
   private leadership = { term: 0, sinceMs: 0 };
   private readonly leases: LeaseKeeper;
@@ -97,6 +98,7 @@ export class Housekeeper {
     const { memory, clock } = this.parts;
     if (clock.nowMs() < this.nextLookMs) return;
     this.nextLookMs = clock.nowMs() + LOOK_MS;
+    this.isAging = this.budget.isAging;
     const revision = this.budget.goal(logTimeMs, memory.isFull);
     if (revision > 0) void this.write(KV_COMPACT, encodeXdr(kvCompactArgsCodec, { revision }));
   }
@@ -119,12 +121,6 @@ export class Housekeeper {
   private get timeStepMs(): number {
     if (this.parts.machine.leases.size > 0) return LOOK_MS;
     return this.isAging ? TIME_STEP_MS : Number.POSITIVE_INFINITY;
-  }
-
-  /** Some history will exceed the age limit even without further writes. */
-  private get isAging(): boolean {
-    const { machine } = this.parts;
-    return machine.revision > this.budget.floor && limitOf(machine, KV_HISTORY_MS) < Number.POSITIVE_INFINITY;
   }
 
   /** The result is ignored: the next check sees the effect. */

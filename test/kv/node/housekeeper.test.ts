@@ -122,6 +122,17 @@ test("of changes as many stay as are wanted, and all of the last 5 minutes", asy
   assert.is(store.oldestRevision, 901, "some more come together");
 });
 
+test("the limit on changes also applies when no write follows a burst", async () => {
+  const bench = new LeaderBench();
+  bench.set({ name: KV_HISTORY_CHANGES, limit: 100 });
+  for (let change = 0; change < 1_000; change++) bench.put("key");
+  await bench.pass(7 * MINUTE_MS, MINUTE_MS);
+  assert.is(bench.machine.store.oldestRevision, 900);
+  bench.written.length = 0;
+  await bench.pass(HOUR_MS, MINUTE_MS);
+  assert.equal(bench.written, []);
+});
+
 test("a new cluster has a budget of 1 GiB; data that release 0.1.0 began are kept until somebody sets one", async () => {
   const bench = new LeaderBench();
   const { store } = bench.machine;
