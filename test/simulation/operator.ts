@@ -230,10 +230,8 @@ export class Operator {
 
   /** Somebody whom it knows is a member still. */
   private canBeTold(server: SimulatedServer): boolean {
-    return (
-      !server.isUp ||
-      server.membership.peers.some((peer) => this.isMember(this.parts.cluster.server(peer.server)))
-    );
+    const known = server.isUp ? server.membership.peers : server.askedToReadmit;
+    return known?.some((peer) => this.isMember(this.parts.cluster.server(peer.server))) ?? true;
   }
 
   private noticeReadmission(server: SimulatedServer): void {
