@@ -237,7 +237,8 @@ benchTest("a light client that has fallen behind does not wait for large writes"
   void Promise.allSettled(times(8, () => heavy.put(LARGE_PUT)));
   await until("the window is full", () => bench.started.length === 4);
   const load = Promise.all(times(200, () => quiet.put(PUT)));
-  for (let at = 4; at < 204; at++) (await eventually("the next call starts", () => bench.started[at])).finish();
+  for (let at = 4; at < 204; at++)
+    (await eventually("the next call starts", () => bench.started[at])).finish();
   for (const response of await load) assert.equal(response, SERVED);
 });
 

@@ -122,6 +122,8 @@ export class SimulatedServer {
   starts = 0;
   /** How often it has come back after it had lost the end of its log. */
   readmissions = 0;
+  /** The members that this server knows while it waits for its readmission. */
+  askedToReadmit: readonly RaftMember[] | undefined;
   failure: unknown;
   hasNewDisks = false;
   private readonly options: SimulatedServerOptions;
@@ -278,6 +280,7 @@ export class SimulatedServer {
     const introduction = introduce(self, members);
     host.serve([raftService(unformedRaftHandlers(() => introduction))]);
     const onObstacle = (): void => {};
+    this.askedToReadmit = cluster.members;
     const found = await new Readmission({
       identity: returning,
       members,
@@ -287,6 +290,7 @@ export class SimulatedServer {
     }).run();
     const settled = await settleReadmission({ log, disk }, identity, found!);
     this.readmissions += 1;
+    this.askedToReadmit = undefined;
     return settled;
   }
 
