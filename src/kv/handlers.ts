@@ -8,6 +8,8 @@ import { type ArgsOf, type KvName, NAMES, PROCEDURES, type ResOf } from "./proce
 export interface KvContext extends Pick<CallContext, "peer" | "onGone" | "argBytes"> {
   /** See `Command`. Default: this server was called, and has looked at its own rights. */
   readonly rightsVersion?: number;
+  /** A long poll that writes calls `executed` before it starts to wait, so that other calls can enter the engine. */
+  readonly reservation?: { executed(): void } | undefined;
 }
 
 /** The KV program, as an engine answers it. Use `callHandler` to get a result in the same process. */

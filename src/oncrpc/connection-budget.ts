@@ -17,8 +17,8 @@ export interface ConnectionBudget {
 
 /** The resources that one call holds. */
 export interface CallReservation {
-  /** The handler has finished, but the reply has to wait. */
+  /** The call's work is done, but its reply has to wait. */
   executed(): void;
-  /** The call has ended. */
-  release(): void;
+  /** The call has ended. `replyBytes` is undefined if no result was sent. */
+  release(replyBytes?: number): void;
 }

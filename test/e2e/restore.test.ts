@@ -175,7 +175,7 @@ test("a damaged file, and one that is not there, are refused", () =>
     assert.is(code, EXIT.usage);
     assert.is(
       stderr,
-      `kv_server: --restore=${file}.missing cannot be read: no such file or directory (ENOENT)\n`,
+      `kv_server: --restore=${file}.missing cannot be read: no such file or directory (ENOENT); correct the path, or remove --restore if this server is to join a running cluster\n`,
     );
   }));
 

@@ -228,7 +228,7 @@ function awaitedText(awaited: readonly Awaited[], separator: string): string {
 const THROTTLE_TEXTS: Readonly<Record<ThrottleReason, string>> = {
   cpu: "its requests need more than its share of CPU time",
   memory: "its requests in flight hold as much memory as one connection may",
-  queue: "its requests are queued, because the server is busy with large requests",
+  queue: "its requests are queued, because it sends more than its share at a time",
   refused: "its requests are rejected with KV_BUSY",
 };
 

@@ -33,6 +33,7 @@ export function lockAnswers(parts: WriterParts, waits: Waits): EtcdAnswers<"lock
       const { version } = parts.rights.access;
       const before = await keep(parts, call, args.place, version);
       if (!("ok" in before) || before.ok.held || args.waitMs === 0) return before;
+      context.reservation?.executed();
       const { behind, validMs } = before.ok;
       const waitMs = patienceOf(args, validMs);
       const wait = (signal: AbortSignal): Promise<void> => endOf(parts, behind, signal);

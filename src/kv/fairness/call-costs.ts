@@ -14,6 +14,8 @@ const ARGUMENT_COPIES = 2;
 const POLL_BYTES = 4 * 1024;
 /** A watched range has a node in the index, which also copies its keys. */
 const WATCHED_RANGE_BYTES = 768;
+/** Joining the queue of a lock searches the queue twice, and creates a key and a lease. */
+const LOCK_BYTES = 3 * ITEM_BYTES;
 /** The number of keys assumed for a range whose size is not known in advance. */
 const ASSUMED_KEYS = 256;
 /** A member finds the positions of the keys first, and reads the pairs only when it writes the reply. */
@@ -63,7 +65,7 @@ const EXTRA_COSTS: { readonly [N in KvName]: ExtraCost<N> } = {
   txn: transaction,
   watch,
   replicas: () => POLL_BYTES,
-  lock: none,
+  lock: () => LOCK_BYTES,
   lockWait: () => POLL_BYTES + WATCHED_RANGE_BYTES,
   leaseGrant: none,
   leaseRenew: ({ leases }) => leases.length * POSITION_BYTES,
@@ -94,4 +96,19 @@ export function costFunction(
   const extraCost = EXTRA_COSTS[name] as (args: unknown, isEager: boolean) => number;
   return (args, messageBytes, isEager) =>
     ITEM_BYTES + ARGUMENT_COPIES * messageBytes + extraCost(args, isEager);
+}
+
+const DATA_READS: ReadonlySet<KvName> = new Set(["get", "range", "list", "entries", "history"]);
+
+/**
+ * Whether the engine loads stored values for this call before its reply is written. The arguments do not show how
+ * large these are, so the size is estimated from the connection's earlier results.
+ */
+export function holdsStoredData(name: KvName, args: unknown, isEager: boolean): boolean {
+  if (name !== "txn") return isEager && DATA_READS.has(name);
+  return (args as ArgsOf<"txn">).branches.some(({ ops }) => ops.some(isRead));
+}
+
+function isRead({ kind }: KvOp): boolean {
+  return kind === KvOpKind.KV_OP_GET || kind === KvOpKind.KV_OP_RANGE;
 }

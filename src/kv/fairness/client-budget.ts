@@ -11,6 +11,10 @@ const PROGRAM_AT = 12;
 const PROCEDURE_AT = 20;
 /** Only small calls are urgent, so that urgent work stays cheap. */
 const URGENT_BYTES_MAX = 1024;
+/** A new connection starts carefully, because the size of its results is not known yet. */
+const FIRST_RESULT_BYTES = 128 << 10;
+/** The expected size follows a larger result at once, and shrinks by this factor with each smaller one. */
+const RESULT_DECAY = 7 / 8;
 
 /** Whether a message is a small call that renews leases or a lock, and does not wait. */
 export function isRenewal(message: Uint8Array): boolean {
@@ -29,6 +33,10 @@ function wordAt(bytes: Uint8Array, at: number): number {
   return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
 }
 
+export interface MemoryAccount {
+  bytes: number;
+}
+
 export interface SharedBudgets {
   readonly turns: TurnBudget;
   report(client: string, reason: ThrottleReason): void;
@@ -38,9 +46,11 @@ export interface SharedBudgets {
 export class ClientBudget implements ConnectionBudget, WindowUser {
   engineBytes = 0;
   /** The cost of the calls in flight, apart from long polls. */
-  activeBytes = 0;
+  readonly active: MemoryAccount = { bytes: 0 };
   /** The cost of the long polls in flight. */
-  pollingBytes = 0;
+  readonly polling: MemoryAccount = { bytes: 0 };
+  /** The size assumed for the next result that holds stored data. */
+  expectedResultBytes: number = FIRST_RESULT_BYTES;
   private readonly shared: SharedBudgets;
   private readonly connection: Pick<RpcConnection, "peer" | "tls">;
   private readonly share: TurnShare;
@@ -67,10 +77,14 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
 
   /** Long polls do not count here, because the calls behind them would wait for up to a minute. */
   hasMemory(): boolean {
-    const isOutOfMemory = this.activeBytes >= WINDOW_BYTES;
+    const isOutOfMemory = this.active.bytes >= WINDOW_BYTES;
     if (isOutOfMemory && !this.isOutOfMemory) this.report("memory");
     this.isOutOfMemory = isOutOfMemory;
     return !isOutOfMemory;
+  }
+
+  noteResult(bytes: number): void {
+    this.expectedResultBytes = Math.max(bytes, Math.floor(this.expectedResultBytes * RESULT_DECAY));
   }
 
   mayOvertake(call: Uint8Array): boolean {

@@ -6,7 +6,6 @@
  * - `WorkWindow` bounds the work that is queued inside the engine.
  */
 import { getHeapStatistics } from "node:v8";
-import type { CallReservation } from "../../oncrpc/connection-budget.ts";
 import type { CallContext } from "../../oncrpc/procedure.ts";
 import type { BudgetFactory } from "../../oncrpc/server/rpc-connection.ts";
 import { type KvHeader, KvStatus } from "../gen/kv.ts";
@@ -14,9 +13,10 @@ import type { Meters, ThrottleReason } from "../monitor/meters.ts";
 import type { Clock } from "../ports.ts";
 import { type KvName, PROCEDURES } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
-import { costFunction } from "./call-costs.ts";
+import { costFunction, holdsStoredData } from "./call-costs.ts";
 import { ClientBudget, isRenewal } from "./client-budget.ts";
 import { MemoryPool } from "./memory-pool.ts";
+import { Reservation } from "./reservation.ts";
 import { ThrottleLog } from "./throttle-log.ts";
 import { TurnBudget } from "./turn-budget.ts";
 import { WorkWindow } from "./work-window.ts";
@@ -76,20 +76,22 @@ export class Fairness {
   admitting(name: KvName, handler: Handler): Handler {
     const costOf = costFunction(name);
     const waitMs = PROCEDURES[name].waitMs as ((args: unknown) => number) | undefined;
+    const isWrite = PROCEDURES[name].route === "log";
     const isRefusable = !UNREFUSABLE.includes(name);
     return (args, context) => {
       const client = context.budget as ClientBudget;
       const message = context.message!;
-      const bytes = costOf(args, message.length, this.options.isEager());
-      if (waitMs !== undefined && waitMs(args) > 0) {
-        if (!this.pollingPool.admits(client.pollingBytes, bytes)) return this.refuse(client, OUT_OF_MEMORY);
-        context.reservation = new LongPoll(this.pollingPool, client, bytes);
-        return handler(args, context);
-      }
-      if (isRefusable && !this.activePool.admits(client.activeBytes, bytes))
-        return this.refuse(client, OUT_OF_MEMORY);
-      const call = new ActiveCall(this, client, bytes);
+      const isEager = this.options.isEager();
+      const bytes = costOf(args, message.length, isEager);
+      const isPoll = waitMs !== undefined && waitMs(args) > 0;
+      const account = isPoll ? client.polling : client.active;
+      const pool = isPoll ? this.pollingPool : this.activePool;
+      if (isRefusable && !pool.admits(account.bytes, bytes)) return this.refuse(client, OUT_OF_MEMORY);
+      const holdsData = holdsStoredData(name, args, isEager);
+      const call = new Reservation(this.window, client, { pool, account, bytes, holdsData });
       context.reservation = call;
+      // A long poll that only reads causes no work while it waits, so it stays out of the window.
+      if (isPoll && !isWrite) return handler(args, context);
       if (this.window.admits(client, bytes) || isRenewal(message)) {
         call.start();
         return handler(args, context);
@@ -103,7 +105,7 @@ export class Fairness {
   }
 
   /** Resolves with false if the call has waited too long. */
-  private waitForWindow(client: ClientBudget, call: ActiveCall): Promise<boolean> {
+  private waitForWindow(client: ClientBudget, call: Reservation): Promise<boolean> {
     const { clock, queueTimeoutMs } = this.options;
     client.report("queue");
     return new Promise((resolve) => {
@@ -122,59 +124,5 @@ export class Fairness {
   private refuse(client: ClientBudget, message: string): unknown {
     client.report("refused");
     return { header: this.options.header(), result: refusal(KvStatus.KV_BUSY, message) };
-  }
-}
-
-/** Holds memory until its reply is written, and a part of the window while the engine works on it. */
-class ActiveCall implements CallReservation {
-  private readonly fairness: Fairness;
-  private readonly client: ClientBudget;
-  readonly bytes: number;
-  private isInWindow = false;
-
-  constructor(fairness: Fairness, client: ClientBudget, bytes: number) {
-    this.fairness = fairness;
-    this.client = client;
-    this.bytes = bytes;
-    client.activeBytes += bytes;
-    fairness.activePool.usedBytes += bytes;
-  }
-
-  start(): void {
-    this.isInWindow = true;
-    this.fairness.window.enter(this.client, this.bytes);
-  }
-
-  executed(): void {
-    if (this.isInWindow) this.fairness.window.leave(this.client, this.bytes);
-    this.isInWindow = false;
-  }
-
-  release(): void {
-    this.executed();
-    this.client.activeBytes -= this.bytes;
-    this.fairness.activePool.usedBytes -= this.bytes;
-  }
-}
-
-/** Holds memory until its reply is written. It causes no work while it waits, so it stays out of the window. */
-class LongPoll implements CallReservation {
-  private readonly pool: MemoryPool;
-  private readonly client: ClientBudget;
-  private readonly bytes: number;
-
-  constructor(pool: MemoryPool, client: ClientBudget, bytes: number) {
-    this.pool = pool;
-    this.client = client;
-    this.bytes = bytes;
-    client.pollingBytes += bytes;
-    pool.usedBytes += bytes;
-  }
-
-  executed(): void {}
-
-  release(): void {
-    this.client.pollingBytes -= this.bytes;
-    this.pool.usedBytes -= this.bytes;
   }
 }

@@ -33,7 +33,7 @@ export class TurnBudget {
   }
 
   /**
-   * @param onThrottled  called when the share has to wait for a later turn
+   * @param onThrottled  called when the share has used up its slice
    * @param onResume  called when the share may take steps again; it must not throw
    */
   newShare(onThrottled: () => void, onResume: () => void = () => {}): TurnShare {
@@ -146,7 +146,8 @@ export class TurnShare {
 
   throttle(): void {
     this.isThrottled = true;
-    this.onThrottled();
+    // A share that waits only because others have used up the turn is not the one to report.
+    if (this.turnMs >= SLICE_MS) this.onThrottled();
   }
 
   resume(): void {

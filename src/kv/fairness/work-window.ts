@@ -12,7 +12,7 @@ const ALONE_AFTER_MS = 250;
 const EXPIRY_CHECK_MS = 100;
 
 export interface WindowUser {
-  /** The cost of this connection's calls in the engine. */
+  /** The cost of this connection's calls in the engine, and of the results that they are expected to hold. */
   engineBytes: number;
 }
 
@@ -60,6 +60,11 @@ export class WorkWindow {
   leave(connection: WindowUser, bytes: number): void {
     connection.engineBytes -= bytes;
     this.usedBytes -= bytes;
+    this.scheduleStart();
+  }
+
+  /** To be called when room has become free. */
+  scheduleStart(): void {
     if (this.queue.isEmpty || this.isStartScheduled) return;
     // At most one window of queued calls starts in each turn, even if they complete at once.
     this.isStartScheduled = true;
@@ -79,7 +84,7 @@ export class WorkWindow {
   }
 
   private hasRoomFor({ engineBytes }: WindowUser): boolean {
-    if (this.usedBytes >= WINDOW_BYTES) return false;
+    if (Math.max(this.usedBytes, engineBytes) >= WINDOW_BYTES) return false;
     return engineBytes < SHARE_BYTES || this.clock.nowMs() >= this.sharedUntilMs;
   }
 

@@ -32,6 +32,7 @@ export function waitForTurn(
     const ask = (): Promise<KvLockRes> => callHandler(handlers, "lockWait", { place, waitMs: 0 }, caller);
     const before = await ask();
     if (!isWaiting(before)) return before;
+    context.reservation?.executed();
     const { behind, validMs, revision } = before.result.ok;
     const patienceMs = patienceOf(args, validMs);
     const spans = [{ start: behind, end: behind }];

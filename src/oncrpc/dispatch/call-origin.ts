@@ -178,11 +178,11 @@ export class ServedCall implements CallContext {
    * Only the first report counts.
    * @param result  as `CallObserver.ended` gets it
    */
-  ended(result: unknown): void {
+  ended(result: unknown, replyBytes?: number): void {
     const { observer, reservation } = this;
     this.observer = undefined;
     this.reservation = undefined;
-    reservation?.release();
+    reservation?.release(replyBytes);
     observer?.ended(this.began, result, this);
   }
 }

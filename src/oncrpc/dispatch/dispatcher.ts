@@ -276,7 +276,7 @@ export class Dispatcher {
       const written = writeResult(writer, procedure.result, result, call.secured);
       const bytes = writer.position - start;
       if (bytes > origin.replyLimitBytes) throw tooLarge(procedure.name, bytes, origin.replyLimitBytes);
-      call.ended(written);
+      call.ended(written, bytes);
     } catch (error) {
       writer.truncate(start);
       this.handlerFailed(procedure, call, error);

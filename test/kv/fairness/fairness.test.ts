@@ -54,6 +54,7 @@ const until = (what: string, isSo: () => boolean) => eventually(what, () => isSo
 
 class Bench {
   nowMs = 0;
+  isGateway = false;
   /** The most time that has passed between two turns of the event loop. */
   longestTurnMs = 0;
   readonly throttled = { cpu: 0, memory: 0, queue: 0, refused: 0 };
@@ -89,7 +90,7 @@ class Bench {
       queueTimeoutMs: 3_000,
       poolBytes: 32 << 20,
       header: () => header,
-      isEager: () => false,
+      isEager: () => this.isGateway,
       onHeavyClient: (client) => this.named.push(client),
     });
     const engine = kvService(
@@ -240,6 +241,38 @@ benchTest("a light client that has fallen behind does not wait for large writes"
   for (let at = 4; at < 204; at++)
     (await eventually("the next call starts", () => bench.started[at])).finish();
   for (const response of await load) assert.equal(response, SERVED);
+});
+
+benchTest("a gateway runs few reads at a time if their results are large", async (bench) => {
+  bench.isGateway = true;
+  const heavy = bench.kv("heavy");
+  const mostAtOnce = async (resultBytes: number): Promise<number> => {
+    let running = 0;
+    let most = 0;
+    bench.engine = async () => {
+      most = Math.max(most, ++running);
+      await new Promise(setImmediate);
+      running -= 1;
+      return new EncodedResult(new Uint8Array(resultBytes));
+    };
+    await Promise.allSettled(times(200, () => heavy.get(GET)));
+    return most;
+  };
+  assert.ok((await mostAtOnce(KV_VALUE_MAX)) <= 64, "before the size is known");
+  assert.ok((await mostAtOnce(KV_VALUE_MAX)) <= 8);
+  await mostAtOnce(16);
+  assert.is(await mostAtOnce(16), 200);
+});
+
+benchTest("lock waiters take a part of the window for their write, but not for their wait", async (bench) => {
+  const contexts: CallContext[] = [];
+  bench.engine = (_, context) => new Promise(() => contexts.push(context));
+  const [quiet, heavy] = [bench.kv("quiet"), bench.kv("heavy")];
+  void Promise.allSettled([quiet.put(PUT), ...times(500, () => heavy.lockWait({ place: KEY, waitMs: 1 }))]);
+  await until("all calls have arrived", () => contexts.length + bench.throttled.queue === 501);
+  assert.ok(contexts.length <= 100, `${contexts.length} calls have started`);
+  for (let at = 0; at < 501; at++)
+    (await eventually("the next call starts", () => contexts[at])).reservation!.executed();
 });
 
 benchTest("a call that has queued for the request timeout gets KV_BUSY, and never starts", async (bench) => {
