@@ -77,7 +77,7 @@ export class CallQueue {
     for (const call of this.queued) call.finish(false);
   }
 
-  private get isFull(): boolean {
+  get isFull(): boolean {
     return this.calls >= this.callsLimit || this.bytes >= BYTES_IN_FLIGHT_MAX;
   }
 }

@@ -100,7 +100,14 @@ import {
   type KvSpanOptions,
   KvTransaction,
 } from "./transaction.ts";
-import { type KvBatch, type KvChange, type KvWatchOptions, watchBatches, watchChanges } from "./watch.ts";
+import {
+  type KvBatch,
+  type KvChange,
+  type KvWatchOptions,
+  Watch,
+  watchBatches,
+  watchChanges,
+} from "./watch.ts";
 import { WatchLines } from "./watch-lines.ts";
 
 export interface KvClientOptions {
@@ -517,6 +524,11 @@ export class KvClient {
     const args = { session: NO_SESSION, sequence: 0, key, condition: conditionOf(NO_OPTIONS) };
     const delivery = this.delivery(KV_DELETE, { timeoutMs }, 0, false);
     return writeInSession(this.sessions, delivery, KV_DELETE, args, deleteOutcome);
+  }
+
+  /** @internal A watch that its caller reads page by page. */
+  pagedWatch(options: KvWatchOptions): Watch {
+    return new Watch(this.parts, checkedWatch(options));
   }
 
   /** @internal The connections for long polls. */

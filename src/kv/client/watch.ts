@@ -5,7 +5,6 @@ import type { KvCallOptions, KvRangeOptions } from "./call-options.ts";
 import { Delivery } from "./delivery.ts";
 import { type KvBytes, keyAfter, keyBytes } from "./key-value-bytes.ts";
 import { leavable } from "./leavable.ts";
-import { pagesForwards } from "./lists.ts";
 import type { Outages } from "./outages.ts";
 import { boundsOf, checkedInteger, limitsOf } from "./read-arguments.ts";
 import { type KvPair, type KvRange, ownBytes } from "./results.ts";
@@ -92,7 +91,10 @@ async function* changesOf(batches: AsyncIterable<KvBatch>): AsyncGenerator<KvCha
       yield { kind, key, value, createRevision, modRevision, keyVersion };
 }
 
-class Watch {
+/** One response of a server: changes, or a part of the initial state. */
+export type WatchPage = KvWatchOk | KvRange;
+
+export class Watch {
   private readonly parts: WatchParts;
   private readonly limits: KvCallOptions;
   private readonly span: KeySpan;
@@ -103,6 +105,11 @@ class Watch {
   private cluster = 0;
   /** The next revision; 0: the one after the latest. */
   private from: number;
+  private hasStarted = false;
+  /** Set while the initial state is read: where its next page starts, and how many pairs came before. */
+  private state:
+    | { readonly start: Uint8Array; readonly revision: number; readonly count: number }
+    | undefined;
 
   constructor(parts: WatchParts, options: KvWatchOptions) {
     const { from, after, withState } = options;
@@ -122,46 +129,66 @@ class Watch {
   async *batches(): AsyncGenerator<KvBatch, void> {
     const line = this.parts.lines.take();
     try {
-      // Without a wait: it says which cluster answers, where "now" is, and whether the position is known.
-      let answer = await this.ask(line, 0);
-      if (this.hasState) {
-        yield* this.state();
-        answer = { events: [], next: this.from };
-      }
-      this.from ||= answer.next;
-      yield this.isWithin(this.from) ? this.readyWithin() : this.batch("ready", this.from - 1);
       for (;;) {
         // Not `yield*`, which would take further turns for each.
-        for (const batch of this.revisions(answer.events)) yield batch;
-        if (answer.events.length === 0 && answer.next > this.from)
-          yield this.batch("progress", answer.next - 1);
-        this.from = answer.next;
-        answer = await this.ask(line, WAIT_MS);
+        for (const batch of this.advance(await this.read(line))) yield batch;
       }
     } finally {
       this.parts.lines.giveBack(line);
     }
   }
 
-  private async *state(): AsyncGenerator<KvBatch, void> {
-    const { parts, span, after, limits } = this;
+  get isInState(): boolean {
+    return this.state !== undefined;
+  }
+
+  /** Reads the next page. The watch does not move until `advance`, so a page may be dropped and read again. */
+  read(line: WatchLine, waitMs: number = WAIT_MS): Promise<WatchPage> {
+    const { parts, span, limits, state } = this;
+    // The first call does not wait: it says which cluster answers, where "now" is, and whether the position is known.
+    if (state === undefined) return this.ask(line, this.hasStarted ? waitMs : 0);
+    const { start, revision } = state;
     const end =
       Buffer.compare(span.start, span.end) === 0 && span.end.length > 0 ? keyAfter(span.start) : span.end;
-    const range = (options: KvRangeOptions): Promise<KvRange> =>
-      parts.outages.outlast(limits, () => parts.range(options));
-    let count = 0;
-    const asOf = after === undefined ? {} : { revision: after.revision };
-    for await (const { pairs, revision } of pagesForwards(range, { ...span, end, ...limits, ...asOf })) {
-      const changes = pairs
-        .map((pair) => ({
-          kind: "state" as const,
-          ...pair,
-          position: this.position(revision, ++count, true),
-        }))
-        .filter((_, at) => count - pairs.length + at >= (after?.count ?? 0));
-      this.from = revision + 1;
-      if (changes.length > 0) yield { kind: "state", revision, changes, position: changes.at(-1)!.position };
+    return parts.outages.outlast(limits, () => parts.range({ start, end, revision, ...limits }));
+  }
+
+  /** Yields the batches of a page, and moves the watch past it. */
+  advance(page: WatchPage): Generator<KvBatch, void> {
+    return "pairs" in page ? this.advanceState(page) : this.advanceChanges(page);
+  }
+
+  private *advanceChanges({ events, next }: KvWatchOk): Generator<KvBatch, void> {
+    if (!this.hasStarted) {
+      this.hasStarted = true;
+      if (this.hasState) {
+        this.state = { start: this.span.start, revision: this.after?.revision ?? 0, count: 0 };
+        return;
+      }
+      this.from ||= next;
+      yield this.isWithin(this.from) ? this.readyWithin() : this.batch("ready", this.from - 1);
     }
+    yield* this.revisions(events);
+    if (events.length === 0 && next > this.from) yield this.batch("progress", next - 1);
+    this.from = next;
+  }
+
+  private *advanceState({ pairs, revision, more }: KvRange): Generator<KvBatch, void> {
+    const { count } = this.state!;
+    const changes = pairs
+      .map((pair, at) => ({
+        kind: "state" as const,
+        ...pair,
+        position: this.position(revision, count + at + 1, true),
+      }))
+      .filter((_, at) => count + at >= (this.after?.count ?? 0));
+    const last = pairs.at(-1);
+    this.from = revision + 1;
+    const start = more && last !== undefined ? keyAfter(last.key) : undefined;
+    // After the greatest possible key, `start` is empty.
+    this.state = start?.length ? { start, revision, count: count + pairs.length } : undefined;
+    if (changes.length > 0) yield { kind: "state", revision, changes, position: changes.at(-1)!.position };
+    if (this.state === undefined) yield this.batch("ready", revision);
   }
 
   /** An answer has whole revisions. */

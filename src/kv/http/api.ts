@@ -152,6 +152,7 @@ export class HttpApi implements HttpService {
       body,
       timeoutMs: callers.timeoutMs,
       beginWait: () => this.beginWait(response, caller, visitor, ends),
+      watchPages: caller.watchPages,
       compute: caller.compute,
     };
     const release = keepConnection(visitor);
@@ -170,7 +171,7 @@ export class HttpApi implements HttpService {
 
   private beginWait(
     { req: { socket } }: ServerResponse,
-    { waits }: Caller,
+    { waits, compute }: Caller,
     visitor: HttpVisitor,
     ends: (() => void)[],
   ): AbortSignal {
@@ -184,10 +185,12 @@ export class HttpApi implements HttpService {
     const release = keepConnection(visitor);
     this.waiting += 1;
     waits.add(wait);
-    socket.on("close", leave);
+    // A client that exits closes all its connections at once, so the cleanup needs a share of CPU time too.
+    const onClose = (): void => void compute(leave);
+    socket.on("close", onClose);
     if (socket.destroyed) leave();
     ends.unshift(() => {
-      socket.off("close", leave);
+      socket.off("close", onClose);
       leave();
       waits.delete(wait);
       this.waiting -= 1;

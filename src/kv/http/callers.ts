@@ -28,6 +28,8 @@ export interface Caller {
   readonly waits: Set<AbortController>;
   /** Limits concurrent requests, if the lane has a limit. */
   readonly queue: CallQueue | undefined;
+  /** See `ApiRequest.watchPages`. */
+  readonly watchPages: CallQueue;
   /** See `ApiRequest.compute`. */
   compute<Result>(work: () => Result): Promise<Result>;
   /** To be called once for each `Callers.take`. */
@@ -112,6 +114,7 @@ export class Callers {
       world,
       user,
       queue: concurrency === undefined ? undefined : new CallQueue(world, concurrency),
+      watchPages: new CallQueue(world, Number.POSITIVE_INFINITY),
       compute: <Result>(work: () => Result): Promise<Result> => share.run(work),
       waits,
       uses: 0,

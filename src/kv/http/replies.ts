@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { realClock } from "../front/real-ports.ts";
 import { budgetExceeded, type MemoryBudget } from "./memory-budget.ts";
 import { Problem } from "./problem.ts";
-import type { Reply } from "./route.ts";
+import type { NextEvents, Reply } from "./route.ts";
 
 /** Whatever a value holds, a browser must neither run it nor keep it, nor hand it to another site. */
 const SAFETY: Readonly<Record<string, string>> = {
@@ -64,7 +64,7 @@ export class Replies {
   private async stream(
     request: IncomingMessage,
     response: ServerResponse,
-    events: AsyncIterable<Uint8Array>,
+    events: NextEvents,
   ): Promise<void> {
     response.writeHead(200, { ...SAFETY, "content-type": "text/event-stream", "x-accel-buffering": "no" });
     const keepAlive = (): void => {
@@ -72,12 +72,17 @@ export class Replies {
       cancel = realClock.after(KEEP_ALIVE_MS, keepAlive);
     };
     let cancel = realClock.after(KEEP_ALIVE_MS, keepAlive);
+    // A separate function, so that an idle stream does not keep its last events in memory.
+    const sendNext = async (): Promise<boolean> => {
+      const bytes = await events();
+      if (bytes === undefined || !this.budget.take(bytes.length)) return false;
+      await written(request, (done) => response.write(bytes, done));
+      this.budget.release(bytes.length);
+      return true;
+    };
     try {
-      for await (const event of events) {
-        if (request.method === "HEAD" || !this.budget.take(event.length)) break;
-        await written(request, (done) => response.write(event, done));
-        this.budget.release(event.length);
-      }
+      let isOpen = request.method !== "HEAD";
+      while (isOpen) isOpen = (await sendNext()) && !request.socket.destroyed;
     } finally {
       cancel();
       response.end();

@@ -1,4 +1,5 @@
 import type { IncomingHttpHeaders } from "node:http";
+import type { CallQueue } from "../client/call-queue.ts";
 import type { KvClient } from "../client/kv-client.ts";
 import type { Lane } from "./callers.ts";
 import type { Query } from "./query.ts";
@@ -14,6 +15,8 @@ export interface ApiRequest {
   readonly query: Query;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
+  /** Bounds the pages that the caller's watches have read but not yet encoded. */
+  readonly watchPages: CallQueue;
   /** How long the server may take for a call. */
   readonly timeoutMs: number;
   /**
@@ -26,6 +29,9 @@ export interface ApiRequest {
   compute<Result>(work: () => Result): Promise<Result>;
 }
 
+/** Waits for the next part of an event stream. Resolves to undefined at its end. */
+export type NextEvents = () => Promise<Uint8Array | undefined>;
+
 export interface Reply {
   /** Default: 200. */
   readonly status?: number;
@@ -35,7 +41,7 @@ export interface Reply {
   /** Builds JSON that may be large. It runs within the caller's share of CPU time. */
   readonly buildJson?: () => object;
   readonly bytes?: Uint8Array;
-  readonly events?: AsyncIterable<Uint8Array>;
+  readonly events?: NextEvents;
 }
 
 /** An operation of `idl/openapi.yaml`. */

@@ -1,9 +1,11 @@
 import { changeJson } from "../client/json-views.ts";
-import type { KvBatch, KvChange, KvWatchOptions } from "../client/watch.ts";
+import type { KvBatch, KvWatchOptions } from "../client/watch.ts";
 import { realClock } from "../front/real-ports.ts";
-import { KV_EVENTS_MAX, KV_WAIT_MAX_MS } from "../gen/kv.ts";
+import { KV_WAIT_MAX_MS } from "../gen/kv.ts";
 import { Problem, problemOf } from "./problem.ts";
+import { encodedReply } from "./replies.ts";
 import type { ApiRequest, Reply, Route } from "./route.ts";
+import { WatchReader } from "./watch-reader.ts";
 
 const WATCHED = ["key", "prefix", "from", "after", "values"];
 
@@ -15,28 +17,29 @@ export const WATCH_ROUTES: readonly Route[] = [
 const DEFAULT_WAIT_MS = 30_000;
 const LATE = Symbol("late");
 
-type Batches = AsyncGenerator<KvBatch, void>;
-
-/** Resolves when the watch stands, so that what is in its way gets a status of its own. */
-async function begin(request: ApiRequest, more: KvWatchOptions): Promise<{ first: KvBatch; rest: Batches }> {
-  const { kv, query, headers, timeoutMs } = request;
+function watchOptions({ query, headers }: ApiRequest): KvWatchOptions {
   const key = query.bytes("key");
   const prefix = query.bytes("prefix");
   const from = query.integer("from", 1);
   // A browser comes back with the same URL.
   const resumed = String(headers["last-event-id"] ?? "") || undefined;
-  const rest = kv.watchBatches({
+  return {
     ...(key !== undefined && { key }),
     ...(prefix !== undefined && { prefix }),
     ...(from !== undefined && resumed === undefined && { from }),
-    ...more,
     after: resumed ?? (query.text("after") || undefined),
-    signal: request.beginWait(),
-  });
-  const first = await within(timeoutMs, rest.next());
+  };
+}
+
+/** Waits until the watch is established, so that a failure to start it gets its own HTTP status. */
+async function firstPage<Encoded extends object>(
+  reader: WatchReader<Encoded>,
+  timeoutMs: number,
+): Promise<Encoded> {
+  const first = await within(timeoutMs, reader.next());
   if (first === LATE)
     throw new Problem("UNAVAILABLE", "this server cannot serve watches at the moment; try another server");
-  return { first: first.value!, rest };
+  return first;
 }
 
 /** The watch ends with the request, by its signal. */
@@ -54,46 +57,48 @@ async function poll(request: ApiRequest): Promise<Reply> {
   const { query } = request;
   const endMs = realClock.nowMs() + (query.integer("waitMs", 0, KV_WAIT_MAX_MS) ?? DEFAULT_WAIT_MS);
   const hasValues = query.flag("values", true);
-  const { first, rest } = await begin(request, {});
-  const changes: KvChange[] = [];
-  let { position } = first;
-  while (changes.length < KV_EVENTS_MAX) {
-    const next = await within(changes.length > 0 ? 0 : endMs - realClock.nowMs(), rest.next());
-    if (next === LATE || next.done === true) break;
-    ({ position } = next.value);
-    changes.push(...next.value.changes);
+  const reader = new WatchReader(request, watchOptions(request), (batches) => {
+    const changes = batches.flatMap((batch) => changesJson(batch, hasValues));
+    const { position } = batches.at(-1)!;
+    return {
+      hasChanges: changes.length > 0,
+      reply: encodedReply({ buildJson: () => ({ changes, position }) }),
+    };
+  });
+  let page = await firstPage(reader, request.timeoutMs);
+  while (!page.hasChanges) {
+    const next = await within(endMs - realClock.nowMs(), reader.next());
+    if (next === LATE) break;
+    page = next;
   }
-  rest.return().catch(() => {});
-  return {
-    buildJson: () => ({
-      changes: changes.map((change) => changeJson(change, { values: hasValues })),
-      position,
-    }),
-  };
+  return page.reply;
 }
 
 /** Server-sent events: one for each revision, whose id is the position after it. */
 async function stream(request: ApiRequest): Promise<Reply> {
   const hasValues = request.query.flag("values", true);
-  const { first, rest } = await begin(request, { withState: request.query.flag("state") });
-  const eventOf = ({ kind, revision, changes, position }: KvBatch): string => {
-    const data = JSON.stringify({
-      revision,
-      changes: changes.map((change) => changeJson(change, { values: hasValues })),
-    });
-    return kind === "progress" ? `id: ${position}\n\n` : `event: ${kind}\nid: ${position}\ndata: ${data}\n\n`;
+  const options = { ...watchOptions(request), withState: request.query.flag("state") };
+  const reader = new WatchReader(request, options, (batches) =>
+    Buffer.from(batches.map((batch) => eventText(batch, hasValues)).join("")),
+  );
+  const unsent = [Buffer.concat([Buffer.from("retry: 1000\n"), await firstPage(reader, request.timeoutMs)])];
+  let hasEnded = false;
+  const lastEvent = (error: unknown): Buffer => {
+    const problem = problemOf(error);
+    if (problem === undefined) throw error;
+    hasEnded = true;
+    return Buffer.from(`event: problem\ndata: ${JSON.stringify(problem)}\n\n`);
   };
-  async function* events(): AsyncGenerator<Uint8Array> {
-    try {
-      yield request.compute(() => Buffer.from(`retry: 1000\n${eventOf(first)}`));
-      for await (const batch of rest) yield request.compute(() => Buffer.from(eventOf(batch)));
-    } catch (error) {
-      const problem = problemOf(error);
-      if (problem === undefined) throw error;
-      yield Buffer.from(`event: problem\ndata: ${JSON.stringify(problem)}\n\n`);
-    } finally {
-      await rest.return();
-    }
-  }
-  return { events: events() };
+  return { events: async () => (hasEnded ? undefined : (unsent.pop() ?? reader.next().catch(lastEvent))) };
+}
+
+function eventText(batch: KvBatch, hasValues: boolean): string {
+  const { kind, revision, position } = batch;
+  if (kind === "progress") return `id: ${position}\n\n`;
+  const data = JSON.stringify({ revision, changes: changesJson(batch, hasValues) });
+  return `event: ${kind}\nid: ${position}\ndata: ${data}\n\n`;
+}
+
+function changesJson({ changes }: KvBatch, hasValues: boolean): object[] {
+  return changes.map((change) => changeJson(change, { values: hasValues }));
 }

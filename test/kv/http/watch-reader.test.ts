@@ -1,0 +1,57 @@
+// test-computes
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { BYTES_IN_FLIGHT_MAX, CallQueue } from "../../../src/kv/client/call-queue.ts";
+import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
+import { WatchReader } from "../../../src/kv/http/watch-reader.ts";
+import { SimulatedCluster } from "../../support/simulated/cluster.ts";
+
+const VALUE_BYTES = 1_000;
+const ROOM_BYTES = 4 * VALUE_BYTES;
+const WATCHES = 12;
+
+for (const [name, options, expected] of [
+  ["new changes", {}, ["changes 1"]],
+  ["past changes", { from: 1 }, ["ready 0", "changes 1"]],
+  ["the state", { withState: true }, ["state 1", "ready 0"]],
+] as const) {
+  test(`watches of ${name} hold a bounded number of pages while they wait for CPU time, and miss nothing`, async () => {
+    const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
+    await cluster.elect();
+    const kv = cluster.kvClient(cluster.random, { servers: cluster.servers.map(({ address }) => address) });
+    const steps: (() => void)[] = [];
+    const request = {
+      kv,
+      watchPages: new CallQueue({ nowMs: () => 0, after: () => () => {} }),
+      beginWait: () => new AbortController().signal,
+      compute: <Result>(work: () => Result) => new Promise<void>((resolve) => steps.push(resolve)).then(work),
+    };
+    request.watchPages.tryAdmit(BYTES_IN_FLIGHT_MAX - ROOM_BYTES);
+    let encodedInRound = 0;
+    const readers = Array.from(
+      { length: WATCHES },
+      () =>
+        new WatchReader(request, { key: "k", ...options }, (batches) => {
+          encodedInRound += batches.flatMap(({ changes }) => changes).length;
+          return batches.map(({ kind, changes }) => `${kind} ${changes.length}`);
+        }),
+    );
+    const readAll = async (): Promise<string[][]> => {
+      const results: string[][] = [];
+      for (const reader of readers) void reader.next().then((result) => results.push(result));
+      while (results.length < WATCHES) {
+        encodedInRound = 0;
+        for (const step of steps.splice(0)) step();
+        await cluster.advance(200);
+        assert.ok(encodedInRound * VALUE_BYTES <= ROOM_BYTES, `${encodedInRound} pages were held`);
+      }
+      return results;
+    };
+    if (name === "new changes") await readAll();
+    await cluster.complete(kv.put("k", Buffer.alloc(VALUE_BYTES)), "written");
+    assert.equal(await readAll(), Array(WATCHES).fill(expected));
+    kv.close();
+  });
+}
+
+test.run();
