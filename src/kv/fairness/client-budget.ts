@@ -45,6 +45,8 @@ export interface SharedBudgets {
 /** The CPU time and memory that one connection uses. */
 export class ClientBudget implements ConnectionBudget, WindowUser {
   engineBytes = 0;
+  /** The renewals in flight that skipped the queue for the window. */
+  overtakingCalls = 0;
   /** The cost of the calls in flight, apart from long polls. */
   readonly active: MemoryAccount = { bytes: 0 };
   /** The cost of the long polls in flight. */

@@ -92,10 +92,11 @@ export class Fairness {
       context.reservation = call;
       // A long poll that only reads causes no work while it waits, so it stays out of the window.
       if (isPoll && !isWrite) return handler(args, context);
-      if (this.window.admits(client, bytes) || isRenewal(message)) {
+      if (this.window.admits(client, bytes)) {
         call.start();
         return handler(args, context);
       }
+      if (isRenewal(message) && call.tryToOvertake()) return handler(args, context);
       return this.waitForWindow(client, call).then((hasStarted) =>
         hasStarted || !isRefusable
           ? client.run(() => handler(args, context))

@@ -3,6 +3,9 @@ import type { ClientBudget, MemoryAccount } from "./client-budget.ts";
 import type { MemoryPool } from "./memory-pool.ts";
 import type { WorkWindow } from "./work-window.ts";
 
+/** How many of a connection's calls in the engine may have skipped the queue. */
+const OVERTAKING_CALLS_MAX = 64;
+
 export interface Claim {
   readonly pool: MemoryPool;
   /** The connection's part of that pool. */
@@ -18,6 +21,7 @@ export class Reservation implements CallReservation {
   private readonly client: ClientBudget;
   private readonly claim: Claim;
   private isInWindow = false;
+  private hasOvertaken = false;
   private expectedResultBytes = 0;
 
   constructor(window: WorkWindow, client: ClientBudget, claim: Claim) {
@@ -42,6 +46,15 @@ export class Reservation implements CallReservation {
     client.engineBytes += this.expectedResultBytes;
   }
 
+  /** Starts the call although the window has no room, unless too many calls of its connection have done so. */
+  tryToOvertake(): boolean {
+    if (this.client.overtakingCalls >= OVERTAKING_CALLS_MAX) return false;
+    this.client.overtakingCalls += 1;
+    this.hasOvertaken = true;
+    this.start();
+    return true;
+  }
+
   executed(): void {
     if (this.isInWindow) this.window.leave(this.client, this.bytes);
     this.isInWindow = false;
@@ -50,6 +63,7 @@ export class Reservation implements CallReservation {
   release(replyBytes?: number): void {
     const { client, claim } = this;
     this.executed();
+    if (this.hasOvertaken) client.overtakingCalls -= 1;
     claim.account.bytes -= claim.bytes;
     claim.pool.usedBytes -= claim.bytes;
     if (this.expectedResultBytes === 0) return;

@@ -275,6 +275,13 @@ benchTest("lock waiters take a part of the window for their write, but not for t
     (await eventually("the next call starts", () => contexts[at])).reservation!.executed();
 });
 
+benchTest("a flood of renewals queues like other calls", async (bench) => {
+  const [quiet, heavy] = [bench.kv("quiet"), bench.kv("heavy")];
+  void Promise.allSettled([quiet.put(PUT), ...times(500, () => heavy.lockWait({ place: KEY, waitMs: 0 }))]);
+  await until("all calls have arrived", () => bench.started.length + bench.throttled.queue === 501);
+  assert.ok(bench.started.length <= 150, `${bench.started.length} calls have started`);
+});
+
 benchTest("a call that has queued for the request timeout gets KV_BUSY, and never starts", async (bench) => {
   const first = bench.kv("first");
   const load = Promise.all(times(4, () => first.put(LARGE_PUT)));
