@@ -17,6 +17,11 @@ import { lackOf, testThatNeeds } from "../support/needs.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { Shell } from "../support/shell.ts";
 
+async function refusals({ port }: HttpCaller): Promise<number> {
+  const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+  return Number(/^sundial_throttled_total\{reason="refused"\} (\d+)/m.exec(metrics)?.[1]);
+}
+
 testThatNeeds(
   lackOf(["curl", "jq"].filter((name) => spawnSync(name, ["--version"]).status !== 0)),
   "the commands of docs/http.md print what it says",
@@ -125,6 +130,7 @@ test("foreign pages, large bodies and too many waiters are refused, and a stoppi
     const streams = await Promise.all(Array.from({ length: 56 }, () => http.events("key=w")));
     const refused = await http.ask("GET watch");
     assert.equal([refused.status, refused.json.code, refused.headers["retry-after"]], [503, "BUSY", "1"]);
+    assert.is(await refusals(http), 1);
     const silent = Array.from({ length: 100 }, () => connect(http.port, "127.0.0.1").on("error", () => {}));
     await Promise.all(silent.map((socket) => once(socket, "connect")));
     await http.ask("PUT keys/w");
@@ -164,12 +170,19 @@ test("unread answers to transactions and pipelined requests are bounded, and a b
 
     // As JSON it has 6 MiB.
     await http.ask("PUT keys/big", { body: Buffer.alloc(1 << 20, 1) });
-    const txn = '{"then": [{"op": "get", "key": "big"}]}';
-    const unread = head("POST /v1/txn", `content-length: ${txn.length}\r\n`) + txn;
-    await eventually(
-      "there is no room",
-      async () => (await statusOf(send(unread.repeat(4)))) === "504" || undefined,
-    );
+    const get = '{"op": "get", "key": "big"}';
+    for (const [operations, status] of [
+      [`${get}, {"op": "add", "key": "n"}`, "504"],
+      [get, "503"],
+    ]) {
+      const txn = `{"then": [${operations}]}`;
+      const unread = head("POST /v1/txn", `content-length: ${txn.length}\r\n`) + txn;
+      await eventually(
+        "there is no room",
+        async () => (await statusOf(send(unread.repeat(4)))) === status || undefined,
+      );
+    }
+    assert.ok((await refusals(http)) >= 2);
     assert.is(await http.outcome("PUT keys/a"), "200");
   } finally {
     for (const socket of sockets) socket.destroy();

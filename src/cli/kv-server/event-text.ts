@@ -229,7 +229,7 @@ const THROTTLE_TEXTS: Readonly<Record<ThrottleReason, string>> = {
   cpu: "its requests need more than its share of CPU time",
   memory: "its requests in flight hold as much memory as one connection may",
   queue: "its requests are queued, because it sends more than its share at a time",
-  refused: "its requests are rejected with KV_BUSY",
+  refused: "its requests are rejected with KV_BUSY, or with 503 over HTTP",
 };
 
 const SHORTAGE_TEXTS: Readonly<Record<Shortage, string>> = {

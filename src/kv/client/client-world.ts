@@ -34,6 +34,11 @@ export interface ClientWorld extends Pick<Clock, "nowMs" | "timeOfDayMs" | "afte
   readonly isPlain?: boolean;
   /** KV_BUSY ends a call at once, because a front end leaves the retry to its own client. Default: false. */
   readonly failsWhenBusy?: boolean;
+  /**
+   * The server runs in this process. Its connection cannot break, and a call does not time out while the server is
+   * working through the calls before it. Default: false.
+   */
+  readonly isInProcess?: boolean;
   /** From 0 to 1. */
   random(): number;
   /** `count` bytes that nobody can foresee. */

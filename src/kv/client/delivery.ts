@@ -20,10 +20,13 @@ import type { ServerList } from "./server-list.ts";
 import {
   failureOfAnswer,
   failureOfError,
+  failureOfTimeout,
   failuresText,
   HOPELESS,
   isDenial,
+  isOfRevocation,
   isOfRevoked,
+  isOfRights,
   OTHER_CLUSTER,
   OtherClusterError,
   REVOKED,
@@ -81,6 +84,8 @@ export class Delivery implements TimeoutExtender {
   /** How long servers have waited since they were asked to. */
   private waitedMs = 0;
   private queuedMs = 0;
+  /** The end of the latest extension of the current try, if it has one. */
+  private extendedUntilMs: number | undefined;
   private wasMayBeApplied = false;
   private failures: Map<Endpoint, TryFailure> | undefined;
 
@@ -176,7 +181,11 @@ export class Delivery implements TimeoutExtender {
     const { sentMs, answeredMs } = this.endpoint.lastCompleted;
     const marginMs = tryMs / 2;
     if (sentMs > this.tryBeganMs + marginMs) return 0;
-    return Math.min(answeredMs + marginMs - this.servers.world.nowMs(), this.remainingMs());
+    const { world } = this.servers;
+    const limitMs = world.isInProcess === true ? Number.POSITIVE_INFINITY : this.remainingMs();
+    const extensionMs = Math.min(answeredMs + marginMs - world.nowMs(), limitMs);
+    if (extensionMs > 0) this.extendedUntilMs = world.nowMs() + extensionMs;
+    return extensionMs;
   }
 
   /** @throws KvCancelledError or KvUnavailableError if the call leaves the queue without being admitted */
@@ -210,9 +219,10 @@ export class Delivery implements TimeoutExtender {
     if (error instanceof RpcCancelledError) this.throwIfOwn(error, isCalled);
     const failure = { ...failureOfError(error), ...(!isCalled && { mayBeApplied: false }) };
     if (isDenial(error) && this.servers.world.isPlain !== true) this.missing = missingRight(procedure, args);
-    // This try was cut short: the server had no time to say again that there is no majority.
-    const isPremature = error instanceof RpcTimeoutError && error.timeoutMs < this.noMajorityMs;
-    return isPremature ? { ...failure, isPremature } : failure;
+    if (!(error instanceof RpcTimeoutError)) return failure;
+    const tryMs =
+      this.extendedUntilMs === undefined ? error.timeoutMs : this.extendedUntilMs - this.tryBeganMs;
+    return failureOfTimeout(failure, tryMs, this.noMajorityMs);
   }
 
   /**
@@ -331,6 +341,7 @@ export class Delivery implements TimeoutExtender {
     if (!failure.isPremature || !this.failures.has(this.endpoint)) this.failures.set(this.endpoint, failure);
     this.waitedMs += Math.min(this.waitMs, this.servers.world.nowMs() - this.tryBeganMs);
     this.tries += 1;
+    this.extendedUntilMs = undefined;
     if (failure.status === KvStatus.KV_UNAVAILABLE) {
       this.noMajorityMs = Math.max(this.noMajorityMs, this.servers.world.nowMs() - this.tryBeganMs);
     }
@@ -381,12 +392,4 @@ export class Delivery implements TimeoutExtender {
     if (error.code === "CALL_ABORTED") throw new KvCancelledError("ABORTED", uncertain, error.cause);
     if (this.servers.isClosed) throw new KvCancelledError("CLOSED", uncertain);
   }
-}
-
-function isOfRevocation({ error }: TryFailure): boolean {
-  return isOfRevoked(error);
-}
-
-function isOfRights({ error }: TryFailure): boolean {
-  return isDenial(error);
 }

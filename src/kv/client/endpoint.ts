@@ -85,6 +85,7 @@ export class Endpoint {
    * new one.
    */
   timedOut(rpc: ServerLink, answersBefore: number): void {
+    if (this.world.isInProcess === true) return;
     if (this.answers === answersBefore && this.client === rpc) this.giveUpConnection();
   }
 

@@ -191,3 +191,12 @@ export const SETTINGS_OPTIONS: KnownOptions = new KnownOptions([
   "historyMs",
   "historyChanges",
 ]);
+
+/** Whether KV_PUT alone can carry out a put with these options. */
+export function isPlainPut(options: object): boolean {
+  for (const name in options)
+    if (name !== "ifRevision" && name !== "timeoutMs" && name !== "signal") return false;
+  return (
+    typeof options === "object" && options !== null && !("then" in options || Symbol.iterator in options)
+  );
+}

@@ -61,6 +61,7 @@ import {
   CLIENT_OPTIONS,
   DELETE_OPTIONS,
   GET_OPTIONS,
+  isPlainPut,
   LOCK_OPTIONS,
   PUT_OPTIONS,
   RANGE_OPTIONS,
@@ -76,7 +77,15 @@ import { KvLease, KvLeases } from "./leases.ts";
 import { countKeys, listKeys, pagesBackwards, pagesForwards } from "./lists.ts";
 import { type KvLock, type KvLockOptions, type LockParts, lockOutcome, takeLock } from "./locks.ts";
 import { type OnOutage, Outages } from "./outages.ts";
-import { boundsOf, checkedInteger, consistencyOf, limitOf, limitsOf, revisionOf } from "./read-arguments.ts";
+import {
+  boundsOf,
+  checkedInteger,
+  checkedTimeout,
+  consistencyOf,
+  limitOf,
+  limitsOf,
+  revisionOf,
+} from "./read-arguments.ts";
 import { type KvKeyList, type KvPair, type KvRange, type KvServerReport, ownPair } from "./results.ts";
 import { ServerList } from "./server-list.ts";
 import { reportOf, reportWithStorage } from "./server-report.ts";
@@ -99,6 +108,7 @@ import {
   type KvKeysDeleted,
   type KvSpanOptions,
   KvTransaction,
+  onlyReads,
 } from "./transaction.ts";
 import {
   type KvBatch,
@@ -141,8 +151,6 @@ export interface KvClientOptions {
 
 const DEFAULT_TIMEOUT_MS = 10_000;
 const DEFAULT_TRY_TIMEOUT_MS = 3_500;
-/** Shorter than `KV_SESSION_MIN_MS`, for which servers remember a write, so that no retry comes too late. */
-const TIMEOUT_MAX_MS = 240_000;
 
 const NO_OPTIONS = {};
 
@@ -220,7 +228,7 @@ export class KvClient {
 
   /** Sets `key` to `value`. Resolves when a majority of the servers has it on disk. */
   put(key: KvBytes, value: KvBytes, options: KvPutOptions = NO_OPTIONS): Promise<KvPutOk> {
-    if (options !== NO_OPTIONS && !isPlain(options)) return this.putWith(key, value, options);
+    if (options !== NO_OPTIONS && !isPlainPut(options)) return this.putWith(key, value, options);
     return this.write(options, KV_PUT, putOutcome, () => ({
       session: NO_SESSION,
       sequence: 0,
@@ -536,12 +544,15 @@ export class KvClient {
     return this.parts.lines;
   }
 
-  private transact(branches: readonly KvBranch[], options: KvCallOptions): Promise<KvTxnOk> {
-    return this.write(options, KV_TXN, transactionOutcome, () => ({
-      session: NO_SESSION,
-      sequence: 0,
-      branches,
-    }));
+  /** @internal A transaction that only reads is delivered as a read, so its outcome is never uncertain. */
+  async transact(
+    branches: readonly KvBranch[],
+    options: KvCallOptions,
+    sessions: SessionPool = this.sessions,
+  ): Promise<KvTxnOk> {
+    const args = { session: NO_SESSION, sequence: 0, branches };
+    const delivery = this.delivery(KV_TXN, options, 0, true, !onlyReads(branches));
+    return writeInSession(sessions, delivery, KV_TXN, args, transactionOutcome);
   }
 
   /** @internal */
@@ -550,13 +561,14 @@ export class KvClient {
     options: KvCallOptions,
     extraMs: number = 0,
     usesQueue: boolean = !bypassesQueue(proc),
+    isWrite: boolean = PROCEDURES[nameOf(proc)!].again !== "nothing",
   ): Delivery {
     const timeoutMs = options.timeoutMs === undefined ? this.timeoutMs : checkedTimeout(options.timeoutMs);
     return new Delivery(this.servers, {
       timeoutMs: timeoutMs + extraMs,
       tryTimeoutMs: this.tryTimeoutMs + extraMs,
       signal: options.signal,
-      isWrite: PROCEDURES[nameOf(proc)!].again !== "nothing",
+      isWrite,
       usesQueue,
     });
   }
@@ -580,22 +592,8 @@ export class KvClient {
   }
 }
 
-/** It has nothing but what KV_PUT takes as it is. */
-function isPlain(options: KvPutOptions): boolean {
-  for (const name in options)
-    if (name !== "ifRevision" && name !== "timeoutMs" && name !== "signal") return false;
-  return (
-    typeof options === "object" && options !== null && !("then" in options || Symbol.iterator in options)
-  );
-}
-
 function checkedWatch(options: KvWatchOptions): KvWatchOptions {
   const { timeoutMs } = WATCH_OPTIONS.check(options);
   if (timeoutMs !== undefined) checkedTimeout(timeoutMs);
   return options;
-}
-
-function checkedTimeout(timeoutMs: number): number {
-  if (timeoutMs > 0 && timeoutMs <= TIMEOUT_MAX_MS) return timeoutMs;
-  throw new ArgumentError(`timeoutMs must be greater than 0 and at most ${TIMEOUT_MAX_MS}; got ${timeoutMs}`);
 }

@@ -38,3 +38,11 @@ export function checkedInteger(name: string, value: number): number {
   if (Number.isSafeInteger(value) && value >= 0) return value;
   throw new ArgumentError(`${name} must be an integer from 0 to 2^53 - 1; got ${value}`);
 }
+
+/** Shorter than `KV_SESSION_MIN_MS`, for which servers remember a write, so that no retry comes too late. */
+const TIMEOUT_MAX_MS = 240_000;
+
+export function checkedTimeout(timeoutMs: number): number {
+  if (timeoutMs > 0 && timeoutMs <= TIMEOUT_MAX_MS) return timeoutMs;
+  throw new ArgumentError(`timeoutMs must be greater than 0 and at most ${TIMEOUT_MAX_MS}; got ${timeoutMs}`);
+}

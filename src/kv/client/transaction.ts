@@ -340,3 +340,10 @@ export async function* deleteKeys(
   const { revision, results } = await carryOut(send, [{ checks: [], ops: last }]);
   if (keysGone(results) > 0) yield { keys: keysGone(results), revision };
 }
+
+/** Whether a transaction changes nothing, whichever branch runs. */
+export function onlyReads(branches: readonly KvBranch[]): boolean {
+  return branches.every(({ ops }) =>
+    ops.every(({ kind }) => kind === KvOpKind.KV_OP_GET || kind === KvOpKind.KV_OP_RANGE),
+  );
+}

@@ -89,6 +89,24 @@ export function failureOfError(error: unknown): TryFailure {
   };
 }
 
+/** A server is not blamed for the timeout of a try that is shorter than this. */
+const FAIR_TRY_MS = 10;
+
+/**
+ * Completes the failure of a try that timed out after `tryMs`, including any extensions.
+ * @param noMajorityMs  how long a server needs to say that there is no majority, if one has said so before
+ */
+export function failureOfTimeout(failure: TryFailure, tryMs: number, noMajorityMs: number): TryFailure {
+  const isPremature = failure.isPremature || tryMs < Math.max(FAIR_TRY_MS, noMajorityMs);
+  return { ...failure, reason: timeoutReason(tryMs), isPremature };
+}
+
+function timeoutReason(tryMs: number): string {
+  return tryMs < FAIR_TRY_MS
+    ? "the call ran out of time before the server could reply"
+    : `no reply within ${Math.round(tryMs)} ms`;
+}
+
 function mayBeApplied(error: RpcError): boolean {
   if (error instanceof RpcAcceptedError) return error.code === "SYSTEM_ERR";
   if (error instanceof RpcProtocolError) return true;
@@ -103,7 +121,7 @@ function isLasting(error: RpcError): boolean {
 }
 
 function reasonOf(error: RpcError): string {
-  if (error instanceof RpcTimeoutError) return `no reply within ${Math.round(error.timeoutMs)} ms`;
+  if (error instanceof RpcTimeoutError) return timeoutReason(error.timeoutMs);
   if (error instanceof RpcCancelledError)
     return "the server hangs: it accepts connections but does not respond";
   if (error instanceof RpcTransportError && error.cause instanceof RpcProtocolError) {
@@ -152,4 +170,12 @@ export function failuresText(failures: readonly ServerFailure[]): string {
   for (const { server, reason } of failures)
     serversOf.set(reason, [...(serversOf.get(reason) ?? []), server]);
   return [...serversOf].map(([reason, servers]) => `${servers.join(", ")}: ${reason}`).join("; ");
+}
+
+export function isOfRevocation({ error }: TryFailure): boolean {
+  return isOfRevoked(error);
+}
+
+export function isOfRights({ error }: TryFailure): boolean {
+  return isDenial(error);
 }

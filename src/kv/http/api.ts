@@ -4,7 +4,8 @@ import type { ClientPort } from "../front/client-port.ts";
 import { realClock } from "../front/real-ports.ts";
 import { openApi } from "../monitor/assets.ts";
 import { type HttpService, type HttpVisitor, NEEDS_CERTIFICATE } from "../monitor/http.ts";
-import { TOO_MANY_CONNECTIONS } from "../monitor/newest-connections.ts";
+import { RESERVED_SHARE, TOO_MANY_CONNECTIONS } from "../monitor/newest-connections.ts";
+import { SharedSlots } from "../monitor/shared-slots.ts";
 import { namesOfRights } from "../right-text.ts";
 import { type Caller, Callers } from "./callers.ts";
 import { refuseForeignPages } from "./foreign-pages.ts";
@@ -56,19 +57,23 @@ export class HttpApi implements HttpService {
   readonly connectionsLimit: number;
   private readonly options: HttpApiOptions;
   private readonly budget = new MemoryBudget();
-  private readonly replies = new Replies(this.budget);
+  private readonly replies = new Replies(this.budget, (visitor) => this.callers?.reportRefusal(visitor));
   private readonly callersOf = new WeakMap<HttpVisitor, Set<Caller>>();
   private callers: Callers | undefined;
   private obstacle: string | undefined = "the server is starting and is still loading its data";
   private readonly pipelines = new WeakMap<object, { length: number }>();
   private requests = 0;
-  private answering = 0;
-  private waiting = 0;
+  private readonly answering = new SharedSlots(REQUESTS_MAX, REQUESTS_MAX * RESERVED_SHARE);
+  private readonly waiting: SharedSlots;
   private onIdle: (() => void) | undefined;
 
   constructor(options: HttpApiOptions) {
     this.options = options;
     this.connectionsLimit = options.connectionsLimit;
+    this.waiting = new SharedSlots(
+      this.connectionsLimit * WAITING_SHARE,
+      this.connectionsLimit * RESERVED_SHARE,
+    );
   }
 
   open(port: ClientPort): void {
@@ -99,19 +104,18 @@ export class HttpApi implements HttpService {
     const ends: (() => void)[] = [];
     pipeline.length += weight;
     this.requests += 1;
-    this.answering += 1;
     try {
       const reply = await this.answer(request, response, target, visitor, ends).catch((error: unknown) => {
-        // The store audits its own denials, which arrive here as a KvError.
+        // The store reports its own denials and refusals, which arrive here as a KvError.
         if (error instanceof Problem && error.code === "DENIED") visitor.reportDenial(request, error.message);
+        if (error instanceof Problem && error.code === "BUSY") this.callers?.reportRefusal(visitor);
         const problem = problemOf(error);
         if (problem === undefined) this.options.onError(error, visitor.address);
         const fault =
           "internal server error (see the server's log); a write may or may not have been applied";
         return problemReply(problem ?? new Problem("UNCERTAIN", fault, { status: 500 }));
       });
-      this.answering -= 1;
-      await this.replies.send(request, response, reply);
+      await this.replies.send(visitor, request, response, reply);
     } finally {
       pipeline.length -= weight;
       for (const end of ends) end();
@@ -129,11 +133,15 @@ export class HttpApi implements HttpService {
   ): Promise<Reply> {
     const { headers } = request;
     const callers = this.admit(request, visitor);
+    const endAnswering = this.answering.take(visitor.name);
+    if (endAnswering === undefined)
+      throw new Problem("BUSY", "too many requests are in progress; retry later");
+    ends.push(endAnswering);
     const { route, rest, search } = routeTo(request.method!, target);
     const query = new Query(search, route.parameters);
     const idempotencyKey = idempotencyKeyOf(request);
-    const body = await this.budget.readBody(request, route.bodyBytes ?? 0);
-    ends.push(() => this.budget.release(body.length));
+    const body = await this.budget.readBody(visitor.name, request, route.bodyBytes ?? 0);
+    ends.push(() => this.budget.release(visitor.name, body.length));
     const { lane = "keys" } = route;
     const caller = callers.take(visitor, lane);
     ends.push(caller.release);
@@ -151,12 +159,18 @@ export class HttpApi implements HttpService {
       headers,
       body,
       timeoutMs: callers.timeoutMs,
-      beginWait: () => this.beginWait(response, caller, visitor, ends),
+      beginWait: () => {
+        endAnswering();
+        return this.beginWait(response, caller, visitor, ends);
+      },
       watchPages: caller.watchPages,
       compute: caller.compute,
     };
     const release = keepConnection(visitor);
-    return answerInLane(caller, route, apiRequest).finally(release);
+    return answerInLane(caller, route, apiRequest).finally(() => {
+      release();
+      endAnswering();
+    });
   }
 
   private admit({ headers }: IncomingMessage, { tls, isKnown }: HttpVisitor): Callers {
@@ -164,8 +178,6 @@ export class HttpApi implements HttpService {
     refuseForeignPages(headers, tls === undefined ? this.options.names : undefined);
     if (this.obstacle !== undefined) throw new Problem("UNAVAILABLE", this.obstacle);
     this.callers!.requireTrusted(tls?.peerCertificate);
-    if (this.answering - this.waiting > REQUESTS_MAX)
-      throw new Problem("BUSY", "too many requests are in progress; retry later");
     return this.callers!;
   }
 
@@ -175,15 +187,16 @@ export class HttpApi implements HttpService {
     visitor: HttpVisitor,
     ends: (() => void)[],
   ): AbortSignal {
-    if (this.waiting >= this.connectionsLimit * WAITING_SHARE)
+    const endWaiting = this.waiting.take(visitor.name);
+    if (endWaiting === undefined)
       throw new Problem(
         "BUSY",
         "too many clients are waiting at this server; retry later, or try another server",
       );
+    ends.push(endWaiting);
     const wait = new AbortController();
     const leave = (): void => wait.abort(LEFT);
     const release = keepConnection(visitor);
-    this.waiting += 1;
     waits.add(wait);
     // A client that exits closes all its connections at once, so the cleanup needs a share of CPU time too.
     const onClose = (): void => void compute(leave);
@@ -193,7 +206,6 @@ export class HttpApi implements HttpService {
       socket.off("close", onClose);
       leave();
       waits.delete(wait);
-      this.waiting -= 1;
       release();
     });
     return wait.signal;

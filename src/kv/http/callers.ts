@@ -40,6 +40,10 @@ export interface Caller {
 const GRACE_MS = 500;
 const TIMEOUT_MAX_MS = 240_000;
 
+function logNameOf({ address, tls }: HttpVisitor): string {
+  return clientName(formatAddress(address, 0), tls?.peerCertificate && holderOf(tls.peerCertificate)?.user);
+}
+
 export class Callers {
   readonly timeoutMs: number;
   private readonly port: ClientPort;
@@ -57,6 +61,11 @@ export class Callers {
     return caller;
   }
 
+  /** Counts a refusal in the metrics, and names the caller in the log. */
+  reportRefusal(visitor: HttpVisitor): void {
+    this.port.fairness.report(logNameOf(visitor), "refused");
+  }
+
   /** Ends all requests that wait. */
   endWaits(problem: Problem): void {
     for (const { waits } of this.known.values()) for (const wait of waits) wait.abort(problem);
@@ -68,8 +77,9 @@ export class Callers {
     if (lapse !== undefined) throw new Problem("DENIED", `this client is no longer accepted: ${lapse}`);
   }
 
-  private open(name: string, { address, tls }: HttpVisitor, lane: Lane): Caller & { uses: number } {
+  private open(name: string, visitor: HttpVisitor, lane: Lane): Caller & { uses: number } {
     const { port, timeoutMs } = this;
+    const { address, tls } = visitor;
     const certificate = tls?.peerCertificate;
     const waits = new Set<AbortController>();
     const endWaits = (problem: unknown): void => {
@@ -91,6 +101,7 @@ export class Callers {
       ...realWorld(() => ({ ...inProcess, connect })),
       every: () => () => {},
       failsWhenBusy: true,
+      isInProcess: true,
     };
     const kv = new KvClient({
       servers: [port.options.advertise],
@@ -106,7 +117,7 @@ export class Callers {
       kv.close();
     };
     const user = (certificate && holderOf(certificate)?.user) ?? "";
-    const logName = clientName(formatAddress(address, 0), user || undefined);
+    const logName = logNameOf(visitor);
     const share = port.fairness.turns.newShare(() => port.fairness.report(logName, "cpu"));
     const concurrency = CONCURRENCY[lane];
     const caller = {

@@ -1,8 +1,9 @@
 import type { IncomingMessage } from "node:http";
+import { MemoryPool } from "../fairness/memory-pool.ts";
 import { realClock } from "../front/real-ports.ts";
 import { Problem } from "./problem.ts";
 
-const BYTES_MAX = 128 << 20;
+const POOL_BYTES = 128 << 20;
 /** A request, and a reply of no more than this, count as the connection's own. */
 const FREE_BYTES = 16 << 10;
 /** Node.js would read up to 2 MiB from each connection in one turn of the event loop. */
@@ -11,24 +12,35 @@ const NO_BODY = Buffer.alloc(0);
 
 /** The memory for bodies that are being received, and for replies that their clients have not read. */
 export class MemoryBudget {
-  private bytes = 0;
+  private readonly pool = new MemoryPool(POOL_BYTES);
+  private readonly heldBytes = new Map<string, number>();
 
-  /** Reserves memory, which the caller must release. Returns false if the budget is exhausted. */
-  take(bytes: number): boolean {
-    if (bytes > FREE_BYTES && this.bytes + bytes > BYTES_MAX) return false;
-    this.bytes += bytes;
+  /**
+   * Reserves memory, which must be released later. Returns false if the caller has used up its share.
+   * @param messageBytes  the size so far of the message that these bytes belong to
+   */
+  take(caller: string, bytes: number, messageBytes: number = bytes): boolean {
+    if (messageBytes > FREE_BYTES && !this.pool.admits(this.heldBytes.get(caller) ?? 0, bytes)) return false;
+    this.add(caller, bytes);
     return true;
   }
 
-  release(bytes: number): void {
-    this.bytes -= bytes;
+  release(caller: string, bytes: number): void {
+    this.add(caller, -bytes);
+  }
+
+  private add(caller: string, bytes: number): void {
+    const heldBytes = (this.heldBytes.get(caller) ?? 0) + bytes;
+    this.pool.usedBytes += bytes;
+    if (heldBytes === 0) this.heldBytes.delete(caller);
+    else this.heldBytes.set(caller, heldBytes);
   }
 
   /**
    * Reads a request body and reserves memory as it arrives. On success, the caller must release that memory.
    * @throws Problem
    */
-  readBody(request: IncomingMessage, limitBytes: number): Promise<Buffer> | Buffer {
+  readBody(caller: string, request: IncomingMessage, limitBytes: number): Promise<Buffer> | Buffer {
     const {
       "content-length": length = "0",
       "transfer-encoding": chunked,
@@ -56,20 +68,19 @@ export class MemoryBudget {
       const end = (problem?: Problem): void => {
         request.off("data", add).off("end", end).off("close", cutOff);
         if (problem === undefined) resolve(body.subarray(0, bytes));
-        else this.release(bytes);
+        else this.release(caller, bytes);
         reject(problem);
       };
       const cutOff = (): void => end(new Problem("INVALID", "the request body is incomplete"));
       const add = (chunk: Buffer): void => {
         const needed = bytes + chunk.length;
+        if (needed > limitBytes) return void end(tooLarge());
+        if (!this.take(caller, chunk.length, needed)) return void end(budgetExceeded());
         if (needed > body.length)
           body = Buffer.concat([body], Math.max(needed, Math.min(2 * bytes, Number(length) || limitBytes)));
         chunk.copy(body, bytes);
         bytes = needed;
-        this.bytes += chunk.length;
-        if (bytes > limitBytes) end(tooLarge());
-        else if (bytes > FREE_BYTES && this.bytes > BYTES_MAX) end(budgetExceeded());
-        else if (bytes >= pauseAtBytes) {
+        if (bytes >= pauseAtBytes) {
           pauseAtBytes = bytes + BYTES_PER_TURN;
           request.pause();
           realClock.endOfTurn(() => request.resume());

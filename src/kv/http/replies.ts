@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { realClock } from "../front/real-ports.ts";
+import type { HttpVisitor } from "../monitor/http.ts";
 import { budgetExceeded, type MemoryBudget } from "./memory-budget.ts";
 import { Problem } from "./problem.ts";
 import type { NextEvents, Reply } from "./route.ts";
@@ -34,20 +35,27 @@ export function encodedReply({ buildJson, ...reply }: Reply): Reply {
 /** Writes replies, within the room that there is for them. */
 export class Replies {
   private readonly budget: MemoryBudget;
+  private readonly onRefused: (visitor: HttpVisitor) => void;
 
-  constructor(budget: MemoryBudget) {
+  constructor(budget: MemoryBudget, onRefused: (visitor: HttpVisitor) => void) {
+    this.onRefused = onRefused;
     this.budget = budget;
   }
 
   /** Resolves when all is handed to the system, or the connection has ended. */
-  async send(request: IncomingMessage, response: ServerResponse, reply: Reply): Promise<void> {
-    const { status = 200, headers, json, bytes = "", events } = reply;
-    if (events !== undefined) return this.stream(request, response, events);
+  async send(
+    visitor: HttpVisitor,
+    request: IncomingMessage,
+    response: ServerResponse,
+    reply: Reply,
+  ): Promise<void> {
+    const { status = 200, headers, json, bytes = "", events, isReadOnly = request.method === "GET" } = reply;
+    if (events !== undefined) return this.stream(visitor, request, response, events);
     const body = json === undefined ? bytes : `${JSON.stringify(json)}\n`;
     const length = Buffer.byteLength(body);
     const taken = request.method === "HEAD" ? 0 : length;
-    if (!this.budget.take(taken))
-      return this.send(request, response, problemReply(request.method === "GET" ? budgetExceeded() : UNTOLD));
+    if (!this.reserve(visitor, taken))
+      return this.send(visitor, request, response, problemReply(isReadOnly ? budgetExceeded() : UNTOLD));
     response.writeHead(status, {
       ...SAFETY,
       ...(status !== 304 && {
@@ -57,11 +65,18 @@ export class Replies {
       ...headers,
     });
     await written(request, (done) => response.end(body, done));
-    this.budget.release(taken);
+    this.budget.release(visitor.name, taken);
+  }
+
+  private reserve(visitor: HttpVisitor, bytes: number): boolean {
+    const isReserved = this.budget.take(visitor.name, bytes);
+    if (!isReserved) this.onRefused(visitor);
+    return isReserved;
   }
 
   /** A client that is cut off for want of room resumes where it was. */
   private async stream(
+    visitor: HttpVisitor,
     request: IncomingMessage,
     response: ServerResponse,
     events: NextEvents,
@@ -75,9 +90,9 @@ export class Replies {
     // A separate function, so that an idle stream does not keep its last events in memory.
     const sendNext = async (): Promise<boolean> => {
       const bytes = await events();
-      if (bytes === undefined || !this.budget.take(bytes.length)) return false;
+      if (bytes === undefined || !this.reserve(visitor, bytes.length)) return false;
       await written(request, (done) => response.write(bytes, done));
-      this.budget.release(bytes.length);
+      this.budget.release(visitor.name, bytes.length);
       return true;
     };
     try {

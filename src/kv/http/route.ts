@@ -36,6 +36,8 @@ export interface Reply {
   /** Default: 200. */
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
+  /** The request changed nothing, so it can still be refused. Default: true for GET. */
+  readonly isReadOnly?: boolean;
   /** A reply has one of these four bodies. `json` must be small. */
   readonly json?: object;
   /** Builds JSON that may be large. It runs within the caller's share of CPU time. */

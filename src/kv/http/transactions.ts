@@ -1,7 +1,12 @@
 import { jsonData } from "../../base/json-data.ts";
 import { pairJson } from "../client/json-views.ts";
 import type { KvPair } from "../client/results.ts";
-import { KvTransaction, type KvTransactionOutcome, type KvTransactionRange } from "../client/transaction.ts";
+import {
+  KvTransaction,
+  type KvTransactionOutcome,
+  type KvTransactionRange,
+  onlyReads,
+} from "../client/transaction.ts";
 import { JsonFields } from "./json-fields.ts";
 import { invalid } from "./problem.ts";
 import { type ApiRequest, JSON_BYTES, type Reply, type Route } from "./route.ts";
@@ -33,10 +38,15 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
 ];
 
 async function transact({ writes, body, compute }: ApiRequest): Promise<Reply> {
-  const txn: Transaction = new KvTransaction((branches) => writes.transact(branches));
+  let isReadOnly = false;
+  const txn: Transaction = new KvTransaction((branches) => {
+    isReadOnly = onlyReads(branches);
+    return writes.transact(branches);
+  });
   const views = await compute(() => addBody(txn, body));
   const { branch, revision, results }: KvTransactionOutcome<number, never[]> = await txn.commit();
   return {
+    isReadOnly,
     buildJson: () => ({
       succeeded: branch === 0,
       revision,

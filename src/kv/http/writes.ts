@@ -3,11 +3,10 @@ import type { ClientWorld } from "../client/client-world.ts";
 import type { KvClient } from "../client/kv-client.ts";
 import { lockOutcome } from "../client/locks.ts";
 import { SessionPool } from "../client/session-pool.ts";
-import { NO_SESSION, transactionOutcome } from "../client/session-writes.ts";
+import { NO_SESSION } from "../client/session-writes.ts";
 import {
   KV_LEASE_GRANT,
   KV_LOCK,
-  KV_TXN,
   type KvBranch,
   type KvLockArgs,
   type KvLockOk,
@@ -38,8 +37,7 @@ export class Writes {
 
   /** Unlike KV_PUT, it refuses a session that was used for other arguments. */
   transact(branches: readonly KvBranch[]): Promise<KvTxnOk> {
-    const args = { session: NO_SESSION, sequence: 0, branches };
-    return this.kv.write({}, KV_TXN, transactionOutcome, () => args, this.sessions());
+    return this.kv.transact(branches, {}, this.sessions());
   }
 
   lock(wanted: Omit<KvLockArgs, "session" | "sequence">): Promise<KvLockOk | "taken" | "lost"> {

@@ -196,7 +196,7 @@ export class HttpServer {
       isKnown,
       tls,
       reportDenial,
-      keep: () => this.connections.keep(peer),
+      keep: () => this.connections.keep(peer, name),
     };
     // Each request of a pipeline listens for its end.
     this.visitors.set(socket.setMaxListeners(0), visitor);

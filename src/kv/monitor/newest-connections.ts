@@ -1,6 +1,7 @@
 import type { EventEmitter } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { formatAddress } from "../../oncrpc/address.ts";
+import { SharedSlots } from "./shared-slots.ts";
 
 export type Socket = IncomingMessage["socket"];
 
@@ -9,6 +10,8 @@ export const TOO_MANY_CONNECTIONS =
 
 /** The share of connections that may have a request in progress. The rest can still serve probes and rejections. */
 const KEPT_SHARE = 15 / 16;
+/** The share of connections beyond a limit that is reserved for callers that have few. */
+export const RESERVED_SHARE: number = 1 / 32;
 const REFUSAL_BODY = JSON.stringify({
   title: "Service Unavailable",
   status: 503,
@@ -41,11 +44,13 @@ export class NewestConnections {
   private readonly idle = new Set<Socket>();
   /** The number of active `keep` calls, for each connection that has ever had one. */
   private readonly keeps = new WeakMap<Socket, number>();
-  private readonly limit: number;
+  private readonly slots: SharedSlots;
+  /** Frees the slot of a connection that is kept. */
+  private readonly freeSlot = new WeakMap<Socket, () => void>();
 
   /** @param sendsRefusal  a connection that is closed before its first request gets a 503; not possible with TLS */
   constructor(server: EventEmitter, limit: number, sendsRefusal: boolean) {
-    this.limit = limit;
+    this.slots = new SharedSlots(limit * KEPT_SHARE, limit * RESERVED_SHARE);
     server.on("connection", (socket: Socket) => {
       const peer = peerOf(socket);
       this.byPeer.set(peer, socket);
@@ -71,20 +76,27 @@ export class NewestConnections {
    * Protects a connection from being closed while it has a request in progress.
    * @returns a function that ends the protection, or undefined if the request must be rejected
    */
-  keep(peer: string): (() => void) | undefined {
+  keep(peer: string, caller: string): (() => void) | undefined {
     const socket = this.byPeer.get(peer);
     if (socket === undefined || !this.open.has(socket)) return undefined;
-    if (this.idle.has(socket) && this.open.size - this.idle.size >= this.limit * KEPT_SHARE) return undefined;
-    this.idle.delete(socket);
+    if (this.idle.has(socket)) {
+      const free = this.slots.take(caller);
+      if (free === undefined) return undefined;
+      this.freeSlot.set(socket, free);
+      this.idle.delete(socket);
+    }
     this.keeps.set(socket, (this.keeps.get(socket) ?? 0) + 1);
     return () => {
       const remaining = this.keeps.get(socket)! - 1;
       this.keeps.set(socket, remaining);
-      if (remaining === 0 && this.open.has(socket)) this.idle.add(socket);
+      if (remaining > 0) return;
+      this.freeSlot.get(socket)?.();
+      if (this.open.has(socket)) this.idle.add(socket);
     };
   }
 
   private forget(socket: Socket): void {
+    this.freeSlot.get(socket)?.();
     this.open.delete(socket);
     this.idle.delete(socket);
   }

@@ -4,7 +4,13 @@ import { BYTES_IN_FLIGHT_MAX, CALLS_IN_FLIGHT_MAX } from "../../../src/kv/client
 import { realWorld } from "../../../src/kv/client/client-world.ts";
 import { KV_VALUE_MAX } from "../../../src/kv/gen/kv.ts";
 import { problemOf } from "../../../src/kv/http/problem.ts";
-import { KvCancelledError, KvClient, KvStatus, KvUnavailableError } from "../../../src/kv/index.ts";
+import {
+  KvCancelledError,
+  KvClient,
+  KvStatus,
+  KvUnavailableError,
+  KvUncertainError,
+} from "../../../src/kv/index.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { answering, FakeCluster } from "../../support/fake-kv-server.ts";
 import { clusterWithClient } from "../../support/kv-cluster-client.ts";
@@ -104,6 +110,48 @@ test("a front end's client returns KV_BUSY without a retry", async () => {
   const problem = problemOf(await failureOfClass(Error, kv.put("k", "v")));
   assert.equal([problem?.status, problem?.code, problem?.headers], [503, "BUSY", { "retry-after": "1" }]);
   assert.is((await kv.put("k", "v")).revision, 1);
+  kv.close();
+});
+
+for (const isInProcess of [false, true]) {
+  const title = isInProcess
+    ? "an in-process call outlasts its timeout while the server works through its backlog"
+    : "the error of an extended try states how long the try lasted";
+  test(title, () =>
+    withStoppedTime(async (pass) => {
+      const { servers, addresses, transport } = new FakeCluster(1);
+      const world = { ...realWorld(transport), isInProcess };
+      const kv = new KvClient({ servers: addresses, world, tryTimeoutMs: 1_000, timeoutMs: 1_600 });
+      const delaysMs = [300, 600, 900, 1_200, 1_500, 1_800];
+      servers[0]!.faults.push(...delaysMs.map((ms) => answering(KvStatus.KV_NOT_FOUND, "", ms)));
+      const gets = delaysMs.map(() => kv.get("k").then(() => "answered", String));
+      for (let ms = 0; ms < 2_000; ms += 100) {
+        await turns(30);
+        pass(100);
+      }
+      assert.match(await gets.at(-1)!, isInProcess ? "answered" : "no reply within 1600 ms");
+      kv.close();
+    }),
+  );
+}
+
+test("a server is not blamed for a try that left it no time", async () => {
+  const { cluster, kv } = clusterWithClient(1);
+  cluster.servers[0]!.standingFault = SILENCE;
+  const error = await failureOfClass(KvUnavailableError, kv.get("k", { timeoutMs: 1 }));
+  assert.match(error.message, "ran out of time");
+  kv.close();
+});
+
+test("a transaction without a result is uncertain only if one of its branches writes", async () => {
+  const { addresses, transport } = new FakeCluster(1);
+  const call = async () => ({ header: { cluster: 0 }, result: { status: KvStatus.KV_UNCERTAIN } }) as never;
+  const real = realWorld(transport);
+  const link: typeof real.link = (server, onConnect) => Object.assign(real.link(server, onConnect), { call });
+  const kv = new KvClient({ servers: addresses, world: { ...real, link }, timeoutMs: 20 });
+  const reading = () => kv.txn().if("a").exists().get("a").range({ prefix: "b", limit: 1 });
+  await failureOfClass(KvUnavailableError, reading().commit());
+  await failureOfClass(KvUncertainError, reading().else().put("a", "v").commit());
   kv.close();
 });
 

@@ -5,7 +5,8 @@ import * as assert from "uvu/assert";
 import { MemoryBudget } from "../../../src/kv/http/memory-budget.ts";
 import { isProblem } from "../support/problems.ts";
 
-const TOTAL_BYTES = 128 << 20;
+const CALLER = "ann";
+const SHARE_BYTES = 64 << 20;
 const SMALL_BYTES = 16 << 10;
 const LIMIT_BYTES = 4 * SMALL_BYTES;
 const CHUNKED = { "transfer-encoding": "chunked" };
@@ -18,7 +19,7 @@ function upload(
   lastEvent: "end" | "close" = "end",
 ): Promise<unknown> {
   const request = Object.assign(new PassThrough(), { headers });
-  const body = budget.readBody(request as unknown as IncomingMessage, LIMIT_BYTES);
+  const body = budget.readBody(CALLER, request as unknown as IncomingMessage, LIMIT_BYTES);
   for (const chunk of chunks) request.emit("data", Buffer.from(chunk));
   request.emit(lastEvent);
   request.emit("close");
@@ -26,16 +27,16 @@ function upload(
 }
 
 function assertReserved(budget: MemoryBudget, bytes: number): void {
-  assert.not(budget.take(TOTAL_BYTES - bytes + 1), "too little memory is reserved");
-  assert.ok(budget.take(TOTAL_BYTES - bytes), "too much memory is reserved");
+  assert.not(budget.take(CALLER, SHARE_BYTES - bytes + 1), "too little memory is reserved");
+  assert.ok(budget.take(CALLER, SHARE_BYTES - bytes), "too much memory is reserved");
 }
 
 test("an exhausted budget accepts only small replies until memory is released", () => {
   const budget = new MemoryBudget();
-  assert.ok(budget.take(TOTAL_BYTES));
-  assert.not(budget.take(SMALL_BYTES + 1));
-  assert.ok(budget.take(SMALL_BYTES));
-  budget.release(TOTAL_BYTES);
+  assert.ok(budget.take(CALLER, SHARE_BYTES));
+  assert.not(budget.take(CALLER, SMALL_BYTES + 1));
+  assert.ok(budget.take(CALLER, SMALL_BYTES));
+  budget.release(CALLER, SHARE_BYTES);
   assertReserved(budget, SMALL_BYTES);
 });
 
@@ -73,11 +74,19 @@ test("compressed and partial bodies are rejected", async () => {
 
 test("an exhausted budget rejects a large body but accepts a small body", async () => {
   const budget = new MemoryBudget();
-  budget.take(TOTAL_BYTES);
+  budget.take(CALLER, SHARE_BYTES);
   assert.ok(isProblem(503)(await upload(budget, CHUNKED, ["x".repeat(SMALL_BYTES + 1)])));
   assert.is(await upload(budget, CHUNKED, ["abc"]), "abc");
-  budget.release(TOTAL_BYTES);
+  budget.release(CALLER, SHARE_BYTES);
   assertReserved(budget, 3);
+});
+
+test("a caller that has used up its share leaves room for the large bodies and replies of others", async () => {
+  const budget = new MemoryBudget();
+  assert.ok(budget.take("heavy", SHARE_BYTES));
+  assert.not(budget.take("heavy", 1 << 20));
+  assert.ok(budget.take(CALLER, 1 << 20));
+  assert.is(await upload(budget, CHUNKED, ["x".repeat(LIMIT_BYTES)]), "x".repeat(LIMIT_BYTES));
 });
 
 test.run();

@@ -31,10 +31,10 @@ test("at the limit, requests in progress keep their connections and an unused co
     }
   };
   accept(16);
-  const releases = sockets.map(({ remotePort }) => connections.keep(`client:${remotePort}`));
+  const releases = sockets.map(({ remotePort }) => connections.keep(`client:${remotePort}`, "ann"));
   assert.is(releases.indexOf(undefined), 15);
   // The end of a pipelined request does not end the protection of the first request.
-  connections.keep("client:0")!();
+  connections.keep("client:0", "ann")!();
   accept(3);
   assert.is(
     sockets.findIndex(({ destroyed }) => destroyed),
