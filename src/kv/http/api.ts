@@ -226,7 +226,10 @@ async function answerInLane({ queue }: Caller, route: Route, request: ApiRequest
       "too many requests of this kind from your address are in progress; retry later",
     );
   try {
-    const reply = await route.answer(request);
+    // A burst of requests starts over several turns. Routes that take JSON ration their own parsing if it can be large.
+    const takesJson = route.method === "POST" && route.bodyBytes !== undefined;
+    const start = (): Promise<Reply> => route.answer(request);
+    const reply = await (takesJson ? start() : request.compute(start));
     return reply.buildJson === undefined ? reply : await request.compute(() => encodedReply(reply));
   } finally {
     queue?.release(0);

@@ -19,6 +19,8 @@ type Encode<Encoded> = (batches: readonly KvBatch[]) => Encoded;
  * This is not a generator, because a suspended generator would keep its last page in memory.
  */
 export class WatchReader<Encoded extends object> {
+  /** Whether the server has responded to this watch at least once. */
+  isEstablished = false;
   private readonly watch: Watch;
   private readonly line: WatchLine;
   private readonly signal: AbortSignal;
@@ -60,6 +62,7 @@ export class WatchReader<Encoded extends object> {
     // Reading the state does not wait for a change, so memory can be reserved first.
     if (this.watch.isInState) return "must queue";
     const page = await this.watch.read(this.line);
+    this.isEstablished = true;
     if (this.queue.isFull) return "must queue";
     const bytes = pageBytes(page);
     this.queue.tryAdmit(bytes);

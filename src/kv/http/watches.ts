@@ -36,8 +36,9 @@ async function firstPage<Encoded extends object>(
   reader: WatchReader<Encoded>,
   timeoutMs: number,
 ): Promise<Encoded> {
-  const first = await within(timeoutMs, reader.next());
-  if (first === LATE)
+  const first = reader.next();
+  // An established watch that is late is only waiting its turn.
+  if ((await within(timeoutMs, first)) === LATE && !reader.isEstablished)
     throw new Problem("UNAVAILABLE", "this server cannot serve watches at the moment; try another server");
   return first;
 }

@@ -3,8 +3,12 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { BYTES_IN_FLIGHT_MAX, CallQueue } from "../../../src/kv/client/call-queue.ts";
 import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
+import { Query } from "../../../src/kv/http/query.ts";
+import type { ApiRequest } from "../../../src/kv/http/route.ts";
 import { WatchReader } from "../../../src/kv/http/watch-reader.ts";
+import { WATCH_ROUTES } from "../../../src/kv/http/watches.ts";
 import { SimulatedCluster } from "../../support/simulated/cluster.ts";
+import { withStoppedTime } from "../../support/stopped-time.ts";
 
 const VALUE_BYTES = 1_000;
 const ROOM_BYTES = 4 * VALUE_BYTES;
@@ -53,5 +57,31 @@ for (const [name, options, expected] of [
     kv.close();
   });
 }
+
+test("a stream that waits its turn for longer than the request timeout is not refused", () =>
+  withStoppedTime(async (pass) => {
+    const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
+    await cluster.elect();
+    const kv = cluster.kvClient(cluster.random, { servers: cluster.servers.map(({ address }) => address) });
+    const route = WATCH_ROUTES.find(({ path }) => path === "events")!;
+    const watchPages = new CallQueue({ nowMs: () => 0, after: () => () => {} });
+    watchPages.tryAdmit(BYTES_IN_FLIGHT_MAX);
+    const request: Partial<ApiRequest> = {
+      kv,
+      watchPages,
+      query: new Query("state", route.parameters),
+      headers: {},
+      timeoutMs: 1_000,
+      beginWait: () => new AbortController().signal,
+      compute: async (work) => work(),
+    };
+    const reply = route.answer(request as ApiRequest);
+    await cluster.advance(500);
+    pass(2_000);
+    watchPages.release(BYTES_IN_FLIGHT_MAX);
+    const { events } = await cluster.complete(reply, "the stream starts");
+    assert.match(String(await events!()), "event: ready");
+    kv.close();
+  }));
 
 test.run();
