@@ -84,7 +84,7 @@ testThatNeeds(
           .getByText(/^Server 2 .* does not answer/)
           .waitFor();
         first!.signal("SIGSTOP");
-        await page.getByRole("status").getByText("cannot be asked: it does not answer").waitFor();
+        await page.getByRole("status").getByText(": no response.").waitFor();
         first!.signal("SIGCONT");
         await page
           .getByRole("status")

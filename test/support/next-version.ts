@@ -32,6 +32,7 @@ const ADDITIONS: Readonly<Record<string, readonly (readonly [before: string, add
       `planted: { call: KV_PLANTED, route: "log", touches: writesKey, again: "inSession", since: ${FEATURE_LEVEL + 1} },\n`,
     ],
   ],
+  "src/kv/fairness/call-costs.ts": [["put: none,", "planted: none,\n"]],
   "src/kv/state/writes.ts": [
     [
       "put: {\n    decide",
