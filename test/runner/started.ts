@@ -10,7 +10,10 @@ const TOOLKIT = "src/oncrpc/index.ts";
  * `changed.test.ts` finds out who is missing.
  */
 export const STARTED: Readonly<Record<string, readonly string[]>> = {
-  "test/behaviour/commands.test.ts": [KV_CLIENT],
+  "test/behaviour/commands/edit.ts": [KV_CLIENT],
+  "test/cli/kv-client/exit-codes.test.ts": [KV_CLIENT],
+  "test/e2e/bulk-changes.test.ts": [KV_CLIENT],
+  "test/rpcbind/system-address.test.ts": [RPCINFO, "src/rpcbind/index.ts"],
   "test/e2e/terminal.test.ts": [KV_CLIENT],
   "test/behaviour/jobs.test.ts": [KV_CLIENT],
   "test/behaviour/site.ts": [KV_CLIENT, "src/kv/index.ts"],
