@@ -6,7 +6,7 @@ export type Kind = (typeof Kind)[keyof typeof Kind];
 /** What a handle names. Each value that a key has had is a file of its own, so nobody reads parts of two. */
 export interface HandleTarget {
   readonly kind: Kind;
-  /** Of a target below `.at/REVISION`; else 0. */
+  /** The revision if the target is below `.at/REVISION`, and otherwise 0. */
   readonly at: number;
   /** The key without the mount's prefix, a character for each byte. That of a level ends with `/`, or is empty. */
   readonly path: string;
