@@ -83,7 +83,7 @@ const MAY_TOUCH_THE_WORLD: readonly string[] = [
   "src/kv/server/directory-lock.ts",
   "src/kv/server/file-system.ts",
   "src/kv/front/open-files.ts",
-  "src/kv/monitor/assets.ts",
+  "src/kv/http/assets.ts",
   "src/kv/store/lmdb/lmdb-file.ts",
   "src/kv/store/lmdb/lmdb-record-store.ts",
   "src/kv/store/lmdb/make-lmdb-file.ts",

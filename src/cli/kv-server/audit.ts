@@ -3,7 +3,7 @@ import { holderOf } from "../../kv/certs/certificate.ts";
 import type { ClientPort } from "../../kv/front/client-port.ts";
 import type { CallEnd, Guard } from "../../kv/front/guard.ts";
 import { KV_LEASE_REVOKE, KvEventKind, type KvHeader, KvStatus } from "../../kv/gen/kv.ts";
-import type { HttpDenial } from "../../kv/monitor/http.ts";
+import type { HttpDenial } from "../../kv/http/server.ts";
 import type { ExpiredLeases } from "../../kv/node/lease-keeper.ts";
 import { isWrite, type KvName, PROCEDURES, type Touched } from "../../kv/procedures.ts";
 import { spanText } from "../../kv/span-text.ts";

@@ -6,8 +6,8 @@ import type { PortOptions } from "../../kv/front/client-port.ts";
 import { openFilesLimit } from "../../kv/front/open-files.ts";
 import { realClock } from "../../kv/front/real-ports.ts";
 import type { HttpApi } from "../../kv/http/api.ts";
-import type { HttpDenial } from "../../kv/monitor/http.ts";
-import type { Site } from "../../kv/monitor/site.ts";
+import type { HttpDenial } from "../../kv/http/server.ts";
+import type { Site } from "../../kv/http/site.ts";
 import type { ServerEvent } from "../../kv/server/events.ts";
 import { formatAddress, type HostPort, parseAddress, RpcAddressError } from "../../oncrpc/index.ts";
 
@@ -44,7 +44,7 @@ export async function openSite(
   onEvent: (event: ServerEvent) => void,
   onDenied: (denial: HttpDenial) => void,
 ): Promise<Site> {
-  const { Site } = await import("../../kv/monitor/site.ts");
+  const { Site } = await import("../../kv/http/site.ts");
   const certificates = certs === undefined ? undefined : new CertificateDirectory(certs, "server");
   return Site.open({ address, certificates, service, onDenied, onError: errorsTo(onEvent) }, realClock);
 }

@@ -6,8 +6,8 @@ import { type ClientWorld, realWorld } from "../client/client-world.ts";
 import { KvClient } from "../client/kv-client.ts";
 import { clientName } from "../fairness/client-budget.ts";
 import type { ClientPort } from "../front/client-port.ts";
-import type { HttpVisitor } from "../monitor/http.ts";
 import { Problem } from "./problem.ts";
+import type { HttpVisitor } from "./server.ts";
 
 /**
  * A class of requests with similar costs. Behind a proxy, everyone has the same address, so each class gets its own

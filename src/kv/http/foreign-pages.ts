@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http";
-import { isLocalName } from "../monitor/http.ts";
 import { Problem } from "./problem.ts";
+import { isLocalName } from "./server.ts";
 
 /**
  * A page from elsewhere can make its visitor's browser send requests here, with the visitor's certificate too. The

@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { realClock } from "../front/real-ports.ts";
-import type { HttpVisitor } from "../monitor/http.ts";
 import { budgetExceeded, type MemoryBudget } from "./memory-budget.ts";
 import { Problem } from "./problem.ts";
 import type { NextEvents, Reply } from "./route.ts";
+import type { HttpVisitor } from "./server.ts";
 
 /** Whatever a value holds, a browser must neither run it nor keep it, nor hand it to another site. */
 const SAFETY: Readonly<Record<string, string>> = {

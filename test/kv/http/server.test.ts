@@ -6,7 +6,7 @@ import type { TLSSocket } from "node:tls";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { CertificateDirectory } from "../../../src/kv/certs/directory.ts";
-import { type Answerer, HttpServer, plain } from "../../../src/kv/monitor/http.ts";
+import { type Answerer, HttpServer, plain } from "../../../src/kv/http/server.ts";
 import {
   Authority,
   CERTIFICATE_TOOLS_MISSING,

@@ -1,7 +1,9 @@
+import { ClusterWatch } from "../monitor/cluster-watch.ts";
+import { expose } from "../monitor/exposition.ts";
+import type { Monitor } from "../monitor/monitor.ts";
+import { pageData } from "../monitor/page-data.ts";
 import type { Clock } from "../ports.ts";
 import { assetAt } from "./assets.ts";
-import { ClusterWatch } from "./cluster-watch.ts";
-import { expose } from "./exposition.ts";
 import {
   type HttpAnswer,
   type HttpOptions,
@@ -9,9 +11,7 @@ import {
   HttpServer,
   NEEDS_CERTIFICATE,
   plain,
-} from "./http.ts";
-import type { Monitor } from "./monitor.ts";
-import { pageData } from "./page-data.ts";
+} from "./server.ts";
 
 /** A server whose reads take longer than this is of no use to clients. */
 const READY_WITHIN_MS = 1_000;

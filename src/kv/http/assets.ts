@@ -2,7 +2,7 @@ import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { type HttpAnswer, plain } from "./http.ts";
+import { type HttpAnswer, plain } from "./server.ts";
 
 /** `page/` lies beside `src/` and `dist/`, and needs no build. */
 const PAGE = fileURLToPath(new URL("../../../page/", import.meta.url));

@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { NewestConnections } from "../../../src/kv/monitor/newest-connections.ts";
+import { NewestConnections } from "../../../src/kv/http/newest-connections.ts";
 
 class FakeSocket extends EventEmitter {
   readonly remoteAddress = "client";
