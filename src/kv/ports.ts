@@ -71,8 +71,13 @@ export interface Network {
   link(address: string, events: LinkEvents): Link;
 }
 
+/** A link drops a connection that it finds dead, which fails the calls on it (`liveness/watched-link.ts`). */
 export interface Link extends RpcCaller {
   readonly connected: boolean;
+  /** The measured round-trip time to the server, or 0 before the first connection. */
+  readonly roundTripMs: number;
+  /** The bytes of calls that may still be on their way to the server. */
+  readonly unconfirmedBytes: number;
   close(): void;
 }
 

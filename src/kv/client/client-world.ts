@@ -1,17 +1,19 @@
 import { createRequire } from "node:module";
-import type { HostPort } from "../../oncrpc/address.ts";
-import { RpcClient } from "../../oncrpc/client/client.ts";
+import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
 import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
+import { processClock, RpcLinks } from "../liveness/rpc-links.ts";
+import type { LivenessClock } from "../liveness/watched-link.ts";
 import type { Clock, Link } from "../ports.ts";
 
 /** Creates the transport for one server. The default transport is TCP. */
 export type TransportFactory = (server: HostPort) => ClientTransport;
 
-/** A connection that takes longer to make will hardly succeed. */
-const CONNECT_TIMEOUT_MS = 2_000;
 /** Between rounds over all servers a call waits by itself, so connections need not be held back for long. */
 const RECONNECT_BACKOFF = { minMs: 10, maxMs: 100 };
+
+/** A connection within the process cannot die, so it is never checked. */
+const WITHOUT_CHECKS: LivenessClock = { ...processClock, every: () => () => {} };
 
 const JUMP_MS = 50;
 
@@ -51,27 +53,23 @@ export interface ClientWorld extends Pick<Clock, "nowMs" | "timeOfDayMs" | "afte
 }
 
 export function realWorld(transport: TransportFactory): ClientWorld {
+  const links = new RpcLinks({ backoff: RECONNECT_BACKOFF });
   return {
+    ...processClock,
     isPlain: transport === tcpTransport,
-    nowMs: () => performance.now(),
     timeOfDayMs: () => Date.now(),
     bootMs: bootClock(),
     after(delayMs, callback) {
       const timer = setTimeout(callback, delayMs);
       return () => clearTimeout(timer);
     },
-    every(periodMs, look) {
-      const timer = setInterval(look, periodMs).unref();
-      return () => clearInterval(timer);
-    },
     random: () => Math.random(),
     bytes: (count) => crypto.getRandomValues(new Uint8Array(count)),
-    link: (server, onConnect) =>
-      new RpcClient(transport(server), {
-        connectTimeoutMs: CONNECT_TIMEOUT_MS,
-        backoff: RECONNECT_BACKOFF,
-        onConnect,
-      }),
+    link(server, onConnect) {
+      const clock = this.isInProcess === true ? WITHOUT_CHECKS : processClock;
+      const address = formatAddress(server.host, server.port);
+      return links.link(address, transport(server), { onConnect, onDisconnect() {} }, clock);
+    },
   };
 }
 

@@ -140,7 +140,7 @@ export class Delivery implements TimeoutExtender {
       for (;;) {
         if (this.servers.isClosed) throw new KvCancelledError("CLOSED", this.mayBeApplied);
         const { endpoint } = this;
-        const { rpc, answers } = endpoint;
+        const { rpc } = endpoint;
         let res: Res;
         let isCalled = false;
         try {
@@ -148,10 +148,8 @@ export class Delivery implements TimeoutExtender {
           this.requireMemory();
           isCalled = true;
           res = await rpc.call(procedure, args, this.callOptions());
-          endpoint.answers += 1;
           this.requireCluster(endpoint, res.header.cluster);
         } catch (error) {
-          if (error instanceof RpcTimeoutError && error.sent) endpoint.timedOut(rpc, answers);
           await this.moveOn(this.failureOf(error, isCalled, procedure, args));
           continue;
         }

@@ -21,7 +21,6 @@ export async function reportOf(
   try {
     const limits = signal === undefined ? { timeoutMs } : { timeoutMs, signal };
     const res = await endpoint.rpc.call(KV_STATUS, undefined, limits);
-    endpoint.answers += 1;
     return { up: true, address, ...res };
   } catch (error) {
     if (servers.isClosed) throw new KvCancelledError("CLOSED", false);

@@ -11,6 +11,7 @@ import {
 import { AuthStat } from "../../oncrpc/gen/rpc.ts";
 import { CertificateError } from "../certs/errors.ts";
 import { KvStatus } from "../gen/kv.ts";
+import { ServerHangsError } from "../liveness/watched-link.ts";
 import { KvUnavailableError, type ServerFailure } from "./errors.ts";
 
 /** Whether a call failed because the servers do not know the procedure. */
@@ -122,8 +123,7 @@ function isLasting(error: RpcError): boolean {
 
 function reasonOf(error: RpcError): string {
   if (error instanceof RpcTimeoutError) return timeoutReason(error.timeoutMs);
-  if (error instanceof RpcCancelledError)
-    return "the server hangs: it accepts connections but does not respond";
+  if (error.cause instanceof ServerHangsError) return error.cause.message;
   if (error instanceof RpcTransportError && error.cause instanceof RpcProtocolError) {
     return `the service at this address does not speak ONC RPC (${error.cause.message})`;
   }

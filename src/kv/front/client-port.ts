@@ -104,7 +104,7 @@ export class ClientPort {
     this.observation = observation;
     this.certificates = certs && new ServerCertificates(certs, advertise, realClock, onEvent);
     if (this.certificates !== undefined) this.certificates.revoked = () => this.engine.rights?.access.revoked;
-    const network = tcpNetwork(options.requestTimeoutMs, this.certificates, onConnectionError);
+    const network = tcpNetwork(this.certificates, onConnectionError);
     this.network = observation.meters.network(network);
     this.monitor = new Monitor({
       ...observation,

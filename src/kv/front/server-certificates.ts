@@ -173,9 +173,9 @@ export class ServerCertificates implements CertificateChecks {
     const transport = directoryTransport(this.directory, server, { prog, vers, mode }, () => this.current());
     return {
       target: transport.target,
-      connect: (signal, timeoutMs) =>
+      connect: (signal, timeoutMs, onStep) =>
         transport
-          .connect(signal, timeoutMs)
+          .connect(signal, timeoutMs, onStep)
           .then((stream) => this.kept(stream))
           .catch((error: Error) => {
             const reason = error instanceof CertificateError ? error : error.cause;

@@ -33,6 +33,12 @@ export function measuredNetwork(
         get connected() {
           return link.connected;
         },
+        get roundTripMs() {
+          return link.roundTripMs;
+        },
+        get unconfirmedBytes() {
+          return link.unconfirmedBytes;
+        },
         close: () => link.close(),
         call<Args, Result>(
           procedure: Procedure<Args, Result>,

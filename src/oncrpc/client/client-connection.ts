@@ -30,12 +30,23 @@ export interface ClientConnectionOwner {
   onError(error: unknown): void;
 }
 
+/** What the owner of a client needs to decide whether a connection is dead. */
+export interface ConnectionTraffic {
+  readonly receivedBytes: number;
+  /** The bytes of all calls so far, including those that are still buffered. */
+  readonly writtenBytes: number;
+  /** True if nothing has arrived since the last call was made, even if that call has timed out. */
+  readonly owesReply: boolean;
+  /** Ends the connection. Its calls fail with `CONNECTION_LOST` and this cause. */
+  abandon(cause: Error): void;
+}
+
 /** One connection to a server, from when it is made to when it ends: records in, records out. */
-export class ClientConnection implements ByteStreamReceiver {
+export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
   readonly output: CorkedOutput;
   readonly backpressure: Backpressure;
-  /** True if nothing has arrived since the last call was made, even if that call has timed out. */
   owesReply = false;
+  receivedBytes = 0;
   readonly local: HostPort | undefined;
   private readonly stream: ByteStream;
   private readonly reader: RecordReader;
@@ -65,6 +76,10 @@ export class ClientConnection implements ByteStreamReceiver {
 
   get tls(): TlsSession | undefined {
     return this.stream.tls;
+  }
+
+  get writtenBytes(): number {
+    return this.output.sentBytes + this.output.unsentBytes;
   }
 
   get isInsideRecord(): boolean {
@@ -122,6 +137,7 @@ export class ClientConnection implements ByteStreamReceiver {
     this.drainTimer?.refresh();
     if (!this.isOpen) return;
     this.heardMs = performance.now();
+    this.receivedBytes += chunk.length;
     this.owesReply = false;
     try {
       for (const record of this.reader.push(chunk)) this.owner.onRecord(record);

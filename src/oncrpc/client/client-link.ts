@@ -12,6 +12,7 @@ const log = logFor("oncrpc:client");
 export interface ClientLinkOptions extends ClientConnectionOptions {
   readonly connectTimeoutMs: number;
   readonly backoff: BackoffOptions;
+  readonly onConnectStep?: (step: number, elapsedMs: number) => void;
 }
 
 /** The receiver of what happens on a {@link ClientLink}. */
@@ -97,10 +98,25 @@ export class ClientLink {
     }, timerDelay(connectTimeoutMs));
     log("connecting to %s", this.transport.target);
     try {
-      this.connected(attempt, await this.transport.connect(attempt.signal, connectTimeoutMs));
+      const onStep = this.stepReporter(attempt);
+      const stream = await this.transport.connect(attempt.signal, connectTimeoutMs, onStep);
+      onStep();
+      this.connected(attempt, stream);
     } catch (error) {
       this.connectFailed(attempt, error);
     }
+  }
+
+  private stepReporter(attempt: AbortController): () => void {
+    const { onConnectStep } = this.options;
+    let steps = 0;
+    let startedMs = performance.now();
+    return () => {
+      if (onConnectStep === undefined || attempt !== this.attempt) return;
+      this.timer?.refresh();
+      onConnectStep(steps++, performance.now() - startedMs);
+      startedMs = performance.now();
+    };
   }
 
   private connected(attempt: AbortController, stream: ByteStream): void {

@@ -9,7 +9,7 @@ import type { ClientTransport } from "../stream/byte-stream.ts";
 import type { TlsSession } from "../tls-session.ts";
 import type { BackoffOptions } from "./backoff.ts";
 import { abortedError, CallTable } from "./call-table.ts";
-import type { ClientConnection } from "./client-connection.ts";
+import type { ClientConnection, ConnectionTraffic } from "./client-connection.ts";
 import { ClientCredential } from "./client-credential.ts";
 import { ClientLink, type ClientState } from "./client-link.ts";
 import type { PendingCall } from "./pending-calls.ts";
@@ -41,6 +41,11 @@ export interface RpcClientOptions extends RecordReaderOptions {
   readonly credential?: Credential;
   /** Options for decoding results. */
   readonly xdr?: XdrReaderOptions;
+  /**
+   * @internal Called after each round trip of connecting, counted from 0. With this option, `connectTimeoutMs`
+   * applies to each round trip.
+   */
+  readonly onConnectStep?: (step: number, elapsedMs: number) => void;
   /** Called each time a connection opens. */
   readonly onConnect?: () => void;
   /** Called each time a connection ends, except after {@link RpcClient.close}. */
@@ -167,6 +172,11 @@ export class RpcClient implements RpcCaller, RpcSender {
   /** Whether a connection is open. */
   get connected(): boolean {
     return this.connection !== undefined;
+  }
+
+  /** @internal The counters of the open connection, if there is one. */
+  get traffic(): ConnectionTraffic | undefined {
+    return this.connection;
   }
 
   /** The TLS session, or undefined if the client is not connected or uses plaintext. */

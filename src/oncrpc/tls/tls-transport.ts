@@ -77,13 +77,14 @@ export function tlsTransport(server: HostPort, options: TlsClientOptions): Clien
   const context = tlsContext(options);
   return {
     target,
-    connect: async (signal) => {
-      const socket = await connectTcp(server, signal, undefined, false, options);
+    connect: async (signal, timeoutMs, onStep = () => {}) => {
+      const socket = await connectTcp(server, signal, timeoutMs, false, options);
+      onStep();
       const attempt = new TlsAttempt(socket, server.host, target, options, context);
       const giveUp = (): void => void socket.destroy();
       signal.addEventListener("abort", giveUp, { once: true });
       try {
-        return await attempt.run();
+        return await attempt.run(onStep);
       } catch (error) {
         socket.destroy();
         throw signal.aborted ? signal.reason : error;
@@ -118,12 +119,14 @@ class TlsAttempt {
     socket.on("error", () => {});
   }
 
-  async run(): Promise<ByteStream> {
+  async run(onStep: () => void): Promise<ByteStream> {
     const peer = prepareTcp(this.socket);
     const refusal = await this.probe();
     if (refusal === undefined) {
+      onStep();
       const secured = await this.shakeHands();
       const session = tlsSessionOf(secured);
+      onStep();
       await this.confirm(secured, session);
       this.told({ outcome: "secured", peer: this.target, session });
       return new DuplexStream(secured, "tcp", peer, true, session);

@@ -67,7 +67,7 @@ test("a call that is denied is not made again and again while another server is 
   kv.close();
 });
 
-test("a server that is silent is given up, together with its connection", async () => {
+test("a call that times out leaves the shared connection open", async () => {
   const { cluster, kv } = clusterWithClient(3, IMPATIENT);
   const [first, second] = cluster.servers;
   first!.faults.push({ kind: "silence", isApplied: false });
@@ -76,7 +76,7 @@ test("a server that is silent is given up, together with its connection", async 
   second!.hangUp();
   cluster.servers[2]!.isDown = true;
   await kv.get("k");
-  assert.is(first!.connections, 2);
+  assert.is(first!.connections, 1);
   kv.close();
 });
 

@@ -51,7 +51,7 @@ test("the stored form of every accepted address is accepted unchanged", () => {
 });
 
 test("a member whose stored address is malformed is merely unreachable", async () => {
-  const link = tcpNetwork(1_000, undefined, () => {}).link("[127.0.0.1:9004", {
+  const link = tcpNetwork(undefined, () => {}).link("[127.0.0.1:9004", {
     onConnect() {},
     onDisconnect() {},
   });

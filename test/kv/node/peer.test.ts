@@ -80,7 +80,7 @@ class Bench {
       onRoom: (server: number, hasRoom: boolean) => this.rooms.push(`${server} ${hasRoom}`),
       onRefused: (server: number, message: string) => this.events.push(`refused ${server}: ${message}`),
     };
-    this.peer = new Peer(MEMBERS[1]!, membership, this.network.host("s1:9"), events);
+    this.peer = new Peer(MEMBERS[1]!, membership, this.network.host("s1:9").peers, events);
     this.host = this.start();
   }
 

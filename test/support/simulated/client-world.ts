@@ -20,16 +20,7 @@ export class SimulatedClientWorld extends SimulatedProcess implements ClientWorl
   }
 
   every(periodMs: number, look: () => void): () => void {
-    let isOver = false;
-    const next = (): void => {
-      if (isOver) return;
-      this.after(periodMs, next);
-      look();
-    };
-    this.after(periodMs, next);
-    return () => {
-      isOver = true;
-    };
+    return this.host.every(periodMs, look);
   }
 
   bytes(count: number): Uint8Array {
@@ -37,6 +28,6 @@ export class SimulatedClientWorld extends SimulatedProcess implements ClientWorl
   }
 
   link({ host, port }: HostPort, onConnect: () => void): ServerLink {
-    return this.host.link(formatAddress(host, port), { onConnect, onDisconnect() {} });
+    return this.host.watchedLink(formatAddress(host, port), { onConnect, onDisconnect() {} });
   }
 }

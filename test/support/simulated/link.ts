@@ -1,4 +1,4 @@
-import type { Link, LinkEvents } from "../../../src/kv/ports.ts";
+import type { RawLink, RawLinkEvents } from "../../../src/kv/liveness/watched-link.ts";
 import { RpcCancelledError, RpcTimeoutError, RpcTransportError } from "../../../src/oncrpc/errors.ts";
 import type { CallOptions, Procedure } from "../../../src/oncrpc/procedure.ts";
 import { decodeXdr, encodeXdr } from "../../../src/xdr/index.ts";
@@ -6,6 +6,20 @@ import type { AnyProcedure, SeenCall, SimulatedHost, SimulatedNetwork } from "./
 
 const CONNECT_TIMEOUT_MS = 1_000;
 const CALL_TIMEOUT_MS = 30_000;
+/** The approximate size of the RPC and TCP headers of a message. */
+const HEADER_BYTES = 80;
+
+export interface SimulatedConnection {
+  /** The process at the other end. */
+  readonly target: SimulatedHost;
+  /** The network discards everything on it, and neither end is told. */
+  isDropped: boolean;
+  hasEnded: boolean;
+  receivedBytes: number;
+  writtenBytes: number;
+  owesReply: boolean;
+  abandon(cause: Error): void;
+}
 
 /** A call that waits for its reply. */
 interface WaitingCall extends SeenCall {
@@ -17,21 +31,21 @@ interface WaitingCall extends SeenCall {
 }
 
 /** One process's way to call another: a connection that is made when it is needed. */
-export class SimulatedLink implements Link {
+export class SimulatedLink implements RawLink {
   private readonly network: SimulatedNetwork;
   readonly host: SimulatedHost;
   readonly to: string;
-  private readonly events: LinkEvents;
+  private readonly events: Partial<RawLinkEvents>;
   private readonly waiting = new Set<WaitingCall>();
-  /** The process at the other end of the connection; undefined: there is none. */
-  private target: SimulatedHost | undefined;
+  /** The current connection, if there is one. */
+  traffic: SimulatedConnection | undefined;
   private connecting = false;
   private closed = false;
   /** Calls of this connection that the other end works on, and those that it has not begun to read. */
   private inFlight = 0;
   private unread: (() => void)[] = [];
 
-  constructor(network: SimulatedNetwork, host: SimulatedHost, to: string, events: LinkEvents) {
+  constructor(network: SimulatedNetwork, host: SimulatedHost, to: string, events: Partial<RawLinkEvents>) {
     this.network = network;
     this.host = host;
     this.to = to;
@@ -43,7 +57,7 @@ export class SimulatedLink implements Link {
   }
 
   get connected(): boolean {
-    return this.target !== undefined;
+    return this.traffic !== undefined;
   }
 
   /** How many calls wait for their reply. */
@@ -71,16 +85,24 @@ export class SimulatedLink implements Link {
 
   close(): void {
     this.closed = true;
-    this.target = undefined;
+    this.disconnect();
     this.failAll((call) => new RpcCancelledError("CLIENT_CLOSED", `${this.to}: closed`, call.sent));
   }
 
   /** @internal The connection with `target` is no more. */
   broken(target: SimulatedHost): void {
-    if (this.target !== target) return;
-    this.target = undefined;
-    this.failAll(() => new RpcTransportError("CONNECTION_LOST", `${this.to}: connection lost`, true));
-    this.events.onDisconnect();
+    if (this.traffic?.target === target && !this.traffic.isDropped) this.lose(undefined);
+  }
+
+  private lose(cause: Error | undefined): void {
+    this.disconnect();
+    this.failAll(() => new RpcTransportError("CONNECTION_LOST", `${this.to}: connection lost`, true, cause));
+    this.events.onDisconnect?.();
+  }
+
+  private disconnect(): void {
+    if (this.traffic !== undefined) this.traffic.hasEnded = true;
+    this.traffic = undefined;
   }
 
   private carry(seen: SeenCall, timeoutMs: number, signal: AbortSignal | undefined): Promise<Uint8Array> {
@@ -89,7 +111,9 @@ export class SimulatedLink implements Link {
         if (!this.waiting.has(call)) return;
         this.fail(call, new RpcTimeoutError(`${this.to}: no reply in ${timeoutMs} ms`, timeoutMs, call.sent));
       };
-      const forgetTimer = this.network.clock.after(timeoutMs, () => this.host.enter(timeOut));
+      const forgetTimer = Number.isFinite(timeoutMs)
+        ? this.network.clock.after(timeoutMs, () => this.host.enter(timeOut))
+        : () => {};
       const takeBack = (): void => this.fail(call, this.takenBack(signal!, call.sent));
       const forgetTimeout = (): void => {
         forgetTimer();
@@ -100,7 +124,7 @@ export class SimulatedLink implements Link {
       const call: WaitingCall = { procedure, args, argBytes, sent: false, forgetTimeout, resolve, reject };
       this.waiting.add(call);
       signal?.addEventListener("abort", takeBack);
-      if (this.target !== undefined) this.send(call, this.target);
+      if (this.traffic !== undefined) this.send(call, this.traffic);
       else this.connect();
     });
   }
@@ -119,10 +143,11 @@ export class SimulatedLink implements Link {
       );
       return;
     }
-    network.clock.after(network.delayMs() + network.delayMs(), () => {
+    const roundTripMs = network.shapeOf(from, to)?.roundTripMs ?? network.delayMs() + network.delayMs();
+    network.clock.after(roundTripMs, () => {
       const target = network.hostAt(to);
       this.host.enter(() => {
-        if (target?.isAlive) this.connectedTo(target);
+        if (target?.isAlive) this.connectedTo(target, roundTripMs);
         else this.notConnected("CONNECT_FAILED");
       });
     });
@@ -133,62 +158,94 @@ export class SimulatedLink implements Link {
     this.failAll(() => new RpcTransportError(code, `${this.to}: ${code}`, false));
   }
 
-  private connectedTo(target: SimulatedHost): void {
+  private connectedTo(target: SimulatedHost, roundTripMs: number): void {
     this.connecting = false;
     if (this.closed) return;
-    this.target = target;
+    const connection: SimulatedConnection = {
+      target,
+      isDropped: false,
+      hasEnded: false,
+      receivedBytes: 0,
+      writtenBytes: 0,
+      owesReply: false,
+      abandon: (cause) => this.lose(cause),
+    };
+    this.traffic = connection;
     this.inFlight = 0;
     this.unread = [];
     target.accept(this);
-    this.events.onConnect();
-    for (const call of this.waiting) this.send(call, target);
+    this.events.onConnectStep?.(0, roundTripMs);
+    this.events.onConnect?.();
+    for (const call of this.waiting) this.send(call, connection);
   }
 
-  private send(call: WaitingCall, target: SimulatedHost): void {
+  private send(call: WaitingCall, connection: SimulatedConnection): void {
     call.sent = true;
     const { network, from, to } = this;
+    const bytes = HEADER_BYTES + call.argBytes.length;
+    connection.writtenBytes += bytes;
+    connection.owesReply = true;
     network.observer?.called(from, to, call);
     network.perhapsReplay(from, to, call);
     const copies = network.isDuplicated(call.procedure) ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
       // Each arrival has bytes of its own, as each record of a stream has.
-      network.send(from, to, () => this.arrived(call, target, Uint8Array.from(call.argBytes)));
+      network.send(from, to, { connection, bytes }, () =>
+        this.arrived(call, connection, Uint8Array.from(call.argBytes)),
+      );
     }
   }
 
-  private arrived(call: WaitingCall, target: SimulatedHost, argBytes: Uint8Array): void {
+  private arrived(call: WaitingCall, connection: SimulatedConnection, argBytes: Uint8Array): void {
+    const { target } = connection;
     if (!target.isAlive) {
       target.reset(this);
       return;
     }
     target.enter(() => {
-      if (this.target === target && this.inFlight >= this.network.callsInFlightLimit) {
-        this.unread.push(() => this.serve(call, target, argBytes));
+      if (this.traffic === connection && this.inFlight >= this.network.callsInFlightLimit) {
+        this.unread.push(() => this.serve(call, connection, argBytes));
       } else {
-        this.serve(call, target, argBytes);
+        this.serve(call, connection, argBytes);
       }
     });
   }
 
-  private serve(call: WaitingCall, target: SimulatedHost, argBytes: Uint8Array): void {
-    this.inFlight += 1;
-    target.answer(call, argBytes, this.from).then(
-      (resultBytes) => this.reply(call, target, () => call.resolve(resultBytes)),
-      (error: Error) => this.reply(call, target, () => call.reject(error)),
+  private serve(call: WaitingCall, connection: SimulatedConnection, argBytes: Uint8Array): void {
+    if (this.traffic === connection) this.inFlight += 1;
+    connection.target.answer(call, argBytes, this.from).then(
+      (resultBytes) => this.reply(call, connection, resultBytes.length, () => call.resolve(resultBytes)),
+      (error: Error) => this.reply(call, connection, 0, () => call.reject(error)),
     );
   }
 
-  private reply(call: WaitingCall, target: SimulatedHost, settle: () => void): void {
-    if (!target.isAlive) return;
-    if (this.target === target) {
+  private reply(
+    call: WaitingCall,
+    connection: SimulatedConnection,
+    resultBytes: number,
+    settle: () => void,
+  ): void {
+    if (!connection.target.isAlive) return;
+    if (this.traffic === connection) {
       this.inFlight -= 1;
       this.unread.shift()?.();
     }
-    this.network.sendBack(this.to, this.from, () => {
-      this.host.enter(() => {
-        if (this.target === target && this.take(call)) settle();
-      });
-    });
+    // Only the growth of the counter matters.
+    const onPart = (): void => {
+      connection.receivedBytes += 1;
+      connection.owesReply = false;
+    };
+    this.network.sendBack(
+      this.to,
+      this.from,
+      { connection, bytes: HEADER_BYTES + resultBytes, onPart },
+      () => {
+        this.host.enter(() => {
+          onPart();
+          if (this.traffic === connection && this.take(call)) settle();
+        });
+      },
+    );
   }
 
   private fail(call: WaitingCall, error: Error): void {

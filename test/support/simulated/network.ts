@@ -1,3 +1,5 @@
+import { PeerPath } from "../../../src/kv/liveness/peer-path.ts";
+import { type RawLinkEvents, WatchedLink } from "../../../src/kv/liveness/watched-link.ts";
 import type { LinkEvents, Network } from "../../../src/kv/ports.ts";
 import { RpcAcceptedError } from "../../../src/oncrpc/errors.ts";
 import { AcceptStat } from "../../../src/oncrpc/gen/rpc.ts";
@@ -7,7 +9,8 @@ import type { Procedure, RpcService } from "../../../src/oncrpc/procedure.ts";
 import { decodeXdr } from "../../../src/xdr/index.ts";
 import { callContext } from "../call-context.ts";
 import type { ProcessClock, SimulatedClock } from "./clock.ts";
-import { SimulatedLink } from "./link.ts";
+import { type SimulatedConnection, SimulatedLink } from "./link.ts";
+import { Wire } from "./wire.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: the network carries calls of all kinds alike
 export type AnyProcedure = Procedure<any, any>;
@@ -22,6 +25,12 @@ export interface Weather {
   readonly duplicatedShare: number;
   /** Requests of the same kinds that come once more, long after they were sent, whoever is there by then. Default: 0. */
   readonly replayedShare?: number;
+}
+
+/** The properties of a real link, on which each connection delivers its messages in order. */
+export interface LinkShape {
+  readonly roundTripMs: number;
+  readonly megabitsPerSecond: number;
 }
 
 export const CALM: Weather = { minDelayMs: 0.2, maxDelayMs: 0.4, lostShare: 0, duplicatedShare: 0 };
@@ -53,6 +62,8 @@ const REPLAY_MAX_MS = 10_000;
  */
 export class SimulatedNetwork {
   weather: Weather = CALM;
+  /** The link between two addresses. Without one, the weather sets the delays and bandwidth is unlimited. */
+  shapeOf: (from: string, to: string) => LinkShape | undefined = () => undefined;
   /** What may come twice. TCP does not do that; who claims not to mind is made to show it. */
   mayDuplicate: (procedure: AnyProcedure) => boolean = () => false;
   /** Calls of one connection that a server takes at a time, as the real one; others wait. */
@@ -67,6 +78,7 @@ export class SimulatedNetwork {
   private readonly hosts = new Map<string, SimulatedHost>();
   private readonly cuts = new Set<string>();
   private readonly stalled = new Set<string>();
+  private readonly wires = new Map<string, Wire>();
   private heldUp: Message[] = [];
 
   constructor(clock: SimulatedClock, random: () => number) {
@@ -104,6 +116,16 @@ export class SimulatedNetwork {
    */
   stall(from: string, to: string): void {
     this.stalled.add(wayOf(from, to));
+  }
+
+  /** Silently drops all current connections of a server, as a firewall does that loses its table. New ones work. */
+  dropConnections(address: string): void {
+    this.hosts.get(address)?.dropConnections();
+  }
+
+  /** The bytes that have crossed a shaped link in one direction. */
+  sentBytes(from: string, to: string): number {
+    return this.wires.get(wayOf(from, to))?.sentBytes ?? 0;
   }
 
   /** What was stalled goes on. */
@@ -157,15 +179,25 @@ export class SimulatedNetwork {
   }
 
   /** @internal A call goes from one address to another, and perhaps gets there. */
-  send(from: string, to: string, arrive: () => void): void {
+  send(from: string, to: string, payload: Payload, arrive: () => void): void {
     const way = wayOf(from, to);
-    this.sendOnce({ way, connection: way, arrive, stoodMs: this.clock.stoodMs });
+    this.sendOnce(this.shapeOf(from, to), payload, {
+      way,
+      connection: way,
+      arrive,
+      stoodMs: this.clock.stoodMs,
+    });
   }
 
   /** @internal The same for an answer, on the connection on which the call came. */
-  sendBack(from: string, to: string, arrive: () => void): void {
+  sendBack(from: string, to: string, payload: Payload, arrive: () => void): void {
     const { stoodMs } = this.clock;
-    this.sendOnce({ way: wayOf(from, to), connection: wayOf(to, from), arrive, stoodMs });
+    this.sendOnce(this.shapeOf(from, to), payload, {
+      way: wayOf(from, to),
+      connection: wayOf(to, from),
+      arrive,
+      stoodMs,
+    });
   }
 
   /** @internal */
@@ -191,12 +223,29 @@ export class SimulatedNetwork {
     return minDelayMs + this.random() * (maxDelayMs - minDelayMs);
   }
 
-  private sendOnce(message: Message): void {
-    if (this.random() >= this.weather.lostShare) this.travel(message);
+  private sendOnce(shape: LinkShape | undefined, payload: Payload, message: Message): void {
+    if (payload.connection.isDropped || this.random() < this.weather.lostShare) return;
+    if (shape === undefined) this.travel(message);
+    else this.sendInSegments(shape, payload, message);
   }
 
-  private travel(message: Message): void {
-    this.clock.after(this.delayMs(), () => {
+  private sendInSegments(shape: LinkShape, { connection, bytes, onPart }: Payload, message: Message): void {
+    const wire = this.wires.get(message.way) ?? new Wire(this.clock);
+    this.wires.set(message.way, wire);
+    wire.bytesPerMs = shape.megabitsPerSecond * 125;
+    wire.send(connection, {
+      bytes,
+      isCancelled: () => connection.hasEnded,
+      onSegment: (isLast) => {
+        const arrive = isLast ? message.arrive : onPart;
+        if (arrive !== undefined && !connection.isDropped)
+          this.travel({ ...message, arrive }, shape.roundTripMs / 2);
+      },
+    });
+  }
+
+  private travel(message: Message, delayMs: number = this.delayMs()): void {
+    this.clock.after(delayMs, () => {
       // Nothing is on its way for as long as machines stand still.
       if (message.stoodMs !== this.clock.stoodMs) return;
       if (this.cuts.has(message.way) || this.stalled.has(message.connection)) this.heldUp.push(message);
@@ -209,6 +258,13 @@ export class SimulatedNetwork {
     this.heldUp = [];
     for (const message of heldUp) this.travel(message);
   }
+}
+
+interface Payload {
+  readonly connection: SimulatedConnection;
+  readonly bytes: number;
+  /** Called when a part of a long message has arrived. */
+  readonly onPart?: () => void;
 }
 
 interface Message {
@@ -225,8 +281,10 @@ function wayOf(from: string, to: string): string {
 }
 
 /** A process on the network, from its start to its end. */
-export class SimulatedHost implements Network {
+export class SimulatedHost {
   readonly address: string;
+  /** The network as a server at this address uses it. */
+  readonly peers: Network = { link: (address, events) => this.watchedLink(address, events) };
   /** Told of what a handler threw. */
   onHandlerError: (error: unknown) => void = () => {};
   private readonly network: SimulatedNetwork;
@@ -234,6 +292,7 @@ export class SimulatedHost implements Network {
   private services: readonly RpcService[] = [];
   private readonly incoming = new Set<SimulatedLink>();
   private readonly outgoing: SimulatedLink[] = [];
+  private readonly paths = new Map<string, PeerPath>();
   private alive = true;
   private nextXid = 1;
 
@@ -259,10 +318,42 @@ export class SimulatedHost implements Network {
     this.network.begin(this);
   }
 
-  link(address: string, events: LinkEvents = { onConnect() {}, onDisconnect() {} }): SimulatedLink {
+  link(address: string, events: Partial<RawLinkEvents> = {}): SimulatedLink {
     const link = new SimulatedLink(this.network, this, address, events);
     this.outgoing.push(link);
     return link;
+  }
+
+  /** A link with the detection of dead peers that real servers and clients use. */
+  watchedLink(address: string, events: LinkEvents): WatchedLink {
+    const path = this.paths.get(address) ?? new PeerPath();
+    this.paths.set(address, path);
+    return new WatchedLink((rawEvents) => this.link(address, rawEvents), path, this, events);
+  }
+
+  nowMs(): number {
+    return this.process?.nowMs() ?? this.network.clock.nowMs;
+  }
+
+  every(periodMs: number, check: () => void): () => void {
+    const clock = this.process ?? this.network.clock;
+    let isStopped = false;
+    const next = (): void => {
+      if (isStopped || !this.alive) return;
+      clock.after(periodMs, next);
+      check();
+    };
+    clock.after(periodMs, next);
+    return () => {
+      isStopped = true;
+    };
+  }
+
+  /** @internal */
+  dropConnections(): void {
+    for (const { traffic } of [...this.incoming, ...this.outgoing]) {
+      if (traffic !== undefined) traffic.isDropped = true;
+    }
   }
 
   /** The process ends, and its connections with it. */

@@ -256,13 +256,13 @@ export class SimulatedServer {
   private findCluster(
     { incarnation }: Identity,
     peers: readonly RaftMember[],
-    network: SimulatedHost,
+    host: SimulatedHost,
     clock: Clock,
   ): Promise<RaftCluster | null> {
     const self = { server: this.id, incarnation, address: this.address };
     if (this.join.length === 0) return Promise.resolve(foundingCluster(FIRST_CLUSTER, [self, ...peers]));
     const approach = { kind: "join", members: this.join, clusterId: 0 } as const;
-    return new ClusterSearch({ self, approach, network, clock, onWaiting() {} }).run();
+    return new ClusterSearch({ self, approach, network: host.peers, clock, onWaiting() {} }).run();
   }
 
   /** As `KvServer` does: a server that has lost the end of its log is to be readmitted first. */
@@ -284,7 +284,7 @@ export class SimulatedServer {
     const found = await new Readmission({
       identity: returning,
       members,
-      network: host,
+      network: host.peers,
       clock,
       onObstacle,
     }).run();
@@ -302,7 +302,7 @@ export class SimulatedServer {
 
   private makeNode(
     clock: SimulatedProcess,
-    network: SimulatedHost,
+    host: SimulatedHost,
     membership: Membership,
     log: Log,
     machine: StateMachine,
@@ -313,7 +313,7 @@ export class SimulatedServer {
       membership,
       log,
       machine,
-      network,
+      network: host.peers,
       clock,
       random: randomPort(random),
       ...times,

@@ -45,6 +45,12 @@ export class SilenceNote {
         get callsInFlight() {
           return real.callsInFlight;
         },
+        get roundTripMs() {
+          return real.roundTripMs;
+        },
+        get unconfirmedBytes() {
+          return real.unconfirmedBytes;
+        },
         close: () => real.close(),
         call: (procedure, args, options) => {
           const answer = real.call(procedure, args, options);

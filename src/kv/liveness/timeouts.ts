@@ -1,0 +1,13 @@
+/** The slowest link that timeouts allow for: 64 KiB/s, or about 0.5 Mbit/s. */
+const SLOWEST_BYTES_PER_MS = 64;
+
+/** The round trips of a call that first has to open a TLS connection, with a margin. */
+export const FIRST_CALL_ROUND_TRIPS = 8;
+
+/** A connection with this many unconfirmed bytes carries bulk data, which delays the calls behind it. */
+export const BULK_BYTES = 65_536;
+
+/** The longest time that sending `bytes` may take. */
+export function transferMs(bytes: number): number {
+  return bytes / SLOWEST_BYTES_PER_MS;
+}
