@@ -9,3 +9,4 @@ export { type Diagnostic, formatDiagnostic, type RelatedPlace, RpcgenError } fro
 export type { CompileOptions } from "./options.ts";
 export { type Compilation, compile, compileModule, compileModules } from "./project/compile.ts";
 export { type Position, Source, type Span } from "./source.ts";
+export { pythonModuleName } from "./targets/module-paths.ts";

@@ -1,10 +1,20 @@
 /** The options of `compile`, `compileModule` and `compileModules`. */
 export interface CompileOptions {
   /**
-   * The language to generate. For Python and Go, the output has types, codecs and clients, with its own copy
-   * of the types from other `.x` files. These targets ignore `hyper` and `server`. Default: "typescript".
+   * The language to generate. For Python and Go, the output has types, codecs and clients. These targets
+   * ignore `hyper` and `server`. Default: "typescript".
    */
   readonly target?: "typescript" | "python" | "go";
+  /**
+   * Import the types of the `.x` files that are compiled together or listed in `imports`. Without this option,
+   * a Python or Go module copies the types that it uses, and `#include` copies definitions. Default: false.
+   */
+  readonly shareTypes?: boolean;
+  /**
+   * With `shareTypes`, the Python package or Go import path of the directory that holds the generated modules.
+   * Go requires it. In Python, "." selects relative imports, and the default is top-level modules.
+   */
+  readonly package?: string;
   /** The type for 64-bit integers. "number" rejects values beyond 2^53 − 1. Default: "bigint". */
   readonly hyper?: "bigint" | "number";
   /**
@@ -56,7 +66,7 @@ export interface CompileOptions {
 
 /** What the emitters need of the options, with the defaults filled in. */
 export type ResolvedOptions = Required<
-  Pick<CompileOptions, "hyper" | "client" | "server" | "importXdr" | "importOncrpc">
+  Pick<CompileOptions, "hyper" | "client" | "server" | "shareTypes" | "importXdr" | "importOncrpc">
 >;
 
 /** What the names of the runtime's modules begin with. */
@@ -68,6 +78,7 @@ export function withDefaults(options: CompileOptions): ResolvedOptions {
     hyper: options.hyper ?? "bigint",
     client: options.client ?? true,
     server: options.server ?? true,
+    shareTypes: options.shareTypes ?? false,
     importXdr: options.importXdr ?? `${runtime}xdr`,
     importOncrpc: options.importOncrpc ?? `${runtime}oncrpc`,
   };

@@ -177,6 +177,21 @@ test("--target says the language, and where --out-dir puts the code; what is Typ
     }
   }));
 
+test("a --package that is missing, malformed or without effect is a usage error", () =>
+  inDirectory(async () => {
+    for (const flags of [
+      "--target go --share-types",
+      "--target go --share-types --package ./gen",
+      "--target python --share-types --package app/gen",
+      "--target python --package app",
+      "--share-types --package app",
+    ]) {
+      const { status, error } = await rpcgen(["good.x", "--out-dir", "gen", ...flags.split(" ")]);
+      assert.is(status, 2, flags);
+      assert.match(error, "--package");
+    }
+  }));
+
 test("-I says where included files are, besides the directory of the file; both can be repeated", () =>
   inDirectory(async () => {
     for (const directory of ["sub", "lib", "lib2"]) mkdirSync(directory);

@@ -12,6 +12,8 @@ from collections.abc import Callable
 from enum import IntEnum
 from typing import TypeVar
 
+from ._linked_list import LinkedList as LinkedList
+
 T = TypeVar("T")
 E = TypeVar("E", bound=IntEnum)
 

@@ -8,6 +8,8 @@ export interface RpcgenFlags {
   readonly target: NonNullable<CompileOptions["target"]>;
   readonly output?: string;
   readonly outDir?: string;
+  readonly shareTypes?: true;
+  readonly package?: string;
   readonly typesOnly?: true;
   readonly client?: true;
   readonly server?: true;
@@ -65,6 +67,8 @@ export function compileOptions(flags: RpcgenFlags): CompileOptions {
     hyper,
     ...(importXdr === undefined ? {} : { importXdr }),
     ...(importOncrpc === undefined ? {} : { importOncrpc }),
+    ...(flags.package === undefined ? {} : { package: flags.package }),
+    shareTypes: flags.shareTypes === true,
     strict: flags.strict === true,
     defines: flags.define ?? {},
     includeDirectories: flags.include ?? [],

@@ -4,7 +4,13 @@ import { buffer } from "node:stream/consumers";
 import { Command, CommanderError, Option } from "commander";
 import { makeDirectory } from "../../base/make-directory.ts";
 import { describeSystemError } from "../../base/system-error.ts";
-import { type Compilation, compileModules, RpcgenError, type Source } from "../../rpcgen/index.ts";
+import {
+  type Compilation,
+  compileModules,
+  pythonModuleName,
+  RpcgenError,
+  type Source,
+} from "../../rpcgen/index.ts";
 import { parseCommandLine } from "../command-line.ts";
 import { usageText } from "../usage-text.ts";
 import { Failures } from "./failures.ts";
@@ -22,6 +28,7 @@ export interface RpcgenStreams {
 const NAMES = {
   output: "--output",
   outDir: "--out-dir",
+  package: "--package",
   importXdr: "--import-xdr",
   importOncrpc: "--import-oncrpc",
 } as const;
@@ -67,7 +74,10 @@ Strings:
 
 Python and Go:
   These targets generate types, codecs and clients. The code imports sundial.xdr or sundial.example/kv/xdr, which
-  are in the repository's clients/ directory. Each module has its own copy of the types from other files.
+  are in the repository's clients/ directory. Each module has its own copy of the types from other files,
+  unless you use --share-types:
+    --target python --out-dir app/gen --share-types --package app.gen
+    --target go --out-dir gen --share-types --package example.com/app/gen
 
 Exit status:
   0  success
@@ -86,7 +96,7 @@ Examples:
 /** Where the code of NAME.x goes in `--out-dir`. */
 const PLACES: Readonly<Record<RpcgenFlags["target"], (name: string) => string>> = {
   typescript: (name) => `${name}.ts`,
-  python: (name) => `${name.replace(/\W/g, "_").replace(/^\d/, "x$&")}.py`,
+  python: (name) => `${pythonModuleName(name)}.py`,
   // Go leaves out files such as `_a.go`, `a_test.go` and `a_windows.go`.
   go: (name) => join(name, `${name.replaceAll("_", "-")}.go`),
 };
@@ -142,6 +152,8 @@ export function buildProgram(streams: RpcgenStreams = processStreams): Command {
         "import a .x file's definitions, or one type, from a module; can be repeated",
       ).argParser(toImports),
     )
+    .option("--share-types", "import the types of the other .x files instead of copying them")
+    .option("--package <path>", "with --share-types, the Python package or Go import path of --out-dir")
     .option("--check", "fail if the generated files are out of date, without writing them")
     .option("--import-xdr <module>", "module path of the XDR runtime (default: sundial-kv/xdr)")
     .option("--import-oncrpc <module>", "module path of the RPC runtime (default: sundial-kv/oncrpc)")
@@ -235,6 +247,7 @@ function jobsOf(files: readonly string[], flags: RpcgenFlags, command: Command):
     command.error(
       `error: ${flags.server ? "--server" : "--hyper"} is for TypeScript, not for --target ${target}`,
     );
+  checkPackage(flags, command);
   if (output !== undefined && outDir !== undefined)
     command.error("error: --output and --out-dir cannot be used together");
   if (check === true && (output ?? STANDARD_OUTPUT) === STANDARD_OUTPUT && outDir === undefined) {
@@ -253,6 +266,20 @@ function jobsOf(files: readonly string[], flags: RpcgenFlags, command: Command):
   }
   if (first === undefined || others.length > 0) command.error("error: several files need --out-dir");
   return [{ input: first, output: output === STANDARD_OUTPUT ? undefined : output }];
+}
+
+function checkPackage({ package: path, shareTypes, target, outDir }: RpcgenFlags, command: Command): void {
+  if (path === undefined) {
+    if (shareTypes && target === "go" && outDir !== undefined)
+      command.error(`error: --share-types needs --package with the Go import path of ${outDir}`);
+    return;
+  }
+  if (!shareTypes || target === "typescript")
+    command.error("error: --package needs --share-types, and --target python or go");
+  if (target === "python" && !/^(\.|\p{XIDC}+(\.\p{XIDC}+)*)$/u.test(path))
+    command.error(`error: --package must be a Python package such as app.gen, or "."; got ${path}`);
+  if (target === "go" && !/^\w[\w.~/+-]*$/.test(path))
+    command.error(`error: --package must be a Go import path such as example.com/app/gen; got ${path}`);
 }
 
 /** Before anything is written: code in the place of a FILE could not be compiled again. */

@@ -1,12 +1,14 @@
 import { emitFile } from "../emit/emit-file.ts";
 import type { Names } from "../emit/names.ts";
 import { RpcgenError } from "../errors.ts";
-import { type CompileOptions, withDefaults } from "../options.ts";
+import { type CompileOptions, type ResolvedOptions, withDefaults } from "../options.ts";
 import { lastName } from "../preprocess/file-names.ts";
+import { depthFirst } from "../resolve/depth-first.ts";
 import type { Model } from "../resolve/model.ts";
 import { Source } from "../source.ts";
 import { emitGo } from "../targets/go.ts";
 import { emitPython } from "../targets/python.ts";
+import { directImports } from "../targets/target-module.ts";
 import { Project, withUsed } from "./project.ts";
 import type { Unit } from "./unit.ts";
 
@@ -54,11 +56,30 @@ export function compileModules(
 ): (Compilation | RpcgenError)[] {
   const project = new Project(sources, options);
   const names = new Map<Model, Names>();
-  return project.analyze().map((unit) => {
+  const units = project.analyze();
+  if (options.target === "go" && options.shareTypes) reportImportCycles(units, withDefaults(options));
+  return units.map((unit) => {
     const error = errorOf(unit);
     if (error !== undefined) return error;
     const code = emit(unit, options, names);
     return { code, importsUsed: project.importsUsed(unit) };
+  });
+}
+
+/** Go does not allow packages to import each other. */
+function reportImportCycles(units: readonly Unit[], options: ResolvedOptions): void {
+  const valid = units.filter((unit) => errorOf(unit) === undefined);
+  const unitOf = new Map(valid.flatMap((unit) => [...withUsed(unit)]).map((unit) => [unit.model, unit]));
+  const importedBy = ({ model }: Unit): Unit[] =>
+    directImports(model, options).map((used) => unitOf.get(used)!);
+  depthFirst(valid, importedBy, (path, start) => {
+    const { source, report } = path[start]!;
+    const files = path.slice(start).map((unit) => unit.source.name);
+    report.mistake(
+      `${files.join(" and ")} use each other's types, but Go packages cannot import each other: ` +
+        "compile one file that has an #include for each of them instead",
+      { source, start: 0, end: 0 },
+    );
   });
 }
 

@@ -4,6 +4,7 @@ import { directoryOf, endsWithPath, lastName, pathFrom } from "../preprocess/fil
 import type { FoundFile, IncludeRequest } from "../preprocess/includes.ts";
 import type { Report } from "../report.ts";
 import { Source, type Span } from "../source.ts";
+import { siblingModulePath } from "../targets/module-paths.ts";
 import { ImportMap } from "./import-map.ts";
 import { Unit, type UnitHost, type UsedUnit } from "./unit.ts";
 
@@ -81,7 +82,9 @@ export class Project implements UnitHost {
   }
 
   imported(source: Source): UsedUnit | "under way" | undefined {
-    const specifier = this.importMap.moduleOf(source.name);
+    const specifier = this.options.shareTypes
+      ? this.specifierOf(source)
+      : this.importMap.moduleOf(source.name);
     if (specifier === undefined) return undefined;
     if (this.units.get(source.name) === "under way") return "under way";
     return { unit: this.open(this.sources.get(source.name) ?? source), specifier };
@@ -128,7 +131,7 @@ export class Project implements UnitHost {
     const owners = ownersOf(keys, this.others(user)).map(({ unit }) => unit);
     const found = [...headers, ...owners].find(({ names }) => keys.some((key) => names.has(key)))?.source
       .name;
-    return found && `--import ${lastName(found)}=${moduleBeside(found)}`;
+    return found && `--import ${lastName(found)}=${siblingModulePath(found, this.options)}`;
   }
 
   reportMissing(user: Span, report: Report): void {
@@ -235,7 +238,7 @@ export class Project implements UnitHost {
   /** Files that are compiled together are written beside each other. */
   private specifierOf({ name }: Source): string | undefined {
     const isUsable = this.followsHeaders || this.sources.has(name);
-    return this.importMap.moduleOf(name) ?? (isUsable ? moduleBeside(name) : undefined);
+    return this.importMap.moduleOf(name) ?? (isUsable ? siblingModulePath(name, this.options) : undefined);
   }
 }
 
@@ -251,10 +254,6 @@ function ownersOf(keys: readonly string[], candidates: readonly UsedUnit[]): rea
 function firstWith(keys: readonly string[], candidates: readonly UsedUnit[]): UsedUnit | undefined {
   const [owner] = ownersOf(keys, candidates);
   return owner ?? candidates.find(({ unit }) => keys.some((key) => unit.names.has(key)));
-}
-
-function moduleBeside(path: string): string {
-  return `./${lastName(path).replace(/\.x$/, "")}.js`;
 }
 
 /** A file and all that it uses, also through others. */

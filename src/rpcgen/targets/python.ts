@@ -15,8 +15,8 @@ import {
   withoutTypedefs,
 } from "../resolve/model.ts";
 import { isBoxed, type LinkedList, linkedList } from "../resolve/recursion.ts";
-import type { Doc } from "../syntax/ast.ts";
-import { armsOf, type Method, type Spelling, Standalone, snakeCase, typeName } from "./standalone.ts";
+import { call, comment, docstring, importStatement, indent, suite } from "./python-syntax.ts";
+import { armsOf, type Method, type Spelling, snakeCase, TargetModule, typeName } from "./target-module.ts";
 
 const KEYWORDS =
   "False None True and as assert async await break class continue def del elif else except finally for from " +
@@ -35,6 +35,7 @@ const SPELLING: Spelling = {
   constant: (name) => name.replace(/\W+/g, "_").replace(/^_/, "x_"),
   member: snakeCase,
   codec: (verb, type) => `${verb}_${snakeCase(type)}`,
+  alias: (module) => `_xdr_${module}`,
 };
 
 /** The method of the reader and the writer, and the type. */
@@ -50,32 +51,15 @@ const SCALARS = {
   bool: ["boolean", "bool"],
 } as const;
 
-const WIDTH = 110;
-
-const indent = (lines: readonly string[]): string[] => lines.map((line) => line && `    ${line}`);
-const suite = (head: string, lines: readonly string[]): string[] => [
-  `${head}:`,
-  ...indent(lines.length > 0 ? lines : ["pass"]),
-];
-const comment = (doc: Doc): string[] => doc.map((line) => `# ${line}`.trimEnd());
-
-function docstring(doc: Doc): string[] {
-  const lines = doc.map((line) => line.replace(/\\|"(?="|$)/g, "\\$&"));
-  if (lines.length < 2) return lines.map((line) => `"""${line}"""`);
-  return [`"""${lines[0]}`, ...lines.slice(1), '"""'];
-}
-
-/** `head(a, b)`, on one line where that is short. */
-function call(head: string, args: readonly string[]): string[] {
-  const line = `${head}(${args.join(", ")})`;
-  return line.length < WIDTH - 8 ? [line] : [`${head}(`, ...indent(args.map((arg) => `${arg},`)), ")"];
-}
-
 /** The Python module of a `.x` file, for the runtime in `clients/python`. */
 export function emitPython(model: Model, file: string, options: ResolvedOptions): string {
-  const module = new Standalone(model, SPELLING, options.client);
+  const module = new TargetModule(model, SPELLING, options);
   const emitter = new PythonEmitter(module);
   const { definitions, externals } = module;
+  const body = definitions.flatMap((definition, at) => [
+    ...(definition.kind === "const" && definitions[at - 1]?.kind === "const" ? [] : ["", ""]),
+    ...emitter.definition(definition),
+  ]);
   const has = (...kinds: string[]): boolean => definitions.some(({ kind }) => kinds.includes(kind));
   const hasTypes = has("enum", "struct", "union", "typedef");
   const typing = [
@@ -101,18 +85,16 @@ export function emitPython(model: Model, file: string, options: ResolvedOptions)
       );
       return `from ${type.module} import ${name} as ${module.name(type)}, ${codecs.join(", ")}`;
     }),
-    ...definitions.flatMap((definition, at) => [
-      ...(definition.kind === "const" && definitions[at - 1]?.kind === "const" ? [] : ["", ""]),
-      ...emitter.definition(definition),
-    ]),
+    ...module.imports.map(importStatement),
+    ...body,
   ];
   return `${lines.join("\n").trimEnd()}\n`;
 }
 
 class PythonEmitter {
-  private readonly module: Standalone;
+  private readonly module: TargetModule;
 
-  constructor(module: Standalone) {
+  constructor(module: TargetModule) {
     this.module = module;
   }
 
@@ -309,7 +291,13 @@ class PythonEmitter {
 
   private dataclass(type: NamedType, fields: readonly string[]): string[] {
     const head = `class ${this.module.name(type)}`;
-    return ["@dataclass(slots=True)", ...suite(head, [...docstring(type.doc), ...fields])];
+    const body = [...docstring(type.doc), ...fields];
+    const list = type.kind === "struct" ? linkedList(type) : undefined;
+    if (list === undefined) return ["@dataclass(slots=True)", ...suite(head, body)];
+    return [
+      "@dataclass(slots=True, repr=False, eq=False)",
+      ...suite(`${head}(xdr.LinkedList)`, [...body, "", `_link = "${this.module.name(list.link)}"`]),
+    ];
   }
 
   private codec(type: NamedType, read: readonly string[], write: readonly string[]): string[] {
@@ -335,12 +323,15 @@ class PythonEmitter {
     return SCALARS[type.kind][1];
   }
 
+  /** Whether to bypass a typedef's codec. A function call costs more than reading a number or some bytes. */
+  private isInlined(typedef: Type): boolean {
+    return !this.module.isImported(typedef) && !("element" in withoutTypedefs(typedef));
+  }
+
   /** The expression that reads a value. */
   private read(type: Type, label: string): string {
     const { module } = this;
-    // A call of a function costs more than reading a number or some bytes does.
-    if (type.kind === "typedef" && !("element" in withoutTypedefs(type)))
-      return this.read(type.target, label);
+    if (type.kind === "typedef" && this.isInlined(type)) return this.read(type.target, label);
     if ("name" in type) return `${module.codec("read", type)}(r)`;
     if (!("element" in type)) {
       if ("bound" in type) return `r.${bytesMethod(type)}(${module.bound(type.bound)}, "${label}")`;
@@ -364,8 +355,7 @@ class PythonEmitter {
   /** The statements that write `value`. */
   private write(type: Type, value: string, label: string): string[] {
     const { module } = this;
-    if (type.kind === "typedef" && !("element" in withoutTypedefs(type)))
-      return this.write(type.target, value, label);
+    if (type.kind === "typedef" && this.isInlined(type)) return this.write(type.target, value, label);
     if ("name" in type) return [`${module.codec("write", type)}(w, ${value})`];
     if (type.kind === "void") return [];
     if (type.kind === "optional") {

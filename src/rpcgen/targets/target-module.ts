@@ -1,12 +1,16 @@
 import { pascalCase } from "../emit/case.ts";
 import { methodPrefixes } from "../emit/names.ts";
+import type { ResolvedOptions } from "../options.ts";
 import { NameSpace } from "../resolve/distinct-names.ts";
 import { EncodedSizes } from "../resolve/encoded-size.ts";
 import {
+  allTypes,
   type Bound,
   type DefinitionModel,
   type ExternalType,
   type FieldModel,
+  type ImportedModule,
+  importedModules,
   type LabelModel,
   type Model,
   type NamedType,
@@ -29,6 +33,15 @@ export interface Spelling {
   readonly member: (name: string) => string;
   /** The functions that read and write a type. */
   readonly codec: (verb: "read" | "write", type: string) => string;
+  /** The local name of an imported module. It must differ from all names of variables and parameters. */
+  readonly alias: (module: string) => string;
+}
+
+/** Another generated module that a module refers to. */
+export interface Import {
+  readonly path: string;
+  readonly alias: string;
+  readonly module: TargetModule;
 }
 
 export interface Arm {
@@ -41,29 +54,32 @@ export interface Arm {
 const UNBOUNDED = "0xFFFFFFFF";
 
 /**
- * A `.x` file as a module that stands alone: it has a copy of each type that it uses of other files. Files may use each
- * other in a circle, which packages of Go may not.
+ * The definitions and names of a generated Python or Go module. With the option `shareTypes`, it refers to the
+ * types of other `.x` files by qualified names. Otherwise it has a copy of each type that it uses.
  */
-export class Standalone {
+export class TargetModule {
   readonly definitions: readonly DefinitionModel[];
   readonly externals: readonly ExternalType[];
   readonly recursion: Recursion;
   readonly sizes: EncodedSizes;
   private readonly spelling: Spelling;
+  private readonly options: ResolvedOptions;
+  private readonly owners: ReadonlyMap<object, ImportedModule>;
+  private readonly imported = new Map<Model, Import>();
   private readonly scope: NameSpace;
   private readonly names = new Map<object, string>();
   private readonly codecs = new Map<object, { readonly read: string; readonly write: string }>();
 
-  constructor(model: Model, spelling: Spelling, hasClients: boolean) {
-    const own = model.definitions.filter(({ kind }) => hasClients || kind !== "program");
-    const all = new Set<DefinitionModel | Type>(own);
-    for (const one of all) for (const part of partsOf(one)) all.add(part);
-    const borrowed = [...all].slice(own.length);
+  constructor(model: Model, spelling: Spelling, options: ResolvedOptions) {
+    this.options = options;
+    this.owners = options.shareTypes ? ownersOf(model) : new Map();
+    const own = ownDefinitions(model, options);
+    const borrowed = usedTypes(own, this.owners).filter((type) => !this.isImported(type));
     this.externals = borrowed.filter((type) => type.kind === "external");
     this.definitions = [...own, ...borrowed.filter((type): type is NamedType => "doc" in type)];
     const whole = { ...model, definitions: this.definitions };
     this.recursion = new Recursion(whole);
-    this.sizes = new EncodedSizes(namedTypes(whole));
+    this.sizes = new EncodedSizes(options.shareTypes ? allTypes(whole) : namedTypes(whole));
     this.spelling = spelling;
     this.scope = new NameSpace(spelling.reserved);
     const types = [...namedTypes(whole), ...this.externals];
@@ -80,11 +96,24 @@ export class Standalone {
 
   /** Of a constant, a member of an enum, a type, a field, a program or a version. */
   name(named: object): string {
-    return this.names.get(named)!;
+    const from = this.importOf(named);
+    return from === undefined ? this.names.get(named)! : `${from.alias}.${from.module.name(named)}`;
   }
 
   codec(verb: "read" | "write", type: NamedType | ExternalType): string {
-    return this.codecs.get(type)![verb];
+    const from = this.importOf(type);
+    return from === undefined
+      ? this.codecs.get(type)![verb]
+      : `${from.alias}.${from.module.codec(verb, type)}`;
+  }
+
+  isImported(type: Type): boolean {
+    return this.owners.has(type);
+  }
+
+  /** The modules that `name` and `codec` have referred to so far, sorted by path. */
+  get imports(): Import[] {
+    return [...this.imported.values()].sort((one, other) => (one.path < other.path ? -1 : 1));
   }
 
   /** By its name, if it is a constant of this module. */
@@ -109,6 +138,17 @@ export class Standalone {
     return { name: this.scope.claim(`${typeName(version.name)}Client`), methods };
   }
 
+  private importOf(named: object): Import | undefined {
+    const owner = this.owners.get(named);
+    if (owner === undefined) return undefined;
+    const { model, specifier: path } = owner;
+    if (!this.imported.has(model)) {
+      const alias = this.scope.claim(this.spelling.alias(snakeCase(path.replace(/^.*[./]/, ""))));
+      this.imported.set(model, { path, alias, module: new TargetModule(model, this.spelling, this.options) });
+    }
+    return this.imported.get(model);
+  }
+
   private nameConstants(definition: DefinitionModel): void {
     const { kind } = definition;
     const constants = kind === "enum" ? definition.members : kind === "const" ? [definition] : [];
@@ -126,6 +166,38 @@ export interface Method {
   readonly name: string;
   readonly procedure: ProcedureModel;
   readonly parameters: readonly { readonly name: string; readonly type: Type }[];
+}
+
+/** The other files whose types appear in the definitions of `model`. */
+export function directImports(model: Model, options: ResolvedOptions): Model[] {
+  const owners = ownersOf(model);
+  const used = usedTypes(ownDefinitions(model, options), owners);
+  return [...new Set(used.flatMap((type) => owners.get(type)?.model ?? []))];
+}
+
+/** Maps the types and enum members of the other files that `model` can use to their modules. */
+function ownersOf(model: Model): Map<object, ImportedModule> {
+  const owners = new Map<object, ImportedModule>();
+  for (const module of importedModules(model)) {
+    for (const type of namedTypes(module.model)) {
+      owners.set(type, module);
+      if (type.kind === "enum") for (const member of type.members) owners.set(member, module);
+    }
+  }
+  return owners;
+}
+
+function ownDefinitions(model: Model, options: ResolvedOptions): DefinitionModel[] {
+  return model.definitions.filter(({ kind }) => options.client || kind !== "program");
+}
+
+/** The other types that `definitions` need, directly or indirectly. The search stops at imported types. */
+function usedTypes(definitions: readonly DefinitionModel[], imported: ReadonlyMap<object, unknown>): Type[] {
+  const all = new Set<DefinitionModel | Type>(definitions);
+  for (const one of all) {
+    if (!imported.has(one)) for (const part of partsOf(one)) all.add(part);
+  }
+  return [...all].slice(definitions.length) as Type[];
 }
 
 export function armsOf(union: UnionModel): Arm[] {
