@@ -1,12 +1,12 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
+import type { VirtualHost } from "../support/network/virtual-network.ts";
 import type { Seat } from "../support/real-cluster.ts";
 import { SmallDisk } from "../support/small-disk.ts";
 import type { Equipment } from "./machine/equipment.ts";
 import type { Power } from "./machine/power.ts";
 import { preloading } from "./machine/preloaded.ts";
 import type { Tampering } from "./machine/tampering.ts";
-import type { VirtualHost } from "./machine/virtual-network.ts";
 
 const DISK_MIB = 2048;
 /** On a host of its own; where all share one, each has another. */

@@ -7,6 +7,7 @@ import { median } from "../../bench/harness/median.ts";
 import { Workspace } from "../../bench/harness/workspace.ts";
 import { prepareSundial } from "../../bench/sundial/sundial.ts";
 import { enterNamespaces } from "../support/namespaces.ts";
+import { type LinkShape, parseLinkShape } from "../support/network/link-shape.ts";
 import type { FaultKind } from "./faults/fault.ts";
 import { FAULT_KINDS } from "./faults/kinds.ts";
 import { reportText } from "./report-text.ts";
@@ -19,6 +20,7 @@ const USAGE = `npm run torture -- [options]
   --only KIND,...   these kinds of faults alone
   --at-once N-M     how many faults a round has (2-4)
   --servers N       3 or 5 (3)
+  --link LINK       all links, as RTT_MS/MBIT or RTT_MS/MBIT/LOSS_PERCENT (no delay and no limit)
   --failover N      nothing of this: ends the leader N times with kill -9, and says how long nothing could be written
 
 kinds: ${FAULT_KINDS.map(({ name }) => name).join(", ")}
@@ -35,12 +37,13 @@ interface Flags {
   readonly kinds: readonly FaultKind[];
   readonly atOnce: FaultsAtOnce;
   readonly size: number;
+  readonly link: LinkShape | undefined;
   /** 0: faults are wanted. */
   readonly failovers: number;
 }
 
 function flagsOf(args: readonly string[]): Flags {
-  const names = ["minutes", "seed", "only", "at-once", "servers", "failover"];
+  const names = ["minutes", "seed", "only", "at-once", "servers", "link", "failover"];
   const options = Object.fromEntries(names.map((name) => [name, { type: "string" }] as const));
   const { values } = parseArgs({ args: [...args], options });
   const number = (name: string, otherwise: number): number => {
@@ -56,6 +59,7 @@ function flagsOf(args: readonly string[]): Flags {
     kinds: kindsOf(values["only"]),
     atOnce: atOnceOf(values["at-once"] ?? "2-4"),
     size,
+    link: linkOf(values["link"]),
     failovers: number("failover", 0),
   };
 }
@@ -67,6 +71,14 @@ function kindsOf(only: string | undefined): readonly FaultKind[] {
     if (kind === undefined) throw new UsageError(`--only ${name}: no such kind`);
     return kind;
   });
+}
+
+function linkOf(text: string | undefined): LinkShape | undefined {
+  try {
+    return text === undefined ? undefined : parseLinkShape(text);
+  } catch (error) {
+    throw new UsageError(`--link: ${(error as Error).message}`);
+  }
 }
 
 function atOnceOf(text: string): FaultsAtOnce {
@@ -90,7 +102,7 @@ async function measureFailovers(count: number): Promise<void> {
 }
 
 async function main(flags: Flags, isInNamespaces: boolean): Promise<void> {
-  const { minutes, seed, kinds, atOnce, size } = flags;
+  const { minutes, seed, kinds, atOnce, size, link } = flags;
   const endMs = performance.now() + minutes * 60_000;
   console.log(`seed ${seed}`);
   const report = await torture({
@@ -98,6 +110,7 @@ async function main(flags: Flags, isInNamespaces: boolean): Promise<void> {
     kinds,
     atOnce,
     size,
+    link,
     isInNamespaces,
     goesOn: () => performance.now() < endMs,
     hasPrograms: (clusters) => (clusters + seed) % 2 === 1,

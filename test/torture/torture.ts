@@ -1,3 +1,4 @@
+import type { LinkShape } from "../support/network/link-shape.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { seededRandom } from "../support/seeded-random.ts";
 import { keepEvidence } from "./evidence.ts";
@@ -17,6 +18,8 @@ export interface TortureOptions {
   readonly atOnce: FaultsAtOnce;
   /** Servers in the cluster. */
   readonly size: number;
+  /** The shape of all links, including those of the clients. Default: no delay and no limit. */
+  readonly link?: LinkShape | undefined;
   /** See `ServerChoice`. */
   readonly executable?: string;
   /** This process is in namespaces of its own, see `enterNamespaces`. */
@@ -49,7 +52,9 @@ export interface TortureReport {
 /** Round after round: some faults at once, healing, and a judgement. The first promise that is not kept ends it. */
 export async function torture(options: TortureOptions): Promise<TortureReport> {
   const { kinds, size, seed } = options;
-  const equipment = new Equipment(scratchDirectory(), size, options.isInNamespaces);
+  const equipment = new Equipment(scratchDirectory(), size, options.isInNamespaces, options.link);
+  if (options.link !== undefined && equipment.network === undefined)
+    throw new Error(`cannot emulate links: ${equipment.lackOf("network")}`);
   const skipped = new Map<FaultKind, string>();
   for (const kind of kinds) {
     const lack = kind.needs === undefined ? undefined : equipment.lackOf(kind.needs);

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePorts } from "../support/free-ports.ts";
+import type { VirtualHost, VirtualNetwork } from "../support/network/virtual-network.ts";
 import { RealCluster } from "../support/real-cluster.ts";
 import type { RealServer } from "../support/real-server.ts";
 import type { SmallDisk } from "../support/small-disk.ts";
@@ -9,7 +10,6 @@ import { Ground } from "./ground.ts";
 import type { Equipment } from "./machine/equipment.ts";
 import type { Power } from "./machine/power.ts";
 import type { Tampering } from "./machine/tampering.ts";
-import type { VirtualHost } from "./machine/virtual-network.ts";
 import { MEASURABLE } from "./machine/vitals.ts";
 
 /** Little enough that a server that was away gets a snapshot now and then. */
@@ -76,6 +76,10 @@ export class Victims {
     const ground = new Ground(this.equipment, this.cluster.directory, this.grounds.length, port!);
     this.grounds.push(ground);
     return ground;
+  }
+
+  get network(): VirtualNetwork {
+    return present(this.equipment.network);
   }
 
   hostOf(server: RealServer): VirtualHost {

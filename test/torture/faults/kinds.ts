@@ -2,7 +2,15 @@ import { CUT_LOG, FLIPPED_BIT, LOST_DIRECTORY } from "./data-faults.ts";
 import { FAILING_SYNC, FULL_DISK, SLOW_SYNC } from "./disk-faults.ts";
 import type { FaultKind } from "./fault.ts";
 import { MOVED_LEADER, REPLACED_MEMBER } from "./member-faults.ts";
-import { ISOLATED_LEADER, ONE_WAY, PARTIAL_PARTITION, PARTITION, SLOW_LINK } from "./network-faults.ts";
+import {
+  DROPPED_CONNECTIONS,
+  ISOLATED_LEADER,
+  ONE_WAY,
+  PACKET_LOSS,
+  PARTIAL_PARTITION,
+  PARTITION,
+  SLOW_LINK,
+} from "./network-faults.ts";
 import { BLACKOUT, POWER_LOSS } from "./power-faults.ts";
 import { CLOCK_JUMP, KILL, PAUSE } from "./process-faults.ts";
 
@@ -14,6 +22,8 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   ISOLATED_LEADER,
   ONE_WAY,
   SLOW_LINK,
+  PACKET_LOSS,
+  DROPPED_CONNECTIONS,
   CLOCK_JUMP,
   POWER_LOSS,
   BLACKOUT,

@@ -1,10 +1,12 @@
+import type { Undo, VirtualHost } from "../../support/network/virtual-network.ts";
 import type { RealServer } from "../../support/real-server.ts";
-import type { Undo } from "../machine/virtual-network.ts";
 import type { Victims } from "../victims.ts";
 import type { FaultContext, FaultKind, Relief } from "./fault.ts";
 
 /** From less than a heartbeat to more than a client waits for an answer. */
 const DELAYS_MS = [40, 150, 400, 1200] as const;
+const BANDWIDTHS_MBIT = [1, 10, 1000] as const;
+const LOSSES_PERCENT = [1, 5, 20] as const;
 
 /** Servers on two sides, each of which hears nothing of the other; the clients are with the larger one. */
 export const PARTITION: FaultKind = {
@@ -18,7 +20,10 @@ export const PARTITION: FaultKind = {
     const minority = [victim, ...othersOf(context)].slice(0, count);
     const majority = servers.filter((server) => !minority.includes(server));
     const cuts = minority.flatMap((a) => majority.flatMap((b) => cut(victims, a, b)));
-    return relief([...cuts, ...minority.map((server) => victims.hostOf(server).loseFromClients())]);
+    return relief([
+      ...cuts,
+      ...minority.map((server) => victims.hostOf(server).loseFrom(victims.network.clients)),
+    ]);
   },
 };
 
@@ -64,11 +69,42 @@ export const SLOW_LINK: FaultKind = {
   async strike(context) {
     const { victims, victim, random } = context;
     const [other] = othersOf(context);
-    const delayMs = DELAYS_MS[Math.floor(random() * DELAYS_MS.length)]!;
-    const undo = await victims.hostOf(victim).slowDown(victims.hostOf(other!), victim.port, delayMs);
-    return relief([undo]);
+    const hosts = [victims.hostOf(victim), victims.hostOf(other!)];
+    const shape = { rttMs: 2 * oneOf(DELAYS_MS, random), mbit: oneOf(BANDWIDTHS_MBIT, random) };
+    return relief([victims.network.shapeLinks(hosts, shape)]);
   },
 };
+
+/** All links of a server lose packets, including its link to the clients. */
+export const PACKET_LOSS: FaultKind = {
+  name: "packet loss",
+  needs: "network",
+  target: "any",
+  async strike(context) {
+    const { network } = context.victims;
+    const shape = { ...network.shape, lossPercent: oneOf(LOSSES_PERCENT, context.random) };
+    return relief(linksOfVictim(context).map((hosts) => network.shapeLinks(hosts, shape)));
+  },
+};
+
+/** All open connections of a server go silent, while new ones work. After the repair, the old requests arrive late. */
+export const DROPPED_CONNECTIONS: FaultKind = {
+  name: "dropped connections",
+  needs: "network",
+  target: "any",
+  async strike(context) {
+    return relief(linksOfVictim(context).map((hosts) => context.victims.network.dropConnections(hosts)));
+  },
+};
+
+function linksOfVictim({ victims, victim }: FaultContext): VirtualHost[][] {
+  const peers = victims.cluster.others(victim).map((server) => victims.hostOf(server));
+  return [victims.network.clients, ...peers].map((other) => [victims.hostOf(victim), other]);
+}
+
+function oneOf(choices: readonly number[], random: () => number): number {
+  return choices[Math.floor(random() * choices.length)]!;
+}
 
 function cut(victims: Victims, a: RealServer, b: RealServer): Undo[] {
   const [one, other] = [victims.hostOf(a), victims.hostOf(b)];
@@ -86,7 +122,7 @@ function othersOf({ victims, victim, random }: FaultContext): RealServer[] {
 
 function relief(undos: readonly Undo[]): Relief {
   return async () => {
-    for (const undo of undos) await undo();
+    for (const undo of undos) undo();
     return true;
   };
 }

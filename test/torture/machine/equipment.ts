@@ -1,8 +1,9 @@
 import { join } from "node:path";
 import { NO_NAMESPACES } from "../../support/namespaces.ts";
+import type { LinkShape } from "../../support/network/link-shape.ts";
+import { VirtualNetwork } from "../../support/network/virtual-network.ts";
 import { Power } from "./power.ts";
 import { Tampering } from "./tampering.ts";
-import { VirtualNetwork } from "./virtual-network.ts";
 
 /** What faults need of the machine, beside processes and files. */
 export type Tool = "network" | "small disks" | "tampering" | "power";
@@ -18,10 +19,11 @@ export class Equipment {
   /**
    * @param directory  for what has to be built
    * @param isInNamespaces  this process is in namespaces of its own
+   * @param link  the shape of all links while there is no fault
    */
-  constructor(directory: string, size: number, isInNamespaces: boolean) {
+  constructor(directory: string, size: number, isInNamespaces: boolean, link?: LinkShape) {
     this.hasSmallDisks = isInNamespaces;
-    if (isInNamespaces) this.network = this.attempt("network", () => new VirtualNetwork(size));
+    if (isInNamespaces) this.network = this.attempt("network", () => new VirtualNetwork(size, link));
     else for (const tool of ["network", "small disks"] as const) this.lacks.set(tool, NO_NAMESPACES);
     this.tamperingLibrary = this.attempt("tampering", () => Tampering.buildLibrary(directory));
     this.powerLibrary = this.attempt("power", () => Power.buildLibrary(directory));
