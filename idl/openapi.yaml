@@ -32,6 +32,10 @@ paths:
             description: "Returns JSON with the size, revisions and lease instead of the raw value.",
             schema: { type: boolean },
           }
+        - name: values
+          in: query
+          description: With metadata, false omits the value.
+          schema: { type: boolean, default: true }
         - $ref: "#/components/parameters/revision"
         - $ref: "#/components/parameters/serializable"
         - $ref: "#/components/parameters/ifMatch"
@@ -132,11 +136,52 @@ paths:
                           }
                   cursor: { $ref: "#/components/schemas/Cursor" }
         default: { $ref: "#/components/responses/Problem" }
+  /search:
+    get:
+      operationId: search
+      summary: Find keys by a part of their name
+      description: >-
+        Skips the keys that the caller may not read. A search is not a snapshot. A key that exists throughout the search
+        is returned once, and a key that is created or deleted during the search may or may not be returned.
+      parameters:
+        - name: contains
+          in: query
+          description: The text to find, in any letter case. If it is not UTF-8, its bytes must match exactly.
+          schema: { type: string }
+        - $ref: "#/components/parameters/prefix"
+        - name: separator
+          in: query
+          description: A single byte that groups keys into levels. The search then examines a level's name instead of its keys.
+          schema: { type: string }
+        - $ref: "#/components/parameters/limit"
+        - $ref: "#/components/parameters/cursor"
+      responses:
+        "200":
+          description: The next matches, in byte order. Any page may be empty, so continue until there is no cursor.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [entries, examined]
+                properties:
+                  entries:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        key: { type: string }
+                        keyHex: { $ref: "#/components/schemas/Hex" }
+                        level: { type: string }
+                        levelHex: { $ref: "#/components/schemas/Hex" }
+                  examined: { type: integer, description: The number of names that this request examined. }
+                  cursor: { $ref: "#/components/schemas/Cursor" }
+        default: { $ref: "#/components/responses/Problem" }
   /history/{key}:
     get:
       operationId: history
       summary: List the changes of a key, newest first
       parameters:
+        - { name: values, in: query, schema: { type: boolean, default: true } }
         - $ref: "#/components/parameters/pathKey"
         - $ref: "#/components/parameters/queryKey"
         - $ref: "#/components/parameters/limit"

@@ -42,6 +42,26 @@ const BEHAVIOURS: Record<string, (a: HttpCaller, b: HttpCaller) => Promise<void>
     );
   },
 
+  async "a search finds parts of names, and continues on any server"(a, b) {
+    for (const key of ["a/%C3%84.x", "a/b/%C3%A4", "ax", "%ff%C3%A4"]) await a.ask(`PUT keys/s/${key}`);
+    const first = (await a.ask("GET search?prefix=s/&contains=%C3%A4&limit=2")).json;
+    assert.equal(first.entries, [{ key: "s/a/b/ä" }, { key: "s/a/Ä.x" }]);
+    const found = async (query: string) => (await b.ask(`GET search?prefix=s/&${query}`)).json.entries;
+    const binary = { keyHex: "732fffc3a4" };
+    assert.equal(await found(`contains=%C3%A4&cursor=${first.cursor}`), [binary]);
+    assert.equal([await found("contains=%ff"), await found("contains=%fe")], [[binary], []]);
+    assert.equal(await found("contains=.x"), [{ key: "s/a/Ä.x" }]);
+    assert.equal(await found("separator=/"), [{ level: "s/a/" }, { key: "s/ax" }, binary]);
+    assert.is(await b.outcome("GET search?separator=ab"), "400 INVALID");
+  },
+
+  async "metadata and history can omit values"(a, b) {
+    await a.ask("PUT keys/omitted", { body: "abc" });
+    const entry = (await b.ask("GET keys/omitted?metadata&values=false")).json;
+    const [change] = (await b.ask("GET history/omitted?values=false")).json.changes;
+    assert.equal([entry.size, entry.value, change.kind, change.value], [3, undefined, "put", undefined]);
+  },
+
   async "the pages of a list are of one revision"(a, b) {
     for (const key of ["a", "b", "c"]) await a.ask(`PUT keys/p/${key}`);
     const first = (await a.ask("GET keys?prefix=p/&limit=2")).json;

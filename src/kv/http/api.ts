@@ -15,6 +15,7 @@ import { invalid, Problem, problemOf } from "./problem.ts";
 import { percentDecoded, Query } from "./query.ts";
 import { encodedReply, problemReply, Replies } from "./replies.ts";
 import type { ApiRequest, Reply, Route } from "./route.ts";
+import { SEARCH_ROUTES } from "./search.ts";
 import { type HttpService, type HttpVisitor, NEEDS_CERTIFICATE } from "./server.ts";
 import { SharedSlots } from "./shared-slots.ts";
 import { TRANSACTION_ROUTES } from "./transactions.ts";
@@ -23,6 +24,7 @@ import { Writes } from "./writes.ts";
 
 export const ROUTES: readonly Route[] = [
   ...KEY_ROUTES,
+  ...SEARCH_ROUTES,
   ...TRANSACTION_ROUTES,
   ...WATCH_ROUTES,
   ...LEASE_ROUTES,

@@ -22,7 +22,7 @@ import type { Writes } from "./writes.ts";
 const READING = ["revision", "serializable"];
 
 export const KEY_ROUTES: readonly Route[] = [
-  { method: "GET", path: "keys/{key}", parameters: ["key", "metadata", ...READING], answer: get },
+  { method: "GET", path: "keys/{key}", parameters: ["key", "metadata", "values", ...READING], answer: get },
   {
     method: "PUT",
     path: "keys/{key}",
@@ -41,7 +41,7 @@ export const KEY_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "history/{key}",
-    parameters: ["key", "limit", ...READING],
+    parameters: ["key", "limit", "values", ...READING],
     lane: "listings",
     answer: history,
   },
@@ -57,9 +57,10 @@ function notFound(): Problem {
 
 async function get({ kv, name, query, headers }: ApiRequest): Promise<Reply> {
   if (query.flag("metadata")) {
-    const entry = await kv.entry(name, { ...readingOf(query), values: true });
+    const values = query.flag("values", true);
+    const entry = await kv.entry(name, { ...readingOf(query), values });
     if (entry === undefined) throw notFound();
-    return { buildJson: () => entryJson(entry) };
+    return { buildJson: () => entryJson(entry, { values }) };
   }
   const preconditions = new Preconditions(headers);
   const pair = await kv.get(name, readingOf(query));
@@ -164,8 +165,13 @@ async function list({ kv, query }: ApiRequest): Promise<Reply> {
 
 async function history({ kv, name, query }: ApiRequest): Promise<Reply> {
   const limit = query.integer("limit", 1, KV_RANGE_MAX) ?? KV_RANGE_MAX;
+  const values = query.flag("values", true);
   const { changes, next, isCutOff } = (await kv.history(name, { ...readingOf(query), limit }).next()).value!;
   return {
-    buildJson: () => ({ changes: changes.map((change) => changeJson(change)), next, cutOff: isCutOff }),
+    buildJson: () => ({
+      changes: changes.map((change) => changeJson(change, { values })),
+      next,
+      cutOff: isCutOff,
+    }),
   };
 }

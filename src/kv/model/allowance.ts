@@ -38,10 +38,23 @@ export class Allowance {
     const denial = firstReaching(denied, span.start);
     return denial !== undefined && isBefore(denial.start, span) ? denial : uncovered(span, granted);
   }
+
+  /** Returns the parts of a span that the caller may read, in order. */
+  readableParts(span: KeySpan): KeySpan[] {
+    const { granted, denied } = this.read;
+    // Permissions can only change at the bounds of a grant or a denial.
+    const bounds = [...granted, ...denied]
+      .flatMap(({ start, end }) => [start, end])
+      .filter((bound) => Buffer.compare(bound, span.start) > 0 && isBefore(bound, span))
+      .sort(Buffer.compare);
+    return [span.start, ...bounds]
+      .map((start, at) => ({ start, end: bounds[at] ?? span.end }))
+      .filter((part) => isBefore(part.start, part) && this.gapIn(part, KV_MAY_READ) === undefined);
+  }
 }
 
 /** Whether a key comes before the end of a span. */
-function isBefore(key: Uint8Array, { end }: KeySpan): boolean {
+export function isBefore(key: Uint8Array, { end }: KeySpan): boolean {
   return end.length === 0 || Buffer.compare(key, end) < 0;
 }
 
