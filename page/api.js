@@ -1,4 +1,4 @@
-import { encoded, field } from "./bytes.js";
+import { bytesOfArray, encoded, field, hexOf } from "./bytes.js";
 
 /** A refusal of the server. */
 export class Refusal extends Error {
@@ -27,14 +27,44 @@ export async function ask(path, query = {}, request = {}) {
     AbortSignal.timeout(ANSWER_MS),
     ...(request.signal ? [request.signal] : []),
   ]);
-  const response = await fetch(url, { ...request, signal }).catch(() => {
-    const doubt = request.method === undefined ? "" : "; the change may or may not have been made";
-    throw new Refusal("UNAVAILABLE", `the server is not responding${doubt}`);
-  });
+  const isWrite = request.method !== undefined;
+  // A proxy may send a write again to another server.
+  const headers = { ...(isWrite && { "idempotency-key": newIdempotencyKey() }), ...request.headers };
+  try {
+    return await resultOf(await fetch(url, { ...request, headers, signal }));
+  } catch (error) {
+    request.signal?.throwIfAborted();
+    const reason = error instanceof SyntaxError ? "the response is not JSON" : "the server is not responding";
+    const refusal = error instanceof Refusal ? error : new Refusal("UNAVAILABLE", reason);
+    // Even if this server changed nothing, a proxy may have tried another server first.
+    if (isWrite && ["UNAVAILABLE", "BUSY"].includes(refusal.code))
+      throw new Refusal("UNCERTAIN", `${refusal.message}; the change may or may not have been made`);
+    throw refusal;
+  }
+}
+
+/** @param {Response} response */
+async function resultOf(response) {
   if (response.ok) return response.json();
-  const isProblem = response.headers.get("content-type") === "application/problem+json";
-  const { code, detail } = isProblem ? await response.json() : { code: "OFF", detail: await response.text() };
-  throw new Refusal(code, detail.trim());
+  const { status } = response;
+  const type = response.headers.get("content-type") ?? "";
+  if (type.startsWith("application/problem+json")) {
+    const { code, detail } = await response.json();
+    throw new Refusal(code, detail.trim());
+  }
+  if (status === 413) throw new Refusal("TOO_LARGE", "the request is too large for a proxy (HTTP 413)");
+  const text = type.startsWith("text/plain") ? (await response.text()).trim() : "";
+  throw new Refusal(status >= 500 ? "UNAVAILABLE" : "OFF", text || `a proxy responded with HTTP ${status}`);
+}
+
+/** `crypto.randomUUID` is not available on a page without HTTPS. */
+export function newIdempotencyKey() {
+  return hexOf(bytesOfArray(crypto.getRandomValues(new Uint8Array(16))));
+}
+
+/** Makes a listing continue at the current revision, instead of its first. @param {string | undefined} cursor */
+export function atCurrentRevision(cursor) {
+  return cursor?.replace(/^\d+/, "0");
 }
 
 /** For `catch`: these refusals give undefined. @param {...string} codes */

@@ -5,9 +5,14 @@ export function arrayOf(bytes) {
   return Uint8Array.from(bytes, (byte) => byte.charCodeAt(0));
 }
 
+/** @param {Uint8Array} array */
+export function bytesOfArray(array) {
+  return Array.from(array, (byte) => String.fromCharCode(byte)).join("");
+}
+
 /** @param {string} text */
 export function bytesOfText(text) {
-  return Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join("");
+  return bytesOfArray(new TextEncoder().encode(text));
 }
 
 /** Undefined: it is not UTF-8. @param {string} bytes */

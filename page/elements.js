@@ -33,7 +33,21 @@ export function show(id, data, make) {
   const text = JSON.stringify(data);
   if (shown.get(id) === text) return;
   shown.set(id, text);
-  byId(id).replaceChildren(...make());
+  const parent = byId(id);
+  const focused = parent.querySelector(":focus");
+  parent.replaceChildren(...make());
+  if (focused !== null) restoreFocus(parent, focused);
+}
+
+/** Focuses the replacement of a removed control, or else its parent. @param {HTMLElement} parent @param {Element} removed */
+function restoreFocus(parent, removed) {
+  const identity = (/** @type {Element} */ control) =>
+    control.id || control.getAttribute("href") || control.textContent;
+  const replacement = [...parent.querySelectorAll(removed.tagName)].find(
+    (control) => identity(control) === identity(removed),
+  );
+  parent.tabIndex = -1;
+  /** @type {HTMLElement} */ (replacement ?? parent).focus({ preventScroll: true });
 }
 
 /**

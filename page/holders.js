@@ -1,6 +1,7 @@
 import { ask, unless } from "./api.js";
 import { field, shown } from "./bytes.js";
 import { element, show } from "./elements.js";
+import { lockNameOf } from "./lock-keys.js";
 import { count, span } from "./words.js";
 
 /* Leases, and locks with their queues. */
@@ -8,6 +9,8 @@ import { count, span } from "./words.js";
 const LEASES_SHOWN = 500;
 /** The server looks through 50,000 keys for each. */
 const SEARCHES_MAX = 20;
+/** A user who may not read all keys needs a request for each lock. */
+const READABLE_LOCKS_MAX = 100;
 
 /** @param {string} title @param {readonly string[]} heads @param {readonly (readonly string[])[]} rows @param {string} note */
 function draw(title, heads, rows, note) {
@@ -44,27 +47,21 @@ export async function drawLeases(signal) {
   draw("Leases", ["Lease", "Time to live", "Left", "Keys"], rows, rows.length === 0 ? none : all);
 }
 
-/** @param {import("./api.js").Rights} rights @param {AbortSignal} signal */
-export async function drawLocks(rights, signal) {
-  const all = await locksUnder("", signal);
-  const found = all
-    ? [all]
-    : await Promise.all(rights.readablePrefixes.map((prefix) => locksUnder(prefix, signal)));
+/** @param {AbortSignal} signal */
+export async function drawLocks(signal) {
+  const { locks, isWhole } = (await allLocks(signal)) ?? (await readableLocks(signal));
   signal.throwIfAborted();
-  const rows = found
-    .flatMap((some) => some?.locks ?? [])
-    .flatMap((lock) =>
-      lock.queue.map((/** @type {any} */ place, /** @type {number} */ at) => [
-        at === 0 ? shown(field(lock, "name")) : "",
-        at === 0
-          ? "holder"
-          : `waiter ${at}${lock.more && at === lock.queue.length - 1 ? " (more follow)" : ""}`,
-        shown(field(place, "value")),
-        String(place.ticket),
-        span(place.leftMs),
-      ]),
-    );
-  const isWhole = found.every((some) => some?.isWhole);
+  const rows = locks.flatMap((lock) =>
+    lock.queue.map((/** @type {any} */ place, /** @type {number} */ at) => [
+      at === 0 ? shown(field(lock, "name")) : "",
+      at === 0
+        ? "holder"
+        : `waiter ${at}${lock.more && at === lock.queue.length - 1 ? " (more follow)" : ""}`,
+      shown(field(place, "value")),
+      String(place.ticket),
+      span(place.leftMs),
+    ]),
+  );
   const note = isWhole
     ? rows.length === 0
       ? "No lock is held."
@@ -73,13 +70,37 @@ export async function drawLocks(rights, signal) {
   draw("Locks", ["Lock", "Queue", "Value", "Ticket", "Left"], rows, note);
 }
 
-/** Undefined: the user may not read all keys there. @param {string} prefix @param {AbortSignal} signal */
-async function locksUnder(prefix, signal) {
+/** Finds the locks in the ranges that the user may read. @param {AbortSignal} signal */
+async function readableLocks(signal) {
+  /** @type {Set<string>} */
+  const names = new Set();
+  /** @type {string | undefined} */
+  let cursor;
+  for (let searches = 0; searches < SEARCHES_MAX; searches++) {
+    const page = await ask("search", { contains: "/00", cursor }, { signal });
+    for (const entry of page.entries) {
+      const name = lockNameOf(field(entry, "key"));
+      if (name) names.add(name);
+    }
+    cursor = page.cursor;
+    if (cursor === undefined) break;
+  }
+  const fetchLock = async (/** @type {string} */ name) => {
+    const page = await ask("locks", { prefix: `${name}/00` }, { signal }).catch(unless("DENIED"));
+    return page?.locks.filter((/** @type {any} */ lock) => field(lock, "name") === name);
+  };
+  const locks = await Promise.all([...names].slice(0, READABLE_LOCKS_MAX).map(fetchLock));
+  const readable = locks.filter((lock) => lock !== undefined);
+  return { locks: readable.flat(), isWhole: cursor === undefined && readable.length === names.size };
+}
+
+/** Returns undefined if the user may not read all keys. @param {AbortSignal} signal */
+async function allLocks(signal) {
   /** @type {any[]} */
   const locks = [];
   for (let searches = 1, cursor; ; searches++) {
     /** @type {any} */
-    const page = await ask("locks", { prefix, cursor }, { signal }).catch(unless("DENIED"));
+    const page = await ask("locks", { cursor }, { signal }).catch(unless("DENIED"));
     if (page === undefined) return undefined;
     locks.push(...page.locks);
     ({ cursor } = page);

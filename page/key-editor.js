@@ -1,75 +1,137 @@
-import { ask, Refusal, sentenceOf, unless } from "./api.js";
-import { arrayOf, bytesOfHex, bytesOfText, shown, textOf, typed } from "./bytes.js";
+import { ask, newIdempotencyKey, Refusal, sentenceOf, unless } from "./api.js";
+import { arrayOf, field, shown, typed } from "./bytes.js";
+import { parseTtl, valueField } from "./editor-fields.js";
 import { button, element } from "./elements.js";
-import { formsOf, inForm } from "./values.js";
+import { breaksJson, differences } from "./values.js";
 
-/** @typedef {{ key: string, value: string, modRevision: number, expires: boolean }} Edited  revision 0: a new key */
+/** @typedef {{ key: string, value: string | undefined, modRevision: number, expires: boolean }} KeyState */
+/** @typedef {{ value: string, revision: number }} OldVersion */
 
-/**
- * A form that writes a key only if it is as it was shown. What was typed stays in it until it is written.
- *
- * @param {Edited} edited
- * @param {(key: string | undefined) => void} done  gets the key that was written
- */
-export function editor({ key, value, modRevision, expires }, done) {
-  // A text field turns each line end into a newline.
-  const isCrLf = value.includes("\r\n") && !/\r(?!\n)|(?<!\r)\n/.test(value);
-  const isHex = !formsOf(value).includes("Text") || (value.includes("\r") && !isCrLf);
-  const name = element("input", { required: "", spellcheck: "false", value: shown(key) });
-  const text = element("textarea", { spellcheck: "false" });
-  text.value = isHex ? inForm(value, "Hex") : (textOf(value) ?? "");
-  const failure = element("p", { class: "failure", role: "alert" });
-  const save = element("button", { class: "main" }, "Save");
-  const cancel = button("Cancel", () => done(undefined));
-  const lock = (/** @type {boolean} */ isSaving) => {
-    save.disabled = cancel.disabled = name.readOnly = text.readOnly = isSaving;
-  };
-  const form = element(
-    "form",
-    {},
-    modRevision === 0 ? element("label", {}, "Key", name) : element("h2", { class: "data" }, shown(key)),
-    element("label", {}, isHex ? "Value, in hex" : "Value", text),
-    failure,
-    element("div", { class: "row" }, save, cancel),
-  );
-  let seen = { key, modRevision, expires };
-  const write = async () => {
-    const target = modRevision === 0 ? typed(name.value) : key;
-    if (target !== seen.key) seen = { key: target, modRevision: 0, expires: false };
-    const digits = text.value.replace(/\s/g, "");
-    if (isHex && (digits.length % 2 !== 0 || /[^0-9a-f]/i.test(digits)))
-      throw new Error("write two hex digits for each byte");
-    const body = arrayOf(
-      isHex ? bytesOfHex(digits) : bytesOfText(isCrLf ? text.value.replaceAll("\n", "\r\n") : text.value),
-    );
-    const headers =
-      seen.modRevision === 0 ? { "if-none-match": "*" } : { "if-match": `"${seen.modRevision}"` };
-    const query = { key: target, keepTtl: seen.expires };
-    if (await ask("keys/", query, { method: "PUT", headers, body }).catch(unless("CONFLICT")))
-      return done(target);
-    const now = await ask("keys/", { key: target, metadata: true }).catch(unless("NOT_FOUND"));
-    const what = conflictText(seen, now !== undefined);
-    seen = { key: target, modRevision: now?.modRevision ?? 0, expires: now?.lease !== undefined };
-    save.textContent = "Save anyway";
-    throw new Refusal("CONFLICT", `not saved: ${what}`);
-  };
-  form.addEventListener("submit", async (event) => {
-    event.preventDefault();
-    lock(true);
-    await write().catch((error) => failure.replaceChildren(sentenceOf(error)));
-    lock(false);
-  });
-  return form;
+/** @param {string} key @param {any} entry  undefined if the key does not exist @returns {KeyState} */
+export function stateOf(key, entry = undefined) {
+  const value = entry && field(entry, "value");
+  return { key, value, modRevision: entry?.modRevision ?? 0, expires: entry?.lease !== undefined };
 }
 
-/**
- * Explains why a save was rejected.
- * @param {{ modRevision: number, expires: boolean }} seen  the key as the editor last saw it
- * @param {boolean} exists  whether the key exists now
- */
-function conflictText(seen, exists) {
-  if (seen.modRevision === 0) return "the key exists";
-  if (seen.expires && !exists)
+/** A form that writes a key with a compare-and-swap. It keeps the user's input until the write succeeds. */
+export class KeyEditor {
+  name = element("input", { required: "", spellcheck: "false" });
+  ttl = element("input", { placeholder: "Never expires", spellcheck: "false" });
+  failure = element("p", { class: "failure", role: "alert" });
+  conflict = element("div", { id: "conflict" });
+  save = element("button", { class: "main" }, "Save");
+  fields = element("fieldset", {});
+  form = element("form", {}, this.fields);
+  /** The invalid JSON that the user has been warned about. @type {string | undefined} */
+  warnedValue = undefined;
+  /** The last write, if its outcome is unknown. @type {{ content: string, idempotencyKey: string } | undefined} */
+  uncertain = undefined;
+
+  /**
+   * @param {KeyState} state
+   * @param {(key: string | undefined) => void} done  receives the key that was written
+   * @param {OldVersion} [restored]  a version to write instead of a typed value
+   */
+  constructor(state, done, restored) {
+    /** The state that the user has seen, and that a write expects. */
+    this.seen = state;
+    this.done = done;
+    this.value = restored === undefined ? valueField(state.value ?? "") : restoredField(state, restored);
+    this.name.value = shown(state.key);
+    const isMissing = state.modRevision === 0;
+    this.hasNameField = isMissing && restored === undefined;
+    const cancel = button("Cancel", () => done(undefined));
+    this.fields.append(
+      this.hasNameField
+        ? element("label", {}, "Key", this.name)
+        : element("h2", { class: "data" }, shown(state.key)),
+      ...this.value.nodes,
+      isMissing ? element("label", {}, "Time to live, such as 90s, 10m, 2h or 7d", this.ttl) : "",
+      this.failure,
+      this.conflict,
+      element("div", { class: "row" }, this.save, cancel),
+    );
+    this.form.addEventListener("submit", (event) => {
+      event.preventDefault();
+      void this.submit();
+    });
+  }
+
+  focus() {
+    /** @type {HTMLElement} */ (this.form.querySelector("input, textarea, button")).focus();
+    this.name.selectionStart = this.name.value.length;
+  }
+
+  async submit() {
+    this.fields.disabled = true;
+    try {
+      await this.write();
+    } catch (error) {
+      this.fields.disabled = false;
+      this.failure.textContent = sentenceOf(error);
+      // The message gets the focus instead of the button, so that a repeated Enter does not dismiss a warning.
+      this.failure.tabIndex = -1;
+      this.failure.focus();
+    }
+  }
+
+  async write() {
+    const key = this.hasNameField ? typed(this.name.value) : this.seen.key;
+    if (key !== this.seen.key) {
+      this.seen = stateOf(key);
+      this.conflict.replaceChildren();
+      this.save.textContent = "Save";
+    }
+    const ttlMs = parseTtl(this.ttl.value);
+    const value = await this.value.read();
+    const jsonError = value === this.warnedValue ? undefined : breaksJson(this.seen.value ?? "", value);
+    if (jsonError !== undefined) {
+      this.warnedValue = value;
+      this.save.textContent = "Save anyway";
+      throw new Error(`not saved: the current value is valid JSON, but the new value is not. ${jsonError}`);
+    }
+    if (await this.put(value, ttlMs).catch(unless("CONFLICT"))) return this.done(key);
+    const before = this.seen;
+    this.seen = stateOf(key, await ask("keys/", { key, metadata: true }).catch(unless("NOT_FOUND")));
+    this.conflict.replaceChildren(
+      element("h3", {}, before.modRevision === 0 ? "The existing value" : "The other change"),
+      differences(before.value, this.seen.value),
+    );
+    this.save.textContent = "Save anyway";
+    throw new Error(`not saved: ${conflictText(before, this.seen)}`);
+  }
+
+  /** Repeating a write whose outcome is unknown applies it once. @param {string} value @param {number} [ttlMs] */
+  async put(value, ttlMs) {
+    const { key, modRevision, expires } = this.seen;
+    const query = { key, ttlMs, keepTtl: expires && ttlMs === undefined };
+    const content = JSON.stringify([query, modRevision, value]);
+    const idempotencyKey =
+      this.uncertain?.content === content ? this.uncertain.idempotencyKey : newIdempotencyKey();
+    const condition = modRevision === 0 ? { "if-none-match": "*" } : { "if-match": `"${modRevision}"` };
+    const headers = { ...condition, "idempotency-key": idempotencyKey };
+    try {
+      return await ask("keys/", query, { method: "PUT", headers, body: arrayOf(value) });
+    } catch (error) {
+      const isUncertain = error instanceof Refusal && error.code === "UNCERTAIN";
+      this.uncertain = isUncertain ? { content, idempotencyKey } : undefined;
+      throw error;
+    }
+  }
+}
+
+/** @param {KeyState} state @param {OldVersion} restored @returns {import("./editor-fields.js").ValueField} */
+function restoredField(state, { value, revision }) {
+  const title = element("p", {}, `Restoring revision ${revision} makes this change:`);
+  return { nodes: [title, differences(state.value, value)], read: async () => value };
+}
+
+/** Explains why a save was rejected. @param {KeyState} before @param {KeyState} now */
+function conflictText(before, now) {
+  const exists = now.modRevision !== 0;
+  if (before.modRevision === 0)
+    return now.expires ? "the key exists, and has a time to live" : "the key exists";
+  if (before.expires && !exists)
     return "the key has expired or was deleted. If you save it anyway, it will never expire";
   return `another client has ${exists ? "changed" : "deleted"} the key since you opened it`;
 }

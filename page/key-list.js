@@ -1,14 +1,10 @@
-import { ask, unless } from "./api.js";
-import { encoded, field, shown } from "./bytes.js";
+import { linkTo } from "./address.js";
+import { ask, atCurrentRevision, unless } from "./api.js";
+import { field, shown } from "./bytes.js";
 import { button, element, show } from "./elements.js";
 import { size } from "./words.js";
 
 const PAGE_KEYS = 200;
-
-/** @param {string} prefix @param {string | undefined} key */
-export function linkTo(prefix, key = undefined) {
-  return `#keys?prefix=${encoded(prefix)}${key === undefined ? "" : `&key=${encoded(key)}`}`;
-}
 
 /** The level that a key is in. @param {string} key */
 export function levelOf(key) {
@@ -19,6 +15,8 @@ export function levelOf(key) {
 export class KeyList {
   /** Where each page after the first begins, up to the one that is shown. @type {string[]} */
   cursors = [];
+  /** The permissions with which a complete listing was denied, as JSON. @type {string | undefined} */
+  deniedWith = undefined;
 
   /** @param {string} prefix @param {import("./api.js").Rights} rights @param {() => void} redraw */
   constructor(prefix, rights, redraw) {
@@ -30,24 +28,47 @@ export class KeyList {
   /** @param {string | undefined} chosen @param {AbortSignal} signal @returns {Promise<number | undefined>} the revision that is shown */
   async draw(chosen, signal) {
     const { prefix, cursors } = this;
-    const asked = { prefix, separator: "/", limit: PAGE_KEYS, cursor: cursors.at(-1) };
-    const page = await ask("keys", asked, { signal }).catch(unless("DENIED"));
+    const page = await this.fetchPage(signal);
     signal.throwIfAborted();
-    show("levels", prefix, () => this.levels());
-    const entries = page?.entries ?? this.rights.readablePrefixes.map((level) => ({ level, isOwn: true }));
-    const rows = entries.map((/** @type {any} */ entry) => ({ ...entry, lease: entry.lease !== undefined }));
-    const note =
-      page === undefined
-        ? "You do not have permission to read all of these keys. You can access these prefixes:"
-        : rows.length === 0 && "No keys have this prefix.";
+    const isPartial = page.revision === undefined;
+    const rows = page.entries.map((/** @type {any} */ entry) => ({
+      ...entry,
+      lease: entry.lease !== undefined,
+    }));
+    let note = rows.length === 0 && "No keys have this prefix.";
+    if (isPartial) note = "Only the keys that you may read are listed.";
+    if (isPartial && rows.length === 0) {
+      const others = new Set(this.rights.readablePrefixes.filter((level) => level !== prefix));
+      rows.push(...[...others].map((level) => ({ level, isOwn: true })));
+      note = `There are no keys here that you may read.${others.size > 0 ? " You can access these prefixes:" : ""}`;
+    }
     show("entries", [rows, prefix, chosen, note], () => [
       ...(note ? [element("li", { class: "faint" }, note)] : []),
       ...rows.map((/** @type {any} */ row) => this.row(row, chosen)),
     ]);
-    // Without its revision, a cursor follows the changes.
-    const next = page?.cursor?.replace(/^\d+/, "0");
+    const next = atCurrentRevision(page.cursor);
     show("pages", [prefix, cursors, next], () => this.pages(next));
-    return page?.revision;
+    return page.revision;
+  }
+
+  /** Falls back to a search, which skips the ranges that the user may not read. @param {AbortSignal} signal */
+  async fetchPage(signal) {
+    const query = { prefix: this.prefix, separator: "/", limit: PAGE_KEYS, cursor: this.cursors.at(-1) };
+    const permissions = JSON.stringify(this.rights);
+    if (permissions !== this.deniedWith) {
+      const page = await ask("keys", query, { signal }).catch(unless("DENIED"));
+      if (page !== undefined) return page;
+      this.deniedWith = permissions;
+    }
+    const entries = [];
+    let { cursor } = query;
+    do {
+      /** @type {any} */
+      const page = await ask("search", { ...query, cursor, limit: PAGE_KEYS - entries.length }, { signal });
+      entries.push(...page.entries);
+      cursor = page.cursor;
+    } while (cursor !== undefined && entries.length < PAGE_KEYS);
+    return { entries, cursor };
   }
 
   levels() {
@@ -61,7 +82,7 @@ export class KeyList {
 
   /** @param {any} entry @param {string | undefined} chosen */
   row(entry, chosen) {
-    const isLevel = !("size" in entry);
+    const isLevel = "level" in entry || "levelHex" in entry;
     const key = entry.isOwn ? entry.level : field(entry, isLevel ? "level" : "key");
     const name = shown((entry.isOwn ? key : key.slice(levelOf(this.prefix).length)) || key);
     const link = element(
@@ -69,7 +90,8 @@ export class KeyList {
       { href: isLevel ? linkTo(key) : linkTo(this.prefix, key) },
       element("span", { class: isLevel ? "data level" : "data" }, name),
     );
-    if (!isLevel) link.append(element("small", {}, `${entry.lease ? "expires · " : ""}${size(entry.size)}`));
+    if ("size" in entry)
+      link.append(element("small", {}, `${entry.lease ? "expires · " : ""}${size(entry.size)}`));
     if (!isLevel && key === chosen) link.setAttribute("aria-current", "true");
     return element("li", {}, link);
   }

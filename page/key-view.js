@@ -1,20 +1,27 @@
 import { ask, sentenceOf, unless } from "./api.js";
-import { field, shown } from "./bytes.js";
+import { arrayOf, shown } from "./bytes.js";
 import { button, byId, element, forget, show } from "./elements.js";
-import { editor } from "./key-editor.js";
-import { differences, formsOf, inForm } from "./values.js";
+import { KeyEditor, stateOf } from "./key-editor.js";
+import { KeyHistory } from "./key-history.js";
+import { isLockKey, lockNameOf } from "./lock-keys.js";
+import { formsOf, inForm } from "./values.js";
 import { count, size, span } from "./words.js";
 
-const CHANGES_SHOWN = 20;
+/** @typedef {import("./key-editor.js").KeyState} KeyState */
+/** @typedef {import("./key-editor.js").OldVersion} OldVersion */
+
+/** How long the browser has to start a download. */
+const DOWNLOAD_MS = 60_000;
 
 /** The chosen key: its value, its facts and its history; or the form that changes it. */
 export class KeyView {
   isEditing = false;
   /** @type {import("./values.js").Form | undefined} */
   form = undefined;
-  changesWanted = CHANGES_SHOWN;
-  /** The revisions whose differences are open; undefined: the latest. @type {Set<number> | undefined} */
-  opened = undefined;
+  /** @type {KeyState | undefined} */
+  state = undefined;
+  /** @type {KeyHistory | undefined} */
+  history = undefined;
 
   /**
    * @param {string | undefined} key
@@ -25,6 +32,7 @@ export class KeyView {
     this.key = key;
     this.rights = rights;
     this.redraw = redraw;
+    forget("key");
   }
 
   /** @param {AbortSignal} signal */
@@ -35,44 +43,67 @@ export class KeyView {
       return show("key", null, () => [
         element("p", { class: "faint" }, "Choose a key to see its value and its history."),
       ]);
-    const entry = await ask("keys/", { key, metadata: true }, { signal }).catch(unless("NOT_FOUND"));
-    // One more, to compare the last one with.
-    const history = await historyOf(key, this.changesWanted + 1, signal);
+    const { entry, state } = await this.fetchKey(key, signal);
+    this.history ??= new KeyHistory(key, this.redraw);
+    const { history } = this;
+    await history.update(state, signal);
     signal.throwIfAborted();
     if (this.isEditing) return;
-    const facts = [key, entry?.modRevision, history.changes.map(({ modRevision }) => modRevision), this.form];
-    show("key", facts, () => [
-      ...this.value(key, entry),
+    const mayWrite = this.rights.mayWrite(key);
+    // A restored lock key would block the lock's queue.
+    const mayBeLock = entry === undefined ? lockNameOf(key) !== undefined : isLockKey(key, entry.lease);
+    const restore = (/** @type {OldVersion} */ version) => this.edit(state, version);
+    show("key", [state.modRevision, history.changes, history.wanted, this.form, mayWrite], () => [
+      ...this.value(state, entry),
       element("h3", {}, "History"),
-      ...this.changes(history),
+      ...history.nodes(mayWrite && !mayBeLock ? restore : undefined),
     ]);
     const left = document.getElementById("left");
     if (left !== null)
       left.textContent = entry?.lease === undefined ? "never" : `in ${span(entry.lease.leftMs)}`;
   }
 
-  /** @param {import("./key-editor.js").Edited} edited */
-  edit(edited) {
-    this.isEditing = true;
-    forget("key");
-    const form = editor(edited, (written) => {
-      this.isEditing = false;
-      this.redraw(written);
-    });
-    byId("key").replaceChildren(form);
-    /** @type {HTMLElement} */ (form.querySelector("input, textarea")).focus();
+  /** Fetches the key's metadata, and its value only if it has changed. @param {string} key @param {AbortSignal} signal */
+  async fetchKey(key, signal) {
+    const read = (/** @type {boolean} */ values) =>
+      ask("keys/", { key, metadata: true, values }, { signal }).catch(unless("NOT_FOUND"));
+    if (this.state !== undefined) {
+      const entry = await read(false);
+      if ((entry?.modRevision ?? 0) === this.state.modRevision) return { entry, state: this.state };
+    }
+    const entry = await read(true);
+    this.state = stateOf(key, entry);
+    return { entry, state: this.state };
   }
 
-  /** @param {string} key @param {any} entry */
-  value(key, entry) {
+  /** @param {KeyState} state @param {OldVersion} [restored] */
+  edit(state, restored) {
+    if (this.isEditing) return;
+    this.isEditing = true;
+    forget("key");
+    const close = (/** @type {string | undefined} */ written) => {
+      // The user may have left the form while it was saving.
+      if (!editor.form.isConnected) return;
+      this.isEditing = false;
+      byId("key").focus();
+      this.redraw(written);
+    };
+    const editor = new KeyEditor(state, close, restored);
+    byId("key").replaceChildren(editor.form);
+    editor.focus();
+  }
+
+  /** @param {KeyState} state @param {any} entry */
+  value(state, entry) {
+    const { key, value = "" } = state;
     const head = element("div", { class: "row" }, element("h2", { class: "data" }, shown(key)));
     if (entry === undefined) return [head, element("p", { class: "faint" }, "There is no such key now.")];
     const { modRevision, createRevision, keyVersion, lease } = entry;
-    const value = field(entry, "value");
     const failure = element("p", { class: "failure", role: "alert" });
+    head.append(button("Download", () => download(key, value)));
     if (this.rights.mayWrite(key))
       head.append(
-        button("Edit", () => this.edit({ key, value, modRevision, expires: lease !== undefined })),
+        button("Edit", () => this.edit(state)),
         button("Delete", () => void this.remove(key, modRevision, failure), { class: "danger" }),
       );
     const fact = (/** @type {string} */ name, /** @type {string} */ text, attributes = {}) =>
@@ -80,7 +111,7 @@ export class KeyView {
     const facts = [
       fact("Size", size(entry.size)),
       fact("Revision", String(modRevision)),
-      fact("Created at", String(createRevision)),
+      fact("Created in revision", String(createRevision)),
       fact("Version", count(keyVersion)),
       fact("Expires", "", { id: "left" }),
     ];
@@ -116,51 +147,12 @@ export class KeyView {
       failure.replaceChildren(sentenceOf(error));
     }
   }
-
-  /** @param {{ changes: any[], cutOff: boolean }} history */
-  changes({ changes, cutOff }) {
-    const valueIn = (/** @type {any} */ change) =>
-      change?.kind === "put" ? field(change, "value") : undefined;
-    const list = changes.slice(0, this.changesWanted).map((change, at) => {
-      const { modRevision, kind, keyVersion } = change;
-      const what = kind === "delete" ? "deleted" : keyVersion === 1 ? "created" : "changed";
-      const made = element(
-        "details",
-        {},
-        element("summary", {}, `Revision ${modRevision} `, element("span", { class: "faint" }, what)),
-      );
-      made.addEventListener("toggle", () => {
-        if (made.open && made.children.length === 1)
-          made.append(differences(valueIn(changes[at + 1]), valueIn(change)));
-      });
-      made.firstChild?.addEventListener("click", () => {
-        this.opened ??= new Set([changes[0].modRevision]);
-        if (!this.opened.delete(modRevision)) this.opened.add(modRevision);
-      });
-      made.open = this.opened?.has(modRevision) ?? (at === 0 && what === "changed");
-      return made;
-    });
-    const more = () => {
-      this.changesWanted += CHANGES_SHOWN;
-      this.redraw();
-    };
-    if (changes.length > this.changesWanted) return [...list, button("Older changes", more)];
-    return cutOff ? [...list, element("small", {}, "Any older changes have been compacted.")] : list;
-  }
 }
 
-/** @param {string} key @param {number} wanted @param {AbortSignal} signal */
-async function historyOf(key, wanted, signal) {
-  /** @type {any[]} */
-  const changes = [];
-  for (let revision; ; ) {
-    const page = await ask(
-      "history/",
-      { key, limit: Math.min(1_000, wanted - changes.length), revision },
-      { signal },
-    );
-    changes.push(...page.changes);
-    if (page.next === undefined || changes.length >= wanted) return { changes, cutOff: Boolean(page.cutOff) };
-    revision = page.next;
-  }
+/** Saves a value as a file that is named after the last part of its key. @param {string} key @param {string} value */
+function download(key, value) {
+  const href = URL.createObjectURL(new Blob([arrayOf(value)], { type: "application/octet-stream" }));
+  const name = shown(key.split("/").at(-1) || "value");
+  element("a", { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), DOWNLOAD_MS);
 }

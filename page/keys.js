@@ -1,8 +1,12 @@
+import { currentAddress, linkTo } from "./address.js";
 import { ask, Rights, sentenceOf, unless } from "./api.js";
-import { decoded, shown, typed } from "./bytes.js";
-import { byId } from "./elements.js";
+import { shown, typed } from "./bytes.js";
+import { DeletionDialog } from "./deletion-dialog.js";
+import { byId, show } from "./elements.js";
 import { drawLeases, drawLocks } from "./holders.js";
-import { KeyList, levelOf, linkTo } from "./key-list.js";
+import { stateOf } from "./key-editor.js";
+import { KeyList, levelOf } from "./key-list.js";
+import { KeySearch } from "./key-search.js";
 import { KeyView } from "./key-view.js";
 
 /* Shows what the address names, and keeps it current. */
@@ -12,7 +16,8 @@ const REFRESH_MS = 5_000;
 /** Between two drawings there is at least this, and some times what the last one took. */
 const PAUSE = { leastMs: 300, times: 5 };
 
-const search = /** @type {HTMLInputElement} */ (byId("prefix"));
+const searchInput = /** @type {HTMLInputElement} */ (byId("search"));
+const prefixInput = /** @type {HTMLInputElement} */ (byId("prefix"));
 let running = new AbortController();
 /** @type {Rights | undefined} */
 let rights;
@@ -20,22 +25,30 @@ let rights;
 let list;
 /** @type {KeyView | undefined} */
 let view;
+/** @type {KeySearch | undefined} */
+let keySearch;
 
-function place() {
-  const [tab = "", query = ""] = location.hash.slice(1).split("?");
-  const given = new Map(
-    query.split("&").map((part) => [part.split("=")[0], decoded(part.split("=")[1] ?? "")]),
-  );
-  return {
-    tab: tab === "leases" || tab === "locks" ? tab : "keys",
-    prefix: given.get("prefix") ?? "",
-    key: given.get("key") || undefined,
-  };
+/** Starts or ends the search, if the address asks for a different one. */
+function updateSearch() {
+  const { prefix, key, search } = currentAddress();
+  if (keySearch?.prefix !== prefix || keySearch.contains !== search) {
+    keySearch?.stop();
+    keySearch = search === "" ? undefined : new KeySearch(prefix, search);
+    void keySearch?.run();
+  }
+  keySearch?.markSelected(key);
+  byId("results").hidden = search === "";
+  byId("listing").hidden = search !== "";
+}
+
+/** Leaves the input alone if it already means these bytes. @param {HTMLInputElement} input @param {string} bytes */
+function fill(input, bytes) {
+  if (typed(input.value) !== bytes) input.value = shown(bytes);
 }
 
 /** @param {string} [written]  a key to go to */
 function redraw(written) {
-  const { prefix, key } = place();
+  const { prefix, key } = currentAddress();
   if (written !== undefined && written !== key)
     location.hash = linkTo(written.startsWith(prefix) ? prefix : levelOf(written), written);
   else void follow();
@@ -43,9 +56,12 @@ function redraw(written) {
 
 /** @param {AbortSignal} signal @returns {Promise<() => Promise<unknown>>} what waits for the next change */
 async function draw(signal) {
-  const { tab, prefix, key } = place();
+  const { tab, prefix, key, search } = currentAddress();
   for (const link of document.querySelectorAll("header nav a"))
     link.ariaCurrent = link.getAttribute("href") === `keys#${tab}` ? "page" : null;
+  fill(prefixInput, prefix);
+  fill(searchInput, search);
+  updateSearch();
   const own = new Rights(await ask("whoami", {}, { signal }));
   signal.throwIfAborted();
   rights = Object.assign(rights ?? own, own);
@@ -54,15 +70,16 @@ async function draw(signal) {
   byId("holders").hidden = tab === "keys";
   byId("create").hidden = !rights.mayWrite(undefined);
   const later = () => new Promise((resolve) => setTimeout(resolve, tab === "keys" ? REFRESH_MS : 1_000));
-  if (tab !== "keys")
-    return (tab === "leases" ? drawLeases(signal) : drawLocks(rights, signal)).then(() => later);
-  if (document.activeElement !== search) search.value = shown(prefix);
+  if (tab !== "keys") return (tab === "leases" ? drawLeases(signal) : drawLocks(signal)).then(() => later);
+  // Next to search results, the button would seem to delete only the matches.
+  byId("delete-prefix").hidden = prefix === "" || search !== "" || !rights.mayWrite(undefined);
   if (list?.prefix !== prefix) list = new KeyList(prefix, rights, redraw);
+  show("levels", prefix, list.levels.bind(list));
   if (view?.isEditing && view.key !== key && !confirm("Discard what you typed?"))
-    history.replaceState(null, "", linkTo(prefix, view.key));
+    history.replaceState(null, "", linkTo(prefix, view.key, search));
   else if (view?.key !== key) view = undefined;
   view ??= new KeyView(key, rights, redraw);
-  const revision = await list.draw(key, signal);
+  const revision = search === "" ? await list.draw(key, signal) : undefined;
   await view.draw(signal);
   if (revision === undefined) return later;
   const asked = { prefix, from: revision + 1, values: false, waitMs: REFRESH_MS };
@@ -90,13 +107,26 @@ async function follow() {
   }
 }
 
-search.addEventListener("input", () => {
-  history.replaceState(null, "", linkTo(typed(search.value), view?.isEditing ? view.key : undefined));
-  void follow();
+for (const input of [prefixInput, searchInput]) {
+  input.addEventListener("input", () => {
+    const key = view?.isEditing ? view.key : undefined;
+    history.replaceState(null, "", linkTo(typed(prefixInput.value), key, typed(searchInput.value)));
+    void follow();
+  });
+}
+byId("create").addEventListener("click", () => view?.edit(stateOf(levelOf(currentAddress().prefix))));
+byId("delete-prefix").addEventListener("click", () => {
+  const { prefix } = currentAddress();
+  if (rights !== undefined && prefix !== "") void new DeletionDialog(prefix, rights, redraw).open();
 });
-byId("create").addEventListener("click", () => {
-  if (view?.isEditing !== true)
-    view?.edit({ key: levelOf(place().prefix), value: "", modRevision: 0, expires: false });
+// Choosing a key moves the focus past the rest of the list, and Escape moves it back.
+byId("browser").addEventListener("click", ({ target }) => {
+  if (target instanceof Element && target.closest('a[href*="&key="]')) byId("key").focus();
+});
+byId("key").addEventListener("keydown", (event) => {
+  if (event.key !== "Escape" || view?.isEditing) return;
+  const selected = byId(keySearch === undefined ? "listing" : "results").querySelector("a[aria-current]");
+  (selected instanceof HTMLElement ? selected : prefixInput).focus();
 });
 addEventListener("hashchange", () => void follow());
 addEventListener("beforeunload", (event) => view?.isEditing && event.preventDefault());

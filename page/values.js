@@ -46,6 +46,28 @@ function formattedJson(text) {
   });
 }
 
+/**
+ * Returns the syntax error in `after`, if it would replace a valid JSON object or array. Other values, such as 8080,
+ * are often valid JSON only by chance.
+ * @param {string} before @param {string} after
+ */
+export function breaksJson(before, after) {
+  const isDocument = /^\s*[[{]/.test(textOf(before) ?? "") && jsonErrorIn(before) === undefined;
+  return isDocument ? jsonErrorIn(after) : undefined;
+}
+
+/** @param {string} bytes */
+function jsonErrorIn(bytes) {
+  const text = textOf(bytes);
+  if (text === undefined) return "It is not UTF-8 text";
+  try {
+    JSON.parse(text.replace(/^\ufeff/, ""));
+    return undefined;
+  } catch (error) {
+    return /** @type {SyntaxError} */ (error).message;
+  }
+}
+
 /** The lines that differ, with some around them. @param {string | undefined} before @param {string | undefined} after */
 export function differences(before, after) {
   const forms = [before, after].flatMap((bytes) => (bytes === undefined ? [] : [formsOf(bytes)]));

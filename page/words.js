@@ -10,6 +10,11 @@ export function count(value) {
   return value < 10 ? short.format(value) : whole.format(value);
 }
 
+/** For example "1 key" or "1,200 keys". @param {number} value @param {string} singular */
+export function counted(value, singular, plural = `${singular}s`) {
+  return `${count(value)} ${value === 1 ? singular : plural}`;
+}
+
 /** For the scale of a chart. @param {number} value */
 export function scale(value) {
   return brief.format(value);

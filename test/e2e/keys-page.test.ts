@@ -87,6 +87,13 @@ testThatNeeds(
           async () => (await page.locator("#entries li").count()) === 10 || undefined,
         );
 
+        // The first match is shown while the second request is held back.
+        const firstMatch = page.locator("#matches").getByText("many/00000");
+        await page.route(/search.*cursor/, (route) => firstMatch.waitFor().then(() => route.continue()));
+        await page.getByLabel("Prefix").fill("many/");
+        await page.getByLabel("Search names").fill("00000");
+        await page.getByText("1 match in 100,000 keys. Finished.").waitFor();
+
         await page.getByRole("link", { name: "Locks" }).click();
         await page.getByRole("row", { name: /jobs holder <img/ }).waitFor();
         await page.getByRole("row", { name: /waiter 1 second/ }).waitFor();
@@ -104,10 +111,16 @@ testThatNeeds(
   BROWSER_LACK,
   "a user who may only read some keys is led to them and offered no change; on a phone too",
   async () => {
-    const { cluster, port, root, ofAnn } = await startSecureHttp();
+    const { cluster, port, root, ann, ofAnn, administer } = await startSecureHttp();
     const origin = `https://localhost:${port}`;
     try {
       await root.ask("PUT keys/app/motto", { body: "carpe diem" });
+      await administer("access", "deny", "user:ann", "read", "app/db/secret/");
+      for (const key of ["app/db/a", "app/db/secret/motto", "app/db/y", "app/db/z", "other/motto"])
+        await root.ask(`PUT keys/${key}`);
+      for (const name of ["app/db/job", "app/db/secret/job"])
+        await root.ask(`POST locks/${name}`, { body: { ttlMs: 600_000 } });
+      assert.equal((await ann.ask("GET search?prefix=app/db/secret/")).json, { entries: [], examined: 0 });
       const options = {
         ignoreHTTPSErrors: true,
         clientCertificates: [{ origin, ...ofAnn }],
@@ -118,10 +131,20 @@ testThatNeeds(
         await open(page, "app/");
         await open(page, "motto");
         await page.locator("#value").getByText("carpe diem").waitFor();
-        assert.equal(await page.getByRole("button").allTextContents(), ["Text", "Hex"]);
+        assert.equal(await page.getByRole("button").allTextContents(), ["Download", "Text", "Hex"]);
+        assert.equal(await page.locator("#entries a").allTextContents(), ["db/", "motto"]);
+        await open(page, "db/");
+        await open(page, "z");
+        assert.equal(await page.locator("#entries a").allTextContents(), ["a", "job/", "y", "z"]);
+        await page.getByLabel("Prefix").fill("");
+        await page.getByLabel("Search names").fill("motto");
+        await page.getByText("1 match in 5 keys. Finished.").waitFor();
         assert.is(await page.evaluate("document.documentElement.scrollWidth"), 320);
         await page.getByRole("link", { name: "Leases" }).click();
         await page.getByText("Only administrators may list leases").waitFor();
+        await page.getByRole("link", { name: "Locks" }).click();
+        await page.getByRole("row", { name: "app/db/job holder" }).waitFor();
+        assert.is(await page.getByRole("row", { name: "holder" }).count(), 1);
       });
     } finally {
       await cluster.stop();

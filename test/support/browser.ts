@@ -6,14 +6,15 @@ import { lackOf } from "./needs.ts";
 const BROWSER = "/usr/bin/chromium";
 export const BROWSER_LACK: string | undefined = existsSync(BROWSER) ? undefined : lackOf(["chromium"]);
 /** The browser logs these, though the page expects them. */
-const REFUSAL = /responded with a status of (403|404|412)/;
+const REFUSALS = [403, 404, 412];
 
 /** Opens the page in a browser, and fails when it asks for anything from elsewhere or has an error. */
 export async function withPage(
   url: string,
-  options: BrowserContextOptions,
+  { expectedStatuses = [], ...options }: BrowserContextOptions & { expectedStatuses?: readonly number[] },
   body: (page: Page) => Promise<void>,
 ): Promise<void> {
+  const expected = new RegExp(`responded with a status of (${[...REFUSALS, ...expectedStatuses].join("|")})`);
   const browser = await chromium.launch({ executablePath: BROWSER, args: ["--no-sandbox"] });
   try {
     const page = await browser.newPage(options);
@@ -22,7 +23,7 @@ export async function withPage(
     page.on(
       "console",
       (message) =>
-        message.type() === "error" && !REFUSAL.test(message.text()) && complaints.push(message.text()),
+        message.type() === "error" && !expected.test(message.text()) && complaints.push(message.text()),
     );
     page.on("request", (request) => {
       if (!request.url().startsWith(new URL(url).origin)) complaints.push(`asks for ${request.url()}`);

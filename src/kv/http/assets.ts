@@ -32,6 +32,13 @@ const SCRIPTS = [
   "key-list",
   "key-view",
   "key-editor",
+  "key-history",
+  "key-search",
+  "editor-fields",
+  "prefix-deletion",
+  "deletion-dialog",
+  "lock-keys",
+  "address",
   "values",
   "holders",
 ].map((name) => `${name}.js`);

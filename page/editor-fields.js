@@ -1,0 +1,70 @@
+import { bytesOfArray, bytesOfHex, bytesOfText, textOf } from "./bytes.js";
+import { button, element } from "./elements.js";
+import { formsOf, inForm } from "./values.js";
+import { count } from "./words.js";
+
+/** @typedef {{ nodes: HTMLElement[], read: () => Promise<string> }} ValueField */
+
+/** KV_VALUE_MAX, KV_LEASE_MIN_MS and KV_LEASE_MAX_MS in idl/kv.x. */
+const VALUE_MAX_BYTES = 1 << 20;
+const TTL_MIN_MS = 2_000;
+const TTL_MAX_MS = 30 * 86_400_000;
+
+/** @type {Record<string, number>} */
+const UNIT_MS = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+
+/** Lets the user type a value or choose a file. @param {string} value @returns {ValueField} */
+export function valueField(value) {
+  // A text field turns each line end into a newline.
+  const isCrLf = value.includes("\r\n") && !/\r(?!\n)|(?<!\r)\n/.test(value);
+  const isHex = !formsOf(value).includes("Text") || (value.includes("\r") && !isCrLf);
+  const text = element("textarea", { spellcheck: "false" });
+  text.value = isHex ? inForm(value, "Hex") : (textOf(value) ?? "");
+  const textLabel = element("label", {}, isHex ? "Value, in hex" : "Value", text);
+  const upload = element("input", { type: "file" });
+  const remove = button("Remove file", () => {
+    upload.value = "";
+    showSource();
+    text.focus();
+  });
+  const showSource = () => {
+    textLabel.hidden = upload.value !== "";
+    remove.hidden = upload.value === "";
+  };
+  upload.addEventListener("change", showSource);
+  showSource();
+  const read = async () => {
+    const file = upload.files?.[0];
+    if (file !== undefined) return readFile(file);
+    if (isHex) return parseHex(text.value);
+    return bytesOfText(isCrLf ? text.value.replaceAll("\n", "\r\n") : text.value);
+  };
+  return { nodes: [textLabel, element("label", {}, "Upload a file", upload), remove], read };
+}
+
+/** @param {File} file */
+async function readFile(file) {
+  if (file.size > VALUE_MAX_BYTES)
+    throw new Error(`the file has ${count(file.size)} bytes; the limit is ${count(VALUE_MAX_BYTES)}`);
+  const content = await file.arrayBuffer().catch(() => {
+    throw new Error(`cannot read ${file.name}; if it has changed, choose it again`);
+  });
+  return bytesOfArray(new Uint8Array(content));
+}
+
+/** @param {string} text */
+function parseHex(text) {
+  const digits = text.replace(/\s/g, "");
+  if (digits.length % 2 !== 0 || /[^0-9a-f]/i.test(digits))
+    throw new Error("write two hex digits for each byte");
+  return bytesOfHex(digits);
+}
+
+/** Returns milliseconds, or undefined for an empty field. @param {string} text  such as "90s" or "1.5h" */
+export function parseTtl(text) {
+  if (text.trim() === "") return undefined;
+  const [, amount, unit = ""] = /^(\d+(?:\.\d+)?) *([smhd])$/.exec(text.trim()) ?? [];
+  const ttlMs = Math.round(Number(amount) * (UNIT_MS[unit] ?? 0));
+  if (ttlMs >= TTL_MIN_MS && ttlMs <= TTL_MAX_MS) return ttlMs;
+  throw new Error(`the time to live must be between 2s and 30d, with the unit s, m, h or d; got "${text}"`);
+}

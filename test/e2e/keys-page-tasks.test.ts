@@ -1,0 +1,211 @@
+// test-budget-s: 45
+// test-limit-ms: 600000
+/** Finding and repairing keys in a real browser, on both engines, with the mouse and with the keyboard alone. */
+import { readFile } from "node:fs/promises";
+import type { Page, Route } from "playwright-core";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import type { KvClient } from "../../src/kv/index.ts";
+import { BROWSER_LACK, withPage } from "../support/browser.ts";
+import { eventually } from "../support/eventually.ts";
+import { freePorts } from "../support/free-ports.ts";
+import { HttpCaller } from "../support/http-api.ts";
+import { PATIENT, startHttpCluster } from "../support/http-cluster.ts";
+import { testThatNeeds } from "../support/needs.ts";
+import { PageUser } from "../support/page-user.ts";
+import { ETCD_LACK, RealEtcd } from "../support/real-etcd.ts";
+
+const MARKUP = "<img src=x>";
+const BINARY = Buffer.from([0xff, 0, 0x0d, 0x0a, 0x0a]);
+
+async function putMany(kv: KvClient, prefix: string, hundreds: number): Promise<void> {
+  for (let batch = 0; batch < hundreds; batch++) {
+    const txn = kv.txn();
+    for (let at = 0; at < 100; at++) txn.put(`${prefix}${1_000 + batch * 100 + at}`, "");
+    await txn.commit();
+  }
+}
+
+async function openKey(user: PageUser, page: Page, key: string): Promise<void> {
+  await user.fill("Prefix", key);
+  await user.activate(page.locator(`#entries a[href="#keys?prefix=${key}&key=${key}"]`));
+  await user.sees(key, "#key h2");
+}
+
+/** Holds back the next request that matches. The result waits until that request has been made. */
+async function holdNext(page: Page, url: RegExp): Promise<() => Promise<Route>> {
+  let held: Route | undefined;
+  await page.route(url, (route) => (held = route), { times: 1 });
+  return () => eventually(`a request for ${url}`, async () => held);
+}
+
+const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promise<void>> = {
+  async "a search can be stopped and continued, and leads to a key"(user, page, kv) {
+    await putMany(kv, "hosts/Zürich-", 3);
+    await kv.put(`a/zürich${MARKUP}`, "found");
+    await kv.put("other", "zürich");
+    await user.fill("Search names", "ZÜR");
+    await user.sees("200 matches in 200 keys. There may be more.");
+    const held = await holdNext(page, /v1\/search/);
+    await user.press("Continue");
+    await held();
+    await user.press("Stop");
+    await user.sees("200 matches in 200 keys. Stopped.");
+    await user.press("Continue");
+    await user.sees("301 matches in 302 keys. Finished.");
+    await user.activate(page.getByRole("link", { name: MARKUP }));
+    await user.sees("found", "#value");
+    await page.keyboard.press("Escape");
+    await user.sees(MARKUP, "a:focus");
+  },
+
+  async "a new key gets a time to live and a file, and downloads unchanged"(user, page, kv) {
+    await user.press("New key");
+    await user.fill("Key", "files/logo.bin");
+    await user.upload("large", Buffer.alloc((1 << 20) + 1));
+    await user.press("Save");
+    await user.sees("the limit is 1,048,576");
+    await user.press("Remove file");
+    await user.upload("logo.bin", BINARY);
+    await user.fill(/Time to live/, "90");
+    await user.press("Save");
+    await user.sees('got "90"');
+    await user.fill(/Time to live/, "1.5h");
+    await user.press("Save");
+    const download = page.waitForEvent("download");
+    await user.press("Download");
+    const file = await download;
+    assert.equal([file.suggestedFilename(), await readFile(await file.path())], ["logo.bin", BINARY]);
+    const entry = await kv.entry("files/logo.bin", { values: true });
+    assert.equal([entry?.value, entry?.lease?.ttlMs], [BINARY, 5_400_000]);
+  },
+
+  async "broken JSON and a conflict each need a confirmation"(user, page, kv) {
+    await kv.put("config", '\ufeff{"port": 1}\r\n');
+    await openKey(user, page, "config");
+    await user.press("Edit");
+    await user.fill("Value", '{"port": 2,}');
+    await user.press("Save");
+    await user.sees("the current value is valid JSON, but the new value is not");
+    assert.is((await kv.get("config"))?.keyVersion, 1);
+    await kv.put("config", MARKUP);
+    await user.press("Save anyway");
+    await user.sees(MARKUP, "#conflict ins");
+    await user.sees('"port": 1', "#conflict del");
+    await user.press("Save anyway");
+    await user.sees('{"port": 2,}', "#value");
+  },
+
+  async "an old version is restored, also after a deletion"(user, page, kv) {
+    const { revision } = await kv.put("motd", BINARY);
+    await kv.put("motd", "wrong", { ttlMs: 600_000 });
+    await openKey(user, page, "motd");
+    await user.activate(page.locator("summary", { hasText: "created" }));
+    for (const ttlMs of [600_000, undefined]) {
+      await user.press(`Restore revision ${revision}`);
+      await user.sees("ff 00 0d 0a 0a", "form ins");
+      await user.press("Save");
+      await user.sees("ff 00 0d 0a 0a", "#value");
+      const entry = await kv.entry("motd", { values: true });
+      assert.equal([entry?.value, entry?.lease?.ttlMs], [BINARY, ttlMs]);
+      await kv.delete("motd");
+      await user.sees("There is no such key now");
+    }
+  },
+
+  async "deleting a prefix deletes only the keys that were counted"(user, page, kv) {
+    await putMany(kv, "old/", 3);
+    await kv.put(Buffer.from(`old/ ${MARKUP}\xff`, "latin1"), "");
+    await kv.put("older", "");
+    const lock = await kv.lock("old/job", { ttlMs: 600_000 });
+    await user.fill("Prefix", "old/");
+    await user.press("Delete prefix…");
+    await user.sees("301 keys will be deleted. Skipped: 1 lock key.");
+    await user.sees(MARKUP, "dialog");
+    let held = await holdNext(page, /v1\/txn/);
+    await user.press("Delete 301 keys");
+    await held();
+    await user.press("Stop");
+    await (await held()).continue();
+    await user.sees("Stopped after deleting 100 keys.");
+    await user.press("Close");
+
+    await user.press("Delete prefix…");
+    await user.sees("201 keys will be deleted.");
+    await kv.put("old/new", "created after counting");
+    held = await holdNext(page, /v1\/txn/);
+    await user.press("Delete 201 keys");
+    await held();
+    await kv.put("old/1150", "changed during the deletion");
+    await (await held()).continue();
+    await user.sees("Deleted 200 keys. Skipped: 1 lock key, 2 keys that changed");
+    await user.press("Close");
+    const left = (await kv.range({ prefix: "old" })).pairs.map(({ key }) => key.toString().slice(0, 8));
+    assert.equal(left, ["old/1150", "old/job/", "old/new", "older"]);
+    await lock.release();
+  },
+
+  async "a save whose response a proxy loses can be repeated"(user, page, kv) {
+    await user.press("New key");
+    await user.fill("Key", "proxied");
+    await user.fill("Value", "once");
+    const held = await holdNext(page, /key=proxied/);
+    await user.press("Save");
+    const route = await held();
+    await route.fetch();
+    await route.fulfill({ status: 504, contentType: "text/html", body: "<h1>Gateway Time-out</h1>" });
+    await user.sees("HTTP 504; the change may or may not have been made");
+    await user.press("Save");
+    await user.sees("once", "#value");
+    assert.is((await kv.get("proxied"))?.keyVersion, 1);
+  },
+
+  async "a refresh keeps the focus, and fetches no value or history again"(user, page, kv) {
+    for (let version = 1; version <= 23; version++) await kv.put("calm", `version ${version}`);
+    await openKey(user, page, "calm");
+    await user.sees("version 22", "del");
+    await user.press("Older changes");
+    await user.sees("created", "summary");
+    const urls: string[] = [];
+    page.on("request", (request) => urls.push(request.url()));
+    await user.press("Hex");
+    await user.sees("76 65 72", "#value");
+    await user.sees("Hex", "button:focus");
+    assert.equal(
+      urls.filter((url) => /history|metadata=true(?!&values=false)/.test(url)),
+      [],
+    );
+  },
+};
+
+async function runTasks(port: number, kv: KvClient, device: "mouse" | "keyboard"): Promise<void> {
+  const url = `http://localhost:${port}/keys`;
+  await withPage(url, { expectedStatuses: [409, 504] }, async (page) => {
+    for (const [name, task] of Object.entries(TASKS)) {
+      await task(new PageUser(page, device), page, kv).catch(async (error: Error) => {
+        error.message += `\nTask: ${name}\nThe page ends with: ${(await page.textContent("body"))?.slice(-600)}`;
+        throw error;
+      });
+      await page.goto(url);
+    }
+  });
+}
+
+testThatNeeds(BROWSER_LACK, "keys are found and repaired with the keyboard alone", async () => {
+  const { cluster, ports } = await startHttpCluster(1);
+  await runTasks(ports[0]!, cluster.client(), "keyboard").finally(() => cluster.stop());
+});
+
+testThatNeeds(BROWSER_LACK ?? ETCD_LACK, "keys in etcd are found and repaired with the mouse", async () => {
+  const etcd = await RealEtcd.start();
+  try {
+    const port = (await freePorts(1))[0]!;
+    const { kv } = await etcd.gateway([PATIENT[0]!, `--http=${port}`, "--http-data"]);
+    await new HttpCaller(port).ready();
+    await runTasks(port, kv, "mouse");
+  } finally {
+    await etcd.stop();
+  }
+});
+
+test.run();
