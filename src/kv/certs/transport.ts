@@ -16,7 +16,7 @@ import { adviceOfClient } from "./handshake-advice.ts";
 export function directoryTransport(
   directory: CertificateDirectory,
   server: HostPort,
-  options: Pick<TlsClientOptions, "prog" | "vers" | "mode">,
+  options: Pick<TlsClientOptions, "prog" | "vers" | "mode" | "probe">,
   current: () => Identity = () => directory.read(),
 ): ClientTransport {
   let made: { readonly identity: Identity; readonly transport: ClientTransport } | undefined;
@@ -47,12 +47,14 @@ export function directoryTransport(
 /**
  * Returns a TLS transport for `KvClientOptions.transport`. The directory must contain `ca.crt`, `client.crt`
  * and `client.key`, as created by `kv_client cert client`. The names `tls.crt` and `tls.key` are also
- * accepted. If the files are replaced, the next connection uses the new files. ¶
+ * accepted. If the files are replaced, the next connection uses the new files.
+ *
  * @throws CertificateError if the files cannot be used
  */
 export function certificates(directory: string): (server: HostPort) => ClientTransport {
   const opened = new CertificateDirectory(directory, "client");
   opened.read();
   const { prog, vers } = KV_NULL;
-  return (server) => directoryTransport(opened, server, { prog, vers });
+  // Every release with TLS accepts a handshake without the probe, which saves a round trip.
+  return (server) => directoryTransport(opened, server, { prog, vers, probe: "fallback" });
 }

@@ -38,6 +38,12 @@ export interface TlsClientOptions extends TlsIdentity, LocalEnd {
    * modes. Default: `require`.
    */
   readonly mode?: "require" | "try";
+  /**
+   * When to send the AUTH_TLS probe. RFC 9289 requires `first`. With `fallback`, the client starts directly with the
+   * handshake, which saves a round trip if the server has `probe: "optional"`. If the server rejects that, the client
+   * reconnects and sends the probe. Default: `first`.
+   */
+  readonly probe?: "first" | "fallback";
   /** The host name or IP address that the server's certificate must match. Default: the server's `host`. */
   readonly servername?: string;
   /** Whether the server must negotiate the ALPN protocol `sunrpc`. Default: `required`. */
@@ -57,6 +63,9 @@ export class TlsRefusedError extends RpcTransportError {
   }
 }
 
+/** The server did not complete a handshake that began without the probe. */
+class ProbeNeededError extends Error {}
+
 /** A reply without results has at most 436 bytes (RFC 5531 §9). */
 const REPLY_LIMIT_BYTES = 512;
 
@@ -75,24 +84,26 @@ const REPLY_LIMIT_BYTES = 512;
 export function tlsTransport(server: HostPort, options: TlsClientOptions): ClientTransport {
   const target = formatAddress(server.host, server.port);
   const context = tlsContext(options);
-  return {
-    target,
-    connect: async (signal, timeoutMs, onStep = () => {}) => {
+  const connectWith =
+    (sendsProbe: boolean): ClientTransport["connect"] =>
+    async (signal, timeoutMs, onStep = () => {}) => {
       const socket = await connectTcp(server, signal, timeoutMs, false, options);
       onStep();
       const attempt = new TlsAttempt(socket, server.host, target, options, context);
       const giveUp = (): void => void socket.destroy();
       signal.addEventListener("abort", giveUp, { once: true });
       try {
-        return await attempt.run(onStep);
+        return await attempt.run(sendsProbe, onStep);
       } catch (error) {
         socket.destroy();
-        throw signal.aborted ? signal.reason : error;
+        if (signal.aborted) throw signal.reason;
+        if (error instanceof ProbeNeededError) return connectWith(true)(signal, timeoutMs, onStep);
+        throw error;
       } finally {
         signal.removeEventListener("abort", giveUp);
       }
-    },
-  };
+    };
+  return { target, connect: connectWith(options.probe !== "fallback") };
 }
 
 /** Takes one connected socket through the probe and the handshake. */
@@ -119,12 +130,12 @@ class TlsAttempt {
     socket.on("error", () => {});
   }
 
-  async run(onStep: () => void): Promise<ByteStream> {
+  async run(sendsProbe: boolean, onStep: () => void): Promise<ByteStream> {
     const peer = prepareTcp(this.socket);
-    const refusal = await this.probe();
+    const refusal = sendsProbe ? await this.probe() : undefined;
     if (refusal === undefined) {
-      onStep();
-      const secured = await this.shakeHands();
+      if (sendsProbe) onStep();
+      const secured = await this.shakeHands(sendsProbe);
       const session = tlsSessionOf(secured);
       onStep();
       await this.confirm(secured, session);
@@ -171,7 +182,7 @@ class TlsAttempt {
     }
   }
 
-  private async shakeHands(): Promise<TLSSocket> {
+  private async shakeHands(hasProbed: boolean): Promise<TLSSocket> {
     const { expected } = this;
     if (this.socket.destroyed) throw this.failure("TLS_FAILED", "the server ended the connection");
     let thrown: unknown;
@@ -197,6 +208,8 @@ class TlsAttempt {
     try {
       await handshakeOf(secured);
     } catch (error) {
+      // A rejected server certificate is final. A second connection would only offer a way around it.
+      if (!hasProbed && !secured.authorizationError) throw new ProbeNeededError();
       throw thrown ?? this.failure("TLS_FAILED", this.explain(error as Error), error);
     }
     // RFC 9289 §5: without it the session must not be used.

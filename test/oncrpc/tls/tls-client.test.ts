@@ -19,6 +19,7 @@ import { ECHO, echoService } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { type RawPeer, RawServer, record } from "../../support/raw-peer.ts";
+import { TcpProxy } from "../../support/tcp-proxy.ts";
 import { loopback, TlsEcho, trusted } from "../../support/tls-echo.ts";
 import { AUTH_TLS, secureServer, startTlsReply } from "../../support/tls-peer.ts";
 import { turns, until } from "../../support/until.ts";
@@ -386,6 +387,60 @@ testThatNeeds(
         delete process.env["NODE_TLS_REJECT_UNAUTHORIZED"];
       }
     }),
+);
+
+/** Connects, and returns the number of round trips that the transport reported before its last one. */
+async function connectSteps(echo: TlsEcho, tls: Partial<TlsClientOptions>): Promise<number> {
+  const transport = tlsTransport(echo.address, {
+    prog: ECHO.prog,
+    vers: ECHO.vers,
+    ca: trusted().cert,
+    ...tls,
+  });
+  let steps = 0;
+  const stream = await transport.connect(new AbortController().signal, undefined, () => steps++);
+  assert.ok(stream.tls);
+  stream.destroy();
+  return steps;
+}
+
+testThatNeeds(LACK, 'probe: "fallback" saves a round trip if the server does not need the probe', () =>
+  TlsEcho.serve(
+    async (echo) => {
+      assert.is(await connectSteps(echo, {}), 3);
+      assert.is(await connectSteps(echo, { probe: "fallback" }), 2);
+    },
+    { probe: "optional" },
+  ),
+);
+
+testThatNeeds(LACK, 'probe: "fallback" reaches a server that needs the probe, and reports no failure', () =>
+  TlsEcho.serve(async (echo) => {
+    const outcomes: string[] = [];
+    await connectSteps(echo, { probe: "fallback", onOutcome: ({ outcome }) => outcomes.push(outcome) });
+    assert.equal(outcomes, ["secured"]);
+  }),
+);
+
+testThatNeeds(
+  LACK,
+  'probe: "fallback" sends no call and does not reconnect if a certificate is rejected',
+  () =>
+    TlsEcho.serve(
+      async (echo) => {
+        const proxy = await TcpProxy.listen(echo.address.port);
+        const wrongName = { servername: "other.example" };
+        const noCertificate = {};
+        for (const tls of [wrongName, noCertificate]) {
+          const client = echo.client({ ...tls, probe: "fallback", mode: "try" }, {}, proxy);
+          const error = await failureOfClass(RpcTransportError, client.call(ECHO, A));
+          assert.equal([error.code, error.sent], ["TLS_FAILED", false]);
+        }
+        await proxy.close();
+        assert.is(proxy.connections, 2);
+      },
+      { probe: "optional", clientCertificates: "required" },
+    ),
 );
 
 test.run();
