@@ -61,7 +61,7 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
     store: ["model", "store/format", "store/index"],
     "snapshot-file": ["store", "store/format", "store/index"],
     client: ["liveness", "model", "certs", "snapshot-file", "store/format"],
-    monitor: ["certs", "client"],
+    monitor: ["liveness", "certs", "client"],
     fairness: ["model", "certs", "monitor"],
     front: ["liveness", "model", "certs", "monitor", "fairness"],
     http: ["model", "certs", "client", "monitor", "fairness", "front"],

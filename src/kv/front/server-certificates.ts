@@ -17,6 +17,7 @@ import { directoryTransport } from "../certs/transport.ts";
 import { refusalInTrial } from "../certs/trial.ts";
 import { daysLeft, endMs, endsSoon, isPast, lastDay } from "../certs/validity.ts";
 import { RAFT_NULL } from "../gen/raft.ts";
+import { connectInSteps } from "../liveness/connect-in-steps.ts";
 import type { Clock } from "../ports.ts";
 import type { PortEvent } from "./events.ts";
 import type { CertificateChecks, CertificateInUse } from "./rights-guard.ts";
@@ -41,7 +42,7 @@ const NEWS_MAX = 1_000;
 const RETRY_MS = 10_000;
 /** How often the files, and the certificates of open connections, are looked at. */
 const LOOK_MS = 1_000;
-/** How long another server may take to show its certificate. */
+/** The timeout for each round trip of fetching another server's certificate. */
 const ASK_MS = 1_000;
 
 /** The certificates of a server: what it shows to clients and to other servers, and whom it trusts. */
@@ -108,7 +109,7 @@ export class ServerCertificates implements CertificateChecks {
       ...this.identity.tls,
       clientCertificates: "required",
       require: !this.options.takesPlain,
-      // For stunnel and other TLS clients that know nothing of RPC.
+      // For stunnel and other TLS clients that know nothing of RPC. KvClient skips the probe too.
       alpn: "optional",
       probe: "optional",
       renewal: () => this.renewal(),
@@ -124,11 +125,8 @@ export class ServerCertificates implements CertificateChecks {
   /** Asks by new connections: the open ones may be older than a renewal. A server that is down or hangs is left out. */
   async inUse(addresses: readonly string[]): Promise<CertificateInUse[]> {
     const others = addresses.map(async (address) => {
-      const late = new AbortController();
-      const cancel = this.clock.after(ASK_MS, () => late.abort());
-      const connect = async () => this.transport(parseAddress(address)).connect(late.signal);
+      const connect = async () => connectInSteps(this.transport(parseAddress(address)), this.clock, ASK_MS);
       const stream = await connect().catch(() => undefined);
-      cancel();
       const shown = stream?.tls?.peerCertificate;
       stream?.destroy();
       return shown === undefined ? [] : [[`the server at ${address}`, shown] as const];

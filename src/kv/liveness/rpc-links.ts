@@ -5,7 +5,7 @@ import { PeerPath } from "./peer-path.ts";
 import { type LivenessClock, type RawLinkEvents, WatchedLink } from "./watched-link.ts";
 
 /** The timeout for each round trip of connecting. It allows for one lost SYN, which TCP repeats after a second. */
-const CONNECT_STEP_TIMEOUT_MS = 2_000;
+export const CONNECT_STEP_TIMEOUT_MS = 2_000;
 
 export const processClock: LivenessClock = {
   nowMs: () => performance.now(),

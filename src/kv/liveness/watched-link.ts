@@ -46,6 +46,9 @@ export class ServerHangsError extends Error {
   }
 }
 
+/** The cause of a lost connection that stayed silent although the server was alive. */
+export class DeadConnectionError extends Error {}
+
 /**
  * A link that drops its connection when the server hangs or the connection is dead (ADR 32).
  *
@@ -181,7 +184,7 @@ export class WatchedLink implements Link {
       this.endSilence();
     } else if (wasHeardElsewhere && hasReached(connectionSilentMs, this.deadAfterMs())) {
       this.path.deadConnections += 1;
-      traffic.abandon(new Error(`nothing arrived for ${connectionSilentMs} ms`));
+      traffic.abandon(new DeadConnectionError(`nothing arrived for ${connectionSilentMs} ms`));
       this.endSilence();
     } else if (!this.hasPinged && hasReached(connectionSilentMs, pingAfterMs)) {
       this.hasPinged = true;

@@ -3,6 +3,7 @@ import type { MemberView } from "../client/cluster-view.ts";
 import { KvUnavailableError } from "../client/errors.ts";
 import { failureOfError } from "../client/try-failure.ts";
 import { type KvLine, type KvMetric, type KvSeat, KvV1Client } from "../gen/kv.ts";
+import { distantTimeout } from "../liveness/distant-timeout.ts";
 import type { Clock, Link } from "../ports.ts";
 import { type Figures, figuresBetween } from "./figures.ts";
 import type { Monitor } from "./monitor.ts";
@@ -110,14 +111,15 @@ export class ClusterWatch {
 
   private async lookAt(seat: KvSeat): Promise<ObservedMember> {
     const { address } = seat;
-    const client = new KvV1Client(this.linkTo(address));
-    const limits = { timeoutMs: ANSWER_MS };
+    const link = this.linkTo(address);
+    const client = new KvV1Client(link);
+    const limits = () => distantTimeout(link, ANSWER_MS);
     try {
-      const status = await client.status(limits);
+      const status = await client.status(limits());
       // Earlier releases lack some of these procedures.
-      const storage = client.storage(limits).catch(() => undefined);
-      const metrics = client.metrics(limits).then((res) => res.metrics, noneOf<KvMetric>);
-      const lines = client.journal(limits).then((res) => res.lines, noneOf<KvLine>);
+      const storage = client.storage(limits()).catch(() => undefined);
+      const metrics = client.metrics(limits()).then((res) => res.metrics, noneOf<KvMetric>);
+      const lines = client.journal(limits()).then((res) => res.lines, noneOf<KvLine>);
       const report = { up: true, address, ...status, storage: (await storage)?.storage } as const;
       return { seat, report, metrics: await metrics, lines: await lines };
     } catch (cause) {

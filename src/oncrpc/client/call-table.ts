@@ -285,7 +285,7 @@ export class CallTable {
     const overdue: PendingCall[] = [];
     let nextMs = Number.POSITIVE_INFINITY;
     for (const call of this.pending.list()) {
-      if (call.deadlineMs <= nowMs && call.isSent) {
+      if (call.deadlineMs <= nowMs && (call.isSent || call.extender?.extendsUnsent === true)) {
         const extensionMs = call.extender?.extensionMs(call.timeoutMs) ?? 0;
         if (extensionMs > 0) call.deadlineMs = nowMs + extensionMs;
       }

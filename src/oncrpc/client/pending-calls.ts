@@ -6,6 +6,8 @@ import type { CallDatagram } from "./call-datagram.ts";
 export interface TimeoutExtender {
   /** Called when a sent call is overdue. Returns how much longer to wait; the call fails unless that is positive. */
   extensionMs(timeoutMs: number): number;
+  /** Whether `extensionMs` also applies to a call that is waiting for its connection. Default: false. */
+  readonly extendsUnsent?: boolean;
 }
 
 /** Call options for use within this package. */

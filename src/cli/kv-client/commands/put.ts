@@ -25,6 +25,8 @@ export interface PutOptions {
 
 /** How long the servers may take to count who has a write, in addition to the wait that was asked for. */
 const REPLICAS_TIMEOUT_MS = 1_000;
+/** A slower write was delayed by something other than distance. */
+const DISTANCE_MAX_MS = 5_000;
 
 export async function put(
   context: CommandContext,
@@ -55,16 +57,19 @@ export async function put(
     const { runRegistered } = await import("./put-while.ts");
     return runRegistered(context, kv, ttlMs!, (own) => putWith({ lease: own }), toRun);
   }
+  const startMs = performance.now();
   const ok = await putWith({
     ...(lease !== undefined && { lease }),
     ...(ttlMs !== undefined && { ttlMs }),
     ...(keepLease && { keepLease }),
   });
+  // The count takes the same path as the write, so the duration of the write allows for the distance.
+  const timeoutMs = REPLICAS_TIMEOUT_MS + Math.min(Math.round(performance.now() - startMs), DISTANCE_MAX_MS);
   if (keepLease && ok.prevRevision === 0)
     await context.note(
       "the key did not exist, so it was created and never expires; --if-exists prevents this",
     );
-  const replicas = options.wait === false ? NOT_ASKED : await countReplicas(kv, ok, options.wait);
+  const replicas = options.wait === false ? NOT_ASKED : await countReplicas(kv, ok, options.wait, timeoutMs);
   if (replicas.problem !== undefined) {
     await context.note(`the write succeeded, but its replicas could not be counted: ${replicas.problem}`);
   }
@@ -99,9 +104,14 @@ interface Replication {
 
 const NOT_ASKED: Replication = { note: "", count: undefined, problem: undefined };
 
-async function countReplicas(kv: KvClient, { revision }: KvPutOk, waitMs: number): Promise<Replication> {
+async function countReplicas(
+  kv: KvClient,
+  { revision }: KvPutOk,
+  waitMs: number,
+  timeoutMs: number,
+): Promise<Replication> {
   try {
-    const count = await kv.replicas(revision, { waitMs, timeoutMs: REPLICAS_TIMEOUT_MS });
+    const count = await kv.replicas(revision, { waitMs, timeoutMs });
     return { note: ` (replicated to ${countText(count)})`, count, problem: undefined };
   } catch (error) {
     if (!(error instanceof KvError)) throw error;

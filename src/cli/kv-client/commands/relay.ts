@@ -8,7 +8,7 @@ import { listenUnix } from "../../../oncrpc/stream/unix-listener.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { Relay } from "../relay/relay.ts";
-import { followServing } from "../relay/serving.ts";
+import { ServerHealth } from "../relay/server-health.ts";
 
 const UNIX = "unix:";
 
@@ -20,17 +20,14 @@ export interface RelayOptions {
  * Lets programs without TLS call the servers, with the certificate of this user, until the user stops the
  * command.
  */
-export async function relay(
-  { io, options, connect }: CommandContext,
-  { listen }: RelayOptions,
-): Promise<void> {
+export async function relay({ io, options, link }: CommandContext, { listen }: RelayOptions): Promise<void> {
   const { certs, server: servers } = options;
   if (certs === undefined)
     throw new CommandFailure(
       ExitCode.USAGE,
       "relay needs --certs, the client certificate with which it forwards requests",
     );
-  const kv = connect();
+  const links = servers.map(link);
   let said = "";
   const relay = new Relay(servers, certificates(certs), {
     onFailed: (problem) => {
@@ -44,7 +41,7 @@ export async function relay(
   const stopped = new AbortController();
   try {
     await io.stdout.write(`listening on ${where}\n`);
-    await io.orInterrupted(followServing(kv, stopped.signal, relay.avoid));
+    await io.orInterrupted(new ServerHealth(links, relay).follow(stopped.signal));
   } finally {
     stopped.abort();
     listener.close();

@@ -21,8 +21,6 @@ export interface SnapshotSaveOptions {
 const NEEDS_FILE =
   "--without-history needs a file and cannot write to standard output, because it filters the snapshot after downloading it";
 
-const STATUS_MS = 1_000;
-
 export async function snapshotSave(
   context: CommandContext,
   file: string,
@@ -73,7 +71,7 @@ async function* firstChunk(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Ui
 
 /** Without a majority, a server cannot know whether the last entries of its log were acknowledged. */
 async function noteLeftOut(context: CommandContext, kv: KvClient): Promise<void> {
-  const up = (await kv.status({ timeoutMs: STATUS_MS })).filter((report) => report.up);
+  const up = (await kv.status()).filter((report) => report.up);
   if (up.some(({ status }) => status.leader !== 0)) return;
   for (const { header, status } of up) {
     const entries = status.lastIndex - status.appliedIndex;

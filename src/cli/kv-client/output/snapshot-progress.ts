@@ -1,4 +1,5 @@
 import { KV_METRICS, type KvMembersOk } from "../../../kv/gen/kv.ts";
+import { distantTimeout } from "../../../kv/liveness/distant-timeout.ts";
 import { RpcError } from "../../../oncrpc/errors.ts";
 import type { CommandContext } from "../command-context.ts";
 
@@ -26,7 +27,8 @@ export async function snapshotProgress(
       .filter(({ address }) => !address.includes("://"))
       .map(async ({ server, address }) => {
         try {
-          const { header, metrics } = await context.link(address).call(KV_METRICS, undefined, { timeoutMs });
+          const link = context.link(address);
+          const { header, metrics } = await link.call(KV_METRICS, undefined, distantTimeout(link, timeoutMs));
           const ratio = metrics.find(({ name }) => name === "sundial_snapshot_received_ratio");
           if (ratio !== undefined && header.server === server)
             progress.set(server, Math.round(100 * ratio.value));

@@ -1,9 +1,11 @@
+import { setMaxListeners } from "node:events";
+import { realClock } from "../../../kv/front/real-ports.ts";
+import { connectInSteps } from "../../../kv/liveness/connect-in-steps.ts";
+import { CONNECT_STEP_TIMEOUT_MS } from "../../../kv/liveness/rpc-links.ts";
 import { type HostPort, parseAddress } from "../../../oncrpc/address.ts";
 import type { ByteStream, ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
 import { RelayedSide } from "./relayed-side.ts";
-
-/** If a server has not accepted a connection by then, the next server is tried. */
-const CONNECT_TIMEOUT_MS = 3_000;
+import type { HealthListener } from "./server-health.ts";
 
 export interface RelayEvents {
   /** No server could be reached, so a connection was ended. One line for people. */
@@ -11,7 +13,7 @@ export interface RelayEvents {
 }
 
 /** Passes connections of programs without TLS on to the first server that can be reached, and is not to be avoided. */
-export class Relay {
+export class Relay implements HealthListener {
   private readonly transports: readonly ClientTransport[];
   private readonly events: RelayEvents;
   private readonly sides = new Set<RelayedSide>();
@@ -29,6 +31,8 @@ export class Relay {
   ) {
     this.transports = servers.map((server) => transport(parseAddress(server)));
     this.events = events;
+    // Each connection that is being opened has a listener.
+    setMaxListeners(0, this.closing.signal);
   }
 
   /** Takes a connection of a program. */
@@ -47,10 +51,14 @@ export class Relay {
   };
 
   /** Ends the connections to these servers, so that the programs connect again, and reach another one. */
-  readonly avoid = (avoided: ReadonlySet<number>): void => {
-    this.avoided = avoided;
-    for (const side of this.sides) if (avoided.has(this.servers.get(side) ?? -1)) side.close();
-  };
+  avoid(servers: ReadonlySet<number>): void {
+    this.avoided = servers;
+    for (const server of servers) this.disconnect(server);
+  }
+
+  disconnect(server: number): void {
+    for (const side of this.sides) if (this.servers.get(side) === server) side.close();
+  }
 
   close(): void {
     this.closing.abort();
@@ -69,9 +77,13 @@ export class Relay {
     for (let i = 0; i < transports.length && !closing.signal.aborted; i++) {
       const at = (preferred + i) % transports.length;
       if (this.avoided.has(at)) continue;
-      const signal = AbortSignal.any([closing.signal, AbortSignal.timeout(CONNECT_TIMEOUT_MS)]);
       try {
-        const stream = await transports[at]!.connect(signal, CONNECT_TIMEOUT_MS);
+        const stream = await connectInSteps(
+          transports[at]!,
+          realClock,
+          CONNECT_STEP_TIMEOUT_MS,
+          closing.signal,
+        );
         this.preferred = at;
         return { stream, at };
       } catch (error) {

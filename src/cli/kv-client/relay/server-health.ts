@@ -1,0 +1,86 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { KV_ALARM_DISK_FULL, KV_ALARM_SNAPSHOT, KV_STATUS, type KvStatusRes } from "../../../kv/gen/kv.ts";
+import { DeadConnectionError } from "../../../kv/liveness/watched-link.ts";
+import { RpcError } from "../../../oncrpc/errors.ts";
+import type { RpcCaller } from "../../../oncrpc/procedure.ts";
+
+const POLL_INTERVAL_MS = 1_000;
+/** One bad poll may be an election. */
+const BAD_POLLS = 2;
+
+/** Servers are identified by their index in `--server`. */
+export interface HealthListener {
+  /** These servers cannot serve requests, and at least one other server can. */
+  avoid(servers: ReadonlySet<number>): void;
+  /** The network has silently dropped a connection to this server, and probably the relayed connections too. */
+  disconnect(server: number): void;
+}
+
+interface PolledServer {
+  readonly link: RpcCaller;
+  /** The cluster that the server could serve at its last poll. */
+  cluster?: number | undefined;
+  /** The number of consecutive bad polls, or undefined until the first poll has ended. */
+  badPolls?: number;
+}
+
+/** Polls each server's status. The links detect hung servers and dead connections, at any distance. */
+export class ServerHealth {
+  private readonly servers: readonly PolledServer[];
+  private readonly listener: HealthListener;
+  /** The cluster to which connections are relayed. */
+  private cluster: number | undefined;
+
+  constructor(links: readonly RpcCaller[], listener: HealthListener) {
+    this.servers = links.map((link) => ({ link }));
+    this.listener = listener;
+  }
+
+  /** Polls until `signal` is aborted. After the first round, a slow server does not delay the polls of the others. */
+  async follow(signal: AbortSignal): Promise<void> {
+    const indexes = [...this.servers.keys()];
+    // The first round is judged in order, so that the first working server determines the cluster.
+    const firstPolls = await Promise.all(indexes.map((index) => this.poll(index)));
+    await Promise.all(
+      indexes.map(async (index) => {
+        for (let cluster = firstPolls[index]; !signal.aborted; cluster = await this.poll(index)) {
+          this.record(this.servers[index]!, cluster);
+          await sleep(POLL_INTERVAL_MS, undefined, { ref: false });
+        }
+      }),
+    );
+  }
+
+  /** Returns the cluster that the server can serve, if any. */
+  private async poll(index: number): Promise<number | undefined> {
+    try {
+      const report = await this.servers[index]!.link.call(KV_STATUS, undefined);
+      return canServe(report) ? report.header.cluster : undefined;
+    } catch (error) {
+      if (!(error instanceof RpcError)) throw error;
+      if (error.cause instanceof DeadConnectionError) this.listener.disconnect(index);
+      return undefined;
+    }
+  }
+
+  private record(server: PolledServer, cluster: number | undefined): void {
+    const { servers } = this;
+    server.cluster = cluster;
+    // All addresses may come to lead to another cluster, as after a restore.
+    if (this.cluster === undefined || servers.every((other) => other.cluster === cluster))
+      this.cluster = cluster ?? this.cluster;
+    server.badPolls = this.isGood(server) ? 0 : (server.badPolls ?? BAD_POLLS) + 1;
+    const bad = servers.flatMap((other, index) =>
+      !this.isGood(other) && (other.badPolls ?? 0) >= BAD_POLLS ? [index] : [],
+    );
+    this.listener.avoid(new Set(servers.some((other) => this.isGood(other)) ? bad : []));
+  }
+
+  private isGood({ cluster }: PolledServer): boolean {
+    return cluster !== undefined && cluster === this.cluster;
+  }
+}
+
+function canServe({ status }: KvStatusRes): boolean {
+  return status.leader !== 0 && (status.alarms & (KV_ALARM_SNAPSHOT | KV_ALARM_DISK_FULL)) === 0;
+}
