@@ -46,7 +46,7 @@ export class KeyEditor {
         ? element("label", {}, "Key", this.name)
         : element("h2", { class: "data" }, shown(state.key)),
       ...this.value.nodes,
-      isMissing ? element("label", {}, "Time to live, such as 90s, 10m, 2h or 7d", this.ttl) : "",
+      isMissing ? element("label", {}, "Time to live, such as 90s or 7d", this.ttl) : "",
       this.failure,
       this.conflict,
       element("div", { class: "row" }, this.save, cancel),
@@ -130,7 +130,9 @@ function restoredField(state, { value, revision }) {
 function conflictText(before, now) {
   const exists = now.modRevision !== 0;
   if (before.modRevision === 0)
-    return now.expires ? "the key exists, and has a time to live" : "the key exists";
+    return now.expires
+      ? "the key exists. It keeps its time to live unless you enter another"
+      : "the key exists";
   if (before.expires && !exists)
     return "the key has expired or was deleted. If you save it anyway, it will never expire";
   return `another client has ${exists ? "changed" : "deleted"} the key since you opened it`;

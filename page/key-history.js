@@ -48,7 +48,8 @@ export class KeyHistory {
       const page = await this.fetchPage(this.next, limit, signal).catch(unless("COMPACTED"));
       this.setChanges(this.changes, page ?? { changes: [], cutOff: true });
     }
-    this.next = this.changes[needed]?.modRevision ?? this.next;
+    const oldest = this.changes[needed - 1];
+    if (oldest !== undefined && this.changes.length > needed) this.next = oldest.modRevision - 1;
     this.changes = this.changes.slice(0, needed);
     const change = this.changes.find(({ modRevision }) => modRevision === current.modRevision);
     if (change !== undefined && current.value !== undefined) this.values.set(change, current.value);

@@ -42,9 +42,13 @@ export class KeyList {
       rows.push(...[...others].map((level) => ({ level, isOwn: true })));
       note = `There are no keys here that you may read.${others.size > 0 ? " You can access these prefixes:" : ""}`;
     }
+    const mayBeDeleted = !isPartial && rows.length === 0 && prefix !== levelOf(prefix);
     show("entries", [rows, prefix, chosen, note], () => [
       ...(note ? [element("li", { class: "faint" }, note)] : []),
       ...rows.map((/** @type {any} */ row) => this.row(row, chosen)),
+      ...(mayBeDeleted
+        ? [element("li", {}, element("a", { href: linkTo(prefix, prefix) }, "Show this key's history"))]
+        : []),
     ]);
     const next = atCurrentRevision(page.cursor);
     show("pages", [prefix, cursors, next], () => this.pages(next));

@@ -113,6 +113,19 @@ const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promis
     }
   },
 
+  async "a deleted key is restored although its last write has been compacted"(user, page, kv) {
+    const { revision } = await kv.put("lost", "precious");
+    await kv.put("unrelated", "1");
+    await kv.compact((await kv.put("unrelated", "2")).revision);
+    await kv.txn().delete("unrelated").delete("lost").commit();
+    await user.fill("Prefix", "lost");
+    await user.activate(page.getByRole("link", { name: "Show this key's history" }));
+    await user.activate(page.locator("summary", { hasText: "created" }));
+    await user.press(`Restore revision ${revision}`);
+    await user.press("Save");
+    await user.sees("precious", "#value");
+  },
+
   async "deleting a prefix deletes only the keys that were counted"(user, page, kv) {
     await putMany(kv, "old/", 3);
     await kv.put(Buffer.from(`old/ ${MARKUP}\xff`, "latin1"), "");

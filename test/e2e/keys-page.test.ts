@@ -109,7 +109,7 @@ testThatNeeds(
 
 testThatNeeds(
   BROWSER_LACK,
-  "a user who may only read some keys is led to them and offered no change; on a phone too",
+  "lists, searches and changes follow a user's permissions, also on a phone",
   async () => {
     const { cluster, port, root, ann, ofAnn, administer } = await startSecureHttp();
     const origin = `https://localhost:${port}`;
@@ -145,6 +145,17 @@ testThatNeeds(
         await page.getByRole("link", { name: "Locks" }).click();
         await page.getByRole("row", { name: "app/db/job holder" }).waitFor();
         assert.is(await page.getByRole("row", { name: "holder" }).count(), 1);
+
+        await administer("access", "grant", "user:ann", "write", "app/more/");
+        await root.ask("PUT keys/app/more/1");
+        await page.goto(`${origin}/keys#keys?prefix=app/`);
+        await press(page, "Delete prefix…");
+        await page.getByText("The keys could not be counted. Nothing was deleted.").waitFor();
+        await page.keyboard.press("Escape");
+        await page.getByLabel("Prefix").fill("app/mo");
+        await press(page, "Delete prefix…");
+        await press(page, "Delete 1 key");
+        await page.getByText("Deleted 1 key. Skipped: 1 key that you may not write.").waitFor();
       });
     } finally {
       await cluster.stop();
