@@ -1,6 +1,6 @@
 import type { X509Certificate } from "node:crypto";
 import { existsSync, readFileSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { isAbsolute, join, resolve } from "node:path";
 import { describeSystemError } from "../../base/system-error.ts";
 import { nameOf } from "../../oncrpc/tls/certificate-host.ts";
 import { type TlsIdentity, tlsContext } from "../../oncrpc/tls/tls-identity.ts";
@@ -44,18 +44,23 @@ export interface Identity {
 export class CertificateDirectory {
   readonly path: string;
   readonly role: CertificateRole;
+  /** The base of a relative `path`. The process may change its working directory later. */
+  private readonly base: string;
   /** What was read last. */
   private known: { readonly version: string; readonly identity: Identity } | undefined;
 
   constructor(path: string, role: CertificateRole) {
     this.path = path;
     this.role = role;
+    this.base = isAbsolute(path) ? path : resolve();
   }
 
   private get files(): readonly string[] {
     const { path, role } = this;
     const own = [certificateFile(role), keyFile(role)];
-    const isSecret = !existsSync(join(path, own[0]!)) && existsSync(join(path, SECRET_FILES[0]!));
+    const isSecret =
+      !existsSync(resolve(this.base, path, own[0]!)) &&
+      existsSync(resolve(this.base, path, SECRET_FILES[0]!));
     return [AUTHORITY_FILE, ...(isSecret ? SECRET_FILES : own)].map((name) => join(path, name));
   }
 
@@ -69,7 +74,7 @@ export class CertificateDirectory {
 
   /** A text that changes whenever one of the files changes. */
   get version(): string {
-    return this.files.map(versionOf).join();
+    return this.files.map((file) => versionOf(resolve(this.base, file))).join();
   }
 
   /** @throws CertificateError when they are not there, do not belong together, or are for something else */
@@ -135,7 +140,7 @@ export class CertificateDirectory {
 
   private contentOf(file: string): Buffer {
     try {
-      return readFileSync(file);
+      return readFileSync(resolve(this.base, file));
     } catch (error) {
       const make = `kv_client cert ${this.role === "server" ? "server HOST" : "client NAME"}`;
       throw new CertificateError(

@@ -6,6 +6,7 @@ import { KV_NULL } from "../gen/kv.ts";
 import { CertificateDirectory, type Identity } from "./directory.ts";
 import { CertificateError } from "./errors.ts";
 import { adviceOfClient } from "./handshake-advice.ts";
+import { hasExpired } from "./validity.ts";
 
 /**
  * Reaches servers over TLS, with the certificates that are in a directory when a connection is made. Their
@@ -27,11 +28,11 @@ export function directoryTransport(
     }
     return made.transport;
   };
-  const connect: ClientTransport["connect"] = async (signal, timeoutMs) => {
+  const connect: ClientTransport["connect"] = async (signal, timeoutMs, onStep) => {
     const identity = current();
     const transport = transportFor(identity);
     try {
-      return await transport.connect(signal, timeoutMs);
+      return await transport.connect(signal, timeoutMs, onStep);
     } catch (error) {
       const advice =
         error instanceof RpcTransportError
@@ -47,14 +48,23 @@ export function directoryTransport(
 /**
  * Returns a TLS transport for `KvClientOptions.transport`. The directory must contain `ca.crt`, `client.crt`
  * and `client.key`, as created by `kv_client cert client`. The names `tls.crt` and `tls.key` are also
- * accepted. If the files are replaced, the next connection uses the new files.
+ * accepted. If the files are replaced, the next connection uses the new files. While they cannot be
+ * loaded, for example halfway through a renewal, the previous files remain in use.
  *
  * @throws CertificateError if the files cannot be used
  */
 export function certificates(directory: string): (server: HostPort) => ClientTransport {
   const opened = new CertificateDirectory(directory, "client");
-  opened.read();
+  let lastLoaded = opened.read();
+  const current = (): Identity => {
+    try {
+      lastLoaded = opened.read();
+    } catch (error) {
+      if (!(error instanceof CertificateError) || hasExpired(lastLoaded.certificate)) throw error;
+    }
+    return lastLoaded;
+  };
   const { prog, vers } = KV_NULL;
   // Every release with TLS accepts a handshake without the probe, which saves a round trip.
-  return (server) => directoryTransport(opened, server, { prog, vers, probe: "fallback" });
+  return (server) => directoryTransport(opened, server, { prog, vers, probe: "fallback" }, current);
 }

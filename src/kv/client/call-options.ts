@@ -3,12 +3,12 @@ import type { KvBytes } from "./key-value-bytes.ts";
 /** Options that every call accepts. */
 export interface KvCallOptions {
   /** The timeout for this call, in milliseconds. Overrides `KvClientOptions.timeoutMs`. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /**
    * Cancels the call when aborted. The call then fails with `KvCancelledError`, but a write may still be
    * applied.
    */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface KvWriteOptions extends KvCallOptions {
@@ -16,7 +16,7 @@ export interface KvWriteOptions extends KvCallOptions {
    * Compare-and-swap: the write is applied only if the key's `modRevision` equals this value. Use 0 to
    * require that the key does not exist.
    */
-  readonly ifRevision?: number;
+  readonly ifRevision?: number | undefined;
 }
 
 /** A lease, or its id: 16 hex digits. */
@@ -31,51 +31,51 @@ export interface KvPutOptions extends KvWriteOptions {
    * Attaches the key to a lease, given as an object or an id. The key is deleted when the lease expires or is
    * revoked. By default, a put detaches the key from any previous lease, so the key does not expire.
    */
-  readonly lease?: KvLeaseId;
+  readonly lease?: KvLeaseId | undefined;
   /** Makes the key expire after this many milliseconds (2 seconds to 30 days). Ignored if `lease` is set. */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
   /**
    * Keeps the key's lease, so that its expiry does not change. Cannot be combined with `lease` or `ttlMs`.
    * Use it with `ifExists`: otherwise, a key that has just expired is created again and never expires.
    */
-  readonly keepLease?: boolean;
+  readonly keepLease?: boolean | undefined;
   /** If true, the write is applied only if the key does not exist. Equivalent to `ifRevision: 0`. */
-  readonly ifAbsent?: boolean;
+  readonly ifAbsent?: boolean | undefined;
   /** Writes only if the key exists, and otherwise throws a `KvConflictError`. */
-  readonly ifExists?: boolean;
+  readonly ifExists?: boolean | undefined;
 }
 
 export interface KvAddOptions extends KvCallOptions {
   /** Throws a `KvConflictError` instead of creating a missing or expired key. Cannot be combined with `ttlMs`. */
-  readonly ifExists?: boolean;
+  readonly ifExists?: boolean | undefined;
   /**
    * If the call creates the key, the key expires after this many milliseconds. Later calls do not extend the
    * TTL.
    */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
 }
 
 export interface KvReadOptions extends KvCallOptions {
   /** Reads the store as it was at this revision. Default: the current revision. */
-  readonly revision?: number;
+  readonly revision?: number | undefined;
   /**
    * If true, one server responds from its own data without contacting a quorum, so the result may be stale.
    * By default, reads are linearizable: they reflect every write that completed before the call.
    */
-  readonly serializable?: boolean;
+  readonly serializable?: boolean | undefined;
 }
 
 export interface KvRangeOptions extends KvReadOptions {
   /** The start of the key range, inclusive. Default: the first key in the store. */
-  readonly start?: KvBytes;
+  readonly start?: KvBytes | undefined;
   /** The end of the key range, exclusive. Default: no upper bound. */
-  readonly end?: KvBytes;
+  readonly end?: KvBytes | undefined;
   /** Selects the keys with this prefix. Cannot be combined with `start` or `end`. */
-  readonly prefix?: KvBytes;
+  readonly prefix?: KvBytes | undefined;
   /** The maximum number of pairs to return. Default: no limit. */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
   /** If true, keys are returned in descending order. */
-  readonly reverse?: boolean;
+  readonly reverse?: boolean | undefined;
 }
 
 /** Which keys to count. Counting stops at `limit`. */
@@ -87,13 +87,13 @@ export interface KvListOptions extends KvRangeOptions {
    * prefix are collapsed into one entry (a level), which ends with the separator. By default, keys are not
    * grouped.
    */
-  readonly separator?: KvBytes;
+  readonly separator?: KvBytes | undefined;
   /**
    * If true, a listing whose revision is compacted midway continues from the same key at the current
    * revision. Each page reports the `revision` that it read. By default, the listing fails with
    * `KvRefusedError` (code `COMPACTED`).
    */
-  readonly acrossCompaction?: boolean;
+  readonly acrossCompaction?: boolean | undefined;
 }
 
 export interface KvReplicasOptions extends KvCallOptions {
@@ -101,5 +101,5 @@ export interface KvReplicasOptions extends KvCallOptions {
    * How long to wait for the write to reach all servers, in milliseconds, in addition to `timeoutMs`.
    * Default: 0. Maximum: 60,000.
    */
-  readonly waitMs?: number;
+  readonly waitMs?: number | undefined;
 }

@@ -1,11 +1,14 @@
 import { onAbort } from "../../oncrpc/client/abort-watch.ts";
 import { KV_LEASE_RENEW, KV_LOCK_WAIT, KV_REPLICAS, KV_WATCH } from "../gen/kv.ts";
 import type { ClientWorld } from "./client-world.ts";
+import { Tasks } from "./tasks.ts";
 
 /** A server reads 1,024 calls per connection at a time. The rest are left for calls that bypass the queue. */
 export const CALLS_IN_FLIGHT_MAX = 1_000;
 /** The last admitted call may exceed this limit, so that a call of any size can be sent. */
 export const BYTES_IN_FLIGHT_MAX: number = 8 << 20;
+/** The share of its timeout that a call may spend queued. A write sent any later would probably end as uncertain. */
+export const QUEUE_SHARE = 0.9;
 
 /** Renewals must not be late, and long polls would occupy their slots for too long. */
 export function bypassesQueue(proc: number): boolean {
@@ -25,12 +28,13 @@ interface QueuedCall {
 
 /** Limits a client's calls in flight. Further calls wait here, and are admitted in order. */
 export class CallQueue {
+  /** The calls in flight. While calls are queued, there is at least one. */
+  readonly admitted: Tasks = new Tasks();
   private readonly clock: Pick<ClientWorld, "nowMs" | "after">;
   private readonly queued = new Set<QueuedCall>();
   /** A new iterator would have to skip all deleted entries each time, which takes quadratic time. */
   private readonly oldest = this.queued.values();
   private readonly callsLimit: number;
-  private calls = 0;
   private bytes = 0;
 
   constructor(clock: Pick<ClientWorld, "nowMs" | "after">, callsLimit: number = CALLS_IN_FLIGHT_MAX) {
@@ -41,7 +45,7 @@ export class CallQueue {
   /** Admits a call if it need not wait. Each admitted call must be released. */
   tryAdmit(bytes: number): boolean {
     if (this.isFull) return false;
-    this.calls += 1;
+    this.admitted.begin();
     this.bytes += bytes;
     return true;
   }
@@ -64,7 +68,7 @@ export class CallQueue {
   }
 
   release(bytes: number): void {
-    this.calls -= 1;
+    this.admitted.end();
     this.bytes -= bytes;
     while (this.queued.size > 0 && !this.isFull) {
       const call = this.oldest.next().value!;
@@ -77,7 +81,11 @@ export class CallQueue {
     for (const call of this.queued) call.finish(false);
   }
 
+  get bytesInFlight(): number {
+    return this.bytes;
+  }
+
   get isFull(): boolean {
-    return this.calls >= this.callsLimit || this.bytes >= BYTES_IN_FLIGHT_MAX;
+    return this.admitted.count >= this.callsLimit || this.bytes >= BYTES_IN_FLIGHT_MAX;
   }
 }

@@ -2,7 +2,7 @@ import { type KvCheck, KvField, KvRelation } from "../gen/kv.ts";
 import { ArgumentError } from "./argument-error.ts";
 import type { KvLeaseId } from "./call-options.ts";
 import { type KvBytes, valueBytes } from "./key-value-bytes.ts";
-import { leaseBytes } from "./leases.ts";
+import { leaseBytes } from "./lease-id.ts";
 import { checkedInteger } from "./read-arguments.ts";
 
 /** Adds a check and returns the transaction, so that calls can be chained. */

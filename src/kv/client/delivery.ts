@@ -1,35 +1,32 @@
 import { backoffDelayMs } from "../../oncrpc/client/backoff.ts";
+import { abortedError } from "../../oncrpc/client/call-table.ts";
 import type { ExtendableCallOptions, TimeoutExtender } from "../../oncrpc/client/pending-calls.ts";
 import { RpcCancelledError, RpcTimeoutError } from "../../oncrpc/errors.ts";
 import type { Procedure } from "../../oncrpc/procedure.ts";
 import { KV_SESSION_MIN_MS, KvStatus } from "../gen/kv.ts";
+import { FIRST_CALL_ROUND_TRIPS } from "../liveness/timeouts.ts";
 import { HISTORY_COMPACTED } from "../refusal.ts";
-import { copyArguments, payloadBytes } from "./call-payload.ts";
+import { CallFailures } from "./call-failures.ts";
+import { payloadBytes } from "./call-payload.ts";
+import { QUEUE_SHARE } from "./call-queue.ts";
 import type { DeliveryLimits } from "./delivery-limits.ts";
 import type { Endpoint } from "./endpoint.ts";
 import {
   KvCancelledError,
-  KvDeniedError,
+  type KvDeniedError,
   KvRefusedError,
   KvUnavailableError,
-  KvUncertainError,
-  type ServerFailure,
+  type KvUncertainError,
 } from "./errors.ts";
 import { missingRight } from "./missing-right.ts";
 import type { ServerList } from "./server-list.ts";
+import { settlesInTime } from "./tasks.ts";
 import {
   failureOfAnswer,
   failureOfError,
   failureOfTimeout,
-  failuresText,
-  HOPELESS,
   isDenial,
-  isOfRevocation,
-  isOfRevoked,
-  isOfRights,
-  OTHER_CLUSTER,
   OtherClusterError,
-  REVOKED,
   type TryFailure,
 } from "./try-failure.ts";
 
@@ -59,8 +56,10 @@ const ROUND_BACKOFF = { minMs: 25, maxMs: 400 };
 
 /** The first try leaves time for another at the next server, however short the time for all is. */
 const FIRST_TRY_SHARE = 0.7;
-/** The share of its timeout that a call may spend queued. A write sent any later would probably end as uncertain. */
-const QUEUE_SHARE = 0.9;
+/** A try gets one more second for each of these on its connection. This also allows for slow replication. */
+const BYTES_PER_EXTRA_SECOND = 16 << 10;
+/** The timeout for the request that checks the cluster id. Calls with different deadlines share it. */
+const MEET_TIMEOUT_MS = 60_000;
 
 /**
  * One call on its way to an answer.
@@ -83,11 +82,17 @@ export class Delivery implements TimeoutExtender {
   private noMajorityMs = 0;
   /** How long servers have waited since they were asked to. */
   private waitedMs = 0;
+  /** How long the call waited before it could be sent. */
   private queuedMs = 0;
   /** The end of the latest extension of the current try, if it has one. */
   private extendedUntilMs: number | undefined;
+  /** The size of this call's keys and values. */
+  private bytes = 0;
+  /** When the current try was sent: the bytes of all calls in flight, and the bytes that its link had received. */
+  private uploadBytes = 0;
   private wasMayBeApplied = false;
-  private failures: Map<Endpoint, TryFailure> | undefined;
+  /** Created on first use, because most calls succeed immediately. */
+  private recordedFailures: CallFailures | undefined;
 
   constructor(servers: ServerList, limits: DeliveryLimits) {
     this.servers = servers;
@@ -97,9 +102,6 @@ export class Delivery implements TimeoutExtender {
     this.tryBeganMs = this.startedMs;
     this.endpoint = servers.preferred;
   }
-
-  /** A server has denied the call, for want of this right. */
-  private missing: string | undefined;
 
   /** How long the server is to wait in the next try. */
   get waitMs(): number {
@@ -126,15 +128,12 @@ export class Delivery implements TimeoutExtender {
   async carryOutFor<Args, Res extends StatusResult, Outcome>(
     recipient: Recipient<Args, Res, Outcome>,
     procedure: Procedure<Args, Res>,
-    callerArgs: Args,
+    args: Args,
   ): Promise<Outcome> {
     const queue = this.limits.usesQueue === true ? this.servers.queue : undefined;
-    const bytes = queue === undefined ? 0 : payloadBytes(callerArgs);
-    let args = callerArgs;
-    if (queue?.tryAdmit(bytes) === false) {
-      args = copyArguments(callerArgs);
-      await this.waitInQueue(bytes);
-    }
+    const bytes = queue === undefined ? 0 : payloadBytes(args);
+    this.bytes = bytes;
+    if (queue?.tryAdmit(bytes) === false) await this.waitInQueue(bytes);
     try {
       recipient.begin(args);
       for (;;) {
@@ -147,6 +146,7 @@ export class Delivery implements TimeoutExtender {
           if (this.mustMeet(endpoint)) await this.meet(endpoint);
           this.requireMemory();
           isCalled = true;
+          this.uploadBytes = this.servers.queue.bytesInFlight;
           res = await rpc.call(procedure, args, this.callOptions());
           this.requireCluster(endpoint, res.header.cluster);
         } catch (error) {
@@ -172,16 +172,22 @@ export class Delivery implements TimeoutExtender {
   }
 
   /**
-   * Extends a try while the server is working through a backlog, which it shows by completing calls that are about as
-   * old as this one. If it is silent, or completes only much newer calls, this call is stuck and must move on.
+   * Extends a try by the time that the data on its connection may need. It is also extended while the server works
+   * through a backlog, which it shows by completing calls that are about as old as this one. If the server completes
+   * much newer calls, a small call is stuck and must move on. Dead connections are detected by the link instead.
    */
   extensionMs(tryMs: number): number {
-    const { sentMs, answeredMs } = this.endpoint.lastCompleted;
-    const marginMs = tryMs / 2;
-    if (sentMs > this.tryBeganMs + marginMs) return 0;
+    const { lastCompleted } = this.endpoint;
     const { world } = this.servers;
-    const limitMs = world.isInProcess === true ? Number.POSITIVE_INFINITY : this.remainingMs();
-    const extensionMs = Math.min(answeredMs + marginMs - world.nowMs(), limitMs);
+    const marginMs = tryMs / 2;
+    const isOvertaken = lastCompleted.sentMs > this.tryBeganMs + marginMs;
+    const bytes = isOvertaken ? this.bytes : this.uploadBytes;
+    const transferMs = world.isInProcess === true ? 0 : Math.floor(bytes / BYTES_PER_EXTRA_SECOND) * 1_000;
+    let untilMs = transferMs > 0 ? this.tryBeganMs + tryMs + transferMs : Number.NEGATIVE_INFINITY;
+    if (this.limits.usesQueue === true && !isOvertaken)
+      untilMs = Math.max(untilMs, lastCompleted.answeredMs + marginMs);
+    const limitMs = world.isInProcess === true ? Number.POSITIVE_INFINITY : this.remainingMs() + this.waitMs;
+    const extensionMs = Math.min(untilMs - world.nowMs(), limitMs);
     if (extensionMs > 0) this.extendedUntilMs = world.nowMs() + extensionMs;
     return extensionMs;
   }
@@ -216,7 +222,8 @@ export class Delivery implements TimeoutExtender {
   ): TryFailure {
     if (error instanceof RpcCancelledError) this.throwIfOwn(error, isCalled);
     const failure = { ...failureOfError(error), ...(!isCalled && { mayBeApplied: false }) };
-    if (isDenial(error) && this.servers.world.isPlain !== true) this.missing = missingRight(procedure, args);
+    if (isDenial(error) && this.servers.world.isPlain !== true)
+      this.failures.missing = missingRight(procedure, args);
     if (!(error instanceof RpcTimeoutError)) return failure;
     const tryMs =
       this.extendedUntilMs === undefined ? error.timeoutMs : this.extendedUntilMs - this.tryBeganMs;
@@ -234,8 +241,15 @@ export class Delivery implements TimeoutExtender {
 
   private async meet(endpoint: Endpoint): Promise<void> {
     // Other calls may wait for the same answer, so it cannot be cancelled.
-    const { timeoutMs } = this.callOptions();
-    this.requireCluster(endpoint, await endpoint.ask(timeoutMs === undefined ? {} : { timeoutMs }));
+    const cluster = endpoint.ask({ timeoutMs: MEET_TIMEOUT_MS });
+    const { signal } = this.limits;
+    const timeoutMs = this.tryTimeoutMs();
+    if (!(await settlesInTime(this.servers.world, cluster, timeoutMs, signal))) {
+      if (signal?.aborted) throw abortedError("KV_STATUS", signal, false);
+      throw new RpcTimeoutError(`KV_STATUS: no reply from ${endpoint.address}`, timeoutMs, false);
+    }
+    this.queuedMs = this.servers.world.nowMs() - this.startedMs;
+    this.requireCluster(endpoint, await cluster);
   }
 
   /** @throws OtherClusterError */
@@ -265,34 +279,13 @@ export class Delivery implements TimeoutExtender {
 
   /** The error for a call without an answer, at this moment. */
   noAnswer(): KvUnavailableError | KvUncertainError | KvDeniedError | KvRefusedError {
-    const failures: ServerFailure[] = [];
-    for (const [{ address }, { reason }] of this.failures ?? []) failures.push({ server: address, reason });
-    const all = [...(this.failures?.values() ?? [])];
-    const status = all.find((failure) => failure.status !== undefined)?.status;
-    // A denial explains most, followed by any other error that every try would repeat.
-    const withError = all.filter((failure) => failure.error !== undefined);
-    const cause = (
-      withError.find(isOfRevocation) ??
-      withError.find((failure) => this.missing !== undefined && isOfRights(failure)) ??
-      withError.find((failure) => failure.isLasting) ??
-      withError[0]
-    )?.error;
-    if (this.missing !== undefined && !this.mayBeApplied && isDenial(cause))
-      return new KvDeniedError(this.missing, cause);
-    if (!this.mayBeApplied && isOfRevoked(cause)) return new KvDeniedError(REVOKED, cause);
-    const stranger = failures.find(({ reason }) => reason === OTHER_CLUSTER);
-    if (stranger !== undefined && status === undefined && !this.mayBeApplied)
-      return new KvRefusedError(stranger.server, KvStatus.KV_OTHER_CLUSTER, OTHER_CLUSTER);
     const elapsedMs = Math.round(this.servers.world.nowMs() - this.startedMs);
-    const areRefusals = all.length > 0 && all.every(({ isLasting }) => isLasting);
-    const why = `${areRefusals ? "every server rejected the request" : `no answer within ${elapsedMs} ms`} (${failuresText(failures)})`;
-    if (this.mayBeApplied) {
-      const message = `the write may or may not have been applied: ${why}`;
-      return new KvUncertainError(message, failures, status, cause);
-    }
-    const error = new KvUnavailableError(why, failures, status, cause);
-    if (this.isHopeless()) HOPELESS.add(error);
-    return error;
+    return this.failures.toError(this.mayBeApplied, elapsedMs);
+  }
+
+  private get failures(): CallFailures {
+    this.recordedFailures ??= new CallFailures(this.servers.endpoints.length);
+    return this.recordedFailures;
   }
 
   private isFinal(status: KvStatus): boolean {
@@ -312,21 +305,20 @@ export class Delivery implements TimeoutExtender {
   }
 
   private callOptions(): ExtendableCallOptions {
-    const { signal, usesQueue } = this.limits;
+    const { signal } = this.limits;
     const timeoutMs = this.waitMs + this.tryTimeoutMs();
-    const extender = usesQueue === true ? this : undefined;
-    return signal === undefined ? { timeoutMs, extender } : { timeoutMs, extender, signal };
+    return signal === undefined ? { timeoutMs, extender: this } : { timeoutMs, extender: this, signal };
   }
 
   private tryTimeoutMs(): number {
     const { timeoutMs, tryTimeoutMs } = this.limits;
     const count = this.servers.endpoints.length;
-    if (this.tries === 0) {
-      const leftMs = Math.max(timeoutMs - this.queuedMs, 1);
-      return Math.min(tryTimeoutMs, count === 1 ? leftMs : leftMs * FIRST_TRY_SHARE);
-    }
-    const roundTryMs = tryTimeoutMs * 2 ** Math.floor(this.tries / count);
-    return Math.min(roundTryMs, Math.max(this.remainingMs(), 1));
+    const isFirst = this.tries === 0;
+    const leftMs = Math.max(isFirst ? timeoutMs - this.queuedMs : this.remainingMs(), 1);
+    const shareMs = isFirst && count > 1 ? leftMs * FIRST_TRY_SHARE : leftMs;
+    const roundMs = tryTimeoutMs * 2 ** Math.floor(this.tries / count);
+    const latencyMs = FIRST_CALL_ROUND_TRIPS * this.endpoint.rpc.roundTripMs;
+    return Math.min(leftMs, Math.max(Math.min(roundMs, shareMs), latencyMs));
   }
 
   private remainingMs(): number {
@@ -335,8 +327,7 @@ export class Delivery implements TimeoutExtender {
   }
 
   private failed(failure: TryFailure): void {
-    this.failures ??= new Map();
-    if (!failure.isPremature || !this.failures.has(this.endpoint)) this.failures.set(this.endpoint, failure);
+    this.failures.add(this.endpoint, failure);
     this.waitedMs += Math.min(this.waitMs, this.servers.world.nowMs() - this.tryBeganMs);
     this.tries += 1;
     this.extendedUntilMs = undefined;
@@ -352,8 +343,9 @@ export class Delivery implements TimeoutExtender {
     const { servers } = this;
     const remainingMs = this.remainingMs();
     // Or calls with a short time-out would never get past the servers that hang.
-    if (remainingMs <= 0) servers.prefer(this.tries === 1 ? servers.after(this.endpoint) : this.endpoint);
-    if (remainingMs <= 0 || this.isHopeless()) throw this.noAnswer();
+    if (remainingMs <= 0 && servers.preferred.lastCompleted.answeredMs <= this.startedMs)
+      servers.prefer(this.tries === 1 ? servers.after(this.endpoint) : this.endpoint);
+    if (remainingMs <= 0 || this.failures.isHopeless()) throw this.noAnswer();
     this.endpoint = servers.after(this.endpoint);
     if (this.tries % servers.endpoints.length === 0) {
       if (remainingMs <= ROUND_BACKOFF.minMs || this.wouldEndUncertain(remainingMs)) throw this.noAnswer();
@@ -376,18 +368,25 @@ export class Delivery implements TimeoutExtender {
     return this.limits.isWrite && !this.mayBeApplied && remainingMs < this.noMajorityMs;
   }
 
-  /** None of the servers will ever answer; or all were asked, and one knows that the caller has no right to it. */
-  private isHopeless(): boolean {
-    if (this.failures?.size !== this.servers.endpoints.length) return false;
-    const all = [...this.failures.values()];
-    if (all.some(isOfRevocation)) return true;
-    return all.every((failure) => failure.isLasting) || (this.missing !== undefined && all.some(isOfRights));
+  /** Without this, callers that always cancel before a try ends would never get past a hung server. */
+  private leaveStalledServer(): void {
+    const { servers, endpoint } = this;
+    if (this.tries > 0) servers.prefer(endpoint);
+    else if (
+      this.waitMs === 0 &&
+      endpoint === servers.preferred &&
+      endpoint.isStalledAfterCancel(this.tryBeganMs)
+    )
+      servers.prefer(servers.after(endpoint));
   }
 
-  /** The call was cancelled: by the caller, or because a silent connection was given up. */
+  /** Throws if the caller has cancelled the call or closed the client. */
   private throwIfOwn(error: RpcCancelledError, isCalled: boolean): void {
     const uncertain = this.limits.isWrite && (this.mayBeApplied || (isCalled && error.sent));
-    if (error.code === "CALL_ABORTED") throw new KvCancelledError("ABORTED", uncertain, error.cause);
+    if (error.code === "CALL_ABORTED") {
+      this.leaveStalledServer();
+      throw new KvCancelledError("ABORTED", uncertain, error.cause);
+    }
     if (this.servers.isClosed) throw new KvCancelledError("CLOSED", uncertain);
   }
 }

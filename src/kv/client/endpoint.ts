@@ -1,9 +1,13 @@
 import { formatAddress, type HostPort, parseAddress } from "../../oncrpc/address.ts";
 import type { CallOptions } from "../../oncrpc/procedure.ts";
 import { KV_STATUS } from "../gen/kv.ts";
+import { FIRST_CALL_ROUND_TRIPS } from "../liveness/timeouts.ts";
 import { ArgumentError } from "./argument-error.ts";
 import type { ClientWorld, ServerLink } from "./client-world.ts";
 import { kindOf } from "./key-value-bytes.ts";
+
+/** A server that has completed no call for this long, while callers gave up on it, is stalled. */
+const STALLED_MS = 500;
 
 /** One server of the cluster, and the connection to it. */
 export class Endpoint {
@@ -16,6 +20,8 @@ export class Endpoint {
   };
   /** The cluster that has answered on the current connection; 0: there was no answer yet. */
   private met = 0;
+  /** When the first call was sent that was cancelled since the last completed call. */
+  private stalledSinceMs = Number.NEGATIVE_INFINITY;
   private asking: Promise<number> | undefined;
   private readonly server: HostPort;
   private readonly world: ClientWorld;
@@ -41,6 +47,16 @@ export class Endpoint {
       this.met = 0;
     });
     return this.client;
+  }
+
+  /** Records that a call sent at `sentMs` was cancelled. Returns true if new calls should try another server. */
+  isStalledAfterCancel(sentMs: number): boolean {
+    const { answeredMs } = this.lastCompleted;
+    if (answeredMs >= this.stalledSinceMs) this.stalledSinceMs = sentMs;
+    const stalledMs = this.world.nowMs() - Math.max(this.stalledSinceMs, answeredMs);
+    if (stalledMs < STALLED_MS + FIRST_CALL_ROUND_TRIPS * this.rpc.roundTripMs) return false;
+    this.stalledSinceMs = Number.NEGATIVE_INFINITY;
+    return true;
   }
 
   /** Whether it was `cluster` that answered on the connection of now. */

@@ -44,12 +44,12 @@ export interface KvEntry extends KvPair {
 
 export interface KvEntryOptions extends KvReadOptions {
   /** Whether to return values. Default: false. */
-  readonly values?: boolean;
+  readonly values?: boolean | undefined;
 }
 
 export interface KvEntriesOptions extends KvEntryOptions, Omit<KvListOptions, "acrossCompaction"> {
   /** The `next` of an earlier page, to continue there. */
-  readonly from?: KvBytes;
+  readonly from?: KvBytes | undefined;
 }
 
 /** One page of entries. */
@@ -63,7 +63,7 @@ export interface KvEntryList {
 
 export interface KvHistoryOptions extends KvReadOptions {
   /** The maximum number of changes to return. Default: all. */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
 }
 
 /** A change of a key. For a deletion, only `key` and `modRevision` are set. */

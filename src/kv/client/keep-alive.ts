@@ -11,6 +11,11 @@ const WARNING_PART = 1 / 5;
 const LOOK_MAX_MS = 500;
 /** For one renewal; the next is tried at once. */
 const RENEWAL_MAX_MS = 10_000;
+/** A renewal moves to the next server after this time, or after the following fraction of the TTL if that is less. */
+const TRY_MAX_MS = 5_000;
+const TRY_PART = 1 / 5;
+/** See `isFresh`. */
+const FRESH_PART = 1 / 2;
 
 /**
  * Asks the servers for a renewal. Resolves with the time to live, counted from before the call; undefined:
@@ -39,6 +44,8 @@ export interface Keeping {
 
 /** Keeps renewing a lease or lock, and signals when it can no longer be relied on. */
 export class KeepAlive {
+  /** Releases the lease or lock, if this client created it. */
+  releaseAtShutdown: (() => void) | undefined;
   private readonly world: ClientWorld;
   private readonly kept: Set<KeepAlive>;
   private readonly what: string;
@@ -49,6 +56,7 @@ export class KeepAlive {
   private since: Moment;
   private validMs: number;
   private isRenewing = false;
+  private isClosed = false;
   /** The latest denial since the last successful renewal. */
   private denial: KvDeniedError | undefined;
   private cancelLook: () => void = () => {};
@@ -68,6 +76,7 @@ export class KeepAlive {
 
   /** Aborted with a `KvLostError` when the lease or lock is lost. */
   get signal(): AbortSignal {
+    this.checkClock();
     return this.lost.signal;
   }
 
@@ -78,7 +87,8 @@ export class KeepAlive {
 
   /** True while no other client can hold the lease or lock. */
   get isHeld(): boolean {
-    return !this.ended.signal.aborted && !this.signal.aborted && this.leftMs > 0;
+    this.checkClock();
+    return !this.ended.signal.aborted;
   }
 
   /** Explains an overdue renewal, as the rest of a sentence about the lease or lock. */
@@ -99,13 +109,25 @@ export class KeepAlive {
     return this.validMs * (1 - MARGIN_PART) - (this.world.bootMs() - this.since.ms);
   }
 
+  /** Reports the lease or lock as lost, because its client is closing. */
+  close(): void {
+    this.isClosed = true;
+    this.lose("the client is closed");
+  }
+
+  /** Throws a `KvLostError` if another client may have it. Closing the client does not shorten its validity. */
+  throwIfExpired(): void {
+    if (!this.isClosed || this.leftMs <= 0) this.signal.throwIfAborted();
+  }
+
+  /** Timers do not run during synchronous work, so every check of the state also reads the clock. */
+  private checkClock(): void {
+    if (!this.ended.signal.aborted && this.leftMs <= 0) this.lose(`it ${this.renewalProblem}`);
+  }
+
   private look(): void {
-    if (this.ended.signal.aborted) return;
     const { leftMs } = this;
-    if (leftMs <= 0) {
-      this.lose(`it ${this.renewalProblem}`);
-      return;
-    }
+    if (!this.isHeld) return;
     if (leftMs <= this.validMs * WARNING_PART) this.warned.abort();
     const toRenewalMs = this.validMs * RENEW_PART - passedSince(this.world, this.since);
     if (toRenewalMs <= 0 && !this.isRenewing) void this.ask(Math.min(leftMs, RENEWAL_MAX_MS));
@@ -118,7 +140,7 @@ export class KeepAlive {
     const since = now(this.world);
     try {
       const validMs = await this.renew(timeoutMs, this.ended.signal);
-      if (this.ended.signal.aborted || this.signal.aborted) return;
+      if (!this.isHeld) return;
       if (validMs === undefined) {
         this.lose("it has expired or was revoked");
         return;
@@ -134,11 +156,21 @@ export class KeepAlive {
     }
   }
 
-  lose(why: string): void {
+  private lose(why: string): void {
     this.end();
     this.warned.abort();
     this.lost.abort(new KvLostError(`${this.what} is lost: ${why}`));
   }
+}
+
+/** A slow response, as after an outage, grants a lease or lock that is about to be lost. It must be renewed first. */
+export function isFresh(world: ClientWorld, { since, validMs }: Held): boolean {
+  return world.bootMs() - since.ms < validMs * FRESH_PART;
+}
+
+/** The timeout for one attempt to renew. It leaves time to try the other servers. */
+export function renewalTryMs(ttlMs: number): number {
+  return Math.min(TRY_MAX_MS, ttlMs * TRY_PART);
 }
 
 export function now(world: ClientWorld): Moment {

@@ -1,6 +1,7 @@
 import { isUint8Array } from "../../xdr/typed-array.ts";
 import { KV_KEY_MAX, KV_VALUE_MAX } from "../gen/kv.ts";
 import { endOfPrefix } from "../key-prefix.ts";
+import { copyBytes } from "./argument-copies.ts";
 import { KvLimitError } from "./errors.ts";
 
 export { endOfPrefix };
@@ -40,13 +41,13 @@ export function keyAfter(key: Uint8Array): Uint8Array {
 }
 
 /**
- * Text is sent as UTF-8.
+ * Encodes text as UTF-8, and copies bytes so that the caller can reuse its buffer.
  * @param name  of the argument, for the error
  * @throws TypeError for what programs in JavaScript may give instead
  */
 export function toBytes(name: string, data: KvBytes): Uint8Array {
   if (typeof data === "string") return Buffer.from(data);
-  if (isUint8Array(data)) return data;
+  if (isUint8Array(data)) return copyBytes(data);
   throw new TypeError(`${name} must be a string or a Uint8Array; got ${kindOf(data)}`);
 }
 

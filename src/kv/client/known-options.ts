@@ -92,7 +92,7 @@ export class KnownOptions {
     if (meant !== undefined) return `unknown option; did you mean ${meant}?`;
     if (/^if[A-Z_]/.test(name) && this.names.includes("ifRevision")) return "unknown condition";
     if (name === "key" && SPAN_OPTION_NAMES.some((bound) => bound in options)) return undefined;
-    return value === false
+    return value === false || (name === "revision" && value === 0)
       ? undefined
       : Object.entries(this.refused).find(([known]) => isMeant(known, name))?.[1];
   }
@@ -140,8 +140,23 @@ export const ADD_OPTIONS: KnownOptions = new KnownOptions([...CALL_OPTION_NAMES,
   ...NO_CONDITIONS,
   lease: "only put can attach a key to a lease",
 });
-/** Of what takes none. */
+const NOT_IN_TRANSACTION = "not supported in a transaction";
+/** For the operations of a transaction that take no options. */
 export const STEP_OPTIONS: KnownOptions = new KnownOptions([], NO_CONDITIONS);
+export const ADD_IN_TRANSACTION_OPTIONS: KnownOptions = new KnownOptions([], {
+  ...NO_CONDITIONS,
+  ifExists: CONDITION,
+  ttlMs: NOT_IN_TRANSACTION,
+  lease: "only put can attach a key to a lease",
+});
+export const GET_IN_TRANSACTION_OPTIONS: KnownOptions = new KnownOptions([], {
+  revision: NOT_IN_TRANSACTION,
+});
+export const RANGE_IN_TRANSACTION_OPTIONS: KnownOptions = new KnownOptions([...SPAN_OPTION_NAMES, "limit"], {
+  ...NO_KEY,
+  reverse: NOT_IN_TRANSACTION,
+  revision: NOT_IN_TRANSACTION,
+});
 export const PUT_IN_TRANSACTION_OPTIONS: KnownOptions = new KnownOptions(["lease", "keepLease"], {
   ...NO_CONDITIONS,
   ifExists: CONDITION,

@@ -10,15 +10,16 @@ import {
   type KvWhoamiOk,
 } from "../gen/kv.ts";
 import type { KvCall } from "../procedures.ts";
+import { copyRange } from "./argument-copies.ts";
 import type { KvCallOptions } from "./call-options.ts";
 import type { Delivery } from "./delivery.ts";
 
 /** The permissions (rights) to grant and to revoke. See KV_CHANGE_ACCESS in `idl/kv.x`. */
 export interface KvAccessChange {
   /** The permissions to grant. */
-  readonly granted?: readonly KvRight[];
+  readonly granted?: readonly KvRight[] | undefined;
   /** The permissions to revoke. */
-  readonly revoked?: readonly KvRight[];
+  readonly revoked?: readonly KvRight[] | undefined;
 }
 
 /**
@@ -51,7 +52,10 @@ export class KvAccess {
   /** Grants and revokes permissions atomically. The call is idempotent. */
   async change({ granted = [], revoked = [] }: KvAccessChange, options: KvCallOptions = {}): Promise<void> {
     const delivery = this.deliver({ ...KV_CHANGE_ACCESS, since: ACCESS_LEVEL }, options);
-    const { result } = await delivery.carryOut(KV_CHANGE_ACCESS, { granted, revoked });
+    const { result } = await delivery.carryOut(KV_CHANGE_ACCESS, {
+      granted: granted.map(copyRange),
+      revoked: revoked.map(copyRange),
+    });
     if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
   }
 }

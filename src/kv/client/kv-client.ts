@@ -1,5 +1,3 @@
-import type { Procedure } from "../../oncrpc/procedure.ts";
-import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
 import {
   KV_CHANGE_SETTINGS,
   KV_COMPACT,
@@ -8,13 +6,11 @@ import {
   KV_GET,
   KV_HISTORY,
   KV_LIST,
-  KV_LOCK,
   KV_PUT,
   KV_RANGE,
   KV_REPLICAS,
   KV_SETTINGS,
   KV_SNAPSHOT_OPEN,
-  KV_TXN,
   KV_WAIT_MAX_MS,
   type KvBranch,
   type KvDeleteOk,
@@ -23,7 +19,8 @@ import {
   KvStatus,
   type KvTxnOk,
 } from "../gen/kv.ts";
-import { type KvCall, nameOf, PROCEDURES } from "../procedures.ts";
+import type { KvCall } from "../procedures.ts";
+import { copyKey, copyRange } from "./argument-copies.ts";
 import { ArgumentError } from "./argument-error.ts";
 import type {
   KvAddOptions,
@@ -36,11 +33,10 @@ import type {
   KvReplicasOptions,
   KvWriteOptions,
 } from "./call-options.ts";
-import { bypassesQueue } from "./call-queue.ts";
-import { type ClientWorld, realWorld, type TransportFactory } from "./client-world.ts";
+import { ClientCore } from "./client-core.ts";
+import type { KvClientOptions } from "./client-options.ts";
 import type { ServerReport } from "./cluster-view.ts";
-import { Delivery, type StatusResult } from "./delivery.ts";
-import { endpointsOf } from "./endpoint.ts";
+import type { Delivery } from "./delivery.ts";
 import {
   type KvEntriesOptions,
   type KvEntry,
@@ -53,17 +49,14 @@ import {
   readEntry,
 } from "./entries.ts";
 import { type HolderParts, holdersOf, type KvHolder } from "./holders.ts";
-import type { KeepAlive } from "./keep-alive.ts";
 import { type KvBytes, keyBytes, valueBytes } from "./key-value-bytes.ts";
 import {
   ADD_OPTIONS,
   CALL_OPTIONS,
-  CLIENT_OPTIONS,
   DELETE_OPTIONS,
   GET_OPTIONS,
   isPlainPut,
   LOCK_OPTIONS,
-  PUT_OPTIONS,
   RANGE_OPTIONS,
   REPLICAS_OPTIONS,
   TRANSACTION_OPTIONS,
@@ -72,11 +65,11 @@ import {
 import { KvAccess } from "./kv-access.ts";
 import { KvCluster } from "./kv-cluster.ts";
 import type { KvSnapshot } from "./kv-snapshot.ts";
-import { addExpiring, expiringPut, leasedPut } from "./leased-put.ts";
-import { KvLease, KvLeases } from "./leases.ts";
-import { countKeys, listKeys, pagesBackwards, pagesForwards } from "./lists.ts";
-import { type KvLock, type KvLockOptions, type LockParts, lockOutcome, takeLock } from "./locks.ts";
-import { type OnOutage, Outages } from "./outages.ts";
+import { addExpiring, putWithOptions } from "./leased-put.ts";
+import { KvLeases } from "./leases.ts";
+import { countKeys, listKeys, pagesBackwards, pagesForwards, pairsOf } from "./lists.ts";
+import { LockWaiter } from "./lock-waiter.ts";
+import type { KvLock, KvLockOptions } from "./locks.ts";
 import {
   boundsOf,
   checkedInteger,
@@ -84,32 +77,16 @@ import {
   consistencyOf,
   limitOf,
   limitsOf,
+  millisecondsOf,
   revisionOf,
+  signalOf,
 } from "./read-arguments.ts";
 import { type KvKeyList, type KvPair, type KvRange, type KvServerReport, ownPair } from "./results.ts";
-import { ServerList } from "./server-list.ts";
 import { reportOf, reportWithStorage } from "./server-report.ts";
-import { SessionPool } from "./session-pool.ts";
-import {
-  conditionOf,
-  deleteOutcome,
-  emptyOutcome,
-  NO_SESSION,
-  putOutcome,
-  type REFUSED,
-  type SessionArgs,
-  transactionOutcome,
-  writeInSession,
-} from "./session-writes.ts";
+import type { SessionPool } from "./session-pool.ts";
+import { conditionOf, deleteOutcome, emptyOutcome, NO_SESSION, putOutcome } from "./session-writes.ts";
 import { type KvSettingChanges, type KvSettings, readSettings, settingsArgs } from "./settings.ts";
-import {
-  type Binding,
-  deleteKeys,
-  type KvKeysDeleted,
-  type KvSpanOptions,
-  KvTransaction,
-  onlyReads,
-} from "./transaction.ts";
+import { deleteKeys, type KvKeysDeleted, type KvSpanOptions, KvTransaction } from "./transaction.ts";
 import {
   type KvBatch,
   type KvChange,
@@ -118,39 +95,9 @@ import {
   watchBatches,
   watchChanges,
 } from "./watch.ts";
-import { WatchLines } from "./watch-lines.ts";
+import type { WatchLines } from "./watch-lines.ts";
 
-export interface KvClientOptions {
-  /**
-   * The addresses of the servers, as `host:port`. A subset of the cluster is enough, because any server can
-   * handle any call.
-   */
-  readonly servers: readonly string[];
-  /** The timeout for a call, including all retries, in milliseconds. Default: 10,000. Maximum: 240,000. */
-  readonly timeoutMs?: number;
-  /**
-   * How long to wait for one server before trying the next, in milliseconds. The time doubles after each
-   * round through all servers. It is extended while the server works through a backlog. Default: 3,500.
-   *
-   * Keep it longer than the servers' `--request-timeout-ms`. A server without a quorum responds after that
-   * time, and only its response proves that a write was not applied. A hung server is detected sooner.
-   */
-  readonly tryTimeoutMs?: number;
-  /**
-   * Creates the transport for each server. Use `certificates(directory)` for TLS. Default: unencrypted TCP.
-   */
-  readonly transport?: TransportFactory;
-  /**
-   * Called with the error when no server responds, and with undefined when a server responds again. Watches,
-   * `holders` and calls that wait for a lock keep retrying during such an outage.
-   */
-  readonly onOutage?: OnOutage;
-  /** @internal Default: the real one. */
-  readonly world?: ClientWorld;
-}
-
-const DEFAULT_TIMEOUT_MS = 10_000;
-const DEFAULT_TRY_TIMEOUT_MS = 3_500;
+export type { KvClientOptions };
 
 const NO_OPTIONS = {};
 
@@ -167,8 +114,9 @@ const NO_OPTIONS = {};
  *
  * Any number of calls can run concurrently. They share one connection to the first working server in
  * `servers`, and fail over automatically. Each write is applied exactly once, even if the client has to
- * resend it. Do not modify a key or value buffer until its call has finished. Beyond 1,000 calls or 8 MiB in
- * flight, calls wait in a queue, and that time counts towards their timeout.
+ * resend it. Writes that overlap in time can be applied in any order. The client copies keys and values, so
+ * you can reuse a buffer immediately. Beyond 1,000 calls or 8 MiB in flight, calls wait in a queue, and
+ * that time counts towards their timeout.
  *
  * A failed call rejects with a {@link KvError}:
  * - `KvLimitError`: a key or value has an invalid size, and nothing was sent.
@@ -186,12 +134,9 @@ export class KvClient {
   readonly leases: KvLeases;
   /** Manages the permissions of users and groups. */
   readonly access: KvAccess = new KvAccess((procedure, options) => this.delivery(procedure, options));
-  private readonly servers: ServerList;
-  private readonly timeoutMs: number;
-  private readonly tryTimeoutMs: number;
-  private readonly sessions: SessionPool;
-  /** For all that lasts: watches, locks and leases. */
-  private readonly parts: LockParts & HolderParts;
+  /** @internal */
+  readonly core: ClientCore;
+  private readonly parts: HolderParts;
 
   /**
    * Creates a client. It does not connect until the first call.
@@ -200,36 +145,23 @@ export class KvClient {
    * @throws TypeError if `servers` is not an array of strings
    */
   constructor(options: KvClientOptions) {
-    if (typeof options !== "object" || options === null || Array.isArray(options))
-      throw new TypeError('options: expected an object, such as { servers: ["localhost:9001"] }');
-    CLIENT_OPTIONS.check(options);
-    const { servers, transport = tcpTransport, world = realWorld(transport) } = options;
-    this.timeoutMs = checkedTimeout(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
-    this.tryTimeoutMs = checkedTimeout(options.tryTimeoutMs ?? DEFAULT_TRY_TIMEOUT_MS);
-    this.servers = new ServerList(endpointsOf(servers, world), world);
-    this.sessions = new SessionPool(world);
-    const keeping = {
-      world,
-      kept: new Set<KeepAlive>(),
-      outages: new Outages(this.servers, options.onOutage),
-    };
-    this.leases = new KvLeases({ ...keeping, deliver: (call, rest) => this.delivery(call, rest) });
+    const core = new ClientCore(options);
+    this.core = core;
+    this.leases = new KvLeases(core);
     this.parts = {
-      ...keeping,
-      lines: new WatchLines(this.servers),
-      timeoutMs: this.timeoutMs,
+      outages: core.outages,
+      lines: core.connections.watches,
+      timeoutMs: core.timeoutMs,
       range: (rest) => this.range(rest),
-      transact: (branches, rest) => this.transact(branches, rest),
-      take: (args, rest) =>
-        this.write(rest, KV_LOCK, lockOutcome, () => ({ session: NO_SESSION, sequence: 0, ...args })),
-      leave: (place, timeoutMs) => this.leaveLock(place, timeoutMs),
+      transact: (branches, rest) => core.transact(branches, rest),
     };
   }
 
   /** Sets `key` to `value`. Resolves when a majority of the servers has it on disk. */
   put(key: KvBytes, value: KvBytes, options: KvPutOptions = NO_OPTIONS): Promise<KvPutOk> {
-    if (options !== NO_OPTIONS && !isPlainPut(options)) return this.putWith(key, value, options);
-    return this.write(options, KV_PUT, putOutcome, () => ({
+    if (options !== NO_OPTIONS && !isPlainPut(options))
+      return this.core.lifecycle.run(() => putWithOptions(this, key, value, options));
+    return this.core.write(options, KV_PUT, putOutcome, () => ({
       session: NO_SESSION,
       sequence: 0,
       key: keyBytes(key),
@@ -238,35 +170,9 @@ export class KvClient {
     }));
   }
 
-  private async putWith(key: KvBytes, value: KvBytes, options: KvPutOptions): Promise<KvPutOk> {
-    const {
-      lease,
-      ttlMs,
-      keepLease,
-      ifAbsent,
-      ifExists,
-      ifRevision = ifAbsent ? 0 : undefined,
-    } = PUT_OPTIONS.check(options);
-    if (ifAbsent && ifRevision !== 0) throw new ArgumentError("ifAbsent cannot be combined with ifRevision");
-    if (options instanceof KvLease) throw new TypeError("options: pass a lease as { lease }");
-    const limits = limitsOf(options);
-    if (keepLease && (lease ?? ttlMs) !== undefined)
-      throw new ArgumentError("keepLease cannot be combined with lease or ttlMs");
-    if (ifExists && ifRevision !== undefined)
-      throw new ArgumentError("ifExists cannot be combined with ifAbsent or ifRevision");
-    const condition = ifExists ? "exists" : ifRevision;
-    const put = (binding: Binding): Promise<KvPutOk> =>
-      leasedPut(this, { key, value, binding, condition }, limits);
-    if (keepLease) return put({ keepLease });
-    if (lease !== undefined) return put({ lease });
-    if (ttlMs !== undefined) return expiringPut(this.leases, ttlMs, limits, (own) => put({ lease: own }));
-    if (ifExists) return put({});
-    return this.put(key, value, { ...limits, ...(ifRevision !== undefined && { ifRevision }) });
-  }
-
   /** Deletes `key`. Returns undefined, and changes nothing, if the key does not exist. */
   delete(key: KvBytes, options: KvWriteOptions = NO_OPTIONS): Promise<KvDeleteOk | undefined> {
-    return this.write(options, KV_DELETE, deleteOutcome, () => ({
+    return this.core.write(options, KV_DELETE, deleteOutcome, () => ({
       session: NO_SESSION,
       sequence: 0,
       key: keyBytes(key),
@@ -280,7 +186,9 @@ export class KvClient {
    * @returns the new value
    */
   async add(key: KvBytes, number: number = 1, options: KvAddOptions = NO_OPTIONS): Promise<number> {
-    const { results } = await addExpiring(this, key, number, ADD_OPTIONS.check(options));
+    const { results } = await this.core.lifecycle.run(() =>
+      addExpiring(this, key, number, ADD_OPTIONS.check(options)),
+    );
     return results[0];
   }
 
@@ -289,15 +197,17 @@ export class KvClient {
    * @returns the number of deleted keys
    */
   async deleteRange(range: KvSpanOptions, options: KvCallOptions = NO_OPTIONS): Promise<number> {
-    let sum = 0;
-    for await (const { keys } of this.deletions(range, options)) sum += keys;
-    return sum;
+    return this.core.lifecycle.run(async () => {
+      let sum = 0;
+      for await (const { keys } of this.deletions(range, options)) sum += keys;
+      return sum;
+    });
   }
 
   /** @internal Like `deleteRange`, but yields after each thousand keys. */
   deletions(range: KvSpanOptions, options: KvCallOptions = NO_OPTIONS): AsyncGenerator<KvKeysDeleted, void> {
     TRANSACTION_OPTIONS.check(options);
-    return deleteKeys((branches) => this.transact(branches, options), range);
+    return deleteKeys((branches) => this.transact(branches, options), copyRange(range));
   }
 
   /**
@@ -306,7 +216,9 @@ export class KvClient {
    */
   txn(options: KvCallOptions = NO_OPTIONS): KvTransaction {
     TRANSACTION_OPTIONS.check(options);
-    return new KvTransaction((branches) => this.transact(branches, options));
+    return new KvTransaction((branches, limits) =>
+      this.transact(branches, limits === undefined ? options : { ...limitsOf(options), ...limits }),
+    );
   }
 
   /** Reads `key`. Returns undefined if the key does not exist. */
@@ -343,15 +255,19 @@ export class KvClient {
   }
 
   /** Reads a key range page by page. All pages are read at the revision of the first page. */
-  async *pages(options: KvRangeOptions = NO_OPTIONS): AsyncGenerator<KvRange, void> {
+  pages(options: KvRangeOptions = NO_OPTIONS): AsyncGenerator<KvRange, void> {
+    return this.readPages(copyRange(options));
+  }
+
+  private async *readPages(options: KvRangeOptions): AsyncGenerator<KvRange, void> {
     if (RANGE_OPTIONS.check(options).reverse === true)
       return yield* pagesBackwards(() => this.delivery(KV_LIST, options), options);
     yield* pagesForwards((rest) => this.range(rest), options);
   }
 
   /** Reads pairs one by one, all at the same revision. */
-  async *scan(options: KvRangeOptions = NO_OPTIONS): AsyncGenerator<KvPair, void> {
-    for await (const { pairs } of this.pages(options)) yield* pairs;
+  scan(options: KvRangeOptions = NO_OPTIONS): AsyncGenerator<KvPair, void> {
+    return pairsOf(this.pages(options), options);
   }
 
   /**
@@ -364,7 +280,7 @@ export class KvClient {
    * ```
    */
   list(options: KvListOptions = NO_OPTIONS): AsyncGenerator<KvKeyList, void> {
-    return listKeys(() => this.delivery(KV_LIST, options), options);
+    return listKeys(() => this.delivery(KV_LIST, options), copyRange(options));
   }
 
   /**
@@ -377,12 +293,12 @@ export class KvClient {
 
   /** Lists keys like {@link list}, and includes the metadata that {@link entry} returns. */
   entries(options: KvEntriesOptions = NO_OPTIONS): AsyncGenerator<KvEntryList, void> {
-    return listEntries(() => this.delivery(KV_ENTRIES, options), options);
+    return listEntries(() => this.delivery(KV_ENTRIES, options), copyRange(options));
   }
 
   /** Reads the changes of `key` up to `revision`, page by page and newest first. Deletions are included. */
   history(key: KvBytes, options: KvHistoryOptions = NO_OPTIONS): AsyncGenerator<KvHistoryPage, void> {
-    return listHistory(() => this.delivery(KV_HISTORY, options), key, options);
+    return listHistory(() => this.delivery(KV_HISTORY, options), copyKey(key), options);
   }
 
   /**
@@ -390,7 +306,7 @@ export class KvClient {
    * few.
    */
   count(options: KvCountOptions = NO_OPTIONS): Promise<number> {
-    return countKeys(() => this.delivery(KV_LIST, options), options);
+    return this.core.lifecycle.run(() => countKeys(() => this.delivery(KV_LIST, options), options));
   }
 
   /**
@@ -404,7 +320,7 @@ export class KvClient {
    * ```
    */
   watch(options: KvWatchOptions = NO_OPTIONS): AsyncGenerator<KvChange, void> {
-    return watchChanges(this.parts, checkedWatch(options));
+    return watchChanges(this.parts, WATCH_OPTIONS.check(options));
   }
 
   /**
@@ -416,7 +332,7 @@ export class KvClient {
    * ```
    */
   watchBatches(options: KvWatchOptions = NO_OPTIONS): AsyncGenerator<KvBatch, void> {
-    return watchBatches(this.parts, checkedWatch(options));
+    return watchBatches(this.parts, WATCH_OPTIONS.check(options));
   }
 
   /**
@@ -428,21 +344,20 @@ export class KvClient {
    * ```
    */
   async lock(name: KvBytes, options: KvLockOptions = NO_OPTIONS): Promise<KvLock> {
-    return takeLock(this.parts, name, LOCK_OPTIONS.check(options));
+    return new LockWaiter(this.core, name, LOCK_OPTIONS.check(options)).acquire();
   }
 
-  /** Runs `work` while holding the lock. `work` must stop when `lock.signal` is aborted. */
+  /**
+   * Runs `work` while holding the lock. `work` must stop when `lock.signal` is aborted.
+   * @throws KvLostError if the lock was lost before `work` finished
+   */
   async withLock<T>(
     name: KvBytes,
     work: (lock: KvLock) => Promise<T>,
     options: KvLockOptions = NO_OPTIONS,
   ): Promise<T> {
     const lock = await this.lock(name, options);
-    try {
-      return await work(lock);
-    } finally {
-      await lock.release();
-    }
+    return lock.guard(work);
   }
 
   /**
@@ -450,17 +365,24 @@ export class KvClient {
    * free. Use this to observe an election, which is a lock with a value.
    */
   holders(name: KvBytes, options: KvCallOptions = NO_OPTIONS): AsyncGenerator<KvHolder | undefined, void> {
-    return holdersOf(this.parts, name, CALL_OPTIONS.check(options));
+    return holdersOf(this.parts, copyKey(name), CALL_OPTIONS.check(options));
   }
 
   /** Returns how many servers have `revision` on disk. An acknowledged write is always on a majority. */
   async replicas(revision: number, options: KvReplicasOptions = NO_OPTIONS): Promise<KvReplicasOk> {
-    const waitMs = checkedInteger("waitMs", REPLICAS_OPTIONS.check(options).waitMs ?? 0);
+    const waitMs = checkedInteger(
+      "waitMs",
+      millisecondsOf("waitMs", REPLICAS_OPTIONS.check(options).waitMs ?? 0),
+    );
     if (waitMs > KV_WAIT_MAX_MS)
       throw new ArgumentError(`waitMs must be at most ${KV_WAIT_MAX_MS}; got ${waitMs}`);
-    const delivery = this.delivery(KV_REPLICAS, options, waitMs);
+    const { core } = this;
+    const delivery = core.delivery(KV_REPLICAS, options, {
+      timeoutMs: core.timeoutOf(options) + waitMs,
+      tryTimeoutMs: core.tryTimeoutMs + waitMs,
+    });
     const args = { revision: checkedInteger("revision", revision), waitMs };
-    const { result } = await delivery.carryOut(KV_REPLICAS, args);
+    const { result } = await core.lifecycle.run(() => delivery.carryOut(KV_REPLICAS, args));
     if (result.status === KvStatus.KV_OK) return result.ok;
     throw delivery.refusal(result);
   }
@@ -481,13 +403,13 @@ export class KvClient {
   }
 
   /** Returns the cluster-wide limits and the current usage of each. */
-  settings(options: Omit<KvReadOptions, "revision"> = NO_OPTIONS): Promise<KvSettings> {
+  async settings(options: Omit<KvReadOptions, "revision"> = NO_OPTIONS): Promise<KvSettings> {
     return readSettings(this.delivery(KV_SETTINGS, options), consistencyOf(options));
   }
 
   /** Changes cluster-wide limits without a restart. */
   changeSettings(changes: KvSettingChanges, options: KvCallOptions = NO_OPTIONS): Promise<void> {
-    return this.write(options, KV_CHANGE_SETTINGS, emptyOutcome, () => settingsArgs(changes));
+    return this.core.write(options, KV_CHANGE_SETTINGS, emptyOutcome, () => settingsArgs(changes));
   }
 
   /**
@@ -504,39 +426,49 @@ export class KvClient {
    * down.
    * @throws KvCancelledError if the call is cancelled
    */
-  async status({ timeoutMs, signal }: KvCallOptions = NO_OPTIONS): Promise<KvServerReport[]> {
-    const limitMs = checkedTimeout(timeoutMs ?? Math.min(this.tryTimeoutMs, this.timeoutMs));
-    const { servers } = this;
+  async status(options: KvCallOptions = NO_OPTIONS): Promise<KvServerReport[]> {
+    const signal = signalOf(options);
+    const limitMs = checkedTimeout(
+      options.timeoutMs ?? Math.min(this.core.tryTimeoutMs, this.core.timeoutMs),
+    );
+    const servers = this.core.connections.data;
     return Promise.all(servers.endpoints.map((endpoint) => reportOf(servers, endpoint, limitMs, signal)));
   }
 
   /** @internal Like `status`, and adds each server's log position for `kv_client status`. */
   statusWithStorage(): Promise<ServerReport[]> {
-    const limitMs = Math.min(this.tryTimeoutMs, this.timeoutMs);
-    const { servers } = this;
+    const limitMs = Math.min(this.core.tryTimeoutMs, this.core.timeoutMs);
+    const servers = this.core.connections.data;
     return Promise.all(servers.endpoints.map((endpoint) => reportWithStorage(servers, endpoint, limitMs)));
   }
 
   /**
-   * Closes the client. Pending and later calls fail with `KvCancelledError` (code `CLOSED`). Locks and leases
-   * are no longer renewed: their signals are aborted, and they expire after their TTL.
+   * Closes the client immediately. Pending and later calls fail with `KvCancelledError` (code `CLOSED`). The signals
+   * of locks and leases are aborted, and they expire after their TTL. Lock waiters and releases in progress get up
+   * to 2 seconds to clean up in the background.
    */
   close(): void {
-    for (const alive of this.parts.kept) alive.lose("the client is closed");
-    this.parts.lines.close();
-    this.servers.close();
+    this.core.lifecycle.close();
   }
 
-  /** Bypasses the queue, because other clients are waiting for the lock. */
-  private leaveLock(key: Uint8Array, timeoutMs: number): Promise<unknown> {
-    const args = { session: NO_SESSION, sequence: 0, key, condition: conditionOf(NO_OPTIONS) };
-    const delivery = this.delivery(KV_DELETE, { timeoutMs }, 0, false);
-    return writeInSession(this.sessions, delivery, KV_DELETE, args, deleteOutcome);
+  /**
+   * Closes the client gracefully. It cancels watches and lock waits, and waits for `withLock` callbacks and pending
+   * calls. It then releases its locks, and revokes the leases that it created and still renews. After `timeoutMs`, or
+   * when `signal` is aborted, the remaining work is cancelled as by {@link close}.
+   */
+  async shutdown(options: KvCallOptions = NO_OPTIONS): Promise<void> {
+    CALL_OPTIONS.check(options);
+    await this.core.lifecycle.shutdown(this.core.timeoutOf(options), signalOf(options));
+  }
+
+  /** Calls `shutdown()` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.shutdown();
   }
 
   /** @internal A watch that its caller reads page by page. */
   pagedWatch(options: KvWatchOptions): Watch {
-    return new Watch(this.parts, checkedWatch(options));
+    return new Watch(this.parts, WATCH_OPTIONS.check(options));
   }
 
   /** @internal The connections for long polls. */
@@ -544,56 +476,13 @@ export class KvClient {
     return this.parts.lines;
   }
 
-  /** @internal A transaction that only reads is delivered as a read, so its outcome is never uncertain. */
-  async transact(
-    branches: readonly KvBranch[],
-    options: KvCallOptions,
-    sessions: SessionPool = this.sessions,
-  ): Promise<KvTxnOk> {
-    const args = { session: NO_SESSION, sequence: 0, branches };
-    const delivery = this.delivery(KV_TXN, options, 0, true, !onlyReads(branches));
-    return writeInSession(sessions, delivery, KV_TXN, args, transactionOutcome);
+  /** @internal See `ClientCore.transact`. */
+  transact(branches: readonly KvBranch[], options: KvCallOptions, sessions?: SessionPool): Promise<KvTxnOk> {
+    return this.core.transact(branches, options, sessions);
   }
 
-  /** @internal */
-  delivery(
-    { proc }: KvCall,
-    options: KvCallOptions,
-    extraMs: number = 0,
-    usesQueue: boolean = !bypassesQueue(proc),
-    isWrite: boolean = PROCEDURES[nameOf(proc)!].again !== "nothing",
-  ): Delivery {
-    const timeoutMs = options.timeoutMs === undefined ? this.timeoutMs : checkedTimeout(options.timeoutMs);
-    return new Delivery(this.servers, {
-      timeoutMs: timeoutMs + extraMs,
-      tryTimeoutMs: this.tryTimeoutMs + extraMs,
-      signal: options.signal,
-      isWrite,
-      usesQueue,
-    });
+  /** @internal See `ClientCore.delivery`. */
+  delivery(call: KvCall, options: KvCallOptions): Delivery {
+    return this.core.delivery(call, options);
   }
-
-  /**
-   * @internal
-   * @param argsOf  the arguments except the session; may throw, for invalid keys and values
-   */
-  write<Args extends SessionArgs, Res extends StatusResult, Outcome>(
-    options: KvWriteOptions,
-    procedure: Procedure<Args, Res>,
-    outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED,
-    argsOf: () => Args,
-    sessions: SessionPool = this.sessions,
-  ): Promise<Outcome> {
-    try {
-      return writeInSession(sessions, this.delivery(procedure, options), procedure, argsOf(), outcomeOf);
-    } catch (error) {
-      return Promise.reject(error);
-    }
-  }
-}
-
-function checkedWatch(options: KvWatchOptions): KvWatchOptions {
-  const { timeoutMs } = WATCH_OPTIONS.check(options);
-  if (timeoutMs !== undefined) checkedTimeout(timeoutMs);
-  return options;
 }

@@ -16,7 +16,7 @@ import { NEW_MEMBER_OPTIONS } from "./known-options.ts";
 
 export interface KvMembersOptions extends KvCallOptions {
   /** If true, one server returns the members that it knows, without contacting a quorum. Default: false. */
-  readonly serializable?: boolean;
+  readonly serializable?: boolean | undefined;
 }
 
 export interface KvAddMemberOptions extends KvCallOptions {
@@ -24,7 +24,7 @@ export interface KvAddMemberOptions extends KvCallOptions {
    * If true, the server is a learner: it receives the data, but does not vote until it is promoted. Default:
    * false.
    */
-  readonly learner?: boolean;
+  readonly learner?: boolean | undefined;
 }
 
 /**

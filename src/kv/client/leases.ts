@@ -1,19 +1,15 @@
-import {
-  KV_LEASE_GRANT,
-  KV_LEASE_RENEW,
-  KV_LEASE_REVOKE,
-  KV_LEASES,
-  KV_LEASES_MAX,
-  KvConsistency,
-  KvStatus,
-} from "../gen/kv.ts";
-import type { KvCall } from "../procedures.ts";
-import { ArgumentError } from "./argument-error.ts";
-import type { KvCallOptions, KvLeaseId } from "./call-options.ts";
+import { KV_LEASE_GRANT, KV_LEASE_REVOKE, KV_LEASES, KvConsistency, KvStatus } from "../gen/kv.ts";
+import type { KvCallOptions } from "./call-options.ts";
+import type { ClientCore } from "./client-core.ts";
+import { Deadline } from "./deadline.ts";
 import type { Delivery } from "./delivery.ts";
-import { type Held, KeepAlive, type Keeping, now, type Renew } from "./keep-alive.ts";
+import { KvUnavailableError } from "./errors.ts";
+import { type Held, isFresh, KeepAlive, now, renewalTryMs } from "./keep-alive.ts";
 import { LEASE_OPTIONS } from "./known-options.ts";
-import type { Outages } from "./outages.ts";
+import { leaseBytes } from "./lease-id.ts";
+import { LeaseRenewals } from "./lease-renewals.ts";
+import { CLEANUP_WAIT_MS } from "./lifecycle.ts";
+import { checkedTtl, signalOf, throwIfAborted } from "./read-arguments.ts";
 
 /** The state of a lease on the servers. */
 export interface KvLeaseState {
@@ -28,33 +24,17 @@ export interface KvLeaseState {
 
 export interface KvLeaseOptions extends KvCallOptions {
   /** If false, the lease is not renewed automatically and expires after its TTL. Default: true. */
-  readonly keepAlive?: boolean;
+  readonly keepAlive?: boolean | undefined;
   /**
    * If true, the lease is revoked when its last key is deleted or attached to another lease. Default: false.
    */
-  readonly endsWithKeys?: boolean;
-}
-
-export interface LeaseParts extends Keeping {
-  readonly outages: Outages;
-  readonly deliver: (call: KvCall, options: KvCallOptions) => Delivery;
+  readonly endsWithKeys?: boolean | undefined;
 }
 
 const ID_BYTES = 8;
-const ID = /^[0-9a-f]{16}$/;
 const NONE = new Uint8Array(ID_BYTES);
-/** Renewals that are due at about the same time are sent together. */
-const GATHER_MS = 10;
 /** Timers stand still while the machine sleeps. */
 const RENEW_EVERY_MAX_MS = 60_000;
-
-/** @throws RangeError for a text that is not a lease id */
-export function leaseBytes(lease: KvLeaseId): Uint8Array {
-  const id = typeof lease === "string" ? lease : lease.id;
-  if (!ID.test(id) || /^0+$/.test(id))
-    throw new ArgumentError(`lease must be 16 hex digits, not all zero; got "${id}"`);
-  return Buffer.from(id, "hex");
-}
 
 /**
  * Manages leases. A key that is attached to a lease is deleted when the owner stops renewing the lease. A
@@ -66,13 +46,13 @@ export function leaseBytes(lease: KvLeaseId): Uint8Array {
  * ```
  */
 export class KvLeases {
-  private readonly parts: LeaseParts;
-  private readonly renewals: Renewals;
+  private readonly core: ClientCore;
+  private readonly renewals: LeaseRenewals;
 
   /** @internal */
-  constructor(parts: LeaseParts) {
-    this.parts = parts;
-    this.renewals = new Renewals(parts);
+  constructor(core: ClientCore) {
+    this.core = core;
+    this.renewals = new LeaseRenewals(core);
   }
 
   /**
@@ -80,28 +60,58 @@ export class KvLeases {
    * and 30 days.
    */
   async grant(ttlMs: number, options: KvLeaseOptions = {}): Promise<KvLease> {
-    const { world, deliver } = this.parts;
-    LEASE_OPTIONS.check(options);
-    const lease = world.bytes(ID_BYTES);
+    const { core } = this;
+    const { keepAlive = true, endsWithKeys = false } = LEASE_OPTIONS.check(options);
+    const validMs = checkedTtl(ttlMs);
+    const lease = core.world.bytes(ID_BYTES);
+    if (!keepAlive) {
+      const id = await this.create(lease, validMs, endsWithKeys, core.delivery(KV_LEASE_GRANT, options));
+      return new KvLease(id, validMs, undefined, () => this.revoke(id));
+    }
+    return core.lifecycle.run(async () => {
+      for (const deadline = new Deadline(core, options); ; ) {
+        core.lifecycle.requireOpen();
+        const held = { since: now(core.world), validMs };
+        // Repeating the call restarts the lease's timer, or creates the lease again if it has expired.
+        const id = await this.create(
+          lease,
+          validMs,
+          endsWithKeys,
+          core.controlDelivery(KV_LEASE_GRANT, deadline.limits),
+        );
+        if (isFresh(core.world, held)) return this.startRenewing(id, held, true);
+        requireTime(deadline, validMs);
+      }
+    });
+  }
+
+  /** @internal Creates a lease from eight random bytes, and returns its id. The lease is not renewed. */
+  async create(
+    lease: Uint8Array,
+    ttlMs: number,
+    endsWithKeys: boolean,
+    delivery: Delivery = this.core.delivery(KV_LEASE_GRANT, {}),
+  ): Promise<string> {
     // A gateway to etcd ignores the first bit, and would list the lease under another name.
     lease[0]! &= 0x7f;
-    const since = now(world);
-    const delivery = deliver(KV_LEASE_GRANT, options);
-    const { keepAlive = true, endsWithKeys = false } = options;
     const { result } = await delivery.carryOut(KV_LEASE_GRANT, { lease, ttlMs, endsWithKeys });
     if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
-    const id = Buffer.from(lease).toString("hex");
-    return this.leaseOf(id, ttlMs, keepAlive ? since : undefined);
+    return Buffer.from(lease).toString("hex");
   }
 
   /**
    * Renews an existing lease automatically until `end()` is called. Returns undefined if the lease does not
    * exist.
    */
-  async keep(id: string): Promise<KvLease | undefined> {
-    const since = now(this.parts.world);
-    const ttlMs = await this.renew(id);
-    return ttlMs === undefined ? undefined : this.leaseOf(id, ttlMs, since);
+  async keep(id: string, options: KvCallOptions = {}): Promise<KvLease | undefined> {
+    const { world } = this.core;
+    for (const deadline = new Deadline(this.core, options); ; ) {
+      const since = now(world);
+      const validMs = await this.renew(id, deadline.limits);
+      if (validMs === undefined) return undefined;
+      if (isFresh(world, { since, validMs })) return this.startRenewing(id, { since, validMs }, false);
+      requireTime(deadline, validMs);
+    }
   }
 
   /**
@@ -109,10 +119,10 @@ export class KvLeases {
    * @returns when the servers say that it has ended, or `signal` is aborted
    */
   async renewUntilGone(id: string, options: KvCallOptions & { readonly signal: AbortSignal }): Promise<void> {
-    const { outages } = this.parts;
+    const { outages } = this.core;
     const { signal } = options;
     const renew = async (): Promise<number | undefined> =>
-      signal.aborted ? undefined : this.renew(id, options);
+      signal.aborted ? undefined : this.renew(id, { timeoutMs: options.timeoutMs });
     for (
       let ttlMs = await outages.outlast(options, renew);
       ttlMs !== undefined;
@@ -123,9 +133,19 @@ export class KvLeases {
 
   /** Renews a lease once. Returns its TTL in milliseconds, or undefined if it has expired or was revoked. */
   async renew(id: string, options: KvCallOptions = {}): Promise<number | undefined> {
-    leaseBytes(id);
-    const ttlMs = await this.renewals.add(id, options.timeoutMs);
-    return ttlMs === 0 ? undefined : ttlMs;
+    const { core, renewals } = this;
+    const renewal = {
+      lease: leaseBytes(id),
+      timeoutMs: core.timeoutOf(options),
+      tryTimeoutMs: core.tryTimeoutMs,
+    };
+    const signal = signalOf(options);
+    core.lifecycle.requireOpen();
+    // A call with limits of its own cannot share a request with other calls.
+    const isShared = signal === undefined && options.timeoutMs === undefined;
+    return core.lifecycle.run(async () =>
+      isShared ? renewals.add(renewal) : (await renewals.send([renewal], signal))[0],
+    );
   }
 
   /**
@@ -133,36 +153,76 @@ export class KvLeases {
    * not exist.
    */
   async revoke(id: string, options: KvCallOptions = {}): Promise<number | undefined> {
-    const delivery = this.parts.deliver(KV_LEASE_REVOKE, options);
-    const args = { leases: [leaseBytes(id)], onlyLate: false };
-    const { result } = await delivery.carryOut(KV_LEASE_REVOKE, args);
-    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
-    return result.ok.ended === 0 ? undefined : result.ok.deleted;
+    return revokeLease(this.core.delivery(KV_LEASE_REVOKE, options), id);
   }
 
   /** Lists all leases. */
   async *list(options: KvCallOptions = {}): AsyncGenerator<KvLeaseState, void> {
-    const consistency = KvConsistency.KV_LINEARIZABLE;
-    let from: Uint8Array = NONE;
+    let from: string | undefined;
     do {
-      const delivery = this.parts.deliver(KV_LEASES, options);
-      const { result } = await delivery.carryOut(KV_LEASES, { from, consistency });
-      if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
-      for (const { lease, ...state } of result.ok.leases)
-        yield { id: Buffer.from(lease).toString("hex"), ...state };
-      from = result.ok.next;
-    } while (Buffer.compare(from, NONE) !== 0);
+      const { leases, next } = await this.page(from, options);
+      for (const lease of leases) {
+        throwIfAborted(options);
+        yield lease;
+      }
+      from = next;
+    } while (from !== undefined);
   }
 
-  /** @param since  when it was renewed last; undefined: it is not renewed any more */
-  private leaseOf(id: string, ttlMs: number, since: Held["since"] | undefined): KvLease {
-    const renew: Renew = (timeoutMs) => this.renew(id, { timeoutMs });
-    const alive =
-      since === undefined
-        ? undefined
-        : new KeepAlive(this.parts, `the lease ${id}`, { since, validMs: ttlMs }, renew);
-    return new KvLease(id, ttlMs, alive, () => this.revoke(id));
+  /** @internal Reads one page of leases. `next` is the `from` of the following page, if there is one. */
+  async page(
+    from: string | undefined,
+    options: KvCallOptions = {},
+  ): Promise<{ leases: KvLeaseState[]; next: string | undefined }> {
+    const delivery = this.core.delivery(KV_LEASES, options);
+    const args = {
+      from: from === undefined ? NONE : leaseBytes(from),
+      consistency: KvConsistency.KV_LINEARIZABLE,
+    };
+    const { result } = await delivery.carryOut(KV_LEASES, args);
+    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+    const leases = result.ok.leases.map(({ lease, ...state }) => ({
+      id: Buffer.from(lease).toString("hex"),
+      ...state,
+    }));
+    const next = Buffer.from(result.ok.next);
+    return { leases, next: next.equals(NONE) ? undefined : next.toString("hex") };
   }
+
+  /** @param isOwn  true if this client created the lease, and therefore revokes it at shutdown */
+  private startRenewing(id: string, held: Held, isOwn: boolean): KvLease {
+    const { core } = this;
+    core.lifecycle.requireOpen();
+    const renewal = {
+      lease: leaseBytes(id),
+      tryTimeoutMs: Math.min(core.tryTimeoutMs, renewalTryMs(held.validMs)),
+    };
+    const alive = new KeepAlive(core, `the lease ${id}`, held, (timeoutMs) =>
+      this.renewals.add({ ...renewal, timeoutMs }),
+    );
+    const revoke = (): Promise<void> => {
+      const waitMs = alive.signal.aborted ? CLEANUP_WAIT_MS : core.timeoutMs;
+      return core.lifecycle.cleanUp(revokeLease(core.controlDelivery(KV_LEASE_REVOKE, {}), id), waitMs);
+    };
+    if (isOwn) alive.releaseAtShutdown = () => void revoke();
+    return new KvLease(id, held.validMs, alive, revoke);
+  }
+}
+
+async function revokeLease(delivery: Delivery, id: string): Promise<number | undefined> {
+  const args = { leases: [leaseBytes(id)], onlyLate: false };
+  const { result } = await delivery.carryOut(KV_LEASE_REVOKE, args);
+  if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+  return result.ok.ended === 0 ? undefined : result.ok.deleted;
+}
+
+/** Throws a `KvUnavailableError` if there is no time to replace a lease that was granted too slowly. */
+export function requireTime(deadline: Deadline, ttlMs: number): void {
+  if (deadline.leftMs <= 0)
+    throw new KvUnavailableError(
+      `the servers responded too slowly for a TTL of ${ttlMs} ms; use a longer TTL`,
+      [],
+    );
 }
 
 /** A lease that this client holds. */
@@ -196,50 +256,5 @@ export class KvLease {
   /** Calls `end()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.end();
-  }
-}
-
-interface Renewal {
-  readonly id: string;
-  readonly timeoutMs: number | undefined;
-  readonly resolve: (ttlMs: Promise<number>) => void;
-}
-
-/** Batches many renewals into one call. */
-class Renewals {
-  private readonly parts: LeaseParts;
-  private waiting: Renewal[] = [];
-
-  constructor(parts: LeaseParts) {
-    this.parts = parts;
-  }
-
-  /** Resolves with the time for which the lease lives; 0: it has ended. */
-  add(id: string, timeoutMs: number | undefined): Promise<number> {
-    return new Promise((resolve) => {
-      if (this.waiting.length === 0) this.parts.world.after(GATHER_MS, () => this.send());
-      this.waiting.push({ id, timeoutMs, resolve });
-      if (this.waiting.length === KV_LEASES_MAX) this.send();
-    });
-  }
-
-  private send(): void {
-    const { waiting } = this;
-    if (waiting.length === 0) return;
-    this.waiting = [];
-    const renewed = this.renew(waiting);
-    waiting.forEach(({ resolve }, at) => {
-      resolve(renewed.then((ttlMs) => ttlMs[at]!));
-    });
-  }
-
-  /** The renewal with the shortest time-out decides how soon another server is tried. */
-  private async renew(renewals: readonly Renewal[]): Promise<readonly number[]> {
-    const timeoutMs = Math.min(...renewals.map(({ timeoutMs: ms = Number.POSITIVE_INFINITY }) => ms));
-    const delivery = this.parts.deliver(KV_LEASE_RENEW, Number.isFinite(timeoutMs) ? { timeoutMs } : {});
-    const leases = renewals.map(({ id }) => Buffer.from(id, "hex"));
-    const { result } = await delivery.carryOut(KV_LEASE_RENEW, { leases });
-    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
-    return result.ok.ttlMs;
   }
 }

@@ -1,25 +1,43 @@
+import { onAbort } from "../../oncrpc/client/abort-watch.ts";
 import type { KvCallOptions } from "./call-options.ts";
+import { KvCancelledError } from "./errors.ts";
+import { signalOf } from "./read-arguments.ts";
 
 /**
- * A generator whose `return()` cancels the call that it waits for. Otherwise leaving a loop would wait for the next item.
- * @param make  gets the caller's signal, which is also aborted then
+ * Wraps an endless generator so that `return()` cancels the call that it waits for. Otherwise, leaving a loop would
+ * wait for the next item. After the caller's signal is aborted, items that were already received are not yielded.
+ *
+ * @param make  receives a signal that is aborted in both cases
  */
 export function leavable<Item>(
-  { signal }: KvCallOptions,
+  options: KvCallOptions,
   make: (signal: AbortSignal) => AsyncGenerator<Item, void>,
 ): AsyncGenerator<Item, void> {
-  const left = new AbortController();
-  const items = make(signal === undefined ? left.signal : AbortSignal.any([signal, left.signal]));
+  const signal = signalOf(options);
+  const stop = new AbortController();
+  const items = make(stop.signal);
   const next = items.next.bind(items);
   const end = items.return.bind(items);
-  const unlessLeft = (error: unknown): IteratorReturnResult<void> => {
-    if (!left.signal.aborted) throw error;
-    return { done: true, value: undefined };
+  let hasEnded = false;
+  let stopListening: (() => void) | undefined;
+  const onError = (error: unknown): IteratorReturnResult<void> => {
+    if (hasEnded) return { done: true, value: undefined };
+    hasEnded = true;
+    stopListening?.();
+    throw error;
   };
-  items.next = () => next().catch(unlessLeft);
+  items.next = () => {
+    if (signal?.aborted)
+      return items.throw(new KvCancelledError("ABORTED", false, signal.reason)).catch(onError);
+    // AbortSignal.any would let Node.js 20 garbage-collect a signal from AbortSignal.timeout before it fires.
+    if (signal !== undefined && !hasEnded) stopListening ??= onAbort(signal, () => stop.abort(signal.reason));
+    return next().catch(onError);
+  };
   items.return = (value) => {
-    left.abort();
-    return end(value).catch(unlessLeft);
+    hasEnded = true;
+    stopListening?.();
+    stop.abort();
+    return end(value).catch(onError);
   };
   return items;
 }

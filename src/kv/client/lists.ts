@@ -4,8 +4,8 @@ import type { KvCountOptions, KvListOptions, KvRangeOptions } from "./call-optio
 import type { Delivery } from "./delivery.ts";
 import { type KvBytes, keyAfter, toBytes } from "./key-value-bytes.ts";
 import { RANGE_OPTIONS } from "./known-options.ts";
-import { boundsOf, consistencyOf, limitOf, revisionOf } from "./read-arguments.ts";
-import { type KvKeyList, type KvRange, ownPair } from "./results.ts";
+import { boundsOf, consistencyOf, limitOf, revisionOf, throwIfAborted } from "./read-arguments.ts";
+import { type KvKeyList, type KvPair, type KvRange, ownPair } from "./results.ts";
 
 /** Each page is a separate call with its own full time-out. */
 type Deliver = () => Delivery;
@@ -54,6 +54,18 @@ export async function* pagesBackwards(
 ): AsyncGenerator<KvRange, void> {
   for await (const { pairs, next, revision } of answers(deliver, options, KvListWhat.KV_LIST_PAIRS))
     yield { pairs: pairs.map(ownPair), more: next.length > 0, revision };
+}
+
+export async function* pairsOf(
+  pages: AsyncIterable<KvRange>,
+  options: KvRangeOptions,
+): AsyncGenerator<KvPair, void> {
+  for await (const { pairs } of pages) {
+    for (const pair of pairs) {
+      throwIfAborted(options);
+      yield pair;
+    }
+  }
 }
 
 export async function countKeys(deliver: Deliver, options: KvCountOptions): Promise<number> {

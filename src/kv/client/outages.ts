@@ -14,6 +14,7 @@ export class Outages {
   private readonly servers: ServerList;
   private readonly tell: OnOutage;
   private isOn = false;
+  private recoveries = 0;
 
   constructor(servers: ServerList, tell: OnOutage = () => {}) {
     this.servers = servers;
@@ -30,6 +31,7 @@ export class Outages {
     isLate: () => boolean = () => false,
   ): Promise<Result> {
     for (;;) {
+      const { recoveries } = this;
       try {
         const result = await call();
         this.note(undefined);
@@ -44,7 +46,8 @@ export class Outages {
           isLate()
         )
           throw error;
-        this.note(error);
+        // A call that started during an outage can still fail after another call has seen its end.
+        if (recoveries === this.recoveries) this.note(error);
         await this.pause(PAUSE_MS, signal);
       }
     }
@@ -58,6 +61,7 @@ export class Outages {
   private note(error: Parameters<OnOutage>[0]): void {
     if (this.isOn === (error !== undefined)) return;
     this.isOn = !this.isOn;
+    if (!this.isOn) this.recoveries += 1;
     this.tell(error);
   }
 }

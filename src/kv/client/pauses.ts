@@ -1,3 +1,4 @@
+import { onAbort } from "../../oncrpc/client/abort-watch.ts";
 import type { ClientWorld } from "./client-world.ts";
 
 /** Waits that all end at once when there is nothing left to wait for. */
@@ -16,12 +17,12 @@ export class Pauses {
       const end = (): void => {
         forget();
         this.ends.delete(end);
-        signal?.removeEventListener("abort", end);
+        stopListening?.();
         resolve();
       };
       const forget = this.world.after(delayMs, end);
       this.ends.add(end);
-      signal?.addEventListener("abort", end);
+      const stopListening = signal && onAbort(signal, end);
     });
   }
 

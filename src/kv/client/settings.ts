@@ -38,7 +38,7 @@ export interface KvSettings {
 }
 
 /** New values for limits. An omitted limit is unchanged, and null removes a limit. */
-export type KvSettingChanges = { readonly [Name in keyof KvSettings]?: number | null };
+export type KvSettingChanges = { readonly [Name in keyof KvSettings]?: number | null | undefined };
 
 export const SETTING_NUMBERS: Readonly<Record<keyof KvSettings, number>> = {
   historyBytes: KV_HISTORY_BYTES,

@@ -12,18 +12,23 @@ import {
 } from "../gen/kv.ts";
 import { numberedKey } from "../transaction.ts";
 import { ArgumentError } from "./argument-error.ts";
-import type { KvPutOptions, KvRangeOptions } from "./call-options.ts";
+import type { KvCallOptions, KvPutOptions, KvRangeOptions } from "./call-options.ts";
 import { KvKeyCondition, KvRangeCondition, wholeNumber } from "./conditions.ts";
 import { KvLimitError, KvUncertainError } from "./errors.ts";
-import { type KvBytes, keyBytes, valueBytes } from "./key-value-bytes.ts";
+import { type KvBytes, keyBytes, kindOf, valueBytes } from "./key-value-bytes.ts";
 import {
+  ADD_IN_TRANSACTION_OPTIONS,
   DELETED_SPAN_OPTIONS,
+  GET_IN_TRANSACTION_OPTIONS,
+  type KnownOptions,
   PUT_IN_TRANSACTION_OPTIONS,
+  RANGE_IN_TRANSACTION_OPTIONS,
   SPAN_OPTIONS,
   STEP_OPTIONS,
+  TRANSACTION_OPTIONS,
 } from "./known-options.ts";
-import { leaseBytes } from "./leases.ts";
-import { boundsOf, limitOf } from "./read-arguments.ts";
+import { leaseBytes } from "./lease-id.ts";
+import { boundsOf, limitOf, limitsOf } from "./read-arguments.ts";
 import { type KvPair, ownPair } from "./results.ts";
 
 /** A key range: either all keys with `prefix`, or the keys from `start` (inclusive) to `end` (exclusive). */
@@ -64,7 +69,7 @@ interface Branch {
 }
 
 /** Sends a transaction; rejects with a `KvError`. */
-export type SendTransaction = (branches: readonly KvBranch[]) => Promise<KvTxnOk>;
+export type SendTransaction = (branches: readonly KvBranch[], limits?: KvCallOptions) => Promise<KvTxnOk>;
 
 const EMPTY = new Uint8Array(0);
 const NO_LEASE = new Uint8Array(8);
@@ -165,7 +170,7 @@ export class KvTransaction<
 
   /** Deletes `key`. The result is true if the key existed. */
   delete(key: KvBytes, ...mistaken: never[]): KvTransaction<Outcome, Earlier, [...Results, boolean]> {
-    refuseConditions(mistaken[0]);
+    checkOptions(STEP_OPTIONS, mistaken[0]);
     return this.step([opOf(KvOpKind.KV_OP_DELETE, keyBytes(key))], ([result]) => result!.number === 1);
   }
 
@@ -178,7 +183,12 @@ export class KvTransaction<
    * Adds `number` to the key's value, a decimal integer. A missing key counts as 0. The result is the new
    * value.
    */
-  add(key: KvBytes, number: number = 1): KvTransaction<Outcome, Earlier, [...Results, number]> {
+  add(
+    key: KvBytes,
+    number: number = 1,
+    ...mistaken: never[]
+  ): KvTransaction<Outcome, Earlier, [...Results, number]> {
+    checkOptions(ADD_IN_TRANSACTION_OPTIONS, mistaken[0]);
     const op = { ...opOf(KvOpKind.KV_OP_ADD, keyBytes(key)), number: wholeNumber(number) };
     return this.step([op], ([result]) => result!.number);
   }
@@ -187,7 +197,11 @@ export class KvTransaction<
    * Reads `key`, including the effects of earlier operations. The result is the pair, or undefined if the key
    * does not exist.
    */
-  get(key: KvBytes): KvTransaction<Outcome, Earlier, [...Results, KvPair | undefined]> {
+  get(
+    key: KvBytes,
+    ...mistaken: unknown[]
+  ): KvTransaction<Outcome, Earlier, [...Results, KvPair | undefined]> {
+    checkOptions(GET_IN_TRANSACTION_OPTIONS, mistaken[0]);
     return this.step([opOf(KvOpKind.KV_OP_GET, keyBytes(key))], ([result]) => {
       const pair = result!.pairs[0];
       return pair === undefined ? undefined : ownPair(pair);
@@ -198,7 +212,7 @@ export class KvTransaction<
   range(
     range: KvSpanOptions & Pick<KvRangeOptions, "limit">,
   ): KvTransaction<Outcome, Earlier, [...Results, KvTransactionRange]> {
-    const { start, end } = boundsOf(SPAN_OPTIONS.check(range));
+    const { start, end } = boundsOf(RANGE_IN_TRANSACTION_OPTIONS.check(range));
     const op = { ...opOf(KvOpKind.KV_OP_RANGE, start), end, number: limitOf(range) };
     return this.step([op], ([result]) => ({ pairs: result!.pairs.map(ownPair), more: result!.more }));
   }
@@ -206,14 +220,16 @@ export class KvTransaction<
   /**
    * Atomically executes the first branch whose conditions all hold. It can fail in the same ways as
    * `KvClient.put`.
+   * @param options  overrides the options that were passed to `KvClient.txn`
    * @throws KvConditionsError if a condition fails in every branch
    */
-  async commit(...mistaken: never[]): Promise<Outcome | KvTransactionOutcome<Earlier["length"], Results>> {
-    refuseConditions(mistaken[0]);
+  async commit(options?: KvCallOptions): Promise<Outcome | KvTransactionOutcome<Earlier["length"], Results>> {
+    checkOptions(TRANSACTION_OPTIONS, options);
+    const limits = options ? limitsOf(options) : undefined;
     this.requireWhole();
     const branches = this.branches.map(({ checks, ops }) => ({ checks: [...checks], ops: [...ops] }));
     requireLimits(branches);
-    const { branch, revision, results } = await carryOut(this.send, branches);
+    const { branch, revision, results } = await carryOut(this.send, branches, limits);
     const told: unknown[] = [];
     let next = 0;
     for (const { ops, resultOf } of this.branches[branch]!.steps) {
@@ -265,8 +281,12 @@ function requireLimits(branches: readonly KvBranch[]): void {
  * The results of a resent transaction may no longer be available.
  * @throws KvUncertainError (the promise); else as `send`
  */
-async function carryOut(send: SendTransaction, branches: readonly KvBranch[]): Promise<KvTxnOk> {
-  const ok = await send(branches);
+async function carryOut(
+  send: SendTransaction,
+  branches: readonly KvBranch[],
+  limits?: KvCallOptions,
+): Promise<KvTxnOk> {
+  const ok = await send(branches, limits);
   const { ops } = branches[ok.branch]!;
   // A put has no result.
   const isPut = ({ kind }: KvOp): boolean =>
@@ -283,9 +303,9 @@ function bytesOf(items: readonly (KvCheck | KvOp)[]): number {
   return items.reduce((sum, { key, end, value }) => sum + key.length + end.length + value.length, 0);
 }
 
-/** Where a method takes no options, JavaScript lets a caller give some nevertheless. */
-function refuseConditions(options: object | undefined): void {
-  if (options?.constructor === Object) STEP_OPTIONS.check(options);
+/** JavaScript lets a caller pass options to any method. Other extra arguments, such as an index, are ignored. */
+function checkOptions(known: KnownOptions, options: unknown): void {
+  if (kindOf(options) === "an Object") known.check(options as object);
 }
 
 export function opOf(kind: KvOpKind, key: Uint8Array, value: Uint8Array = EMPTY): KvOp {

@@ -22,11 +22,12 @@ export interface WatchLine {
  * The connections close with the last watch, so servers learn at once that nobody is waiting.
  */
 export class WatchLines {
-  private readonly servers: ServerList;
+  private readonly connect: () => ServerList;
   private readonly lines = new Set<WatchLine>();
+  private isClosed = false;
 
-  constructor(servers: ServerList) {
-    this.servers = servers;
+  constructor(connect: () => ServerList) {
+    this.connect = connect;
   }
 
   take(): WatchLine {
@@ -43,11 +44,13 @@ export class WatchLines {
   }
 
   close(): void {
+    this.isClosed = true;
     for (const { servers } of this.lines) servers.close();
   }
 
   private open(): WatchLine {
-    const line = { servers: this.servers.patient(), calls: new SharedCalls<KvWatched>(), watches: 0 };
+    const line = { servers: this.connect(), calls: new SharedCalls<KvWatched>(), watches: 0 };
+    if (this.isClosed) line.servers.close();
     this.lines.add(line);
     return line;
   }

@@ -14,25 +14,25 @@ import { parsePosition, positionText, type WatchPosition } from "./watch-positio
 /** Selects the changes to watch. By default, all keys are watched. */
 export interface KvWatchOptions extends KvCallOptions {
   /** Watches only this key. */
-  readonly key?: KvBytes;
+  readonly key?: KvBytes | undefined;
   /** Watches the keys with this prefix. */
-  readonly prefix?: KvBytes;
+  readonly prefix?: KvBytes | undefined;
   /** The start of the watched range, inclusive. */
-  readonly start?: KvBytes;
+  readonly start?: KvBytes | undefined;
   /** The end of the watched range, exclusive. */
-  readonly end?: KvBytes;
+  readonly end?: KvBytes | undefined;
   /**
    * The first revision to watch. Default: changes made after a server receives the first call, which is sent when
    * iteration starts.
    */
-  readonly from?: number;
+  readonly from?: number | undefined;
   /**
    * Resumes after this `position`, which must come from an earlier watch of the same keys on the same
    * cluster.
    */
   readonly after?: string | undefined;
   /** If true, the watch first yields the current pairs in key order, and then the changes. */
-  readonly withState?: boolean;
+  readonly withState?: boolean | undefined;
 }
 
 /** A change of a key. `modRevision` is the revision at which the change happened. */

@@ -1,4 +1,4 @@
-import { leaseBytes } from "../client/leases.ts";
+import { leaseBytes } from "../client/lease-id.ts";
 import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS, KV_LEASES, KvConsistency, KvStatus } from "../gen/kv.ts";
 import { JsonFields } from "./json-fields.ts";
 import { invalid, Problem } from "./problem.ts";

@@ -167,7 +167,7 @@ function lost(): Problem {
 
 function renew(kv: KvClient, place: Buffer, signal?: AbortSignal): Promise<PlaceState> {
   // A renewal that is not answered changes nothing that the caller could rely on, so it counts as a read.
-  return renewAndWait(kv.delivery(KV_GET, signal === undefined ? {} : { signal }, 0, false), place, 0);
+  return renewAndWait(kv.core.delivery(KV_GET, { signal }, { usesQueue: false }), place, 0);
 }
 
 async function renewAndWait(delivery: Delivery, place: Buffer, waitMs: number): Promise<PlaceState> {

@@ -1,18 +1,9 @@
 import { createHash } from "node:crypto";
 import type { ClientWorld } from "../client/client-world.ts";
 import type { KvClient } from "../client/kv-client.ts";
-import { lockOutcome } from "../client/locks.ts";
+import { joinQueue } from "../client/lock-queue.ts";
 import { SessionPool } from "../client/session-pool.ts";
-import { NO_SESSION } from "../client/session-writes.ts";
-import {
-  KV_LEASE_GRANT,
-  KV_LOCK,
-  type KvBranch,
-  type KvLockArgs,
-  type KvLockOk,
-  KvStatus,
-  type KvTxnOk,
-} from "../gen/kv.ts";
+import type { KvBranch, KvLockArgs, KvLockOk, KvTxnOk } from "../gen/kv.ts";
 import type { Caller } from "./callers.ts";
 
 /**
@@ -41,8 +32,7 @@ export class Writes {
   }
 
   lock(wanted: Omit<KvLockArgs, "session" | "sequence">): Promise<KvLockOk | "taken" | "lost"> {
-    const args = { session: NO_SESSION, sequence: 0, ...wanted };
-    return this.kv.write({}, KV_LOCK, lockOutcome, () => args, this.sessions());
+    return joinQueue(this.kv.core, wanted, {}, this.sessions());
   }
 
   /** @returns the id of the lease */
@@ -51,12 +41,7 @@ export class Writes {
       this.seed === undefined
         ? Buffer.from(this.world.bytes(8))
         : this.derived(`lease ${ttlMs} ${endsWithKeys}`);
-    // A gateway to etcd ignores the first bit.
-    lease[0]! &= 0x7f;
-    const delivery = this.kv.delivery(KV_LEASE_GRANT, {});
-    const { result } = await delivery.carryOut(KV_LEASE_GRANT, { lease, ttlMs, endsWithKeys });
-    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
-    return lease.toString("hex");
+    return this.kv.leases.create(lease, ttlMs, endsWithKeys);
   }
 
   private sessions(): SessionPool | undefined {

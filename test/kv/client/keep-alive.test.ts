@@ -54,4 +54,23 @@ test("a lease of a day is renewed by half of its time, and a step of the time of
   kept.end();
 });
 
+test("a loss during synchronous work is reported before any timer runs", () => {
+  let ms = 0;
+  const world = { bootMs: () => ms, timeOfDayMs: () => ms, after: () => () => {} } as unknown as ClientWorld;
+  const keep = (): KeepAlive =>
+    new KeepAlive(
+      { world, kept: new Set() },
+      "the lock",
+      { since: now(world), validMs: TTL_MS },
+      async () => TTL_MS,
+    );
+  const observed = keep();
+  const closed = keep();
+  closed.close();
+  closed.throwIfExpired();
+  ms = TTL_MS;
+  assert.ok(observed.signal.aborted);
+  assert.throws(() => closed.throwIfExpired(), /is lost/);
+});
+
 test.run();

@@ -40,6 +40,10 @@ const MISTAKES: [call: (kv: Untyped) => unknown, said: RegExp][] = [
   [(kv) => kv["watch"]!("config"), /^options .*got a string/],
   [(kv) => kv["watch"]!({ key: "k", revision: 1 }), /^revision: .*from/],
   [(kv) => kv["lock"]!("jobs", { wait: 0 }), /^wait: .*waitMs/],
+  [(kv) => kv["get"]!("k", { signal: new AbortController() }), /^signal /],
+  [(kv) => kv["txn"]!()["add"]!("k", 1, { ttlMs: 5_000 }), /^ttlMs/],
+  [(kv) => kv["txn"]!()["get"]!("k", { revision: 1 }), /^revision/],
+  [(kv) => kv["txn"]!()["range"]!({ prefix: "k", reverse: true }), /^reverse/],
 ];
 
 test("a mistake is a TypeError that names it, and nothing is sent", async () => {
@@ -66,6 +70,18 @@ test("fields of the caller's own are ignored, and one object serves several meth
   assert.is((await kv.range(own)).pairs.length, 1);
   assert.is((await Promise.all(["k"].map(kv.get.bind(kv) as never))).length, 1);
   assert.ok(await kv.delete("k", own));
+  kv.close();
+});
+
+test("durations can be numeric strings, and options can be undefined", async () => {
+  const { cluster, kv } = clusterWithClient(2, { timeoutMs: "30000" as never, tryTimeoutMs: undefined });
+  cluster.servers[0]!.isDown = true;
+  await kv.put("k", "v", { ttlMs: undefined, lease: undefined, ifRevision: undefined, signal: undefined });
+  assert.ok(await kv.get("k", { signal: null as never }));
+  assert.match(
+    (await failureOfClass(RangeError, kv.lock("k", { waitMs: "3s" as never }))).message,
+    /^waitMs/,
+  );
   kv.close();
 });
 

@@ -31,7 +31,7 @@ function requestText(event: HistoryEvent): string {
   }
 }
 
-function conditionText({ ifRevision }: { readonly ifRevision?: number }): string {
+function conditionText({ ifRevision }: { readonly ifRevision?: number | undefined }): string {
   return ifRevision === undefined ? "" : ` if its revision is ${ifRevision}`;
 }
 

@@ -21,7 +21,7 @@ export interface PutRequest {
   readonly key: string;
   readonly value: string;
   /** The condition: only if this is the key's mod_revision; 0: only if there is no such key. */
-  readonly ifRevision?: number;
+  readonly ifRevision?: number | undefined;
   /** What makes the write happen once, when the client tells. Two events may have the same: the second is a retry. */
   readonly session?: string;
   readonly sequence?: number;
@@ -30,7 +30,7 @@ export interface PutRequest {
 export interface DeleteRequest {
   readonly op: "delete";
   readonly key: string;
-  readonly ifRevision?: number;
+  readonly ifRevision?: number | undefined;
   readonly session?: string;
   readonly sequence?: number;
 }

@@ -14,8 +14,8 @@ export interface RangeOptions {
   readonly limit?: number;
   readonly keysOnly?: boolean;
   readonly reverse?: boolean;
-  readonly revision?: number;
-  readonly serializable?: boolean;
+  readonly revision?: number | undefined;
+  readonly serializable?: boolean | undefined;
 }
 
 type Keyed = Pick<KvPair, "key">;

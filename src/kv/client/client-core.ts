@@ -1,0 +1,115 @@
+import type { Procedure } from "../../oncrpc/procedure.ts";
+import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
+import { KV_TXN, type KvBranch, type KvTxnOk } from "../gen/kv.ts";
+import { type KvCall, nameOf, PROCEDURES } from "../procedures.ts";
+import type { KvCallOptions } from "./call-options.ts";
+import { bypassesQueue, CallQueue } from "./call-queue.ts";
+import { checkClientOptions, type KvClientOptions } from "./client-options.ts";
+import { type ClientWorld, realWorld } from "./client-world.ts";
+import { Connections } from "./connections.ts";
+import { Delivery, type StatusResult } from "./delivery.ts";
+import type { DeliveryLimits } from "./delivery-limits.ts";
+import { endpointsOf } from "./endpoint.ts";
+import type { KeepAlive } from "./keep-alive.ts";
+import { Lifecycle } from "./lifecycle.ts";
+import { Outages } from "./outages.ts";
+import { checkedTimeout, signalOf } from "./read-arguments.ts";
+import { ServerList } from "./server-list.ts";
+import { SessionPool } from "./session-pool.ts";
+import {
+  NO_SESSION,
+  type REFUSED,
+  type SessionArgs,
+  transactionOutcome,
+  writeInSession,
+} from "./session-writes.ts";
+import { onlyReads } from "./transaction.ts";
+
+const DEFAULT_TIMEOUT_MS = 10_000;
+const DEFAULT_TRY_TIMEOUT_MS = 3_500;
+
+/** The state that all features of one `KvClient` share, and the methods through which they make calls. */
+export class ClientCore {
+  readonly world: ClientWorld;
+  readonly timeoutMs: number;
+  readonly tryTimeoutMs: number;
+  readonly connections: Connections;
+  readonly sessions: SessionPool;
+  readonly outages: Outages;
+  readonly lifecycle: Lifecycle;
+  /** Limits the writes with a TTL. Otherwise, a burst's leases would expire while its puts are still queued. */
+  readonly expiringWrites: CallQueue;
+
+  constructor(options: KvClientOptions) {
+    checkClientOptions(options);
+    const { servers, transport = tcpTransport, world = realWorld(transport) } = options;
+    this.world = world;
+    this.timeoutMs = checkedTimeout(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+    this.tryTimeoutMs = checkedTimeout(options.tryTimeoutMs ?? DEFAULT_TRY_TIMEOUT_MS, "tryTimeoutMs");
+    this.connections = new Connections(new ServerList(endpointsOf(servers, world), world));
+    this.sessions = new SessionPool(world);
+    this.outages = new Outages(this.connections.data, options.onOutage || undefined);
+    this.lifecycle = new Lifecycle(world, this.connections);
+    this.expiringWrites = new CallQueue(world);
+  }
+
+  /** The locks and leases that are being renewed. */
+  get kept(): Set<KeepAlive> {
+    return this.lifecycle.kept;
+  }
+
+  timeoutOf({ timeoutMs }: KvCallOptions): number {
+    return timeoutMs === undefined ? this.timeoutMs : checkedTimeout(timeoutMs);
+  }
+
+  /** Prepares a call on the connection for reads and writes. */
+  delivery(call: KvCall, options: KvCallOptions, overrides?: Partial<DeliveryLimits>): Delivery {
+    this.lifecycle.requireOpen();
+    return new Delivery(this.connections.data, this.limitsOf(call, options, overrides));
+  }
+
+  /** Prepares a call on the control connection. This also works during a shutdown. */
+  controlDelivery(call: KvCall, options: KvCallOptions, overrides?: Partial<DeliveryLimits>): Delivery {
+    return new Delivery(this.connections.control, this.limitsOf(call, options, overrides));
+  }
+
+  /** @param argsOf  returns the arguments except the session; may throw, for invalid keys and values */
+  write<Args extends SessionArgs, Res extends StatusResult, Outcome>(
+    options: KvCallOptions,
+    procedure: Procedure<Args, Res>,
+    outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED,
+    argsOf: () => Args,
+  ): Promise<Outcome> {
+    try {
+      return writeInSession(this.sessions, this.delivery(procedure, options), procedure, argsOf(), outcomeOf);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  /** A transaction that only reads is delivered as a read, so its outcome is never uncertain. */
+  async transact(
+    branches: readonly KvBranch[],
+    options: KvCallOptions,
+    sessions: SessionPool = this.sessions,
+  ): Promise<KvTxnOk> {
+    const args = { session: NO_SESSION, sequence: 0, branches };
+    const delivery = this.delivery(KV_TXN, options, onlyReads(branches) ? { isWrite: false } : undefined);
+    return writeInSession(sessions, delivery, KV_TXN, args, transactionOutcome);
+  }
+
+  private limitsOf(
+    { proc }: KvCall,
+    options: KvCallOptions,
+    overrides?: Partial<DeliveryLimits>,
+  ): DeliveryLimits {
+    const limits = {
+      timeoutMs: this.timeoutOf(options),
+      tryTimeoutMs: this.tryTimeoutMs,
+      signal: signalOf(options),
+      isWrite: PROCEDURES[nameOf(proc)!].again !== "nothing",
+      usesQueue: !bypassesQueue(proc),
+    };
+    return overrides === undefined ? limits : { ...limits, ...overrides };
+  }
+}

@@ -1,0 +1,46 @@
+import type { ClientWorld, TransportFactory } from "./client-world.ts";
+import { kindOf } from "./key-value-bytes.ts";
+import { CLIENT_OPTIONS } from "./known-options.ts";
+import type { OnOutage } from "./outages.ts";
+
+export interface KvClientOptions {
+  /**
+   * The addresses of the servers, as `host:port`. A subset of the cluster is enough, because any server can
+   * handle any call.
+   */
+  readonly servers: readonly string[];
+  /** The timeout for a call, including all retries, in milliseconds. Default: 10,000. Maximum: 240,000. */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * How long to wait for one server before trying the next, in milliseconds. The time doubles after each
+   * round through all servers. It is extended while data is being transferred, and while the server works
+   * through a backlog. Default: 3,500.
+   *
+   * Keep it longer than the servers' `--request-timeout-ms`. A server without a quorum responds after that
+   * time, and only its response proves that a write was not applied. A hung server is detected sooner.
+   */
+  readonly tryTimeoutMs?: number | undefined;
+  /**
+   * Creates the transport for each server. Use `certificates(directory)` for TLS. Default: unencrypted TCP.
+   */
+  readonly transport?: TransportFactory | undefined;
+  /**
+   * Called with the error when no server responds, and with undefined when a server responds again. Watches,
+   * `holders` and calls that wait for a lock keep retrying during such an outage.
+   */
+  readonly onOutage?: OnOutage | undefined;
+  /** @internal Default: the real one. */
+  readonly world?: ClientWorld | undefined;
+}
+
+/** @throws TypeError */
+export function checkClientOptions(options: KvClientOptions): void {
+  if (typeof options !== "object" || options === null || Array.isArray(options))
+    throw new TypeError('options: expected an object, such as { servers: ["localhost:9001"] }');
+  CLIENT_OPTIONS.check(options);
+  for (const name of ["transport", "onOutage"] as const) {
+    const value = options[name];
+    if (value && typeof value !== "function")
+      throw new TypeError(`${name} must be a function; got ${kindOf(value)}`);
+  }
+}

@@ -1,0 +1,12 @@
+import { ArgumentError } from "./argument-error.ts";
+import type { KvLeaseId } from "./call-options.ts";
+
+const ID = /^[0-9a-f]{16}$/;
+
+/** @throws RangeError for a text that is not a lease id */
+export function leaseBytes(lease: KvLeaseId): Uint8Array {
+  const id = typeof lease === "string" ? lease : lease.id;
+  if (!ID.test(id) || /^0+$/.test(id))
+    throw new ArgumentError(`lease must be 16 hex digits, not all zero; got "${id}"`);
+  return Buffer.from(id, "hex");
+}

@@ -1,0 +1,128 @@
+/** How calls, locks and leases end. The shared scenarios in test/clients cover the rules for all languages. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
+import { KvCancelledError, type KvClient, KvUnavailableError } from "../../../src/kv/index.ts";
+import { failureOfClass } from "../../support/failure.ts";
+import { SimulatedCluster } from "../../support/simulated/cluster.ts";
+
+interface Stage {
+  readonly cluster: SimulatedCluster;
+  readonly kv: KvClient;
+  readonly other: KvClient;
+  readonly sleep: (ms: number) => Promise<void>;
+}
+
+function simulated(title: string, body: (stage: Stage) => Promise<void>): void {
+  test(title, async () => {
+    const cluster = await SimulatedCluster.start({ seed: 1, level: FEATURE_LEVEL });
+    await cluster.converge();
+    const servers = cluster.servers.map(({ address }) => address);
+    const kv = cluster.kvClient(cluster.random, { servers });
+    const other = cluster.kvClient(cluster.random, { servers });
+    const sleep = (ms: number): Promise<void> => new Promise((resolve) => cluster.clock.after(ms, resolve));
+    await cluster.complete(body({ cluster, kv, other, sleep }), title, 60_000);
+    kv.close();
+    other.close();
+  });
+}
+
+simulated("shutdown finishes queued calls and calls with several steps", async ({ kv, other }) => {
+  const puts = Array.from({ length: 1_100 }, (_, at) => kv.put(`k${at}`, "v"));
+  await Promise.all([
+    ...puts,
+    kv.put("k-put", "v", { ttlMs: 60_000 }),
+    kv.add("k-add", 1, { ttlMs: 60_000 }),
+    kv.shutdown(),
+    kv.shutdown(),
+  ]);
+  assert.is(await other.count({ prefix: "k" }), 1_102);
+});
+
+simulated("shutdown ends a loop of calls, and a watch", async ({ cluster, kv }) => {
+  const loop = async (): Promise<void> => {
+    for (;;) await kv.add("n");
+  };
+  const ends = [loop(), kv.watch({ key: "quiet" }).next()].map((call) =>
+    failureOfClass(KvCancelledError, call),
+  );
+  const startMs = cluster.clock.nowMs;
+  await kv.shutdown();
+  assert.ok(cluster.clock.nowMs - startMs < 1_000);
+  for (const { code, uncertain } of await Promise.all(ends))
+    assert.equal([code, uncertain], ["CLOSED", false]);
+});
+
+simulated("shutdown keeps a lock until its callback has finished", async ({ kv, other, sleep }) => {
+  const work = async (): Promise<void> => {
+    await sleep(4_000);
+    await kv.add("done");
+  };
+  const working = kv.withLock("jobs", work, { ttlMs: 2_000 });
+  await sleep(500);
+  const [seen] = await Promise.all([other.withLock("jobs", () => other.get("done")), working, kv.shutdown()]);
+  assert.is(seen?.value.toString(), "1");
+});
+
+simulated(
+  "a shutdown that times out does not release the lock of a running callback",
+  async ({ kv, other, sleep }) => {
+    const working = kv.withLock("jobs", (lock) => sleep(3_000).then(() => lock.signal.aborted));
+    await sleep(500);
+    await kv.shutdown({ timeoutMs: 500 });
+    assert.is(await other.count({ prefix: "jobs/" }), 1);
+    assert.is(await working, true);
+  },
+);
+
+simulated(
+  "close lets releases finish, and removes a lock that was being acquired",
+  async ({ kv, other, sleep }) => {
+    const lock = await kv.lock("jobs");
+    const lease = await kv.leases.grant(60_000);
+    await kv.put("web", "v", { lease });
+    const pending = [lock.release(), lease.end(), failureOfClass(KvCancelledError, kv.lock("late"))];
+    kv.close();
+    await Promise.all([...pending, sleep(1_000)]);
+    assert.is(await other.count(), 0);
+  },
+);
+
+simulated("withLock succeeds if the callback releases the lock itself", async ({ kv, sleep }) => {
+  const result = kv.withLock(
+    "jobs",
+    (lock) =>
+      lock
+        .release()
+        .then(() => sleep(3_000))
+        .then(() => "done"),
+    { ttlMs: 2_000 },
+  );
+  assert.is(await result, "done");
+});
+
+simulated(
+  "without servers, waits for a lost lock, a limited wait and an expiring put end early",
+  async ({ cluster, kv, sleep }) => {
+    const lock = await kv.lock("jobs", { ttlMs: 2_000 });
+    for (const server of cluster.servers) server.crash();
+    await sleep(2_000);
+    const startMs = cluster.clock.nowMs;
+    await Promise.all([
+      lock.release(),
+      failureOfClass(KvUnavailableError, kv.lock("jobs", { waitMs: 100 })),
+      failureOfClass(KvUnavailableError, kv.put("k", "v", { ttlMs: 2_000, timeoutMs: 100 })),
+    ]);
+    assert.ok(cluster.clock.nowMs - startMs < 3_000);
+  },
+);
+
+simulated("an expiring put that is cancelled while it creates its lease is not uncertain", async ({ kv }) => {
+  await kv.put("k", "v");
+  const controller = new AbortController();
+  const put = kv.put("k", "v", { ttlMs: 2_000, signal: controller.signal });
+  controller.abort();
+  assert.is((await failureOfClass(KvCancelledError, put)).uncertain, false);
+});
+
+test.run();
