@@ -2,10 +2,13 @@ import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import * as assert from "uvu/assert";
 
+/** A driver that has not answered after this time is stuck, and is killed. */
+const STUCK_MS = 90_000;
+
 export interface DriverOptions {
   /** For one call, with all its tries. Default: longer than any machine needs. */
   readonly timeoutMs?: number;
-  /** Default: the same. */
+  /** Default: 0, which selects the client's own default. */
   readonly tryTimeoutMs?: number;
   readonly certs?: string;
 }
@@ -20,7 +23,7 @@ export class Driver {
   private errors = "";
 
   constructor(command: readonly string[], servers: readonly string[], options: DriverOptions) {
-    const { timeoutMs = 60_000, tryTimeoutMs = timeoutMs, certs = "" } = options;
+    const { timeoutMs = 60_000, tryTimeoutMs = 0, certs = "" } = options;
     const args = [...command.slice(1), servers.join(), String(timeoutMs), String(tryTimeoutMs), certs];
     this.child = spawn(command[0]!, args);
     this.child.stdin.on("error", () => {});
@@ -32,8 +35,10 @@ export class Driver {
 
   async ask(line: string): Promise<string> {
     this.child.stdin.write(`${line}\n`);
+    const timer = setTimeout(() => this.signal("SIGKILL"), STUCK_MS);
     const { done, value } = await this.lines.next();
-    if (done) throw new Error(`the driver has ended at "${line}":\n${this.errors}`);
+    clearTimeout(timer);
+    if (done) throw new Error(`the driver exited or was stuck at "${line}":\n${this.errors}`);
     return value;
   }
 

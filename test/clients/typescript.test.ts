@@ -1,4 +1,5 @@
 // test-mostly-waits
+// test-budget-s: 30
 // test-limit-ms: 400000
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";

@@ -26,7 +26,14 @@ export class TcpProxy {
   readonly host: string;
   /** How many it has accepted. */
   connections = 0;
-  private readonly delayMs: number;
+  /** The delay in each direction. Lowering it while bytes are in transit would reorder them. */
+  delayMs: number;
+  /** The bandwidth of each connection, in each direction. */
+  bytesPerSecond: number = Number.POSITIVE_INFINITY;
+  /** If true, connections are accepted, but all bytes are discarded. */
+  isHung = false;
+  private readonly dropped = new WeakSet<Socket>();
+  private heldReplies: (() => void)[] | undefined;
   private readonly server: Server;
   private readonly sockets = new Set<Socket>();
   private losesReply = false;
@@ -63,6 +70,20 @@ export class TcpProxy {
     this.losesReply = true;
   }
 
+  /** Discards all further bytes of the open connections without closing them, as a firewall does. */
+  dropSilently(): void {
+    for (const socket of this.sockets) this.dropped.add(socket);
+  }
+
+  /** Holds back the server's bytes until `work` has finished. */
+  async holdReplies(work: () => Promise<unknown>): Promise<void> {
+    const held: (() => void)[] = [];
+    this.heldReplies = held;
+    await work();
+    this.heldReplies = undefined;
+    for (const deliver of held) deliver();
+  }
+
   /** All connections end; new ones go to another port, or without one end at once. */
   redirect(targetPort: number | undefined): void {
     this.targetPort = targetPort;
@@ -88,13 +109,20 @@ export class TcpProxy {
     this.sockets.add(source);
     source.on("error", () => sink.destroy());
     source.on("data", (bytes) => {
+      if (this.isHung || this.dropped.has(source)) return;
       if (from === "server" && this.losesReply) {
         this.losesReply = false;
         this.cut();
         return;
       }
       this.passed.push({ from, bytes });
-      this.later(() => sink.write(bytes));
+      const deliver = (): void => this.later(() => sink.write(bytes));
+      if (from === "server" && this.heldReplies !== undefined) this.heldReplies.push(deliver);
+      else deliver();
+      if (Number.isFinite(this.bytesPerSecond)) {
+        source.pause();
+        setTimeout(() => source.resume(), (1_000 * bytes.length) / this.bytesPerSecond);
+      }
     });
     source.on("end", () => this.later(() => sink.end()));
     source.on("close", () => {
