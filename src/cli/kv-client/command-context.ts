@@ -18,6 +18,7 @@ import { SilenceNote } from "./output/silence-note.ts";
 export interface GlobalOptions {
   /** `host:port` each */
   readonly server: readonly string[];
+  readonly preferNearest?: boolean;
   readonly timeout: number;
   /** The time-out where the user has named one: then it also ends what would otherwise outlast an outage. */
   readonly limit: { readonly timeoutMs?: number };
@@ -105,19 +106,11 @@ export async function runCommand(
 ): Promise<void> {
   const { transport, session } = environment;
   const io = commandIo(environment.io);
-  const { certs } = options;
+  const { certs, preferNearest } = options;
   const isRelay = UNIX_PLACE.test(options.server[0]!);
   // TLS is loaded only where it is wanted. A relay has the certificate itself.
   const tls = certs === undefined || isRelay ? undefined : await import("../../kv/certs/transport.ts");
-  const toRelay = isRelay
-    ? (await import("../../oncrpc/stream/unix-stream.ts")).unixTransport(
-        options.server[0]!.replace(UNIX_PLACE, ""),
-      )
-    : undefined;
-  const plain: TransportFactory =
-    toRelay === undefined
-      ? tcpTransport
-      : (server) => (server.host === "relay" ? toRelay : tcpTransport(server));
+  const plain = isRelay ? await relayTransport(options.server[0]!) : tcpTransport;
   let world: ClientWorld | undefined;
   const clients: (KvClient | ServerLink)[] = [];
   const note = (text: string): Promise<void> =>
@@ -133,7 +126,10 @@ export async function runCommand(
     );
   const sharedWorld = (): ClientWorld => {
     if (options.clusterError !== undefined) throw options.clusterError;
-    world ??= silence.in(realWorld(transport ?? tls?.certificates(certs!) ?? plain));
+    world ??= silence.in({
+      ...realWorld(transport ?? tls?.certificates(certs!) ?? plain),
+      extendsTimeouts: options.limit.timeoutMs === undefined,
+    });
     return world;
   };
   const link = (address: string): ServerLink => {
@@ -143,10 +139,17 @@ export async function runCommand(
   };
   const connect = (places: readonly string[] = options.server): KvClient => {
     const servers = places.map((place) => (UNIX_PLACE.test(place) ? "relay:1" : place));
-    const name = JSON.stringify([servers, options.server, certs, options.timeout]);
+    const name = JSON.stringify([
+      servers,
+      options.server,
+      certs,
+      options.timeout,
+      options.limit,
+      preferNearest,
+    ]);
     const client =
       session?.clients.get(name) ??
-      new KvClient({ servers, timeoutMs: options.timeout, onOutage, world: sharedWorld() });
+      new KvClient({ servers, preferNearest, timeoutMs: options.timeout, onOutage, world: sharedWorld() });
     if (session === undefined) clients.push(client);
     else session.clients.set(name, client);
     return client;
@@ -157,4 +160,11 @@ export async function runCommand(
     silence.end();
     for (const client of clients) client.close();
   }
+}
+
+/** Reaches the host `relay` through the Unix socket at `place`, and all other hosts over TCP. */
+async function relayTransport(place: string): Promise<TransportFactory> {
+  const { unixTransport } = await import("../../oncrpc/stream/unix-stream.ts");
+  const toRelay = unixTransport(place.replace(UNIX_PLACE, ""));
+  return (server) => (server.host === "relay" ? toRelay : tcpTransport(server));
 }

@@ -47,6 +47,7 @@ export class ClientCore {
     this.timeoutMs = checkedTimeout(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
     this.tryTimeoutMs = checkedTimeout(options.tryTimeoutMs ?? DEFAULT_TRY_TIMEOUT_MS, "tryTimeoutMs");
     this.connections = new Connections(new ServerList(endpointsOf(servers, world), world));
+    if (options.preferNearest === true) this.connections.data.preferNearest();
     this.sessions = new SessionPool(world);
     this.outages = new Outages(this.connections.data, options.onOutage || undefined);
     this.lifecycle = new Lifecycle(world, this.connections);

@@ -9,6 +9,11 @@ export interface KvClientOptions {
    * handle any call.
    */
   readonly servers: readonly string[];
+  /**
+   * If true, calls go to the healthy server with the shortest round-trip time, and return to it after a failure.
+   * Default: false, which uses the first working server in `servers` until it fails.
+   */
+  readonly preferNearest?: boolean | undefined;
   /** The timeout for a call, including all retries, in milliseconds. Default: 10,000. Maximum: 240,000. */
   readonly timeoutMs?: number | undefined;
   /**
@@ -38,6 +43,8 @@ export function checkClientOptions(options: KvClientOptions): void {
   if (typeof options !== "object" || options === null || Array.isArray(options))
     throw new TypeError('options: expected an object, such as { servers: ["localhost:9001"] }');
   CLIENT_OPTIONS.check(options);
+  if (options.preferNearest !== undefined && typeof options.preferNearest !== "boolean")
+    throw new TypeError(`preferNearest must be true or false; got ${kindOf(options.preferNearest)}`);
   for (const name of ["transport", "onOutage"] as const) {
     const value = options[name];
     if (value && typeof value !== "function")

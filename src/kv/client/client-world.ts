@@ -41,6 +41,8 @@ export interface ClientWorld extends Pick<Clock, "nowMs" | "timeOfDayMs" | "afte
    * working through the calls before it. Default: false.
    */
   readonly isInProcess?: boolean;
+  /** The user has not chosen the timeout, so reads and writes get more time at a distant server. Default: false. */
+  readonly extendsTimeouts?: boolean;
   /** From 0 to 1. */
   random(): number;
   /** `count` bytes that nobody can foresee. */

@@ -19,6 +19,7 @@ import {
   type KvUncertainError,
 } from "./errors.ts";
 import { missingRight } from "./missing-right.ts";
+import { AGAIN, AS_IT_IS, type Recipient } from "./recipient.ts";
 import type { ServerList } from "./server-list.ts";
 import { settlesInTime } from "./tasks.ts";
 import {
@@ -35,21 +36,6 @@ export interface StatusResult {
   readonly header: { readonly cluster: number };
   readonly result: { readonly status: KvStatus };
 }
-
-/** The call is to be made again, with arguments that were changed in place. */
-export const AGAIN: unique symbol = Symbol("again");
-
-/** Who a call is carried out for. */
-export interface Recipient<Args, Res, Outcome> {
-  /** The call has left the queue, and will be sent with these arguments. */
-  begin(args: Args): void;
-  /** Gets an answer that says what became of the call. What it throws is the outcome, too. */
-  take(res: Res): Outcome | typeof AGAIN;
-  /** A call that began has ended, in whichever way. */
-  end(): void;
-}
-
-const AS_IT_IS: Recipient<unknown, unknown, unknown> = { begin: () => {}, take: (res) => res, end: () => {} };
 
 /** Between two rounds over the servers. An election takes some tenths of a second. */
 const ROUND_BACKOFF = { minMs: 25, maxMs: 400 };
@@ -136,6 +122,8 @@ export class Delivery implements TimeoutExtender {
     if (queue?.tryAdmit(bytes) === false) await this.waitInQueue(bytes);
     try {
       recipient.begin(args);
+      const survey = this.servers.survey?.refresh();
+      if (survey !== undefined) await this.waitForSurvey(survey);
       for (;;) {
         if (this.servers.isClosed) throw new KvCancelledError("CLOSED", this.mayBeApplied);
         const { endpoint } = this;
@@ -182,7 +170,9 @@ export class Delivery implements TimeoutExtender {
     const marginMs = tryMs / 2;
     const isOvertaken = lastCompleted.sentMs > this.tryBeganMs + marginMs;
     const bytes = isOvertaken ? this.bytes : this.uploadBytes;
-    const transferMs = world.isInProcess === true ? 0 : Math.floor(bytes / BYTES_PER_EXTRA_SECOND) * 1_000;
+    const uploadMs = Math.floor(bytes / BYTES_PER_EXTRA_SECOND) * 1_000;
+    const distanceMs = this.limits.usesQueue === true && !isOvertaken ? this.endpoint.slowStartMs : 0;
+    const transferMs = world.isInProcess === true ? 0 : uploadMs + distanceMs;
     let untilMs = transferMs > 0 ? this.tryBeganMs + tryMs + transferMs : Number.NEGATIVE_INFINITY;
     if (this.limits.usesQueue === true && !isOvertaken)
       untilMs = Math.max(untilMs, lastCompleted.answeredMs + marginMs);
@@ -190,6 +180,15 @@ export class Delivery implements TimeoutExtender {
     const extensionMs = Math.min(untilMs - world.nowMs(), limitMs);
     if (extensionMs > 0) this.extendedUntilMs = world.nowMs() + extensionMs;
     return extensionMs;
+  }
+
+  /** Lets a client's first calls start at the nearest server. Half of the time is kept for the call itself. */
+  private async waitForSurvey(survey: Promise<void>): Promise<void> {
+    const { world } = this.servers;
+    await settlesInTime(world, survey, this.remainingMs() / 2, this.limits.signal);
+    this.endpoint = this.servers.preferred;
+    this.tryBeganMs = world.nowMs();
+    this.queuedMs = this.tryBeganMs - this.startedMs;
   }
 
   /** @throws KvCancelledError or KvUnavailableError if the call leaves the queue without being admitted */
@@ -323,7 +322,10 @@ export class Delivery implements TimeoutExtender {
 
   private remainingMs(): number {
     const { timeoutMs, waitedLimitMs = this.waitedMs } = this.limits;
-    return this.startedMs + timeoutMs + Math.min(this.waitedMs, waitedLimitMs) - this.servers.world.nowMs();
+    const { world } = this.servers;
+    const distanceMs =
+      world.extendsTimeouts === true && this.limits.usesQueue === true ? this.endpoint.slowStartMs : 0;
+    return this.startedMs + timeoutMs + distanceMs + Math.min(this.waitedMs, waitedLimitMs) - world.nowMs();
   }
 
   private failed(failure: TryFailure): void {

@@ -8,6 +8,8 @@ import { kindOf } from "./key-value-bytes.ts";
 
 /** A server that has completed no call for this long, while callers gave up on it, is stalled. */
 const STALLED_MS = 500;
+/** TCP needs about eight round trips to send 1 MB after a pause, and a value crosses up to three connections. */
+const SLOW_START_ROUND_TRIPS = 24;
 
 /** One server of the cluster, and the connection to it. */
 export class Endpoint {
@@ -47,6 +49,11 @@ export class Endpoint {
       this.met = 0;
     });
     return this.client;
+  }
+
+  /** The time that the distance adds to a large call. It is rounded down to seconds, so it is 0 on a local network. */
+  get slowStartMs(): number {
+    return Math.floor((SLOW_START_ROUND_TRIPS * (this.client?.roundTripMs ?? 0)) / 1_000) * 1_000;
   }
 
   /** Records that a call sent at `sentMs` was cancelled. Returns true if new calls should try another server. */

@@ -117,6 +117,7 @@ function isOneSlipApart(a: string, b: string, onlySwapped: boolean): boolean {
 
 export const CLIENT_OPTIONS: KnownOptions = new KnownOptions([
   "servers",
+  "preferNearest",
   "timeoutMs",
   "tryTimeoutMs",
   "transport",

@@ -1,6 +1,7 @@
 import { CallQueue } from "./call-queue.ts";
 import type { ClientWorld } from "./client-world.ts";
 import type { Endpoint } from "./endpoint.ts";
+import { chooseNearest, DistanceSurvey, type Distances } from "./nearest-server.ts";
 import { Pauses } from "./pauses.ts";
 
 /** The servers that a client knows, in the order it was given them, and which of them calls go to first. */
@@ -9,8 +10,12 @@ export class ServerList {
   readonly world: ClientWorld;
   readonly pauses: Pauses;
   readonly queue: CallQueue;
+  /** Set if the client prefers the nearest server. All lists of a client share it. */
+  survey: DistanceSurvey | undefined;
   private readonly home: { cluster: number };
   private preferredEndpoint: Endpoint;
+  /** The survey result that `preferredEndpoint` already takes into account. */
+  private appliedDistances: Distances | undefined;
   private closed = false;
 
   constructor(
@@ -40,12 +45,18 @@ export class ServerList {
 
   /**
    * The same servers over other connections, for calls that wait for something to happen. The first server is
-   * drawn at random.
+   * drawn at random, unless the client prefers the nearest.
    */
   patient(): ServerList {
     const endpoints = this.endpoints.map((endpoint) => endpoint.patient());
     const list = new ServerList(endpoints, this.world, this.home);
-    list.prefer(endpoints[Math.floor(this.world.random() * endpoints.length)]!);
+    const first =
+      this.survey === undefined
+        ? Math.floor(this.world.random() * endpoints.length)
+        : this.endpoints.indexOf(this.preferred);
+    list.preferredEndpoint = endpoints[first]!;
+    list.survey = this.survey;
+    list.appliedDistances = this.appliedDistances;
     if (this.isClosed) list.close();
     return list;
   }
@@ -54,14 +65,26 @@ export class ServerList {
     return this.closed;
   }
 
-  /** The server that last answered a call that another one had not, or where a call ran out of time; at first the first. */
+  /** The server that calls go to first. It is the first in the list, until a failover or a survey changes it. */
   get preferred(): Endpoint {
+    const distances = this.survey?.distances;
+    if (distances !== undefined && distances !== this.appliedDistances) {
+      const current = this.endpoints.indexOf(this.preferredEndpoint);
+      this.preferredEndpoint = this.endpoints[chooseNearest(distances, current)]!;
+      this.appliedDistances = distances;
+    }
     return this.preferredEndpoint;
   }
 
   /** Calls go to `endpoint` first from now on. */
   prefer(endpoint: Endpoint): void {
+    if (endpoint !== this.preferred) this.survey?.noteFailover();
     this.preferredEndpoint = endpoint;
+  }
+
+  /** Makes calls go to the nearest healthy server. */
+  preferNearest(): void {
+    if (this.endpoints.length > 1) this.survey = new DistanceSurvey(this);
   }
 
   after(endpoint: Endpoint): Endpoint {

@@ -11,9 +11,10 @@ import {
   KvWhen,
 } from "../gen/kv.ts";
 import type { KvWriteOptions } from "./call-options.ts";
-import { AGAIN, type Delivery, type Recipient, type StatusResult } from "./delivery.ts";
+import type { Delivery, StatusResult } from "./delivery.ts";
 import { KvConditionsError, KvConflictError } from "./errors.ts";
 import { checkedInteger } from "./read-arguments.ts";
+import { AGAIN, type Recipient } from "./recipient.ts";
 import type { SessionPool, WriteSession } from "./session-pool.ts";
 
 /** The part of a write's arguments that makes it happen exactly once. */

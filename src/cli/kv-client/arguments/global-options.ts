@@ -24,6 +24,7 @@ export function addGlobalOptions(program: Command): void {
   const certs = new Option("--certs <directory>", "directory with the TLS certificates (see kv_client cert)");
   program
     .addOption(orFrom("SUNDIAL_SERVERS", servers))
+    .option("--prefer-nearest", "use the nearest healthy server instead of the first one")
     .addOption(orFrom("SUNDIAL_CERTS", certs))
     .option(
       "--context <context>",

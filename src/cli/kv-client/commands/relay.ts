@@ -27,6 +27,11 @@ export async function relay({ io, options, link }: CommandContext, { listen }: R
       ExitCode.USAGE,
       "relay needs --certs, the client certificate with which it forwards requests",
     );
+  if (options.preferNearest === true)
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      "relay does not support --prefer-nearest; list the nearest server first in --server",
+    );
   const links = servers.map(link);
   let said = "";
   const relay = new Relay(servers, certificates(certs), {

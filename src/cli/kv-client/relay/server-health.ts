@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { KV_ALARM_DISK_FULL, KV_ALARM_SNAPSHOT, KV_STATUS, type KvStatusRes } from "../../../kv/gen/kv.ts";
+import { canServe } from "../../../kv/client/can-serve.ts";
+import { KV_STATUS } from "../../../kv/gen/kv.ts";
 import { DeadConnectionError } from "../../../kv/liveness/watched-link.ts";
 import { RpcError } from "../../../oncrpc/errors.ts";
 import type { RpcCaller } from "../../../oncrpc/procedure.ts";
@@ -79,8 +80,4 @@ export class ServerHealth {
   private isGood({ cluster }: PolledServer): boolean {
     return cluster !== undefined && cluster === this.cluster;
   }
-}
-
-function canServe({ status }: KvStatusRes): boolean {
-  return status.leader !== 0 && (status.alarms & (KV_ALARM_SNAPSHOT | KV_ALARM_DISK_FULL)) === 0;
 }
