@@ -55,6 +55,8 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/interop/xdr-bytes.test.ts": ["src/xdr/index.ts"],
   "test/kv/client/manual.test.ts": ["src/kv/index.ts"],
   "test/kv/etcd/gateway.test.ts": [KV_CLIENT],
+  "test/links/distant-client.test.ts": [KV_CLIENT],
+  "test/links/histories.test.ts": [KV_SERVER],
   "test/nfs/kernel/kernel.test.ts": [KV_CLIENT],
   "test/oncrpc/client/client-start-up.test.ts": [TOOLKIT],
   "test/oncrpc/udp/udp-client.test.ts": [TOOLKIT],
