@@ -4,6 +4,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { enterNamespaces } from "../support/namespaces.ts";
 import { testThatNeeds } from "../support/needs.ts";
+import { lackOfRouter } from "../support/network/router.ts";
 import { FAULT_KINDS } from "./faults/kinds.ts";
 import { reportText } from "./report-text.ts";
 import { torture } from "./torture.ts";
@@ -11,7 +12,7 @@ import { torture } from "./torture.ts";
 const ROUNDS = 2;
 const seed = Number(process.env["SUNDIAL_SEED"] ?? Math.floor(Math.random() * 1e9));
 
-const lack = enterNamespaces();
+const lack = enterNamespaces() ?? lackOfRouter();
 
 testThatNeeds(
   lack,

@@ -34,7 +34,7 @@ for (const command of ["get", "put"]) {
   test(`kv_client ${command} loads the client, and nothing of servers, consensus or storage`, () => {
     const outside = [...files].filter(
       (file) =>
-        !/^src\/(base|xdr|cli\/kv-client|kv\/client)\//.test(file) &&
+        !/^src\/(base|xdr|cli\/kv-client|kv\/client|kv\/liveness)\//.test(file) &&
         ![
           "src/cli/kv-client/program.ts",
           "src/cli/command-line.ts",
