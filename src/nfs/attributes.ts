@@ -18,7 +18,6 @@ const TYPES: Readonly<Record<FileType, Ftype3>> = {
   socket: Ftype3.NF3SOCK,
   fifo: Ftype3.NF3FIFO,
 };
-const NO_DEVICE = { specdata1: 0, specdata2: 0 };
 const SECOND_NS = 1_000_000_000n;
 const LAST_NS = 2n ** 32n * SECOND_NS - 1n;
 
@@ -41,8 +40,8 @@ export function attributesOf(file: FileInfo): Fattr3 {
     uid: file.uid,
     gid: file.gid,
     size,
-    used: size,
-    rdev: NO_DEVICE,
+    used: BigInt(file.allocatedBytes ?? size),
+    rdev: { specdata1: file.deviceNumbers?.major ?? 0, specdata2: file.deviceNumbers?.minor ?? 0 },
     fsid: 1n,
     fileid: file.id,
     atime: timeOf(file.atimeNs),

@@ -1,15 +1,8 @@
 /** What is refused before a file system sees it: wrong names, wrong types, and what the modes forbid (POSIX). */
 import { sep } from "node:path";
-import type { CallContext } from "../oncrpc/index.ts";
 import { stringToBytes } from "../xdr/index.ts";
 import { type FileChanges, type FileInfo, fileError } from "./file-system.ts";
-
-/** Who a client says that it calls for. */
-export interface User {
-  readonly uid: number;
-  readonly gid: number;
-  readonly gids: readonly number[];
-}
+import type { User } from "./users.ts";
 
 export const NAME_MAX_BYTES = 255;
 export const READ = 4;
@@ -18,11 +11,6 @@ export const EXECUTE = 1;
 export const SET_UID = 0o4000;
 export const SET_GID = 0o2000;
 const STICKY = 0o1000;
-const NOBODY: User = { uid: 65_534, gid: 65_534, gids: [] };
-
-export function userOf({ credential }: CallContext): User {
-  return credential.flavor === "sys" ? credential : NOBODY;
-}
 
 const isIn = (user: User, gid: number): boolean =>
   user.uid === 0 || user.gid === gid || user.gids.includes(gid);

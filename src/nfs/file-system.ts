@@ -17,6 +17,10 @@ export interface FileInfo {
   readonly uid: number;
   readonly gid: number;
   readonly size: number;
+  /** The disk space that the file uses, as `du` reports it. Default: `size`. */
+  readonly allocatedBytes?: number | undefined;
+  /** The numbers of a block or character device. */
+  readonly deviceNumbers?: { readonly major: number; readonly minor: number } | undefined;
   /**
    * Times are in nanoseconds since 1970. Clients use their cached data until `mtimeNs` or `ctimeNs` changes.
    */
@@ -85,6 +89,12 @@ export interface FileSystem<File extends FileInfo = FileInfo> {
   list(directory: File, after: bigint, expected: number): AsyncIterable<DirectoryEntry<File>>;
   /** Reads from a file. Returning fewer than `count` bytes signals the end of the file. */
   read(file: File, offset: number, count: number): Promise<Uint8Array>;
+  /**
+   * Returns the permissions in `wanted` that the file system's operations will honour. Implement this if they can
+   * refuse access that the mode allows. Clients then fail in `open`, before they have buffered any writes.
+   * @param wanted  a sum of 4 (read), 2 (write) and 1 (execute or search)
+   */
+  allowedAccess?(file: File, wanted: number): Promise<number>;
   readlink?(link: File): Promise<string>;
   space?(): Promise<Space>;
   /** The write operations. If omitted, the file system is read-only and all changes fail with `EROFS`. */
@@ -94,13 +104,15 @@ export interface FileSystem<File extends FileInfo = FileInfo> {
 /**
  * The write operations of a file system. The server runs changes to the same file or directory one at a time.
  * No other operation runs during `remove`, `rename`, `link` or the creation of a symbolic link.
+ * Every change other than a `write` must be durable when its promise resolves.
  */
 export interface FileWriter<File extends FileInfo = FileInfo> {
   /**
    * Creates a file of any type.
+   * @param attributes  the file's initial attributes. Applying them is optional, and saves calls to `change`
    * @throws `EEXIST` if the name already exists
    */
-  create(directory: File, name: string, what: NewFile): Promise<File>;
+  create(directory: File, name: string, what: NewFile, attributes?: FileChanges): Promise<File>;
   /**
    * Writes to a file. The data must be visible to readers when the promise resolves. It must survive a power
    * failure only if `isDurable` is true, or after `sync`.

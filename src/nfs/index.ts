@@ -5,9 +5,10 @@
  * const mount = await mountNfs(await fromPromises(fs.promises, "/srv/data"), "/mnt/data");
  * ```
  */
-export { fromPromises } from "./adapter/adapter.ts";
+export { type FromPromisesOptions, fromPromises } from "./adapter/adapter.ts";
 export { blockingFs } from "./adapter/blocking-fs.ts";
 export type { PromisesFile, PromisesFs, PromisesStats } from "./adapter/promises-fs.ts";
 export * from "./file-system.ts";
 export { mountNfs, type NfsMount, type NfsMountOptions } from "./mount.ts";
 export { type NfsServer, type NfsServerOptions, serveNfs } from "./server.ts";
+export type { UserMappingOptions } from "./users.ts";

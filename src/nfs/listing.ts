@@ -1,11 +1,13 @@
 /** READDIR and READDIRPLUS (RFC 1813 §3.3.16, §3.3.17). They take each other's cookies, with any verifier. */
+import { errnoOf } from "../base/system-error.ts";
 import type { CallContext } from "../oncrpc/index.ts";
 import { stringToBytes } from "../xdr/index.ts";
 import { attributesOf } from "./attributes.ts";
-import { READ, requireDirectory, userOf } from "./checks.ts";
+import { EXECUTE, may, READ, requireDirectory } from "./checks.ts";
 import { type DirectoryEntry, type FileInfo, type FileSystem, fileError } from "./file-system.ts";
 import { type Entryplus3, NFS3_VERFSIZE, type NfsV3Handlers, type Readdir3args } from "./gen/nfs.ts";
 import { LISTING_BYTES, ok } from "./reading.ts";
+import type { UserMapping } from "./users.ts";
 
 /** The cookies 1 and 2 are those of `.` and `..`; a file system's follow. */
 const DOTS = 2n;
@@ -19,10 +21,16 @@ const USUAL_NAME_BYTES = 12;
 
 const padded = ({ length }: Uint8Array): number => (length + 3) & ~3;
 
-export function listingHandlers(files: FileSystem): Pick<NfsV3Handlers, "readdir" | "readdirplus"> {
+export function listingHandlers(
+  files: FileSystem,
+  userOf: UserMapping,
+): Pick<NfsV3Handlers, "readdir" | "readdirplus"> {
   const page = async ({ dir, cookie, count }: Readdir3args, context: CallContext, isPlus: boolean) => {
-    const directory = await files.find(dir);
-    requireDirectory(userOf(context), directory, READ);
+    const directory = await files.find(dir).catch(throwVisibly);
+    const user = userOf(context);
+    requireDirectory(user, directory, READ);
+    // Handles and attributes require the same permission as LOOKUP.
+    const hasDetails = isPlus && may(user, directory, EXECUTE);
     let room = Math.min(count, LISTING_BYTES) - EMPTY_BYTES;
     const usualBytes = ENTRY_BYTES + USUAL_NAME_BYTES + (isPlus ? PLUS_BYTES + padded(dir) : 0);
     const taken: DirectoryEntry[] = [];
@@ -47,8 +55,8 @@ export function listingHandlers(files: FileSystem): Pick<NfsV3Handlers, "readdir
         fileid: file.id,
         name,
         cookie,
-        nameAttributes: isPlus ? attributesOf(file) : null,
-        nameHandle: file.handle,
+        nameAttributes: hasDetails ? attributesOf(file) : null,
+        nameHandle: hasDetails ? file.handle : null,
         nextentry,
       }),
       null,
@@ -67,12 +75,28 @@ async function* entriesOf(
   after: bigint,
   expected: number,
 ): AsyncGenerator<DirectoryEntry> {
-  if (after < 1n) yield { name: ".", cookie: 1n, file: directory };
-  if (after < DOTS) yield { name: "..", cookie: DOTS, file: await files.parent(directory) };
-  for await (const { name, cookie, file } of files.list(
-    directory,
-    after < DOTS ? 0n : after - DOTS,
-    expected,
-  ))
-    yield { name, cookie: cookie + DOTS, file };
+  try {
+    if (after < 1n) yield { name: ".", cookie: 1n, file: directory };
+    if (after < DOTS) yield { name: "..", cookie: DOTS, file: await files.parent(directory) };
+    for await (const { name, cookie, file } of files.list(
+      directory,
+      after < DOTS ? 0n : after - DOTS,
+      expected,
+    ))
+      yield { name, cookie: cookie + DOTS, file };
+  } catch (error) {
+    throwVisibly(error);
+  }
+}
+
+/** Replaces the errors that a program on Linux would see as the end of the directory. */
+function throwVisibly(error: unknown): never {
+  const code = errnoOf(error) ?? "";
+  // readdir(3) hides ENOENT, and the kernel hides the others.
+  if (code === "ENOENT") throw fileError("ESTALE");
+  if (["EBADCOOKIE", "EBAD_COOKIE", "ENOT_SYNC", "ETOOSMALL"].includes(code))
+    throw new Error(`a directory listing cannot continue (${code}); list the directory again`, {
+      cause: error,
+    });
+  throw error;
 }

@@ -1,19 +1,25 @@
-import { execFile } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { opendir, readFile, readlink, realpath } from "node:fs/promises";
+import { existsSync, readFileSync } from "node:fs";
+import { opendir, readlink, realpath } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { isUnderNohup } from "../base/nohup.ts";
 import { errnoOf } from "../base/system-error.ts";
 import type { FileSystem } from "./file-system.ts";
-import { type NfsServer, type NfsServerOptions, serveNfs } from "./server.ts";
+import { type NfsServer, type NfsServerOptions, requireBooleans, serveNfs } from "./server.ts";
 import { ignoring } from "./status.ts";
 
-export interface NfsMountOptions extends Pick<NfsServerOptions, "onError"> {
+export interface NfsMountOptions extends Pick<NfsServerOptions, "onError" | "squash" | "anonymous"> {
   /**
    * The TCP port. By default, a port from 20000 to 29999 is derived from the directory's path, with any free
    * port as the fallback.
    */
   readonly port?: number | undefined;
+  /**
+   * Whether the kernel may cache the result of a lookup for a second. Turn this off if files are often replaced
+   * outside the mount, so that `stat` and a following `open` see the same file. Default: true.
+   */
+  readonly cacheLookups?: boolean | undefined;
 }
 
 export interface NfsMount {
@@ -37,14 +43,16 @@ const IGNORES_HANG_UP = isUnderNohup();
 const LINKS_MAX = 40;
 /** `mount` waits for a file system that says EAGAIN. */
 const PATIENCE = { timeout: 120_000, killSignal: "SIGKILL" } as const;
+/** The server cannot respond while the process exits, so `umount` must not wait for it indefinitely. */
+const AT_EXIT = { timeout: 10_000, killSignal: "SIGKILL", stdio: "ignore" } as const;
+const MOUNT_TABLE = "/proc/self/mounts";
 
-/** Of the mounts of this process. */
-const closers = new Set<() => Promise<unknown>>();
+const activeMounts = new Set<{ close(): Promise<unknown>; unmountAtExit(): void }>();
 
 /**
  * Serves a file system on loopback and mounts it (Linux only). A mount left behind by an earlier process is
  * reused. SIGINT, SIGTERM and SIGHUP unmount the directory, and then exit the process unless it has its own
- * signal listeners. Under `nohup`, SIGHUP is ignored.
+ * signal listeners. Under `nohup`, SIGHUP is ignored. `process.exit()` and uncaught exceptions also unmount it.
  *
  * This process must not access the mount with synchronous calls, because that would deadlock.
  * @throws Error if the directory does not exist
@@ -56,18 +64,21 @@ export async function mountNfs(
   path: string,
   options: NfsMountOptions = {},
 ): Promise<NfsMount> {
+  const { cacheLookups = true, ...serverOptions } = options;
+  requireBooleans({ cacheLookups });
   const directory = await mountPointOf(path);
-  const oldPort = await portMountedAt(directory);
+  const oldPort = portMountedAt(directory);
   const given = oldPort ?? options.port;
   // The same port each time revives what is still open of an earlier mount, and lets fstab name it.
   const usual = 20_000 + (createHash("sha256").update(directory).digest().readUInt32BE() % 10_000);
-  const serve = (port: number): Promise<NfsServer> => serveNfs(files, { ...options, port });
+  const serve = (port: number): Promise<NfsServer> => serveNfs(files, { ...serverOptions, port });
   const server = await serve(given ?? usual).catch((error) => {
     if (given !== undefined || errnoOf(error) !== "LISTEN_FAILED") throw error;
     return serve(0);
   });
   const { port } = server;
-  const flags = `vers=3,tcp,addr=${HOST},port=${port},mountport=${port},nolock,lookupcache=positive,actimeo=1,nosuid,nodev`;
+  const lookupCache = cacheLookups ? "positive" : "none";
+  const flags = `vers=3,tcp,addr=${HOST},port=${port},mountport=${port},nolock,lookupcache=${lookupCache},actimeo=1,nosuid,nodev`;
   const mount = [
     "mount",
     "-t",
@@ -78,15 +89,18 @@ export async function mountNfs(
     directory,
   ];
   const mounted = oldPort === undefined ? failureOf(mount) : undefined;
+  // The unmount is lazy, so that a shell in the directory cannot prevent it. It does not access the mount, which may
+  // not respond.
+  const unmount = ["umount", "-lci", directory];
+  const unmountAtExit = (): void => {
+    if (portMountedAt(directory) === port) spawnSync(unmount[0]!, unmount.slice(1), AT_EXIT);
+  };
   const end = async (): Promise<string | undefined> => {
     await mounted;
-    // Lazily, so that a shell in the directory does not keep a mount whose server has gone; and without a look
-    // at the mount, which may not answer.
-    const unmount = ["umount", "-lci", directory];
-    const isLeft = (await portMountedAt(directory)) === port && (await failureOf(unmount)) !== undefined;
+    const isLeft = portMountedAt(directory) === port && (await failureOf(unmount)) !== undefined;
     await server.close();
-    closers.delete(close);
-    if (closers.size === 0) for (const signal of SIGNALS) process.off(signal, onSignal);
+    activeMounts.delete(active);
+    if (activeMounts.size === 0) stopListening();
     return isLeft ? shellLine(unmount) : undefined;
   };
   let ended: Promise<string | undefined> | undefined;
@@ -94,15 +108,30 @@ export async function mountNfs(
     ended ??= end();
     return ended;
   };
-  if (closers.size === 0) for (const signal of SIGNALS) process.prependListener(signal, onSignal);
-  closers.add(close);
+  const active = { close, unmountAtExit };
+  if (activeMounts.size === 0) startListening();
+  activeMounts.add(active);
   return { directory, port, command: shellLine(mount), failure: await mounted, close };
+}
+
+function startListening(): void {
+  for (const signal of SIGNALS) process.prependListener(signal, onSignal);
+  process.on("exit", onExit);
+}
+
+function stopListening(): void {
+  for (const signal of SIGNALS) process.off(signal, onSignal);
+  process.off("exit", onExit);
+}
+
+function onExit(): void {
+  for (const { unmountAtExit } of activeMounts) unmountAtExit();
 }
 
 async function onSignal(signal: NodeJS.Signals): Promise<void> {
   if (signal === "SIGHUP" && IGNORES_HANG_UP) return;
   const wouldEnd = process.listenerCount(signal) === 1;
-  await Promise.allSettled([...closers].map((close) => close()));
+  await Promise.allSettled([...activeMounts].map(({ close }) => close()));
   if (wouldEnd) process.kill(process.pid, signal);
 }
 
@@ -111,7 +140,7 @@ async function mountPointOf(given: string): Promise<string> {
   let path = resolve(given);
   for (let links = 0; links < LINKS_MAX; links++) {
     path = join(await realpath(dirname(path)), basename(path));
-    if ((await portMountedAt(path)) !== undefined) return path;
+    if (portMountedAt(path) !== undefined) return path;
     const target = await readlink(path).catch(ignoring("EINVAL"));
     if (target === undefined) break;
     path = resolve(dirname(path), target);
@@ -120,8 +149,8 @@ async function mountPointOf(given: string): Promise<string> {
   return path;
 }
 
-async function portMountedAt(directory: string): Promise<number | undefined> {
-  const table = (await readFile("/proc/self/mounts", "utf8").catch(ignoring("ENOENT"))) ?? "";
+function portMountedAt(directory: string): number | undefined {
+  const table = existsSync(MOUNT_TABLE) ? readFileSync(MOUNT_TABLE, "utf8") : "";
   const escaped = directory.replace(
     /[ \t\n\\]/g,
     (blank) => `\\${blank.charCodeAt(0).toString(8).padStart(3, "0")}`,

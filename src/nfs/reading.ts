@@ -8,12 +8,11 @@ import {
   requireData,
   requireDirectory,
   requireName,
-  type User,
-  userOf,
   WRITE,
 } from "./checks.ts";
 import { type FileInfo, type FileSystem, fileError } from "./file-system.ts";
 import * as nfs from "./gen/nfs.ts";
+import type { User, UserMapping } from "./users.ts";
 
 /** The most bytes in a READ or a WRITE. */
 export const TRANSFER_BYTES: number = 1024 * 1024;
@@ -38,7 +37,7 @@ export async function lookUp(
   return files.lookup(directory, name);
 }
 
-export function readingHandlers(files: FileSystem): Partial<nfs.NfsV3Handlers> {
+export function readingHandlers(files: FileSystem, userOf: UserMapping): Partial<nfs.NfsV3Handlers> {
   return {
     getattr: async (handle) => ({
       status: nfs.Nfsstat3.NFS3_OK,
@@ -55,7 +54,8 @@ export function readingHandlers(files: FileSystem): Partial<nfs.NfsV3Handlers> {
     },
     access: async ({ object, access }, context) => {
       const file = await files.find(object);
-      return ok({ attributes: attributesOf(file), access: access & accessOf(userOf(context), file) });
+      const granted = await accessOf(files, userOf(context), file);
+      return ok({ attributes: attributesOf(file), access: access & granted });
     },
     readlink: async (handle) => {
       const link = await files.find(handle);
@@ -94,9 +94,17 @@ export function readingHandlers(files: FileSystem): Partial<nfs.NfsV3Handlers> {
   };
 }
 
-/** By the modes alone: a write that a client then tries is told EROFS, where it would say EACCES by itself. */
-function accessOf(user: User, file: FileInfo): number {
-  const granted = (rights: number, bits: number): number => (may(user, file, rights) ? bits : 0);
+/**
+ * Applies every check that an operation must pass: the mode, a read-only export, and the file system's own limits
+ * (RFC 1813 §3.3.4). Clients buffer writes, so a later refusal would appear only in `close`, which shells ignore.
+ */
+async function accessOf(files: FileSystem, user: User, file: FileInfo): Promise<number> {
+  let allowed = 0;
+  for (const permission of [READ, WRITE, EXECUTE]) if (may(user, file, permission)) allowed |= permission;
+  // Writes to pipes, sockets and devices never reach the server.
+  if (files.writer === undefined && (file.type === "file" || file.type === "directory")) allowed &= ~WRITE;
+  allowed &= (await files.allowedAccess?.(file, allowed)) ?? allowed;
+  const granted = (needed: number, bits: number): number => ((allowed & needed) === needed ? bits : 0);
   const changes = nfs.ACCESS3_MODIFY | nfs.ACCESS3_EXTEND;
   const others =
     file.type === "directory"

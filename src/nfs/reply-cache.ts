@@ -2,7 +2,7 @@ import { hash } from "node:crypto";
 import { LruCache } from "../base/lru-cache.ts";
 import type { CallContext, InterceptedCall } from "../oncrpc/index.ts";
 import { decodeXdr, XdrWriter } from "../xdr/index.ts";
-import { userOf } from "./checks.ts";
+import { claimedUserOf } from "./users.ts";
 
 const REPLIES_KEPT = 32_768;
 /** Holds the arguments of all calls but the data of a large WRITE. */
@@ -42,7 +42,7 @@ export class ReplyCache {
 function keyOf(proc: number, context: CallContext): string {
   const { peer, xid, credential, argBytes } = context;
   const machine = credential.flavor === "sys" ? credential.machineName : "";
-  const caller = [peer.slice(0, peer.lastIndexOf(":")), machine, userOf(context).uid];
+  const caller = [peer.slice(0, peer.lastIndexOf(":")), machine, claimedUserOf(context).uid];
   const head = Buffer.from(JSON.stringify([caller, xid, proc, argBytes.length]));
   return hash("sha256", Buffer.concat([head, argBytes.subarray(0, COMPARED_BYTES)]), "base64");
 }

@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import { isLoopbackHost } from "../base/loopback-host.ts";
 import {
   AuthStat,
@@ -14,8 +15,9 @@ import { ownerOfUid } from "../rpcbind/owner.ts";
 import type { FileSystem } from "./file-system.ts";
 import { TRANSFER_BYTES } from "./reading.ts";
 import { servicesFor } from "./services.ts";
+import { type UserMappingOptions, userMappingFor } from "./users.ts";
 
-export interface NfsServerOptions {
+export interface NfsServerOptions extends UserMappingOptions {
   /** The address to listen on. A non-loopback address requires `admit`. Default: 127.0.0.1. */
   readonly host?: string | undefined;
   /** The TCP port for both NFS and MOUNT. Default: any free port. */
@@ -48,8 +50,9 @@ const LIMITS = { recordLimitBytes: TRANSFER_BYTES + 4096, callsInFlightLimit: 32
  * @throws TypeError if an option is invalid
  */
 export async function serveNfs(files: FileSystem, options: NfsServerOptions = {}): Promise<NfsServer> {
-  const { host = "127.0.0.1", port = 0, admit, onError = warn, ...unknown } = options;
+  const { host = "127.0.0.1", port = 0, admit, onError = warn, squash, anonymous, ...unknown } = options;
   refuseOptions(unknown);
+  const userOf = userMappingFor({ squash, anonymous });
   if (admit === undefined && !isLoopbackHost(host))
     throw new TypeError(`listening on host ${host} requires the admit option, which decides who may connect`);
   const admitted = new WeakMap<object, Promise<boolean>>();
@@ -62,7 +65,7 @@ export async function serveNfs(files: FileSystem, options: NfsServerOptions = {}
     throw new CallRefusal(`${context.peer} is not admitted`, { authStat: AuthStat.AUTH_TOOWEAK });
   };
   const server: RpcServer = new RpcServer({
-    services: servicesFor(files, onError).map((service) => interceptService(service, guard)),
+    services: servicesFor(files, userOf, onError).map((service) => interceptService(service, guard)),
     limits: LIMITS,
     xdr: { allowNonZeroPadding: true, allowTrailingBytes: true },
     onHandlerError: onError,
@@ -89,6 +92,12 @@ async function isAdmitted(
 
 function warn(error: unknown): void {
   process.emitWarning(error instanceof Error ? error : String(error));
+}
+
+export function requireBooleans(options: Readonly<Record<string, unknown>>): void {
+  for (const [name, value] of Object.entries(options))
+    if (typeof value !== "boolean")
+      throw new TypeError(`${name} must be true or false; got ${inspect(value)}`);
 }
 
 /** @param unknown  what is left of options when the known ones are taken out */

@@ -1,6 +1,6 @@
 /** The programs NFS and MOUNT for a file system. */
 import { AuthFlavor, type Interceptor, interceptService, type RpcService } from "../oncrpc/index.ts";
-import { requireDirectory, userOf } from "./checks.ts";
+import { requireDirectory } from "./checks.ts";
 import type { FileSystem } from "./file-system.ts";
 import { Mountstat3, mountV3Service } from "./gen/mount.ts";
 import * as nfs from "./gen/nfs.ts";
@@ -9,6 +9,7 @@ import { ReadWriteLock } from "./read-write-lock.ts";
 import { lookUp, readingHandlers } from "./reading.ts";
 import { ReplyCache } from "./reply-cache.ts";
 import { statusOf } from "./status.ts";
+import type { UserMapping } from "./users.ts";
 import { WriteProcedures } from "./write-procedures.ts";
 
 /**
@@ -38,7 +39,11 @@ const NO_WCC: nfs.WccData = { before: null, after: null };
 const failure = (status: nfs.Nfsstat3): object => ({ status, attributes: null, wcc: NO_WCC, toWcc: NO_WCC });
 
 /** @param onError  is told what a file system has thrown that has no status; the client is told IO */
-export function servicesFor(files: FileSystem, onError: (error: unknown) => void): RpcService[] {
+export function servicesFor(
+  files: FileSystem,
+  userOf: UserMapping,
+  onError: (error: unknown) => void,
+): RpcService[] {
   const lock = new ReadWriteLock();
   const replyCache = new ReplyCache();
   const { writer } = files;
@@ -60,9 +65,9 @@ export function servicesFor(files: FileSystem, onError: (error: unknown) => void
   };
   // Without a writer no call gets as far as `WriteProcedures`.
   const handlers = Object.assign(
-    new WriteProcedures(files, writer!),
-    readingHandlers(files),
-    listingHandlers(files),
+    new WriteProcedures(files, writer!, userOf),
+    readingHandlers(files, userOf),
+    listingHandlers(files, userOf),
     { null: () => {} },
   );
   const mount = mountV3Service({

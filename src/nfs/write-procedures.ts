@@ -12,8 +12,6 @@ import {
   requireName,
   requireRemovable,
   SET_GID,
-  type User,
-  userOf,
   WRITE,
 } from "./checks.ts";
 import {
@@ -26,28 +24,38 @@ import {
 } from "./file-system.ts";
 import * as nfs from "./gen/nfs.ts";
 import { ok } from "./reading.ts";
-import { ignoring } from "./status.ts";
+import { ignoring, statusOf } from "./status.ts";
+import type { User, UserMapping } from "./users.ts";
 
 const status = nfs.Nfsstat3.NFS3_OK;
 const PATH_MAX = 4096;
+/** The statuses that a failed sync can have. Undefined stands for an error without a status. */
+const STORAGE_FAILURES = new Set<nfs.Nfsstat3 | undefined>([
+  nfs.Nfsstat3.NFS3ERR_IO,
+  nfs.Nfsstat3.NFS3ERR_NOSPC,
+  nfs.Nfsstat3.NFS3ERR_DQUOT,
+  undefined,
+]);
 
 /** The procedures that modify the file system (RFC 1813 §3.3). `statusOf` maps their errors to NFS statuses. */
 export class WriteProcedures {
   private readonly files: FileSystem;
   private readonly writer: FileWriter;
-  /** The write verifier. It changes at each restart, so clients resend uncommitted writes. */
-  private readonly verf = randomBytes(nfs.NFS3_VERFSIZE);
+  private readonly userOf: UserMapping;
+  /** The write verifier. It changes at each restart and failed sync, so clients resend uncommitted writes. */
+  private verf = randomBytes(nfs.NFS3_VERFSIZE);
 
-  constructor(files: FileSystem, writer: FileWriter) {
+  constructor(files: FileSystem, writer: FileWriter, userOf: UserMapping) {
     this.files = files;
     this.writer = writer;
+    this.userOf = userOf;
   }
 
   async setattr(
     { object, newAttributes, guard }: nfs.Setattr3args,
     context: CallContext,
   ): Promise<nfs.Wcc3res> {
-    const user = userOf(context);
+    const user = this.userOf(context);
     const file = await this.files.find(object);
     if (guard !== null && nsOf(guard) !== nsOf(timeOf(file.ctimeNs))) throw fileError("ENOT_SYNC");
     const changes = changesOf(newAttributes);
@@ -55,7 +63,7 @@ export class WriteProcedures {
     let { mode } = changes;
     if (mode !== undefined) mode = modeFor(user, mode, changes.gid ?? file.gid);
     else if (changes.size !== undefined) mode = modeAfterWrite(user, file);
-    await this.writer.change(file, { ...changes, mode });
+    await this.checkSync(this.writer.change(file, { ...changes, mode }));
     return { status, wcc: await this.changed(file) };
   }
 
@@ -63,7 +71,7 @@ export class WriteProcedures {
     { file: handle, offset, count, stable, data }: nfs.Write3args,
     context: CallContext,
   ): Promise<nfs.Write3res> {
-    const user = userOf(context);
+    const user = this.userOf(context);
     const file = await this.files.find(handle);
     requireData(user, file, WRITE);
     if (count > data.length) throw fileError("EINVAL");
@@ -71,15 +79,16 @@ export class WriteProcedures {
     const mode = modeAfterWrite(user, file);
     if (mode !== undefined) await this.writer.change(file, { mode }).catch(ignoring("EPERM"));
     const isDurable = stable !== nfs.StableHow.UNSTABLE;
-    await this.writer.write(file, Number(offset), data.subarray(0, count), isDurable);
+    const { verf } = this;
+    await this.checkSync(this.writer.write(file, Number(offset), data.subarray(0, count), isDurable));
     const committed = isDurable ? nfs.StableHow.FILE_SYNC : stable;
-    return ok({ wcc: await this.changed(file), count, committed, verf: this.verf });
+    return ok({ wcc: await this.changed(file), count, committed, verf });
   }
 
   async commit({ file: handle }: nfs.Range3args, context: CallContext): Promise<nfs.Commit3res> {
     const file = await this.files.find(handle);
-    requireData(userOf(context), file, WRITE);
-    await this.writer.sync(file);
+    requireData(this.userOf(context), file, WRITE);
+    await this.checkSync(this.writer.sync(file));
     return ok({ wcc: wccOf(file, file), verf: this.verf });
   }
 
@@ -96,7 +105,7 @@ export class WriteProcedures {
     if (changes.size === undefined) return this.made(directory, there);
     const cut = { size: changes.size, mode: modeAfterWrite(user, there) };
     requireChangeable(user, there, { size: cut.size }, false);
-    await this.writer.change(there, cut);
+    await this.checkSync(this.writer.change(there, cut));
     return this.made(directory, await this.files.find(there.handle));
   }
 
@@ -149,8 +158,18 @@ export class WriteProcedures {
     const [, directory] = await this.directoryAt(where, context, "EEXIST");
     const file = await this.files.find(handle);
     if (file.type === "directory" || this.writer.link === undefined) throw fileError("EPERM");
-    await this.writer.link(file, directory, where.name);
+    await this.checkSync(this.writer.link(file, directory, where.name));
     return { status, attributes: (await this.changed(file)).after, wcc: await this.changed(directory) };
+  }
+
+  /** A failed sync can discard any client's uncommitted writes to the file, and the next sync then succeeds. */
+  private async checkSync(operation: Promise<void>): Promise<void> {
+    try {
+      await operation;
+    } catch (error) {
+      if (STORAGE_FAILURES.has(statusOf(error))) this.verf = randomBytes(nfs.NFS3_VERFSIZE);
+      throw error;
+    }
   }
 
   /** The directory in which the caller is about to make or remove a name. */
@@ -159,7 +178,7 @@ export class WriteProcedures {
     context: CallContext,
     ofDots: string,
   ): Promise<[User, FileInfo]> {
-    const user = userOf(context);
+    const user = this.userOf(context);
     const directory = await this.files.find(dir);
     requireDirectory(user, directory, WRITE | EXECUTE);
     requireName(name, ofDots);
@@ -177,21 +196,31 @@ export class WriteProcedures {
     const inherited = directory.mode & SET_GID;
     const owner = { uid: user.uid, gid: inherited ? directory.gid : user.gid };
     if (!Number.isSafeInteger(changes.size ?? 0)) throw fileError("EFBIG");
-    // Until it is the caller's, it has no privileges.
-    const file = await this.writer.create(
-      directory,
-      name,
-      "mode" in what ? { ...what, mode: what.mode & 0o777 } : what,
-    );
-    const isOthers = file.uid !== owner.uid || file.gid !== owner.gid;
-    const isKept =
-      isOthers && !(await this.writer.change(file, owner).then(() => true, ignoring("EPERM", "EINVAL")));
-    let mode = "mode" in what ? modeFor(user, what.mode & (isKept ? 0o1777 : 0o7777), owner.gid) : file.mode;
-    if (what.type === "directory") mode |= inherited;
-    const { size, atimeNs, mtimeNs } = changes;
-    const rest = { size: size || undefined, mode: mode === file.mode ? undefined : mode, atimeNs, mtimeNs };
-    if (Object.values(rest).some((value) => value !== undefined)) await this.writer.change(file, rest);
-    else if (!isOthers) return file;
+    const modeWithin = (mask: number): number | undefined =>
+      "mode" in what
+        ? modeFor(user, what.mode & mask, owner.gid) | (what.type === "directory" ? inherited : 0)
+        : undefined;
+    const wanted = { size: changes.size || undefined, atimeNs: changes.atimeNs, mtimeNs: changes.mtimeNs };
+    // The file gets no set-user-ID or set-group-ID bit until it belongs to the caller.
+    const unprivileged = "mode" in what ? { ...what, mode: what.mode & 0o777 } : what;
+    let file = await this.writer.create(directory, name, unprivileged, {
+      ...wanted,
+      ...owner,
+      mode: modeWithin(0o1777),
+    });
+    file = (await this.apply(file, owner).catch(ignoring("EPERM", "EINVAL"))) ?? file;
+    const isCallers = file.uid === owner.uid && file.gid === owner.gid;
+    file = await this.apply(file, { ...wanted, mode: modeWithin(isCallers ? 0o7777 : 0o1777) });
+    // Clients assume that they can write a file that they have created, and do not call ACCESS first.
+    if (file.type === "file") requireData(user, file, WRITE);
+    return file;
+  }
+
+  /** Changes a file's attributes unless it has them already, and returns the result. */
+  private async apply(file: FileInfo, changes: FileChanges): Promise<FileInfo> {
+    const names = Object.keys(changes) as (keyof FileChanges)[];
+    if (names.every((name) => changes[name] === undefined || changes[name] === file[name])) return file;
+    await this.writer.change(file, changes);
     return this.files.find(file.handle);
   }
 

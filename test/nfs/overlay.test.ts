@@ -1,4 +1,5 @@
 import { spawnSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -7,7 +8,8 @@ import { enterNamespaces } from "../support/namespaces.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
-const MOUNT = `mount -t tmpfs tmpfs "$0" && cd "$0" && mkdir -p lower/d upper work both && echo old >lower/d/f && sleep 0.05 &&
+const MOUNT = `mount -t tmpfs tmpfs "$0" && cd "$0" && mkdir -p lower/d upper work both && echo old >lower/d/f &&
+  mkdir -p lower/e/inner && touch lower/e/inner/mode lower/e/inner/linked && ln -s nowhere lower/e/inner/moved && sleep 0.05 &&
   mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay both`;
 const NO_NAMESPACES = enterNamespaces();
 const TOP = scratchDirectory();
@@ -26,6 +28,21 @@ testThatNeeds(
     for (const { handle } of [directory, file]) assert.equal((await files.find(handle)).handle, handle);
   },
 );
+
+testThatNeeds(LACK, "handles survive every other operation that copies a file from the image", async () => {
+  const files = await fromPromises(blockingFs, join(TOP, "both"));
+  const outer = await files.lookup(await files.root(), "e");
+  const inner = await files.lookup(outer, "inner");
+  const mode = await files.lookup(inner, "mode");
+  const linked = await files.lookup(inner, "linked");
+  const moved = await files.lookup(inner, "moved");
+  writeFileSync(join(TOP, "both/e/inner/by-another-process"), "");
+  await files.writer!.change(mode, { mode: 0o600 });
+  await files.writer!.link!(linked, outer, "link");
+  await files.writer!.rename(inner, "moved", outer, "moved");
+  for (const { handle } of [outer, inner, mode, linked, moved])
+    assert.equal((await files.find(handle)).handle, handle);
+});
 
 test.after(() => void spawnSync("umount", ["-Rl", TOP]));
 test.run();

@@ -5,6 +5,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { MountV3Client } from "../../src/nfs/gen/mount.ts";
 import {
+  ACCESS3_MODIFY,
   Createmode3,
   NFSPROC3_NULL,
   readdirplus3resCodec,
@@ -16,7 +17,7 @@ import { AcceptStat, type RpcAcceptedError } from "../../src/oncrpc/index.ts";
 import { encodeXdr } from "../../src/xdr/index.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { seededRandom } from "../support/seeded-random.ts";
-import { cookieverf, NfsCaller, resok, sattr, statusOf } from "./support.ts";
+import { cookieverf, NfsCaller, resok, sattr, statusOf, withNfs } from "./support.ts";
 
 interface Served {
   readonly nfs: NfsCaller;
@@ -344,9 +345,94 @@ onBoth(
 onBoth("with readOnly every change is ROFS", async ({ nfs, root, restart }) => {
   const file = await nfs.file(root, "f", "text");
   const reader = await restart({ readOnly: true });
+  for (const handle of [root, file]) assert.not.ok(await reader.isGranted(handle, ACCESS3_MODIFY));
   assert.is(await statusOf(reader.put(file, "x")), "ROFS");
   assert.is(await statusOf(reader.remove({ dir: root, name: "f" })), "ROFS");
   assert.is(await reader.text(file), "text");
+});
+
+onBoth(
+  "a link that another process leaves for a moved directory is not followed",
+  async ({ nfs, root, fs, path }) => {
+    const inner = await nfs.directory(await nfs.directory(root, "d"), "inner");
+    const file = await nfs.file(inner, "f");
+    await fs.rename(`${path}/d`, `${path}/../away`);
+    await fs.symlink("../away", `${path}/d`);
+    for (const handle of [file, inner]) assert.is(await statusOf(nfs.getattr(handle)), "STALE");
+  },
+);
+
+onBoth(
+  "READDIRPLUS returns only names if the caller may not search the directory",
+  async ({ nfs, root, as }) => {
+    const dir = await nfs.directory(root, "d", 0o744);
+    await nfs.file(dir, "f");
+    const { entries } = await as(54_321).page(dir, 0n, 8_000);
+    assert.equal(
+      entries.map(({ name, nameHandle, nameAttributes }) => [name, nameHandle, nameAttributes]),
+      [".", "..", "f"].map((name) => [name, null, null]),
+    );
+  },
+);
+
+onBoth("a rename unlinks the file that it replaces", async ({ nfs, root }) => {
+  const dir = await nfs.directory(root, "d");
+  const file = await nfs.file(dir, "f");
+  await nfs.link({ file, where: { dir: root, name: "link" } });
+  await nfs.file(dir, "new");
+  assert.is(await move(nfs, dir, "new", dir, "f"), "OK");
+  await nfs.remove({ dir, name: "f" });
+  assert.is(await statusOf(nfs.rmdir({ dir: root, name: "d" })), "OK");
+  assert.is((await nfs.stat(file)).nlink, 1);
+});
+
+onBoth(
+  "chmod keeps the modification time, and a link has the size of its target path",
+  async ({ nfs, root }) => {
+    const object = await nfs.file(root, "f");
+    const time = { seconds: 981_173_106, nseconds: 123_000_000 };
+    for (const changes of [{ mtime: { setIt: TimeHow.SET_TO_CLIENT_TIME, time } }, { mode: 0o400 }])
+      await nfs.setattr({ object, newAttributes: sattr(changes), guard: null });
+    const { mtime } = await nfs.stat(object);
+    assert.equal([mtime.seconds, Math.floor(mtime.nseconds / 1000)], [time.seconds, 123_000]);
+    const link = await resok(
+      nfs.symlink({ where: { dir: root, name: "l" }, attributes: sattr(), data: "café" }),
+    );
+    assert.is(link.attributes!.size, 5n);
+  },
+);
+
+onBoth(
+  "names that are not UTF-8 are rejected instead of merged",
+  async ({ nfs, root }) => {
+    const file = await nfs.file(root, "caf\ufffd", "text");
+    const where = { dir: root, name: "caf\udce9" };
+    const attributes = sattr({ size: 0n });
+    assert.is(await statusOf(nfs.remove(where)), "NOENT");
+    for (const call of [
+      nfs.create({ where, how: { mode: Createmode3.UNCHECKED, attributes } }),
+      nfs.mkdir({ where, attributes }),
+      nfs.link({ file, where }),
+      nfs.rename({ from: { dir: root, name: "caf\ufffd" }, to: where }),
+      nfs.symlink({ where: { dir: root, name: "l" }, attributes, data: where.name }),
+    ])
+      assert.is(await statusOf(call), "INVAL");
+    assert.is(await nfs.text(file), "text");
+  },
+  ["memfs"],
+);
+
+test("attributes contain the allocated space and the device numbers", async () => {
+  const lstat: typeof blockingFs.lstat = async (...args) => ({
+    ...(await blockingFs.lstat(...args)),
+    blocks: 3n,
+    rdev: 0x0011_032cn,
+  });
+  await withNfs(await fromPromises({ ...blockingFs, lstat }, scratchDirectory()), {}, async (as) => {
+    const nfs = as(0);
+    const { used, rdev } = await nfs.stat(await nfs.root());
+    assert.equal([used, rdev], [1536n, { specdata1: 259, specdata2: 300 }]);
+  });
 });
 
 test.run();

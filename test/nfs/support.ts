@@ -3,12 +3,14 @@ import { MountV3Client } from "../../src/nfs/gen/mount.ts";
 import {
   Createmode3,
   type Entryplus3,
+  type Fattr3,
   Nfsstat3,
   NfsV3Client,
   type Sattr3,
   StableHow,
   TimeHow,
 } from "../../src/nfs/gen/nfs.ts";
+import { type FileSystem, type NfsServerOptions, serveNfs } from "../../src/nfs/index.ts";
 import { authSys, RpcClient, tcpTransport } from "../../src/oncrpc/index.ts";
 
 const KEEP = { setIt: TimeHow.DONT_CHANGE };
@@ -31,6 +33,25 @@ export async function resok<Resok>(
 ): Promise<Resok> {
   assert.equal(await statusOf(call), "OK");
   return ((await call) as { resok: Resok }).resok;
+}
+
+/** Serves a file system while `body` runs. The function `as` connects as the given user. */
+export async function withNfs(
+  files: FileSystem,
+  options: NfsServerOptions,
+  body: (as: (uid: number) => NfsCaller) => Promise<void>,
+): Promise<void> {
+  const server = await serveNfs(files, options);
+  const callers: NfsCaller[] = [];
+  try {
+    await body((uid) => {
+      callers.push(new NfsCaller(server.port, uid));
+      return callers.at(-1)!;
+    });
+  } finally {
+    for (const { connection } of callers) connection.close();
+    await server.close();
+  }
 }
 
 /** Calls a server procedure by procedure, as root unless told otherwise. */
@@ -57,6 +78,16 @@ export class NfsCaller extends NfsV3Client {
     let dir = await this.root();
     for (const name of path.split("/")) dir = (await resok(this.lookup({ dir, name }))).object;
     return dir;
+  }
+
+  async stat(file: Uint8Array): Promise<Fattr3> {
+    const result = await this.getattr(file);
+    assert.ok("attributes" in result);
+    return result.attributes;
+  }
+
+  async isGranted(object: Uint8Array, access: number): Promise<boolean> {
+    return (await resok(this.access({ object, access }))).access === access;
   }
 
   async file(dir: Uint8Array, name: string, text: string = "", mode: number = 0o644): Promise<Uint8Array> {

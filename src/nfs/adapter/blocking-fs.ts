@@ -9,7 +9,8 @@ const fsync = promisify(fs.fsync);
  * This is several times faster than `fs.promises`, but a slow disk blocks the whole process.
  */
 export const blockingFs: PromisesFs = {
-  realpath: async (path) => fs.realpathSync(path),
+  realpath: async (path) => fs.realpathSync.native(path),
+  access: async (path, mode) => fs.accessSync(path, mode),
   lstat: async (path, options) => fs.lstatSync(path, options),
   readdir: async (path, options) => fs.readdirSync(path, options as { encoding: "utf8" }),
   readlink: async (path, options) => fs.readlinkSync(path, options),

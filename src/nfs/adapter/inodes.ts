@@ -1,87 +1,83 @@
-import { constants } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { LruCache } from "../../base/lru-cache.ts";
-import { type FileInfo, type FileType, fileError } from "../file-system.ts";
+import { type FileInfo, fileError } from "../file-system.ts";
+import { ReadWriteLock } from "../read-write-lock.ts";
 import { ignoring } from "../status.ts";
-import { BIGINT, namesIn, nativeOf, nsOf, type PromisesFs, type PromisesStats } from "./promises-fs.ts";
+import { type IdentifiedFile, type Identities, type Identity, stampOf } from "./identities.ts";
+import { BIGINT, ifGone, namesIn, nativeOf, type PromisesFs, type PromisesStats } from "./promises-fs.ts";
+import { deviceNumbersOf, nsOf, typeOf } from "./stats.ts";
 
-/** Where a file was seen. A directory that moves takes all below it along. */
-interface Inode {
-  readonly id: bigint;
-  /** Tells it from an earlier file with its number. */
-  readonly birthNs: bigint;
-  /** Counts the files that had this number and time of birth before: the clock of files ticks in milliseconds. */
+/** A name under which a file was seen. It refers to the parent's inode, so it stays valid if the parent moves. */
+interface Place {
+  /** Undefined for the root. */
+  readonly parent: Inode | undefined;
+  readonly name: string;
+}
+
+interface Inode extends Identity {
+  /** The number of earlier files that had the same inode number within the same clock tick. */
   readonly generation: number;
-  /** undefined: it is the root. */
-  parent: Inode | undefined;
-  name: string;
-  /** The other names that were seen of a file with several. */
-  links: readonly Place[] | undefined;
-  /** What `detours` was when it was last found by a path without links. */
-  checkedAt?: number;
-  /** Takes the place of what the file system says. */
-  owner?: { readonly uid: number; readonly gid: number };
+  /** The known names, with the most recently seen first. There is at least one, but it may be out of date. */
+  places: readonly Place[];
+  hasHardLinks: boolean;
+  /** The number of full searches that had started when the file was last seen, or `LOST`. */
+  seenAt: number;
+  /** Overrides the owner that the file system reports. */
+  owner?: Owner | undefined;
 }
 
-type Place = Pick<Inode, "parent" | "name">;
+export type Owner = Pick<FileInfo, "uid" | "gid">;
 
-export interface PathFile extends FileInfo {
+export interface PathFile extends FileInfo, IdentifiedFile {
   readonly inode: Inode;
-  readonly path: string;
 }
 
-/** So many files are remembered at least, and searched after a restart. */
+/** At least this many of the most recently used files are remembered. */
 const INODES_KEPT = 500_000;
-/** So many entries of its directory, and below, are searched for a file that somebody else has moved. */
-const NEARBY = 1_000;
+/** The size of a search for a file that has disappeared. It is small, because the file was probably deleted. */
+const QUICK_SEARCH_ENTRIES = 1_000;
 const REMOVED_KEPT = 10_000;
-const LINKS_KEPT = 16;
+const PLACES_KEPT = 16;
 const HANDLE_BYTES = 28;
-const TYPES = new Map<number, FileType>([
-  [constants.S_IFREG, "file"],
-  [constants.S_IFDIR, "directory"],
-  [constants.S_IFLNK, "symlink"],
-  [constants.S_IFBLK, "block"],
-  [constants.S_IFCHR, "character"],
-  [constants.S_IFSOCK, "socket"],
-]);
+/** Marks a file that a search has failed to find. */
+const LOST = -1;
+/** The clock for file times advances in ticks of up to 10 ms, and can be one tick behind. */
+const CLOCK_TICK_MS = 20;
 
-export const ifGone: (error: unknown) => undefined = ignoring("ENOENT", "ENOTDIR", "ELOOP");
+const ifUnreachable = ignoring("ENOENT", "ENOTDIR", "ELOOP", "EACCES", "ENAMETOOLONG");
 
 /**
- * Finds files by their handles, in a file system that knows only paths. A handle holds the inode number and time of
- * birth of the file, and the number of the root. Where the file was seen is only a hint, which is checked at each use.
+ * Finds files by their handles, in a file system that knows only paths. A handle contains the root's inode number,
+ * and the file's inode number, stamp and generation. A remembered path is only a hint, and is verified on each use.
  */
 export class Inodes {
   private readonly fs: PromisesFs;
+  private readonly identities: Identities;
   private readonly top: Inode;
-  private readonly topPath: string;
-  private readonly device: bigint;
-  private readonly birthOf: (stats: PromisesStats) => bigint;
+  private readonly volume: bigint;
   private readonly known = new LruCache<bigint, Inode>(INODES_KEPT);
-  private readonly removed = new LruCache<bigint, Inode>(REMOVED_KEPT);
-  private searched: Promise<void> | undefined;
-  /** Where the system tells no time of birth, Node gives that of the last change. */
-  private hasBirthTimes = false;
-  /** Counts the links and directories seen at a new place. Each may put a link into a path that is remembered. */
-  private detours = 0;
+  /** The files that have an `owner`. They are never evicted, because a search could not recover the owner. */
+  private readonly owned = new Map<bigint, Inode>();
+  /** The files that the server has removed. Null stands for an inode number that a full search did not find. */
+  private readonly removed = new LruCache<bigint, Inode | null>(REMOVED_KEPT);
+  private readonly searchLock = new ReadWriteLock();
+  /** The number of files in `known`, including those that it has evicted. */
+  private fileCount = 0;
+  private searchesStarted = 0;
+  /** The number of the last full search that reached the end of the export. */
+  private lastCompleteSearch = 0;
 
-  /**
-   * @param stats  of `path`, which is the root
-   * @param isOverlay  overlayfs gives a file of a lower layer a new time of birth with its first change
-   */
-  constructor(fs: PromisesFs, path: string, stats: PromisesStats, isOverlay: boolean) {
-    this.birthOf = (of) => (isOverlay ? 0n : nsOf(of, "birth"));
+  /** @param volume  distinguishes the handles of file systems whose files could have the same identities */
+  constructor(
+    fs: PromisesFs,
+    identities: Identities,
+    root: { path: string; stats: PromisesStats },
+    volume: bigint,
+  ) {
     this.fs = fs;
-    this.topPath = path;
-    this.device = BigInt(stats.dev);
-    this.top = {
-      id: this.idOf(stats),
-      birthNs: 0n,
-      generation: 0,
-      parent: undefined,
-      name: "",
-      links: undefined,
-    };
+    this.identities = identities;
+    this.volume = volume;
+    this.top = this.newInode(root.stats, { parent: undefined, name: root.path });
   }
 
   root(): Promise<PathFile> {
@@ -89,155 +85,238 @@ export class Inodes {
   }
 
   parent({ inode }: PathFile): Promise<PathFile> {
-    return this.locate(inode.parent ?? inode);
+    return this.locate(parentOf(inode) ?? inode);
   }
 
   async find(handle: Uint8Array): Promise<PathFile> {
     if (handle.length !== HANDLE_BYTES) throw fileError("EBADHANDLE");
     const view = new DataView(handle.buffer, handle.byteOffset);
-    const id = view.getBigUint64(8);
     if (view.getBigUint64(0) !== this.top.id) throw fileError("ESTALE");
-    if (this.inodeOf(id) === undefined && !this.removed.get(id)) {
-      // It may be a handle from before a restart. One search finds all of these.
-      this.searched ??= this.root().then((root) => this.search(root, INODES_KEPT));
-      await this.searched.catch((error) => {
-        this.searched = undefined;
-        throw error;
-      });
-    }
-    const inode = this.inodeOf(id);
-    if (inode === undefined || inode.generation > view.getUint32(24)) throw fileError("ESTALE");
-    if (this.hasBirthTimes && inode.birthNs !== view.getBigInt64(16)) throw fileError("ESTALE");
+    const id = view.getBigUint64(8);
+    const inode = this.inodeOf(id) ?? (await this.recall(id));
+    if (inode === undefined) throw fileError("ESTALE");
+    if (this.handleStampOf(inode) !== view.getBigInt64(16) || inode.generation > view.getUint32(24))
+      throw fileError("ESTALE");
     return this.locate(inode);
   }
 
-  async lookup(directory: PathFile, name: string): Promise<PathFile> {
+  /** @param isOwn  whether the server has just created the file */
+  async lookup(directory: PathFile, name: string, isOwn: boolean = false): Promise<PathFile> {
     const path = pathIn(directory, name);
-    const stats = await this.fs.lstat(nativeOf(path), BIGINT);
-    const id = this.idOf(stats);
-    const parent = directory.inode;
-    let inode = this.inodeOf(id);
-    if (inode === undefined || !this.isSame(inode, stats)) {
-      const earlier = this.removed.get(id);
-      const generation = earlier !== undefined && this.isSame(earlier, stats) ? earlier.generation + 1 : 0;
-      inode = { id, birthNs: this.birthOf(stats), generation, parent, name, links: undefined };
-      this.known.set(id, inode);
-      if (typeOf(stats) === "symlink") this.detours += 1;
-    } else if ((inode.parent !== parent || inode.name !== name) && !isWithin(parent, inode)) {
-      const others = placesOf(inode).filter((place) => place.parent !== parent || place.name !== name);
-      const links =
-        stats.nlink > 1 && typeOf(stats) !== "directory" ? others.slice(0, LINKS_KEPT) : undefined;
-      Object.assign(inode, { parent, name, links });
-      if (typeOf(stats) !== "file") this.detours += 1;
+    const place = { parent: directory.inode, name };
+    let stats = await this.fs.lstat(nativeOf(path), BIGINT);
+    let inode = this.recognise(stats, place);
+    if (
+      inode === undefined &&
+      !isOwn &&
+      Math.abs(Date.now() - Number(stampOf(stats)) / 1e6) < CLOCK_TICK_MS
+    ) {
+      // Until the clock ticks, another process could replace the file with one that has the same identity.
+      await sleep(CLOCK_TICK_MS);
+      stats = await this.fs.lstat(nativeOf(path), BIGINT);
+      inode = this.recognise(stats, place);
     }
-    return this.fileOf(inode, path, stats);
+    return this.fileOf(inode ?? this.remember(stats, place), path, stats);
   }
 
-  /** It is on no device, as memfs. */
-  get isInMemory(): boolean {
-    return this.device === 0n;
+  /** Records an owner that the file system cannot store. Undefined restores the file system's owner. */
+  setOwner({ inode }: PathFile, owner: Owner | undefined): void {
+    inode.owner = owner;
+    if (owner === undefined) this.owned.delete(inode.id);
+    else this.owned.set(inode.id, inode);
   }
 
-  /** memfs knows no superuser: it would refuse us what we gave away. */
-  async giveTo({ inode, path }: PathFile, uid: number, gid: number): Promise<void> {
-    if (this.isInMemory) inode.owner = { uid, gid };
-    else await this.fs.lchown(nativeOf(path), uid, gid);
-  }
-
-  /** A name of the file was removed. */
-  unlinked({ inode, type, links }: PathFile): void {
-    if (type !== "directory" && links > 1) return;
-    this.known.delete(inode.id);
+  /** Records that the server has removed a name of the file. */
+  unlinked({ inode, type, links, path }: PathFile): void {
+    if (type !== "directory" && links > 1) {
+      const others = inode.places.filter((place) => this.pathOf(place) !== path);
+      if (others.length > 0) inode.places = others;
+      return;
+    }
+    this.forget(inode.id);
     this.removed.set(inode.id, inode);
   }
 
-  isSame(inode: Inode, stats: PromisesStats): boolean {
-    const birthNs = this.birthOf(stats);
-    this.hasBirthTimes ||= birthNs !== nsOf(stats, "c");
-    return (
-      inode.id === this.idOf(stats) &&
-      (inode === this.top || !this.hasBirthTimes || inode.birthNs === birthNs)
-    );
-  }
-
   private inodeOf(id: bigint): Inode | undefined {
-    return id === this.top.id ? this.top : this.known.get(id);
+    return id === this.top.id ? this.top : (this.known.get(id) ?? this.owned.get(id));
   }
 
-  /** Below the root other file systems may be mounted, whose numbers are the same. */
-  private idOf({ dev, ino }: PromisesStats): bigint {
-    return BigInt.asUintN(64, BigInt(ino) ^ ((BigInt(dev) ^ this.device) << 40n));
+  /** Returns the known file that `stats` describe, and records that it is at `place`. */
+  private recognise(stats: PromisesStats, place: Place): Inode | undefined {
+    const inode = this.inodeOf(this.identities.idOf(stats));
+    if (inode === undefined) return undefined;
+    const others = inode.places.filter(({ parent, name }) => parent !== place.parent || name !== place.name);
+    if (!this.isSame(inode, stats, others.length < inode.places.length)) return undefined;
+    if (!isWithin(place.parent, inode))
+      inode.places = hasHardLinks(stats) ? [place, ...others].slice(0, PLACES_KEPT) : [place];
+    return inode;
+  }
+
+  private isSame(inode: Inode, stats: PromisesStats, hasSameName: boolean): boolean {
+    if (inode === this.top) inode.stampNs = stampOf(stats);
+    return this.identities.confirm(inode, stats, hasSameName);
+  }
+
+  private newInode(stats: PromisesStats, place: Place): Inode {
+    const id = this.identities.idOf(stats);
+    const stampNs = stampOf(stats);
+    const earlier = this.known.get(id) ?? this.removed.get(id);
+    const generation = earlier?.firstStampNs === stampNs ? earlier.generation + 1 : 0;
+    return {
+      id,
+      type: typeOf(stats),
+      firstStampNs: stampNs,
+      stampNs,
+      pins: 0,
+      generation,
+      places: [place],
+      hasHardLinks: false,
+      seenAt: 0,
+    };
+  }
+
+  /** The root's handle has no stamp, so that a new process can take over a mount. */
+  private handleStampOf(inode: Inode): bigint {
+    return inode === this.top ? 0n : inode.firstStampNs + this.volume;
+  }
+
+  private remember(stats: PromisesStats, place: Place): Inode {
+    const inode = this.newInode(stats, place);
+    this.forget(inode.id);
+    this.removed.delete(inode.id);
+    this.known.set(inode.id, inode);
+    this.fileCount += 1;
+    return inode;
+  }
+
+  private forget(id: bigint): void {
+    if (this.known.get(id) !== undefined) this.fileCount -= 1;
+    this.known.delete(id);
+    this.owned.delete(id);
+  }
+
+  /** Searches for a file that was last seen before a restart, or that was evicted from the cache. */
+  private async recall(id: bigint): Promise<Inode | undefined> {
+    const knowsAllFiles = (): boolean => this.lastCompleteSearch > 0 && this.fileCount < INODES_KEPT;
+    await this.searchExport(
+      () => knowsAllFiles() || this.inodeOf(id) !== undefined || this.removed.get(id) !== undefined,
+    );
+    const inode = this.inodeOf(id);
+    if (inode === undefined && this.removed.get(id) === undefined) this.removed.set(id, null);
+    return inode;
   }
 
   private async locate(inode: Inode): Promise<PathFile> {
-    let file = await this.atItsPlace(inode);
-    if (file === undefined && inode.parent !== undefined) {
-      await this.search(await this.locate(inode.parent), NEARBY);
-      file = await this.atItsPlace(inode);
-    }
+    const file = await this.locateOrSearch(inode);
     if (file === undefined) throw fileError("ESTALE");
     return file;
   }
 
-  private async atItsPlace(inode: Inode): Promise<PathFile | undefined> {
-    const { detours } = this;
-    for (const place of placesOf(inode)) {
-      const { parent } = place;
-      if (parent !== undefined && parent.checkedAt !== detours && !(await this.atItsPlace(parent))) continue;
+  private async locateOrSearch(inode: Inode): Promise<PathFile | undefined> {
+    let file = await this.atKnownPlace(inode);
+    const parent = parentOf(inode);
+    const isGone = (): boolean => inode.seenAt < this.lastCompleteSearch;
+    if (file !== undefined || parent === undefined || isGone()) return file;
+    for (const start of new Set([parent, this.top])) {
+      if ((await this.locateOrSearch(start)) === undefined) continue;
+      await this.search(start, (count) => count >= QUICK_SEARCH_ENTRIES);
+      file = await this.atKnownPlace(inode);
+      if (file !== undefined) return file;
+    }
+    if (inode.hasHardLinks) {
+      const { searchesStarted } = this;
+      await this.searchExport(() => isGone() || inode.seenAt > searchesStarted);
+      file = await this.atKnownPlace(inode);
+    }
+    if (file === undefined) inode.seenAt = LOST;
+    return file;
+  }
+
+  private async atKnownPlace(inode: Inode): Promise<PathFile | undefined> {
+    for (const place of inode.places) {
+      if (place.parent !== undefined && !(await this.isInExport(place.parent))) continue;
       const path = this.pathOf(place);
-      const stats = await this.fs.lstat(nativeOf(path), BIGINT).catch(ifGone);
-      if (stats === undefined || !this.isSame(inode, stats)) continue;
-      inode.checkedAt = detours;
-      return this.fileOf(inode, path, stats);
+      const isLast = place === inode.places.at(-1);
+      const stats = await this.fs.lstat(nativeOf(path), BIGINT).catch(isLast ? ifGone : ifUnreachable);
+      if (stats !== undefined && this.isSame(inode, stats, true)) return this.fileOf(inode, path, stats);
     }
     return undefined;
   }
 
-  /** Takes note of the first files in and below a directory. */
-  private async search(from: PathFile, limit: number): Promise<void> {
-    const passing = ignoring("ENOENT", "ENOTDIR", "EACCES", "ENAMETOOLONG");
-    const open = [from.inode];
-    let left = limit;
-    for (const inode of open) {
-      const directory = left > 0 ? await this.atItsPlace(inode).catch(passing) : undefined;
-      if (directory?.type !== "directory") continue;
-      for (const name of ((await namesIn(this.fs, nativeOf(directory.path)).catch(passing)) ?? []).slice(
-        0,
-        left,
-      )) {
-        const file = await this.lookup(directory, name).catch(passing);
-        if (file?.type === "directory") open.push(file.inode);
-        left -= 1;
+  /** Checks that no part of a directory's remembered path has been replaced with a symbolic link. */
+  private async isInExport(directory: Inode): Promise<boolean> {
+    // One call usually covers all ancestors. Until birth times are detected, the ancestors' times may reveal them.
+    if (this.identities.hasBirthTimes) {
+      const path = this.pathOf(directory.places[0]!);
+      if (directory === this.top || (await this.fs.realpath(path).catch(ifUnreachable)) === path) return true;
+    }
+    return (await this.atKnownPlace(directory)) !== undefined;
+  }
+
+  /** Runs a full search, one at a time. It continues until the cache is full, because other handles will follow. */
+  private async searchExport(isSettled: () => boolean): Promise<void> {
+    if (isSettled()) return;
+    await this.searchLock.exclusive(async () => {
+      if (isSettled()) return;
+      await this.root();
+      this.searchesStarted += 1;
+      const isComplete = await this.search(this.top, (count) => count >= INODES_KEPT && isSettled());
+      if (isComplete) this.lastCompleteSearch = this.searchesStarted;
+    });
+  }
+
+  /**
+   * Records the places of the files in and below a directory, breadth first.
+   * @returns false if `shouldStop` ended the search early
+   */
+  private async search(start: Inode, shouldStop: (count: number) => boolean): Promise<boolean> {
+    const directories = new Set([start]);
+    let count = 0;
+    for (const inode of directories) {
+      const directory = await this.atKnownPlace(inode).catch(ifUnreachable);
+      if (directory === undefined) continue;
+      const names = await namesIn(this.fs, nativeOf(directory.path)).catch(ifUnreachable);
+      for (const name of names ?? []) {
+        if (shouldStop(count++)) return false;
+        const file = await this.lookup(directory, name).catch(ifUnreachable);
+        if (file?.type === "directory") directories.add(file.inode);
       }
     }
+    return true;
   }
 
   private pathOf({ parent, name }: Place): string {
-    // Directories are remembered for as long as what is in them.
-    if (parent !== undefined) this.known.get(parent.id);
-    return parent === undefined ? this.topPath : pathIn({ path: this.pathOf(parent) }, name);
+    if (parent === undefined) return name;
+    // A directory stays in the cache for as long as its files are used.
+    this.known.get(parent.id);
+    return pathIn({ path: this.pathOf(parent.places[0]!) }, name);
   }
 
   private fileOf(inode: Inode, path: string, stats: PromisesStats): PathFile {
+    inode.seenAt = this.searchesStarted;
+    inode.hasHardLinks = hasHardLinks(stats);
     const handle = Buffer.allocUnsafe(HANDLE_BYTES);
     handle.writeBigUInt64BE(this.top.id, 0);
     handle.writeBigUInt64BE(inode.id, 8);
-    handle.writeBigInt64BE(inode.birthNs, 16);
+    handle.writeBigInt64BE(this.handleStampOf(inode), 16);
     handle.writeUInt32BE(inode.generation, 24);
     return {
       handle,
       id: inode.id,
-      type: typeOf(stats),
+      type: inode.type,
       mode: Number(stats.mode) & 0o7777,
       links: Number(stats.nlink),
       uid: inode.owner?.uid ?? Number(stats.uid),
       gid: inode.owner?.gid ?? Number(stats.gid),
       size: Number(stats.size),
+      allocatedBytes: stats.blocks === undefined ? undefined : Number(stats.blocks) * 512,
+      deviceNumbers: deviceNumbersOf(stats),
       atimeNs: nsOf(stats, "a"),
       mtimeNs: nsOf(stats, "m"),
       ctimeNs: nsOf(stats, "c"),
       inode,
       path,
+      hasFixedStamp: this.identities.hasFixedStamp(stats),
     };
   }
 }
@@ -246,15 +325,15 @@ export function pathIn({ path }: Pick<PathFile, "path">, name: string): string {
   return path === "/" ? path + name : `${path}/${name}`;
 }
 
-function typeOf({ mode }: PromisesStats): FileType {
-  return TYPES.get(Number(mode) & constants.S_IFMT) ?? "fifo";
+function parentOf({ places }: Inode): Inode | undefined {
+  return places[0]!.parent;
 }
 
-function placesOf({ parent, name, links = [] }: Inode): Place[] {
-  return [{ parent, name }, ...links];
+function hasHardLinks(stats: PromisesStats): boolean {
+  return stats.nlink > 1 && typeOf(stats) !== "directory";
 }
 
-/** A directory can be seen within itself where it is bound there. */
+/** A bind mount can make a directory appear within itself. */
 function isWithin(inode: Inode | undefined, directory: Inode): boolean {
-  return inode !== undefined && (inode === directory || isWithin(inode.parent, directory));
+  return inode !== undefined && (inode === directory || isWithin(parentOf(inode), directory));
 }

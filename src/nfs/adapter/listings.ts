@@ -1,7 +1,8 @@
 import { hash } from "node:crypto";
 import { LruCache } from "../../base/lru-cache.ts";
-import type { PathFile } from "./inodes.ts";
-import { namesIn, nativeOf, type PromisesFs } from "./promises-fs.ts";
+import { type DirectoryEntry, fileError } from "../file-system.ts";
+import type { Inodes, PathFile } from "./inodes.ts";
+import { ifGone, namesIn, nativeOf, type PromisesFs } from "./promises-fs.ts";
 
 /** A cookie is the hash of its name, and names come in that order: so it needs no memory, and outlasts any change. */
 interface Name {
@@ -24,14 +25,40 @@ const PATIENCE = 20;
 /** The names in directories that clients are listing. */
 export class Listings {
   private readonly fs: PromisesFs;
+  private readonly inodes: Inodes;
   private readonly kept = new LruCache<bigint, Listing>(NAMES_KEPT, ({ names }) => names.length + 1);
 
-  constructor(fs: PromisesFs) {
+  constructor(fs: PromisesFs, inodes: Inodes) {
     this.fs = fs;
+    this.inodes = inodes;
+  }
+
+  async *list(
+    directory: PathFile,
+    after: bigint,
+    expected: number,
+  ): AsyncGenerator<DirectoryEntry<PathFile>> {
+    for (let last = Number(after), count = expected; ; count = Math.ceil(expected / 8)) {
+      const names = await this.after(directory, last, count);
+      if (names.length === 0) return;
+      const files = await Promise.all(
+        names.map(({ name }) => this.inodes.lookup(directory, name).catch(ifGone)),
+      );
+      if (files.includes(undefined)) await this.requireUnmoved(directory);
+      for (const [at, { name, cookie }] of names.entries()) {
+        if (files[at] !== undefined) yield { name, cookie: BigInt(cookie), file: files[at] };
+        last = cookie;
+      }
+    }
+  }
+
+  /** If another process moves the directory during a call, its files only appear to be gone. The client retries. */
+  private async requireUnmoved({ handle, path }: PathFile): Promise<void> {
+    if ((await this.inodes.find(handle)).path !== path) throw fileError("EAGAIN");
   }
 
   /** The next names after a cookie; none: that was all. */
-  async after(directory: PathFile, cookie: number, count: number): Promise<readonly Name[]> {
+  private async after(directory: PathFile, cookie: number, count: number): Promise<readonly Name[]> {
     let listing = cookie === 0 ? undefined : this.kept.get(directory.id);
     if (
       listing === undefined ||
@@ -49,7 +76,8 @@ export class Listings {
     return names.slice(low, low + count);
   }
 
-  private async read({ id, path, ctimeNs }: PathFile): Promise<Listing> {
+  private async read(directory: PathFile): Promise<Listing> {
+    const { id, path, ctimeNs } = directory;
     const beganMs = performance.now();
     const names = (await namesIn(this.fs, nativeOf(path)))
       .map(
@@ -59,6 +87,7 @@ export class Listings {
     names.forEach((one, at) => {
       one.cookie = Math.max(one.cookie, (names[at - 1]?.cookie ?? 0) + 1);
     });
+    await this.requireUnmoved(directory);
     const listing = { names, ctimeNs, goodUntilMs: beganMs + PATIENCE * (performance.now() - beganMs) };
     this.kept.set(id, listing);
     return listing;

@@ -1,13 +1,16 @@
 import { stringFromBytes, stringToBytes } from "../../xdr/index.ts";
+import { ignoring } from "../status.ts";
 
-type Path = string | Buffer;
+export type Path = string | Buffer;
 type Numeric = number | bigint;
 
 /** The required subset of `fs.Stats`. The fields can be numbers or bigints. */
 export interface PromisesStats
   extends Readonly<Record<"dev" | "ino" | "mode" | "nlink" | "uid" | "gid" | "size", Numeric>>,
     Readonly<Record<`${"a" | "m" | "c" | "birth"}timeMs`, Numeric>>,
-    Partial<Readonly<Record<`${"a" | "m" | "c" | "birth"}timeNs`, Numeric | undefined>>> {}
+    Partial<
+      Readonly<Record<`${"a" | "m" | "c" | "birth"}timeNs` | "blocks" | "rdev", Numeric | undefined>>
+    > {}
 
 /** The required subset of `fs.promises.FileHandle`. */
 export interface PromisesFile {
@@ -39,6 +42,8 @@ export interface PromisesFs {
   chmod(path: Path, mode: number): Promise<void>;
   lchown(path: Path, uid: number, gid: number): Promise<void>;
   lutimes(path: Path, atime: number, mtime: number): Promise<void>;
+  /** Without this method, clients discover that the server cannot write a file only after they have opened it. */
+  access?(path: Path, mode: number): Promise<unknown>;
   link?(from: Path, to: Path): Promise<void>;
   statfs?(
     path: Path,
@@ -46,6 +51,8 @@ export interface PromisesFs {
 }
 
 export const BIGINT = { bigint: true } as const;
+
+export const ifGone: (error: unknown) => undefined = ignoring("ENOENT", "ENOTDIR", "ELOOP");
 
 /** In a string Node would replace the bytes that are not UTF-8. */
 export function nativeOf(path: string): Path {
@@ -61,10 +68,4 @@ export async function namesIn(fs: PromisesFs, path: Path): Promise<string[]> {
   // A buffer for each name takes ten times the memory.
   if (!names.some((name) => name.includes("\ufffd"))) return names;
   return (await fs.readdir(path, { encoding: "buffer" })).map(textOf);
-}
-
-export function nsOf(stats: PromisesStats, time: "a" | "m" | "c" | "birth"): bigint {
-  return BigInt(
-    stats[`${time}timeNs`] ?? BigInt(Math.round(Number(stats[`${time}timeMs`] ?? 0) * 1e3)) * 1000n,
-  );
 }

@@ -1,0 +1,36 @@
+/** Converts between the values of `fs.Stats` and file attributes. */
+import { constants } from "node:fs";
+import type { FileInfo, FileType } from "../file-system.ts";
+import type { PromisesStats } from "./promises-fs.ts";
+
+const TYPES = new Map<number, FileType>([
+  [constants.S_IFREG, "file"],
+  [constants.S_IFDIR, "directory"],
+  [constants.S_IFLNK, "symlink"],
+  [constants.S_IFBLK, "block"],
+  [constants.S_IFCHR, "character"],
+  [constants.S_IFSOCK, "socket"],
+]);
+
+export function typeOf({ mode }: PromisesStats): FileType {
+  return TYPES.get(Number(mode) & constants.S_IFMT) ?? "fifo";
+}
+
+/** Splits a device id as major(3) and minor(3) do. */
+export function deviceNumbersOf({ rdev }: PromisesStats): FileInfo["deviceNumbers"] {
+  if (!rdev) return undefined;
+  const id = Number(BigInt.asUintN(32, BigInt(rdev)));
+  if (process.platform === "darwin") return { major: id >>> 24, minor: id & 0xff_ffff };
+  return { major: (id >>> 8) & 0xfff, minor: (id & 0xff) | ((id >>> 20) << 8) };
+}
+
+/** Node.js truncates times to microseconds. Adding half of one prevents a rounding error from losing a whole one. */
+export function secondsOf(ns: bigint): number {
+  return (Number(ns / 1000n) + (ns % 1_000_000_000n === 0n ? 0 : 0.5)) / 1e6;
+}
+
+export function nsOf(stats: PromisesStats, time: "a" | "m" | "c" | "birth"): bigint {
+  return BigInt(
+    stats[`${time}timeNs`] ?? BigInt(Math.round(Number(stats[`${time}timeMs`] ?? 0) * 1e3)) * 1000n,
+  );
+}

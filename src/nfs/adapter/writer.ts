@@ -1,0 +1,162 @@
+/** The write operations of the adapter. Every change is synced before it is acknowledged (RFC 1813 §4.7). */
+import { constants } from "node:fs";
+import { errnoOf } from "../../base/system-error.ts";
+import { SET_GID, SET_UID } from "../checks.ts";
+import { type FileChanges, type FileWriter, fileError, type NewFile } from "../file-system.ts";
+import { ignoring } from "../status.ts";
+import type { Identities } from "./identities.ts";
+import { type Inodes, type Owner, type PathFile, pathIn } from "./inodes.ts";
+import type { Opener } from "./opener.ts";
+import { ifGone, nativeOf, type PromisesFs } from "./promises-fs.ts";
+import { secondsOf } from "./stats.ts";
+
+export interface Volume {
+  readonly fs: PromisesFs;
+  readonly identities: Identities;
+  readonly inodes: Inodes;
+  readonly opener: Opener;
+  readonly isInMemory: boolean;
+  readonly shouldSync: boolean;
+}
+
+const { O_WRONLY, O_CREAT, O_EXCL } = constants;
+/** memfs fills a hole with zeros, so one small call could take all memory. */
+const HOLE_MAX_BYTES = 256 * 1024 * 1024;
+/** The errors of platforms and file systems that cannot sync a directory. */
+const ifUnsupported = ignoring("EINVAL", "EISDIR", "EPERM", "ENOTSUP", "ENOSYS");
+
+export function writerOf(volume: Volume): FileWriter<PathFile> {
+  const { fs, identities, inodes, opener, shouldSync } = volume;
+  const link = async (file: PathFile, directory: PathFile, name: string): Promise<void> => {
+    await identities.pinned(file, () => fs.link!(nativeOf(file.path), nativeOf(pathIn(directory, name))));
+    await syncMetadata(volume, await inodes.lookup(directory, name), directory);
+  };
+  return {
+    create: (directory, name, what, attributes = {}) => create(volume, directory, name, what, attributes),
+    write: (file, offset, data, isDurable) =>
+      opener.using(file, "write", async (open) => {
+        requireRoom(volume, file, offset);
+        for (let done = 0; done < data.length; )
+          done += (await open.write(data, done, data.length - done, offset + done)).bytesWritten;
+        if (isDurable && shouldSync) await open.sync?.();
+      }),
+    async sync(file) {
+      if (shouldSync) await opener.using(file, "write", async (open) => open.sync?.());
+    },
+    async change(file, changes) {
+      await identities.pinned(file, () => setAttributes(volume, file, changes));
+      await syncMetadata(volume, file);
+    },
+    async remove(directory, _name, file) {
+      const path = nativeOf(file.path);
+      await identities.pinned(file, () => (file.type === "directory" ? fs.rmdir(path) : fs.unlink(path)));
+      inodes.unlinked(file);
+      await syncMetadata(volume, directory);
+    },
+    rename: (from, name, to, newName) => rename(volume, from, name, to, newName),
+    ...(fs.link && { link }),
+  };
+}
+
+async function create(
+  volume: Volume,
+  directory: PathFile,
+  name: string,
+  what: NewFile,
+  attributes: FileChanges,
+): Promise<PathFile> {
+  const { fs, identities, inodes } = volume;
+  const path = nativeOf(pathIn(directory, name));
+  if (what.type === "symlink") await fs.symlink(nativeOf(what.target), path);
+  else if (what.type === "directory") await fs.mkdir(path, what.mode);
+  else await (await fs.open(path, O_WRONLY | O_CREAT | O_EXCL, what.mode | 0o200)).close();
+  const file = await inodes.lookup(directory, name, true);
+  const { uid = file.uid, gid = file.gid, mode, ...others } = attributes;
+  await identities.pinned(file, async () => {
+    if (uid !== file.uid || gid !== file.gid) {
+      const isStored = await setOwner(volume, file, { uid, gid }).then(
+        () => true,
+        ignoring("EPERM", "EINVAL"),
+      );
+      // Without root, the server cannot give the file away, but its creator must be able to use it.
+      if (!isStored) inodes.setOwner(file, { uid, gid });
+    }
+    await setAttributes(volume, file, { ...others, mode: mode === file.mode ? undefined : mode });
+  });
+  await syncMetadata(volume, file, directory);
+  return inodes.find(file.handle);
+}
+
+async function rename(
+  volume: Volume,
+  from: PathFile,
+  name: string,
+  to: PathFile,
+  newName: string,
+): Promise<void> {
+  const { fs, identities, inodes } = volume;
+  const file = await inodes.lookup(from, name);
+  const replaced = await inodes.lookup(to, newName).catch(ifGone);
+  // memfs would move a directory into itself.
+  if (`${to.path}/`.startsWith(`${file.path}/`)) throw fileError("EINVAL");
+  const newPath = pathIn(to, newName);
+  const move = (): Promise<void> =>
+    identities.pinned(file, () => fs.rename(nativeOf(file.path), nativeOf(newPath)), newPath);
+  await (replaced === undefined ? move() : identities.pinned(replaced, move));
+  if (replaced !== undefined) inodes.unlinked(replaced);
+  await inodes.lookup(to, newName).catch(ifGone);
+  await syncMetadata(volume, ...(from.id === to.id ? [to] : [to, from]));
+}
+
+async function setAttributes(volume: Volume, file: PathFile, changes: FileChanges): Promise<void> {
+  const { fs, inodes, opener, isInMemory } = volume;
+  const { size, uid = file.uid, gid = file.gid, mode, atimeNs, mtimeNs } = changes;
+  const path = nativeOf(file.path);
+  requireRoom(volume, file, size ?? 0);
+  // On disk, such a file belongs to the server's user.
+  const isLent = file.inode.owner !== undefined && !isInMemory;
+  const keepsOwner = uid === file.uid && gid === file.gid;
+  if ((changes.uid ?? changes.gid) !== undefined && !(isLent && keepsOwner))
+    await setOwner(volume, file, { uid, gid });
+  if (size !== undefined) await opener.using(file, "write", (open) => open.truncate(size));
+  // chmod would follow a symbolic link, whose own mode has no effect.
+  if (mode !== undefined && file.type !== "symlink")
+    await fs.chmod(path, isLent && file.type === "file" ? mode & ~(SET_UID | SET_GID) : mode);
+  if ((atimeNs ?? mtimeNs) === undefined) return;
+  const current = size === undefined ? file : await inodes.find(file.handle);
+  try {
+    await fs.lutimes(path, secondsOf(atimeNs ?? current.atimeNs), secondsOf(mtimeNs ?? current.mtimeNs));
+  } catch (error) {
+    // Clients send the current time with a truncation. Only the owner can set it, but truncating has done so already.
+    if (size === undefined || errnoOf(error) !== "EPERM") throw error;
+  }
+}
+
+async function setOwner({ fs, inodes, isInMemory }: Volume, file: PathFile, owner: Owner): Promise<void> {
+  await fs.lchown(nativeOf(file.path), owner.uid, owner.gid);
+  inodes.setOwner(file, isInMemory ? owner : undefined);
+}
+
+function requireRoom({ isInMemory }: Volume, file: PathFile, offset: number): void {
+  if (isInMemory && offset - file.size > HOLE_MAX_BYTES) throw fileError("EFBIG");
+}
+
+/** Makes the attributes of files and the entries of directories durable. */
+async function syncMetadata(volume: Volume, ...files: readonly PathFile[]): Promise<void> {
+  if (!volume.shouldSync || volume.isInMemory) return;
+  for (const file of files)
+    await syncFileOrParent(volume, file, "sync").catch((cause) => {
+      // The client gets EIO. Other statuses would imply that nothing has changed, or make the client repeat the change.
+      throw new Error(`cannot sync ${file.path}: ${cause.message}`, { cause });
+    });
+}
+
+/** Falls back to the parent directory for a file that cannot be opened, such as a symbolic link. */
+async function syncFileOrParent(volume: Volume, file: PathFile, purpose: "sync" | "read"): Promise<void> {
+  if (file.type === "file" || file.type === "directory") {
+    const syncing = volume.opener.using(file, purpose, async (open) => open.sync?.()).catch(ifUnsupported);
+    if (await syncing.then(() => true, ignoring("EACCES", "ESTALE"))) return;
+  }
+  const parent = await volume.inodes.parent(file);
+  if (parent.id !== file.id) await syncFileOrParent(volume, parent, "read");
+}

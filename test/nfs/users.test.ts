@@ -1,0 +1,122 @@
+/** User mapping, and servers that do not run as root. */
+import { chmodSync, chownSync, mkdirSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { memfs } from "memfs";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { ACCESS3_MODIFY, ACCESS3_READ, Createmode3, TimeHow } from "../../src/nfs/gen/nfs.ts";
+import { type FileSystem, type FileWriter, fileError, fromPromises, serveNfs } from "../../src/nfs/index.ts";
+import { testThatNeeds } from "../support/needs.ts";
+import { lackOfOtherUser } from "../support/other-user.ts";
+import { SERVER_UID, startExport } from "./exports.ts";
+import { NfsCaller, sattr, statusOf, withNfs } from "./support.ts";
+
+const inMemory = (): Promise<FileSystem> => fromPromises(memfs().fs.promises, "/");
+
+async function withoutRoot(
+  uid: number,
+  body: (nfs: NfsCaller, directory: string) => Promise<void>,
+): Promise<void> {
+  const server = await startExport("plain-user");
+  const nfs = new NfsCaller(server.port, uid);
+  try {
+    await body(nfs, server.directory);
+  } finally {
+    nfs.connection.close();
+    await server.stop();
+  }
+}
+
+test("squashed callers create files as the anonymous user, and have only its permissions", async () => {
+  const anonymous = { uid: 77, gid: 88 };
+  for (const [options, owners, rootReads] of [
+    [{}, ["0:0", "1234:1234"], "OK"],
+    [{ squash: "root", anonymous }, ["77:88", "1234:1234"], "ACCES"],
+    [{ squash: "all", anonymous }, ["77:88", "77:88"], "OK"],
+  ] as const)
+    await withNfs(await inMemory(), options, async (as) => {
+      const root = as(0);
+      const dir = await root.root();
+      const own = await root.file(dir, "a");
+      const file = await as(1234).file(dir, "b", "text", 0o600);
+      const attributes = [await root.stat(own), await root.stat(file)];
+      assert.equal(
+        attributes.map(({ uid, gid }) => `${uid}:${gid}`),
+        owners,
+      );
+      assert.is(await statusOf(root.read({ file, offset: 0n, count: 1 })), rootReads);
+      assert.is(await root.isGranted(file, ACCESS3_READ), rootReads === "OK");
+    });
+});
+
+test("an invalid user mapping is rejected", async () => {
+  const invalid: object[] = [
+    { squash: true },
+    { squash: "all", anonymous: { uid: -1, gid: 0 } },
+    { anonymous: { uid: 1, gid: 1 } },
+  ];
+  for (const options of invalid)
+    assert.instance(await serveNfs(await inMemory(), options).catch((error) => error), TypeError);
+});
+
+test("CREATE fails if a custom file system leaves the caller unable to write the file", async () => {
+  const files = await inMemory();
+  const writer: FileWriter = {
+    ...files.writer!,
+    create: (directory, name, what) => files.writer!.create(directory, name, what),
+    change: () => Promise.reject(fileError("EPERM")),
+  };
+  await withNfs({ ...files, writer }, {}, async (as) => {
+    const nfs = as(54_321);
+    const how = { mode: Createmode3.GUARDED, attributes: sattr({ mode: 0o644 }) };
+    assert.is(await statusOf(nfs.create({ where: { dir: await nfs.root(), name: "f" }, how })), "ACCES");
+  });
+});
+
+testThatNeeds(lackOfOtherUser(), "without root, ACCESS predicts the result of each operation", () =>
+  withoutRoot(0, async (nfs, directory) => {
+    for (const uid of [0, SERVER_UID])
+      for (const mode of [0, 0o333, 0o444, 0o555, 0o700, 0o755, 0o777]) {
+        const name = `${uid}-${mode.toString(8)}`;
+        const path = join(directory, name);
+        writeFileSync(path, "text");
+        mkdirSync(`${path}.d`);
+        for (const one of [path, `${path}.d`]) {
+          chownSync(one, uid, uid);
+          chmodSync(one, mode);
+        }
+        const file = await nfs.at(name);
+        const dir = await nfs.at(`${name}.d`);
+        const truncation = sattr({ size: 1n, mtime: { setIt: TimeHow.SET_TO_SERVER_TIME } });
+        for (const [object, access, call] of [
+          [file, ACCESS3_READ, () => nfs.read({ file, offset: 0n, count: 1 })],
+          [file, ACCESS3_MODIFY, () => nfs.put(file, "x")],
+          [file, ACCESS3_MODIFY, () => nfs.setattr({ object: file, newAttributes: truncation, guard: null })],
+          [dir, ACCESS3_MODIFY, () => nfs.mkdir({ where: { dir, name }, attributes: sattr() })],
+        ] as const) {
+          const expected = (await nfs.isGranted(object, access)) ? "OK" : "ACCES";
+          assert.is(await statusOf(call()), expected, `${name}: ${call}`);
+        }
+        for (const one of [path, `${path}.d`]) assert.is(statSync(one).mode & 0o777, mode);
+      }
+  }),
+);
+
+testThatNeeds(
+  lackOfOtherUser(),
+  "without root, callers own their new files, but gain no other permissions",
+  () =>
+    withoutRoot(1234, async (nfs, directory) => {
+      const object = await nfs.file(await nfs.directory(await nfs.root(), "d", 0o700), "f", "text", 0o400);
+      const newAttributes = sattr({ uid: 1234, mode: 0o6755 });
+      assert.is(await statusOf(nfs.setattr({ object, newAttributes, guard: null })), "OK");
+      assert.is((await nfs.stat(object)).uid, 1234);
+      assert.is(statSync(join(directory, "d/f")).mode & 0o7777, 0o755);
+
+      writeFileSync(join(directory, "private"), "text", { mode: 0o600 });
+      chownSync(join(directory, "private"), SERVER_UID, SERVER_UID);
+      assert.is(await statusOf(nfs.read({ file: await nfs.at("private"), offset: 0n, count: 1 })), "ACCES");
+    }),
+);
+
+test.run();
