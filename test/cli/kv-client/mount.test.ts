@@ -23,7 +23,7 @@ import { KV_CLIENT, type RunningProgram, start } from "../../support/child-progr
 import { eventually, HopelessError } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
-import { RealCluster, withServers } from "../../support/real-cluster.ts";
+import { RealCluster, withCluster, withServers } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 
@@ -189,6 +189,9 @@ test("an open file keeps its value, through a put, a deletion and a compaction; 
   for (const name of [String(revision), "99999999", "01", "x"])
     assert.is(await statusOf(nfs.lookup({ dir: past, name })), "NOENT");
   assert.is(await statusOf(pinned.getattr(await nfs.root())), "STALE");
+  const ended = await mounts[1]!.program.ended;
+  assert.is(ended.code, 4);
+  assert.match(ended.stderr, `--revision ${revision}`);
   assert.is(await statusOf(nfs.put(file, "x")), "ROFS");
 });
 
@@ -224,7 +227,7 @@ test("a mount keeps serving after the reader of its messages has exited", async 
   assert.is(await statusOf(nfs.getattr(await nfs.root())), "OK");
 });
 
-test("a listing goes on as it began, in another process too, until its revision is compacted", async () => {
+test("a listing goes on as it began, in another process too; without its revision or its last key, it fails visibly", async () => {
   const names = Array.from({ length: 100 }, (_, i) => String(1000 + i));
   await put(names.map((name) => [`list/${name}`, ""]));
   const [nfs, other] = [await mount("--prefix=list/"), await mount("--prefix=list/")];
@@ -235,8 +238,9 @@ test("a listing goes on as it began, in another process too, until its revision 
     assert.equal(await server.names(dir, cookie), names.slice(names.indexOf(name) + 1));
   assert.equal(await nfs.names(dir), []);
   await kv.compact(await put([["elsewhere", ""]]));
+  const restarted = await mount("--prefix=list/");
   for (const wrong of [cookie, 2n ** 64n - 1n])
-    assert.is(await statusOf(nfs.readdir({ dir, cookie: wrong, cookieverf, count: 999 })), "BAD_COOKIE");
+    assert.is(await statusOf(restarted.readdir({ dir, cookie: wrong, cookieverf, count: 999 })), "IO");
   const random = seededRandom(45);
   for (let length = 0; length <= 64; length++)
     assert.match(
@@ -244,6 +248,50 @@ test("a listing goes on as it began, in another process too, until its revision 
       /BADHANDLE|STALE/,
     );
 });
+
+test("a listing has each name once although keys are deleted and history is compacted between pages", async () => {
+  const names = Array.from({ length: 40 }, (_, i) => String(1000 + i));
+  await put(names.map((name, i) => [`compacted/${name}${i % 3 === 0 ? "/inner" : ""}`, ""]));
+  const nfs = await mount("--prefix=compacted/");
+  const listed: string[] = [];
+  for await (const { name } of nfs.entries(await nfs.root())) {
+    listed.push(name);
+    if (listed.length < 20) await kv.deleteRange({ prefix: `compacted/${name}` });
+    await kv.compact(await put([["elsewhere", ""]]));
+  }
+  assert.equal(listed, names);
+});
+
+test("an open file is readable for as long as any retained revision has its value", async () => {
+  const long = "x".repeat(60);
+  await put(["short", long, "lost"].map((name) => [`kept/${name}`, "old"]));
+  const nfs = await mount("--prefix=kept/");
+  const short = await nfs.at("short");
+  const hashed = await nfs.at(long);
+  const lost = await nfs.at("lost");
+  await put([["kept/lost", "new"]]);
+  await kv.compact(await put([["elsewhere", ""]]));
+  await kv.deleteRange({ prefix: "kept/" });
+  assert.is(await nfs.text(short), "old");
+  assert.is(await (await mount("--prefix=kept/")).text(hashed), "old");
+  assert.is(await statusOf(nfs.read({ file: lost, offset: 0n, count: 3 })), "STALE");
+});
+
+test("the command exits with a reason when the cluster is restored", () =>
+  withCluster({ size: 1 }, async (own) => {
+    const server = own.servers[0]!;
+    const nfs = await mount(`--server=${server.address}`);
+    const root = await nfs.root();
+    const backup = join(scratchDirectory(), "backup");
+    assert.is((await own.kvClient("--timeout=60s", "snapshot", "save", backup)).code, 0);
+    await server.kill("SIGKILL");
+    server.flags = [...server.flags, `--data-dir=${scratchDirectory()}`, `--restore=${backup}`];
+    server.start();
+    assert.is(await statusOf(nfs.getattr(root)), "IO");
+    const { code, stderr } = await mounts[0]!.program.ended;
+    assert.is(code, 4);
+    assert.match(stderr, "OTHER_CLUSTER");
+  }));
 
 test("while no server answers, readers are told to wait", async () => {
   const outages: unknown[] = [];
@@ -288,6 +336,12 @@ testThatNeeds(
       assert.is(await nfs.text(file), "text");
       await asAnn("access revoke user:bob read app/");
       assert.is(await statusOf(nfs.read({ file, offset: 0n, count: 4 })), "ACCES");
+      await eventually(
+        "the reason is printed",
+        () => mounts[0]!.program.stderr().includes("denied") || undefined,
+      );
+      await asAnn("access grant user:bob read app/");
+      assert.is(await nfs.text(file), "text");
     }),
 );
 

@@ -5,6 +5,7 @@ import { mountNfs } from "../../../nfs/index.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
+import { MountFailures } from "../mount/failures.ts";
 import { Keys } from "../mount/keys.ts";
 import { StoreFiles } from "../mount/store-files.ts";
 
@@ -16,10 +17,7 @@ export interface MountOptions {
   readonly mode: string;
 }
 
-/** Each call that fails has the same to say. */
-const REPEAT_MS = 60_000;
-
-/** Shows the keys as files, until the user stops the command. */
+/** Shows the keys as files, until the user stops the command or the mount fails permanently. */
 export async function mount(
   { io, options, connect, note }: CommandContext,
   path: string,
@@ -30,25 +28,20 @@ export async function mount(
   // What would fail each read fails the command.
   await kv.entries({ prefix, revision, limit: 1 }).next();
   const identity = [await clusterOf(kv, prefix, options.timeout), revision, prefix].join();
-  let quietUntilMs = 0;
-  const tell = (problem: string): void => {
-    if (performance.now() < quietUntilMs) return;
-    quietUntilMs = performance.now() + REPEAT_MS;
-    void note(problem);
-  };
-  const keys = new Keys(kv, prefix, ({ message }) =>
-    tell(`${message}; reads from the mount block until a server responds`),
-  );
+  const failures = new MountFailures(revision, note);
+  const keys = new Keys(kv, prefix, (error, at) => failures.onClusterError(error, at));
   const owner = {
     uid: process.getuid?.() ?? 0,
     gid: process.getgid?.() ?? 0,
     mode: Number.parseInt(mode, 8),
   };
   const files = new StoreFiles(keys, { revision, identity, ...owner });
-  const stopped = io.orInterrupted(new Promise<never>(() => {}));
+  const stopped = io.orInterrupted(failures.fatal);
   const mounted = await mountNfs(files, path, {
     port,
-    onError: (error) => tell(describeSystemError(error)),
+    // Each value has its own inode number, and cp fails if stat and open see different numbers.
+    cacheLookups: false,
+    onError: (error) => failures.onServerError(error),
   }).catch((error) => {
     const code = errnoOf(error);
     if (code === undefined || code === "EAGAIN") throw error;
@@ -64,12 +57,13 @@ export async function mount(
   await io.stdout
     .write(`${options.output === "json" ? JSON.stringify(json) : line}\n`)
     .catch((error: Error) => note(error.message));
-  await stopped;
+  const fatal = await stopped;
   const unmount = await mounted.close();
   if (unmount !== undefined)
     await note(
       `the directory is still mounted, so reads from it will block; start this command again, or run as root: ${unmount}`,
     );
+  if (fatal !== undefined) throw fatal;
 }
 
 async function clusterOf(kv: KvClient, prefix: Uint8Array, timeoutMs: number): Promise<number> {

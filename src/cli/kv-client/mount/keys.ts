@@ -1,7 +1,8 @@
 import { hash } from "node:crypto";
 import { LruCache } from "../../../base/lru-cache.ts";
+import { errnoOf } from "../../../base/system-error.ts";
 import type { KvEntriesOptions, KvEntry, KvEntryList } from "../../../kv/client/entries.ts";
-import { KvDeniedError, KvError } from "../../../kv/client/errors.ts";
+import { KvError, type KvErrorCode } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { KV_KEY_MAX } from "../../../kv/gen/kv.ts";
 import { fileError } from "../../../nfs/index.ts";
@@ -11,17 +12,29 @@ export const MIB: number = 1024 * 1024;
 /** What an entry of a map costs beside its data. */
 export const ENTRY_BYTES = 128;
 
+const FILE_ERRORS: Partial<Record<KvErrorCode, string>> = {
+  DENIED: "EACCES",
+  COMPACTED: "ESTALE",
+  FUTURE_REVISION: "ESTALE",
+  OTHER_CLUSTER: "EIO",
+  UNAVAILABLE: "EAGAIN",
+  CLOSED: "EAGAIN",
+};
+
+/** Receives each error from the cluster, with the revision that was being read. */
+export type FailureListener = (error: KvError, revision: number) => void;
+
 /** The keys below a prefix, without it and with a character for each byte. Errors are those of files. Revision 0 is the latest. */
 export class Keys {
   private readonly kv: KvClient;
   private readonly prefix: Buffer;
-  private readonly onOutage: (error: KvError) => void;
+  private readonly onFailure: FailureListener;
   private readonly byHash = new LruCache<string, string>(16 * MIB, ({ length }) => length + ENTRY_BYTES);
 
-  constructor(kv: KvClient, prefix: Uint8Array, onOutage: (error: KvError) => void) {
+  constructor(kv: KvClient, prefix: Uint8Array, onFailure: FailureListener) {
     this.kv = kv;
     this.prefix = Buffer.from(prefix);
-    this.onOutage = onOutage;
+    this.onFailure = onFailure;
   }
 
   pathOf({ key }: KvEntry): string {
@@ -32,18 +45,41 @@ export class Keys {
     const key = this.keyOf(path);
     return key.length === 0 || key.length > KV_KEY_MAX
       ? undefined
-      : this.told(this.kv.entry(key, { revision, values }));
+      : this.withFileErrors(this.kv.entry(key, { revision, values }), revision);
   }
 
   /** One answer about the keys that begin with `path`. */
   async page(path: string, options: KvEntriesOptions): Promise<KvEntryList> {
     const prefix = this.keyOf(path);
     if (prefix.length > KV_KEY_MAX) return { entries: [], next: undefined, revision: options.revision ?? 0 };
-    return (await this.told(this.kv.entries({ ...options, prefix }).next())).value!;
+    const pages = this.kv.entries({ ...options, prefix });
+    return (await this.withFileErrors(pages.next(), options.revision ?? 0)).value!;
   }
 
   async hasLevel(path: string, revision: number): Promise<boolean> {
     return (await this.page(path, { revision, limit: 1 })).entries.length > 0;
+  }
+
+  /** Calls `read` with `revision`, or with the oldest retained revision if `revision` has been compacted. */
+  async atOrAfter<Result>(
+    path: string,
+    revision: number,
+    read: (revision: number) => Promise<Result>,
+  ): Promise<Result> {
+    try {
+      return await read(revision);
+    } catch (error) {
+      ifCompacted(error);
+    }
+    // Servers report the oldest revision only in the text of a message, so find it by bisection.
+    let compacted = revision;
+    let retained = (await this.page(path, { limit: 1 })).revision;
+    while (retained - compacted > 1) {
+      const middle = compacted + Math.floor((retained - compacted) / 2);
+      if (await this.page(path, { revision: middle, limit: 1 }).catch(ifCompacted)) retained = middle;
+      else compacted = middle;
+    }
+    return read(retained);
   }
 
   /** Stands for a text that is too long for a name or a handle. */
@@ -78,15 +114,20 @@ export class Keys {
     return Buffer.concat([this.prefix, bytesOf(path)]);
   }
 
-  private async told<Result>(call: Promise<Result>): Promise<Result> {
+  private async withFileErrors<Result>(call: Promise<Result>, revision: number): Promise<Result> {
     try {
       return await call;
     } catch (error) {
-      if (error instanceof KvDeniedError) throw fileError("EACCES");
       if (!(error instanceof KvError)) throw error;
-      if (error.code === "COMPACTED" || error.code === "FUTURE_REVISION") throw fileError("ESTALE");
-      if (error.code === "UNAVAILABLE") this.onOutage(error);
-      throw error.code === "UNAVAILABLE" || error.code === "CLOSED" ? fileError("EAGAIN") : error;
+      this.onFailure(error, revision);
+      const code = FILE_ERRORS[error.code];
+      throw code === undefined ? error : fileError(code);
     }
   }
+}
+
+/** For `catch`: ignores the error for a revision that cannot be read, and throws any other. */
+export function ifCompacted(error: unknown): undefined {
+  if (errnoOf(error) !== "ESTALE") throw error;
+  return undefined;
 }

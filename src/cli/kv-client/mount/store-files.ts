@@ -1,16 +1,23 @@
 import { hash } from "node:crypto";
 import { LruCache } from "../../../base/lru-cache.ts";
-import { errnoOf } from "../../../base/system-error.ts";
-import type { KvEntry } from "../../../kv/client/entries.ts";
+import type { KvEntry, KvEntryList } from "../../../kv/client/entries.ts";
 import { type DirectoryEntry, type FileInfo, type FileSystem, fileError } from "../../../nfs/index.ts";
 import { type HandleTarget, handleOf, isRoot, Kind, ROOT, targetOf } from "./handles.ts";
-import { ENTRY_BYTES, type Keys, MIB } from "./keys.ts";
+import { ENTRY_BYTES, ifCompacted, type Keys, MIB } from "./keys.ts";
 import { nameOf, PAST_NAME, partOf, VALUE_NAME } from "./names.ts";
 
 interface StoreFile extends FileInfo {
   readonly target: HandleTarget;
   /** At which a directory is read; of a value, its `modRevision`. */
   readonly revision: number;
+}
+
+interface ListingStart {
+  readonly revision: number;
+  /** The position to continue after, or 0 to start at the beginning. */
+  readonly after: bigint;
+  /** The key at that position, if it is known. */
+  readonly mark?: Buffer | undefined;
 }
 
 export interface StoreView {
@@ -61,7 +68,9 @@ export class StoreFiles implements FileSystem<StoreFile> {
       // The key of a file that is open may be deleted.
       const path =
         (await recallAt(revision)) ??
-        (target.kind === Kind.VALUE ? await recallAt(target.modRevision) : undefined);
+        (target.kind === Kind.VALUE
+          ? await this.keys.atOrAfter(target.path, target.modRevision, recallAt)
+          : undefined);
       if (path === undefined) throw fileError("ESTALE");
       target.path = path;
     }
@@ -97,17 +106,34 @@ export class StoreFiles implements FileSystem<StoreFile> {
     if (directory.target.kind === Kind.PAST) return;
     const age = after === 0n ? 0 : (directory.revision + REVISIONS - Number(after / POSITIONS)) % REVISIONS;
     if (age !== 0 && (age < 0 || age >= directory.revision)) throw fileError("EBADCOOKIE");
-    try {
-      yield* this.listAt(directory, directory.revision - age, after % POSITIONS, expected);
-    } catch (error) {
-      throw age > 0 && errnoOf(error) === "ESTALE" ? fileError("EBADCOOKIE") : error;
+    let start: ListingStart = {
+      revision: directory.revision - age,
+      after: after % POSITIONS,
+      mark: this.marks.get(`${directory.id} ${after}`),
+    };
+    let cookie = after;
+    for (;;) {
+      try {
+        for await (const entry of this.listAt(directory, start, expected)) {
+          cookie = entry.cookie;
+          yield entry;
+        }
+        return;
+      } catch (error) {
+        ifCompacted(error);
+        start = await this.resumeAfterCompaction(directory, cookie);
+      }
     }
   }
 
   async read({ id, target }: StoreFile, offset: number, count: number): Promise<Uint8Array> {
     let value = this.values.get(id);
     if (value === undefined) {
-      const entry = await this.keys.entry(target.path, this.seenAt.get(id) ?? target.modRevision, true);
+      const entry = await this.keys.atOrAfter(
+        target.path,
+        this.seenAt.get(id) ?? target.modRevision,
+        (revision) => this.keys.entry(target.path, revision, true),
+      );
       if (entry?.modRevision !== target.modRevision) throw fileError("ESTALE");
       // A copy, since small buffers share their memory with others.
       value = Buffer.from(new Uint8Array(entry.value).buffer);
@@ -139,9 +165,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
 
   private async pastAt(name: string): Promise<StoreFile | undefined> {
     if (!/^[1-9]\d*$/.test(name) || !Number.isSafeInteger(Number(name))) return undefined;
-    return this.directoryAt({ ...ROOT, at: Number(name) }).catch((error) =>
-      errnoOf(error) === "ESTALE" ? undefined : Promise.reject(error),
-    );
+    return this.directoryAt({ ...ROOT, at: Number(name) }).catch(ifCompacted);
   }
 
   /** Of the level `a/`, the key `a`. */
@@ -150,17 +174,36 @@ export class StoreFiles implements FileSystem<StoreFile> {
     return entry && this.childOf(level, entry, revision);
   }
 
+  /** Translates a cookie of a compacted revision into the position of the same key at the current revision. */
+  private async resumeAfterCompaction({ id, target }: StoreFile, cookie: bigint): Promise<ListingStart> {
+    const lastKey = this.marks.get(`${id} ${cookie}`);
+    const { revision } = await this.directoryAt(target);
+    if (cookie % POSITIONS <= 1n) return { revision, after: cookie % POSITIONS };
+    if (lastKey === undefined) throw fileError("EBADCOOKIE");
+    let start: ListingStart = { revision, after: 1n };
+    for (let from: Buffer | undefined = Buffer.alloc(0); from !== undefined; ) {
+      const page: KvEntryList | undefined = await this.keys
+        .page(target.path, { revision, separator: SLASH, from })
+        .catch(ifCompacted);
+      if (page === undefined) throw fileError("EAGAIN");
+      for (const { key } of page.entries) {
+        if (key.compare(lastKey) > 0) return start;
+        start = { revision, after: start.after + 1n, mark: key };
+      }
+      from = page.next;
+    }
+    return start;
+  }
+
   /** Position 1 is that of the level's own value; each key or level in it has one of those that follow. */
   private async *listAt(
     { id, target }: StoreFile,
-    revision: number,
-    after: bigint,
+    { revision, after, mark }: ListingStart,
     limit: number,
   ): AsyncGenerator<DirectoryEntry<StoreFile>> {
     const cookieAt = (position: bigint): bigint => BigInt(revision % REVISIONS) * POSITIONS + position;
     const own = after === 0n ? await this.ownValueOf(target, revision) : undefined;
     if (own !== undefined) yield { name: VALUE_NAME, cookie: cookieAt(1n), file: own };
-    const mark = this.marks.get(`${id} ${cookieAt(after)}`);
     let position = mark === undefined ? 1n : after - 1n;
     for (let from: Buffer | undefined = mark ?? Buffer.alloc(0); from !== undefined; ) {
       // Without a mark, as after a restart, the position is counted out in answers as large as they come.
