@@ -68,6 +68,47 @@ case_cut_connections() {
   is "$(ls | xargs) $(cat cut-rename)" "busy cut-mkdir cut-rename text"
 }
 
+case_overlay_without_root() {
+  nfs_mount /mnt/overlay-a "$OVERLAY_PORT"
+  nfs_mount /mnt/overlay-b "$OVERLAY_PORT"
+  as_user "/files/programs.sh /mnt/overlay-a /mnt/overlay-b"
+}
+
+case_memfs() {
+  nfs_mount /mnt/memfs-a "$MEMFS_PORT"
+  nfs_mount /mnt/memfs-b "$MEMFS_PORT"
+  /files/programs.sh /mnt/memfs-a /mnt/memfs-b
+}
+
+case_read_only_export_fails_in_open() {
+  echo text >f
+  nfs_mount /mnt/read-only "$READ_ONLY_PORT"
+  fails denied eval "echo more >>/mnt/read-only/$1/f"
+}
+
+case_every_status_reaches_the_program() {
+  nfs_mount /mnt/failing "$FAILING_PORT"
+  cd /mnt/failing
+  # Each of these programs prints one line for each path that fails.
+  all_fail() { is "$("${@:2}" "${ERROR_CODES[@]/%//$1}" 2>&1 >/dev/null | wc -l) $1" "${#ERROR_CODES[@]} $1"; }
+  all_fail list dir -f
+  all_fail read cat
+  for path in "${ERROR_CODES[@]/%//write}" "${ERROR_CODES[@]/%//sync}"; do
+    # Two separate pages make the client send COMMIT, instead of one synchronous WRITE.
+    fails dd: eval "{ echo text; dd if=/dev/zero bs=4k seek=2 count=1 conv=notrunc,fsync; } 1<>$path"
+  done
+}
+
+case_uncaught_exception_unmounts() {
+  mkdir /tmp/point
+  fails "mount failure: undefined" node -e '
+    const { blockingFs, fromPromises, mountNfs } = require("/files/dist/cli/kv-client/nfs.cjs");
+    fromPromises(blockingFs, "/etc").then((files) => mountNfs(files, "/tmp/point")).then(({ failure }) => {
+      throw new Error(`mount failure: ${failure}`);
+    });'
+  is "$(grep -c /tmp/point /proc/mounts || true)" 0
+}
+
 # Starts kv_client mount, as $mounter.
 mount_store() {
   : >/tmp/said
@@ -84,6 +125,7 @@ case_store() {
   fails Read-only touch new; fails Read-only rm db/host; fails Read-only tee db/host </dev/null
 
   fails "No such" cat db/new; host put app/db/new 1; is "$(cat db/new)" 1
+  host put app/db/new 2; cp db/new /tmp/copy; is "$(cat /tmp/copy)" 2
   host put app/db/host beta; is "$(cat db/host) $(cat ".at/$REVISION/db/host")" "beta alpha"
   fails "-alpha" diff -r ".at/$REVISION/db" db
   host delete app/db/new; fails "No such" cat db/new; eventually eval '[ "$(ls db | xargs)" = "host port" ]'

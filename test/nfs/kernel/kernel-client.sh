@@ -77,7 +77,7 @@ grep -q '^local 127' <<<"$routes" || fail "loopback is down: ip link set lo up"
 root=$work/root
 mkdir -p "$root"/{bin,etc,usr/bin}
 install -m 755 "$2" "$root/script"
-[ -z "${KC_FILES:-}" ] || cp -r "$KC_FILES" "$root/files"
+[ -z "${KC_FILES:-}" ] || { cp -r "$KC_FILES" "$root/files"; chmod 755 "$root/files"; }
 for program in ${KC_PROGRAMS:-}; do
   path=$(type -P "$program") || fail "$program is not installed"
   cp -L "$path" "$root/usr/bin/"

@@ -1,24 +1,23 @@
 // test-limit-ms: 900000
-// test-budget-s: 90
+// test-budget-s: 120
 /** One boot of Linux, whose NFS client uses the library and `kv_client mount`. The cases are in cases.sh. */
 import { once } from "node:events";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { dirname, join, relative } from "node:path";
-import { fileURLToPath } from "node:url";
 import { memfs } from "memfs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { fileError, fromPromises, serveNfs } from "../../../src/nfs/index.ts";
-import { KV_CLIENT, ROOT, type RunningProgram, start } from "../../support/child-programs.ts";
-import { eventually } from "../../support/eventually.ts";
-import { loaderFlags } from "../../support/loader-flags.ts";
+import { blockingFs, fileError, fromPromises, serveNfs } from "../../../src/nfs/index.ts";
+import { KV_CLIENT, ROOT } from "../../support/child-programs.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { lackOfOtherUser } from "../../support/other-user.ts";
 import { type RealCluster, seatsFrom9001, withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { TcpProxy } from "../../support/tcp-proxy.ts";
+import { startExport, startServer } from "../exports.ts";
+import { ERROR_CODES, failingFiles } from "./failing-files.ts";
 import { boot, KERNEL, lackOfGuest } from "./guest.ts";
 
 const LACK = lackOfGuest() ?? lackOfOtherUser() ?? enterNamespaces();
@@ -26,18 +25,6 @@ const PORT = 2049;
 const LARGE_BYTES = 600_000;
 
 type Actions = Readonly<Record<string, (...words: string[]) => unknown>>;
-
-async function serveDirectory(directory: string): Promise<RunningProgram> {
-  const program = new URL("../serve.ts", import.meta.url);
-  const server = start([
-    process.execPath,
-    ...loaderFlags(program),
-    fileURLToPath(program),
-    directory,
-    String(PORT),
-  ]);
-  return eventually("the directory is served", () => (server.stdout() === "" ? undefined : server));
-}
 
 /** memfs. The file `busy` is not found at the first try. When a change of a name with `cut-` is done, its reply is lost with the connection. */
 async function serveCutting(cuts: string[]): Promise<{ port: number; close(): Promise<unknown> }> {
@@ -94,6 +81,7 @@ function guestFiles(settings: Readonly<Record<string, unknown>>): string {
   const client = ["program.js", "script.js", "nfs.cjs"].map((name) => `dist/cli/kv-client/${name}`);
   for (const path of ["package.json", relative(ROOT, KV_CLIENT), ...client])
     cpSync(join(ROOT, path), join(files, path));
+  cpSync(join(KERNEL, "programs.sh"), join(files, "programs.sh"));
   writeFileSync(
     join(files, "settings"),
     Object.entries(settings)
@@ -109,8 +97,12 @@ testThatNeeds(
   () =>
     withCluster({ seats: seatsFrom9001() }, async (cluster) => {
       const [directory, cuts] = [scratchDirectory(), [] as string[]];
-      let server = await serveDirectory(directory);
+      let server = await startServer(directory, PORT);
       const cutting = await serveCutting(cuts);
+      const overlay = await startExport("overlay-user");
+      const memory = await startExport("memfs-root");
+      const failing = await serveNfs(await failingFiles(), { onError: () => {} });
+      const readOnly = await serveNfs(await fromPromises(blockingFs, directory, { readOnly: true }));
       const actions: Actions = {
         ...storeActions(cluster),
         fill: (name) => {
@@ -119,9 +111,8 @@ testThatNeeds(
             writeFileSync(join(directory, name!, "many", `${i}`.padEnd(200, "x")), "");
         },
         "restart-nfs": async () => {
-          server.process.kill("SIGKILL");
-          await server.ended;
-          server = await serveDirectory(directory);
+          await server.stop();
+          server = await startServer(directory, PORT);
         },
       };
       const control = createServer({ allowHalfOpen: true }, (socket) =>
@@ -135,18 +126,23 @@ testThatNeeds(
       const script = join(KERNEL, "cases.sh");
       const { stdout, stderr } = await boot(PORT, script, {
         PATH: `${dirname(process.execPath)}:${process.env["PATH"]}`,
-        KC_PROGRAMS: "bash cp sed git mount umount node",
+        KC_PROGRAMS: "bash cp sed git tar dir mount umount node",
         KC_TIMEOUT: "800",
         KC_FILES: guestFiles({
           CONTROL_PORT: (control.address() as AddressInfo).port,
           CUT_PORT: cutting.port,
+          OVERLAY_PORT: overlay.port,
+          MEMFS_PORT: memory.port,
+          FAILING_PORT: failing.port,
+          READ_ONLY_PORT: readOnly.port,
+          ERROR_CODES: `(${ERROR_CODES.join(" ")})`,
           SERVERS: cluster.servers.map(({ port }) => `10.0.2.2:${port}`).join(),
           REVISION: await fill(cluster),
         }),
       }).ended;
       control.close();
-      server.process.kill();
-      await cutting.close();
+      await Promise.all([server, overlay, memory].map(({ stop }) => stop()));
+      await Promise.all([cutting, failing, readOnly].map(({ close }) => close()));
       const cases = readFileSync(script, "utf8").match(/^case_\w+/gm)!;
       assert.equal(stdout.match(/^case_\w+(?=: exit code 0,)/gm), cases.sort(), stdout + stderr);
       assert.equal(cuts, ["cut-mkdir", "cut-create", "cut-rename", "cut-rm"]);
