@@ -21,6 +21,14 @@ interface Server {
   readonly load: Load;
 }
 
+/** Where the exports are, and the size of the workloads there. */
+interface Storage {
+  readonly name: string;
+  readonly path: string;
+  readonly files: number;
+  readonly mib: number;
+}
+
 type Side = (typeof OURS)[number] | "ganesha";
 
 const OURS = ["blockingFs", "fs.promises"] as const;
@@ -28,7 +36,7 @@ const GANESHA = findTool("ganesha.nfsd");
 const START_MS = 60_000;
 const LISTED = 100_000;
 
-/** The library beside nfs-ganesha on a tmpfs, and what large directories cost it and `kv_client mount`. */
+/** The library beside nfs-ganesha on a tmpfs and on disk, and what large directories cost it and `kv_client mount`. */
 export const nfs: Part = {
   name: "nfs",
   run: async (context: PartContext): Promise<PartReport> => {
@@ -45,13 +53,16 @@ export const nfs: Part = {
     const listed = quick ? LISTED / 100 : LISTED;
     return {
       comparisons: [
-        ...(await rates(context, tmpfs, hasPeer)),
+        ...(await rates(context, { name: "tmpfs", path: tmpfs, files: 1_500, mib: 128 }, hasPeer)),
+        ...(await rates(
+          context,
+          { name: "disk", path: workspace.subdirectory("exports"), files: 200, mib: 32 },
+          hasPeer,
+        )),
         ...(await directories(context, tmpfs, listed)),
         ...(await levels(context, listed)),
       ],
-      measured: hasPeer
-        ? [`${(await runProgram(workspace, GANESHA, ["-v"])).split("\n")[0]}, FSAL VFS, on /dev/shm`]
-        : [],
+      measured: hasPeer ? [`${(await runProgram(workspace, GANESHA, ["-v"])).split("\n")[0]}, FSAL VFS`] : [],
       missing: hasPeer ? [] : ["nfs-ganesha: apt install nfs-ganesha nfs-ganesha-vfs, and run as root"],
     };
   },
@@ -114,10 +125,10 @@ async function startGanesha(workspace: Workspace, directory: string): Promise<Se
 
 async function rates(
   { workspace, quick, progress }: PartContext,
-  tmpfs: string,
+  storage: Storage,
   hasPeer: boolean,
 ): Promise<Comparison[]> {
-  const [files, mib] = quick ? [50, 4] : [1_500, 128];
+  const { files, mib } = quick ? { files: 50, mib: 4 } : storage;
   const works = [
     { work: "create", count: files, benchmark: "create, write and close files of 4 KiB", unit: "1/s" },
     { work: "cat", count: files, benchmark: "open and read them", unit: "1/s" },
@@ -129,8 +140,8 @@ async function rates(
   }));
   for (let round = 1; round <= (quick ? 1 : 3); round++) {
     for (const side of hasPeer ? [...OURS, "ganesha" as const] : OURS) {
-      progress(`nfs, round ${round}: ${side}`);
-      const directory = mkdtempSync(join(tmpfs, side));
+      progress(`nfs on ${storage.name}, round ${round}: ${side}`);
+      const directory = mkdtempSync(join(storage.path, side));
       const { running, load } = await (side === "ganesha" ? startGanesha : startOurs)(
         workspace,
         directory,
@@ -150,7 +161,7 @@ async function rates(
   const against = { peerName: "ganesha", target: { kind: "atLeast", ratio: 0.5 } } as const;
   return OURS.flatMap((side) =>
     works.map(({ benchmark, unit, rates }) => ({
-      benchmark: `NFS, ${side}: ${benchmark}`,
+      benchmark: `NFS on ${storage.name}, ${side}: ${benchmark}`,
       unit,
       sundial: rates[side],
       peer: rates.ganesha,
