@@ -203,13 +203,13 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     revision: number,
     visit: (ref: number) => boolean,
   ): void {
-    const living = this.living.before(end);
-    const deleted = revision < this.latest ? this.deleted.before(end) : undefined;
+    const living = this.living.backwards(start, end);
+    const deleted = revision < this.latest ? this.deleted.backwards(start, end, revision) : undefined;
     for (;;) {
       const cursor = this.nextOf(living, deleted, true);
       const { ref } = cursor;
-      if (ref === 0 || this.entries.compare(ref, start) < 0 || !visit(ref)) return;
-      cursor.previous();
+      if (ref === 0 || !visit(ref)) return;
+      cursor.next();
     }
   }
 

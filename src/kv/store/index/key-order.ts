@@ -13,7 +13,13 @@ interface Position {
 }
 
 /** A position in the key order, moving in one direction. Valid until the next change. */
-export class OrderCursor {
+export interface OrderCursor {
+  /** 0: there are no more. */
+  readonly ref: number;
+  next(): void;
+}
+
+class ForwardCursor implements OrderCursor {
   private readonly blocks: readonly SortedRefs[];
   private readonly end: Position;
   private readonly since: number;
@@ -33,10 +39,9 @@ export class OrderCursor {
     if (since > 0) this.passOver();
   }
 
-  /** 0: there are no more. */
   get ref(): number {
     const { block, at, end } = this;
-    const isInside = block >= 0 && (block < end.block || (block === end.block && at < end.at));
+    const isInside = block < end.block || (block === end.block && at < end.at);
     return isInside ? this.blocks[block]!.at(at) : 0;
   }
 
@@ -47,14 +52,6 @@ export class OrderCursor {
       this.at = 0;
     }
     if (this.since > 0) this.passOver();
-  }
-
-  /** Moving before the first key ends the cursor, as moving past the last one does. */
-  previous(): void {
-    this.at -= 1;
-    if (this.at >= 0) return;
-    this.block -= 1;
-    this.at = (this.blocks[this.block]?.count ?? 0) - 1;
   }
 
   private passOver(): void {
@@ -68,6 +65,40 @@ export class OrderCursor {
     }
     this.block = block;
     this.at = at;
+  }
+}
+
+/** Like `ForwardCursor`, but moves from the last key before `end` down to `start`. */
+class BackwardCursor implements OrderCursor {
+  ref = 0;
+  private readonly blocks: readonly SortedRefs[];
+  private readonly start: Position;
+  private readonly since: number;
+  private block: number;
+  private at: number;
+
+  constructor(blocks: readonly SortedRefs[], start: Position, end: Position, since: number) {
+    this.blocks = blocks;
+    this.start = start;
+    this.since = since;
+    this.block = end.block;
+    this.at = end.at;
+    this.next();
+  }
+
+  next(): void {
+    const { blocks, start, since } = this;
+    let { block } = this;
+    let at = this.at - 1;
+    while (block >= start.block) {
+      if (at >= 0 && since > 0) at = blocks[block]!.newest > since ? blocks[block]!.lastNewer(at, since) : -1;
+      if (at >= 0) break;
+      block -= 1;
+      at = (blocks[block]?.count ?? 0) - 1;
+    }
+    this.block = block;
+    this.at = at;
+    this.ref = block > start.block || (block === start.block && at >= start.at) ? blocks[block]!.at(at) : 0;
   }
 }
 
@@ -155,15 +186,12 @@ export class KeyOrder {
    * @param since  only those that changed after this revision. Whole blocks of others cost one step each.
    */
   between(start: Uint8Array, end?: Uint8Array, since: number = 0): OrderCursor {
-    return new OrderCursor(this.blocks, this.positionOf(start), this.positionOf(end), since);
+    return new ForwardCursor(this.blocks, this.positionOf(start), this.positionOf(end), since);
   }
 
-  /** A backward cursor at the last key before `key`; undefined: at the very last key. */
-  before(key: Uint8Array | undefined): OrderCursor {
-    const behind = this.positionOf(key);
-    const cursor = new OrderCursor(this.blocks, behind, behind, 0);
-    cursor.previous();
-    return cursor;
+  /** Like `between`, but in descending order. */
+  backwards(start: Uint8Array, end?: Uint8Array, since: number = 0): OrderCursor {
+    return new BackwardCursor(this.blocks, this.positionOf(start), this.positionOf(end), since);
   }
 
   /** How many keys come before `key`. After a change it looks at each block once: a millisecond for millions of keys. */

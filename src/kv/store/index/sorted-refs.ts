@@ -73,6 +73,14 @@ export class SortedRefs {
     return at;
   }
 
+  /** The last index up to `index` whose key has changed after `revision`, or -1 if there is none. */
+  lastNewer(index: number, revision: number): number {
+    const { entries, refs } = this;
+    let at = index;
+    while (at >= 0 && entries.shownRevision(refs[at]!) <= revision) at--;
+    return at;
+  }
+
   /** Finds `newest` again, which is known to be `most` at most. */
   redate(most: number = Number.POSITIVE_INFINITY): void {
     if (!this.isDated) return;

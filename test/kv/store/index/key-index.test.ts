@@ -55,6 +55,14 @@ function requireSame(index: KeyIndex, model: Model, revision: number, start: Uin
     .filter(([, change]) => change !== 0)
     .sort(([a], [b]) => (a < b ? -1 : 1));
   assert.equal(found, expected);
+  // A backward walk skips the same deleted keys.
+  for (const end of [undefined, start, keyOf(revision)]) {
+    const forwards: number[] = [];
+    const backwards: number[] = [];
+    index.walk(start, end, revision, (ref) => forwards.push(ref) > 0);
+    index.walkBack(start, end, revision, (ref) => backwards.push(ref) > 0);
+    assert.equal(backwards.reverse(), forwards);
+  }
 }
 
 test("keys come, change and go in any order: the index has at each revision what there was", () => {
