@@ -1,9 +1,10 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { EtcdEndpoint } from "../../src/kv/etcd/endpoint.ts";
+import { EtcdConnection } from "../../src/kv/etcd/connection.ts";
 import { pairOf } from "../../src/kv/etcd/pair.ts";
 import { MEMBER_STATUS, type Method, TXN, WATCH } from "../../src/kv/etcd/protocol.ts";
 import { realClock } from "../../src/kv/front/real-ports.ts";
+import type { Done__Output } from "../../src/kv/gen/etcd.ts";
 import { type RunningProgram, start } from "../../test/support/child-programs.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { type CertificateFolders, certificatesFor } from "../../test/support/network/linked-cluster.ts";
@@ -43,7 +44,7 @@ function etcdStore(members: Record<Role, EtcdMember>, hosts: LinkedStore["hosts"
     get: (at, key) => members[at].get(key, { serializable: false }),
     async *watch(prefix, signal) {
       const create = { key: Buffer.from(prefix), rangeEnd: Buffer.from(`${prefix}\xff`), startRevision: 1 };
-      for await (const { events } of follower.endpoint.stream(WATCH, [{ create }], ENVELOPE, signal)) {
+      for await (const { events } of follower.watches.stream(WATCH, [{ create }], ENVELOPE, signal)) {
         for (const { kv } of events) yield Buffer.from(pairOf(kv).key).toString();
       }
     },
@@ -63,7 +64,8 @@ function etcdStore(members: Record<Role, EtcdMember>, hosts: LinkedStore["hosts"
 
 /** An etcd server with mutual TLS, and a gRPC client for it. */
 class EtcdMember {
-  readonly endpoint: EtcdEndpoint;
+  readonly connection: EtcdConnection;
+  readonly watches: EtcdConnection;
   private readonly dataDir = scratchDirectory();
   private readonly serverCommand: readonly string[];
   private readonly clientCerts: string;
@@ -74,7 +76,8 @@ class EtcdMember {
     const peerUrl = ({ address }: VirtualHost): string => `https://${address}:2380`;
     const read = (name: string): Buffer => readFileSync(join(certs.client, name));
     const tls = { ca: read("ca.crt"), cert: read("client.crt"), key: read("client.key") };
-    this.endpoint = new EtcdEndpoint(url, tls, realClock);
+    this.connection = new EtcdConnection(url, tls, realClock, 64 << 20);
+    this.watches = new EtcdConnection(url, tls, realClock, 256 << 20);
     this.clientCerts = certs.client;
     this.serverCommand = [
       ...host.wrapper,
@@ -107,11 +110,14 @@ class EtcdMember {
   etcdctl(...args: readonly string[]): string[] {
     const certs = this.clientCerts;
     const tls = [`--cacert=${certs}/ca.crt`, `--cert=${certs}/client.crt`, `--key=${certs}/client.key`];
-    return ["etcdctl", `--endpoints=${this.endpoint.url}`, ...tls, ...args];
+    return ["etcdctl", `--endpoints=${this.connection.url}`, ...tls, ...args];
   }
 
-  call<Request, Response>(method: Method<Request, Response>, request: Request): Promise<Response> {
-    return this.endpoint.ask(method, request, ENVELOPE, CALL_TIMEOUT_MS);
+  call<Request, Response extends Done__Output>(
+    method: Method<Request, Response>,
+    request: Request,
+  ): Promise<Response> {
+    return this.connection.ask(method, request, ENVELOPE, CALL_TIMEOUT_MS);
   }
 
   async get(key: string, { serializable }: { serializable: boolean }): Promise<Uint8Array | undefined> {
@@ -130,7 +136,8 @@ class EtcdMember {
   }
 
   async remove(): Promise<void> {
-    this.endpoint.close();
+    this.connection.close();
+    this.watches.close();
     await this.kill();
     rmSync(this.dataDir, { recursive: true, force: true });
   }

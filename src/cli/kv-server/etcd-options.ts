@@ -5,7 +5,7 @@ import { type Command, Option } from "commander";
 import { describeSystemError } from "../../base/system-error.ts";
 import { KvServerError } from "../../kv/errors.ts";
 import type { EtcdOptions } from "../../kv/etcd/client.ts";
-import type { EtcdTls } from "../../kv/etcd/endpoint.ts";
+import type { EtcdTls } from "../../kv/etcd/connection.ts";
 import { formatAddress, parseAddress } from "../../oncrpc/address.ts";
 import { RpcAddressError } from "../../oncrpc/errors.ts";
 

@@ -37,10 +37,24 @@ export function diagnoseGateways(views: readonly MemberView[], [first]: readonly
   return concluded(problems, () => `Healthy: ${who} of etcd leads, and ${answering}.`);
 }
 
-function ofGateway({ address, status: { members, leader, alarms } }: UpReport): Problem[] {
+function ofGateway({ address, status }: UpReport): Problem[] {
+  const { leader, alarms } = status;
+  // A gateway lists the endpoints of other clusters with the id 0.
+  const strays = status.members.filter(({ server }) => server === 0).map((stray) => stray.address);
+  const members = status.members.filter(({ server }) => server !== 0);
+  const ofStrays = strays.map((url) =>
+    minor(
+      0,
+      `the endpoint ${url} belongs to another etcd cluster, and is not used`,
+      "rejoin it to the cluster, or restart the gateway with the right --etcd if the cluster was replaced",
+    ),
+  );
   const away = members.filter(({ reachable }) => !reachable);
   if (away.length === members.length)
-    return [serious(0, `the gateway ${address} does not reach etcd`, "see its log for the reason")];
+    return [
+      serious(0, `the gateway ${address} does not reach etcd`, "see its log for the reason"),
+      ...ofStrays,
+    ];
   const room = "free some space with etcdctl del, compact and defrag, then etcdctl alarm disarm";
   return [
     ...(leader === 0 ? [serious(0, "etcd has no leader", "start the members that are down")] : []),
@@ -55,9 +69,12 @@ function ofGateway({ address, status: { members, leader, alarms } }: UpReport): 
         ]
       : []),
     ...(alarms & KV_ALARM_FAULT ? [minor(0, "etcd reports an error", "see the gateway's log")] : []),
-    ...away.map((member) =>
-      minor(0, `member ${member.server} of etcd (${member.address}) does not answer`, "start it again"),
-    ),
+    ...ofStrays,
+    ...away
+      .filter((member) => !strays.includes(member.address))
+      .map((member) =>
+        minor(0, `member ${member.server} of etcd (${member.address}) does not answer`, "start it again"),
+      ),
     ...(alarms & KV_ALARM_CERTIFICATE
       ? [
           minor(

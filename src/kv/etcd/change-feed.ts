@@ -33,7 +33,7 @@ export class ChangeFeed {
   /** Calls that wait, with the revision that they wait for. */
   private readonly waiting = new Map<() => void, number>();
   private readonly listening = new Set<() => void>();
-  private connection = new AbortController();
+  private stream = new AbortController();
   private lag:
     | { readonly through: number; readonly sinceMs: number; readonly patienceMs: number }
     | undefined;
@@ -85,17 +85,18 @@ export class ChangeFeed {
     const { through, lag } = this;
     const nowMs = this.parts.etcd.clock.nowMs();
     if (through >= present) this.lag = undefined;
-    else if (lag?.through !== through) this.lag = { through, sinceMs: nowMs, patienceMs: STALLED_MS };
+    else if (lag?.through !== through)
+      this.lag = { through, sinceMs: nowMs, patienceMs: STALLED_MS + 8 * this.parts.etcd.roundTripMs };
     else if (nowMs - lag.sinceMs >= lag.patienceMs) {
       // Or a very large message is on its way, which must get through in the end.
       this.lag = { through, sinceMs: nowMs, patienceMs: 2 * lag.patienceMs };
-      this.connection.abort();
+      this.stream.abort();
     }
   }
 
   end(failure: unknown): void {
     this.failure ??= failure;
-    this.connection.abort();
+    this.stream.abort();
     for (const wake of [...this.listening, ...this.waiting.keys()]) wake();
   }
 
@@ -103,16 +104,18 @@ export class ChangeFeed {
     const { etcd, rights } = this.parts;
     while (this.failure === undefined) {
       // The call is to get a stream. When one that has worked breaks, the time begins again.
-      await etcd.persist(etcd.newCall(), "repeatable", async (endpoint, envelope) => {
+      await etcd.persist(etcd.newCall(), "watch", async (connection, envelope) => {
         if (this.failure !== undefined) return;
-        this.connection = new AbortController();
-        const query = { after: this.through, withPrevious, signal: this.connection.signal };
+        this.stream = new AbortController();
+        const query = { after: this.through, withPrevious, signal: this.stream.signal };
         let hasWorked = false;
         try {
-          for await (const revisions of revisionsFrom(endpoint, envelope, rights, query)) {
+          for await (const revisions of revisionsFrom(connection, envelope, rights, query)) {
             hasWorked = true;
             this.take(revisions);
           }
+          // The stream has stalled, so its connection may be dead.
+          if (this.failure === undefined) connection.reconnect();
         } catch (error) {
           if (!(hasWorked && error instanceof EtcdError && error.isPassing)) throw error;
         }

@@ -1,15 +1,17 @@
 import type { Done__Output, Header__Output } from "../gen/etcd.ts";
 import type { Clock } from "../ports.ts";
-import { type Envelope, EtcdEndpoint, type EtcdTls } from "./endpoint.ts";
-import { EtcdError, hasCode } from "./errors.ts";
-import { EtcdCall, sleep } from "./etcd-call.ts";
-import { AUTHENTICATE, type Method } from "./protocol.ts";
+import { ClusterPin } from "./cluster-pin.ts";
+import type { Envelope, EtcdConnection, EtcdTls } from "./connection.ts";
+import { type EndpointOptions, EtcdEndpoint, type EtcdUser } from "./endpoint.ts";
+import { EtcdError, hasCode, timedOut } from "./errors.ts";
+import { EtcdCall, orTimeout, sleep } from "./etcd-call.ts";
+import type { Method } from "./protocol.ts";
 
 /** How to reach etcd. */
 export interface EtcdOptions {
   readonly urls: readonly string[];
   readonly tls: EtcdTls;
-  readonly user: { readonly name: string; readonly password: string } | undefined;
+  readonly user: EtcdUser | undefined;
 }
 
 /**
@@ -17,33 +19,47 @@ export interface EtcdOptions {
  *
  *     local        any member answers, also without a leader
  *     repeatable   needs a leader; twice is as good as once
+ *     renewal      like repeatable, but on a connection without bulk data
+ *     watch        like repeatable, but a stream without a timeout
  *     conditional  a write that its own checks keep from being applied twice
  *     once         a write that must not be sent again after it may have arrived
  */
-export type Manner = "local" | "repeatable" | "conditional" | "once";
+export type Manner = "local" | "repeatable" | "renewal" | "watch" | "conditional" | "once";
 
-export type Attempt<T> = (endpoint: EtcdEndpoint, envelope: Envelope, timeoutMs: number) => Promise<T>;
+export type Attempt<T> = (connection: EtcdConnection, envelope: Envelope, timeoutMs: number) => Promise<T>;
 
 const ROUND_PAUSE_MS = 100;
-/** A member that has handed a write to a dead leader says nothing for seconds: leave time to ask again. */
-const FIRST_TRY_SHARE = 1 / 3;
+/** A member is pinged whenever a request has taken this share of the request timeout, and gets as long to respond. */
+const PATIENCE_SHARE = 1 / 6;
 
 /** All members of etcd as one: turns to the next when one fails, and logs in when etcd asks for it. */
 export class EtcdClient {
   readonly endpoints: readonly EtcdEndpoint[];
   readonly clock: Clock;
+  readonly pin: ClusterPin;
   /** Of etcd's last answer. */
   header: Header__Output = { clusterId: "0", memberId: "0", revision: "0", raftTerm: "0" };
-  private readonly user: EtcdOptions["user"];
+  private readonly endpointOptions: EndpointOptions;
   private readonly timeoutMs: number;
   private preferred = 0;
-  private token: Promise<string> | undefined;
+  private latestToken = "";
 
   constructor({ urls, tls, user }: EtcdOptions, clock: Clock, timeoutMs: number) {
-    this.endpoints = urls.map((url) => new EtcdEndpoint(url, tls, clock));
+    this.endpointOptions = { tls, user, clock, borrowToken: () => this.latestToken };
+    this.endpoints = urls.map((url) => new EtcdEndpoint(url, this.endpointOptions));
+    this.pin = new ClusterPin(this.endpoints, clock);
     this.clock = clock;
-    this.user = user;
     this.timeoutMs = timeoutMs;
+  }
+
+  /** The round-trip time to the member that receives the requests. */
+  get roundTripMs(): number {
+    return this.endpoints[this.preferred]!.roundTripMs;
+  }
+
+  /** Creates an endpoint for a member that is not configured. It never receives the password. */
+  unlistedEndpoint(url: string): EtcdEndpoint {
+    return new EtcdEndpoint(url, { ...this.endpointOptions, user: undefined });
   }
 
   /** Begins the time of a call. */
@@ -52,15 +68,24 @@ export class EtcdClient {
   }
 
   /** @throws EtcdError (the promise) */
-  async ask<Request, Response extends Done__Output>(
+  ask<Request, Response extends Done__Output>(
     call: EtcdCall,
     manner: Manner,
     method: Method<Request, Response>,
     request: Request,
   ): Promise<Response> {
-    const response = await this.persist(call, manner, (endpoint, envelope, timeoutMs) =>
-      endpoint.ask(method, request, envelope, timeoutMs),
+    return this.exchange(call, manner, (connection, envelope, timeoutMs) =>
+      connection.ask(method, request, envelope, timeoutMs),
     );
+  }
+
+  /** Like `persist`, and records the header of the response. */
+  async exchange<Response extends Done__Output>(
+    call: EtcdCall,
+    manner: Manner,
+    attempt: Attempt<Response>,
+  ): Promise<Response> {
+    const response = await this.persist(call, manner, attempt);
     const { header } = response;
     if (header !== null && header.revision !== "0") {
       this.header = header;
@@ -75,10 +100,20 @@ export class EtcdClient {
     let telling: EtcdError | undefined;
     for (let tries = 1; ; tries++) {
       const endpoint = this.endpoints[this.preferred]!;
-      const share = manner === "once" || telling?.code === "NO_ANSWER" ? 1 : FIRST_TRY_SHARE;
-      const timeoutMs = Math.min(call.leftMs, this.timeoutMs * share);
+      // A second slow attempt is not abandoned: the cause is then more likely the load than the member.
+      const mayAbandon = manner !== "once" && telling?.code !== "NO_ANSWER";
       try {
-        return await this.at(endpoint, manner, timeoutMs, attempt);
+        const connection = connectionFor(endpoint, manner);
+        if (!connection.isVerified || !endpoint.isLoggedIn) await this.prepare(call, endpoint, connection);
+        const response = endpoint.withToken((token) => {
+          this.latestToken = token;
+          return attempt(
+            connection,
+            { token, needsLeader: manner !== "local", cluster: this.pin.id },
+            call.leftMs,
+          );
+        });
+        return await (manner === "watch" ? response : this.supervise(call, endpoint, response, mayAbandon));
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
         call.mayBeApplied ||= isWrite && error.code === "NO_ANSWER";
@@ -90,18 +125,6 @@ export class EtcdClient {
           throw telling;
         if (tries % this.endpoints.length === 0) await sleep(this.clock, ROUND_PAUSE_MS);
       }
-    }
-  }
-
-  /** One try at one member. */
-  async at<T>(endpoint: EtcdEndpoint, manner: Manner, timeoutMs: number, attempt: Attempt<T>): Promise<T> {
-    this.token ??= this.logIn();
-    const { token } = this;
-    try {
-      return await attempt(endpoint, { token: await token, needsLeader: manner !== "local" }, timeoutMs);
-    } catch (error) {
-      if (hasCode(error, "TOKEN_OLD") && this.token === token) this.token = undefined;
-      throw error;
     }
   }
 
@@ -119,18 +142,61 @@ export class EtcdClient {
     for (const endpoint of this.endpoints) endpoint.close();
   }
 
-  private async logIn(): Promise<string> {
-    if (this.user === undefined) return "";
-    const endpoint = this.endpoints[this.preferred]!;
+  private patienceMs({ roundTripMs }: EtcdEndpoint): number {
+    return this.timeoutMs * PATIENCE_SHARE + 4 * roundTripMs;
+  }
+
+  /** Connects, logs in and verifies the member. This continues after a timeout, so a later attempt can use the result. */
+  private async prepare(call: EtcdCall, endpoint: EtcdEndpoint, connection: EtcdConnection): Promise<void> {
+    const timeoutMs = Math.min(call.leftMs, 2 * this.patienceMs(endpoint));
     try {
-      const envelope = { token: "", needsLeader: true };
-      return (await endpoint.ask(AUTHENTICATE, this.user, envelope, this.timeoutMs / 2)).token;
+      await orTimeout(this.clock, timeoutMs, this.pin.verify(endpoint, connection));
+      if (!connection.isVerified || !endpoint.isLoggedIn) throw timedOut(endpoint.url);
     } catch (error) {
-      if (hasCode(error, "NO_AUTHENTICATION")) return "";
-      this.token = undefined;
-      this.avoid(endpoint);
-      // The request that waits for the token was not sent.
+      // The request itself was not sent.
       throw hasCode(error, "NO_ANSWER") ? new EtcdError("UNREACHABLE", error.status, error.message) : error;
     }
   }
+
+  /**
+   * Waits for a response for as long as the member works, because repeating a slow request elsewhere would only add
+   * load. It gives up after an election, which loses the writes that were forwarded to the previous leader.
+   */
+  private supervise<T>(
+    call: EtcdCall,
+    endpoint: EtcdEndpoint,
+    response: Promise<T>,
+    mayAbandon: boolean,
+  ): Promise<T> {
+    const { clock, header } = this;
+    return new Promise((resolve, reject) => {
+      let isSettled = false;
+      let cancel: () => void;
+      const abandon = (): void => reject(timedOut(endpoint.url));
+      const ping = (): void => {
+        endpoint.ping(this.patienceMs(endpoint)).then(({ raftTerm }) => {
+          if (raftTerm !== header.raftTerm) abandon();
+          else if (!isSettled) wait();
+        }, abandon);
+      };
+      const wait = (): void => {
+        const patienceMs = this.patienceMs(endpoint);
+        const { leftMs } = call;
+        cancel =
+          mayAbandon && leftMs > 2 * patienceMs
+            ? clock.after(patienceMs, ping)
+            : clock.after(leftMs, abandon);
+      };
+      wait();
+      void response.then(resolve, reject).then(() => {
+        isSettled = true;
+        cancel();
+      });
+    });
+  }
+}
+
+function connectionFor({ requests, watches, control }: EtcdEndpoint, manner: Manner): EtcdConnection {
+  if (manner === "watch") return watches;
+  return manner === "renewal" ? control : requests;
 }

@@ -5,6 +5,7 @@ import { confirmRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { Refused, unless } from "./errors.ts";
 import { sleep, within } from "./etcd-call.ts";
+import type { LockWaiters } from "./lock-waiters.ts";
 import type { EtcdMembers } from "./members.ts";
 import { COMPACT } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
@@ -14,6 +15,7 @@ import type { EtcdWatchers } from "./watchers.ts";
 export interface ClusterParts extends EtcdParts {
   readonly members: EtcdMembers;
   readonly watchers: EtcdWatchers;
+  readonly lockWaiters: LockWaiters;
   readonly waits: Waits;
 }
 

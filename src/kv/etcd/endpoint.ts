@@ -1,142 +1,174 @@
-import { checkServerIdentity } from "node:tls";
-import type { Client, ClientDuplexStream, Metadata, ServiceError } from "@grpc/grpc-js";
-import { KvStatus } from "../gen/kv.ts";
+import type { Header__Output, Member__Output, StatusResponse__Output } from "../gen/etcd.ts";
 import type { Clock } from "../ports.ts";
-import { EtcdError, etcdErrorOf } from "./errors.ts";
-import { grpc, type Method } from "./protocol.ts";
+import type { ReportedCluster } from "./cluster-choice.ts";
+import { type Envelope, EtcdConnection, type EtcdTls } from "./connection.ts";
+import { ETCD_LEARNER, EtcdError, hasCode, unless } from "./errors.ts";
+import { ACCESS_KEY } from "./keys.ts";
+import { AUTHENTICATE, MEMBER_LIST, MEMBER_STATUS, RANGE } from "./protocol.ts";
 
-/** In PEM form. */
-export interface EtcdTls {
-  /** Default: the authorities that Node trusts. */
-  readonly ca?: Buffer | undefined;
-  readonly cert?: Buffer | undefined;
-  readonly key?: Buffer | undefined;
+export interface EtcdUser {
+  readonly name: string;
+  readonly password: string;
 }
 
-/** What goes with a request. */
-export interface Envelope {
-  /** Empty: none. */
-  readonly token: string;
-  /** A member without a leader is to say so at once, and to end a stream when it loses its leader. */
-  readonly needsLeader: boolean;
+export interface EndpointOptions {
+  readonly tls: EtcdTls;
+  readonly user: EtcdUser | undefined;
+  readonly clock: Clock;
+  /** Returns the token for a member at which the gateway cannot log in. */
+  readonly borrowToken: () => string;
 }
 
-const CHANNEL = {
-  // etcd hangs up on a client that pings more often than every 5 seconds.
-  "grpc.keepalive_time_ms": 10_000,
-  "grpc.keepalive_timeout_ms": 5_000,
-  "grpc.initial_reconnect_backoff_ms": 100,
-  "grpc.max_reconnect_backoff_ms": 1_000,
-  // Whether a request may be sent again is for `EtcdClient` to say.
-  "grpc.enable_retries": 0,
-  "grpc.enable_channelz": 0,
-  "grpc.enable_http_proxy": 0,
-  "grpc.service_config_disable_resolution": 1,
-  "grpc.dns_min_time_between_resolutions_ms": 1_000,
-  "grpc-node.flow_control_window": 4 << 20,
-};
+/** What a member reports about itself and its cluster. */
+export interface MemberReport {
+  readonly status: StatusResponse__Output;
+  /** Undefined if the member does not return the list. */
+  readonly members: readonly Member__Output[] | undefined;
+  readonly cluster: ReportedCluster;
+  /** See `EtcdConnection.generation`. */
+  readonly generation: number;
+}
 
-/** The connection to one member of etcd. All methods fail with an `EtcdError`. */
+/** Stands for the id of a leader that the member does not reveal. */
+export const UNKNOWN_LEADER = "unknown";
+
+/** Callers stop waiting earlier, but a late response still completes the login and measures the round trip. */
+const PROBE_TIMEOUT_MS = 10_000;
+const SMALLEST_READ = { key: ACCESS_KEY, countOnly: true };
+
+/** One address of etcd, with its connections and its login. All methods fail with an `EtcdError`. */
 export class EtcdEndpoint {
   /** `http://host:port` or `https://host:port` */
   readonly url: string;
-  private readonly client: Client;
-  /** Streams have a connection of their own, since one message of a watch can hold a thousand revisions. */
-  private readonly streamClient: Client;
-  private readonly clock: Clock;
-  private isClosed = false;
+  readonly requests: EtcdConnection;
+  /** Watches have their own connection, because one message can hold a thousand revisions. */
+  readonly watches: EtcdConnection;
+  /** Carries probes and lease renewals, which must not queue behind bulk data. */
+  readonly control: EtcdConnection;
+  /** The shortest duration of the last three probes. A single pause of the member does not affect it. */
+  roundTripMs = 0;
+  private readonly options: EndpointOptions;
+  private readonly probes = new Map<EtcdConnection, Promise<MemberReport>>();
+  private latestDurationsMs: readonly number[] = [];
+  private pinging: Promise<Header__Output> | undefined;
+  private loggingIn: Promise<string> | undefined;
+  private token: string | undefined;
 
-  constructor(url: string, tls: EtcdTls, clock: Clock) {
+  constructor(url: string, options: EndpointOptions) {
+    const { tls, clock } = options;
     this.url = url;
-    this.clock = clock;
-    this.client = clientOf(url, tls, 64 << 20);
-    this.streamClient = clientOf(url, tls, 256 << 20);
+    this.options = options;
+    this.requests = new EtcdConnection(url, tls, clock, 64 << 20);
+    this.watches = new EtcdConnection(url, tls, clock, 256 << 20);
+    this.control = new EtcdConnection(url, tls, clock, 64 << 20);
   }
 
-  ask<Request, Response>(
-    method: Method<Request, Response>,
-    request: Request,
-    envelope: Envelope,
-    timeoutMs: number,
-  ): Promise<Response> {
-    const { path, requestSerialize, responseDeserialize } = method;
-    const options = { deadline: this.clock.timeOfDayMs() + timeoutMs };
-    return new Promise((resolve, reject) => {
-      this.requireOpen();
-      this.client.makeUnaryRequest(
-        path,
-        requestSerialize,
-        responseDeserialize,
-        request,
-        metadataOf(envelope),
-        options,
-        (error, response) =>
-          error === null ? resolve(response!) : reject(etcdErrorOf(this.url, error.details)),
-      );
-    });
+  get isLoggedIn(): boolean {
+    return this.token !== undefined;
   }
 
-  /** The responses to some requests on a stream, until `signal` is aborted. Any other end is an error. */
-  async *stream<Request, Response>(
-    method: Method<Request, Response>,
-    requests: readonly Request[],
-    envelope: Envelope,
-    signal: AbortSignal,
-  ): AsyncGenerator<Response, void> {
-    if (signal.aborted) return;
-    this.requireOpen();
-    const { path, requestSerialize, responseDeserialize } = method;
-    const stream: ClientDuplexStream<Request, Response> = this.streamClient.makeBidiStreamRequest(
-      path,
-      requestSerialize,
-      responseDeserialize,
-      metadataOf(envelope),
-    );
-    const cancel = (): void => stream.cancel();
-    // Cancelling is reported as an error, when nobody reads any more.
-    stream.on("error", () => {});
-    signal.addEventListener("abort", cancel);
-    let details = "the stream has ended";
-    try {
-      for (const request of requests) stream.write(request);
-      yield* stream;
-    } catch (error) {
-      details = (error as ServiceError).details ?? String(error);
-    } finally {
-      signal.removeEventListener("abort", cancel);
-      cancel();
+  /** Runs `work` with a token. If etcd rejects the token, the next call logs in again. */
+  async withToken<T>(work: (token: string) => Promise<T>): Promise<T> {
+    if (this.token === undefined) {
+      this.loggingIn ??= this.logIn().finally(() => {
+        this.loggingIn = undefined;
+      });
+      this.token = await this.loggingIn;
     }
-    if (!signal.aborted) throw etcdErrorOf(this.url, details);
+    const { token } = this;
+    try {
+      return await work(token);
+    } catch (error) {
+      if (hasCode(error, "TOKEN_OLD") && this.token === token) this.token = undefined;
+      throw error;
+    }
+  }
+
+  /** Finds out which member is behind a connection. Concurrent calls share one probe. */
+  probe(connection: EtcdConnection): Promise<MemberReport> {
+    let probe = this.probes.get(connection);
+    if (probe === undefined) {
+      const send = (): Promise<MemberReport> => this.withToken((token) => this.reportOn(connection, token));
+      probe = send()
+        .catch((error: unknown) => (hasCode(error, "TOKEN_OLD") ? send() : Promise.reject(error)))
+        .finally(() => this.probes.delete(connection));
+      this.probes.set(connection, probe);
+    }
+    return probe;
+  }
+
+  /** Makes a linearizable read, which succeeds only if the member is in contact with a quorum and applies its log. */
+  ping(timeoutMs: number): Promise<Header__Output> {
+    this.pinging ??= this.withToken(async (token) => {
+      const { header } = await this.control.ask(
+        RANGE,
+        SMALLEST_READ,
+        { token, needsLeader: true },
+        timeoutMs,
+      );
+      return header!;
+    }).finally(() => {
+      this.pinging = undefined;
+    });
+    return this.pinging;
   }
 
   close(): void {
-    this.isClosed = true;
-    this.client.close();
-    this.streamClient.close();
+    for (const connection of [this.requests, this.watches, this.control]) connection.close();
   }
 
-  private requireOpen(): void {
-    if (this.isClosed)
-      throw new EtcdError("UNREACHABLE", KvStatus.KV_UNAVAILABLE, `the connection to ${this.url} is closed`);
+  private async reportOn(connection: EtcdConnection, token: string): Promise<MemberReport> {
+    const { clock } = this.options;
+    const { generation } = connection;
+    const envelope = { token, needsLeader: false };
+    const startMs = clock.nowMs();
+    const [status, list] = await Promise.all([
+      statusOn(connection, envelope),
+      connection.ask(MEMBER_LIST, {}, envelope, PROBE_TIMEOUT_MS).catch((error: unknown) => {
+        if (hasCode(error, "DENIED") || isFromLearner(error)) return undefined;
+        throw error;
+      }),
+    ]);
+    this.latestDurationsMs = [clock.nowMs() - startMs, ...this.latestDurationsMs.slice(0, 2)];
+    this.roundTripMs = Math.min(...this.latestDurationsMs);
+    // A gRPC proxy lists itself, without an id.
+    const voters = list?.members.filter(({ id, isLearner }) => id !== "0" && !isLearner).map(({ id }) => id);
+    const cluster = {
+      id: status.header!.clusterId,
+      voters: voters?.length === 0 ? undefined : voters,
+      hasLeader: status.leader !== "0",
+      isEmpty: Number(status.header!.revision) <= 1,
+    };
+    return { status, members: list?.members, cluster, generation };
+  }
+
+  private async logIn(): Promise<string> {
+    const { user, borrowToken } = this.options;
+    if (user === undefined) return borrowToken();
+    try {
+      const envelope = { token: "", needsLeader: true };
+      return (await this.control.ask(AUTHENTICATE, user, envelope, PROBE_TIMEOUT_MS)).token;
+    } catch (error) {
+      if (hasCode(error, "NO_AUTHENTICATION")) return "";
+      if (isFromLearner(error)) return borrowToken();
+      throw error;
+    }
   }
 }
 
-function clientOf(url: string, { ca, cert, key }: EtcdTls, messageBytes: number): Client {
-  const options = { ...CHANNEL, "grpc.max_receive_message_length": messageBytes };
-  const target = url.replace(/^https?:\/\//, "dns:");
-  if (url.startsWith("http:")) return new grpc.Client(target, grpc.credentials.createInsecure(), options);
-  const host = new URL(url).hostname.replace(/^\[|\]$/g, "");
-  const credentials = grpc.credentials.createSsl(ca, key, cert, {
-    checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate),
-  });
-  // grpc-js always sends a server name, and an IP address must not be one (RFC 6066 §3).
-  const name = /^[\d.]+$|:/.test(host) ? { "grpc.ssl_target_name_override": "etcd.invalid" } : {};
-  return new grpc.Client(target, credentials, { ...options, ...name });
+/** If access to the status is denied, a read shows which member responds and whether it has a leader. */
+async function statusOn(connection: EtcdConnection, envelope: Envelope): Promise<StatusResponse__Output> {
+  const status = await connection.ask(MEMBER_STATUS, {}, envelope, PROBE_TIMEOUT_MS).catch(unless("DENIED"));
+  if (status !== undefined) return status;
+  const read = { ...SMALLEST_READ, serializable: true };
+  const withLeader = await connection
+    .ask(RANGE, read, { ...envelope, needsLeader: true }, PROBE_TIMEOUT_MS)
+    .catch(unless("NO_LEADER"));
+  const { header } = withLeader ?? (await connection.ask(RANGE, read, envelope, PROBE_TIMEOUT_MS));
+  const leader = withLeader === undefined ? "0" : UNKNOWN_LEADER;
+  return { header, version: "", leader, raftIndex: "0", raftAppliedIndex: "0", errors: [] };
 }
 
-function metadataOf({ token, needsLeader }: Envelope): Metadata {
-  const metadata = new grpc.Metadata();
-  if (token !== "") metadata.set("token", token);
-  if (needsLeader) metadata.set("hasleader", "true");
-  return metadata;
+function isFromLearner(error: unknown): boolean {
+  return error instanceof EtcdError && error.message === ETCD_LEARNER;
 }

@@ -17,12 +17,13 @@ import { GatheredReads } from "./gathered-reads.ts";
 import { type EtcdEvent, EtcdHealth } from "./health.ts";
 import { KeyedMutex } from "./keyed-mutex.ts";
 import { etcdLeaseAnswers } from "./leases.ts";
-import { lockAnswers } from "./locks.ts";
+import { LockWaiters } from "./lock-waiters.ts";
+import { lockAnswers, lockWaitAnswers } from "./locks.ts";
 import { EtcdMembers } from "./members.ts";
 import { OwnLeases } from "./own-leases.ts";
 import { pairWriteAnswers } from "./pair-writes.ts";
+import { partsFor } from "./reader.ts";
 import { readAnswers } from "./reads.ts";
-import { StoredRights } from "./stored-rights.ts";
 import { transactionAnswers } from "./transactions.ts";
 import { Waits } from "./waits.ts";
 import { EtcdWatchers } from "./watchers.ts";
@@ -54,18 +55,16 @@ export class EtcdEngine implements KnownRights {
   constructor(options: EtcdEngineOptions) {
     const { clock, random, limits } = options;
     const etcd = new EtcdClient(options.etcd, clock, options.requestTimeoutMs);
-    const rights = new StoredRights();
+    const basics = partsFor(etcd);
+    const forRenewals = { ...basics, reads: new GatheredReads(etcd, basics.rights, "renewal") };
     const waits = new Waits(options.watchersLimit);
-    const reads = new GatheredReads(etcd, rights);
-    const watchers = new EtcdWatchers({ etcd, rights, reads }, waits, limits.rangeBytes);
-    const members = new EtcdMembers(etcd, options.etcd.tls);
+    const watchers = new EtcdWatchers(basics, waits, limits.rangeBytes);
     const parts = {
-      etcd,
-      rights,
-      reads,
+      ...basics,
       waits,
       watchers,
-      members,
+      lockWaiters: new LockWaiters(forRenewals),
+      members: new EtcdMembers(etcd),
       random,
       leases: new OwnLeases(etcd, random),
       mutex: new KeyedMutex(),
@@ -77,8 +76,9 @@ export class EtcdEngine implements KnownRights {
       ...readAnswers(parts, limits),
       ...pairWriteAnswers(parts),
       ...transactionAnswers(parts),
-      ...etcdLeaseAnswers(parts),
-      ...lockAnswers(parts, waits),
+      ...etcdLeaseAnswers(forRenewals),
+      ...lockAnswers(parts),
+      ...lockWaitAnswers(forRenewals, parts.lockWaiters, waits),
       ...etcdAccessAnswers(parts),
       ...clusterAnswers(parts),
       ...LEFT_TO_ETCD,
@@ -116,6 +116,7 @@ export class EtcdEngine implements KnownRights {
 
   stop(): void {
     this.parts.watchers.end(new Refused(KvStatus.KV_UNAVAILABLE));
+    this.parts.lockWaiters.clear();
     this.parts.members.close();
     this.parts.etcd.close();
   }

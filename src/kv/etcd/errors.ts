@@ -69,6 +69,16 @@ export const ETCD_FULL =
 export const ETCD_CORRUPT =
   "etcd rejects writes because its members have different data (alarm CORRUPT); replace the member that etcdctl alarm list shows, then run etcdctl alarm disarm";
 
+export const ETCD_LEARNER = "this etcd member is a learner; list only voting members in --etcd";
+
+export function strayText(url: string): string {
+  return `etcd at ${url} belongs to another cluster, and is not used; rejoin it to the cluster, or restart the gateway with the right --etcd if the cluster was replaced`;
+}
+
+export function timedOut(url: string): EtcdError {
+  return etcdErrorOf(url, "deadline exceeded");
+}
+
 const { KV_UNAVAILABLE, KV_INVALID, KV_TOO_LARGE } = KvStatus;
 
 /** etcd's errors share a few gRPC codes; its own client tells them apart by their texts, too. */
@@ -79,12 +89,7 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
     KV_UNAVAILABLE,
     "etcd has no leader: is a majority of its members up?",
   ],
-  [
-    /not supported for learner/,
-    "UNREACHABLE",
-    KV_UNAVAILABLE,
-    "this etcd member is a learner; list only voting members in --etcd",
-  ],
+  [/not supported for learner/, "UNREACHABLE", KV_UNAVAILABLE, ETCD_LEARNER],
   [/too many requests/, "BUSY", KvStatus.KV_BUSY, "etcd is overloaded; retry later"],
   [
     /invalid auth token|revision (of auth store|in header) is old|user name is empty/,
@@ -133,7 +138,7 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
 
 /** What grpc-js says of a request that it has not sent. With any other text, a write may have been applied. */
 const NOT_SENT =
-  /^No connection established|^Name resolution failed|Waiting for LB pick|waiting for name resolution/;
+  /^No connection established|^Name resolution failed|^Channel closed before|Waiting for LB pick|waiting for name resolution/;
 
 /** @param details  of a gRPC status, or why etcd has cancelled a watch */
 export function etcdErrorOf(url: string, details: string): EtcdError {

@@ -6,7 +6,7 @@ import type { DraftBase, FirstKeys } from "../model/draft.ts";
 import { toLatin1 } from "../model/latin1.ts";
 import type { LocatedKey } from "../model/pairs.ts";
 import { unless } from "./errors.ts";
-import { rangesOf } from "./keys.ts";
+import { rangesOf, spanName } from "./keys.ts";
 import { leaseIdOf } from "./leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
 import type { EtcdReader } from "./reader.ts";
@@ -36,6 +36,8 @@ export class FetchedStore implements DraftBase, CheckedStore {
   /** By their keys in latin1; undefined: there is no such key. Heads may lack their values. */
   private readonly heads = new Map<string, EtcdPair | undefined>();
   private readonly pairs = new Map<string, EtcdPair | undefined>();
+  /** The keys of the listings, whose values and leases are unknown. */
+  private readonly listed = new Map<string, KvPair>();
   private readonly listings = new Map<string, Listing>();
   private readonly counts = new Map<string, number>();
   private readonly changes = new Map<string, boolean | "gone">();
@@ -93,11 +95,11 @@ export class FetchedStore implements DraftBase, CheckedStore {
   }
 
   locate(key: Uint8Array): LocatedKey {
-    return { key, ref: 0, modRevision: this.head(key)?.modRevision ?? 0 };
+    return { key, ref: 0, modRevision: this.revisionsOf(key)?.modRevision ?? 0 };
   }
 
   ageOf({ key }: LocatedKey): Pick<KvPair, "createRevision" | "keyVersion"> {
-    return this.head(key) ?? { createRevision: 0, keyVersion: 0 };
+    return this.revisionsOf(key) ?? { createRevision: 0, keyVersion: 0 };
   }
 
   hasLease(key: Uint8Array, lease: Uint8Array): boolean {
@@ -140,9 +142,13 @@ export class FetchedStore implements DraftBase, CheckedStore {
     });
   }
 
+  private revisionsOf(key: Uint8Array): KvPair | undefined {
+    return this.listed.get(toLatin1(key)) ?? this.head(key);
+  }
+
   private async fetchKeys(span: KeySpan, limit: number): Promise<void> {
     const { pairs, more } = await this.reader.page(span, { limit, keysOnly: true });
-    for (const pair of pairs) this.heads.set(toLatin1(pair.key), pair);
+    for (const pair of pairs) this.listed.set(toLatin1(pair.key), pair);
     this.listings.set(spanName(span), { span, limit, keys: pairs.map(({ key }) => key), more });
   }
 
@@ -159,8 +165,4 @@ export class FetchedStore implements DraftBase, CheckedStore {
 function fetched<T>(known: Map<string, T>, name: string, fetch: () => Promise<T>): T {
   if (known.has(name)) return known.get(name)!;
   throw new NotFetched(async () => known.set(name, await fetch()));
-}
-
-function spanName({ start, end }: KeySpan): string {
-  return `${start.length} ${toLatin1(start)}${toLatin1(end)}`;
 }

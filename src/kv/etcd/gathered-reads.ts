@@ -1,8 +1,8 @@
 import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
-import type { EtcdClient } from "./client.ts";
+import type { EtcdClient, Manner } from "./client.ts";
 import { EtcdError } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
-import { TXN } from "./protocol.ts";
+import { readingOf } from "./range-requests.ts";
 import type { StoredRights } from "./stored-rights.ts";
 
 /** Below etcd's default of 128 operations in a transaction. */
@@ -28,17 +28,19 @@ interface Waiting {
 
 /**
  * Sends reads to etcd, and with each request asks whether the rights have changed. Linearizable reads of single keys that
- * wait together go as one transaction. None joins a request that has left, so each sees all that was written before it.
+ * wait together go as one batch. None joins a request that has left, so each sees all that was written before it.
  */
 export class GatheredReads {
   private readonly etcd: EtcdClient;
   private readonly rights: StoredRights;
+  private readonly manner: Manner;
   private waiting: Waiting[] = [];
   private weight = 0;
   private underWay = 0;
   private cancel: (() => void) | undefined;
 
-  constructor(etcd: EtcdClient, rights: StoredRights) {
+  constructor(etcd: EtcdClient, rights: StoredRights, manner: Manner = "repeatable") {
+    this.manner = manner;
     this.etcd = etcd;
     this.rights = rights;
   }
@@ -98,10 +100,8 @@ export class GatheredReads {
     serializable: boolean,
   ): Promise<ReadAnswer> {
     const { etcd, rights } = this;
-    const success = [...ranges, ...rights.questions].map((range) => ({ range: { ...range, serializable } }));
-    const { header, responses } = await etcd.ask(call, serializable ? "local" : "repeatable", TXN, {
-      success,
-    });
+    const reading = readingOf([...ranges, ...rights.questions], serializable);
+    const { header, responses } = await etcd.exchange(call, serializable ? "local" : this.manner, reading);
     const revision = Number(header!.revision);
     rights.answered(responses.splice(ranges.length), revision);
     return { responses, revision };

@@ -1,12 +1,12 @@
 import { SOFTWARE } from "../../base/version.ts";
 import { KvServerError } from "../errors.ts";
-import { KvConsistency, KvRole, type KvServerStatus } from "../gen/kv.ts";
-import { clusterOf } from "./answer.ts";
+import { KV_MEMBERS_MAX, KvConsistency, KvRole, type KvServerStatus } from "../gen/kv.ts";
 import type { ClusterParts } from "./cluster-answers.ts";
-import { EtcdError } from "./errors.ts";
+import { EtcdError, strayText } from "./errors.ts";
 import { NO_KEY } from "./keys.ts";
 import { alarmsOf } from "./members.ts";
 import { EtcdReader } from "./reader.ts";
+import { TESTED_VERSIONS, traitsOf } from "./versions.ts";
 
 export type EtcdEvent =
   /** All is well with etcd, for the first time or again. */
@@ -24,7 +24,8 @@ export class EtcdHealth {
   private readonly parts: ClusterParts;
   private readonly onEvent: (event: EtcdEvent) => void;
   private told: string | undefined;
-  private last = { cluster: 0, revision: 0 };
+  private revision = 0;
+  private readonly warnedVersions = new Set<string>();
   private counted = { keys: 0, againMs: 0 };
   private cancel: () => void = () => {};
   private isStopped = false;
@@ -32,6 +33,7 @@ export class EtcdHealth {
   constructor(parts: ClusterParts, onEvent: (event: EtcdEvent) => void) {
     this.parts = parts;
     this.onEvent = onEvent;
+    parts.etcd.pin.onReplaced = () => this.restored("another cluster has taken over its endpoints");
   }
 
   /**
@@ -52,8 +54,8 @@ export class EtcdHealth {
 
   /** Makes a linearizable read. Resolves with what is in its way; undefined: nothing. */
   async read(): Promise<EtcdError | undefined> {
-    const { etcd, rights, watchers } = this.parts;
-    const before = { ...this.last, revision: Math.max(this.last.revision, rights.asOf) };
+    const { etcd, rights, watchers, lockWaiters } = this.parts;
+    const before = Math.max(this.revision, rights.asOf);
     const reader = new EtcdReader(this.parts, etcd.newCall());
     try {
       await reader.read();
@@ -61,28 +63,26 @@ export class EtcdHealth {
       if (error instanceof EtcdError) return error;
       throw error;
     }
-    this.last = { cluster: clusterOf(etcd.header), revision: reader.revision };
-    if (reader.revision < before.revision || (before.cluster !== 0 && before.cluster !== this.last.cluster)) {
-      rights.asOf = 0;
-      watchers.restored(before.revision);
-      this.onEvent({
-        kind: "etcdProblem",
-        message: `etcd was restored or replaced: its revision has gone from ${before.revision} to ${reader.revision}`,
-      });
+    // A concurrent read may have handled the restore already.
+    if (reader.revision < Math.min(before, Math.max(this.revision, rights.asOf))) {
+      this.restored(`its revision has gone from ${before} to ${reader.revision}`);
       return this.read();
     }
+    this.revision = reader.revision;
     watchers.check(reader.revision);
+    lockWaiters.sweep();
     return undefined;
   }
 
   /** For KV_STATUS. */
   async status(): Promise<KvServerStatus> {
     const cluster = await this.parts.members.look();
-    const { members, leader, latest } = cluster;
+    const { members, leader, latest, versions, strays } = cluster;
     if (latest !== undefined) await this.countKeys();
     const index = Number(latest?.raftIndex ?? 0);
+    const straySeats = strays.map((address) => ({ server: 0, address, reachable: false, matchIndex: 0 }));
     return {
-      software: `${SOFTWARE} on etcd ${latest?.version ?? ""}`.trim(),
+      software: `${SOFTWARE} on etcd ${versions.map(shownVersion).join(" and ")}`.trim(),
       role: KvRole.KV_FOLLOWER,
       leader,
       lastIndex: index,
@@ -93,8 +93,24 @@ export class EtcdHealth {
       sessions: 0,
       memoryBytes: process.memoryUsage.rss(),
       alarms: alarmsOf(cluster).reduce((all, { alarm }) => all | alarm, 0),
-      members: members.map(({ seat }) => seat),
+      members: [...members.map(({ seat }) => seat), ...straySeats].slice(0, KV_MEMBERS_MAX),
     };
+  }
+
+  private restored(evidence: string): void {
+    const { rights, watchers, lockWaiters } = this.parts;
+    watchers.restored(Math.max(this.revision, rights.asOf));
+    lockWaiters.clear();
+    this.revision = 0;
+    rights.asOf = 0;
+    this.onEvent({ kind: "etcdProblem", message: `etcd was restored or replaced: ${evidence}` });
+  }
+
+  private warnIfUntested(version: string): void {
+    if (traitsOf(version).isTested || this.warnedVersions.has(version)) return;
+    this.warnedVersions.add(version);
+    const message = `etcd ${version} has not been tested with this gateway, which supports etcd ${TESTED_VERSIONS}`;
+    this.onEvent({ kind: "etcdProblem", message });
   }
 
   private async countKeys(): Promise<void> {
@@ -102,7 +118,12 @@ export class EtcdHealth {
     const beganMs = etcd.clock.nowMs();
     if (beganMs < this.counted.againMs) return;
     this.counted.againMs = Number.POSITIVE_INFINITY;
-    const reader = new EtcdReader(this.parts, etcd.newCall(LOOK_MS), 0, KvConsistency.KV_SERIALIZABLE);
+    const reader = new EtcdReader(
+      this.parts,
+      etcd.newCall(LOOK_MS + 4 * etcd.roundTripMs),
+      0,
+      KvConsistency.KV_SERIALIZABLE,
+    );
     // The gateway's user may not have the right to all keys.
     const keys = await reader.count({ start: NO_KEY, end: NO_KEY }).catch(() => this.counted.keys);
     this.counted = { keys, againMs: beganMs + (etcd.clock.nowMs() - beganMs) / COUNTING_SHARE };
@@ -111,16 +132,25 @@ export class EtcdHealth {
   private async report(failure: EtcdError | undefined): Promise<void> {
     const cluster = await this.parts.members.look();
     if (this.isStopped) return;
-    const away = cluster.members.filter(({ seat }) => !seat.reachable).map(({ seat }) => seat.address);
-    const problems = new Set(alarmsOf(cluster).map(({ message }) => message));
-    if (away.length > 0) problems.add(`etcd does not answer at ${away.join(" and ")}`);
-    const problem = failure?.message ?? ([...problems].join("; and ") || undefined);
+    for (const version of cluster.versions) this.warnIfUntested(version);
+    const version = cluster.versions.join(" and ");
+    const strays = this.parts.etcd.pin.id === undefined ? [] : cluster.strays;
+    const away = cluster.members
+      .filter(({ seat }) => !seat.reachable && !strays.includes(seat.address))
+      .map(({ seat }) => seat.address);
+    const troubles = alarmsOf(cluster).map(({ message }) => message);
+    if (away.length > 0) troubles.push(`etcd does not answer at ${away.join(" and ")}`);
+    const problems = new Set([
+      ...(failure === undefined ? troubles : [failure.message]),
+      ...strays.map(strayText),
+    ]);
+    const problem = [...problems].join("; and ") || undefined;
     // Which member fails first differs from one look to the next.
-    const state = failure?.code ?? problem ?? "";
+    const state = failure === undefined ? (problem ?? version) : `${failure.code} ${cluster.strays}`;
     if (state !== this.told)
       this.onEvent(
         problem === undefined
-          ? { kind: "etcdServes", version: cluster.latest?.version ?? "", members: cluster.members.length }
+          ? { kind: "etcdServes", version, members: cluster.members.length }
           : { kind: "etcdProblem", message: problem },
       );
     this.told = state;
@@ -130,4 +160,8 @@ export class EtcdHealth {
         .catch((error: unknown) => this.onEvent({ kind: "failed", error }));
     });
   }
+}
+
+function shownVersion(version: string): string {
+  return traitsOf(version).isTested ? version : `${version} (untested)`;
 }

@@ -2,11 +2,15 @@ import { KvStatus } from "../gen/kv.ts";
 import type { ChangeFeed } from "./change-feed.ts";
 import { hasCode, Refused } from "./errors.ts";
 import type { EtcdParts } from "./reader.ts";
-import { revisionsFrom } from "./revisions.ts";
+import { type EtcdRevision, revisionsFrom } from "./revisions.ts";
 import type { WatchAnswer } from "./watch-answer.ts";
 
 /** For each watch that is behind, etcd reads all later revisions into its memory. */
-const PASSES_MAX = 3;
+const RUNNING_PASSES_MAX = 3;
+/** This includes the paused passes, each of which keeps a message in memory. */
+const PASSES_MAX = 6;
+/** A paused pass ends if no call has used it for this long. */
+const IDLE_MS = 30_000;
 const TOO_MANY = "too many watchers are catching up with etcd's history; retry later";
 
 interface Rider {
@@ -15,12 +19,20 @@ interface Rider {
   leave(failure?: unknown): void;
 }
 
-/** One watch of etcd that runs through old revisions. */
+/**
+ * One watch of etcd that runs through old revisions. A message from etcd can fill many answers, so the pass keeps its
+ * latest message, and pauses until a call needs the next one.
+ */
 interface Pass {
   readonly withPrevious: boolean;
   readonly riders: Set<Rider>;
   readonly end: AbortController;
+  /** The revisions of the latest message: all after `after`, up to `through`. */
+  latest: readonly EtcdRevision[];
+  after: number;
   through: number;
+  usedMs: number;
+  resume: () => void;
 }
 
 /** Changes that are older than a feed has. Calls share a pass that has not come to their revision yet. */
@@ -44,49 +56,105 @@ export class EtcdHistory {
   ): Promise<void> {
     while (!signal.aborted && !answer.hasNews && answer.next <= feed.after) {
       const pass = this.passFor(answer.next, withPrevious);
-      const failure = await new Promise((resolve) => {
-        const leave = (why?: unknown): void => {
-          pass.riders.delete(rider);
-          if (pass.riders.size === 0 && this.passes.delete(pass)) pass.end.abort();
-          resolve(why);
-        };
-        const rider = { answer, feed, leave };
-        pass.riders.add(rider);
-        signal.addEventListener("abort", () => leave());
-      });
+      pass.usedMs = this.parts.etcd.clock.nowMs();
+      if (answer.next <= pass.through) {
+        for (const revision of pass.latest) answer.add(revision);
+        answer.skipThrough(pass.through);
+        continue;
+      }
+      const failure = await this.ride(pass, answer, feed, signal);
       // The pass may have been at an older revision than this call needs.
       const isOfOthers = hasCode(failure, "COMPACTED") && answer.next > pass.through + 1;
       if (failure !== undefined && !isOfOthers) throw failure;
     }
   }
 
-  private passFor(next: number, withPrevious: boolean): Pass {
-    const before = [...this.passes].filter(
-      (pass) => pass.withPrevious === withPrevious && pass.through < next,
-    );
-    const [nearest] = before.sort((a, b) => b.through - a.through);
-    if (nearest !== undefined && (nearest.through === next - 1 || this.passes.size === PASSES_MAX))
-      return nearest;
-    if (this.passes.size === PASSES_MAX) throw new Refused(KvStatus.KV_BUSY, TOO_MANY);
-    const pass: Pass = { withPrevious, riders: new Set(), end: new AbortController(), through: next - 1 };
-    this.passes.add(pass);
-    this.run(pass).catch((error: unknown) => {
-      for (const rider of pass.riders) rider.leave(error);
+  /** Ends the passes that are not used any more. */
+  sweep(): void {
+    const nowMs = this.parts.etcd.clock.nowMs();
+    for (const pass of this.passes)
+      if (pass.riders.size === 0 && nowMs - pass.usedMs > IDLE_MS) this.drop(pass);
+  }
+
+  /** Ends all passes. The calls that are using them fail with `failure`, or start over if there is none. */
+  clear(failure?: Refused): void {
+    for (const pass of this.passes) this.drop(pass, failure);
+  }
+
+  /** Resolves when the call leaves the pass, with the failure if there was one. */
+  private ride(pass: Pass, answer: WatchAnswer, feed: Rider["feed"], signal: AbortSignal): Promise<unknown> {
+    return new Promise((resolve) => {
+      const leave = (failure?: unknown): void => {
+        pass.riders.delete(rider);
+        signal.removeEventListener("abort", giveUp);
+        resolve(failure);
+      };
+      const giveUp = (): void => {
+        leave();
+        // The member may hang, so the next call must not wait for the same stream.
+        if (pass.riders.size === 0) this.drop(pass);
+      };
+      const rider = { answer, feed, leave };
+      pass.riders.add(rider);
+      signal.addEventListener("abort", giveUp);
+      pass.resume();
     });
+  }
+
+  private passFor(next: number, withPrevious: boolean): Pass {
+    const all = [...this.passes];
+    const [nearest] = all
+      .filter((pass) => pass.withPrevious === withPrevious && pass.after < next)
+      .filter((pass) => next <= pass.through || !pass.end.signal.aborted)
+      .sort((a, b) => b.through - a.through);
+    const paused = all.filter(({ riders }) => riders.size === 0).sort((a, b) => a.usedMs - b.usedMs);
+    const isBusy = all.length - paused.length >= RUNNING_PASSES_MAX;
+    if (nearest !== undefined && (next <= nearest.through + 1 || isBusy)) return nearest;
+    if (isBusy) throw new Refused(KvStatus.KV_BUSY, TOO_MANY);
+    if (all.length === PASSES_MAX) this.drop(paused[0]!);
+    const pass: Pass = {
+      withPrevious,
+      riders: new Set(),
+      end: new AbortController(),
+      latest: [],
+      after: next - 1,
+      through: next - 1,
+      usedMs: 0,
+      resume: () => {},
+    };
+    this.passes.add(pass);
+    this.run(pass).catch((error: unknown) => this.drop(pass, error));
     return pass;
   }
 
   private run(pass: Pass): Promise<void> {
     const { etcd, rights } = this.parts;
-    return etcd.persist(etcd.newCall(), "repeatable", async (endpoint, envelope) => {
+    return etcd.persist(etcd.newCall(), "watch", async (connection, envelope) => {
       const query = { after: pass.through, withPrevious: pass.withPrevious, signal: pass.end.signal };
-      for await (const revisions of revisionsFrom(endpoint, envelope, rights, query)) {
-        pass.through = revisions.at(-1)?.revision ?? pass.through;
+      for await (const revisions of revisionsFrom(connection, envelope, rights, query)) {
+        if (revisions.length === 0) continue;
+        pass.latest = revisions;
+        pass.after = pass.through;
+        pass.through = revisions.at(-1)!.revision;
+        pass.usedMs = etcd.clock.nowMs();
+        const hasReachedFeed = [...pass.riders].every(({ feed }) => pass.through >= feed.after);
         for (const { answer, feed, leave } of pass.riders) {
           for (const revision of revisions) answer.add(revision);
           if (answer.hasNews || answer.next > feed.after) leave();
         }
+        if (hasReachedFeed) return pass.end.abort();
+        if (pass.riders.size > 0) continue;
+        await new Promise<void>((resolve) => {
+          pass.resume = resolve;
+        });
       }
     });
+  }
+
+  private drop(pass: Pass, failure?: unknown): void {
+    this.passes.delete(pass);
+    pass.end.abort();
+    pass.resume();
+    for (const rider of pass.riders) rider.leave(failure);
   }
 }

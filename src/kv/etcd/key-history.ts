@@ -1,101 +1,94 @@
-import {
-  KV_EVENTS_MAX,
-  KV_WATCH_NO_PUTS,
-  type KvEvent,
-  KvEventKind,
-  type KvHistoryArgs,
-  type KvHistoryOk,
-  KvStatus,
-} from "../gen/kv.ts";
+import { KV_EVENTS_MAX, type KvEvent, KvEventKind, type KvHistoryArgs, type KvHistoryOk } from "../gen/kv.ts";
 import { bytesOf } from "../model/pairs.ts";
-import type { Clock } from "../ports.ts";
-import { hasCode, Refused, unless } from "./errors.ts";
-import { type EtcdCall, within } from "./etcd-call.ts";
-import type { EtcdHistory } from "./history.ts";
-import { isReserved } from "./keys.ts";
-import { pairsIn, requireCarriable } from "./pair.ts";
+import { EtcdError, unless } from "./errors.ts";
+import type { EtcdCall } from "./etcd-call.ts";
+import { READS_AT_ONCE } from "./gathered-reads.ts";
+import { isReserved, NO_KEY } from "./keys.ts";
+import { requireCarriable } from "./pair.ts";
 import type { EtcdReader } from "./reader.ts";
-import { WatchAnswer } from "./watch-answer.ts";
 
-/** etcd has no index of a key's deletions. They are looked for in this many revisions, which takes it a second. */
+/** etcd has no index of a key's deletions. The gateway searches this many revisions for each deletion. */
 const SEARCHED_REVISIONS = 10_000;
+/** The search starts with a few revisions, and grows to this many per round trip. */
+const ROUND_REVISIONS_MAX = 10 * READS_AT_ONCE;
+/** Nothing is written at etcd's revision 1. */
+const FIRST_REVISION = 2;
 
-interface Reading {
-  readonly passes: EtcdHistory;
-  readonly clock: Clock;
-  readonly reader: EtcdReader;
-  readonly call: EtcdCall;
-}
+/** The outcome of looking for an earlier change. "unknown" means that the search could not go back far enough. */
+type Change = KvEvent | "none" | "unknown";
 
 /** KV_HISTORY: each pair names the revision before which the one that it has replaced can be read. */
 export async function historyOf(
-  reading: Reading,
+  reader: EtcdReader,
+  call: EtcdCall,
   args: KvHistoryArgs,
   limitBytes: number,
 ): Promise<KvHistoryOk> {
-  const { reader, call } = reading;
   const { key } = args;
   const limit = Math.min(args.limit || KV_EVENTS_MAX, KV_EVENTS_MAX);
   const hurryMs = call.leftMs * 0.8;
   const events: KvEvent[] = [];
-  let deletions: Deletions = { events: [], isWhole: false };
   let bytes = 0;
   await reader.read();
-  for (let at = isReserved(key) ? 0 : reader.revision; at > 1; ) {
-    const found = await reader
-      .at(at)
-      .read([{ key }])
-      .catch(events.length > 0 ? unless("COMPACTED") : undefined);
-    if (found === undefined) return { events, next: 0, cutOff: true };
-    const [pair] = pairsIn(found[0]);
-    if (pair === undefined && deletions.events.length === 0 && !deletions.isWhole) {
-      if (events.length > 0 && call.leftMs < hurryMs) return { events, next: at, cutOff: false };
-      deletions = await deletionsUpTo(reading, key, at);
+  for (let at = isReserved(key) ? 0 : reader.revision; at >= FIRST_REVISION; ) {
+    const toBeContinued = { events, next: at, cutOff: false };
+    let change: Change;
+    try {
+      const pair = await reader.at(at).get(key);
+      if (events.length > 0 && call.leftMs < hurryMs) return toBeContinued;
+      change =
+        pair === undefined
+          ? await lastDeletion(reader.at(at), call, key)
+          : { kind: KvEventKind.KV_EVENT_PUT, pair, previous: null };
+    } catch (error) {
+      if (!(error instanceof EtcdError) || events.length === 0) throw error;
+      if (error.isPassing) return toBeContinued;
+      change = "unknown";
     }
-    const event =
-      pair === undefined ? deletions.events.pop() : { kind: KvEventKind.KV_EVENT_PUT, pair, previous: null };
-    if (event === undefined) return { events, next: 0, cutOff: !deletions.isWhole };
-    bytes += bytesOf(event.pair);
-    const isFull = events.length === limit || bytes > limitBytes || call.leftMs < hurryMs;
-    if (isFull && events.length > 0) return { events, next: at, cutOff: false };
-    requireCarriable(event.pair);
-    events.push(event);
-    at = event.pair.modRevision - 1;
+    if (typeof change === "string") return { events, next: 0, cutOff: change === "unknown" };
+    bytes += bytesOf(change.pair);
+    if (events.length === limit || (bytes > limitBytes && events.length > 0)) return toBeContinued;
+    requireCarriable(change.pair);
+    events.push(change);
+    at = change.pair.modRevision - 1;
   }
   return { events, next: 0, cutOff: false };
 }
 
-interface Deletions {
-  /** Oldest first. */
-  readonly events: KvEvent[];
-  /** There were none before these. */
-  readonly isWhole: boolean;
+/**
+ * Finds the deletion of a key that is absent at the reader's revision, by looking the key up at earlier revisions.
+ * The lookups use only etcd's index. A watch would make etcd load every later change of every key.
+ */
+async function lastDeletion(reader: EtcdReader, call: EtcdCall, key: Uint8Array): Promise<Change> {
+  const reserveMs = call.leftMs / 2;
+  let oldest = Math.max(FIRST_REVISION, reader.revision - SEARCHED_REVISIONS);
+  let size = 4;
+  for (let newest = reader.revision - 1; newest >= oldest; ) {
+    if (call.leftMs < reserveMs) return "unknown";
+    const revisions = Array.from({ length: Math.min(size, newest - oldest + 1) }, (_, at) => newest - at);
+    const exists = await existenceAt(reader, key, revisions).catch(unless("COMPACTED"));
+    if (exists === undefined) {
+      oldest = await reader.oldest(revisions.at(-1)!);
+    } else if (exists.includes(true)) {
+      const modRevision = revisions[exists.indexOf(true)]! + 1;
+      const pair = { key, value: NO_KEY, createRevision: 0, modRevision, keyVersion: 0 };
+      return { kind: KvEventKind.KV_EVENT_DELETE, pair, previous: null };
+    } else {
+      newest -= revisions.length;
+      size = Math.min(5 * size, ROUND_REVISIONS_MAX);
+    }
+  }
+  return oldest === FIRST_REVISION ? "none" : "unknown";
 }
 
-async function deletionsUpTo(
-  reading: Reading,
+async function existenceAt(
+  reader: EtcdReader,
   key: Uint8Array,
-  last: number,
-  first: number = Math.max(2, last - SEARCHED_REVISIONS),
-): Promise<Deletions> {
-  const { passes, reader, call } = reading;
-  const asked = { spans: [{ start: key, end: key }], flags: KV_WATCH_NO_PUTS };
-  const events: KvEvent[] = [];
-  try {
-    for (let from = first; from <= last; ) {
-      const answer = new WatchAnswer({ ...asked, from }, Number.POSITIVE_INFINITY);
-      await within(reading.clock, call.leftMs, (signal) =>
-        passes.read(answer, { after: last }, false, signal),
-      );
-      if (call.leftMs <= 0)
-        throw new Refused(KvStatus.KV_BUSY, "etcd's history could not be searched in time");
-      const result = answer.result();
-      if (result.status === KvStatus.KV_OK) events.push(...result.ok.events);
-      from = answer.next;
-    }
-  } catch (error) {
-    if (!hasCode(error, "COMPACTED")) throw error;
-    return deletionsUpTo(reading, key, last, (await reader.oldest(first - 1)) + 1);
-  }
-  return { events: events.filter(({ pair }) => pair.modRevision <= last), isWhole: first === 2 };
+  revisions: readonly number[],
+): Promise<boolean[]> {
+  const lookups = revisions.map((revision) => ({ key, revision, countOnly: true }));
+  const batches = Array.from({ length: Math.ceil(lookups.length / READS_AT_ONCE) }, (_, at) =>
+    reader.read(lookups.slice(at * READS_AT_ONCE, (at + 1) * READS_AT_ONCE)),
+  );
+  return (await Promise.all(batches)).flat().map(({ range }) => range!.count !== "0");
 }

@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 import type { KeySpan } from "../arguments.ts";
 import { KvStatus } from "../gen/kv.ts";
 import { endOfPrefix } from "../key-prefix.ts";
+import { toLatin1 } from "../model/latin1.ts";
 import { Refused } from "./errors.ts";
 
 /*
@@ -55,6 +56,11 @@ export function rangesOf({ start, end }: KeySpan): EtcdRange[] {
   ]
     .filter((range) => isBefore(range.key, range.rangeEnd))
     .map((range) => (range.rangeEnd.length === 0 ? { ...range, rangeEnd: ZERO } : range));
+}
+
+/** Identifies a span in a map. */
+export function spanName({ start, end }: KeySpan): string {
+  return `${start.length} ${toLatin1(start)}${toLatin1(end)}`;
 }
 
 /** For a message. */

@@ -3,7 +3,7 @@ import { refusal } from "../refusal.ts";
 import { confirmRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import type { EtcdClient } from "./client.ts";
-import { etcdErrorOf, Refused, unless } from "./errors.ts";
+import { Refused, timedOut, unless } from "./errors.ts";
 import { type EtcdCall, within } from "./etcd-call.ts";
 import { isOwnLease, ttlSeconds } from "./own-leases.ts";
 import { LEASE_GRANT, LEASE_KEEP_ALIVE, LEASE_LEASES, LEASE_REVOKE, LEASE_TIME_TO_LIVE } from "./protocol.ts";
@@ -40,14 +40,16 @@ export function keepAlive(etcd: EtcdClient, call: EtcdCall, ids: readonly string
   // etcd's proxy answers in any order. A second try asks for those that are left.
   const times = new Map<string, number>();
   const left = new Set(ids);
-  return etcd.persist(call, "repeatable", (endpoint, envelope, timeoutMs) =>
+  return etcd.persist(call, "renewal", (connection, envelope, timeoutMs) =>
     within(etcd.clock, timeoutMs, async (signal) => {
+      // An abandoned attempt may have received the last response in the meantime.
+      if (left.size === 0) return ids.map((one) => times.get(one)!);
       const requests = [...left].map((id) => ({ id }));
-      for await (const { id, ttl } of endpoint.stream(LEASE_KEEP_ALIVE, requests, envelope, signal)) {
+      for await (const { id, ttl } of connection.stream(LEASE_KEEP_ALIVE, requests, envelope, signal)) {
         if (left.delete(id)) times.set(id, millisecondsOf(ttl));
         if (left.size === 0) return ids.map((one) => times.get(one)!);
       }
-      throw etcdErrorOf(endpoint.url, "deadline exceeded");
+      throw timedOut(connection.url);
     }),
   );
 }

@@ -1,4 +1,4 @@
-import type { RangeRequest } from "../gen/etcd.ts";
+import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import {
   KV_LOCK,
   type KvLockArgs,
@@ -7,41 +7,65 @@ import {
   KvStatus,
   kvLockResultCodec,
 } from "../gen/kv.ts";
-import { lockOf, placeOf, queueOf } from "../lease.ts";
+import { lockOf, looksLikePlace, placeOf, queueOf } from "../lease.ts";
+import { toLatin1 } from "../model/latin1.ts";
 import { PLACE_LOST, patienceOf, refusalOfPlace } from "../model/locks.ts";
 import { refusal } from "../refusal.ts";
 import { requireRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { Counters } from "./counters.ts";
-import { EtcdError } from "./errors.ts";
+import { unless } from "./errors.ts";
 import { type EtcdCall, within } from "./etcd-call.ts";
 import { counterKey, NO_KEY, requireOrdinary } from "./keys.ts";
 import { keepAlive } from "./leases.ts";
+import type { LockWaiter, LockWaiters } from "./lock-waiters.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { pairsIn } from "./pair.ts";
-import { WATCH } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 import type { Waits } from "./waits.ts";
 import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
 
+/** In a busy queue, the number of a place is at most this much greater than that of its predecessor. */
+const NEARBY = 32;
+
 /** Locks, as in Sundial's own store: a queue of keys, each bound to a lease of its own. */
-export function lockAnswers(parts: WriterParts, waits: Waits): EtcdAnswers<"lock" | "lockWait"> {
+export function lockAnswers(parts: WriterParts): EtcdAnswers<"lock"> {
   return {
     lock: (args, call, context) =>
       new WriteOnce(parts, args, call, context, placeFor(parts, call, args)).run(),
+  };
+}
+
+export function lockWaitAnswers(
+  parts: EtcdParts,
+  waiters: LockWaiters,
+  waits: Waits,
+): EtcdAnswers<"lockWait"> {
+  return {
     async lockWait(args, call, context) {
       const { version } = parts.rights.access;
-      const before = await keep(parts, call, args.place, version);
-      if (!("ok" in before) || before.ok.held || args.waitMs === 0) return before;
+      let waiter = args.waitMs === 0 ? undefined : waiters.find(args.place);
+      if (waiter === undefined) {
+        const { result, lease } = await keep(parts, call, args.place, version);
+        if (!("ok" in result) || result.ok.held || args.waitMs === 0) return result;
+        waiter = waiters.add(result.ok, lease);
+      } else if ((await waiters.renew(waiter)) === 0) return LOST;
       context.reservation?.executed();
-      const { behind, validMs } = before.ok;
-      const waitMs = patienceOf(args, validMs);
-      const wait = (signal: AbortSignal): Promise<void> => endOf(parts, behind, signal);
+      const { validMs } = waiter.standing;
+      const outdated = waiter.outdated.signal;
+      const waitMs = waiters.align(patienceOf(args, validMs));
+      const wait = (over: AbortSignal): Promise<void> => firstAbort([over, outdated]);
       await call.aside(() => waits.run(context, (gone) => within(parts.etcd.clock, waitMs, wait, gone)));
-      const reader = new EtcdReader(parts, call);
-      const now = await standing(reader, args.place, validMs);
+      let result = outdated.aborted
+        ? undefined
+        : await unchangedStanding(new EtcdReader(parts, call), waiter);
+      if (result === undefined) {
+        ({ result } = await standing(new EtcdReader(parts, call), args.place, validMs));
+        // The watch has missed a deletion, so its member or its connection hangs.
+        if (!outdated.aborted) waiters.reset(lockOf(args.place));
+      }
       requireRights(parts, version);
-      return now.result;
+      return result;
     },
   };
 }
@@ -62,7 +86,7 @@ function placeFor(
     contended: [counter],
     async plan(reader) {
       const counters = await Counters.read(reader, [counter]);
-      const [first] = (await reader.page(queue, { limit: 1, keysOnly: true })).pairs;
+      const [first] = (await reader.page(queue, { limit: 1 })).pairs;
       const head = first && { key: first.key, isPlace: isOwnLease(first.lease, "place") };
       const refused = refusalOfPlace({ name, onlyIfFree }, head);
       if (refused !== undefined) return refused;
@@ -71,12 +95,24 @@ function placeFor(
       return {
         // Each new place moves the counter, so places are created in the order of their keys.
         compares: counters.compares,
-        ops: [{ range: placeBefore(place) }, { put: { key: place, value, lease } }, ...counters.advance(1)],
+        ops: [
+          ...predecessorReads(place).map((range) => ({ range })),
+          { put: { key: place, value, lease } },
+          ...counters.advance(1),
+        ],
         notes: { number: counters.last },
-        result: (revision, [before]) => placed(place, revision, pairsIn(before)[0], ttlMs, revision),
+        result: async (revision, responses) =>
+          placed(
+            place,
+            revision,
+            await predecessorIn(responses, reader.at(revision), place),
+            ttlMs,
+            revision,
+          ),
       };
     },
-    again: (_reader, _revision, { number }) => keep(parts, call, placeOf(name, number + 1), version),
+    again: async (_reader, _revision, { number }) =>
+      (await keep(parts, call, placeOf(name, number + 1), version)).result,
   };
 }
 
@@ -88,6 +124,31 @@ function placeBefore(place: Uint8Array): RangeRequest {
     limit: 1,
     keysOnly: true,
   };
+}
+
+/** To find the last key of a range, etcd loads and sorts all of it. These two reads usually avoid that. */
+function predecessorReads(place: Uint8Array): RangeRequest[] {
+  const name = lockOf(place);
+  const number = Number.parseInt(toLatin1(place.subarray(name.length + 1)), 16);
+  const nearby = placeOf(name, number > NEARBY ? number - NEARBY : 0);
+  const last = placeBefore(place);
+  return [
+    { ...last, key: nearby },
+    { ...last, rangeEnd: nearby, sortOrder: "NONE" },
+  ];
+}
+
+/** Finds the place before `place`, from the responses to `predecessorReads`. */
+async function predecessorIn(
+  [near, far]: readonly ResponseOp__Output[],
+  reader: EtcdReader,
+  place: Uint8Array,
+): Promise<KvPair | undefined> {
+  const [nearest] = pairsIn(near);
+  const [first] = pairsIn(far);
+  if (nearest !== undefined || !far!.range!.more) return nearest ?? first;
+  const responses = await reader.read([placeBefore(place)]).catch(unless("COMPACTED"));
+  return pairsIn(responses?.[0])[0] ?? first;
 }
 
 function placed(
@@ -109,15 +170,17 @@ function placed(
 
 const LOST: KvLockResult = refusal(KvStatus.KV_GONE, PLACE_LOST);
 
-async function standing(
-  reader: EtcdReader,
-  place: Uint8Array,
-  validMs: number,
-): Promise<{ result: KvLockResult; lease: string }> {
-  const [own, before] = (await reader.read([{ key: place, keysOnly: true }, placeBefore(place)])).map(
-    (response) => pairsIn(response)[0],
-  );
+interface Standing {
+  readonly result: KvLockResult;
+  readonly lease: string;
+}
+
+async function standing(reader: EtcdReader, place: Uint8Array, validMs: number): Promise<Standing> {
+  if (!looksLikePlace(place)) return { result: LOST, lease: "0" };
+  const responses = await reader.read([{ key: place, keysOnly: true }, ...predecessorReads(place)]);
+  const [own] = pairsIn(responses.shift());
   if (own === undefined || !isOwnLease(own.lease, "place")) return { result: LOST, lease: "0" };
+  const before = await predecessorIn(responses, reader, place);
   return { result: placed(place, own.createRevision, before, validMs, reader.revision), lease: own.lease };
 }
 
@@ -127,30 +190,30 @@ async function keep(
   call: EtcdCall,
   place: Uint8Array,
   rightsVersion: number,
-): Promise<KvLockResult> {
+): Promise<Standing> {
   const { result, lease } = await standing(new EtcdReader(parts, call), place, 0);
   requireRights(parts, rightsVersion);
-  if (!("ok" in result)) return result;
+  if (!("ok" in result)) return { result, lease };
   const [validMs = 0] = await keepAlive(parts.etcd, call, [lease]);
-  return validMs === 0 ? LOST : okWith({ ...result.ok, validMs });
+  return { result: validMs === 0 ? LOST : okWith({ ...result.ok, validMs }), lease };
 }
 
-/** Resolves when the key may be gone. A failure ends the wait too: the read that follows reports what is wrong. */
-async function endOf(parts: EtcdParts, key: Uint8Array, signal: AbortSignal): Promise<void> {
-  const { etcd } = parts;
-  const watching = etcd.persist(etcd.newCall(0), "repeatable", async (endpoint, envelope) => {
-    // A watch from a past revision waits up to 100 ms for etcd to catch it up; a read after the start does not.
-    for await (const { created, canceled, events } of endpoint.stream(
-      WATCH,
-      [{ create: { key } }],
-      envelope,
-      signal,
-    )) {
-      if (canceled || events.length > 0) return;
-      if (created && (await new EtcdReader(parts, etcd.newCall()).head(key)) === undefined) return;
-    }
-  });
-  await watching.catch((error: unknown) => {
-    if (!(error instanceof EtcdError)) throw error;
+/** New places join at the end, so a waiter keeps its position while its own key and its predecessor exist. */
+async function unchangedStanding(reader: EtcdReader, waiter: LockWaiter): Promise<KvLockResult | undefined> {
+  const { place, behind } = waiter.standing;
+  const responses = await reader.read([place, behind].map((key) => ({ key, keysOnly: true })));
+  const [own, predecessor] = responses.map((response) => pairsIn(response)[0]);
+  if (own?.lease !== waiter.lease || predecessor === undefined) return undefined;
+  return okWith({ ...waiter.standing, revision: reader.revision });
+}
+
+function firstAbort(signals: readonly AbortSignal[]): Promise<void> {
+  return new Promise((resolve) => {
+    const onAbort = (): void => {
+      for (const signal of signals) signal.removeEventListener("abort", onAbort);
+      resolve();
+    };
+    for (const signal of signals) signal.addEventListener("abort", onAbort);
+    if (signals.some(({ aborted }) => aborted)) onAbort();
   });
 }

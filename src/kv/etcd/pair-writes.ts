@@ -77,7 +77,8 @@ function deleteOf({ key, condition }: KvDeleteArgs, leases: OwnLeases): EtcdWrit
       }
       return {
         compares: [wanted === undefined ? isPresent(key) : isAt(key, wanted)],
-        ops: [{ range: { key, keysOnly: true } }, { deleteRange: { key } }],
+        // A keys-only read may omit the lease, which matters only for a place.
+        ops: [{ range: { key, keysOnly: !looksLikePlace(key) } }, { deleteRange: { key } }],
         result(revision, [before]) {
           const { modRevision: prevRevision, lease } = pairsIn(before)[0]!;
           if (isOwnLease(lease, "place")) leases.discard(lease);

@@ -22,6 +22,7 @@ function method<Request, Response>(service: string, name: string): Method<Reques
   return (SERVICES[`etcdserverpb.${service}`] as Grpc.ServiceDefinition)[name]!;
 }
 
+export const RANGE: Method<pb.RangeRequest, pb.RangeResponse__Output> = method("KV", "Range");
 export const TXN: Method<pb.TxnRequest, pb.TxnResponse__Output> = method("KV", "Txn");
 export const COMPACT: Method<pb.CompactionRequest, pb.Done__Output> = method("KV", "Compact");
 export const WATCH: Method<pb.WatchRequest, pb.WatchResponse__Output> = method("Watch", "Watch");

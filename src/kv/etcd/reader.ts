@@ -5,21 +5,29 @@ import { keyAfter } from "../key-prefix.ts";
 import { bytesOf } from "../model/pairs.ts";
 import type { EtcdClient } from "./client.ts";
 import { Refused, unless } from "./errors.ts";
-import type { EtcdCall } from "./etcd-call.ts";
-import { type GatheredReads, READS_AT_ONCE } from "./gathered-reads.ts";
+import { type EtcdCall, orTimeout } from "./etcd-call.ts";
+import { GatheredReads, READS_AT_ONCE } from "./gathered-reads.ts";
 import { ACCESS_KEY, rangesOf } from "./keys.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
-import type { StoredRights } from "./stored-rights.ts";
+import { SplitPoints, WINDOW_KEYS_MAX } from "./split-points.ts";
+import { StoredRights } from "./stored-rights.ts";
 
 /** The way to etcd's data. */
 export interface EtcdParts {
   readonly etcd: EtcdClient;
   readonly rights: StoredRights;
   readonly reads: GatheredReads;
+  readonly splitPoints: SplitPoints;
+}
+
+export function partsFor(etcd: EtcdClient): EtcdParts {
+  const rights = new StoredRights();
+  return { etcd, rights, reads: new GatheredReads(etcd, rights), splitPoints: new SplitPoints(etcd.clock) };
 }
 
 export interface PageQuery {
   readonly limit: number;
+  /** The pairs then have no value, and their `lease` is meaningless. */
   readonly keysOnly?: boolean;
   readonly isBackwards?: boolean;
 }
@@ -54,7 +62,7 @@ export class EtcdReader {
   /** Without any request it still finds out the revision, and brings the rights up to date. */
   async read(requests: readonly RangeRequest[] = []): Promise<ResponseOp__Output[]> {
     const { parts, call, revision, serializable } = this;
-    const ranges = requests.slice(0, READS_AT_ONCE).map((request) => ({ ...request, revision }));
+    const ranges = requests.slice(0, READS_AT_ONCE).map((request) => ({ revision, ...request }));
     const { responses, revision: present } = await parts.reads.read(call, ranges, serializable);
     if (revision > present) throw new Refused(KvStatus.KV_FUTURE_REVISION);
     this.revision ||= present;
@@ -73,20 +81,29 @@ export class EtcdReader {
   }
 
   async count(span: KeySpan): Promise<number> {
-    const responses = await this.read(rangesOf(span).map((range) => ({ ...range, countOnly: true })));
-    return responses.reduce((sum, { range }) => sum + Number(range!.count), 0);
+    return (await this.countEach([span]))[0]!;
   }
 
-  /** The first pairs of a span, by one request. */
-  async page(span: KeySpan, { limit, keysOnly = false, isBackwards = false }: PageQuery): Promise<EtcdPage> {
-    const ranges = isBackwards ? rangesOf(span).reverse() : rangesOf(span);
-    const sortOrder = isBackwards ? "DESCEND" : "NONE";
-    const responses = await this.read(ranges.map((range) => ({ ...range, limit, keysOnly, sortOrder })));
-    const pairs = responses.flatMap(pairsIn);
-    return {
-      pairs: pairs.slice(0, limit),
-      more: pairs.length > limit || responses.some(({ range }) => range!.more),
-    };
+  /** The first pairs of a span. A large span is read window by window, see `SplitPoints`. */
+  async page(span: KeySpan, query: PageQuery): Promise<EtcdPage> {
+    const { limit, isBackwards = false } = query;
+    const pairs: EtcdPair[] = [];
+    let remaining = span;
+    let windows = 1;
+    for (;;) {
+      if (isBackwards) await this.splitEnd(remaining, windows);
+      const { window, rest } = this.parts.splitPoints.take(remaining, windows, isBackwards);
+      // Even a full page needs to know whether another key follows.
+      const found = await this.readWindow(window, { ...query, limit: Math.max(1, limit - pairs.length) });
+      if (!isBackwards && found.more && found.count > WINDOW_KEYS_MAX)
+        await this.split(window, found.pairs[0]!);
+      pairs.push(...found.pairs);
+      const more = found.more || pairs.length > limit;
+      if (more || rest === undefined) return { pairs: pairs.slice(0, limit), more };
+      remaining = rest;
+      // The keys between the split points may have been deleted.
+      if (found.count < limit / 2) windows *= 2;
+    }
   }
 
   /** Like `page`, but stops early when more than `limitBytes` have come: it first looks how large the pairs are. */
@@ -133,4 +150,46 @@ export class EtcdReader {
     }
     return high;
   }
+
+  private async countEach(spans: readonly KeySpan[]): Promise<number[]> {
+    const ranges = spans.map(rangesOf);
+    const responses = await this.read(ranges.flat().map((range) => ({ ...range, countOnly: true })));
+    return ranges.map(({ length }) => totalCount(responses.splice(0, length)));
+  }
+
+  private async readWindow(
+    window: KeySpan,
+    { limit, keysOnly = false, isBackwards = false }: PageQuery,
+  ): Promise<EtcdPage & { readonly count: number }> {
+    const ranges = isBackwards ? rangesOf(window).reverse() : rangesOf(window);
+    const sortOrder = isBackwards ? "DESCEND" : "NONE";
+    const responses = await this.read(ranges.map((range) => ({ ...range, limit, keysOnly, sortOrder })));
+    const more = responses.some(({ range }) => range!.more);
+    return { pairs: responses.flatMap(pairsIn), more, count: totalCount(responses) };
+  }
+
+  /** To read backwards, etcd loads and sorts every pair in the range. The last windows must be made small first. */
+  private async splitEnd(span: KeySpan, windows: number): Promise<void> {
+    for (let previousCount = Number.POSITIVE_INFINITY; ; ) {
+      const { window } = this.parts.splitPoints.take(span, windows, true);
+      const { pairs, count } = await this.readWindow(window, { limit: 1, keysOnly: true });
+      if (count <= WINDOW_KEYS_MAX || count >= previousCount) return;
+      previousCount = count;
+      await this.split(window, pairs[0]!);
+    }
+  }
+
+  /** Splitting only saves work, so it must neither fail the call nor use up its time. */
+  private async split({ end }: KeySpan, first: EtcdPair): Promise<void> {
+    const { etcd, splitPoints } = this.parts;
+    const counter = new EtcdReader(this.parts, etcd.newCall(), this.revision, KvConsistency.KV_SERIALIZABLE);
+    const splitting = splitPoints.split({ start: first.key, end }, (parts) => counter.countEach(parts));
+    await orTimeout(etcd.clock, this.call.leftMs / 3, splitting).catch((error: unknown) => {
+      if (!(error instanceof Refused)) throw error;
+    });
+  }
+}
+
+function totalCount(responses: readonly ResponseOp__Output[]): number {
+  return responses.reduce((sum, { range }) => sum + Number(range!.count), 0);
 }

@@ -19,7 +19,6 @@ import { type EtcdAnswers, okWith, type ResultOf } from "./answer.ts";
 import { entriesOf, type Listed } from "./entries.ts";
 import { compactedAt, Refused, unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
-import { EtcdHistory } from "./history.ts";
 import { historyOf } from "./key-history.ts";
 import { isReserved, NO_KEY } from "./keys.ts";
 import { type EtcdPair, isCarriable, requireCarriable } from "./pair.ts";
@@ -34,7 +33,6 @@ export function readAnswers(
   parts: EtcdParts,
   { rangeBytes }: KvLimits,
 ): EtcdAnswers<"get" | "range" | "list" | "entries" | "history"> {
-  const passes = new EtcdHistory(parts);
   /** @param gone  the status for a compacted revision: clients of the first procedures do not know KV_COMPACTED */
   const reading =
     <Args extends Pick<KvGetArgs, "revision" | "consistency">, Result>(
@@ -77,7 +75,7 @@ export function readAnswers(
       return okWith(await entriesOf({ etcd: parts.etcd, reader, call }, args, listed, rangeBytes));
     }),
     history: reading(KvStatus.KV_COMPACTED, async (reader, args: KvHistoryArgs, call) =>
-      okWith(await historyOf({ passes, clock: parts.etcd.clock, reader, call }, args, rangeBytes)),
+      okWith(await historyOf(reader, call, args, rangeBytes)),
     ),
   };
 }

@@ -1,5 +1,5 @@
 import { type KvEvent, KvEventKind, type KvPair } from "../gen/kv.ts";
-import type { Envelope, EtcdEndpoint } from "./endpoint.ts";
+import type { Envelope, EtcdConnection } from "./connection.ts";
 import { compactedAt, etcdErrorOf, hasCode } from "./errors.ts";
 import { ACCESS_KEY, ALL_KEYS, isReserved } from "./keys.ts";
 import { pairOf } from "./pair.ts";
@@ -28,7 +28,7 @@ export interface RevisionsQuery {
  * @throws EtcdError
  */
 export async function* revisionsFrom(
-  endpoint: EtcdEndpoint,
+  connection: EtcdConnection,
   envelope: Envelope,
   rights: StoredRights,
   query: RevisionsQuery,
@@ -38,7 +38,7 @@ export async function* revisionsFrom(
   for (let fragment = false; !query.signal.aborted; fragment = !fragment) {
     try {
       for await (const [revisions, isWhole] of watchAll(
-        endpoint,
+        connection,
         envelope,
         rights,
         { ...query, after },
@@ -56,7 +56,7 @@ export async function* revisionsFrom(
 
 /** Yields the revisions that each response completes, and whether it was the end of a message. */
 async function* watchAll(
-  endpoint: EtcdEndpoint,
+  connection: EtcdConnection,
   envelope: Envelope,
   rights: StoredRights,
   { after, withPrevious, signal }: RevisionsQuery,
@@ -65,9 +65,9 @@ async function* watchAll(
   // It begins one early: etcd lets a watch begin at the compacted revision, whose deletions it may have lost.
   const create = { ...ALL_KEYS, startRevision: Math.max(1, after), prevKv: withPrevious, fragment };
   const revisions: EtcdRevision[] = [];
-  for await (const response of endpoint.stream(WATCH, [{ create }], envelope, signal)) {
+  for await (const response of connection.stream(WATCH, [{ create }], envelope, signal)) {
     if (response.compactRevision !== "0") throw compactedAt(Number(response.compactRevision));
-    if (response.canceled) throw etcdErrorOf(endpoint.url, response.cancelReason);
+    if (response.canceled) throw etcdErrorOf(connection.url, response.cancelReason);
     for (const { type, kv, prevKv } of response.events) {
       const pair = owned(kv);
       const revision = pair.modRevision;

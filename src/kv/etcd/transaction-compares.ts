@@ -2,6 +2,7 @@ import type { KeySpan } from "../arguments.ts";
 import type { Compare } from "../gen/etcd.ts";
 import {
   KV_LOOKS_MAX,
+  KV_OPS_MAX,
   type KvCheck,
   KvField,
   type KvOp,
@@ -26,6 +27,8 @@ import type { FetchedStore } from "./fetched-store.ts";
 const COMPARED_KEYS_MAX = KV_LOOKS_MAX;
 /** See `isBulkDeletion`. */
 const FEW_KEYS = 64;
+/** See `isSweep`. */
+const SWEPT_KEYS_MAX = 0.9 * KV_OPS_MAX;
 
 export function isOfSpan(item: KvCheck | KvOp): boolean {
   if ("field" in item) return item.field === KvField.KV_SPAN_COUNT || item.field === KvField.KV_SPAN_CHANGE;
@@ -48,14 +51,26 @@ export function isBulkDeletion(ops: readonly KvOp[]): boolean {
 }
 
 /**
+ * Whether a deletion takes all keys of its span, and leaves room for more. etcd can then delete the whole span without
+ * comparisons, including the keys that are created in the meantime.
+ */
+export function isSweep(store: FetchedStore, { kind, key, end, number }: KvOp): boolean {
+  if (kind !== KvOpKind.KV_OP_DELETE_SPAN || (number !== 0 && number < KV_OPS_MAX)) return false;
+  const { keys, more } = store.listingOf({ start: key, end })!;
+  return !more && keys.length <= SWEPT_KEYS_MAX;
+}
+
+/**
  * To be called within `FetchedStore.compute`.
  * @param checks  those that have decided which branch is carried out
+ * @param sweeps  the deletions that need no comparisons
  */
 export function comparesOf(
   store: FetchedStore,
   checks: readonly KvCheck[],
   ops: readonly KvOp[],
   results: readonly KvOpResult[],
+  sweeps: readonly KvOp[],
 ): Compare[] {
   const keys = new Map([...checks, ...ops].filter(readsKey).map(({ key }) => [toLatin1(key), key]));
   return [
@@ -66,7 +81,7 @@ export function comparesOf(
         check.field === KvField.KV_SPAN_COUNT ? ofCount(store, check) : ofChange(store, check),
       ),
     ...ops.flatMap((op, at) =>
-      op.kind === KvOpKind.KV_OP_DELETE_SPAN
+      op.kind === KvOpKind.KV_OP_DELETE_SPAN && !sweeps.includes(op)
         ? ofDeletion(store, op, results[at]!.more && !isBulkDeletion(ops))
         : [],
     ),

@@ -1,3 +1,4 @@
+import type { KeySpan } from "../arguments.ts";
 import type { RequestOp } from "../gen/etcd.ts";
 import {
   KV_TXN,
@@ -20,15 +21,23 @@ import { runOperations, withRevision } from "../model/operations.ts";
 import { refusal } from "../refusal.ts";
 import { numberedKey } from "../transaction.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
+import { BulkDeletions, spanToEmpty } from "./bulk-deletion.ts";
 import { Counters } from "./counters.ts";
-import { Refused, unless } from "./errors.ts";
+import { hasCode, Refused } from "./errors.ts";
 import { FetchedStore } from "./fetched-store.ts";
 import { counterKey, rangesOf, requireOrdinary } from "./keys.ts";
 import { leaseIdOf } from "./leases.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { requireCarriable } from "./pair.ts";
 import type { EtcdReader } from "./reader.ts";
-import { comparesOf, comparesOfChanges, isBulkDeletion, isOfSpan, readsKey } from "./transaction-compares.ts";
+import {
+  comparesOf,
+  comparesOfChanges,
+  isBulkDeletion,
+  isOfSpan,
+  isSweep,
+  readsKey,
+} from "./transaction-compares.ts";
 import { type EtcdWrite, type WriteNotes, WriteOnce, type WritePlan, type WriterParts } from "./writer.ts";
 
 /**
@@ -36,13 +45,14 @@ import { type EtcdWrite, type WriteNotes, WriteOnce, type WritePlan, type Writer
  * own store, and writes the changes under compares.
  */
 export function transactionAnswers(parts: WriterParts): EtcdAnswers<"txn"> {
+  const deletions = new BulkDeletions(parts.etcd.clock);
   return {
     txn: (args, call, context) =>
-      new WriteOnce(parts, args, call, context, transactionOf(args.branches)).run(),
+      new WriteOnce(parts, args, call, context, transactionOf(args.branches, deletions)).run(),
   };
 }
 
-function transactionOf(branches: readonly KvBranch[]): EtcdWrite<KvTxnResult> {
+function transactionOf(branches: readonly KvBranch[], deletions: BulkDeletions): EtcdWrite<KvTxnResult> {
   const ops = branches.flatMap((branch) => branch.ops);
   const items = [...branches.flatMap(({ checks }) => checks), ...ops];
   for (const item of items) if (!isOfSpan(item)) requireOrdinary(item.key);
@@ -58,15 +68,19 @@ function transactionOf(branches: readonly KvBranch[]): EtcdWrite<KvTxnResult> {
     proc: KV_TXN.proc,
     codec: kvTxnResultCodec,
     contended: [...readAndWritten.map(({ key }) => key), ...countersOf(ops)],
-    plan: (reader) =>
-      planOf(new FetchedStore(reader), branches).catch((error: unknown) => {
+    isReadOnly: written.size === 0,
+    plan(reader, isFirst) {
+      const span = spanToEmpty(branches);
+      if (span !== undefined) return deletions.plan(reader, span, isFirst);
+      return planOf(new FetchedStore(reader), branches, isFirst).catch((error: unknown) => {
         // What the store holds is in the way. That is a result, to be recorded like any other.
         const isResult =
           error instanceof TransactionRefusal ||
           (error instanceof Refused && error.status === KvStatus.KV_TOO_LARGE);
         if (isResult) return refusal(error.status as TransactionRefusal["status"], error.message);
         throw error;
-      }),
+      });
+    },
     again: (reader, revision, notes) => replay(reader, branches[notes.branch]!.ops, revision, notes),
   };
 }
@@ -78,10 +92,11 @@ function countersOf(ops: readonly KvOp[]): Buffer[] {
 async function planOf(
   store: FetchedStore,
   branches: readonly KvBranch[],
+  isFirst: boolean,
 ): Promise<WritePlan<KvTxnResult> | KvTxnResult> {
   const { reader } = store;
   for (const queue of queuesMetBy({ branches })) {
-    const [first] = (await reader.page(queue, { limit: 1, keysOnly: true })).pairs;
+    const [first] = (await reader.page(queue, { limit: 1 })).pairs;
     if (first !== undefined && isOwnLease(first.lease, "place")) return amongPlaces(first.key);
   }
   for (const key of blindlyPut(branches)) store.ignore(key);
@@ -97,13 +112,15 @@ async function planOf(
   if (changes.length === 0)
     return { compares: [], ops: [], notes, result: () => done(branch, reader.revision, results) };
   const deciding = [...failed.map((at, earlier) => branches[earlier]!.checks[at]!), ...checks];
+  // After a conflict, deletions stop depending on the absence of new keys, or a steady writer could starve them.
+  const sweeps = isFirst ? [] : ops.filter((op, at) => !results[at]!.more && isSweep(store, op));
   return {
     compares: [
-      ...(await store.compute(() => comparesOf(store, deciding, ops, results))),
+      ...(await store.compute(() => comparesOf(store, deciding, ops, results, sweeps))),
       ...counters.compares,
       ...comparesOfChanges(store, changes),
     ],
-    ops: [...requestsFor(store, ops, changes), ...counters.advance(numbered.length)],
+    ops: [...requestsFor(store, ops, changes, sweeps), ...counters.advance(numbered.length)],
     notes,
     // The pairs of spans are not compared, so they may have been others by then.
     result: (revision) =>
@@ -172,20 +189,31 @@ async function replay(
     const [had, has] = await Promise.all([before.count(span), after.count(span)]);
     return [{ pairs: [], more: has > 0, number: had - has }];
   };
-  return done(branch, after.revision, (await resultsOf().catch(unless("COMPACTED"))) ?? []);
+  const results = await resultsOf().catch((error: unknown) => {
+    // The branch was applied, even if a sweep has met more keys than a draft can hold.
+    if (error instanceof TransactionRefusal || hasCode(error, "COMPACTED")) return [];
+    throw error;
+  });
+  return done(branch, after.revision, results);
 }
 
 /**
  * etcd's operations for the changes. Neighbours that a span deletes go by one operation; it must not reach over
  * a key that is put, since etcd lets a transaction write a key only once.
  */
-function requestsFor(store: FetchedStore, ops: readonly KvOp[], changes: readonly Drafted[]): RequestOp[] {
+function requestsFor(
+  store: FetchedStore,
+  ops: readonly KvOp[],
+  changes: readonly Drafted[],
+  sweeps: readonly KvOp[],
+): RequestOp[] {
   const successors = new Map<string, string>();
   for (const { kind, key, end } of ops) {
     const keys = kind === KvOpKind.KV_OP_DELETE_SPAN ? store.listingOf({ start: key, end })!.keys : [];
     for (let at = 1; at < keys.length; at++) successors.set(toLatin1(keys[at - 1]!), toLatin1(keys[at]!));
   }
   const puts: RequestOp[] = [];
+  const putKeys: Uint8Array[] = [];
   const runs: { first: Uint8Array; last: Uint8Array }[] = [];
   let run: (typeof runs)[number] | undefined;
   for (const {
@@ -198,6 +226,9 @@ function requestsFor(store: FetchedStore, ops: readonly KvOp[], changes: readonl
       const id = lease === SAME_LEASE || isPlace ? store.head(key)?.lease : lease && leaseIdOf(lease);
       puts.push({ put: { key, value, lease: id ?? "0" } });
       run = undefined;
+      putKeys.push(key);
+    } else if (sweeps.some((sweep) => covers(sweep, key))) {
+      run = undefined;
     } else if (run !== undefined && successors.get(toLatin1(run.last)) === toLatin1(key)) {
       run.last = key;
     } else {
@@ -205,6 +236,19 @@ function requestsFor(store: FetchedStore, ops: readonly KvOp[], changes: readonl
       runs.push(run);
     }
   }
-  const ranges = runs.flatMap(({ first, last }) => rangesOf({ start: first, end: keyAfter(last) }));
-  return [...ranges.map((deleteRange) => ({ deleteRange })), ...puts];
+  const spans = [
+    ...runs.map(({ first, last }) => ({ start: first, end: keyAfter(last) })),
+    ...sweeps.flatMap((sweep) => spansAround(sweep, putKeys)),
+  ];
+  return [...spans.flatMap(rangesOf).map((deleteRange) => ({ deleteRange })), ...puts];
+}
+
+function covers(deletion: KvOp, key: Uint8Array): boolean {
+  return Buffer.compare(deletion.key, key) <= 0 && Buffer.compare(key, deletion.end) < 0;
+}
+
+/** The span of a deletion without the given keys, which must be sorted. */
+function spansAround(deletion: KvOp, keys: readonly Uint8Array[]): KeySpan[] {
+  const gaps = keys.filter((key) => covers(deletion, key));
+  return [deletion.key, ...gaps.map(keyAfter)].map((start, at) => ({ start, end: gaps[at] ?? deletion.end }));
 }

@@ -73,6 +73,7 @@ export class EtcdWatchers {
   /** Is told etcd's revision every second or so. */
   check(present: number): void {
     if (present > this.lostUntil) this.lostUntil = -1;
+    this.history.sweep();
     for (const [withPrevious, { feed, usedMs }] of this.feeds) {
       feed.check(present);
       if (this.parts.etcd.clock.nowMs() - usedMs < IDLE_MS) continue;
@@ -90,12 +91,14 @@ export class EtcdWatchers {
   /** Changes up to `revision` are not to be told any more. */
   compacted(revision: number): void {
     for (const { feed } of this.feeds.values()) feed.after = Math.max(feed.after, revision);
+    this.history.clear();
   }
 
   /** Ends the feeds, and with them the calls that wait. Later calls begin new ones. */
   end(why: Refused): void {
     for (const { feed } of this.feeds.values()) feed.end(why);
     this.feeds.clear();
+    this.history.clear(why);
   }
 
   private async present(call: EtcdCall): Promise<number> {

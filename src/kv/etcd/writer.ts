@@ -35,6 +35,8 @@ export interface EtcdWrite<Result> {
   readonly codec: Codec<Result>;
   /** The keys that its compares depend on, see `KeyedMutex`. */
   readonly contended: readonly Uint8Array[];
+  /** True if no plan changes a key. The call is then served even if etcd has no space for the session record. */
+  readonly isReadOnly?: boolean;
   /**
    * Decides what to do; called again whenever the compares have failed.
    * @returns a result instead of a plan: the write is refused
@@ -71,7 +73,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
   private readonly call: EtcdCall;
   private readonly write: EtcdWrite<Result>;
   /** Of the session's record; undefined: there is no session. */
-  private readonly key: Buffer | undefined;
+  private key: Buffer | undefined;
   private readonly sequence: number;
   private readonly checksum: number;
   /** Against which the caller was checked. */
@@ -104,13 +106,18 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
         : this.parts.mutex.take(contended, () => this.persist()));
     } catch (error) {
       if (!hasCode(error, "NO_SPACE")) throw error;
+      if (this.write.isReadOnly === true) {
+        this.key = undefined;
+        return this.persist();
+      }
       // etcd applies the write that takes it over its quota, and then says that there is no space. And the
       // call may have come before, when there was room.
       const { mayBeApplied } = this.call;
       this.call.mayBeApplied = true;
       if (this.key === undefined) throw error;
-      const result = await this.recorded(await this.reader().get(this.key));
+      const record = await this.reader().get(this.key);
       this.call.mayBeApplied = mayBeApplied;
+      const result = await this.recorded(record);
       if (result === undefined) throw error;
       return result;
     }
@@ -140,6 +147,12 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
       sequence,
       checksum,
     } = this;
+    if (key === undefined && plan.ops.length === 0) {
+      // There is nothing to write, and read-only transactions are not safe on every version.
+      await this.reader().read();
+      requireRights(this.parts, this.rightsVersion);
+      return plan.result(call.revision, []);
+    }
     const compare = [isAt(ACCESS_KEY, this.rightsVersion), ...plan.compares];
     const success = [...plan.ops];
     const failure = rights.questions.map((range) => ({ range }));
@@ -160,7 +173,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     }
     let response: TxnResponse__Output;
     try {
-      const manner = success.length === 0 ? "repeatable" : key === undefined ? "once" : "conditional";
+      const manner = key === undefined ? "once" : "conditional";
       response = await etcd.ask(call, manner, TXN, { compare, success, failure });
     } catch (error) {
       if (hasCode(error, "NO_LEASE") && lease !== undefined && (await leases.isLost(call, lease)))

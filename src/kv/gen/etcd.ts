@@ -96,6 +96,14 @@ export interface DeleteRangeRequest__Output {
   'rangeEnd': (Buffer);
 }
 
+export interface DeleteRangeResponse {
+  'deleted'?: (number | string | Long);
+}
+
+export interface DeleteRangeResponse__Output {
+  'deleted': (string);
+}
+
 export interface Done {
   'header'?: (Header | null);
 }
@@ -267,12 +275,27 @@ export type RangeRequest_SortOrder =
 
 export type RangeRequest_SortOrder__Output = typeof RangeRequest_SortOrder[keyof typeof RangeRequest_SortOrder]
 
+
+export const RangeRequest_SortTarget = {
+  KEY: 'KEY',
+  VALUE: 'VALUE',
+} as const;
+
+export type RangeRequest_SortTarget =
+  | 'KEY'
+  | 0
+  | 'VALUE'
+  | 4
+
+export type RangeRequest_SortTarget__Output = typeof RangeRequest_SortTarget[keyof typeof RangeRequest_SortTarget]
+
 export interface RangeRequest {
   'key'?: (Buffer | Uint8Array | string);
   'rangeEnd'?: (Buffer | Uint8Array | string);
   'limit'?: (number | string | Long);
   'revision'?: (number | string | Long);
   'sortOrder'?: (RangeRequest_SortOrder);
+  'sortTarget'?: (RangeRequest_SortTarget);
   'serializable'?: (boolean);
   'keysOnly'?: (boolean);
   'countOnly'?: (boolean);
@@ -286,6 +309,7 @@ export interface RangeRequest__Output {
   'limit': (string);
   'revision': (string);
   'sortOrder': (RangeRequest_SortOrder__Output);
+  'sortTarget': (RangeRequest_SortTarget__Output);
   'serializable': (boolean);
   'keysOnly': (boolean);
   'countOnly': (boolean);
@@ -294,12 +318,14 @@ export interface RangeRequest__Output {
 }
 
 export interface RangeResponse {
+  'header'?: (Header | null);
   'kvs'?: (Buffer | Uint8Array | string)[];
   'more'?: (boolean);
   'count'?: (number | string | Long);
 }
 
 export interface RangeResponse__Output {
+  'header': (Header__Output | null);
   'kvs': (Buffer)[];
   'more': (boolean);
   'count': (string);
@@ -320,10 +346,12 @@ export interface RequestOp__Output {
 
 export interface ResponseOp {
   'range'?: (RangeResponse | null);
+  'deleteRange'?: (DeleteRangeResponse | null);
 }
 
 export interface ResponseOp__Output {
   'range': (RangeResponse__Output | null);
+  'deleteRange': (DeleteRangeResponse__Output | null);
 }
 
 export interface StatusResponse {
@@ -368,10 +396,21 @@ export interface TxnResponse__Output {
   'responses': (ResponseOp__Output)[];
 }
 
+export const WatchCreateRequest_Filter = {
+  NOPUT: 'NOPUT',
+} as const;
+
+export type WatchCreateRequest_Filter =
+  | 'NOPUT'
+  | 0
+
+export type WatchCreateRequest_Filter__Output = typeof WatchCreateRequest_Filter[keyof typeof WatchCreateRequest_Filter]
+
 export interface WatchCreateRequest {
   'key'?: (Buffer | Uint8Array | string);
   'rangeEnd'?: (Buffer | Uint8Array | string);
   'startRevision'?: (number | string | Long);
+  'filters'?: (WatchCreateRequest_Filter)[];
   'prevKv'?: (boolean);
   'fragment'?: (boolean);
 }
@@ -380,6 +419,7 @@ export interface WatchCreateRequest__Output {
   'key': (Buffer);
   'rangeEnd': (Buffer);
   'startRevision': (string);
+  'filters': (WatchCreateRequest_Filter__Output)[];
   'prevKv': (boolean);
   'fragment': (boolean);
 }

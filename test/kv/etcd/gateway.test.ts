@@ -10,11 +10,9 @@ import { certificates } from "../../../src/kv/certs/transport.ts";
 import { KvDeniedError } from "../../../src/kv/client/errors.ts";
 import { KvClient } from "../../../src/kv/client/kv-client.ts";
 import { EtcdClient } from "../../../src/kv/etcd/client.ts";
-import { GatheredReads } from "../../../src/kv/etcd/gathered-reads.ts";
 import { ACCESS_KEY } from "../../../src/kv/etcd/keys.ts";
 import { TXN } from "../../../src/kv/etcd/protocol.ts";
-import { EtcdReader } from "../../../src/kv/etcd/reader.ts";
-import { StoredRights } from "../../../src/kv/etcd/stored-rights.ts";
+import { EtcdReader, partsFor } from "../../../src/kv/etcd/reader.ts";
 import { realClock } from "../../../src/kv/front/real-ports.ts";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, kvAccessOkCodec } from "../../../src/kv/gen/kv.ts";
 import { Access } from "../../../src/kv/model/access.ts";
@@ -122,8 +120,8 @@ testWithEtcd(
   {},
   async ({ urls }) => {
     const etcd = new EtcdClient({ urls, tls: {}, user: undefined }, realClock, 60_000);
-    const rights = new StoredRights();
-    const parts = { etcd, rights, reads: new GatheredReads(etcd, rights) };
+    const parts = partsFor(etcd);
+    const { rights } = parts;
     const stored = [{ who: "user:alice", may: KV_MAY_ADMINISTER, denied: false, start: B(""), end: B("") }];
     await etcd.ask(etcd.newCall(), "once", TXN, {
       success: [{ put: { key: ACCESS_KEY, value: new Access(stored).save() } }],

@@ -2,10 +2,8 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { EtcdClient } from "../../../src/kv/etcd/client.ts";
-import { GatheredReads } from "../../../src/kv/etcd/gathered-reads.ts";
 import { LEASE_GRANT, TXN } from "../../../src/kv/etcd/protocol.ts";
-import { EtcdReader } from "../../../src/kv/etcd/reader.ts";
-import { StoredRights } from "../../../src/kv/etcd/stored-rights.ts";
+import { EtcdReader, partsFor } from "../../../src/kv/etcd/reader.ts";
 import { realClock } from "../../../src/kv/front/real-ports.ts";
 import { B, T } from "../../behaviour/caller.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
@@ -14,8 +12,7 @@ const KEYS = Array.from({ length: 20 }, (_, at) => `key/${at}`);
 
 function reading(urls: readonly string[], user?: { name: string; password: string }) {
   const etcd = new EtcdClient({ urls, tls: {}, user }, realClock, 60_000);
-  const rights = new StoredRights();
-  const parts = { etcd, rights, reads: new GatheredReads(etcd, rights) };
+  const parts = partsFor(etcd);
   const put = (key: string, value: string, lease = "0") =>
     etcd.ask(etcd.newCall(), "once", TXN, { success: [{ put: { key: B(key), value: B(value), lease } }] });
   return { etcd, put, get: (key: string) => new EtcdReader(parts, etcd.newCall()).get(B(key)) };
@@ -27,11 +24,11 @@ testWithEtcd(
   async ({ urls }) => {
     const { etcd, put, get } = reading(urls);
     for (const key of KEYS) await put(key, key);
-    const ask = etcd.ask.bind(etcd);
+    const exchange = etcd.exchange.bind(etcd);
     let requests = 0;
     let late: ReturnType<typeof get> | undefined;
-    etcd.ask = async (...args) => {
-      const answer = await ask(...args);
+    etcd.exchange = async (...args) => {
+      const answer = await exchange(...args);
       // The first answer is held back until a write and a read after it are done.
       if (++requests === 1) {
         await put(KEYS[0]!, "new");

@@ -2,10 +2,9 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { EtcdClient } from "../../../src/kv/etcd/client.ts";
-import { GatheredReads } from "../../../src/kv/etcd/gathered-reads.ts";
 import type { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
 import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
-import { StoredRights } from "../../../src/kv/etcd/stored-rights.ts";
+import { partsFor } from "../../../src/kv/etcd/reader.ts";
 import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
 import { realClock, realRandom } from "../../../src/kv/front/real-ports.ts";
 import type { TxnRequest } from "../../../src/kv/gen/etcd.ts";
@@ -85,11 +84,8 @@ testWithEtcd(
   {},
   async ({ urls }) => {
     const etcd = new EtcdClient({ urls, tls: {}, user: undefined }, realClock, 60_000);
-    const rights = new StoredRights();
     const { txn } = transactionAnswers({
-      etcd,
-      rights,
-      reads: new GatheredReads(etcd, rights),
+      ...partsFor(etcd),
       leases: new OwnLeases(etcd, realRandom),
       mutex: { take: (_: unknown, work: () => unknown) => work() } as KeyedMutex,
       random: realRandom,
@@ -115,6 +111,8 @@ testWithEtcd(
         isArmed = false;
         rivals += 1;
         await onBoth(draw.rival());
+        // A retry is planned differently, so it needs rivals too.
+        isArmed = rivals % 3 !== 0;
       }
       return ask(call, manner, method, request);
     };

@@ -1,0 +1,115 @@
+import { KvStatus } from "../gen/kv.ts";
+import type { Clock } from "../ports.ts";
+import { belongsTo, type ClusterIdentity, firstCluster, replacementOf } from "./cluster-choice.ts";
+import type { EtcdConnection } from "./connection.ts";
+import type { EtcdEndpoint, MemberReport } from "./endpoint.ts";
+import { EtcdError, strayText, timedOut } from "./errors.ts";
+import { orTimeout } from "./etcd-call.ts";
+
+/** The result of probing all endpoints. */
+export interface Survey {
+  /** The reports from the gateway's own cluster. */
+  readonly reports: ReadonlyMap<EtcdEndpoint, MemberReport>;
+  /** The endpoints that responded, but not for the gateway's cluster. */
+  readonly strays: readonly EtcdEndpoint[];
+  readonly failures: readonly EtcdError[];
+}
+
+/** How long a survey waits for a member, in addition to a few round trips. */
+const SURVEY_MS = 500;
+
+/** Ties the gateway to one etcd cluster. A connection carries requests only after its member has been verified. */
+export class ClusterPin {
+  /** Called when the gateway moves to a restored cluster, before any request is sent there. */
+  onReplaced: () => void = () => {};
+  private readonly endpoints: readonly EtcdEndpoint[];
+  private readonly clock: Clock;
+  private cluster: ClusterIdentity | undefined;
+
+  constructor(endpoints: readonly EtcdEndpoint[], clock: Clock) {
+    this.endpoints = endpoints;
+    this.clock = clock;
+  }
+
+  /** The id of the cluster, or undefined until a cluster has been chosen. */
+  get id(): string | undefined {
+    return this.cluster?.id;
+  }
+
+  /** @throws EtcdError (the promise) unless the connection leads to the gateway's cluster */
+  async verify(endpoint: EtcdEndpoint, connection: EtcdConnection): Promise<void> {
+    if (this.cluster === undefined) {
+      const survey = await this.survey();
+      if (this.cluster === undefined) throw reasonForNoCluster(survey);
+    }
+    if (!this.admit(connection, await endpoint.probe(connection)))
+      throw new EtcdError("UNREACHABLE", KvStatus.KV_UNAVAILABLE, strayText(endpoint.url));
+  }
+
+  /**
+   * Probes all endpoints, and chooses or changes the cluster if their reports justify it.
+   * @param unlisted  members of the cluster that are not among the configured endpoints
+   */
+  async survey(unlisted: readonly EtcdEndpoint[] = []): Promise<Survey> {
+    const responses = new Map<EtcdEndpoint, MemberReport>();
+    const failures: EtcdError[] = [];
+    await Promise.all(
+      [...this.endpoints, ...unlisted].map(async (endpoint) => {
+        try {
+          const timeoutMs = SURVEY_MS + 4 * endpoint.roundTripMs;
+          const report = await orTimeout(this.clock, timeoutMs, endpoint.probe(endpoint.control));
+          if (report === undefined) failures.push(timedOut(endpoint.url));
+          else responses.set(endpoint, report);
+        } catch (error) {
+          if (!(error instanceof EtcdError)) throw error;
+          failures.push(error);
+        }
+      }),
+    );
+    if (![...responses].some(([{ control }, report]) => this.admit(control, report))) this.choose(responses);
+    const reports = new Map([...responses].filter(([{ control }, report]) => this.admit(control, report)));
+    this.followMembership([...reports.values()]);
+    return { reports, strays: [...responses.keys()].filter((endpoint) => !reports.has(endpoint)), failures };
+  }
+
+  private choose(responses: ReadonlyMap<EtcdEndpoint, MemberReport>): void {
+    const { cluster: old, endpoints } = this;
+    const reported = endpoints.flatMap((endpoint) => responses.get(endpoint)?.cluster ?? []);
+    if (old === undefined) {
+      this.cluster = firstCluster(reported, endpoints.length);
+      return;
+    }
+    const replacement = replacementOf(old, reported, endpoints.length);
+    if (replacement === undefined) return;
+    this.cluster = replacement;
+    for (const { requests, watches, control } of endpoints)
+      for (const connection of [requests, watches, control]) connection.distrust();
+    this.onReplaced();
+  }
+
+  private admit(connection: EtcdConnection, { cluster, status, generation }: MemberReport): boolean {
+    if (this.cluster === undefined) return false;
+    // A member cannot leave its cluster without a restart. While its connection lasts, any membership is genuine.
+    const isOwn = connection.isVerified ? cluster.id === this.cluster.id : belongsTo(this.cluster, cluster);
+    if (isOwn) connection.trust(generation, status.version);
+    else connection.distrust();
+    return isOwn;
+  }
+
+  private followMembership(reports: readonly MemberReport[]): void {
+    const [latest] = reports
+      .filter(({ cluster }) => cluster.hasLeader && cluster.voters !== undefined)
+      .sort((a, b) => Number(b.status.raftAppliedIndex) - Number(a.status.raftAppliedIndex));
+    if (latest !== undefined) this.cluster = latest.cluster;
+  }
+}
+
+function reasonForNoCluster({ strays, failures }: Survey): EtcdError {
+  if (strays.length === 0) return failures.find(({ code }) => code !== "UNREACHABLE") ?? failures[0]!;
+  const urls = strays.map(({ url }) => url).join(", ");
+  return new EtcdError(
+    "UNREACHABLE",
+    KvStatus.KV_UNAVAILABLE,
+    `cannot determine which etcd cluster to serve: no cluster at ${urls} accounts for most endpoints; start the other members, or list only one cluster's members in --etcd`,
+  );
+}

@@ -1,0 +1,213 @@
+import { checkServerIdentity } from "node:tls";
+import type { Client, ClientDuplexStream, Metadata, ServiceError } from "@grpc/grpc-js";
+import type { Done__Output } from "../gen/etcd.ts";
+import { KvStatus } from "../gen/kv.ts";
+import type { Clock } from "../ports.ts";
+import { EtcdError, etcdErrorOf, strayText } from "./errors.ts";
+import { grpc, type Method } from "./protocol.ts";
+import { traitsOf, type VersionTraits } from "./versions.ts";
+
+/** In PEM form. */
+export interface EtcdTls {
+  /** Default: the authorities that Node trusts. */
+  readonly ca?: Buffer | undefined;
+  readonly cert?: Buffer | undefined;
+  readonly key?: Buffer | undefined;
+}
+
+/** What goes with a request. */
+export interface Envelope {
+  /** Empty: none. */
+  readonly token: string;
+  /** A member without a leader is to say so at once, and to end a stream when it loses its leader. */
+  readonly needsLeader: boolean;
+  /** The id of the cluster that must respond. Only probes leave it out. */
+  readonly cluster?: string | undefined;
+}
+
+const CHANNEL = {
+  // etcd hangs up on a client that pings more often than every 5 seconds.
+  "grpc.keepalive_time_ms": 10_000,
+  // On a slow link, a ping can queue behind a whole flow control window.
+  "grpc.keepalive_timeout_ms": 20_000,
+  // Channels with equal options would otherwise share a TCP connection.
+  "grpc.use_local_subchannel_pool": 1,
+  "grpc.initial_reconnect_backoff_ms": 100,
+  "grpc.max_reconnect_backoff_ms": 1_000,
+  // Whether a request may be sent again is for `EtcdClient` to say.
+  "grpc.enable_retries": 0,
+  "grpc.enable_channelz": 0,
+  "grpc.enable_http_proxy": 0,
+  "grpc.service_config_disable_resolution": 1,
+  "grpc.dns_min_time_between_resolutions_ms": 1_000,
+  "grpc-node.flow_control_window": 4 << 20,
+};
+
+/** A request that times out sooner than this is no evidence that its connection is dead. */
+const DEAD_AFTER_MS = 2_000;
+
+/** A connection to one member of etcd, which reconnects automatically. All methods fail with an `EtcdError`. */
+export class EtcdConnection {
+  readonly url: string;
+  /** Increases whenever the TCP connection is lost. The next connection may reach another cluster or version. */
+  generation = 0;
+  /** Whether the member behind the current TCP connection is known to belong to the gateway's cluster. */
+  isVerified = false;
+  /** Valid while `isVerified` is true. */
+  traits: VersionTraits = traitsOf("");
+  private readonly createClient: () => Client;
+  private readonly clock: Clock;
+  private client: Client;
+  private responses = 0;
+  private isClosed = false;
+
+  constructor(url: string, tls: EtcdTls, clock: Clock, messageBytes: number) {
+    this.url = url;
+    this.clock = clock;
+    this.createClient = () => clientOf(url, tls, messageBytes);
+    this.client = this.createClient();
+    this.observe(this.client);
+  }
+
+  /** Marks the member as verified, unless the connection on which it was probed has been lost. */
+  trust(generation: number, version: string): void {
+    if (generation !== this.generation) return;
+    this.isVerified = true;
+    this.traits = traitsOf(version);
+  }
+
+  distrust(): void {
+    this.isVerified = false;
+  }
+
+  /** Sends further requests over a new TCP connection. Requests in flight continue on the old connection. */
+  reconnect(): void {
+    if (this.isClosed) return;
+    this.client.close();
+    this.client = this.createClient();
+    this.observe(this.client);
+  }
+
+  ask<Request, Response extends Done__Output>(
+    method: Method<Request, Response>,
+    request: Request,
+    envelope: Envelope,
+    timeoutMs: number,
+  ): Promise<Response> {
+    const { path, requestSerialize, responseDeserialize } = method;
+    const options = { deadline: this.clock.timeOfDayMs() + timeoutMs };
+    return new Promise((resolve, reject) => {
+      this.requireUsable(envelope);
+      const { client, responses } = this;
+      client.makeUnaryRequest(
+        path,
+        requestSerialize,
+        responseDeserialize,
+        request,
+        metadataOf(envelope),
+        options,
+        (error, response) => {
+          if (error?.code !== grpc.status.DEADLINE_EXCEEDED) this.responses += 1;
+          // A firewall may have dropped a connection that has been silent for the whole request.
+          else if (timeoutMs >= DEAD_AFTER_MS && responses === this.responses && client === this.client)
+            this.reconnect();
+          const failure =
+            error === null ? this.wrongCluster(response!, envelope) : etcdErrorOf(this.url, error.details);
+          if (failure === undefined) resolve(response!);
+          else reject(failure);
+        },
+      );
+    });
+  }
+
+  /** The responses to some requests on a stream, until `signal` is aborted. Any other end is an error. */
+  async *stream<Request, Response extends Done__Output>(
+    method: Method<Request, Response>,
+    requests: readonly Request[],
+    envelope: Envelope,
+    signal: AbortSignal,
+  ): AsyncGenerator<Response, void> {
+    if (signal.aborted) return;
+    this.requireUsable(envelope);
+    const { path, requestSerialize, responseDeserialize } = method;
+    const stream: ClientDuplexStream<Request, Response> = this.client.makeBidiStreamRequest(
+      path,
+      requestSerialize,
+      responseDeserialize,
+      metadataOf(envelope),
+    );
+    // grpc-js has no option for this. By default, it reads 16 messages of any size ahead of a paused consumer.
+    (stream as unknown as { _readableState: { highWaterMark: number } })._readableState.highWaterMark = 1;
+    const cancel = (): void => stream.cancel();
+    // Cancelling is reported as an error, when nobody reads any more.
+    stream.on("error", () => {});
+    signal.addEventListener("abort", cancel);
+    let details = "the stream has ended";
+    try {
+      for (const request of requests) stream.write(request);
+      for await (const response of stream) {
+        const failure = this.wrongCluster(response, envelope);
+        if (failure !== undefined) throw failure;
+        yield response;
+      }
+    } catch (error) {
+      if (error instanceof EtcdError) throw error;
+      details = (error as ServiceError).details ?? String(error);
+    } finally {
+      signal.removeEventListener("abort", cancel);
+      cancel();
+    }
+    if (!signal.aborted) throw etcdErrorOf(this.url, details);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.client.close();
+  }
+
+  private observe(client: Client): void {
+    const channel = client.getChannel();
+    const state = channel.getConnectivityState(false);
+    if (state === grpc.connectivityState.SHUTDOWN) return;
+    channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, () => {
+      if (state === grpc.connectivityState.READY) {
+        this.generation += 1;
+        this.distrust();
+      }
+      this.observe(client);
+    });
+  }
+
+  /** Behind a proxy, the cluster can change while the connection lasts. The proxy's own responses have no id. */
+  private wrongCluster({ header }: Done__Output, { cluster }: Envelope): EtcdError | undefined {
+    const id = header?.clusterId ?? "0";
+    if (cluster === undefined || id === cluster || id === "0") return undefined;
+    this.distrust();
+    return new EtcdError("NO_ANSWER", KvStatus.KV_UNAVAILABLE, strayText(this.url));
+  }
+
+  private requireUsable({ cluster }: Envelope): void {
+    if (this.isClosed || (cluster !== undefined && !this.isVerified))
+      throw new EtcdError("UNREACHABLE", KvStatus.KV_UNAVAILABLE, `the connection to ${this.url} is closed`);
+  }
+}
+
+function clientOf(url: string, { ca, cert, key }: EtcdTls, messageBytes: number): Client {
+  const options = { ...CHANNEL, "grpc.max_receive_message_length": messageBytes };
+  const target = url.replace(/^https?:\/\//, "dns:");
+  if (url.startsWith("http:")) return new grpc.Client(target, grpc.credentials.createInsecure(), options);
+  const host = new URL(url).hostname.replace(/^\[|\]$/g, "");
+  const credentials = grpc.credentials.createSsl(ca, key, cert, {
+    checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate),
+  });
+  // grpc-js always sends a server name, and an IP address must not be one (RFC 6066 §3).
+  const name = /^[\d.]+$|:/.test(host) ? { "grpc.ssl_target_name_override": "etcd.invalid" } : {};
+  return new grpc.Client(target, credentials, { ...options, ...name });
+}
+
+function metadataOf({ token, needsLeader }: Envelope): Metadata {
+  const metadata = new grpc.Metadata();
+  if (token !== "") metadata.set("token", token);
+  if (needsLeader) metadata.set("hasleader", "true");
+  return metadata;
+}

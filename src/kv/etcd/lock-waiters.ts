@@ -1,0 +1,166 @@
+import type { KvLockOk } from "../gen/kv.ts";
+import { lockOf, queueOf } from "../lease.ts";
+import { toLatin1 } from "../model/latin1.ts";
+import { requireRights } from "./access.ts";
+import { sleep } from "./etcd-call.ts";
+import { keepAlive } from "./leases.ts";
+import { pairOf } from "./pair.ts";
+import { WATCH } from "./protocol.ts";
+import { type EtcdParts, EtcdReader } from "./reader.ts";
+
+/** A place that waits for its turn. It is remembered between the calls of its client. */
+export interface LockWaiter {
+  readonly standing: KvLockOk;
+  readonly lease: string;
+  /** Aborted when the place or its predecessor may have been deleted. */
+  readonly outdated: AbortController;
+  expiresMs: number;
+}
+
+/** The waiters for one lock, and the watch that they share. Keys are in latin1. */
+interface WatchedQueue {
+  readonly byPlace: Map<string, LockWaiter>;
+  readonly byPredecessor: Map<string, LockWaiter>;
+  readonly end: AbortController;
+  /** Resolves when etcd has created the watch. */
+  readonly created: Promise<void>;
+}
+
+/** Renewals are collected for this long, and then share one stream. */
+const RENEWAL_BATCH_MS = 20;
+/** With this many waiters, their calls end at multiples of `ALIGNMENT_MS`, so that their requests form batches. */
+const MANY_WAITERS = 32;
+const ALIGNMENT_MS = 250;
+
+/**
+ * Keeps waiting for a lock cheap. All waiters for a lock share one watch, and their leases are renewed in batches.
+ * This state never grants a lock: only a linearizable read of the queue does.
+ */
+export class LockWaiters {
+  private readonly parts: EtcdParts;
+  private readonly queues = new Map<string, WatchedQueue>();
+  private count = 0;
+  private batch: { readonly leases: string[]; readonly times: Promise<number[]> } | undefined;
+
+  constructor(parts: EtcdParts) {
+    this.parts = parts;
+  }
+
+  /** Returns the waiter for a place, unless its position may have changed since its last call. */
+  find(place: Uint8Array): LockWaiter | undefined {
+    return this.queues.get(toLatin1(lockOf(place)))?.byPlace.get(toLatin1(place));
+  }
+
+  add({ place, behind, ...rest }: KvLockOk, lease: string): LockWaiter {
+    const { etcd } = this.parts;
+    // The keys are views into larger messages, which must not be retained.
+    const standing = { ...rest, place: Buffer.from(place), behind: Buffer.from(behind) };
+    const name = lockOf(standing.place);
+    const queue = this.queues.get(toLatin1(name)) ?? this.watch(name);
+    const expiresMs = etcd.clock.nowMs() + standing.validMs;
+    const waiter = { standing, lease, outdated: new AbortController(), expiresMs };
+    this.remove(queue, queue.byPlace.get(toLatin1(place)));
+    this.remove(queue, queue.byPredecessor.get(toLatin1(behind)));
+    queue.byPlace.set(toLatin1(place), waiter);
+    queue.byPredecessor.set(toLatin1(behind), waiter);
+    this.count += 1;
+    // The watch misses earlier deletions. Starting it at a past revision would take up to 100 ms, unlike this read.
+    void queue.created
+      .then(() => new EtcdReader(this.parts, etcd.newCall()).head(standing.behind))
+      .catch(() => undefined)
+      .then((predecessor) => predecessor ?? this.remove(queue, waiter));
+    return waiter;
+  }
+
+  /** Renews the waiter's lease. Resolves with its TTL in milliseconds, or 0 if it has expired. */
+  async renew(waiter: LockWaiter): Promise<number> {
+    waiter.expiresMs = this.parts.etcd.clock.nowMs() + waiter.standing.validMs;
+    if (this.batch === undefined) {
+      const leases: string[] = [];
+      this.batch = { leases, times: this.renewSoon(leases) };
+    }
+    const { leases, times } = this.batch;
+    const index = leases.push(waiter.lease) - 1;
+    return (await times)[index]!;
+  }
+
+  /** Extends a long wait slightly, so that it ends together with others. */
+  align(waitMs: number): number {
+    if (this.count < MANY_WAITERS || waitMs < 2 * ALIGNMENT_MS) return waitMs;
+    const nowMs = this.parts.etcd.clock.nowMs();
+    return Math.ceil((nowMs + waitMs) / ALIGNMENT_MS) * ALIGNMENT_MS - nowMs;
+  }
+
+  /** Ends the watch on a lock, which wakes its waiters. Their next calls start a new watch. */
+  reset(name: Uint8Array): void {
+    this.queues.get(toLatin1(name))?.end.abort();
+  }
+
+  /** Forgets the waiters whose clients have gone elsewhere, and ends unused watches. */
+  sweep(): void {
+    const nowMs = this.parts.etcd.clock.nowMs();
+    for (const queue of this.queues.values()) {
+      for (const waiter of queue.byPlace.values()) if (waiter.expiresMs < nowMs) this.remove(queue, waiter);
+      if (queue.byPlace.size === 0) queue.end.abort();
+    }
+  }
+
+  clear(): void {
+    for (const { end } of this.queues.values()) end.abort();
+  }
+
+  private async renewSoon(leases: readonly string[]): Promise<number[]> {
+    const { etcd, rights } = this.parts;
+    const { version } = rights.access;
+    const call = etcd.newCall();
+    await sleep(etcd.clock, RENEWAL_BATCH_MS);
+    this.batch = undefined;
+    await new EtcdReader(this.parts, call).read();
+    requireRights(this.parts, version);
+    return keepAlive(etcd, call, leases);
+  }
+
+  private watch(name: Uint8Array): WatchedQueue {
+    const { etcd } = this.parts;
+    let onCreated = (): void => {};
+    const created = new Promise<void>((resolve) => {
+      onCreated = resolve;
+    });
+    const end = new AbortController();
+    const queue: WatchedQueue = { byPlace: new Map(), byPredecessor: new Map(), end, created };
+    this.queues.set(toLatin1(name), queue);
+    end.signal.addEventListener("abort", () => {
+      this.queues.delete(toLatin1(name));
+      for (const waiter of queue.byPlace.values()) this.remove(queue, waiter);
+    });
+    const span = queueOf(name);
+    const create = { key: span.start, rangeEnd: span.end, filters: ["NOPUT" as const] };
+    etcd
+      .persist(etcd.newCall(), "watch", async (connection, envelope) => {
+        try {
+          for await (const response of connection.stream(WATCH, [{ create }], envelope, end.signal)) {
+            if (response.canceled) return;
+            if (response.created) onCreated();
+            for (const { kv } of response.events) {
+              const key = toLatin1(pairOf(kv).key);
+              this.remove(queue, queue.byPlace.get(key));
+              this.remove(queue, queue.byPredecessor.get(key));
+            }
+          }
+        } finally {
+          end.abort();
+        }
+      })
+      // A failure wakes the waiters, whose next read reports what is wrong.
+      .catch(() => end.abort());
+    return queue;
+  }
+
+  private remove(queue: WatchedQueue, waiter: LockWaiter | undefined): void {
+    if (waiter === undefined || waiter.outdated.signal.aborted) return;
+    queue.byPlace.delete(toLatin1(waiter.standing.place));
+    queue.byPredecessor.delete(toLatin1(waiter.standing.behind));
+    this.count -= 1;
+    waiter.outdated.abort();
+  }
+}

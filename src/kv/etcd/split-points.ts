@@ -1,0 +1,114 @@
+import type { KeySpan } from "../arguments.ts";
+import { toLatin1 } from "../model/latin1.ts";
+import type { Clock } from "../ports.ts";
+
+/** A window with more keys than this is worth splitting. */
+export const WINDOW_KEYS_MAX = 4_000;
+/** A split joins neighbouring parts until they have this many keys. */
+const WINDOW_KEYS_MIN = 1_000;
+const POINTS_MAX = 10_000;
+/** The points are forgotten this long after the last split, because the keys may have changed. */
+const LIFETIME_MS = 60_000;
+
+/* These values give at most 96 candidates, which one request can count. */
+const FINE_STEPS = [1, 2, 3, 4, 6, 8, 16, 32, 64];
+const FINE_BYTES = 7;
+const EXAMINED_BYTES = 40;
+
+/**
+ * Keys that divide large ranges into windows of a few thousand keys.
+ *
+ * etcd visits every key of a requested range, whatever the limit. If each page asked for the rest of its range, a
+ * listing would take quadratic time. A page therefore asks only for the keys up to the next split point. The points
+ * affect only the cost: any set of points gives the same results.
+ */
+export class SplitPoints {
+  private readonly clock: Clock;
+  private readonly splitting = new Map<string, Promise<void>>();
+  /** In ascending order. */
+  private points: Uint8Array[] = [];
+  private expiresMs = 0;
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
+  /** Returns the first `count` windows of a span, or the last if `isBackwards`, and what remains of the span. */
+  take(span: KeySpan, count: number, isBackwards: boolean): { window: KeySpan; rest?: KeySpan } {
+    if (this.points.length > 0 && this.clock.nowMs() > this.expiresMs) this.points = [];
+    const { start, end } = span;
+    const first = this.countWhile((point) => Buffer.compare(point, start) <= 0);
+    const beyond = this.countWhile((point) => isBefore(point, end));
+    if (beyond - first < count) return { window: span };
+    const point = this.points[isBackwards ? beyond - count : first + count - 1]!;
+    const lower = { start, end: point };
+    const upper = { start: point, end };
+    return isBackwards ? { window: upper, rest: lower } : { window: lower, rest: upper };
+  }
+
+  /**
+   * Adds points inside a window. The counted parts do not overlap, so etcd visits each key once, and reads no values.
+   * @param window  must start with a key that exists
+   */
+  split(window: KeySpan, countEach: (parts: readonly KeySpan[]) => Promise<number[]>): Promise<void> {
+    const name = toLatin1(window.start);
+    let splitting = this.splitting.get(name);
+    if (splitting === undefined) {
+      const candidates = candidatesIn(window);
+      splitting = countEach(candidates.map((end, at) => ({ start: candidates[at - 1] ?? window.start, end })))
+        .then((counts) => this.add(candidates, counts))
+        .finally(() => this.splitting.delete(name));
+      this.splitting.set(name, splitting);
+    }
+    return splitting;
+  }
+
+  private add(candidates: readonly Uint8Array[], counts: readonly number[]): void {
+    if (this.points.length > POINTS_MAX) this.points = [];
+    this.expiresMs = this.clock.nowMs() + LIFETIME_MS;
+    let keys = 0;
+    for (const [at, count] of counts.entries()) {
+      keys += count;
+      // A large part must begin a window, so that the next split starts from one of its own keys.
+      const precedesLargePart = (counts[at + 1] ?? Number.POSITIVE_INFINITY) > WINDOW_KEYS_MIN;
+      if (keys < (precedesLargePart ? 1 : WINDOW_KEYS_MIN)) continue;
+      keys = 0;
+      const candidate = candidates[at]!;
+      this.points.splice(
+        this.countWhile((point) => Buffer.compare(point, candidate) < 0),
+        0,
+        candidate,
+      );
+    }
+  }
+
+  /** Counts the leading points that satisfy the predicate, by binary search. */
+  private countWhile(predicate: (point: Uint8Array) => boolean): number {
+    let low = 0;
+    let high = this.points.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (predicate(this.points[middle]!)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
+/** Returns keys at growing distances from the start of the window. Each increases one byte of the start key. */
+function candidatesIn({ start, end }: KeySpan): Uint8Array[] {
+  let common = 0;
+  while (common < start.length && start[common] === end[common]) common += 1;
+  const candidates: Uint8Array[] = [];
+  for (let at = Math.min(start.length, common + EXAMINED_BYTES - 1); at >= common; at--) {
+    for (const step of at < common + FINE_BYTES ? FINE_STEPS : [1]) {
+      const byte = (start[at] ?? 0) + step;
+      if (byte <= 0xff) candidates.push(Uint8Array.of(...start.subarray(0, at), byte));
+    }
+  }
+  return candidates.filter((candidate) => isBefore(candidate, end));
+}
+
+function isBefore(key: Uint8Array, end: Uint8Array): boolean {
+  return end.length === 0 || Buffer.compare(key, end) < 0;
+}
