@@ -7,11 +7,10 @@ import {
   type Load,
   type LoadSummary,
 } from "./harness/kv-cluster.ts";
-import { median } from "./harness/median.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";
 import { runProgram } from "./harness/run-program.ts";
 import type { Workspace } from "./harness/workspace.ts";
-import { prepareEtcd, preparePinnedEtcd } from "./peers/etcd/etcd.ts";
+import { prepareEtcd } from "./peers/etcd/etcd.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
 
 /** A load, and what it has to come to. */
@@ -81,24 +80,24 @@ export const cluster: Part = {
   run: async (context: PartContext): Promise<PartReport> => {
     const { workspace, quick } = context;
     const sundial = await prepareSundial(workspace);
-    const prepared = [await prepareEtcd(workspace), await preparePinnedEtcd(workspace)];
-    const etcds = prepared.filter((etcd) => typeof etcd !== "string");
+    const etcd = await prepareEtcd(workspace);
+    const contestants = typeof etcd === "string" ? [sundial] : [sundial, etcd];
     const goals = quick ? GOALS.map((goal) => ({ ...goal, total: goal.total / QUICK_DIVISOR })) : GOALS;
     const warmUp = quick ? QUICK_WARM_UP : WARM_UP;
     const run = (contestant: Contestant): Promise<Round> => runRound(workspace, contestant, warmUp, goals);
-    const all = [sundial, ...etcds].map((contestant): Series => ({ contestant, rounds: [] }));
+    const all = contestants.map((contestant): Series => ({ contestant, rounds: [] }));
     for (let round = 1; round <= (quick ? 1 : ROUNDS); round++)
       for (const { contestant, rounds } of all) {
         context.progress(`cluster, round ${round}: ${contestant.name}`);
         rounds.push(await run(contestant));
       }
     return {
-      comparisons: compare(goals, all[0]!.rounds, all.slice(1)),
+      comparisons: compare(goals, all[0]!.rounds, all[1]),
       measured: [
         ...all.map(({ contestant }) => contestant.measured),
         `fdatasync of 4 KiB: ${diskSyncMs(workspace).toFixed(2)} ms`,
       ],
-      missing: prepared.filter((etcd) => typeof etcd === "string"),
+      missing: typeof etcd === "string" ? [etcd] : [],
     };
   },
 };
@@ -133,26 +132,18 @@ async function checkData(name: string, servers: KvCluster, revision: number): Pr
   }
 }
 
-/** In each line the peer is the version of etcd that does better there. */
-function compare(goals: readonly Goal[], sundial: readonly Round[], etcds: readonly Series[]): Comparison[] {
-  const figures = (
-    pick: (round: Round) => number,
-    best: "lowest" | "highest" = "lowest",
-  ): Pick<Comparison, "sundial" | "peer" | "peerName"> => {
-    const rising = [...etcds].sort((a, b) => median(a.rounds.map(pick))! - median(b.rounds.map(pick))!);
-    const peer = rising.at(best === "lowest" ? 0 : -1);
-    return {
-      sundial: sundial.map(pick),
-      peer: peer?.rounds.map(pick) ?? [],
-      peerName: peer?.contestant.name ?? "etcd",
-    };
-  };
+function compare(goals: readonly Goal[], sundial: readonly Round[], etcd: Series | undefined): Comparison[] {
+  const figures = (pick: (round: Round) => number): Pick<Comparison, "sundial" | "peer" | "peerName"> => ({
+    sundial: sundial.map(pick),
+    peer: etcd?.rounds.map(pick) ?? [],
+    peerName: etcd?.contestant.name ?? "etcd",
+  });
   const loads = goals.flatMap((goal, i): Comparison[] => {
     const name = describeLoad(goal);
     const p99 = { ...figures((round) => round.summaries[i]!.p99Ms), benchmark: `${name}: p99`, unit: "ms" };
     return [
       {
-        ...figures((round) => round.summaries[i]!.opsPerSecond, "highest"),
+        ...figures((round) => round.summaries[i]!.opsPerSecond),
         benchmark: name,
         unit: `${goal.operation}s/s`,
         target: goal.rate,

@@ -7,7 +7,7 @@ import { KEY_PREFIX, KEY_SPACE, type KvCluster, SERVERS, VALUE_BYTES } from "./h
 import { ownMemoryBytes } from "./harness/machine.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";
 import { ROOT } from "./harness/workers.ts";
-import { prepareEtcd, preparePinnedEtcd } from "./peers/etcd/etcd.ts";
+import { prepareEtcd } from "./peers/etcd/etcd.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
 import { SundialCluster } from "./sundial/sundial-cluster.ts";
 
@@ -38,8 +38,7 @@ export const http: Part = {
   run: async (context: PartContext): Promise<PartReport> => {
     const { workspace, quick, progress } = context;
     await prepareSundial(workspace);
-    const pinned = await preparePinnedEtcd(workspace);
-    const etcd = typeof pinned === "string" ? await prepareEtcd(workspace) : pinned;
+    const etcd = await prepareEtcd(workspace);
     const rates = { sundial: { put: [], get: [] }, peer: { put: [], get: [] } } as Record<
       "sundial" | "peer",
       Record<"put" | "get", number[]>

@@ -9,7 +9,7 @@ import { runProgram } from "./harness/run-program.ts";
 import { runWork, type Work, type WorkFigures } from "./harness/work.ts";
 import { buildWorkers, ROOT, workerArgs } from "./harness/workers.ts";
 import type { Workspace } from "./harness/workspace.ts";
-import { prepareEtcd, preparePinnedEtcd } from "./peers/etcd/etcd.ts";
+import { prepareEtcd } from "./peers/etcd/etcd.ts";
 import type { EtcdCluster } from "./peers/etcd/etcd-cluster.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
 
@@ -81,8 +81,7 @@ export const work: Part = {
     const { workspace, quick } = context;
     const sundial = await prepareSundial(workspace);
     await buildWorkers(workspace);
-    const pinned = await preparePinnedEtcd(workspace);
-    const etcd = typeof pinned === "string" ? await prepareEtcd(workspace) : pinned;
+    const etcd = await prepareEtcd(workspace);
     if (typeof etcd === "string") return { comparisons: [], measured: [], missing: [etcd] };
     const [ours, theirs, gateway] = [
       sideOf("Sundial", GOALS, async () => leaderOf(await sundial.start(), kvWork)),
@@ -104,7 +103,7 @@ export const work: Part = {
     return {
       comparisons: compare(ours, theirs, gateway),
       measured: ["3 kv_servers, or one gateway before etcd, driven by KvClient", etcd.measured],
-      missing: typeof pinned === "string" ? [pinned] : [],
+      missing: [],
     };
   },
 };

@@ -1,0 +1,46 @@
+import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { runProgram } from "../../harness/run-program.ts";
+import { findTool } from "../../harness/tool.ts";
+import { ROOT } from "../../harness/workers.ts";
+import type { Workspace } from "../../harness/workspace.ts";
+
+const SOURCES = join(ROOT, "bench", "peers", "etcd-server");
+const MODULE = "go.etcd.io/etcd/server/v3";
+const CACHE = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "sundial", "etcd");
+const GO_MOD = readFileSync(join(SOURCES, "go.mod"), "utf8");
+
+/** The version that the benchmarks compare with. */
+export const PINNED_ETCD: string = new RegExp(`${MODULE} v(\\S+)`).exec(GO_MOD)![1]!;
+
+/**
+ * Returns the path of an etcd server.
+ * @param wanted  a program, or a version from 3.5 on, which is built once and then cached
+ * @throws Error with the compiler's output
+ */
+export async function etcdProgram(
+  workspace: Workspace,
+  wanted: string = process.env["SUNDIAL_ETCD"] || PINNED_ETCD,
+): Promise<string> {
+  if (!/^\d+\.\d+\.\d+(-[\w.]+)?$/.test(wanted)) return wanted;
+  const program = join(CACHE, `etcd-${wanted}`);
+  if (existsSync(program)) return program;
+  const isPinned = wanted === PINNED_ETCD;
+  const cwd = isPinned ? SOURCES : moduleFor(workspace, wanted);
+  const unfinished = `${program}.${process.pid}`;
+  mkdirSync(CACHE, { recursive: true });
+  const args = ["build", isPinned ? "-mod=readonly" : "-mod=mod", "-buildvcs=false", "-o", unfinished, "."];
+  await runProgram(workspace, findTool("go") ?? "go", args, { cwd });
+  renameSync(unfinished, program);
+  return program;
+}
+
+/** Creates a module that builds another version, with the dependencies that this version declares. */
+function moduleFor(workspace: Workspace, version: string): string {
+  const directory = workspace.subdirectory(`etcd-server-${version}`);
+  const preamble = GO_MOD.slice(0, GO_MOD.indexOf("require"));
+  copyFileSync(join(SOURCES, "main.go"), join(directory, "main.go"));
+  writeFileSync(join(directory, "go.mod"), `${preamble}require ${MODULE} v${version}\n`);
+  return directory;
+}
