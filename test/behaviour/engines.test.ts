@@ -11,6 +11,7 @@ import { OF_COMPACTED_HISTORY, OF_ENTRIES } from "./entries.ts";
 import { OF_EXTREMES } from "./extremes.ts";
 import { OF_LEASES } from "./leases.ts";
 import { OF_PAIRS } from "./pairs.ts";
+import { isSelected } from "./selected-engine.ts";
 import { OF_TRANSACTIONS } from "./transactions.ts";
 import { OF_WATCHING } from "./watching.ts";
 
@@ -25,6 +26,7 @@ interface Running {
 const PATIENT = "--request-timeout-ms=60000";
 
 function behaves(engine: string, lack: string | undefined, begin: () => Promise<Running>): void {
+  if (!isSelected(engine)) return;
   const all = Object.entries({
     ...OF_WATCHING,
     ...OF_ENTRIES,

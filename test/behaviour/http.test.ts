@@ -10,6 +10,7 @@ import { HttpCaller, type Json, PATHS } from "../support/http-api.ts";
 import { PATIENT, startHttpCluster } from "../support/http-cluster.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { ETCD_LACK, RealEtcd } from "../support/real-etcd.ts";
+import { isSelected } from "./selected-engine.ts";
 
 const BEHAVIOURS: Record<string, (a: HttpCaller, b: HttpCaller) => Promise<void>> = {
   async "any bytes are a key or a value, and a path is taken as it came"(a, b) {
@@ -264,6 +265,7 @@ function behaves(
   lack: string | undefined,
   begin: () => Promise<{ ports: readonly number[]; stop(): Promise<unknown> }>,
 ): void {
+  if (!isSelected(engine)) return;
   const all = Object.entries(BEHAVIOURS);
   let running: ReturnType<typeof begin> | undefined;
   for (const [at, [name, behaviour]] of all.entries())

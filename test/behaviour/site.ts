@@ -4,6 +4,7 @@ import { eventually } from "../support/eventually.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { RealCluster } from "../support/real-cluster.ts";
 import { ETCD_LACK, RealEtcd } from "../support/real-etcd.ts";
+import { isSelected } from "./selected-engine.ts";
 
 interface Engine {
   readonly addresses: readonly string[];
@@ -78,6 +79,7 @@ export function onBothEngines(tests: Readonly<Record<string, (site: Site) => Pro
     ["sundial", undefined, sundial],
     ["etcd", ETCD_LACK, gateway],
   ] as const) {
+    if (!isSelected(engine)) continue;
     let running: Promise<Engine> | undefined;
     for (const [at, [name, body]] of all.entries())
       testThatNeeds(lack, `${engine}: ${name}`, async () => {

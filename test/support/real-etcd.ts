@@ -42,7 +42,7 @@ export class RealEtcd {
   readonly urls: readonly string[];
   readonly ports: readonly number[];
   readonly members: RunningProgram[] = [];
-  private readonly peers: readonly string[];
+  readonly peers: readonly string[];
   private readonly options: RealEtcdOptions;
   private readonly directory = scratchDirectory();
   private readonly gateways: RunningProgram[] = [];
@@ -62,7 +62,8 @@ export class RealEtcd {
     this.urls = ports.map((port) => `${options.tlsFlags ? "https" : "http"}://127.0.0.1:${port}`);
   }
 
-  startMember(at: number): void {
+  /** @param flags  override the usual flags */
+  startMember(at: number, flags: readonly string[] = []): void {
     const [url, peer] = [this.urls[at], this.peers[at]];
     this.members[at] = start([
       ...[ETCD, `--name=m${at}`, `--data-dir=${join(this.directory, `m${at}`)}`, "--bcrypt-cost=4"],
@@ -70,12 +71,21 @@ export class RealEtcd {
       ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
       `--initial-cluster=${this.peers.map((one, i) => `m${i}=${one}`).join()}`,
       ...(this.options.flags ?? []),
+      ...flags,
     ]);
   }
 
   async kill(at: number): Promise<void> {
     this.members[at]!.process.kill("SIGKILL");
     await this.members[at]!.ended;
+  }
+
+  /** The sum of the first member's metrics whose lines match. */
+  async metric(pattern: RegExp): Promise<number> {
+    const lines = (await (await fetch(`${this.urls[0]}/metrics`)).text()).split("\n");
+    const matching = lines.filter((line) => pattern.test(line));
+    if (matching.length === 0) throw new Error(`etcd has no metric that matches ${pattern}`);
+    return matching.reduce((sum, line) => sum + Number(line.split(" ").at(-1)), 0);
   }
 
   /** What etcdctl prints. */

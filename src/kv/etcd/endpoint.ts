@@ -48,7 +48,10 @@ export class EtcdEndpoint {
   /** The shortest duration of the last three probes. A single pause of the member does not affect it. */
   roundTripMs = 0;
   private readonly options: EndpointOptions;
-  private readonly probes = new Map<EtcdConnection, Promise<MemberReport>>();
+  private readonly probes = new Map<
+    EtcdConnection,
+    { readonly generation: number; readonly report: Promise<MemberReport> }
+  >();
   private latestDurationsMs: readonly number[] = [];
   private pinging: Promise<Header__Output> | undefined;
   private loggingIn: Promise<string> | undefined;
@@ -86,15 +89,15 @@ export class EtcdEndpoint {
 
   /** Finds out which member is behind a connection. Concurrent calls share one probe. */
   probe(connection: EtcdConnection): Promise<MemberReport> {
-    let probe = this.probes.get(connection);
-    if (probe === undefined) {
-      const send = (): Promise<MemberReport> => this.withToken((token) => this.reportOn(connection, token));
-      probe = send()
-        .catch((error: unknown) => (hasCode(error, "TOKEN_OLD") ? send() : Promise.reject(error)))
-        .finally(() => this.probes.delete(connection));
-      this.probes.set(connection, probe);
-    }
-    return probe;
+    const { generation } = connection;
+    const pending = this.probes.get(connection);
+    if (pending?.generation === generation) return pending.report;
+    const send = (): Promise<MemberReport> => this.withToken((token) => this.reportOn(connection, token));
+    const report = send()
+      .catch((error: unknown) => (hasCode(error, "TOKEN_OLD") ? send() : Promise.reject(error)))
+      .finally(() => this.probes.delete(connection));
+    this.probes.set(connection, { generation, report });
+    return report;
   }
 
   /** Makes a linearizable read, which succeeds only if the member is in contact with a quorum and applies its log. */

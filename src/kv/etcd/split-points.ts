@@ -13,7 +13,7 @@ const LIFETIME_MS = 60_000;
 /* These values give at most 96 candidates, which one request can count. */
 const FINE_STEPS = [1, 2, 3, 4, 6, 8, 16, 32, 64];
 const FINE_BYTES = 7;
-const EXAMINED_BYTES = 40;
+const COARSE_BYTES = 32;
 
 /**
  * Keys that divide large ranges into windows of a few thousand keys.
@@ -95,13 +95,19 @@ export class SplitPoints {
   }
 }
 
-/** Returns keys at growing distances from the start of the window. Each increases one byte of the start key. */
+/**
+ * Returns keys at growing distances from the start of the window. Each increases one byte of the start key:
+ * the first bytes that can vary in several steps, and a sample of the later bytes by one.
+ */
 function candidatesIn({ start, end }: KeySpan): Uint8Array[] {
   let common = 0;
   while (common < start.length && start[common] === end[common]) common += 1;
   const candidates: Uint8Array[] = [];
-  for (let at = Math.min(start.length, common + EXAMINED_BYTES - 1); at >= common; at--) {
-    for (const step of at < common + FINE_BYTES ? FINE_STEPS : [1]) {
+  const stride = Math.ceil((start.length - common) / COARSE_BYTES);
+  for (let at = start.length; at >= common; at--) {
+    const isFine = at < common + FINE_BYTES;
+    if (!isFine && at % stride !== 0) continue;
+    for (const step of isFine ? FINE_STEPS : [1]) {
       const byte = (start[at] ?? 0) + step;
       if (byte <= 0xff) candidates.push(Uint8Array.of(...start.subarray(0, at), byte));
     }

@@ -147,6 +147,13 @@ testWithEtcd(
       results.filter((result) => "ok" in result).length,
     );
     assert.equal(await caller.put("early", "1", undefined, turn), early);
+    for (const sequence of [1, 2]) {
+      const reading = caller.txn([{ ops: [{ kind: "KV_OP_GET", key: "early" }] }], {
+        ...firstTurn(),
+        sequence,
+      });
+      assert.is(granted(await reading).results[0]!.pairs.length, 1);
+    }
     await gateway.says(/etcd is full/);
     assert.match((await gateway.kvClient("status", "--check")).stderr, /etcd is full/);
     const { header } = JSON.parse(await etcd.ctl("del", "--prefix", "f/", "-wjson"));

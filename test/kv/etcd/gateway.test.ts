@@ -169,6 +169,7 @@ testWithEtcd("TLS and etcd's users, as etcdctl has them", withTls, async (etcd) 
   granted(await caller.lockWait(granted(await caller.lock("app/lock")).place));
   for (const result of [await caller.put("other", "1", 0), await caller.watch("app/", 1)])
     assertStatus(result, "KV_INVALID", /etcd denied/);
+  assert.match((await gateway.kvClient("history", "app/k")).stdout, /put/i);
   // That ends the token.
   for (const command of ["auth disable", "auth enable"]) await etcd.ctl(...command.split(" "));
   assert.is(await caller.value("app/k"), "1");

@@ -30,6 +30,7 @@ export async function history(
     json: (change) => changeJson(change, { hex }),
     style: ({ kind }) => (kind === "delete" ? "red" : undefined),
   });
-  if (isCutOff) await context.note("older changes, if there were any, are no longer in the history");
+  if (isCutOff)
+    await context.note("older changes, if there were any, were compacted or are too far back to search");
   if (count === 0) throw keyNotFound([key], hex, options.revision);
 }

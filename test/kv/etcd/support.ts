@@ -1,0 +1,33 @@
+import { EtcdClient } from "../../../src/kv/etcd/client.ts";
+import { TXN } from "../../../src/kv/etcd/protocol.ts";
+import { type EtcdParts, EtcdReader, partsFor } from "../../../src/kv/etcd/reader.ts";
+import { realClock } from "../../../src/kv/front/real-ports.ts";
+import { B } from "../../behaviour/caller.ts";
+
+/** The gateway's access to etcd, in the test's own process. */
+export interface InProcess extends EtcdParts {
+  reader(revision?: number): EtcdReader;
+  /** Writes the keys as another etcd client would, 125 per revision. */
+  fill(keys: readonly string[], value?: string): Promise<void>;
+}
+
+export async function inProcess(
+  urls: readonly string[],
+  body: (parts: InProcess) => Promise<unknown>,
+  timeoutMs: number = 60_000,
+): Promise<void> {
+  const etcd = new EtcdClient({ urls, tls: {}, user: undefined }, realClock, timeoutMs);
+  const parts = partsFor(etcd);
+  const fill = async (keys: readonly string[], value = ""): Promise<void> => {
+    for (let at = 0; at < keys.length; at += 125) {
+      const success = keys.slice(at, at + 125).map((key) => ({ put: { key: B(key), value: B(value) } }));
+      await etcd.ask(etcd.newCall(), "once", TXN, { success });
+    }
+  };
+  const reader = (revision = 0): EtcdReader => new EtcdReader(parts, etcd.newCall(), revision);
+  await body({ ...parts, reader, fill }).finally(() => etcd.close());
+}
+
+export function numbered(prefix: string, count: number): string[] {
+  return Array.from({ length: count }, (_, at) => prefix + String(at).padStart(8, "0"));
+}
