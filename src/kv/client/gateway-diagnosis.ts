@@ -4,6 +4,7 @@ import {
   KV_ALARM_FAULT,
   KV_ALARM_QUOTA_FULL,
   KV_LEADER_UNTOLD,
+  KV_MEMBERS_MAX,
 } from "../gen/kv.ts";
 import type { MemberView, UpReport } from "./cluster-view.ts";
 import {
@@ -39,9 +40,9 @@ export function diagnoseGateways(views: readonly MemberView[], [first]: readonly
 
 function ofGateway({ address, status }: UpReport): Problem[] {
   const { leader, alarms } = status;
-  // A gateway lists the endpoints of other clusters with the id 0.
-  const strays = status.members.filter(({ server }) => server === 0).map((stray) => stray.address);
-  const members = status.members.filter(({ server }) => server !== 0);
+  // A gateway lists the endpoints of other clusters with numbers that no member can have.
+  const strays = status.members.filter(({ server }) => server > KV_MEMBERS_MAX).map((stray) => stray.address);
+  const members = status.members.filter(({ server }) => server <= KV_MEMBERS_MAX);
   const ofStrays = strays.map((url) =>
     minor(
       0,
@@ -50,9 +51,11 @@ function ofGateway({ address, status }: UpReport): Problem[] {
     ),
   );
   const away = members.filter(({ reachable }) => !reachable);
+  const unreached =
+    strays.length === 0 ? "etcd" : `its etcd cluster, and does not use ${strays.join(" or ")}`;
   if (away.length === members.length)
     return [
-      serious(0, `the gateway ${address} does not reach etcd`, "see its log for the reason"),
+      serious(0, `the gateway ${address} does not reach ${unreached}`, "see its log for the reason"),
       ...ofStrays,
     ];
   const room = "free some space with etcdctl del, compact and defrag, then etcdctl alarm disarm";

@@ -80,7 +80,12 @@ export class EtcdHealth {
     const { members, leader, latest, versions, strays } = cluster;
     if (latest !== undefined) await this.countKeys();
     const index = Number(latest?.raftIndex ?? 0);
-    const straySeats = strays.map((address) => ({ server: 0, address, reachable: false, matchIndex: 0 }));
+    const straySeats = strays.map((address, at) => ({
+      server: KV_MEMBERS_MAX + 1 + at,
+      address,
+      reachable: false,
+      matchIndex: 0,
+    }));
     return {
       software: `${SOFTWARE} on etcd ${versions.map(shownVersion).join(" and ")}`.trim(),
       role: KvRole.KV_FOLLOWER,

@@ -4,6 +4,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { EtcdError } from "../../../src/kv/etcd/errors.ts";
 import { EtcdReader } from "../../../src/kv/etcd/reader.ts";
+import { KV_MEMBERS_MAX } from "../../../src/kv/gen/kv.ts";
 import { assertStatus, B, Caller } from "../../behaviour/caller.ts";
 import { EtcdRelay } from "../../support/etcd-relay.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -23,7 +24,10 @@ testWithEtcd(
       etcd.metric(/^grpc_server_started_total.*etcdserverpb\.(KV|Lease|Watch)"/);
     const isNamed = async (): Promise<true | undefined> => {
       const { members } = (await gateway.stub.status()).status;
-      return members.some(({ server, address }) => server === 0 && address === etcd.urls[0]) || undefined;
+      return (
+        members.some(({ server, address }) => server > KV_MEMBERS_MAX && address === etcd.urls[0]) ||
+        undefined
+      );
     };
     // The first stray keeps the cluster's id, and the second gets a new id. The first also needs another peer port,
     // or the other members would exit when it reports them as removed.

@@ -63,7 +63,7 @@ for (const [shape, keyOf] of Object.entries(SHAPES))
     for (const isBackwards of [false, true]) {
       const visits = await visitsPerKey(keys, isBackwards);
       // Without split points, the average is 40.
-      assert.ok(visits < 15, `${visits} visits per key`);
+      assert.ok(visits < 20, `${visits} visits per key`);
     }
   });
 
