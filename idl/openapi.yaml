@@ -9,8 +9,8 @@ info:
     In JSON, a field such as `key` holds UTF-8 text. Other data is hex-encoded in a field with the suffix `Hex`, such
     as `keyHex`.
 
-    Every GET route also accepts HEAD. Unknown request parameters and fields are rejected. Later versions may add
-    fields to responses.
+    Every GET route also accepts HEAD. Unknown request parameters and fields are rejected. A field that is null counts
+    as absent. Later versions may add fields to responses.
   license: { name: MIT, identifier: MIT }
 servers:
   - url: http://localhost:9101/v1
@@ -43,9 +43,15 @@ paths:
       responses:
         "200":
           description: The raw value, or its metadata.
-          headers: { ETag: { $ref: "#/components/headers/ETag" } }
+          headers:
+            ETag: { $ref: "#/components/headers/ETag" }
+            Sundial-Revision:
+              description: >-
+                The store's revision at which the key was read. Watch from the next revision to see every later change.
+                Responses with status 304 and 404 also have this header.
+              schema: { type: integer }
           content:
-            application/octet-stream: {}
+            application/octet-stream: { schema: { type: string, format: binary } }
             application/json: { schema: { $ref: "#/components/schemas/Pair" } }
         "304": { description: The key's revision matches If-None-Match. }
         default: { $ref: "#/components/responses/Problem" }
@@ -76,8 +82,8 @@ paths:
         - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/idempotencyKey"
       requestBody:
-        description: The value, up to 1 MiB. The Content-Type is not stored.
-        content: { "*/*": {} }
+        description: The value, up to 1 MiB. Any Content-Type is accepted, and it is not stored.
+        content: { application/octet-stream: { schema: { type: string, format: binary } } }
       responses:
         "200": { $ref: "#/components/responses/Written" }
         "201": { $ref: "#/components/responses/Written" }
@@ -281,8 +287,9 @@ paths:
           description: |
             The stream has `state` events if requested, then one `ready` event, then a `changes` event for each
             revision. The data of each event is `{"revision": …, "changes": […]}`, and its id is a position to resume
-            after. A `problem` event ends the stream.
-          content: { text/event-stream: {} }
+            after. A `problem` event ends the stream. If the request has `Accept: text/event-stream`, a temporary failure
+            to start is also a `problem` event instead of status 503, so that an EventSource reconnects.
+          content: { text/event-stream: { schema: { type: string } } }
         default: { $ref: "#/components/responses/Problem" }
   /leases:
     get:
@@ -329,6 +336,8 @@ paths:
     delete:
       operationId: revokeLease
       summary: Revoke a lease and delete its keys
+      parameters:
+        - $ref: "#/components/parameters/idempotencyKey"
       responses:
         "200":
           description: The number of deleted keys. The request also succeeds if the lease no longer exists.
@@ -427,7 +436,7 @@ paths:
       operationId: openapi
       summary: This file
       responses:
-        "200": { description: This file., content: { application/yaml: {} } }
+        "200": { description: This file., content: { application/yaml: { schema: { type: string } } } }
         default: { $ref: "#/components/responses/Problem" }
 components:
   securitySchemes:
@@ -509,7 +518,7 @@ components:
       description: The write is on disk on a majority of the servers. Status 201 means that the key is new.
       content:
         application/json:
-          { schema: { type: object, required: [revision], properties: { revision: { type: integer } } } }
+          schema: { $ref: "#/components/schemas/Written" }
     Lease:
       description: The lease. Renew it after a third of its TTL.
       content: { application/json: { schema: { $ref: "#/components/schemas/Lease" } } }
@@ -517,46 +526,54 @@ components:
       description: The caller's entry (place) in the queue of a lock.
       content:
         application/json:
-          schema:
-            type: object
-            required: [ticket, held, validMs, url]
-            properties:
-              ticket:
-                {
-                  type: integer,
-                  description: The fencing token. It is greater than the token of every earlier holder.,
-                }
-              held: { type: boolean }
-              validMs:
-                {
-                  type: integer,
-                  description: The lock is held for at least this many milliseconds after the server sent the response.,
-                }
-              place: { type: string, description: The key that exists as long as the lock is held. }
-              placeHex: { $ref: "#/components/schemas/Hex" }
-              url:
-                {
-                  type: string,
-                  description: "POST to this URL to renew the lock, and DELETE it to release the lock.",
-                }
+          schema: { $ref: "#/components/schemas/Place" }
     Problem:
-      description: An error in the format of RFC 9457. Nothing was changed, unless the code is UNCERTAIN.
+      description: An error in the format of RFC 9457. No key was changed, unless the code is UNCERTAIN.
       content:
         application/problem+json:
-          schema:
-            type: object
-            required: [title, status, code, detail]
-            properties:
-              title: { type: string }
-              status: { enum: [400, 403, 404, 405, 409, 410, 412, 413, 422, 500, 503, 504, 507] }
-              code:
-                {
-                  type: string,
-                  description: "A stable error code, such as NOT_FOUND, as in the client libraries.",
-                }
-              detail: { type: string, description: A human-readable message. Its wording may change. }
-              failed: { type: array, items: { type: integer } }
+          schema: { $ref: "#/components/schemas/Problem" }
   schemas:
+    Written: { type: object, required: [revision], properties: { revision: { type: integer } } }
+    Place:
+      type: object
+      required: [ticket, held, validMs, url]
+      properties:
+        ticket:
+          {
+            type: integer,
+            description: The fencing token. It is greater than the token of every earlier holder.,
+          }
+        held: { type: boolean }
+        validMs:
+          {
+            type: integer,
+            description: The lock is held for at least this many milliseconds after the server sent the response.,
+          }
+        elapsedMs:
+          type: integer
+          description: >-
+            The time that the server spent on the request. On the client's clock, the lock is held for at least
+            elapsedMs + validMs after the request was sent.
+        place: { type: string, description: The key that exists as long as the lock is held. }
+        placeHex: { $ref: "#/components/schemas/Hex" }
+        url:
+          {
+            type: string,
+            description: "POST to this URL to renew the lock, and DELETE it to release the lock.",
+          }
+    Problem:
+      type: object
+      required: [title, status, code, detail]
+      properties:
+        title: { type: string }
+        status: { type: integer, minimum: 400, maximum: 599 }
+        code:
+          { type: string, description: "A stable error code, such as NOT_FOUND, as in the client libraries." }
+        detail: { type: string, description: A human-readable message. Its wording may change. }
+        leftover:
+          type: string
+          description: The URL of a lease or of a lock's queue entry that the request may have left in the store.
+        failed: { type: array, items: { type: integer } }
     Hex: { type: string, pattern: "^[0-9a-fA-F]*$" }
     Ttl: { type: integer, minimum: 2000, maximum: 2592000000 }
     LeaseId: { type: string, pattern: "^[0-9a-f]{16}$" }
@@ -655,8 +672,13 @@ components:
         valueHex: { $ref: "#/components/schemas/Hex" }
         lease: { $ref: "#/components/schemas/LeaseId" }
         keepTtl: { type: boolean }
-        number: { type: integer, default: 1, description: The amount for an add operation. }
-        limit: { type: integer, minimum: 1, description: The maximum number of pairs for a range operation. }
+        number: { type: integer, description: The amount for an add operation. The default is 1. }
+        limit:
+          type: integer
+          minimum: 1
+          description: >-
+            The maximum number of pairs to read with range, or of keys to delete under a prefix (at most 1,000). In the
+            result, `more` shows whether keys remain.
     Result:
       type: object
       description: The result of one operation. It is empty for a put.

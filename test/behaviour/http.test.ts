@@ -3,16 +3,18 @@
 /** What the store means over HTTP, on both engines. `HttpCaller` holds each answer to the OpenAPI file. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { ROUTES } from "../../src/kv/http/api.ts";
+import type { KvClient } from "../../src/kv/client/kv-client.ts";
+import { ROUTES } from "../../src/kv/http/routes.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { HttpCaller, type Json, PATHS } from "../support/http-api.ts";
 import { PATIENT, startHttpCluster } from "../support/http-cluster.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { ETCD_LACK, RealEtcd } from "../support/real-etcd.ts";
+import { EDGE_CASES, type HttpBehaviour } from "./http-edge-cases.ts";
 import { isSelected } from "./selected-engine.ts";
 
-const BEHAVIOURS: Record<string, (a: HttpCaller, b: HttpCaller) => Promise<void>> = {
+const BEHAVIOURS: Record<string, HttpBehaviour> = {
   async "any bytes are a key or a value, and a path is taken as it came"(a, b) {
     const value = Buffer.alloc(1 << 20, Buffer.from([0, 0xff, 0x0d, 0x0a]));
     for (const key of ["k/%00%ff%3F%25+", "k/../x//y/", "..", "%6b".repeat(4_096)]) {
@@ -263,31 +265,33 @@ const BEHAVIOURS: Record<string, (a: HttpCaller, b: HttpCaller) => Promise<void>
 function behaves(
   engine: string,
   lack: string | undefined,
-  begin: () => Promise<{ ports: readonly number[]; stop(): Promise<unknown> }>,
+  begin: () => Promise<{ ports: readonly number[]; kv: KvClient; stop(): Promise<unknown> }>,
 ): void {
   if (!isSelected(engine)) return;
-  const all = Object.entries(BEHAVIOURS);
+  const all = Object.entries({ ...BEHAVIOURS, ...EDGE_CASES });
   let running: ReturnType<typeof begin> | undefined;
   for (const [at, [name, behaviour]] of all.entries())
     testThatNeeds(lack, `${engine}: ${name}`, async () => {
       running ??= begin();
-      const { ports, stop } = await running;
+      const { ports, kv, stop } = await running;
       await behaviour(
         await new HttpCaller(ports[0]!).ready(),
         await new HttpCaller(ports[1]!).ready(),
+        kv,
       ).finally(() => at === all.length - 1 && stop());
     });
 }
 
 behaves("sundial", undefined, async () => {
   const { cluster, ports } = await startHttpCluster(3);
-  return { ports, stop: () => cluster.stop() };
+  return { ports, kv: cluster.client(), stop: () => cluster.stop() };
 });
 
 behaves("etcd", ETCD_LACK, async () => {
   const [etcd, ports] = [await RealEtcd.start(), await freePorts(2)];
-  for (const port of ports) await etcd.gateway([PATIENT[0]!, `--http=${port}`, "--http-data"]);
-  return { ports, stop: () => etcd.stop() };
+  const gateways = [];
+  for (const port of ports) gateways.push(await etcd.gateway([PATIENT[0]!, `--http=${port}`, "--http-data"]));
+  return { ports, kv: gateways[0]!.kv, stop: () => etcd.stop() };
 });
 
 test("the OpenAPI file has the operations and parameters of the server, and each was tried", () => {

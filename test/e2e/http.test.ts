@@ -3,7 +3,8 @@
 /** Who may use the store over HTTP, its limits and failures, and its manual. */
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
+import { Agent, get } from "node:http";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -11,9 +12,11 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ROOT } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
-import { HttpCaller } from "../support/http-api.ts";
+import { freePorts } from "../support/free-ports.ts";
+import { HttpCaller, requestHead, statusesIn } from "../support/http-api.ts";
 import { PATIENT, startHttpCluster, startSecureHttp } from "../support/http-cluster.ts";
 import { lackOf, testThatNeeds } from "../support/needs.ts";
+import { testWithEtcd } from "../support/real-etcd.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { Shell } from "../support/shell.ts";
 
@@ -70,6 +73,9 @@ test("a certificate says who calls: for rights, the audit, idempotency, and for 
     );
     await administer("access", "grant", "user:ann", "write", "app/");
     assert.is(await ann.outcome("PUT keys/app/b", once), "201");
+    assert.equal(statusesIn(await ann.raw(requestHead("PUT keys/app/half-closed"))), [201]);
+    const grant = { body: { ttlMs: 600_000 }, headers: { "idempotency-key": "2" } };
+    assert.is(await ann.outcome("POST leases", grant), "201");
     await eventually(
       "the audit has it",
       () => /"user":"ann".*"app\/b"/.exec(readFileSync(audit, "utf8")) ?? undefined,
@@ -226,6 +232,10 @@ test("without a majority a write that may be applied is UNCERTAIN, its retry set
     const others = cluster.servers.filter((server) => server !== leader);
     const stream = await eventually("it watches", () => http.events("key=none"));
     await stream.next();
+    const queueLength = async (): Promise<number> => (await http.ask("GET locks/jobs")).json.queue?.length;
+    await cluster.client().lock("jobs", { ttlMs: 600_000 });
+    const waiter = http.ask("POST locks/jobs", { body: { ttlMs: 6_000, waitMs: 60_000 } });
+    await eventually("the waiter is queued", async () => (await queueLength()) === 2 || undefined);
     for (const server of others) server.signal("SIGSTOP");
     const sent = {
       body: JSON.parse('{"then": [{"op": "add", "key": "n"}]}'),
@@ -234,6 +244,8 @@ test("without a majority a write that may be applied is UNCERTAIN, its retry set
     const outcome = await http.outcome("POST txn", sent);
     assert.match(await http.outcome("GET keys/n"), /^503 /);
     assert.is((await stream.next()).data.code, "UNAVAILABLE");
+    const { code, leftover } = (await waiter).json;
+    assert.match(`${code} ${leftover}`, "UNCERTAIN /v1/places/jobs");
     for (const server of others) server.signal("SIGCONT");
     const other = new HttpCaller(ports[others[0]!.id - 1]!);
     // On a busy machine the leader may have stepped down before it was asked.
@@ -247,5 +259,29 @@ test("without a majority a write that may be applied is UNCERTAIN, its retry set
     await cluster.stop();
   }
 });
+
+const etcdFlags: string[] = [];
+
+testWithEtcd(
+  "a connection that stays open is served after etcd has been replaced",
+  { flags: etcdFlags },
+  async (etcd) => {
+    const port = (await freePorts(1))[0]!;
+    await etcd.gateway([`--http=${port}`, "--http-data"]);
+    const http = await new HttpCaller(port).ready();
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+    const read = async (): Promise<number> =>
+      (await once(get(`http://127.0.0.1:${port}/v1/keys/a`, { agent }), "response"))[0].resume().statusCode;
+    await http.ask("PUT keys/a");
+    assert.is(await read(), 200);
+    await etcd.kill(0);
+    rmSync(join(etcd["directory"], "m0"), { recursive: true });
+    etcdFlags.push("--initial-cluster-token=replaced");
+    etcd.startMember(0);
+    await eventually("the new etcd is read", async () => (await read()) === 404 || undefined);
+    assert.is(await http.outcome("PUT keys/a"), "201");
+    agent.destroy();
+  },
+);
 
 test.run();

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { type BrowserContextOptions, chromium, type Page } from "playwright-core";
+import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 import * as assert from "uvu/assert";
 import { lackOf } from "./needs.ts";
 
@@ -8,6 +8,15 @@ export const BROWSER_LACK: string | undefined = existsSync(BROWSER) ? undefined 
 /** The browser logs these, though the page expects them. */
 const REFUSALS = [403, 404, 412];
 
+/** Starts Chromium. All names under `.test` resolve to loopback, and no outside name resolves. */
+export function launchBrowser(): Promise<Browser> {
+  const rules = "MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1";
+  return chromium.launch({
+    executablePath: BROWSER,
+    args: ["--no-sandbox", "--no-proxy-server", `--host-resolver-rules=${rules}`],
+  });
+}
+
 /** Opens the page in a browser, and fails when it asks for anything from elsewhere or has an error. */
 export async function withPage(
   url: string,
@@ -15,7 +24,7 @@ export async function withPage(
   body: (page: Page) => Promise<void>,
 ): Promise<void> {
   const expected = new RegExp(`responded with a status of (${[...REFUSALS, ...expectedStatuses].join("|")})`);
-  const browser = await chromium.launch({ executablePath: BROWSER, args: ["--no-sandbox"] });
+  const browser = await launchBrowser();
   try {
     const page = await browser.newPage(options);
     const complaints: string[] = [];

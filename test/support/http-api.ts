@@ -1,8 +1,10 @@
 import { readFileSync } from "node:fs";
 import { type IncomingHttpHeaders, type IncomingMessage, request as plainRequest } from "node:http";
 import { type RequestOptions, request as secureRequest } from "node:https";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
+import { type ConnectionOptions, connect as connectSecurely } from "node:tls";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import * as assert from "uvu/assert";
 import { parse } from "yaml";
@@ -42,6 +44,15 @@ export interface Answer {
   readonly headers: IncomingHttpHeaders;
   readonly bytes: Buffer;
   readonly json: Json;
+}
+
+/** @param line  such as `GET keys/a` */
+export function requestHead(line: string, ...headers: string[]): string {
+  return [`${line.replace(" ", " /v1/")} HTTP/1.1`, "host: localhost", ...headers, "", ""].join("\r\n");
+}
+
+export function statusesIn(responses: string): number[] {
+  return [...responses.matchAll(/HTTP\/1\.1 (\d+)/g)].map(([, status]) => Number(status));
 }
 
 /** Sends paths as they are, and holds each answer to `idl/openapi.yaml`. */
@@ -108,6 +119,15 @@ export class HttpCaller {
       assert.ok(ajv.validate(taken, sent.body), `${line}: ${ajv.errorsText()}`);
     if (status < 300) HttpCaller.seen.add(`${method} ${path}`);
     return { status, headers, bytes, json };
+  }
+
+  /** Sends text on a new connection, closes the sending side, and returns everything that the server sends. */
+  async raw(requests: string): Promise<string> {
+    const address = { host: "127.0.0.1", port: this.port };
+    const socket = this.tls
+      ? connectSecurely({ ...(this.tls as ConnectionOptions), ...address })
+      : connect(address);
+    return String(await buffer(socket.end(requests)));
   }
 
   /** The status, and the code of a problem. */

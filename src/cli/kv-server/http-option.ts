@@ -10,6 +10,50 @@ import type { HttpDenial } from "../../kv/http/server.ts";
 import type { Site } from "../../kv/http/site.ts";
 import type { ServerEvent } from "../../kv/server/events.ts";
 import { formatAddress, type HostPort, parseAddress, RpcAddressError } from "../../oncrpc/index.ts";
+import type { ServerFlags } from "./server-options.ts";
+
+/** The values of `--http` and its related flags. */
+export interface HttpSettings {
+  readonly address: HostPort;
+  readonly hasApi: boolean;
+  readonly names: readonly string[];
+  readonly origins: readonly string[];
+}
+
+/** @throws KvServerError `USAGE` */
+export function httpSettings(flags: ServerFlags): HttpSettings | undefined {
+  const { http, httpData: hasApi = false, httpNames, httpOrigins } = flags;
+  if (httpOrigins !== undefined && !hasApi)
+    throw new KvServerError("USAGE", "--http-origins needs --http-data");
+  if (http === undefined) {
+    if (!hasApi && httpNames === undefined) return undefined;
+    throw new KvServerError(
+      "USAGE",
+      `${hasApi ? "--http-data" : "--http-names"} needs a port: add --http=9101`,
+    );
+  }
+  return {
+    address: parseHttp(http, flags.insecure === true || flags.certs !== undefined),
+    hasApi,
+    names: itemsOf(httpNames).map((name) => name.replace(/\.?(:\d+)?$/, "")),
+    origins: itemsOf(httpOrigins).map(parseOrigin),
+  };
+}
+
+function itemsOf(list: string = ""): string[] {
+  return list
+    .split(",")
+    .map((item) => item.trim())
+    .filter((item) => item !== "");
+}
+
+function parseOrigin(text: string): string {
+  if (/^https?:\/\/[^/?#*@\\]+\/?$/i.test(text) && URL.canParse(text)) return new URL(text).origin;
+  throw new KvServerError(
+    "USAGE",
+    `--http-origins: expected an origin without a path or wildcard, such as https://app.example.com; got "${text}"`,
+  );
+}
 
 /**
  * Reads what `--http` says, `9101` or `db1:9101`.
@@ -38,15 +82,20 @@ function placeOf(text: string): HostPort {
 
 /** @throws KvServerError `CANNOT_LISTEN` (the promise) */
 export async function openSite(
-  address: HostPort,
-  certs: string | undefined,
-  service: HttpApi | undefined,
+  { address, names: given, origins }: HttpSettings,
+  { certs, advertise }: Pick<PortOptions, "certs" | "advertise">,
+  api: HttpApi | undefined,
   onEvent: (event: ServerEvent) => void,
   onDenied: (denial: HttpDenial) => void,
 ): Promise<Site> {
   const { Site } = await import("../../kv/http/site.ts");
-  const certificates = certs === undefined ? undefined : new CertificateDirectory(certs, "server");
-  return Site.open({ address, certificates, service, onDenied, onError: errorsTo(onEvent) }, realClock);
+  const certificates = certs === undefined ? undefined : new CertificateDirectory(certs.directory, "server");
+  const own = isLoopbackHost(address.host) ? [] : [address.host, parseAddress(advertise).host, hostname()];
+  const names = [...own, ...given].map((name) => name.toLowerCase());
+  return Site.open(
+    { address, certificates, api, names, origins, onDenied, onError: errorsTo(onEvent) },
+    realClock,
+  );
 }
 
 /** As many as the status page alone gets. */
@@ -54,23 +103,13 @@ const CONNECTIONS_MIN = 64;
 /** HTTP's share of the open file limit. The rest is for RPC connections and the server's data. */
 const FILES_SHARE = 1 / 3;
 
-/** @param names  those of `--http-names` */
-export async function newApi(
-  address: HostPort,
-  names: readonly string[],
-  { connectionsLimit: wanted, advertise }: Pick<PortOptions, "connectionsLimit" | "advertise">,
-  onEvent: (event: ServerEvent) => void,
-): Promise<HttpApi> {
+/** @param wanted  the value of `--max-connections` */
+export async function newApi(wanted: number, onEvent: (event: ServerEvent) => void): Promise<HttpApi> {
   const { HttpApi } = await import("../../kv/http/api.ts");
-  const own = isLoopbackHost(address.host) ? [] : [address.host, parseAddress(advertise).host, hostname()];
   const openFiles = openFilesLimit();
   const connections = Math.max(CONNECTIONS_MIN, Math.min(wanted, Math.floor(openFiles * FILES_SHARE)));
   if (connections < wanted) onEvent({ kind: "fewerConnections", connections, openFiles, isHttp: true });
-  return new HttpApi({
-    connectionsLimit: connections,
-    names: [...own, ...names].map((name) => name.toLowerCase()),
-    onError: errorsTo(onEvent),
-  });
+  return new HttpApi(connections);
 }
 
 function errorsTo(onEvent: (event: ServerEvent) => void): (error: unknown, peer: string) => void {

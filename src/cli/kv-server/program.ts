@@ -11,7 +11,7 @@ import { certsOption } from "./certs-option.ts";
 import { addEtcdFlags, requireFlagsOf } from "./etcd-options.ts";
 import { examine } from "./examine.ts";
 import { exitWith } from "./exit.ts";
-import { parseHttp } from "./http-option.ts";
+import { httpSettings } from "./http-option.ts";
 import { type EngineOptions, type ServerRun, serve } from "./serve.ts";
 import { LOG_FORMATS } from "./server-log.ts";
 import { gatewayOptions, type ServerFlags, serverOptions } from "./server-options.ts";
@@ -90,31 +90,9 @@ export function buildServerProgram(
     });
 }
 
-function runOf({
-  http,
-  httpData,
-  httpNames,
-  insecure,
-  certs,
-  rpcbind,
-  logFormat,
-  audit,
-}: ServerFlags): ServerRun {
-  if (httpData === true && http === undefined)
-    throw new KvServerError("USAGE", "--http-data needs a port: add --http=9101");
-  if (httpNames !== undefined && httpData !== true)
-    throw new KvServerError("USAGE", "--http-names needs --http-data");
-  const isOpen = insecure === true || certs !== undefined;
-  return {
-    rpcbind: rpcbind === true,
-    http: http === undefined ? undefined : parseHttp(http, isOpen),
-    httpNames:
-      httpData === true
-        ? (httpNames?.split(",") ?? []).map((name) => name.trim().replace(/:\d+$/, ""))
-        : undefined,
-    logFormat,
-    audit,
-  };
+function runOf(flags: ServerFlags): ServerRun {
+  const { rpcbind, logFormat, audit } = flags;
+  return { rpcbind: rpcbind === true, http: httpSettings(flags), logFormat, audit };
 }
 
 /** Adds the flags for disaster recovery. */
@@ -143,7 +121,11 @@ function addMonitoring(program: Command): Command {
       "--http-data",
       "also serve the read-write HTTP API (/v1) and the key browser (/keys) on the --http port",
     )
-    .option("--http-names <list>", "additional host names that --http-data accepts when --certs is not set")
+    .option("--http-names <list>", "additional host names that --http accepts when --certs is not set")
+    .option(
+      "--http-origins <list>",
+      "origins whose web pages may use the HTTP API (CORS), such as https://app.example.com",
+    )
     .addOption(
       new Option(
         "--log-format <format>",

@@ -12,7 +12,6 @@ import type { ServerEvent } from "../../kv/server/events.ts";
 import { PeerNews } from "../../kv/server/peer-news.ts";
 import { KvServer, type KvServerOptions } from "../../kv/server/server.ts";
 import { toServerError } from "../../kv/server/to-server-error.ts";
-import type { HostPort } from "../../oncrpc/index.ts";
 import { sayLine } from "../operator-output.ts";
 import { RpcbindListing } from "../rpcbind-ts/listing.ts";
 import { onStop } from "../signals.ts";
@@ -21,7 +20,7 @@ import { callLog, describeSlowCall } from "./call-log.ts";
 import { describeEvent, severityOf } from "./event-text.ts";
 import { exitWith, SERVER_EXIT_CODES } from "./exit.ts";
 import { allowHeapGrowth } from "./heap-growth.ts";
-import { newApi, openSite, whereText } from "./http-option.ts";
+import { type HttpSettings, newApi, openSite, whereText } from "./http-option.ts";
 import { type LogFormat, ServerLog } from "./server-log.ts";
 import { tellServiceManager } from "./service-manager.ts";
 
@@ -31,17 +30,14 @@ export type EngineOptions = Omit<KvServerOptions, "onEvent"> | Omit<EtcdGatewayO
 export interface ServerRun {
   /** Registers the server with the rpcbind of this machine, while it runs. */
   readonly rpcbind: boolean;
-  /** The address of the status page and the metrics. */
-  readonly http: HostPort | undefined;
-  /** Additional host names for the HTTP API. Undefined if the API is disabled. */
-  readonly httpNames: readonly string[] | undefined;
+  readonly http: HttpSettings | undefined;
   readonly logFormat: LogFormat;
   readonly audit: string | undefined;
 }
 
 /** Starts the server, logs its events, and exits the process on a signal or a fatal error. */
 export async function serve(options: EngineOptions, run: ServerRun): Promise<void> {
-  const { rpcbind, http, httpNames } = run;
+  const { rpcbind, http } = run;
   const { observation, log } = observationAndLog(options, run.logFormat);
   const say = (text: string): void => log.say({ text });
   const audit = openAudit(run.audit, log);
@@ -62,9 +58,9 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
     else logEvent(log, event);
   };
   const listing = new RpcbindListing(say);
-  const api = http && httpNames && (await newApi(http, httpNames, options, onEvent));
+  const api = http?.hasApi ? await newApi(options.connectionsLimit, onEvent) : undefined;
   const onDenied = (denial: HttpDenial): void => audit?.deniedOverHttp(denial);
-  const site = http && (await openSite(http, options.certs?.directory, api, onEvent, onDenied).catch(fail));
+  const site = http && (await openSite(http, options, api, onEvent, onDenied).catch(fail));
   let server: KvServer | EtcdGateway | undefined;
   let news: PeerNews | undefined;
   let isStopping = false;
@@ -101,7 +97,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   api?.open(server.port);
   tellServiceManager("READY=1", say);
   void allowHeapGrowth();
-  if (http !== undefined) say(whereText(http, options.certs?.directory, api !== undefined));
+  if (http !== undefined) say(whereText(http.address, options.certs?.directory, api !== undefined));
   if (!rpcbind || isStopping) return;
   await listing.begin(server.port.address!).catch(async (error: unknown) => {
     isStopping = true;

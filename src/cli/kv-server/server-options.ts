@@ -49,6 +49,7 @@ export interface ServerFlags extends EtcdFlags {
   readonly http?: string;
   readonly httpData?: boolean;
   readonly httpNames?: string;
+  readonly httpOrigins?: string;
   readonly logFormat: LogFormat;
 }
 

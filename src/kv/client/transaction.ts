@@ -179,6 +179,20 @@ export class KvTransaction<
     return this.step(deletionsOf(range), keysGone);
   }
 
+  /** @internal Deletes the first `limit` keys of a range. In the result, `more` is true if keys remain. */
+  deleteBatch(
+    range: KvSpanOptions,
+    limit: number,
+  ): KvTransaction<Outcome, Earlier, [...Results, { deleted: number; more: boolean }]> {
+    if (limit < 1 || limit > KV_OPS_MAX)
+      throw new ArgumentError(`limit must be between 1 and ${KV_OPS_MAX}; got ${limit}`);
+    const [span, ...last] = deletionsOf(range);
+    return this.step([{ ...span!, number: limit }, ...last], (results) => ({
+      deleted: keysGone(results),
+      more: results[0]!.more,
+    }));
+  }
+
   /**
    * Adds `number` to the key's value, a decimal integer. A missing key counts as 0. The result is the new
    * value.

@@ -153,6 +153,11 @@ export class ClientPort {
     return this.rpc.address;
   }
 
+  /** The id of the cluster, or 0 if it is not known yet. */
+  get cluster(): number {
+    return this.engine.rights?.header.cluster ?? 0;
+  }
+
   /** From now on this engine answers, also on the connections that are open. */
   serve(engine: KvEngine): void {
     this.engine = engine;

@@ -23,7 +23,7 @@ export function rightsForTransaction(args: KvTxnArgs): Touched {
     if (checks.length === 0) return { checks, ops };
     const written = new Set(ops.filter(({ kind }) => SINGLE_KEY_WRITES.includes(kind)).map(keyText));
     const needsRead = (check: KvCheck): boolean =>
-      check.field !== KvField.KV_MOD_REVISION || !written.has(keyText(check));
+      check.field === KvField.KV_MOD_REVISION ? !written.has(keyText(check)) : !countsEmptyRange(check);
     return { checks: checks.filter(needsRead), ops };
   });
   return touchedByTransaction({ ...args, branches });
@@ -43,6 +43,10 @@ function leavesQueueUnlessFirst({ checks, ops }: KvBranch): boolean {
     Buffer.compare(check.key, queueOf(lockOf(place)).start) === 0 &&
     Buffer.compare(check.end, place) === 0
   );
+}
+
+function countsEmptyRange({ field, key, end }: KvCheck): boolean {
+  return field === KvField.KV_SPAN_COUNT && end.length > 0 && Buffer.compare(key, end) === 0;
 }
 
 function keyText({ key }: { readonly key: Uint8Array }): string {

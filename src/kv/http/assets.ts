@@ -2,7 +2,7 @@ import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { type HttpAnswer, plain } from "./server.ts";
+import { plain, type Reply } from "./reply.ts";
 
 /** `page/` lies beside `src/` and `dist/`, and needs no build. */
 const PAGE = fileURLToPath(new URL("../../../page/", import.meta.url));
@@ -62,12 +62,13 @@ const ASSETS: ReadonlyMap<string, Asset> = new Map([
 ]);
 
 /** A file of the status page. */
-export async function assetAt(path: string): Promise<HttpAnswer> {
+export async function assetAt(path: string): Promise<Reply> {
   const asset = ASSETS.get(path);
   if (asset === undefined)
     return plain(404, "not found; the available paths are /, /metrics, /livez and /readyz");
-  const { file, ...rest } = asset;
-  return { status: 200, ...rest, body: await readFile(file) };
+  const { file, contentType, maxAgeSeconds } = asset;
+  const headers = maxAgeSeconds === undefined ? {} : { "cache-control": `max-age=${maxAgeSeconds}` };
+  return { contentType, headers, body: await readFile(file) };
 }
 
 export function openApi(): Promise<Buffer> {

@@ -1,13 +1,13 @@
-import type { X509Certificate } from "node:crypto";
 import { formatAddress } from "../../oncrpc/address.ts";
 import { holderOf } from "../certs/certificate.ts";
 import { CallQueue } from "../client/call-queue.ts";
-import { type ClientWorld, realWorld } from "../client/client-world.ts";
-import { KvClient } from "../client/kv-client.ts";
+import { realWorld } from "../client/client-world.ts";
+import { FrontEndClient } from "../client/front-end-client.ts";
 import { clientName } from "../fairness/client-budget.ts";
 import type { ClientPort } from "../front/client-port.ts";
+import { type HttpConnection, requireTrusted } from "./connection.ts";
 import { Problem } from "./problem.ts";
-import type { HttpVisitor } from "./server.ts";
+import type { Store } from "./store.ts";
 
 /**
  * A class of requests with similar costs. Behind a proxy, everyone has the same address, so each class gets its own
@@ -20,8 +20,9 @@ const CONCURRENCY: Partial<Record<Lane, number>> = { transactions: 256, listings
 
 /** The requests of one lane, address and certificate. They share a client, and so its sessions and batches. */
 export interface Caller {
-  readonly kv: KvClient;
-  readonly world: ClientWorld;
+  readonly kv: Store;
+  /** The id of the cluster when the client was created. */
+  readonly cluster: number;
   /** Empty without a certificate. */
   readonly user: string;
   /** Of its requests that wait for something to happen. */
@@ -32,38 +33,46 @@ export interface Caller {
   readonly watchPages: CallQueue;
   /** See `ApiRequest.compute`. */
   compute<Result>(work: () => Result): Promise<Result>;
-  /** To be called once for each `Callers.take`. */
-  release(): void;
+  /** Keeps the client open until the result is called, which must happen exactly once. */
+  retain(): () => void;
 }
 
 /** Time for the server's own refusal to arrive, which is more certain than a time-out. */
 const GRACE_MS = 500;
 const TIMEOUT_MAX_MS = 240_000;
 
-function logNameOf({ address, tls }: HttpVisitor): string {
+function logNameOf({ address, tls }: HttpConnection): string {
   return clientName(formatAddress(address, 0), tls?.peerCertificate && holderOf(tls.peerCertificate)?.user);
 }
 
 export class Callers {
   readonly timeoutMs: number;
   private readonly port: ClientPort;
-  private readonly known = new Map<string, Caller & { uses: number }>();
+  private readonly known = new Map<string, Caller>();
+  private readonly byConnection = new WeakMap<HttpConnection, Map<Lane, Caller>>();
 
   constructor(port: ClientPort) {
     this.port = port;
     this.timeoutMs = Math.min(TIMEOUT_MAX_MS, port.options.requestTimeoutMs + GRACE_MS);
   }
 
-  take(visitor: HttpVisitor, lane: Lane): Caller {
-    const name = `${lane} ${visitor.name}`;
-    const caller = this.known.get(name) ?? this.open(name, visitor, lane);
-    caller.uses += 1;
+  /** Returns the caller for an open connection. It stays open for the connection's later requests. */
+  of(connection: HttpConnection, lane: Lane): Caller {
+    // A client is bound to its cluster, whose id changes if etcd is restored under a gateway.
+    const { cluster } = this.port;
+    const lanes = this.byConnection.get(connection) ?? new Map<Lane, Caller>();
+    const previous = lanes.get(lane);
+    if (previous?.cluster === cluster) return previous;
+    const name = `${cluster} ${lane} ${connection.caller}`;
+    const caller = this.known.get(name) ?? this.open(name, connection, lane);
+    this.byConnection.set(connection, lanes.set(lane, caller));
+    connection.socket.once("close", caller.retain());
     return caller;
   }
 
   /** Counts a refusal in the metrics, and names the caller in the log. */
-  reportRefusal(visitor: HttpVisitor): void {
-    this.port.fairness.report(logNameOf(visitor), "refused");
+  reportRefusal(connection: HttpConnection): void {
+    this.port.fairness.report(logNameOf(connection), "refused");
   }
 
   /** Ends all requests that wait. */
@@ -71,15 +80,9 @@ export class Callers {
     for (const { waits } of this.known.values()) for (const wait of waits) wait.abort(problem);
   }
 
-  /** @throws Problem */
-  requireTrusted(certificate: X509Certificate | undefined): void {
-    const lapse = certificate && this.port.monitor.lapseOf(certificate);
-    if (lapse !== undefined) throw new Problem("DENIED", `this client is no longer accepted: ${lapse}`);
-  }
-
-  private open(name: string, visitor: HttpVisitor, lane: Lane): Caller & { uses: number } {
+  private open(name: string, connection: HttpConnection, lane: Lane): Caller {
     const { port, timeoutMs } = this;
-    const { address, tls } = visitor;
+    const { address, tls } = connection;
     const certificate = tls?.peerCertificate;
     const waits = new Set<AbortController>();
     const endWaits = (problem: unknown): void => {
@@ -89,7 +92,7 @@ export class Callers {
     // The port closes a connection whose certificate has lapsed, and no handshake would refuse the next one.
     const connect: typeof inProcess.connect = async (signal) => {
       try {
-        this.requireTrusted(certificate);
+        requireTrusted(tls, port.monitor);
       } catch (error) {
         endWaits(error);
         throw error;
@@ -103,7 +106,7 @@ export class Callers {
       failsWhenBusy: true,
       isInProcess: true,
     };
-    const kv = new KvClient({
+    const kv = new FrontEndClient({
       servers: [port.options.advertise],
       timeoutMs,
       tryTimeoutMs: timeoutMs,
@@ -111,25 +114,28 @@ export class Callers {
       // Another server may be able to go on.
       onOutage: (error) => error && endWaits(new Problem("UNAVAILABLE", error.message)),
     });
+    let uses = 0;
     const release = (): void => {
-      if (--caller.uses > 0) return;
+      if (--uses > 0) return;
       this.known.delete(name);
       kv.close();
     };
     const user = (certificate && holderOf(certificate)?.user) ?? "";
-    const logName = logNameOf(visitor);
+    const logName = logNameOf(connection);
     const share = port.fairness.turns.newShare(() => port.fairness.report(logName, "cpu"));
     const concurrency = CONCURRENCY[lane];
     const caller = {
       kv,
-      world,
+      cluster: port.cluster,
       user,
       queue: concurrency === undefined ? undefined : new CallQueue(world, concurrency),
       watchPages: new CallQueue(world, Number.POSITIVE_INFINITY),
       compute: <Result>(work: () => Result): Promise<Result> => share.run(work),
       waits,
-      uses: 0,
-      release,
+      retain: (): (() => void) => {
+        uses += 1;
+        return release;
+      },
     };
     this.known.set(name, caller);
     return caller;

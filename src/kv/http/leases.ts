@@ -1,8 +1,9 @@
-import { leaseBytes } from "../client/lease-id.ts";
-import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS, KV_LEASES, KvConsistency, KvStatus } from "../gen/kv.ts";
+import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS } from "../gen/kv.ts";
 import { JsonFields } from "./json-fields.ts";
-import { invalid, Problem } from "./problem.ts";
-import type { ApiRequest, Reply, Route } from "./route.ts";
+import { type Leftover, uncertainWith, undo } from "./leftovers.ts";
+import { invalid, Problem, problemOf } from "./problem.ts";
+import type { Reply } from "./reply.ts";
+import type { ApiRequest, Route } from "./route.ts";
 
 export const LEASE_ROUTES: readonly Route[] = [
   { method: "GET", path: "leases", parameters: ["cursor"], lane: "listings", answer: list },
@@ -18,12 +19,70 @@ export function checkedTtl(ttlMs: number): number {
   throw invalid(`ttlMs must be between ${KV_LEASE_MIN_MS} and ${KV_LEASE_MAX_MS}`);
 }
 
-async function grant({ writes, body }: ApiRequest): Promise<Reply> {
+async function grant(request: ApiRequest): Promise<Reply> {
+  const { kv, idempotency, body } = request;
   const fields = JsonFields.of(body);
   const ttlMs = checkedTtl(fields.required("ttlMs", fields.integer("ttlMs")));
   fields.end();
-  const id = await writes.grant(ttlMs, false);
-  return { status: 201, headers: { location: `/v1/leases/${id}` }, json: { id, ttlMs } };
+  const id = newLeaseId(request, ttlMs, false);
+  const [wasGranted] = await Promise.all([
+    idempotency?.isMarked("granted"),
+    idempotency?.claim(`grant ${ttlMs}`),
+  ]);
+  if (wasGranted) {
+    // The client counts the TTL from its retry. Unlike a grant, a renewal does not bring back a revoked lease.
+    await kv.leases.renew(id);
+  } else {
+    await create(request, id, ttlMs, false);
+    await idempotency?.mark("granted");
+  }
+  return { status: 201, headers: { location: leftoverOf(id).url }, json: { id, ttlMs } };
+}
+
+/** Runs a put with a lease of its own. If the put fails, the lease is revoked or named in the response. */
+export async function withOwnLease(
+  request: ApiRequest,
+  ttlMs: number,
+  put: (lease: string) => Promise<Reply>,
+): Promise<Reply> {
+  const { kv, idempotency, timeoutMs } = request;
+  const id = newLeaseId(request, ttlMs, true);
+  // A lease from an earlier request with this Idempotency-Key may have a key, so it must never be revoked here.
+  if (idempotency !== undefined && (await kv.leases.renew(id, { timeoutMs })) !== undefined) return put(id);
+  await create(request, id, ttlMs, true);
+  try {
+    return await put(id);
+  } catch (error) {
+    const problem = problemOf(error);
+    if (problem === undefined) throw error;
+    const { code, message, status } = problem;
+    const leftover = leftoverOf(id);
+    // A copy of the request shares the lease, and can succeed on another server unless the refusal is the same there.
+    const isUnused = idempotency === undefined ? code !== "UNCERTAIN" : [400, 403, 412].includes(status);
+    if (isUnused) {
+      await undo(request, leftover, () => kv.leases.revoke(id));
+      throw error;
+    }
+    if (status === 503 || status === 504) throw uncertainWith(leftover, error);
+    throw new Problem(code, message, { status, fields: { leftover: leftover.url } });
+  }
+}
+
+function newLeaseId({ kv, idempotency }: ApiRequest, ttlMs: number, endsWithKeys: boolean): string {
+  const id = idempotency?.leaseId(ttlMs, endsWithKeys) ?? kv.randomLeaseId();
+  // `KvLeases.create` clears this bit, and the id must be known before that call.
+  id[0]! &= 0x7f;
+  return id.toString("hex");
+}
+
+async function create({ kv }: ApiRequest, id: string, ttlMs: number, endsWithKeys: boolean): Promise<void> {
+  await kv.leases.create(Buffer.from(id, "hex"), ttlMs, endsWithKeys).catch((error: unknown) => {
+    throw problemOf(error)?.code === "UNCERTAIN" ? uncertainWith(leftoverOf(id), error) : error;
+  });
+}
+
+function leftoverOf(id: string): Leftover {
+  return { description: "a lease", url: `/v1/leases/${id}` };
 }
 
 async function renew({ kv, name }: ApiRequest): Promise<Reply> {
@@ -33,23 +92,17 @@ async function renew({ kv, name }: ApiRequest): Promise<Reply> {
   return { json: { id, ttlMs } };
 }
 
-async function revoke({ kv, name }: ApiRequest): Promise<Reply> {
-  // Also where an earlier try has ended it: that is no failure.
-  return { json: { deleted: (await kv.leases.revoke(name.toString())) ?? 0 } };
+async function revoke({ kv, idempotency, name }: ApiRequest): Promise<Reply> {
+  const id = name.toString();
+  const countName = `deleted with ${id}`;
+  const deleted = await kv.leases.revoke(id);
+  // A missing lease is no failure, because an earlier attempt may have revoked it.
+  if (deleted === undefined) return { json: { deleted: (await idempotency?.markedCount(countName)) ?? 0 } };
+  if (deleted > 0) await idempotency?.markCount(countName, deleted);
+  return { json: { deleted } };
 }
 
 async function list({ kv, query }: ApiRequest): Promise<Reply> {
-  const cursor = query.text("cursor");
-  const from = cursor ? leaseBytes(cursor) : new Uint8Array(8);
-  const delivery = kv.delivery(KV_LEASES, {});
-  const { result } = await delivery.carryOut(KV_LEASES, { from, consistency: KvConsistency.KV_LINEARIZABLE });
-  if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
-  const hex = (lease: Uint8Array): string => Buffer.from(lease).toString("hex");
-  const { leases, next } = result.ok;
-  return {
-    buildJson: () => ({
-      leases: leases.map(({ lease, ...state }) => ({ id: hex(lease), ...state })),
-      cursor: next.some(Boolean) ? hex(next) : undefined,
-    }),
-  };
+  const { leases, next } = await kv.leases.page(query.text("cursor") || undefined);
+  return { buildJson: () => ({ leases, cursor: next }) };
 }

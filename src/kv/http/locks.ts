@@ -1,20 +1,22 @@
 import { jsonData } from "../../base/json-data.ts";
-import { Delivery } from "../client/delivery.ts";
-import { KvError } from "../client/errors.ts";
+import { KvTakenError } from "../client/errors.ts";
+import type { QueueEntry } from "../client/front-end-client.ts";
 import { keyAfter, keyBytes, valueBytes } from "../client/key-value-bytes.ts";
-import type { KvClient } from "../client/kv-client.ts";
-import { opOf } from "../client/transaction.ts";
+import type { LockWait } from "../client/lock-queue.ts";
 import { realClock } from "../front/real-ports.ts";
-import { KV_GET, KV_LOCK_WAIT, KV_WAIT_MAX_MS, type KvLockOk, KvOpKind, KvStatus } from "../gen/kv.ts";
+import { KV_WAIT_MAX_MS } from "../gen/kv.ts";
 import { endOfPrefix } from "../key-prefix.ts";
 import { lockOf, looksLikePlace, queueOf } from "../lease.ts";
 import { toLatin1 } from "../model/latin1.ts";
 import { JsonFields } from "./json-fields.ts";
-import { cursorOf, cursorText } from "./keys.ts";
+import { cursorOf, cursorText, deleteKey } from "./keys.ts";
 import { checkedTtl } from "./leases.ts";
-import { invalid, Problem } from "./problem.ts";
+import { retryWhileBusy, uncertainWith, undo } from "./leftovers.ts";
+import { invalid, Problem, problemOf } from "./problem.ts";
 import { percentEncoded } from "./query.ts";
-import { type ApiRequest, JSON_BYTES, type Reply, type Route } from "./route.ts";
+import type { Reply } from "./reply.ts";
+import { type ApiRequest, JSON_BYTES, type Route } from "./route.ts";
+import type { Store } from "./store.ts";
 
 /* The client renews its lock, not the server: a lock has to end when its holder does. */
 
@@ -33,14 +35,13 @@ export const LOCK_ROUTES: readonly Route[] = [
     path: "places/{place}",
     parameters: [],
     lane: "renewals",
-    answer: async ({ kv, name }) => ({ json: heldJson((await renew(kv, placeIn(name))).ok) }),
+    answer: renew,
   },
   { method: "DELETE", path: "places/{place}", parameters: [], lane: "renewals", answer: release },
 ];
 
 const DEFAULT_TTL_MS = 10_000;
-/** Between calls to a server that does not wait, because it has too many waiters. */
-const PAUSE_MS = 100;
+const TIMED_OUT = "wait timed out";
 /** The store has no index of locks. One request looks through this many keys, and finds this many locks. */
 const SEARCH = { keys: 50_000, locks: 100 };
 const PLACES_SHOWN = 100;
@@ -58,101 +59,64 @@ function parseLockBody(body: Buffer): { ttlMs: number; waitMs: number; value: Bu
 }
 
 async function take(request: ApiRequest): Promise<Reply> {
-  const { kv, writes, name, body } = request;
+  const { kv, idempotency, name, body, timeoutMs } = request;
+  const startMs = realClock.nowMs();
   const { ttlMs, waitMs, value } = await request.compute(() => parseLockBody(body));
   const signal = waitMs === 0 ? undefined : request.beginWait();
-  const endMs = realClock.nowMs() + waitMs;
-  const sentMs = realClock.nowMs();
-  const ok = await writes.lock({
-    name: keyBytes(name),
-    value: valueBytes(value),
-    ttlMs,
-    onlyIfFree: waitMs === 0,
+  const wanted = { name: keyBytes(name), value: valueBytes(value), ttlMs, onlyIfFree: waitMs === 0 };
+  const entry = await kv.joinQueue(wanted, idempotency?.session).catch((error: unknown) => {
+    const problem = problemOf(error);
+    if (problem?.code !== "UNCERTAIN") throw error;
+    const queue = `/v1/locks/${percentEncoded(name)}`;
+    throw new Problem(
+      "UNCERTAIN",
+      `an entry in the queue at ${queue} may remain until it expires: ${problem.message}`,
+    );
   });
-  if (ok === "taken") throw taken();
-  if (ok === "lost") throw lost();
-  const place = Buffer.from(ok.place);
-  try {
-    let state = await waitUntilFirst(request, { ok, sentMs }, endMs, signal);
-    // Renew once more after a wait, so that the holder starts with most of its TTL.
-    if (!state.ok.held || ageMs(state) > ttlMs / 4) state = await renew(kv, place, signal);
-    const validMs = Math.max(0, Math.floor(state.ok.validMs - ageMs(state)));
-    return { status: 201, headers: { location: urlOf(place) }, json: heldJson({ ...state.ok, validMs }) };
-  } catch (error) {
-    // A request with an Idempotency-Key keeps its queue entry, because a retry will use it.
-    if (!writes.isIdempotent) await retryWhileBusy(request, () => kv.delete(place)).catch(() => {});
-    throw error;
-  }
+  if (entry === "taken") throw taken();
+  // With a timeout of its own, a wait that fails does not end the caller's other waits.
+  const wait = { ttlMs, signal, timeoutMs, endMs: startMs + waitMs };
+  const held = entry === "lost" ? undefined : await holdOrLeave(request, entry, wait);
+  if (held === undefined) throw (await idempotency?.isMarked(TIMED_OUT)) ? taken() : lost();
+  return { status: 201, headers: { location: urlOf(held) }, json: entryJson(kv, held, startMs) };
 }
 
-/** An abandoned queue entry would hold the lock until it expires, so its removal does not give up at KV_BUSY. */
-async function retryWhileBusy<Result>(
-  { timeoutMs }: ApiRequest,
-  call: () => Promise<Result>,
-): Promise<Result> {
-  const endMs = realClock.nowMs() + timeoutMs;
-  for (;;) {
-    try {
-      return await call();
-    } catch (error) {
-      const isBusy = error instanceof KvError && error.code === "BUSY";
-      if (!isBusy || realClock.nowMs() >= endMs) throw error;
-    }
-    await pause();
-  }
-}
-
-function pause(): Promise<void> {
-  return new Promise((resolve) => realClock.after(PAUSE_MS, resolve));
-}
-
-/** The latest response about a queue entry, and the time at which its request was sent. */
-interface PlaceState {
-  readonly ok: KvLockOk;
-  readonly sentMs: number;
-}
-
-function ageMs({ sentMs }: PlaceState): number {
-  return realClock.nowMs() - sentMs;
-}
-
-/**
- * Waits until the entry is first in the lock's queue. If it becomes first just as the wait times out, the returned
- * state is not yet marked as held.
- * @throws Problem `CONFLICT` if another client still holds the lock at `endMs`
- */
-async function waitUntilFirst(
+/** Waits for the lock. After an error, the entry is removed or named in the response. Returns undefined if it is lost. */
+async function holdOrLeave(
   request: ApiRequest,
-  initial: PlaceState,
-  endMs: number,
-  signal: AbortSignal | undefined,
-): Promise<PlaceState> {
-  const place = Buffer.from(initial.ok.place);
-  const { kv, writes, timeoutMs } = request;
-  let state = initial;
-  // Waiters use the connections for long polls, so that they cannot hold up other requests.
-  const line = kv.lines.take();
+  entry: QueueEntry,
+  wait: LockWait,
+): Promise<QueueEntry | undefined> {
+  const { kv, idempotency } = request;
+  const leftover = { description: "an entry in the lock's queue", url: urlOf(entry) };
   try {
-    while (!state.ok.held) {
-      const leftMs = Math.ceil(endMs - realClock.nowMs());
-      if (leftMs <= 0) {
-        if (!writes.isIdempotent || (await retryWhileBusy(request, () => leaveUnlessFirst(kv, place))))
-          throw taken();
-        break;
-      }
-      const limitMs = timeoutMs + leftMs;
-      const limits = { timeoutMs: limitMs, tryTimeoutMs: limitMs, signal, isWrite: false };
-      state = await renewAndWait(new Delivery(line.servers, limits), place, leftMs);
-      if (!state.ok.held && ageMs(state) < PAUSE_MS) await pause();
+    return await waitAndRenew(kv, entry, wait);
+  } catch (error) {
+    if (idempotency === undefined) {
+      await undo(request, leftover, () => kv.leaveQueue(entry.place));
+      throw error instanceof KvTakenError ? taken() : error;
     }
-    return state;
-  } finally {
-    kv.lines.giveBack(line);
+    // An interrupted request keeps its entry, because a retry with the same Idempotency-Key will use it.
+    if (!(error instanceof KvTakenError)) throw uncertainWith(leftover, error);
   }
+  try {
+    const hasLeft = await retryWhileBusy(request, () => leaveUnlessFirst(kv, entry.place));
+    if (!hasLeft) return await kv.renewPlace(entry.place);
+  } catch (error) {
+    throw uncertainWith(leftover, error);
+  }
+  await idempotency.mark(TIMED_OUT);
+  throw taken();
+}
+
+/** Renews once more after a long wait, so that the holder starts with most of its TTL. */
+async function waitAndRenew(kv: Store, entry: QueueEntry, wait: LockWait): Promise<QueueEntry | undefined> {
+  const held = await kv.waitForTurn(entry, wait);
+  return held !== undefined && kv.remainingMs(held) < (wait.ttlMs * 3) / 4 ? kv.renewPlace(held.place) : held;
 }
 
 /** A copy of the request has the same place, and may have been told that it holds the lock. */
-async function leaveUnlessFirst(kv: KvClient, place: Buffer): Promise<boolean> {
+async function leaveUnlessFirst(kv: Store, place: Uint8Array): Promise<boolean> {
   const ahead = { start: queueOf(lockOf(place)).start, end: place };
   return (await kv.txn().if(ahead).hasAtLeast(1).delete(place).else().commit()).branch === 0;
 }
@@ -165,37 +129,39 @@ function lost(): Problem {
   return new Problem("GONE", "the entry in the lock's queue has expired or was released");
 }
 
-function renew(kv: KvClient, place: Buffer, signal?: AbortSignal): Promise<PlaceState> {
-  // A renewal that is not answered changes nothing that the caller could rely on, so it counts as a read.
-  return renewAndWait(kv.core.delivery(KV_GET, { signal }, { usesQueue: false }), place, 0);
+async function renew({ kv, name }: ApiRequest): Promise<Reply> {
+  const startMs = realClock.nowMs();
+  requirePlace(name);
+  const entry = await kv.renewPlace(name);
+  if (entry === undefined) throw lost();
+  return { json: entryJson(kv, entry, startMs) };
 }
 
-async function renewAndWait(delivery: Delivery, place: Buffer, waitMs: number): Promise<PlaceState> {
-  const sentMs = realClock.nowMs();
-  const { result } = await delivery.carryOut(KV_LOCK_WAIT, { place, waitMs });
-  if (result.status === KvStatus.KV_OK) return { ok: result.ok, sentMs };
-  throw result.status === KvStatus.KV_GONE ? lost() : delivery.refusal(result);
-}
-
-async function release({ writes, name }: ApiRequest): Promise<Reply> {
-  const { revision, results } = await writes.transact([
-    { checks: [], ops: [opOf(KvOpKind.KV_OP_DELETE, placeIn(name))] },
-  ]);
-  if (results[0]?.number === 0) throw lost();
+async function release(request: ApiRequest): Promise<Reply> {
+  requirePlace(request.name);
+  const revision = await deleteKey(request);
+  if (revision === undefined) throw lost();
   return { json: { revision } };
 }
 
-function placeIn(name: Buffer): Buffer {
-  if (looksLikePlace(keyBytes(name))) return name;
+function requirePlace(name: Buffer): void {
+  if (looksLikePlace(keyBytes(name))) return;
   throw invalid("invalid place; pass the place that the lock request returned");
 }
 
-function urlOf(place: Buffer): string {
-  return `/v1/places/${percentEncoded(place)}`;
+function urlOf({ place }: QueueEntry): string {
+  return `/v1/places/${percentEncoded(Buffer.from(place))}`;
 }
 
-function heldJson({ place, ticket, held, validMs }: KvLockOk): object {
-  return { ticket, held, validMs, ...jsonData("place", Buffer.from(place)), url: urlOf(Buffer.from(place)) };
+function entryJson(kv: Store, entry: QueueEntry, startMs: number): object {
+  return {
+    ticket: entry.ticket,
+    held: entry.held,
+    elapsedMs: Math.floor(realClock.nowMs() - startMs),
+    validMs: kv.remainingMs(entry),
+    ...jsonData("place", Buffer.from(entry.place)),
+    url: urlOf(entry),
+  };
 }
 
 async function show({ kv, name }: ApiRequest): Promise<Reply> {
@@ -205,7 +171,7 @@ async function show({ kv, name }: ApiRequest): Promise<Reply> {
 
 /** The first of the queue holds the lock. Numbered keys look like places, but have no lease without a name. */
 async function queueJson(
-  kv: KvClient,
+  kv: Store,
   name: Buffer,
   shownBytes = Number.POSITIVE_INFINITY,
 ): Promise<{ queue: object[]; more: boolean }> {

@@ -38,9 +38,15 @@ export class MemoryBudget {
 
   /**
    * Reads a request body and reserves memory as it arrives. On success, the caller must release that memory.
+   * @param onAccepted  called when the headers give no reason to reject the body
    * @throws Problem
    */
-  readBody(caller: string, request: IncomingMessage, limitBytes: number): Promise<Buffer> | Buffer {
+  readBody(
+    caller: string,
+    request: IncomingMessage,
+    limitBytes: number,
+    onAccepted?: () => void,
+  ): Promise<Buffer> | Buffer {
     const {
       "content-length": length = "0",
       "transfer-encoding": chunked,
@@ -56,19 +62,26 @@ export class MemoryBudget {
       );
     return new Promise((resolve, reject) => {
       if (Number(length) > limitBytes) throw tooLarge();
-      if (coding !== "identity" || "content-range" in request.headers)
+      if (coding.toLowerCase() !== "identity")
         throw new Problem(
           "INVALID",
-          "Content-Encoding and Content-Range are not supported; send the whole body uncompressed",
+          `Content-Encoding ${coding} is not supported; send the body uncompressed`,
+          {
+            status: 415,
+            headers: { "accept-encoding": "identity" },
+          },
         );
+      if ("content-range" in request.headers)
+        throw new Problem("INVALID", "Content-Range is not supported; send the whole body");
+      onAccepted?.();
       // One buffer: a chunk of one byte takes a hundred.
       let body: Buffer = NO_BODY;
       let bytes = 0;
       let pauseAtBytes = BYTES_PER_TURN;
       const end = (problem?: Problem): void => {
         request.off("data", add).off("end", end).off("close", cutOff);
-        if (problem === undefined) resolve(body.subarray(0, bytes));
-        else this.release(caller, bytes);
+        if (problem === undefined) return void resolve(body.subarray(0, bytes));
+        this.release(caller, bytes);
         reject(problem);
       };
       const cutOff = (): void => end(new Problem("INVALID", "the request body is incomplete"));

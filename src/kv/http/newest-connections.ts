@@ -1,9 +1,8 @@
 import type { EventEmitter } from "node:events";
-import type { IncomingMessage } from "node:http";
-import { formatAddress } from "../../oncrpc/address.ts";
+import { peerOf, type Socket } from "./connection.ts";
+import { Problem } from "./problem.ts";
+import { closingResponse } from "./reply.ts";
 import { SharedSlots } from "./shared-slots.ts";
-
-export type Socket = IncomingMessage["socket"];
 
 export const TOO_MANY_CONNECTIONS =
   "this server has too many HTTP connections; retry later, or try another server";
@@ -12,26 +11,7 @@ export const TOO_MANY_CONNECTIONS =
 const KEPT_SHARE = 15 / 16;
 /** The share of connections beyond a limit that is reserved for callers that have few. */
 export const RESERVED_SHARE: number = 1 / 32;
-const REFUSAL_BODY = JSON.stringify({
-  title: "Service Unavailable",
-  status: 503,
-  code: "BUSY",
-  detail: TOO_MANY_CONNECTIONS,
-});
-const REFUSAL = [
-  "HTTP/1.1 503 Service Unavailable",
-  "connection: close",
-  "retry-after: 1",
-  "content-type: application/problem+json",
-  `content-length: ${REFUSAL_BODY.length}`,
-  "",
-  REFUSAL_BODY,
-].join("\r\n");
-
-/** The same for a TLS socket and the one under it. */
-export function peerOf({ remoteAddress = "unknown", remotePort = 0 }: Socket): string {
-  return formatAddress(remoteAddress, remotePort);
-}
+const REFUSAL = closingResponse(new Problem("BUSY", TOO_MANY_CONNECTIONS));
 
 /**
  * The connection that was used longest ago makes room. If new ones were refused, idle ones could fail a probe and get

@@ -18,6 +18,15 @@ export function preconditionFailed(): Problem {
   });
 }
 
+/**
+ * For routes without entity tags. A read may have If-None-Match, because ignoring it only sends the whole response.
+ * @throws Problem
+ */
+export function rejectPreconditions(headers: IncomingHttpHeaders, isSafe: boolean): void {
+  if (headers["if-match"] === undefined && (isSafe || headers["if-none-match"] === undefined)) return;
+  throw invalid('If-Match and If-None-Match apply only to /v1/keys/{key}; in a transaction, use "if"');
+}
+
 export class Preconditions {
   private readonly match: Tags;
   private readonly noneMatch: Tags;

@@ -47,6 +47,11 @@ const STATUSES: Partial<Record<KvErrorCode, number>> = {
   NO_SPACE: 507,
 };
 
+export const DISCONNECTED: Problem = new Problem(
+  "UNAVAILABLE",
+  "the client has closed its side of the connection; keep it open while a request waits",
+);
+
 export function invalid(detail: string): Problem {
   return new Problem("INVALID", detail);
 }

@@ -1,15 +1,17 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { CallQueue } from "../client/call-queue.ts";
-import type { KvClient } from "../client/kv-client.ts";
 import type { Lane } from "./callers.ts";
+import type { Idempotency } from "./idempotency.ts";
 import type { Query } from "./query.ts";
-import type { Writes } from "./writes.ts";
+import type { Reply } from "./reply.ts";
+import type { Store } from "./store.ts";
 
-/** A request that was admitted, with its whole body. */
+/** The arguments of a route: the parsed request, and the resources of its caller. */
 export interface ApiRequest {
   /** Calls as the request's sender. */
-  readonly kv: KvClient;
-  readonly writes: Writes;
+  readonly kv: Store;
+  /** Undefined if the request has no Idempotency-Key. */
+  readonly idempotency: Idempotency | undefined;
   /** The key or name in the path, or in the parameter `key`. */
   readonly name: Buffer;
   readonly query: Query;
@@ -25,25 +27,10 @@ export interface ApiRequest {
    * @throws Problem when too many wait
    */
   beginWait(): AbortSignal;
+  /** Keeps `kv` open, even after the response, until the result is called. */
+  retain(): () => void;
   /** Runs work whose cost depends on the size of the data, within the caller's share of the server's CPU time. */
   compute<Result>(work: () => Result): Promise<Result>;
-}
-
-/** Waits for the next part of an event stream. Resolves to undefined at its end. */
-export type NextEvents = () => Promise<Uint8Array | undefined>;
-
-export interface Reply {
-  /** Default: 200. */
-  readonly status?: number;
-  readonly headers?: Readonly<Record<string, string>>;
-  /** The request changed nothing, so it can still be refused. Default: true for GET. */
-  readonly isReadOnly?: boolean;
-  /** A reply has one of these four bodies. `json` must be small. */
-  readonly json?: object;
-  /** Builds JSON that may be large. It runs within the caller's share of CPU time. */
-  readonly buildJson?: () => object;
-  readonly bytes?: Uint8Array;
-  readonly events?: NextEvents;
 }
 
 /** An operation of `idl/openapi.yaml`. */
@@ -54,6 +41,8 @@ export interface Route {
   readonly parameters: readonly string[];
   /** Default: it takes no body. */
   readonly bodyBytes?: number;
+  /** The route evaluates If-Match and If-None-Match. Default: it rejects them. */
+  readonly isConditional?: boolean;
   /** Default: `keys`. */
   readonly lane?: Lane;
   readonly answer: (request: ApiRequest) => Promise<Reply>;

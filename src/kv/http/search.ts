@@ -9,7 +9,8 @@ import { KV_RANGE_MAX } from "../gen/kv.ts";
 import { Allowance, isBefore } from "../model/allowance.ts";
 import { cursorOf, cursorText } from "./keys.ts";
 import type { Query } from "./query.ts";
-import type { ApiRequest, Reply, Route } from "./route.ts";
+import type { Reply } from "./reply.ts";
+import type { ApiRequest, Route } from "./route.ts";
 
 export const SEARCH_ROUTES: readonly Route[] = [
   {

@@ -1,24 +1,32 @@
+import type { X509Certificate } from "node:crypto";
 import { ClusterWatch } from "../monitor/cluster-watch.ts";
 import { expose } from "../monitor/exposition.ts";
 import type { Monitor } from "../monitor/monitor.ts";
 import { pageData } from "../monitor/page-data.ts";
 import type { Clock } from "../ports.ts";
 import { assetAt } from "./assets.ts";
-import {
-  type HttpAnswer,
-  type HttpOptions,
-  type HttpRequest,
-  HttpServer,
-  NEEDS_CERTIFICATE,
-  plain,
-} from "./server.ts";
+import { Problem } from "./problem.ts";
+import { plain, type Reply, writeReply } from "./reply.ts";
+import type { HttpRequest } from "./request.ts";
+import { type HttpOptions, HttpServer, type HttpSite } from "./server.ts";
 
 /** A server whose reads take longer than this is of no use to clients. */
 const READY_WITHIN_MS = 1_000;
 const OPEN_METRICS = "application/openmetrics-text";
+const NO_API = "the HTTP API is disabled; start the server with --http-data";
+
+/** Our pages run only our own scripts, and cannot be embedded in other pages. */
+const SAFETY = Object.entries({
+  "content-security-policy":
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  "cross-origin-resource-policy": "same-origin",
+  // Over plain HTTP, `BrowserPolicy` recognizes our pages by their Referer.
+  "referrer-policy": "same-origin",
+  "x-content-type-options": "nosniff",
+}).flat();
 
 /** What `--http` serves: metrics for Prometheus, probes for service managers, and a status page. */
-export class Site {
+export class Site implements HttpSite {
   private readonly clock: Clock;
   private http: HttpServer | undefined;
   private monitor: Monitor | undefined;
@@ -33,7 +41,7 @@ export class Site {
    */
   static async open(options: HttpOptions, clock: Clock): Promise<Site> {
     const site = new Site(clock);
-    site.http = await HttpServer.listen(options, (request) => site.answer(request));
+    site.http = await HttpServer.listen(options, site);
     // The first call loads the formatter, so make it before a request has to wait for that.
     expose([], false).catch(() => {});
     return site;
@@ -62,20 +70,40 @@ export class Site {
     await this.http?.close();
   }
 
-  private async answer({ path, query, accept, isKnown, certificate }: HttpRequest): Promise<HttpAnswer> {
+  lapseOf(certificate: X509Certificate): string | undefined {
+    return this.monitor?.lapseOf(certificate);
+  }
+
+  refusal(_request: HttpRequest, { status, message, headers }: Problem): Reply {
+    return { ...plain(status, message), headers };
+  }
+
+  send(request: HttpRequest, reply: Reply): Promise<void> | undefined {
+    const headers = {
+      "cache-control": "no-store",
+      // A page that opens ours gets no handle to it. Browsers accept this header only where they send Sec-Fetch-Site.
+      ...("sec-fetch-site" in request.headers && { "cross-origin-opener-policy": "same-origin" }),
+      ...reply.headers,
+    };
+    return writeReply(request, SAFETY, { ...reply, headers });
+  }
+
+  async answer({ path, search, headers: { accept = "" }, isSafe, isForApi }: HttpRequest): Promise<Reply> {
+    if (!isSafe) {
+      const detail = isForApi ? NO_API : "this site is read-only";
+      throw new Problem("INVALID", detail, { status: 405, headers: { allow: "GET, HEAD" } });
+    }
+    if (isForApi) return plain(404, NO_API);
     // Any answer shows that the server is alive. A restart would not fix any other problem.
     if (path === "/livez") return plain(200, "ok");
     if (path === "/readyz") return this.readiness();
-    if (!isKnown) return plain(403, NEEDS_CERTIFICATE);
-    const lapse = certificate && this.monitor?.lapseOf(certificate);
-    if (lapse !== undefined) return plain(403, `this client is no longer accepted: ${lapse}`);
     if (path === "/metrics") return this.metrics(accept.includes(OPEN_METRICS));
-    if (path === "/cluster.json") return this.cluster(Number(query.get("since") ?? 0));
+    if (path === "/cluster.json") return this.cluster(Number(new URLSearchParams(search).get("since") ?? 0));
     return assetAt(path);
   }
 
   /** @param sinceMs  the page already has the data up to this time */
-  private async cluster(sinceMs: number): Promise<HttpAnswer> {
+  private async cluster(sinceMs: number): Promise<Reply> {
     if (this.watch === undefined) return plain(503, this.obstacle ?? "");
     const { watch } = this;
     const [{ self }] = await Promise.all([this.monitor!.seats(), watch.firstLook]);
@@ -83,13 +111,13 @@ export class Site {
     return { status: 200, contentType: "application/json; charset=utf-8", body: JSON.stringify(data) };
   }
 
-  private async metrics(isOpenMetrics: boolean): Promise<HttpAnswer> {
+  private async metrics(isOpenMetrics: boolean): Promise<Reply> {
     if (this.monitor === undefined) return plain(503, this.obstacle ?? "");
     const { contentType, text } = await expose(await this.monitor.families(), isOpenMetrics);
     return { status: 200, contentType, body: text };
   }
 
-  private async readiness(): Promise<HttpAnswer> {
+  private async readiness(): Promise<Reply> {
     const problem = this.obstacle ?? (await this.problem());
     return problem === undefined ? plain(200, "ok") : plain(503, `not ready: ${problem}`);
   }

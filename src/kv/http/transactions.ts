@@ -9,7 +9,8 @@ import {
 } from "../client/transaction.ts";
 import { JsonFields } from "./json-fields.ts";
 import { invalid } from "./problem.ts";
-import { type ApiRequest, JSON_BYTES, type Reply, type Route } from "./route.ts";
+import type { Reply } from "./reply.ts";
+import { type ApiRequest, JSON_BYTES, type Route } from "./route.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: its results are known only when the body is read
 type Transaction = KvTransaction<any, any, any>;
@@ -24,6 +25,7 @@ const VIEWS = {
   range: ({ pairs, more }: KvTransactionRange) => ({ pairs: pairs.map((pair) => pairJson(pair)), more }),
   add: (number: number) => ({ number }),
   delete: (deleted: number | boolean) => ({ deleted: Number(deleted) }),
+  deleteBatch: (result: { deleted: number; more: boolean }) => result,
 } satisfies Record<string, View>;
 
 export const TRANSACTION_ROUTES: readonly Route[] = [
@@ -37,11 +39,11 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
   },
 ];
 
-async function transact({ writes, body, compute }: ApiRequest): Promise<Reply> {
+async function transact({ kv, idempotency, body, compute }: ApiRequest): Promise<Reply> {
   let isReadOnly = false;
   const txn: Transaction = new KvTransaction((branches) => {
     isReadOnly = onlyReads(branches);
-    return writes.transact(branches);
+    return kv.transact(branches, {}, idempotency?.session);
   });
   const views = await compute(() => addBody(txn, body));
   const { branch, revision, results }: KvTransactionOutcome<number, never[]> = await txn.commit();
@@ -126,6 +128,11 @@ function addOperation(txn: Transaction, fields: JsonFields): View {
       case "delete": {
         const prefix = fields.bytes("prefix");
         if (prefix?.length === 0) throw invalid("the prefix is empty, and that would delete every key");
+        const limit = prefix && fields.integer("limit");
+        if (prefix !== undefined && limit !== undefined) {
+          txn.deleteBatch({ prefix }, limit);
+          return VIEWS.deleteBatch;
+        }
         if (prefix === undefined) txn.delete(bytes("key"));
         else txn.deleteRange({ prefix });
         return VIEWS.delete;

@@ -3,6 +3,7 @@ import type { KvBatch, KvWatchOptions, Watch, WatchPage } from "../client/watch.
 import type { WatchLine } from "../client/watch-lines.ts";
 import { KV_VALUE_MAX, KV_WAIT_MAX_MS } from "../gen/kv.ts";
 import type { ApiRequest } from "./route.ts";
+import type { WatchStore } from "./store.ts";
 
 /** The objects of one decoded pair. */
 const PAIR_BYTES = 512;
@@ -30,7 +31,7 @@ export class WatchReader<Encoded extends object> {
 
   /** The watch ends with the request. */
   constructor(
-    request: Pick<ApiRequest, "kv" | "beginWait" | "compute" | "watchPages">,
+    request: Pick<ApiRequest, "beginWait" | "compute" | "watchPages"> & { readonly kv: WatchStore },
     options: KvWatchOptions,
     encode: Encode<Encoded>,
   ) {

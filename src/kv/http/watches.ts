@@ -1,10 +1,11 @@
+import type { IncomingHttpHeaders } from "node:http";
 import { changeJson } from "../client/json-views.ts";
 import type { KvBatch, KvWatchOptions } from "../client/watch.ts";
 import { realClock } from "../front/real-ports.ts";
 import { KV_WAIT_MAX_MS } from "../gen/kv.ts";
 import { Problem, problemOf } from "./problem.ts";
-import { encodedReply } from "./replies.ts";
-import type { ApiRequest, Reply, Route } from "./route.ts";
+import { encodedReply, type Reply } from "./reply.ts";
+import type { ApiRequest, Route } from "./route.ts";
 import { WatchReader } from "./watch-reader.ts";
 
 const WATCHED = ["key", "prefix", "from", "after", "values"];
@@ -15,6 +16,7 @@ export const WATCH_ROUTES: readonly Route[] = [
 ];
 
 const DEFAULT_WAIT_MS = 30_000;
+const RETRY = "retry: 1000\n";
 const LATE = Symbol("late");
 
 function watchOptions({ query, headers }: ApiRequest): KvWatchOptions {
@@ -82,15 +84,31 @@ async function stream(request: ApiRequest): Promise<Reply> {
   const reader = new WatchReader(request, options, (batches) =>
     Buffer.from(batches.map((batch) => eventText(batch, hasValues)).join("")),
   );
-  const unsent = [Buffer.concat([Buffer.from("retry: 1000\n"), await firstPage(reader, request.timeoutMs)])];
+  const unsent = [Buffer.concat([Buffer.from(RETRY), await firstPage(reader, request.timeoutMs)])];
   let hasEnded = false;
   const lastEvent = (error: unknown): Buffer => {
     const problem = problemOf(error);
     if (problem === undefined) throw error;
     hasEnded = true;
-    return Buffer.from(`event: problem\ndata: ${JSON.stringify(problem)}\n\n`);
+    return Buffer.from(problemEvent(problem));
   };
   return { events: async () => (hasEnded ? undefined : (unsent.pop() ?? reader.next().catch(lastEvent))) };
+}
+
+/** An `EventSource` gives up after any status but 200, so a temporary problem is sent as a stream that ends. */
+export function reconnectReply(headers: IncomingHttpHeaders, problem: Problem): Reply {
+  // By the HTML standard, an event without an id at the start of a stream clears the client's position.
+  const position = headers["last-event-id"];
+  const id = position === undefined ? "" : `id: ${position}\n`;
+  return {
+    contentType: "text/event-stream",
+    headers: problem.headers,
+    body: `${RETRY}${id}${problemEvent(problem)}`,
+  };
+}
+
+function problemEvent(problem: Problem): string {
+  return `event: problem\ndata: ${JSON.stringify(problem)}\n\n`;
 }
 
 function eventText(batch: KvBatch, hasValues: boolean): string {

@@ -68,8 +68,10 @@ test("an interrupted body is rejected and its memory is released", async () => {
 });
 
 test("compressed and partial bodies are rejected", async () => {
-  for (const header of [{ "content-encoding": "gzip" }, { "content-range": "bytes 0-2/9" }])
-    assert.ok(isProblem(400)(await upload(new MemoryBudget(), { ...CHUNKED, ...header }, ["abc"])));
+  const sendWith = (header: IncomingHttpHeaders) =>
+    upload(new MemoryBudget(), { ...CHUNKED, ...header }, ["abc"]);
+  assert.ok(isProblem(415)(await sendWith({ "content-encoding": "gzip" })));
+  assert.ok(isProblem(400)(await sendWith({ "content-range": "bytes 0-2/9" })));
 });
 
 test("an exhausted budget rejects a large body but accepts a small body", async () => {

@@ -6,7 +6,8 @@ import type { TLSSocket } from "node:tls";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { CertificateDirectory } from "../../../src/kv/certs/directory.ts";
-import { type Answerer, HttpServer, plain } from "../../../src/kv/http/server.ts";
+import { plain, writeReply } from "../../../src/kv/http/reply.ts";
+import { HttpServer, type HttpService } from "../../../src/kv/http/server.ts";
 import {
   Authority,
   CERTIFICATE_TOOLS_MISSING,
@@ -16,6 +17,8 @@ import {
 import { freePorts } from "../../support/free-ports.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { PLANTED, plantOnce, throwing } from "../../support/planted-error.ts";
+
+type Answerer = HttpService["answer"];
 
 /** @param use  gets the port, and the errors that were reported */
 async function serve(
@@ -27,7 +30,12 @@ async function serve(
   const errors: unknown[] = [];
   const server = await HttpServer.listen(
     { address, certificates, onError: (error) => errors.push(error) },
-    answer,
+    {
+      answer,
+      refusal: (_request, { code, status }) => plain(status, code),
+      send: (request, reply) => writeReply(request, [], reply),
+      lapseOf: () => undefined,
+    },
   );
   try {
     await use(address.port, errors);
@@ -49,15 +57,16 @@ test("connections that say nothing do not keep a probe out", () =>
     }
   }));
 
-test("RFC 9110 §15.5.6, RFC 9112 §3.2.2: a 405 says what is allowed, and a request may name a whole URL", () =>
+test("an idle connection stays open for longer than a proxy keeps it", () =>
+  serve(ok, undefined, async (port) => {
+    assert.is((await fetch(`http://127.0.0.1:${port}/`)).headers.get("keep-alive"), "timeout=120");
+  }));
+
+test("RFC 9112 §3.2.2: a request may name a whole URL", () =>
   serve(
     async ({ path }) => plain(path === "/livez" ? 200 : 404, ""),
     undefined,
     async (port) => {
-      assert.is(
-        (await fetch(`http://127.0.0.1:${port}/`, { method: "POST" })).headers.get("allow"),
-        "GET, HEAD",
-      );
       const [response] = await once(
         getPlain({ host: "127.0.0.1", port, path: "http://localhost/livez", agent: false }),
         "response",
@@ -105,10 +114,10 @@ testThatNeeds(LACK, "only a certificate makes a client known, and no session is 
   const ca = authority.cert;
   const { cert, key } = authority.issue({ commonName: "", altNames: "critical,DNS:web.example" });
   const path = certificateFolder("server", authority.issue(SERVER), ca);
-  const answer: Answerer = async ({ isKnown }) => plain(200, isKnown ? "known" : "unknown");
+  const answer: Answerer = async () => plain(200, "known");
   await serve(answer, new CertificateDirectory(path, "server"), async (port) => {
     for (const _ of ["at first", "after a renewal"]) {
-      assert.equal(await askTwice(port, { ca }), ["new unknown", "new unknown"]);
+      assert.equal(await askTwice(port, { ca }), ["new DENIED", "new DENIED"]);
       assert.equal(await askTwice(port, { ca, cert, key }), ["new known", "new known"]);
       certificateFolder("server", authority.issue(SERVER), ca, path);
     }
@@ -128,7 +137,7 @@ testThatNeeds(
     return serve(ok, folder, async (port, errors) => {
       certificateFolder("server", authority.issue(SERVER), ca, folder.path);
       plantOnce(folder, "read");
-      assert.equal(await askTwice(port, { ca }), ["new ok", "new ok"]);
+      assert.equal(await askTwice(port, { ca }), ["new DENIED", "new DENIED"]);
       assert.equal(errors, [PLANTED]);
     });
   },

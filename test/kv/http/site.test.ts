@@ -121,7 +121,8 @@ test("a read that nobody confirms is given up after a second", () =>
 
 test("nothing can be changed, and no page from elsewhere gets in by a name of its own", () =>
   withSite(async (_site, port) => {
-    assert.is((await ask(port, "/livez", { method: "POST" })).status, 405);
+    const posted = await ask(port, "/livez", { method: "POST" });
+    assert.equal([posted.status, posted.headers["allow"]], [405, "GET, HEAD"]);
     assert.is((await ask(port, "/livez", { host: "evil.example" })).status, 403);
     assert.is((await ask(port, "/livez", { host: `[::1]:${port}` })).status, 200);
     const { headers } = await ask(port, "/livez");

@@ -66,7 +66,7 @@ test("a stream that waits its turn for longer than the request timeout is not re
     const route = WATCH_ROUTES.find(({ path }) => path === "events")!;
     const watchPages = new CallQueue({ nowMs: () => 0, after: () => () => {} });
     watchPages.tryAdmit(BYTES_IN_FLIGHT_MAX);
-    const request: Partial<ApiRequest> = {
+    const request: Partial<Omit<ApiRequest, "kv">> & { kv: typeof kv } = {
       kv,
       watchPages,
       query: new Query("state", route.parameters),
@@ -75,7 +75,7 @@ test("a stream that waits its turn for longer than the request timeout is not re
       beginWait: () => new AbortController().signal,
       compute: async (work) => work(),
     };
-    const reply = route.answer(request as ApiRequest);
+    const reply = route.answer(request as unknown as ApiRequest);
     await cluster.advance(500);
     pass(2_000);
     watchPages.release(BYTES_IN_FLIGHT_MAX);

@@ -1,0 +1,96 @@
+import { KV_GET, KV_TXN, type KvLockOk, KvStatus } from "../gen/kv.ts";
+import type { KvReadOptions } from "./call-options.ts";
+import { type Held, isFresh, now } from "./keep-alive.ts";
+import { keyBytes } from "./key-value-bytes.ts";
+import { KvClient } from "./kv-client.ts";
+import {
+  joinQueue,
+  type LockRequest,
+  type LockWait,
+  leaveQueue,
+  renewPlace,
+  waitForTurn,
+} from "./lock-queue.ts";
+import { consistencyOf, revisionOf } from "./read-arguments.ts";
+import { type KvPair, ownPair } from "./results.ts";
+import type { SessionPool } from "./session-pool.ts";
+
+/** An entry in a lock's queue. Its `validMs` counts from `since`. */
+export type QueueEntry = Pick<KvLockOk, "place" | "ticket" | "held"> & Held;
+
+/** A pair, and the store's revision at which it was read. */
+export interface RevisionedRead {
+  readonly pair: KvPair | undefined;
+  readonly revision: number;
+}
+
+/**
+ * A client for a front end that keeps no state between requests. Its own callers renew their locks and repeat their
+ * writes, so it exposes the single steps that `KvClient` combines.
+ */
+export class FrontEndClient extends KvClient {
+  async read(key: Uint8Array, options: KvReadOptions): Promise<RevisionedRead> {
+    const args = { key: keyBytes(key), revision: revisionOf(options), consistency: consistencyOf(options) };
+    const delivery = this.core.delivery(KV_GET, options);
+    const { header, result } = await delivery.carryOut(KV_GET, args);
+    const revision = args.revision || header.revision;
+    if (result.status === KvStatus.KV_OK) return { pair: ownPair(result.pair), revision };
+    if (result.status === KvStatus.KV_NOT_FOUND) return { pair: undefined, revision };
+    throw delivery.refusal(result);
+  }
+
+  randomLeaseId(): Buffer {
+    return Buffer.from(this.core.world.bytes(8));
+  }
+
+  async openSession(session: Uint8Array): Promise<void> {
+    await this.writeNothing(session, 1);
+  }
+
+  /** Only sequence 1 opens a session, so asking with sequence 2 does not change the answer. */
+  hasSession(session: Uint8Array): Promise<boolean> {
+    return this.writeNothing(session, 2);
+  }
+
+  async joinQueue(request: LockRequest, sessions?: SessionPool): Promise<QueueEntry | "taken" | "lost"> {
+    const since = now(this.core.world);
+    const entry = await joinQueue(this.core, request, {}, sessions);
+    return typeof entry === "string" ? entry : { ...entry, since };
+  }
+
+  async waitForTurn(entry: QueueEntry, wait: LockWait): Promise<QueueEntry | undefined> {
+    if (entry.held && isFresh(this.core.world, entry)) return entry;
+    const renewed = await waitForTurn(this.core, entry, wait);
+    return renewed && { ...entry, ...renewed, held: true };
+  }
+
+  async renewPlace(place: Uint8Array): Promise<QueueEntry | undefined> {
+    const { core } = this;
+    const since = now(core.world);
+    // The TTL only shortens the attempts, to leave time for other servers. A front end has just one server.
+    const renewal = { place, waitMs: 0, ttlMs: Number.POSITIVE_INFINITY };
+    const entry = await renewPlace(core, core.connections.control, renewal, {});
+    return entry && { ...entry, since };
+  }
+
+  leaveQueue(place: Uint8Array): Promise<unknown> {
+    return leaveQueue(this.core, place);
+  }
+
+  remainingMs({ since, validMs }: QueueEntry): number {
+    return Math.max(0, Math.floor(since.ms + validMs - this.core.world.bootMs()));
+  }
+
+  /** Sends an empty transaction, and returns whether its session exists afterwards. */
+  private async writeNothing(session: Uint8Array, sequence: number): Promise<boolean> {
+    const delivery = this.core.delivery(KV_TXN, {}, { isWrite: false });
+    const { result } = await delivery.carryOut(KV_TXN, {
+      session,
+      sequence,
+      branches: [{ checks: [], ops: [] }],
+    });
+    if (result.status === KvStatus.KV_OK || result.status === KvStatus.KV_SEQUENCE_OLD) return true;
+    if (result.status === KvStatus.KV_SESSION_EXPIRED) return false;
+    throw delivery.refusal(result);
+  }
+}
