@@ -62,6 +62,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/oncrpc/udp/udp-client.test.ts": [TOOLKIT],
   "test/ops/disasters.ts": [KV_SERVER, KV_CLIENT],
   "test/ops/kubernetes-main.ts": [KV_SERVER, KV_CLIENT],
+  "test/ops/nginx-cluster.ts": [KV_CLIENT],
   "test/ops/ops.test.ts": [KV_SERVER, KV_CLIENT],
   "test/ops/pods.ts": [KV_SERVER, KV_CLIENT],
   "test/released/certified.ts": [KV_CLIENT],
