@@ -21,34 +21,51 @@ import (
 	"time"
 
 	wire "sundial.example/kv/gen/kv"
+	"sundial.example/kv/internal/certs"
+	"sundial.example/kv/internal/liveness"
 	"sundial.example/kv/oncrpc"
+)
+
+const (
+	defaultTimeout = 10 * time.Second
+	// maxTimeout is shorter than the life of a session, so that a write is never resent after its session expired.
+	maxTimeout = 4 * time.Minute
 )
 
 // Config configures a Client. Only Servers is required.
 type Config struct {
 	// Servers lists the server addresses, each as "host:port", or as "unix:PATH" for a relay.
 	Servers []string
-	// Certs is a directory with ca.crt, client.crt and client.key, which are read for each new connection.
+	// Certs is a directory with ca.crt, client.crt and client.key, which are read for each new connection. While
+	// the files cannot be loaded, the client uses the last files that it could load.
 	Certs string
 	// Timeout limits a call, including all retries. The default is 10 seconds, and the maximum is 4 minutes.
 	Timeout time.Duration
-	// TryTimeout is how long to wait for one server before trying the next. The default is 3.5 seconds.
+	// TryTimeout limits the wait for one server before the next is tried, and doubles with each round. By default, the
+	// client waits as long as data is being transferred, and otherwise for at most about 3.5 seconds.
 	TryTimeout time.Duration
+	// PreferNearest sends calls to the healthy server that responds fastest, instead of starting with the first.
+	PreferNearest bool
 }
 
-// Client is a client of one cluster. It is safe for concurrent use. Ordinary calls share one connection. Calls that
-// wait for a change or a lock use a separate connection.
+// Client is a client of one cluster. It is safe for concurrent use. Ordinary calls share one connection. Renewals,
+// watches and lock waits each use a separate connection.
 type Client struct {
-	config Config
-	open   context.Context
-	close  context.CancelCauseFunc
-	// That of the first answer. An address can come to belong to another one.
+	*lifecycle
+	config  Config
+	servers []*liveness.Peer
+	// cluster is the cluster id in the first response. An address can later belong to a different cluster.
 	cluster atomic.Uint64
-	main    *connSet
+	// preferred is the index of the server that new calls try first.
+	preferred          atomic.Int32
+	nearest            nearestServer
+	ordinary, renewals *linkSet
 
 	mu        sync.Mutex
-	longPolls []*connSet
+	longPolls map[traffic][]*linkSet
 	sessions  []session
+	// owned holds the locks and leases that Shutdown releases.
+	owned map[*kept]struct{}
 }
 
 // Pair is a key, its value, and the revisions that created and last changed it.
@@ -57,9 +74,8 @@ type Pair = wire.KvPair
 // New returns a client, which connects at its first call.
 func New(config Config) (*Client, error) {
 	config.Servers = slices.Clone(config.Servers)
-	config.Timeout = cmp.Or(config.Timeout, 10*time.Second)
-	config.TryTimeout = cmp.Or(config.TryTimeout, 3500*time.Millisecond)
-	if len(config.Servers) == 0 || config.TryTimeout < 0 || config.Timeout < 0 || config.Timeout > 4*time.Minute {
+	config.Timeout = cmp.Or(config.Timeout, defaultTimeout)
+	if len(config.Servers) == 0 || config.TryTimeout < 0 || config.Timeout < 0 || config.Timeout > maxTimeout {
 		return nil, fmt.Errorf("%w: at least one server is required, and timeouts must be between 0 and 4 minutes", ErrInvalid)
 	}
 	for _, address := range config.Servers {
@@ -67,41 +83,46 @@ func New(config Config) (*Client, error) {
 			return nil, fmt.Errorf("%w: %q is not host:port", ErrInvalid, address)
 		}
 	}
-	if _, err := tlsConfig(config.Certs); err != nil {
-		return nil, err
+	var directory *certs.Directory
+	if config.Certs != "" {
+		var err error
+		if directory, err = certs.Open(config.Certs); err != nil {
+			return nil, err
+		}
 	}
-	c := &Client{config: config, main: newConnSet(config.Servers)}
-	c.open, c.close = context.WithCancelCause(context.Background())
+	c := &Client{
+		lifecycle: newLifecycle(),
+		config:    config,
+		nearest:   nearestServer{chosen: make(chan struct{}), samples: map[int][]time.Duration{}},
+		ordinary:  newLinkSet(len(config.Servers)),
+		renewals:  newLinkSet(len(config.Servers)),
+		longPolls: map[traffic][]*linkSet{},
+		owned:     map[*kept]struct{}{},
+	}
+	for index, address := range config.Servers {
+		c.servers = append(c.servers, &liveness.Peer{Address: address, Certs: directory, OnHang: func() { c.leave(index) }})
+	}
 	return c, nil
-}
-
-// Close cancels all calls and watches. Locks and leases are no longer renewed, and expire after their TTL.
-func (c *Client) Close() error {
-	c.close(ErrClosed)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.main.close()
-	for _, conns := range c.longPolls {
-		conns.close()
-	}
-	return nil
 }
 
 // Get reads a key. It returns ErrNotFound if the key does not exist.
 func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (Pair, error) {
+	if err := checkPair(key, nil); err != nil {
+		return Pair{}, err
+	}
 	var read wire.KvListArgs
 	for _, option := range options {
 		option(&read)
 	}
 	args := wire.KvGetArgs{Key: []byte(key), Revision: read.Revision, Consistency: read.Consistency}
-	res, err := call(ctx, c, wire.KvV1Client.Get, args, limits{})
+	res, err := call(ctx, c, wire.KvV1Client.Get, args, callOptions{})
 	if err != nil {
 		return Pair{}, err
 	}
 	return *res.Result.Pair, nil
 }
 
-// PutOption is an IfRevision, IfExists, a TTL, or a *Lease that the key is attached to.
+// PutOption is an IfRevision, IfExists, a TTL, or the *Lease or LeaseID of a lease that the key is attached to.
 type PutOption interface{ applyTo(*putOptions) }
 
 // IfRevision makes a write a compare-and-swap. The write fails with a ConflictError unless the key's ModRevision
@@ -122,7 +143,7 @@ const impossibleRevision IfRevision = 1<<53 - 1
 type putOptions struct {
 	ifExists  bool
 	condition wire.KvCondition
-	lease     *Lease
+	lease     *LeaseID
 	ttl       *TTL
 }
 
@@ -131,10 +152,19 @@ func (r IfRevision) applyTo(o *putOptions) {
 }
 func (ifExists) applyTo(o *putOptions)   { o.ifExists = true }
 func (t TTL) applyTo(o *putOptions)      { o.ttl = &t }
-func (set *Lease) applyTo(o *putOptions) { o.lease = set }
+func (id LeaseID) applyTo(o *putOptions) { o.lease = &id }
+
+func (l *Lease) applyTo(o *putOptions) {
+	if l != nil {
+		LeaseID(l.ID).applyTo(o)
+	}
+}
 
 // Put sets a key to a value and returns the revision of the write.
 func (c *Client) Put(ctx context.Context, key string, value []byte, options ...PutOption) (uint64, error) {
+	if err := checkPair(key, value); err != nil {
+		return 0, err
+	}
 	var o putOptions
 	for _, option := range options {
 		option.applyTo(&o)
@@ -146,7 +176,7 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, options ...P
 		return c.putLeased(ctx, key, value, o)
 	}
 	args := wire.KvPutArgs{Key: []byte(key), Value: value, Condition: o.condition}
-	res, err := write(ctx, c, wire.KvV1Client.Put, &args, &args.Session, &args.Sequence)
+	res, err := write(ctx, c, wire.KvV1Client.Put, &args, &args.Session, &args.Sequence, callOptions{})
 	if errors.Is(err, ErrConflict) {
 		return 0, &ConflictError{ModRevision: res.Result.ModRevision}
 	} else if err != nil {
@@ -156,29 +186,54 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, options ...P
 }
 
 // putLeased is a transaction, since KV_PUT takes no lease.
-func (c *Client) putLeased(ctx context.Context, key string, value []byte, o putOptions) (_ uint64, err error) {
-	put := Put(key, value)
-	if o.ttl == nil {
-		if o.lease != nil {
-			put.Lease = o.lease.ID
+func (c *Client) putLeased(ctx context.Context, key string, value []byte, o putOptions) (uint64, error) {
+	put := Op{Kind: wire.KV_OP_PUT, Key: []byte(key), Value: value}
+	if o.lease != nil {
+		if o.ttl != nil {
+			return 0, fmt.Errorf("%w: a lease and a TTL cannot be combined", ErrInvalid)
 		}
-	} else if o.lease != nil {
-		return 0, fmt.Errorf("%w: a lease and a TTL cannot be combined", ErrInvalid)
-	} else if put.Lease, err = c.grant(ctx, time.Duration(*o.ttl), true); err != nil {
+		if err := o.lease.check(); err != nil {
+			return 0, err
+		}
+		put.Lease = *o.lease
+	}
+	ctx, end, err := c.beginCall(ctx)
+	if err != nil {
 		return 0, err
 	}
-	defer func() {
-		// Where the key may have been put, it has to get its time.
-		if o.ttl != nil && err != nil && !errors.Is(err, ErrUncertain) {
-			_ = c.revoke(ctx, put.Lease)
+	defer end()
+	if o.ttl != nil {
+		return c.putExpiring(ctx, put, o)
+	}
+	return c.putInTxn(ctx, put, o)
+}
+
+// putExpiring gives the key its own lease. It starts again if that lease expires before the put arrives.
+func (c *Client) putExpiring(ctx context.Context, put Op, o putOptions) (revision uint64, err error) {
+	for {
+		if put.Lease, err = c.grant(ctx, time.Duration(*o.ttl), true); err != nil {
+			return 0, err
 		}
-	}()
+		revision, err = c.putInTxn(ctx, put, o)
+		// If the put may have been applied, revoking the lease would delete the key early.
+		if err == nil || errors.Is(err, ErrUncertain) {
+			return revision, err
+		}
+		if !errors.Is(err, ErrLost) {
+			// If this fails, the empty lease expires.
+			_ = c.RevokeLease(ctx, put.Lease)
+			return 0, err
+		}
+	}
+}
+
+func (c *Client) putInTxn(ctx context.Context, put Op, o putOptions) (uint64, error) {
 	if o.condition.When == wire.KV_IF_REVISION {
 		return c.putIfRevision(ctx, put, o.condition.ModRevision)
 	}
 	branch := Do(put)
 	if o.ifExists {
-		branch = If(Exists(key)).Then(put)
+		branch = If(Exists(string(put.Key))).Then(put)
 	}
 	done, err := c.Txn(ctx, branch)
 	return done.Revision, err
@@ -207,12 +262,15 @@ func (c *Client) putIfRevision(ctx context.Context, put Op, revision uint64) (ui
 
 // Delete deletes a key and reports whether it existed.
 func (c *Client) Delete(ctx context.Context, key string, condition ...IfRevision) (bool, error) {
+	if err := checkPair(key, nil); err != nil {
+		return false, err
+	}
 	var o putOptions
 	for _, option := range condition {
 		option.applyTo(&o)
 	}
 	args := wire.KvDeleteArgs{Key: []byte(key), Condition: o.condition}
-	res, err := write(ctx, c, wire.KvV1Client.Delete, &args, &args.Session, &args.Sequence)
+	res, err := write(ctx, c, wire.KvV1Client.Delete, &args, &args.Session, &args.Sequence, callOptions{})
 	if errors.Is(err, ErrConflict) {
 		return false, &ConflictError{ModRevision: res.Result.ModRevision}
 	} else if errors.Is(err, ErrNotFound) {

@@ -1,9 +1,7 @@
 package kv
 
 import (
-	"cmp"
 	"context"
-	crand "crypto/rand"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -12,13 +10,13 @@ import (
 	"time"
 
 	wire "sundial.example/kv/gen/kv"
+	"sundial.example/kv/internal/liveness"
 	"sundial.example/kv/oncrpc"
+	"sundial.example/kv/xdr"
 )
 
-const (
-	sessionLife = wire.KV_SESSION_MIN_MS * time.Millisecond
-	pause       = 200 * time.Millisecond
-)
+// pause is the delay before a watch, a lock wait or a renewal is repeated after a failure.
+const pause = 200 * time.Millisecond
 
 var (
 	askElsewhere = []wire.KvStatus{wire.KV_UNAVAILABLE, wire.KV_BUSY, wire.KV_UNCERTAIN}
@@ -35,19 +33,25 @@ var (
 
 type method[Args, Res any] func(wire.KvV1Client, context.Context, Args) (Res, error)
 
-type limits struct {
-	// A try without an answer may have changed the store.
+type callOptions struct {
+	traffic traffic
+	// isWrite means that an attempt without a response may have changed the store.
 	isWrite bool
-	// How long the arguments ask a server to wait; it is added to the time-outs.
+	// wait is how long the arguments ask the server to wait. It is added to the timeouts.
 	wait time.Duration
-	// Instead of Config.TryTimeout, if it is shorter.
-	try time.Duration
+	// failOverAfter limits an attempt if there is another server to try. Zero means no limit.
+	failOverAfter time.Duration
+	// Closing giveUp ends a write, but only while it cannot have been applied.
+	giveUp <-chan struct{}
+	// mustSettle keeps retrying an uncertain write beyond Config.Timeout.
+	mustSettle bool
 }
 
-// delivery is one call on its way to an answer.
+// delivery is the state of one call across its attempts.
 type delivery struct {
-	limits
+	callOptions
 	client   *Client
+	attempts int
 	deadline time.Time
 	// Of a write, by the time of day, which also passes while this machine sleeps.
 	began       time.Time
@@ -60,77 +64,90 @@ type delivery struct {
 
 // call asks one server after the other, in rounds, until one says what became of the call.
 // Any status but KV_OK is an error, which comes with the result.
-func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], args Args, set limits) (Res, error) {
-	conns := c.main
-	if set.wait > 0 {
-		var giveBack func()
-		conns, giveBack = c.longPollConns()
-		defer giveBack()
-	}
-	now := time.Now()
-	d := delivery{limits: set, client: c, deadline: now.Add(c.config.Timeout + set.wait), began: now.Round(0)}
-	count, first := len(conns.servers), int(conns.preferred.Load())
-	d.try = min(cmp.Or(set.try, c.config.TryTimeout), c.config.TryTimeout)
-	if own, ok := ctx.Deadline(); ok && own.Before(d.deadline) {
-		d.deadline = own
-	}
-	if count > 1 && set.wait == 0 {
-		// The first try leaves time for another at the next server, however short the time for all is.
-		d.try = min(d.try, d.deadline.Sub(now)/10*7)
-	}
+func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], args Args, options callOptions) (Res, error) {
 	var none Res
-	for tries := 1; ctx.Err() == nil && c.open.Err() == nil; tries++ {
-		at := (first + tries - 1) % count
-		res, a, err := try(ctx, &d, conns.servers[at], m, args)
+	ctx, end, err := c.beginCall(ctx)
+	if err != nil {
+		return none, err
+	}
+	defer end()
+	links, done := c.linksFor(options.traffic)
+	defer done()
+	d := delivery{callOptions: options, client: c, deadline: c.deadlineOf(ctx, options.wait), began: time.Now().Round(0)}
+	if c.config.PreferNearest && len(links) > 1 {
+		c.chooseNearest(ctx, time.Until(d.deadline)/2)
+	}
+	for server := int(c.preferred.Load()); !d.hasEnded(ctx); server = (server + 1) % len(links) {
+		progress := &links[server].reads
+		if d.isWrite {
+			progress = &links[server].writes
+		}
+		due := time.Now().Add(d.wait)
+		res, a, err := attempt(ctx, &d, &links[server], m, args)
 		if err == nil {
-			if conns.preferred.Load() != int32(at) {
-				conns.preferred.Store(int32(at))
+			progress.complete()
+			if d.attempts > 0 {
+				c.preferred.Store(int32(server))
 			}
 			return res, a.err()
 		}
 		if errors.Is(err, ErrInvalid) {
 			return none, err
 		}
-		// This call may end before it has got past the servers that hang; the next one goes on from here.
-		if ctx.Err() == nil && (tries == 1 || time.Now().Before(d.deadline)) {
-			conns.preferred.CompareAndSwap(int32(at), int32((at+1)%count))
+		// A single impatient caller does not prove that the server has failed.
+		if !d.hasEnded(ctx) || progress.abandon(due) {
+			c.leave(server)
 		}
-		if !d.goesOn(ctx, fmt.Errorf("%s: %w", conns.servers[at].address, err), tries, count) {
+		if !d.shouldRetry(ctx, fmt.Errorf("%s: %w", c.servers[server].Address, err)) {
 			break
 		}
 	}
 	return none, d.noAnswer(ctx)
 }
 
-// try fails unless the server gives an answer that settles the call.
-func try[Args, Res any](
-	ctx context.Context, d *delivery, s *server, m method[Args, Res], args Args,
+// deadlineOf returns the deadline of a call that starts now, within the operation that ctx belongs to.
+func (c *Client) deadlineOf(ctx context.Context, wait time.Duration) time.Time {
+	deadline, _ := ctx.Value(operationKey{}).(time.Time)
+	if deadline.IsZero() {
+		deadline = time.Now().Add(c.config.Timeout + wait)
+	}
+	if own, ok := ctx.Deadline(); ok && own.Before(deadline) {
+		return own
+	}
+	return deadline
+}
+
+func (d *delivery) hasEnded(ctx context.Context) bool {
+	return ctx.Err() != nil || time.Until(d.deadline) <= 0 || isClosed(d.giveUp)
+}
+
+// markUncertain records that an attempt may have been applied.
+func (d *delivery) markUncertain() {
+	if !d.isWrite || d.isUncertain {
+		return
+	}
+	d.isUncertain = true
+	d.giveUp = nil
+	if d.mustSettle {
+		d.deadline = time.Now().Add(maxTimeout - time.Since(d.began))
+	}
+}
+
+// attempt sends the call to one server. It fails unless the response settles the call.
+func attempt[Args, Res any](
+	ctx context.Context, d *delivery, l *link, m method[Args, Res], args Args,
 ) (res Res, a answer, err error) {
 	began := time.Now()
-	limited, cancel := context.WithTimeout(ctx, min(d.try+d.wait, d.deadline.Sub(began)))
+	ctx, cancel := d.attemptContext(ctx, l)
 	defer cancel()
-	conn, err := d.client.connect(limited, s)
+	conn, err := d.client.connect(ctx, l, d.giveUp)
 	if err != nil {
 		return res, a, err
 	}
-	answers := s.answers.Load()
-	if res, err = m(wire.KvV1Client{RPC: conn}, limited, args); err != nil {
-		var failure *oncrpc.Error
-		if !errors.As(err, &failure) {
-			return res, a, fmt.Errorf("%w: %w", ErrInvalid, err)
-		}
-		d.isUncertain = d.isUncertain || d.isWrite && failure.MayHaveRun
-		// The connection may lead nowhere, which TCP would take a quarter of an hour to notice. One caller
-		// who is in a hurry does not end the calls of the others, though.
-		isSilent := limited.Err() != nil && s.answers.Load() == answers
-		if isSilent && s.silence.Add(int64(max(time.Since(began)-d.wait, 0))) >= int64(time.Second) {
-			s.silence.Store(0)
-			conn.Close()
-		}
-		return res, a, err
+	res, err = liveness.Call(conn, func(stub wire.KvV1Client) (Res, error) { return m(stub, ctx, args) })
+	if err != nil {
+		return res, a, d.classify(err)
 	}
-	s.answers.Add(1)
-	s.silence.Store(0)
 	a = answerOf(&res)
 	if err = d.client.requireCluster(a.cluster); err != nil {
 		return res, a, err
@@ -138,28 +155,49 @@ func try[Args, Res any](
 	if a.status == wire.KV_UNAVAILABLE {
 		d.noMajority = max(d.noMajority, time.Since(began))
 	}
-	d.isUncertain = d.isUncertain || d.isWrite && a.status == wire.KV_UNCERTAIN
+	if a.status == wire.KV_UNCERTAIN {
+		d.markUncertain()
+	}
 	if slices.Contains(askElsewhere, a.status) || d.isUncertain && slices.Contains(unsettled, a.status) {
 		return res, a, fmt.Errorf("%w: %s", ErrUnavailable, a.message)
 	}
 	return res, a, nil
 }
 
-// goesOn notes a failure, and pauses after each round.
-func (d *delivery) goesOn(ctx context.Context, failure error, tries, count int) bool {
-	if tries <= count {
-		d.failures = append(d.failures, failure)
-	} else if time.Now().Before(d.deadline) {
-		// A try that was cut short says less than the one before it.
-		d.failures[(tries-1)%count] = failure
+// classify converts the error of a stub into the failure of an attempt, and records whether the call may have run.
+func (d *delivery) classify(err error) error {
+	var failure *oncrpc.Error
+	if !errors.As(err, &failure) {
+		if errors.Is(err, xdr.ErrTooLong) {
+			return fmt.Errorf("%w: %w", ErrOutOfLimits, err)
+		}
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	if tries >= count && (d.failedBy(lasting...) == count || d.failedBy(denials...) > 0) {
+	if failure.MayHaveRun {
+		d.markUncertain()
+	}
+	if failure.Code == oncrpc.ErrCanceled {
+		return errNoResponse
+	}
+	return err
+}
+
+// shouldRetry records a failed attempt, and pauses after each round.
+func (d *delivery) shouldRetry(ctx context.Context, failure error) bool {
+	count := len(d.client.servers)
+	if d.attempts < count {
+		d.failures = append(d.failures, failure)
+	} else if !d.hasEnded(ctx) {
+		// An attempt that was cut short is less informative than the previous attempt.
+		d.failures[d.attempts%count] = failure
+	}
+	d.attempts++
+	if d.attempts >= count && (d.failedBy(lasting...) == count || d.failedBy(denials...) > 0) {
 		return false
 	}
 	var needed time.Duration
-	if tries%count == 0 {
-		d.try = min(2*d.try, d.client.config.Timeout)
-		half := 25 * time.Millisecond << min(tries/count-1, 3)
+	if d.attempts%count == 0 {
+		half := 25 * time.Millisecond << min(d.attempts/count-1, 3)
 		sleep(ctx, min(half+rand.N(half), time.Until(d.deadline)))
 		// Without the time to hear "no majority" again, a write that was not applied would become uncertain.
 		if d.isWrite && !d.isUncertain {
@@ -180,7 +218,7 @@ func (d *delivery) failedBy(causes ...error) (count int) {
 }
 
 func (d *delivery) noAnswer(ctx context.Context) error {
-	ended := cmp.Or(ctx.Err(), context.Cause(d.client.open))
+	ended := contextError(ctx)
 	// The timer of the context may be a moment behind.
 	if own, ok := ctx.Deadline(); ok && ended == nil && time.Until(own) <= 0 {
 		ended = context.DeadlineExceeded
@@ -189,14 +227,18 @@ func (d *delivery) noAnswer(ctx context.Context) error {
 	switch {
 	case d.isUncertain:
 		err = fmt.Errorf("%w: the write may or may not have been applied", ErrUncertain)
-	case len(d.failures) == 0 || ended != nil && (ended != context.DeadlineExceeded || d.wait > 0):
+	case ended != nil && (ended != context.DeadlineExceeded || d.wait > 0 || len(d.failures) == 0):
 		return ended
+	case len(d.failures) == 0:
+		return fmt.Errorf("%w: timed out before the request was sent", ErrUnavailable)
 	case d.failedBy(oncrpc.ErrAuthBadCred) > 0:
 		err = fmt.Errorf("%w: the certificate was revoked", ErrDenied)
 	case d.failedBy(oncrpc.ErrAuthTooWeak) > 0:
 		err = fmt.Errorf("%w: permission denied, or the servers require a client certificate", ErrDenied)
 	case d.failedBy(oncrpc.ErrTooLarge) > 0:
 		err = ErrTooLarge
+	case d.failedBy(oncrpc.ErrGarbageArgs) > 0:
+		err = fmt.Errorf("%w: the server cannot decode the request; numbers and revisions must be within ±2^53", ErrInvalid)
 	case d.failedBy(ErrOtherCluster) > 0 && d.failedBy(ErrUnavailable) == 0:
 		err = ErrOtherCluster
 	case d.failedBy(lasting...) == len(d.failures):
@@ -210,48 +252,6 @@ func (d *delivery) noAnswer(ctx context.Context) error {
 	return fmt.Errorf("%w (%s)", err, strings.ReplaceAll(errors.Join(d.failures...).Error(), "\n", "; "))
 }
 
-// session carries one write at a time, see idl/kv.x.
-type session struct {
-	id       wire.KvSession
-	sequence uint64
-	used     time.Time
-}
-
-// write calls within a session, whose id and sequence it fills in.
-func write[Args, Res any](
-	ctx context.Context, c *Client, m method[Args, Res], args *Args, id *wire.KvSession, sequence *uint64,
-) (res Res, err error) {
-	for {
-		var s session
-		c.mu.Lock()
-		if last := len(c.sessions) - 1; last >= 0 && time.Since(c.sessions[last].used) < sessionLife {
-			s, c.sessions = c.sessions[last], c.sessions[:last]
-		} else {
-			c.sessions = nil
-		}
-		c.mu.Unlock()
-		if s.sequence == 0 {
-			if _, err = crand.Read(s.id[:]); err != nil {
-				return res, err
-			}
-		}
-		s.sequence, s.used = s.sequence+1, time.Now().Round(0)
-		*id, *sequence = s.id, s.sequence
-		res, err = call(ctx, c, m, *args, limits{isWrite: true})
-		a := answerOf(&res)
-		isLost := a.status == wire.KV_SESSION_EXPIRED || a.status == wire.KV_SEQUENCE_OLD
-		// A first write that got no answer may still open its session at any time.
-		if !isLost && (s.sequence > 1 || a.cluster != 0) {
-			c.mu.Lock()
-			c.sessions = append(c.sessions, s)
-			c.mu.Unlock()
-		}
-		if !isLost || s.sequence == 1 {
-			return res, err
-		}
-	}
-}
-
 // outlast calls through an outage; but not before the first answer, since the addresses may be wrong.
 func outlast[T any](ctx context.Context, c *Client, ask func() (T, error)) (T, error) {
 	for {
@@ -261,12 +261,21 @@ func outlast[T any](ctx context.Context, c *Client, ask func() (T, error)) (T, e
 			return result, err
 		}
 		if sleep(ctx, pause); ctx.Err() != nil {
-			if !errors.Is(err, ctx.Err()) {
-				err = fmt.Errorf("%w: %w", ctx.Err(), err)
-			}
-			return result, err
+			return result, withContextError(ctx, err)
 		}
 	}
+}
+
+// withContextError adds the reason why ctx has ended to the last error of an operation. Either may be nil.
+func withContextError(ctx context.Context, err error) error {
+	ended := contextError(ctx)
+	switch {
+	case err == nil:
+		return ended
+	case ended == nil || errors.Is(err, ended):
+		return err
+	}
+	return fmt.Errorf("%w: %w", ended, err)
 }
 
 func sleep(ctx context.Context, duration time.Duration) {

@@ -2,6 +2,8 @@ package kv
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -14,6 +16,9 @@ type Code string
 
 func (c Code) Error() string { return string(c) }
 
+// Is makes ErrOutOfLimits a special case of ErrInvalid.
+func (c Code) Is(target error) bool { return c == ErrOutOfLimits && target == ErrInvalid }
+
 const (
 	ErrNotFound       Code = "NOT_FOUND"
 	ErrConflict       Code = "CONFLICT"    // a condition failed (see ConflictError), or a lock is held
@@ -23,12 +28,48 @@ const (
 	ErrClosed         Code = "CLOSED"
 	ErrLost           Code = "GONE" // a lock or a lease may have expired
 	ErrInvalid        Code = "INVALID"
+	ErrOutOfLimits    Code = "OUT_OF_LIMITS" // a key is empty, or a key or value is too long; also matches ErrInvalid
 	ErrTooLarge       Code = "TOO_LARGE"
 	ErrNoSpace        Code = "NO_SPACE"
 	ErrCompacted      Code = "COMPACTED"
 	ErrFutureRevision Code = "FUTURE_REVISION"
 	ErrOtherCluster   Code = "OTHER_CLUSTER" // the cluster id changed, as after a restore; create a new client
 )
+
+var (
+	errStillConnecting = errors.New("still connecting")
+	errNoResponse      = errors.New("no response in time")
+	errQueueTimeout    = fmt.Errorf("%w: timed out waiting for the client's earlier calls", ErrUnavailable)
+	// errClientClosed is the cause of a context that Close or Shutdown has canceled.
+	errClientClosed = errors.New("the client is closed")
+)
+
+// lostError is the cause of the context of a lock or lease that has ended.
+type lostError struct {
+	what, why string
+	// isDeliberate is true if the application released it while it was still held.
+	isDeliberate bool
+}
+
+func (e *lostError) Error() string { return fmt.Sprintf("%s: %s is lost: %s", ErrLost, e.what, e.why) }
+func (e *lostError) Unwrap() error { return ErrLost }
+
+// contextError returns the error for a call whose context has ended, or nil if it has not. It omits causes that the
+// application has set, because they may hold the code of a different call, as in an errgroup.
+func contextError(ctx context.Context) error {
+	err := ctx.Err()
+	if err == nil {
+		return nil
+	}
+	cause := context.Cause(ctx)
+	if cause == errClientClosed {
+		return ErrClosed
+	}
+	if _, isLost := cause.(*lostError); isLost {
+		return fmt.Errorf("%w: %w", cause, err)
+	}
+	return err
+}
 
 // ConflictError describes the failed condition of a write. It matches ErrConflict.
 type ConflictError struct {
@@ -75,6 +116,10 @@ func answerOf(res any) answer {
 	case *wire.KvDeleteRes:
 		return answer{r.Header.Cluster, r.Result.Status, r.Result.Message}
 	case *wire.KvListRes:
+		return answer{r.Header.Cluster, r.Result.Status, r.Result.Message}
+	case *wire.KvEntriesRes:
+		return answer{r.Header.Cluster, r.Result.Status, r.Result.Message}
+	case *wire.KvHistoryRes:
 		return answer{r.Header.Cluster, r.Result.Status, r.Result.Message}
 	case *wire.KvTxnRes:
 		return answer{r.Header.Cluster, r.Result.Status, r.Result.Message}

@@ -3,120 +3,37 @@ package kv
 import (
 	"context"
 	"crypto/rand"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"math"
-	"sync"
+	"strings"
 	"time"
 
 	wire "sundial.example/kv/gen/kv"
 )
 
-// Timers stand still while the machine sleeps, so none runs for longer.
-const look = 500 * time.Millisecond
+// LeaseID identifies a lease, which may belong to another process. As a PutOption, it attaches the key to that lease.
+type LeaseID [8]byte
 
-// kept is a lease or a lock, which is renewed until it is released or lost.
-type kept struct {
-	what     string
-	client   *Client
-	ctx      context.Context
-	end      context.CancelCauseFunc
-	giveBack func(context.Context) error
+// String returns the id as 16 hex digits, the form that kv_client and the other clients use.
+func (id LeaseID) String() string { return hex.EncodeToString(id[:]) }
 
-	mu sync.Mutex
-	// Nobody else can have it for ttl after since, which was taken before the call was sent.
-	since, ttl time.Duration
-}
-
-// renewal returns the new time to live, or ErrLost.
-type renewal func(context.Context, limits) (time.Duration, error)
-
-func (c *Client) keep(what string, since, ttl time.Duration, renew renewal, giveBack func(context.Context) error) *kept {
-	k := &kept{what: what, client: c, giveBack: giveBack, since: since, ttl: ttl}
-	k.ctx, k.end = context.WithCancelCause(context.Background())
-	go k.renew(renew)
-	// Apart from the renewals, so that the loss is told in time whatever they wait for.
-	go func() {
-		for left := k.left(); left > 0; left = k.left() {
-			select {
-			case <-time.After(min(left, look)):
-			case <-k.ctx.Done():
-			case <-c.open.Done():
-			}
-		}
-	}()
-	return k
-}
-
-// Context returns a context that is canceled, with ErrLost as its cause, before the lock or lease can expire on the
-// servers. Release also cancels it.
-func (k *kept) Context() context.Context { return k.ctx }
-
-// Err returns nil while the lock or lease is certain to be held, and ErrLost afterwards. It reads the clock, so it is
-// correct even immediately after the process resumes from a pause.
-func (k *kept) Err() error {
-	k.left()
-	return context.Cause(k.ctx)
-}
-
-// Release releases the lock or revokes the lease, even if ctx is already canceled. If the request fails, the lock or
-// lease expires after its TTL.
-func (k *kept) Release(ctx context.Context) error {
-	k.lose("it was released")
-	ctx, cancel := withLastWord(ctx)
-	defer cancel()
-	return k.giveBack(ctx)
-}
-
-func (k *kept) lose(why string) { k.end(fmt.Errorf("%w: %s is lost: %s", ErrLost, k.what, why)) }
-
-func (k *kept) left() time.Duration {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	// It counts as lost a little before the servers may give it away, because clocks drift.
-	left := k.since + k.ttl - k.ttl/20 - now()
-	if left <= 0 {
-		k.lose("it could not be renewed in time")
-	} else if k.client.open.Err() != nil {
-		k.lose("the client is closed")
+// ParseLeaseID parses 16 hex digits.
+func ParseLeaseID(text string) (LeaseID, error) {
+	id, err := hex.DecodeString(strings.TrimSpace(text))
+	if err != nil || len(id) != len(LeaseID{}) {
+		return LeaseID{}, fmt.Errorf("%w: a lease id must be 16 hex digits; got %q", ErrInvalid, text)
 	}
-	if k.ctx.Err() != nil {
-		return 0
-	}
-	return left
+	return LeaseID(id), LeaseID(id).check()
 }
 
-func (k *kept) renew(renew renewal) {
-	for renewedAt := time.Now().Round(0); k.left() > 0; {
-		since, at := now(), time.Now().Round(0)
-		// A third leaves time for a lost answer. A step of the time of day may be the only sign that a virtual
-		// machine was paused.
-		if early := k.ttl/3 - max(since-k.since, at.Sub(renewedAt)); early > 0 {
-			sleep(k.ctx, min(early, look))
-			continue
-		}
-		// If a server hangs, there must be time to ask another one.
-		ttl, err := renew(k.ctx, limits{try: k.ttl / 5})
-		if errors.Is(err, ErrLost) {
-			k.lose("it has expired or was revoked")
-		} else if err != nil {
-			sleep(k.ctx, pause)
-		} else if k.left() > 0 {
-			k.mu.Lock()
-			k.since, k.ttl, renewedAt = since, ttl, at
-			k.mu.Unlock()
-		}
+// check rejects the zero id, which means "no lease" on the wire and would make a key permanent.
+func (id LeaseID) check() error {
+	if id == (LeaseID{}) {
+		return fmt.Errorf("%w: a lease id must not be all zeros", ErrInvalid)
 	}
-}
-
-// withLastWord ends a little later than ctx, for giving up what only this client knows of.
-func withLastWord(ctx context.Context) (context.Context, func()) {
-	late, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() { time.AfterFunc(2*time.Second, cancel) })
-	return late, func() {
-		stop()
-		cancel()
-	}
+	return nil
 }
 
 // Lease ties keys to the lifetime of their owner. The keys are deleted when the lease expires or is released.
@@ -125,31 +42,95 @@ type Lease struct {
 	ID [8]byte
 }
 
+// Detach stops renewing the lease without revoking it, so that another process can take over with KeepLease.
+func (l *Lease) Detach() { l.lose("it was detached") }
+
 // Lease creates a lease and renews it automatically until it is released. The context applies only to the creation.
 // The lease expires if it is not renewed for ttl, which must be between 2 seconds and 30 days.
 func (c *Client) Lease(ctx context.Context, ttl time.Duration) (*Lease, error) {
-	since := now()
-	id, err := c.grant(ctx, ttl, false)
+	ctx, end, err := c.beginCall(ctx)
 	if err != nil {
 		return nil, err
 	}
-	leases := []wire.KvLease{id}
-	renew := func(ctx context.Context, l limits) (time.Duration, error) {
-		res, err := call(ctx, c, wire.KvV1Client.LeaseRenew, wire.KvLeaseRenewArgs{Leases: leases}, l)
+	defer end()
+	for {
+		since := now()
+		id, err := c.grant(ctx, ttl, false)
 		if err != nil {
-			return 0, err
-		} else if res.Result.Ok.TtlMs[0] == 0 {
-			return 0, ErrLost
+			return nil, err
 		}
-		return duration(res.Result.Ok.TtlMs[0]), nil
+		lease, err := c.keepLease(ctx, id, since, ttl)
+		if err == nil {
+			c.releaseOnShutdown(lease.kept)
+		}
+		// The lease can expire while its response is delayed. It has no keys yet, so a new lease replaces it.
+		if !errors.Is(err, ErrLost) {
+			return lease, err
+		}
 	}
-	revoke := func(ctx context.Context) error { return c.revoke(ctx, id) }
-	return &Lease{c.keep(fmt.Sprintf("the lease %x", id), since, ttl, renew, revoke), id}, nil
 }
 
-func (c *Client) revoke(ctx context.Context, id wire.KvLease) error {
-	args := wire.KvLeaseRevokeArgs{Leases: []wire.KvLease{id}}
-	_, err := call(ctx, c, wire.KvV1Client.LeaseRevoke, args, limits{isWrite: true})
+// KeepLease renews an existing lease automatically until it is released or detached. It returns ErrLost if the lease
+// does not exist. Shutdown does not revoke the lease, because another process may also renew it.
+func (c *Client) KeepLease(ctx context.Context, id LeaseID) (*Lease, error) {
+	ctx, end, err := c.beginUnqueued(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	return c.keepLease(ctx, id, now(), 0)
+}
+
+// RenewLease renews a lease once and returns its TTL. It returns ErrLost if the lease does not exist.
+func (c *Client) RenewLease(ctx context.Context, id LeaseID) (time.Duration, error) {
+	ctx, end, err := c.beginUnqueued(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer end()
+	return c.renewLease(ctx, id, callOptions{traffic: renewalTraffic})
+}
+
+// RevokeLease revokes a lease and deletes its keys. A lease that does not exist is not an error.
+func (c *Client) RevokeLease(ctx context.Context, id LeaseID) error {
+	return c.revoke(ctx, id, callOptions{isWrite: true})
+}
+
+// keepLease starts renewing a lease that is known to last for ttl after since. If half of that time has passed, it
+// renews the lease before it returns.
+func (c *Client) keepLease(ctx context.Context, id LeaseID, since, ttl time.Duration) (_ *Lease, err error) {
+	renew := func(ctx context.Context, options callOptions) (time.Duration, error) {
+		return c.renewLease(ctx, id, options)
+	}
+	for now()-since >= ttl/2 {
+		since = now()
+		if ttl, err = renew(ctx, callOptions{traffic: renewalTraffic}); err != nil {
+			return nil, err
+		}
+	}
+	revoke := func(ctx context.Context) error { return c.revoke(ctx, id, releaseOptions) }
+	return &Lease{c.keep("the lease "+id.String(), since, ttl, renew, revoke), id}, nil
+}
+
+func (c *Client) renewLease(ctx context.Context, id LeaseID, options callOptions) (time.Duration, error) {
+	if err := id.check(); err != nil {
+		return 0, err
+	}
+	res, err := call(ctx, c, wire.KvV1Client.LeaseRenew, wire.KvLeaseRenewArgs{Leases: []wire.KvLease{id}}, options)
+	if err != nil {
+		return 0, err
+	}
+	if res.Result.Ok.TtlMs[0] == 0 {
+		return 0, fmt.Errorf("%w: the lease %s does not exist", ErrLost, id)
+	}
+	return duration(res.Result.Ok.TtlMs[0]), nil
+}
+
+func (c *Client) revoke(ctx context.Context, id LeaseID, options callOptions) error {
+	if err := id.check(); err != nil {
+		return err
+	}
+	_, err := call(ctx, c, wire.KvV1Client.LeaseRevoke, wire.KvLeaseRevokeArgs{Leases: []wire.KvLease{id}}, options)
 	return err
 }
 
@@ -159,7 +140,7 @@ func (c *Client) grant(ctx context.Context, ttl time.Duration, endsWithKeys bool
 	// A gateway to etcd ignores the first bit.
 	args.Lease[0] &= 0x7f
 	if err == nil {
-		_, err = call(ctx, c, wire.KvV1Client.LeaseGrant, args, limits{})
+		_, err = call(ctx, c, wire.KvV1Client.LeaseGrant, args, callOptions{})
 	}
 	return args.Lease, err
 }

@@ -36,6 +36,14 @@ type Lock struct {
 // Lock acquires a lock. It waits until ctx is canceled, and keeps retrying during outages. Canceling ctx after the
 // lock is acquired does not release the lock.
 func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*Lock, error) {
+	if err := checkPair(name, options.Value); err != nil {
+		return nil, err
+	}
+	ctx, end, err := c.beginWait(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
 	ttl := cmp.Or(options.TTL, 10*time.Second)
 	args := wire.KvLockArgs{Name: []byte(name), Value: options.Value, TtlMs: milliseconds(ttl), OnlyIfFree: options.NoWait}
 	var place []byte
@@ -43,13 +51,15 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 	// It asks for the turn; or joins the queue, also after being away for so long that the place is lost.
 	step := func() (wire.KvLockRes, error) {
 		if since = now(); place != nil {
-			return c.askTurn(ctx, place, limits{wait: min(20*time.Second, ttl/5*2), try: ttl / 5})
+			wait := min(20*time.Second, ttl/5*2)
+			return c.askTurn(ctx, place, callOptions{traffic: lockWaitTraffic, wait: wait, failOverAfter: ttl / 5})
 		}
-		late, cancel := withLastWord(ctx)
+		// Only the response names the queue entry. Without it, the entry would block the lock until it expires.
+		late, cancel := withCleanupGrace(ctx)
 		defer cancel()
-		return write(late, c, wire.KvV1Client.Lock, &args, &args.Session, &args.Sequence)
+		joining := callOptions{giveUp: ctx.Done(), mustSettle: !options.NoWait}
+		return write(late, c, wire.KvV1Client.Lock, &args, &args.Session, &args.Sequence, joining)
 	}
-	var err error
 	for err == nil && ctx.Err() == nil {
 		var res wire.KvLockRes
 		if options.NoWait {
@@ -58,9 +68,11 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 			res, err = outlast(ctx, c, step)
 		}
 		switch ok := res.Result.Ok; {
-		case errors.Is(err, ErrLost):
+		case res.Result.Status == wire.KV_GONE:
 			place, err = nil, nil
 		case err != nil:
+		case ctx.Err() == context.Canceled:
+			place = ok.Place
 		// An answer that took long would give a lock that is about to be lost.
 		case ok.Held && now()-since < duration(ok.ValidMs)/2:
 			return c.hold(ok, since), nil
@@ -72,33 +84,69 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 		}
 	}
 	if place != nil {
-		late, cancel := withLastWord(ctx)
+		late, cancel := withCleanupGrace(ctx)
 		defer cancel()
 		// If this fails, the place ends with its time.
-		_, _ = c.Delete(late, string(place))
+		_ = c.leaveQueue(late, place)
 	}
-	return nil, cmp.Or(err, ctx.Err())
+	return nil, withContextError(ctx, err)
+}
+
+// WithLock acquires a lock, runs work, and releases the lock, even if work panics. The context that work receives ends
+// when ctx ends or the lock is lost. If the lock was lost before work returned, the error matches ErrLost.
+func (c *Client) WithLock(
+	ctx context.Context, name string, options LockOptions, work func(context.Context, *Lock) error,
+) error {
+	lock, err := c.Lock(ctx, name, options)
+	if err != nil {
+		return err
+	}
+	// A failed release does not undo the work, and the lock then expires.
+	defer lock.Release(ctx)
+	guarded, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	check := func() {
+		if lost := lock.Err(); lost != nil {
+			cancel(lost)
+		}
+	}
+	stop := context.AfterFunc(lock.ctx, check)
+	defer stop()
+	err = work(&heldContext{guarded, check}, lock)
+	if lost, isLost := lock.Err().(*lostError); isLost && !lost.isDeliberate && !errors.Is(err, lost) {
+		return errors.Join(err, lost)
+	}
+	return err
+}
+
+// leaveQueue deletes the queue entry of a holder or waiter.
+func (c *Client) leaveQueue(ctx context.Context, place []byte) error {
+	args := wire.KvDeleteArgs{Key: place}
+	_, err := write(ctx, c, wire.KvV1Client.Delete, &args, &args.Session, &args.Sequence, releaseOptions)
+	if errors.Is(err, ErrNotFound) {
+		return nil
+	}
+	return err
 }
 
 // askTurn renews a place, and says whether it is first.
-func (c *Client) askTurn(ctx context.Context, place []byte, l limits) (wire.KvLockRes, error) {
+func (c *Client) askTurn(ctx context.Context, place []byte, l callOptions) (wire.KvLockRes, error) {
 	return call(ctx, c, wire.KvV1Client.LockWait, wire.KvLockWaitArgs{Place: place, WaitMs: milliseconds(l.wait)}, l)
 }
 
 func (c *Client) hold(ok *wire.KvLockOk, since time.Duration) *Lock {
-	renew := func(ctx context.Context, l limits) (time.Duration, error) {
+	renew := func(ctx context.Context, l callOptions) (time.Duration, error) {
 		res, err := c.askTurn(ctx, ok.Place, l)
 		if err != nil {
 			return 0, err
 		}
 		return duration(res.Result.Ok.ValidMs), nil
 	}
-	leave := func(ctx context.Context) error {
-		_, err := c.Delete(ctx, string(ok.Place))
-		return err
-	}
+	leave := func(ctx context.Context) error { return c.leaveQueue(ctx, ok.Place) }
 	what := fmt.Sprintf("the lock at %q", ok.Place)
-	return &Lock{c.keep(what, since, duration(ok.ValidMs), renew, leave), string(ok.Place), ok.Ticket}
+	held := c.keep(what, since, duration(ok.ValidMs), renew, leave)
+	c.releaseOnShutdown(held)
+	return &Lock{held, string(ok.Place), ok.Ticket}
 }
 
 // Holders yields the current holder of a lock and then each new holder, or nil when the lock is free. Use it to

@@ -50,7 +50,7 @@ func Reverse() ReadOption { return func(args *wire.KvListArgs) { args.Backwards 
 // Limit sets the maximum number of keys. Zero means no limit.
 func Limit(keys uint32) ReadOption { return func(args *wire.KvListArgs) { args.Limit = keys } }
 
-// Levels makes Keys group keys by their prefix up to the separator, as ls shows directories.
+// Levels makes Keys and Entries group keys by their prefix up to the separator, as ls shows directories.
 func Levels(separator byte) ReadOption {
 	return func(args *wire.KvListArgs) { args.What, args.Separator = wire.KV_LIST_LEVELS, uint32(separator) }
 }
@@ -66,13 +66,13 @@ func (c *Client) Pages(ctx context.Context, span Span, options ...ReadOption) it
 
 // Scan is like Pages, but yields the pairs one by one.
 func (c *Client) Scan(ctx context.Context, span Span, options ...ReadOption) iter.Seq2[Pair, error] {
-	return flatten(c.Pages(ctx, span, options...), func(page Page) []Pair { return page.Pairs })
+	return flatten(ctx, c.Pages(ctx, span, options...), func(page Page) []Pair { return page.Pairs })
 }
 
 // Keys is like Scan, but does not read values.
 func (c *Client) Keys(ctx context.Context, span Span, options ...ReadOption) iter.Seq2[[]byte, error] {
 	pages := c.pages(ctx, listArgs(span, wire.KV_LIST_KEYS, options), false)
-	return flatten(pages, func(page Page) [][]byte { return page.Keys })
+	return flatten(ctx, pages, func(page Page) [][]byte { return page.Keys })
 }
 
 // Count returns the number of keys in a range.
@@ -100,7 +100,7 @@ func listArgs(span Span, what wire.KvListWhat, options []ReadOption) wire.KvList
 func (c *Client) pages(ctx context.Context, first wire.KvListArgs, outlasts bool) iter.Seq2[Page, error] {
 	return func(yield func(Page, error) bool) {
 		args, left := first, first.Limit
-		ask := func() (wire.KvListRes, error) { return call(ctx, c, wire.KvV1Client.List, args, limits{}) }
+		ask := func() (wire.KvListRes, error) { return call(ctx, c, wire.KvV1Client.List, args, callOptions{}) }
 		for {
 			args.Limit = min(left, wire.KV_RANGE_MAX)
 			var res wire.KvListRes
@@ -124,15 +124,22 @@ func (c *Client) pages(ctx context.Context, first wire.KvListArgs, outlasts bool
 	}
 }
 
-func flatten[Whole, Part any](wholes iter.Seq2[Whole, error], parts func(Whole) []Part) iter.Seq2[Part, error] {
+// flatten yields the parts of each page or batch. It stops as soon as ctx ends, even if more parts have been received.
+func flatten[Whole, Part any](
+	ctx context.Context, wholes iter.Seq2[Whole, error], parts func(Whole) []Part,
+) iter.Seq2[Part, error] {
 	return func(yield func(Part, error) bool) {
+		var none Part
 		for whole, err := range wholes {
 			if err != nil {
-				var none Part
 				yield(none, err)
 				return
 			}
 			for _, part := range parts(whole) {
+				if err := contextError(ctx); err != nil {
+					yield(none, err)
+					return
+				}
 				if !yield(part, nil) {
 					return
 				}

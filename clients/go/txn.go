@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	wire "sundial.example/kv/gen/kv"
@@ -22,21 +23,24 @@ type (
 )
 
 // If returns a branch with these checks.
-func If(checks ...Check) Branch { return Branch{Checks: checks} }
+func If(checks ...Check) Branch { return Branch{Checks: slices.Clone(checks)} }
 
 // Then adds operations to the branch.
 func (b Branch) Then(ops ...Op) Branch { return Branch{b.Checks, slices.Concat(b.Ops, ops)} }
 
 // Do returns a branch without checks. Use it as the only branch, or as the final "else" branch.
-func Do(ops ...Op) Branch { return Branch{Ops: ops} }
+func Do(ops ...Op) Branch { return Branch{Ops: slices.Clone(ops)} }
 
 // Txn atomically runs the first branch whose checks all hold. It returns a ConflictError if there is no such branch.
 func (c *Client) Txn(ctx context.Context, branches ...Branch) (Done, error) {
 	var args wire.KvTxnArgs
 	for _, branch := range branches {
+		if err := checkBranch(branch); err != nil {
+			return Done{}, err
+		}
 		args.Branches = append(args.Branches, wire.KvBranch(branch))
 	}
-	res, err := write(ctx, c, wire.KvV1Client.Txn, &args, &args.Session, &args.Sequence)
+	res, err := write(ctx, c, wire.KvV1Client.Txn, &args, &args.Session, &args.Sequence, callOptions{})
 	if errors.Is(err, ErrConflict) {
 		return Done{}, &ConflictError{Failed: res.Result.Failed}
 	} else if err != nil {
@@ -85,15 +89,15 @@ func (c *Client) DeleteSpan(ctx context.Context, span Span) (deleted int64, _ er
 	}
 }
 
-// Put sets a key.
+// Put sets a key. Like all operations and checks, it copies the value, so the caller may reuse the buffer.
 func Put(key string, value []byte) Op {
-	return Op{Kind: wire.KV_OP_PUT, Key: []byte(key), Value: value}
+	return Op{Kind: wire.KV_OP_PUT, Key: []byte(key), Value: slices.Clone(value)}
 }
 
 // PutNumbered creates a key that consists of the prefix and an increasing number in 16 hex digits. The result's
 // Number is that number.
 func PutNumbered(prefix string, value []byte) Op {
-	return Op{Kind: wire.KV_OP_PUT_NUMBERED, Key: []byte(prefix), Value: value}
+	return Op{Kind: wire.KV_OP_PUT_NUMBERED, Key: []byte(prefix), Value: slices.Clone(value)}
 }
 
 // Get reads a key. The result's Pairs is empty if the key does not exist.
@@ -121,8 +125,11 @@ func DeleteSpan(span Span, limit int64) Op {
 
 func check(field wire.KvField, relation wire.KvRelation, span Span, number int64, value []byte) Check {
 	key, end := []byte(span.Start), []byte(span.End)
-	return Check{Field: field, Relation: relation, Key: key, End: end, Number: number, Value: value}
+	return Check{Field: field, Relation: relation, Key: key, End: end, Number: number, Value: slices.Clone(value)}
 }
+
+// revisionNumber converts a revision without wrapping around, so that the server rejects a value that is too large.
+func revisionNumber(revision uint64) int64 { return int64(min(revision, math.MaxInt64)) }
 
 // Equals holds if the key has this value.
 func Equals(key string, value []byte) Check {
@@ -144,7 +151,7 @@ func Missing(key string) Check { return HasRevision(key, 0) }
 
 // HasRevision holds if the key was last changed at modRevision. With 0, it holds if the key does not exist.
 func HasRevision(key string, modRevision uint64) Check {
-	return check(wire.KV_MOD_REVISION, wire.KV_EQUAL, Span{Start: key}, int64(modRevision), nil)
+	return check(wire.KV_MOD_REVISION, wire.KV_EQUAL, Span{Start: key}, revisionNumber(modRevision), nil)
 }
 
 // AtLeast holds if the key's value, a decimal integer, is at least number. A missing key counts as 0.
@@ -178,5 +185,5 @@ func CountAtMost(span Span, keys int64) Check {
 
 // UnchangedSince holds if no key in the range was put or deleted after revision, usually the Revision of a Page.
 func UnchangedSince(span Span, revision uint64) Check {
-	return check(wire.KV_SPAN_CHANGE, wire.KV_AT_MOST, span, int64(revision), nil)
+	return check(wire.KV_SPAN_CHANGE, wire.KV_AT_MOST, span, revisionNumber(revision), nil)
 }

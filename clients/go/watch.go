@@ -13,7 +13,7 @@ import (
 	wire "sundial.example/kv/gen/kv"
 )
 
-// Short, because a server that hangs looks like one that waits.
+// watchWait is the duration of a long poll. It is short, because a server keeps the poll of a canceled watch this long.
 const watchWait = 2 * time.Second
 
 // Cluster, revision, and how many pairs of its state or of its changes were seen, unless all were.
@@ -41,6 +41,13 @@ const (
 	KindProgress Kind = "progress" // sent every few seconds: no watched key changed up to this revision
 )
 
+func kindOf(event wire.KvEvent) Kind {
+	if event.Kind == wire.KV_EVENT_DELETE {
+		return KindDelete
+	}
+	return KindPut
+}
+
 // Change is a change of one key, or a pair of the initial state. Its Kind is KindState, KindPut or KindDelete.
 type Change struct {
 	Pair
@@ -60,14 +67,22 @@ type Batch struct {
 
 // Watch is like WatchBatches, but yields the changes one by one.
 func (c *Client) Watch(ctx context.Context, span Span, options WatchOptions) iter.Seq2[Change, error] {
-	return flatten(c.WatchBatches(ctx, span, options), func(batch Batch) []Change { return batch.Changes })
+	return flatten(ctx, c.WatchBatches(ctx, span, options), func(batch Batch) []Change { return batch.Changes })
 }
 
 // WatchBatches yields each change exactly once and in order, in one batch per revision. It keeps retrying during
 // outages.
 func (c *Client) WatchBatches(ctx context.Context, span Span, options WatchOptions) iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
-		w := watch{client: c, span: span, yield: yield}
+		// One response can hold many batches, and a canceled watch must not deliver the remaining ones.
+		deliver := func(batch Batch) bool {
+			if err := contextError(ctx); err != nil {
+				yield(Batch{}, err)
+				return false
+			}
+			return yield(batch, nil)
+		}
+		w := watch{client: c, span: span, yield: deliver}
 		err := w.begin(options)
 		if err == nil {
 			err = w.run(ctx)
@@ -81,7 +96,7 @@ func (c *Client) WatchBatches(ctx context.Context, span Span, options WatchOptio
 type watch struct {
 	client        *Client
 	span          Span
-	yield         func(Batch, error) bool
+	yield         func(Batch) bool
 	cluster, next uint64
 	// Where an earlier watch has stopped.
 	revision uint64
@@ -144,8 +159,17 @@ func (w *watch) ask(ctx context.Context, wait time.Duration) (*wire.KvWatchOk, e
 		span.End = span.Start
 	}
 	args := wire.KvWatchArgs{Cluster: w.cluster, From: w.next, Spans: []wire.KvSpan{span}, WaitMs: milliseconds(wait)}
+	ctx, end, err := w.client.beginWait(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	options := callOptions{wait: wait}
+	if wait > 0 {
+		options.traffic = watchTraffic
+	}
 	res, err := outlast(ctx, w.client, func() (wire.KvWatchRes, error) {
-		return call(ctx, w.client, wire.KvV1Client.Watch, args, limits{wait: wait})
+		return call(ctx, w.client, wire.KvV1Client.Watch, args, options)
 	})
 	w.cluster = res.Header.Cluster
 	return res.Result.Ok, err
@@ -166,7 +190,7 @@ func (w *watch) state(ctx context.Context) (goesOn bool, _ error) {
 			}
 		}
 		w.next = page.Revision + 1
-		if batch.Changes != nil && !w.yield(batch, nil) {
+		if batch.Changes != nil && !w.yield(batch) {
 			return false, nil
 		}
 	}
@@ -179,10 +203,7 @@ func (w *watch) changes(events []wire.KvEvent) (goesOn bool) {
 	seen := 0
 	for i, event := range events {
 		revision := event.Pair.ModRevision
-		change := Change{event.Pair, KindPut, w.position(revision)}
-		if event.Kind == wire.KV_EVENT_DELETE {
-			change.Kind = KindDelete
-		}
+		change := Change{event.Pair, kindOf(event), w.position(revision)}
 		isLast := i+1 == len(events) || events[i+1].Pair.ModRevision != revision
 		if seen++; !isLast {
 			change.Position += ":c" + strconv.Itoa(seen)
@@ -191,7 +212,7 @@ func (w *watch) changes(events []wire.KvEvent) (goesOn bool) {
 			changes = append(changes, change)
 		}
 		if isLast {
-			if !w.yield(Batch{KindChanges, revision, changes, change.Position}, nil) {
+			if !w.yield(Batch{KindChanges, revision, changes, change.Position}) {
 				return false
 			}
 			changes, seen = nil, 0
@@ -205,7 +226,7 @@ func (w *watch) empty(kind Kind, revision uint64) (goesOn bool) {
 	if revision < w.revision {
 		position = fmt.Sprintf("%s:c%d", w.position(w.revision), w.count)
 	}
-	return w.yield(Batch{kind, revision, nil, position}, nil)
+	return w.yield(Batch{kind, revision, nil, position})
 }
 
 func (w *watch) position(revision uint64) string { return fmt.Sprintf("%x:%d", w.cluster, revision) }

@@ -9,10 +9,14 @@ import (
 	"crypto/x509"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
+	"iter"
 	"math/big"
 	"net"
 	"os"
+	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -169,10 +173,189 @@ func TestMistakesAreRefused(t *testing.T) {
 	client := connect(t, os.Getenv("SUNDIAL_SERVERS"))
 	_, err := client.Put(ctx, strings.Repeat("k", 4097), nil)
 	is(t, err, kv.ErrInvalid)
+	is(t, err, kv.ErrOutOfLimits)
+	_, err = client.Txn(ctx, kv.If(kv.AtMost("k", 1<<62)))
+	is(t, err, kv.ErrInvalid)
 	_, err = client.DeleteSpan(ctx, kv.Prefix(""))
 	is(t, err, kv.ErrInvalid)
 	_, err = client.Txn(ctx, kv.Do(slices.Repeat([]kv.Op{kv.Put("k", make([]byte, 1<<20))}, 5)...))
 	is(t, err, kv.ErrTooLarge)
 	_, err = kv.New(kv.Config{Servers: []string{"localhost"}})
 	is(t, err, kv.ErrInvalid)
+}
+
+func collect[T any](t *testing.T, items iter.Seq2[T, error]) (all []T) {
+	t.Helper()
+	for item, err := range items {
+		is(t, err, nil)
+		all = append(all, item)
+	}
+	return all
+}
+
+// concurrently runs count calls at the same time, and returns their errors.
+func concurrently(count int, call func(index int) error) (errs []error) {
+	results := make(chan error)
+	for index := range count {
+		go func() { results <- call(index) }()
+	}
+	for range count {
+		errs = append(errs, <-results)
+	}
+	return errs
+}
+
+func TestACallReportsALostLockButNoOtherCauseOfItsContext(t *testing.T) {
+	client := connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	lock, err := client.Lock(ctx, "ended", kv.LockOptions{})
+	is(t, err, nil)
+	is(t, errors.Join(concurrently(3, func(int) error { return lock.Release(ctx) })...), nil)
+	_, err = client.Txn(lock.Context(), kv.Do(kv.Put("late", nil)))
+	is(t, err, kv.ErrLost)
+	is(t, err, context.Canceled)
+	group, cancel := context.WithCancelCause(ctx)
+	cancel(kv.ErrNotFound)
+	if _, err = client.Delete(group, "late"); err != context.Canceled {
+		t.Fatal(err)
+	}
+}
+
+func TestWithLockReleasesAfterAPanicAndReportsOnlyAnUnintendedLoss(t *testing.T) {
+	client := connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	run := func(work func(context.Context, *kv.Lock) error) error {
+		return client.WithLock(ctx, "guarded", kv.LockOptions{NoWait: true}, work)
+	}
+	func() {
+		defer func() { recover() }()
+		run(func(context.Context, *kv.Lock) error { panic("failed") })
+	}()
+	is(t, run(func(ctx context.Context, lock *kv.Lock) error { return lock.Release(ctx) }), nil)
+	is(t, run(func(context.Context, *kv.Lock) error { return client.Shutdown(ctx) }), kv.ErrLost)
+}
+
+func TestACancelledIteratorYieldsNoBufferedItems(t *testing.T) {
+	client := connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	span := kv.Prefix("buffered/")
+	first, err := client.Put(ctx, "buffered/a", nil)
+	is(t, err, nil)
+	_, err = client.Put(ctx, "buffered/b", nil)
+	is(t, err, nil)
+	scanning, cancel := context.WithCancel(ctx)
+	defer cancel()
+	for _, err := range client.Scan(scanning, span) {
+		is(t, err, scanning.Err())
+		cancel()
+	}
+	watching, cancel := context.WithCancel(ctx)
+	defer cancel()
+	for _, err := range client.WatchBatches(watching, span, kv.WatchOptions{From: first}) {
+		is(t, err, watching.Err())
+		cancel()
+	}
+}
+
+func TestALeaseIsHandedOverByItsID(t *testing.T) {
+	first := connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	lease, err := first.Lease(ctx, time.Hour)
+	is(t, err, nil)
+	lease.Detach()
+	is(t, first.Shutdown(ctx), nil)
+	id, err := kv.ParseLeaseID(kv.LeaseID(lease.ID).String())
+	is(t, err, nil)
+	second := connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	_, err = second.Put(ctx, "handed", []byte("over"), id)
+	is(t, err, nil)
+	entry := collect(t, second.EntriesWithValues(ctx, kv.Key("handed")))[0]
+	if entry.Lease != id || entry.TTL != time.Hour || string(entry.Value) != "over" {
+		t.Fatal(entry)
+	}
+	is(t, second.RevokeLease(ctx, id), nil)
+	_, err = second.RenewLease(ctx, id)
+	is(t, err, kv.ErrLost)
+	_, err = second.Put(ctx, "handed", nil, kv.LeaseID{})
+	is(t, err, kv.ErrInvalid)
+}
+
+func TestEntriesAndHistorySpanSeveralPages(t *testing.T) {
+	client := connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	is(t, errors.Join(concurrently(1100, func(index int) error {
+		_, err := client.Txn(ctx, kv.Do(kv.Add("paged", 1), kv.Put(fmt.Sprintf("paged/%04d", index), nil)))
+		return err
+	})...), nil)
+	versions := collect(t, client.History(ctx, "paged", kv.Limit(1050)))
+	if len(versions) != 1050 || string(versions[1049].Value) != "51" {
+		t.Error(len(versions), versions[len(versions)-1])
+	}
+	entries := collect(t, client.Entries(ctx, kv.Prefix("paged/"), kv.Reverse(), kv.Limit(1050)))
+	if len(entries) != 1050 || string(entries[1049].Key) != "paged/0050" || entries[1049].IsExpiryUnknown {
+		t.Error(len(entries), entries[len(entries)-1])
+	}
+	if levels := collect(t, client.Entries(ctx, kv.Prefix("paged"), kv.Levels('/'))); len(levels) != 2 || !levels[1].IsLevel {
+		t.Error(levels)
+	}
+	if none := collect(t, client.Entries(ctx, kv.Span{Start: "paged", End: "paged"})); none != nil {
+		t.Error(none)
+	}
+}
+
+func TestOnlyTheSentWritesOfABurstAreUncertain(t *testing.T) {
+	const limit = 1000
+	cancelled, cancel := context.WithCancel(ctx)
+	defer cancel()
+	proxy, err := net.Listen("tcp", "127.0.0.1:0")
+	is(t, err, nil)
+	defer proxy.Close()
+	// The proxy swallows the writes. It cancels them when a ping follows, which shows that the client sends no more.
+	go func() {
+		defer cancel()
+		client, _ := proxy.Accept()
+		server, _ := net.Dial("tcp", os.Getenv("SUNDIAL_SERVERS"))
+		go io.Copy(client, server)
+		for writes := 0; ; {
+			call := make([]byte, 4, 256)
+			if _, err := io.ReadFull(client, call); err != nil {
+				return
+			}
+			call = call[:4+call[3]]
+			io.ReadFull(client, call[4:])
+			if strings.Contains(string(call), "burst") {
+				writes++
+			} else if writes < limit {
+				server.Write(call)
+			} else {
+				return
+			}
+		}
+	}()
+	client := connect(t, proxy.Addr().String())
+	errs := concurrently(3*limit, func(int) error {
+		_, err := client.Put(cancelled, "burst", nil)
+		return err
+	})
+	if uncertain := slices.DeleteFunc(errs, func(err error) bool { return err == context.Canceled }); len(uncertain) != limit {
+		t.Fatal(len(uncertain))
+	}
+}
+
+func TestCloseLeavesNoQueueEntryAndNoGoroutine(t *testing.T) {
+	holder := connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	options := kv.LockOptions{TTL: time.Hour}
+	lock, err := holder.Lock(ctx, "crowded", options)
+	is(t, err, nil)
+	client := connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	for range 200 {
+		go client.Lock(ctx, "crowded", options)
+	}
+	for range holder.Watch(ctx, kv.Prefix("crowded/"), kv.WatchOptions{From: lock.Ticket + 1}) {
+		break
+	}
+	client.Close()
+	if count, err := holder.Count(ctx, kv.Prefix("crowded/")); count != 1 {
+		t.Fatal(count, err)
+	}
+	holder.Close()
+	stacks := make([]byte, 1<<20)
+	for ofClient := regexp.MustCompile(`sundial\.example/kv(\.|/internal)`); ofClient.Match(stacks[:runtime.Stack(stacks, true)]); {
+		time.Sleep(10 * time.Millisecond)
+	}
 }

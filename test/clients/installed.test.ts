@@ -88,11 +88,18 @@ testThatNeeds(lackOfPython(), "Python: threads, fork, with-blocks and exceptions
 
 testThatNeeds(lackOfGo(), "Go: contexts and errors.Is", () =>
   withServer((address) =>
-    succeed(["go", "test", "-count=1", "-vet=off", join(ROOT, "test/clients/idioms_test.go")], {
-      cwd: GO_CLIENT,
-      env: { SUNDIAL_SERVERS: address },
-    }),
+    succeed(
+      ["go", "test", "-count=1", "-vet=off", "-timeout=2m", join(ROOT, "test/clients/idioms_test.go")],
+      {
+        cwd: GO_CLIENT,
+        env: { SUNDIAL_SERVERS: address },
+      },
+    ),
   ),
 );
+
+testThatNeeds(lackOfGo(), "Go: the module's unit tests pass", async () => {
+  await succeed(["go", "test", "-count=1", "-vet=off", "-timeout=2m", "./..."], { cwd: GO_CLIENT });
+});
 
 test.run();

@@ -1,12 +1,16 @@
 // test-mostly-waits
 // test-limit-ms: 400000
+// test-budget-s: 100
+// With an empty build cache, most of that time goes into compiling Go's standard library for the race detector.
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";
 import { CERTIFICATE_TOOLS_MISSING } from "../support/certificates.ts";
+import { GO_CLIENT, goCommand, lackOfGoRaceDetector } from "../support/languages.ts";
 import { loaderFlags } from "../support/loader-flags.ts";
 import { lackOf, testThatNeeds } from "../support/needs.ts";
 import { type Program, runThroughFaults } from "./services/faults.ts";
 
+const GO_SERVICE = new URL("./services/service.go", import.meta.url);
 const NODE_SERVICE = new URL("./services/node-service.ts", import.meta.url);
 
 const PROGRAMS: readonly Program[] = [
@@ -14,6 +18,12 @@ const PROGRAMS: readonly Program[] = [
     name: "a Node.js service with an abort signal for each request",
     lack: undefined,
     command: async () => [process.execPath, ...loaderFlags(NODE_SERVICE), fileURLToPath(NODE_SERVICE)],
+  },
+  {
+    // The race detector makes the exit code 66 if it has found a race.
+    name: "a Go service under the race detector with deadlines of 500 ms",
+    lack: lackOfGoRaceDetector(),
+    command: () => goCommand(fileURLToPath(GO_SERVICE), GO_CLIENT, ["-race"]),
   },
 ];
 

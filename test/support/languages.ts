@@ -24,6 +24,15 @@ export function lackOfGo(): string | undefined {
   return isInstalled("go", ["list", "iter"]) ? undefined : "Go 1.23 or later is missing";
 }
 
+export function lackOfGoRaceDetector(): string | undefined {
+  return (
+    lackOfGo() ??
+    (isInstalled("go", ["list", "-race", "runtime/race"])
+      ? undefined
+      : "Go's race detector needs a C compiler")
+  );
+}
+
 /** Runs a program that must succeed. @returns what it printed */
 export async function succeed(command: readonly string[], options?: ProgramOptions): Promise<string> {
   const { code, stdout, stderr } = await run(command, options);
@@ -37,8 +46,12 @@ export function pythonCommand(script: string): string[] {
 }
 
 /** @param source  a file or a package, in the module of the directory `cwd` */
-export async function goCommand(source: string, cwd: string = GO_CLIENT): Promise<string[]> {
+export async function goCommand(
+  source: string,
+  cwd: string = GO_CLIENT,
+  flags: readonly string[] = [],
+): Promise<string[]> {
   const program = join(scratchDirectory(), "program");
-  await succeed(["go", "build", "-buildvcs=false", "-ldflags=-s", "-o", program, source], { cwd });
+  await succeed(["go", "build", "-buildvcs=false", "-ldflags=-s", ...flags, "-o", program, source], { cwd });
   return [program];
 }

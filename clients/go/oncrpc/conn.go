@@ -24,6 +24,7 @@ type Conn struct {
 	socket      net.Conn
 	credential  []byte
 	recordLimit int
+	decoding    xdr.Options
 	calls       chan *queuedCall
 	ended       context.Context
 	end         context.CancelCauseFunc
@@ -45,8 +46,8 @@ type queuedCall struct {
 // take succeeds only once: either for the sender, or for a caller that gives up before the call is sent.
 func (q *queuedCall) take() bool { return q.taken.CompareAndSwap(false, true) }
 
-func newConn(socket net.Conn, credential []byte, recordLimit int) *Conn {
-	c := &Conn{socket: socket, credential: credential, recordLimit: recordLimit, xid: rand.Uint32()}
+func newConn(socket net.Conn, credential []byte, recordLimit int, decoding xdr.Options) *Conn {
+	c := &Conn{socket: socket, credential: credential, recordLimit: recordLimit, decoding: decoding, xid: rand.Uint32()}
 	c.calls, c.waiting = make(chan *queuedCall, 256), map[uint32]chan []byte{}
 	c.ended, c.end = context.WithCancelCause(context.Background())
 	context.AfterFunc(c.ended, func() { socket.Close() })
@@ -80,7 +81,7 @@ func Call[T any](
 	if err != nil {
 		return result, err
 	}
-	r := xdr.NewReader(reply)
+	r := xdr.NewReaderWith(reply, c.decoding)
 	if _, err = readHeader(r); err != nil {
 		return result, err
 	}

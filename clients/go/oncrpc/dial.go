@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sundial.example/kv/internal/tcp"
 	"sundial.example/kv/xdr"
 )
 
@@ -30,6 +31,37 @@ type Options struct {
 	Credential *AuthSys
 	// RecordLimit is the maximum size of a call or a reply in bytes. The default is 4 MiB.
 	RecordLimit int
+	// Decoding configures how replies are decoded.
+	Decoding xdr.Options
+	// Dialer opens the connection, and also the connection to rpcbind. Use it to set a source address, or to connect
+	// through a proxy or a tunnel. It receives the host name unresolved.
+	Dialer Dialer
+	// ReservedPort uses a TCP source port below 1024, as NFS servers require by default. This needs root or
+	// CAP_NET_BIND_SERVICE. Dialer must be nil or a *net.Dialer.
+	ReservedPort bool
+}
+
+// Dialer opens connections. A *net.Dialer is a Dialer. The network is "tcp" or "unix".
+type Dialer interface {
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// dial opens the socket.
+func (o Options) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if !o.ReservedPort || network != "tcp" {
+		if o.Dialer != nil {
+			return o.Dialer.DialContext(ctx, network, address)
+		}
+		return tcp.Racing(new(net.Dialer).DialContext)(ctx, network, address)
+	}
+	switch dialer := o.Dialer.(type) {
+	case nil:
+		return tcp.Racing(fromReservedPort(net.Dialer{}))(ctx, network, address)
+	case *net.Dialer:
+		return fromReservedPort(*dialer)(ctx, network, address)
+	default:
+		return nil, fmt.Errorf("with ReservedPort, Dialer must be nil or a *net.Dialer; got %T", dialer)
+	}
 }
 
 // Dial connects to "host:port" or "unix:PATH". Given only "host", it looks up the program's port with that host's
@@ -47,20 +79,20 @@ func Dial(ctx context.Context, address string, prog, vers uint32, options Option
 	target, isUnix := strings.CutPrefix(address, "unix:")
 	if !isUnix {
 		if port == "" {
-			if port, err = findPort(ctx, host, prog, vers); err != nil {
+			if port, err = findPort(ctx, host, prog, vers, options.Dialer); err != nil {
 				return nil, failure(ErrConnectFailed, false, err)
 			}
 		}
 		network, target = "tcp", net.JoinHostPort(host, port)
 	}
-	socket, err := new(net.Dialer).DialContext(ctx, network, target)
+	socket, err := options.dial(ctx, network, target)
 	if err == nil && options.TLS != nil {
 		socket, err = startTLS(ctx, socket, host, prog, vers, options.TLS.Clone())
 	}
 	if err != nil {
 		return nil, failure(ErrConnectFailed, false, err)
 	}
-	return newConn(socket, credential, cmp.Or(options.RecordLimit, 4<<20)), nil
+	return newConn(socket, credential, cmp.Or(options.RecordLimit, 4<<20), options.Decoding), nil
 }
 
 // SplitAddress splits an address for Dial into host and port. The port is empty if the address has none.
@@ -121,15 +153,15 @@ func startTLS(
 }
 
 // findPort asks by GETPORT over IPv4, which every port mapper has, and by GETADDR over IPv6 (RFC 1833).
-func findPort(ctx context.Context, host string, prog, vers uint32) (string, error) {
-	conn, err := Dial(ctx, net.JoinHostPort(host, rpcbindPort), rpcbind, 2, Options{})
+func findPort(ctx context.Context, host string, prog, vers uint32, dialer Dialer) (string, error) {
+	conn, err := Dial(ctx, net.JoinHostPort(host, rpcbindPort), rpcbind, 2, Options{Dialer: dialer})
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
 	// The protocol and a port; or the netid, an address and an owner.
 	version, rest, read := uint32(2), "\x00\x00\x00\x06\x00\x00\x00\x00", (*xdr.Reader).Uint32
-	if conn.socket.RemoteAddr().(*net.TCPAddr).IP.To4() == nil {
+	if remote, ok := conn.socket.RemoteAddr().(*net.TCPAddr); ok && remote.IP.To4() == nil {
 		version, rest, read = 3, "\x00\x00\x00\x04tcp6\x00\x00\x00\x00\x00\x00\x00\x00", readPortOfAddress
 	}
 	port, err := Call(ctx, conn, rpcbind, version, 3, func(w *xdr.Writer) {

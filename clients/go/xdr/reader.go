@@ -2,28 +2,46 @@ package xdr
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"math"
 )
 
 const (
-	depthLimit = 128
+	defaultDepthLimit = 128
 	// Four bytes can claim 2^32 - 1 elements that take no bytes. So many may be in one message.
 	emptyElementsLimit = 4096
 )
 
 var zeros [8]byte
 
+// Options configures decoding. The zero value is strict.
+type Options struct {
+	// DepthLimit is the maximum nesting of recursive types. The default is 128. The length of a list that is linked
+	// by a pointer does not count, but a list that is written as a union needs up to two levels for each element.
+	DepthLimit int
+	// AllowNonZeroPadding accepts padding bytes that are not zero, as libtirpc does.
+	AllowNonZeroPadding bool
+	// AllowTrailingBytes ignores bytes that follow the value.
+	AllowTrailingBytes bool
+}
+
 // Reader decodes untrusted input. It checks each length before allocating memory. After an error, it returns zero
 // values.
 type Reader struct {
 	checks
+	options       Options
 	rest          []byte
 	depth         int
 	emptyElements uint64
 }
 
 func NewReader(data []byte) *Reader { return &Reader{rest: data} }
+
+// NewReaderWith is like NewReader, but takes options.
+func NewReaderWith(data []byte, options Options) *Reader {
+	return &Reader{rest: data, options: options}
+}
 
 // Has reports whether count bytes remain, and records an error if not.
 func (r *Reader) Has(count uint64, field string) bool {
@@ -49,7 +67,7 @@ func (r *Reader) padded(length uint64, field string) []byte {
 	}
 	taken := r.rest
 	r.rest = taken[end:]
-	if !bytes.Equal(taken[length:end], zeros[:end-length]) {
+	if !bytes.Equal(taken[length:end], zeros[:end-length]) && !r.options.AllowNonZeroPadding {
 		r.fail(ErrBadPadding, "%s: the padding is not zero", field)
 	}
 	return taken[:length]
@@ -94,8 +112,9 @@ func (r *Reader) Text(limit uint32, field string) string { return string(r.count
 
 // Enter starts reading a recursive type and enforces the depth limit. If it returns true, the caller must call Leave.
 func (r *Reader) Enter() bool {
+	depthLimit := cmp.Or(r.options.DepthLimit, defaultDepthLimit)
 	if r.depth++; r.depth > depthLimit {
-		r.fail(ErrTooDeep, "nested deeper than %d", depthLimit)
+		r.fail(ErrTooDeep, "nested deeper than %d; raise Options.DepthLimit to allow this", depthLimit)
 	}
 	return r.err == nil
 }
@@ -138,7 +157,7 @@ func ReadFixedArray[T any](r *Reader, length uint32, size uint64, read func(*Rea
 // ReadLast reads a value that must consume all remaining bytes.
 func ReadLast[T any](r *Reader, read func(*Reader) T) (T, error) {
 	value := read(r)
-	if len(r.rest) > 0 {
+	if len(r.rest) > 0 && !r.options.AllowTrailingBytes {
 		r.fail(ErrTrailing, "%d bytes are left over", len(r.rest))
 	}
 	if r.err != nil {

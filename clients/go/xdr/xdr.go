@@ -45,6 +45,11 @@ func Unmarshal[T any](read func(*Reader) T, data []byte) (T, error) {
 	return ReadLast(NewReader(data), read)
 }
 
+// UnmarshalWith is like Unmarshal, but takes options.
+func UnmarshalWith[T any](read func(*Reader) T, data []byte, options Options) (T, error) {
+	return ReadLast(NewReaderWith(data, options), read)
+}
+
 // EnumText returns the name of an enum member, or its number if it has no name.
 func EnumText(name string, value int32) string {
 	if name == "" {

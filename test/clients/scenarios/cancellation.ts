@@ -35,6 +35,7 @@ export const CANCELLATION_SCENARIOS: Scenarios = {
 
   async "8.2: a lock that is granted after its wait was cancelled is released"({ drive, proxy, kv }) {
     const client = drive();
+    await client.says("get unwanted → -");
     await proxy.holdReplies(async () => {
       await client.says(`start lock unwanted ${LONG} me → -`);
       await queueLength(kv, "unwanted", 1);

@@ -118,6 +118,7 @@ export const LEASE_SCENARIOS: Scenarios = {
 
   async "6.4: a lease whose response took longer than its TTL is still valid"({ drive, proxy, kv }) {
     const client = drive();
+    await client.says("get fresh → -");
     let granted: Promise<void> | undefined;
     await proxy.holdReplies(async () => {
       granted = client.says("lease 3125 → -");
@@ -138,9 +139,11 @@ export const LEASE_SCENARIOS: Scenarios = {
 
   async "6.6: a put with a TTL replaces a lease that ended before the put arrived"({ drive, proxy, kv }) {
     const ttlMs = LONG + 2_000;
+    const client = drive();
+    await client.says("get replaced → -");
     let put: Promise<void> | undefined;
     await proxy.holdReplies(async () => {
-      put = drive().says(`expiring replaced ${ttlMs} → #`);
+      put = client.says(`expiring replaced ${ttlMs} → #`);
       await kv.leases.revoke(await leaseWithTtl(kv, ttlMs));
     });
     await put;

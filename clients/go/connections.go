@@ -1,0 +1,169 @@
+package kv
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	wire "sundial.example/kv/gen/kv"
+	"sundial.example/kv/internal/liveness"
+)
+
+// A server accepts 1024 concurrent calls on a connection, including long polls that the client has canceled.
+const maxPollsPerConnection = 500
+
+// traffic is a class of calls. Each class has its own connections, so that it never waits behind another class.
+type traffic int
+
+const (
+	ordinaryTraffic traffic = iota
+	renewalTraffic          // renewals and releases of locks and leases
+	watchTraffic
+	lockWaitTraffic
+)
+
+// linkSet holds one link to each server.
+type linkSet struct {
+	links []link
+	polls int // guarded by Client.mu
+}
+
+// link holds at most one connection to a server, and reconnects on demand.
+type link struct {
+	server int // the index in Client.servers
+	// Writes are tracked separately, because a server without a quorum still completes serializable reads.
+	reads, writes progress
+
+	conn    atomic.Pointer[liveness.Conn]
+	mu      sync.Mutex
+	dialing *dialing
+}
+
+// dialing is an attempt to connect. Its other fields are set when done is closed.
+type dialing struct {
+	done chan struct{}
+	conn *liveness.Conn
+	err  error
+}
+
+func newLinkSet(servers int) *linkSet {
+	set := &linkSet{links: make([]link, servers)}
+	for index := range set.links {
+		set.links[index].server = index
+	}
+	return set
+}
+
+// linksFor returns the links for one call, and a function to run when the call has ended.
+func (c *Client) linksFor(class traffic) (_ []link, done func()) {
+	switch class {
+	case ordinaryTraffic:
+		return c.ordinary.links, func() {}
+	case renewalTraffic:
+		return c.renewals.links, func() {}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	index := slices.IndexFunc(c.longPolls[class], func(set *linkSet) bool { return set.polls < maxPollsPerConnection })
+	if index < 0 {
+		index = len(c.longPolls[class])
+		c.longPolls[class] = append(c.longPolls[class], newLinkSet(len(c.servers)))
+	}
+	set := c.longPolls[class][index]
+	set.polls++
+	return set.links, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		set.polls--
+	}
+}
+
+// openConn returns the link's connection, or nil if it has none.
+func (l *link) openConn() *liveness.Conn {
+	if conn := l.conn.Load(); conn != nil && conn.IsOpen() {
+		return conn
+	}
+	return nil
+}
+
+// connect waits for a connection until ctx is done or giveUp is closed. Connecting then continues for later calls.
+func (c *Client) connect(ctx context.Context, l *link, giveUp <-chan struct{}) (*liveness.Conn, error) {
+	if conn := l.openConn(); conn != nil {
+		return conn, nil
+	}
+	attempt := c.startConnecting(l)
+	select {
+	case <-attempt.done:
+		return attempt.conn, attempt.err
+	case <-ctx.Done():
+	case <-giveUp:
+	}
+	return nil, errStillConnecting
+}
+
+// startConnecting returns the link's latest attempt to connect. It starts a new attempt if that one has failed, or if
+// its connection has closed.
+func (c *Client) startConnecting(l *link) *dialing {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.dialing != nil && (!isClosed(l.dialing.done) || l.openConn() != nil) {
+		return l.dialing
+	}
+	attempt := &dialing{done: make(chan struct{})}
+	l.dialing = attempt
+	go func() {
+		defer close(attempt.done)
+		attempt.conn, attempt.err = c.dial(c.servers[l.server])
+		l.conn.Store(attempt.conn)
+		if attempt.err != nil {
+			c.leave(l.server)
+		}
+	}()
+	return attempt
+}
+
+// dial connects and checks the server's cluster id, so that no write is sent to another cluster.
+func (c *Client) dial(server *liveness.Peer) (*liveness.Conn, error) {
+	conn, err := server.Dial(c.connected)
+	if err != nil {
+		return nil, err
+	}
+	if _, err = c.status(conn, max(c.config.Timeout, defaultTimeout)); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// status reads a server's status. It fails unless the server belongs to the client's cluster.
+func (c *Client) status(conn *liveness.Conn, timeout time.Duration) (wire.KvServerStatus, error) {
+	ctx, cancel := context.WithTimeout(c.connected, timeout)
+	defer cancel()
+	res, err := liveness.Call(conn, func(stub wire.KvV1Client) (wire.KvStatusRes, error) { return stub.Status(ctx) })
+	if err != nil {
+		return res.Status, err
+	}
+	if res.Header.Cluster == 0 {
+		return res.Status, fmt.Errorf("%w: the server has not joined a cluster yet", ErrUnavailable)
+	}
+	return res.Status, c.requireCluster(res.Header.Cluster)
+}
+
+func (c *Client) requireCluster(cluster uint64) error {
+	if cluster == 0 || c.cluster.CompareAndSwap(0, cluster) || c.cluster.Load() == cluster {
+		return nil
+	}
+	return fmt.Errorf("%w: the server's cluster id has changed; create a new client to use that cluster", ErrOtherCluster)
+}
+
+func isClosed(channel <-chan struct{}) bool {
+	select {
+	case <-channel:
+		return true
+	default:
+		return false
+	}
+}

@@ -1,0 +1,116 @@
+package kv
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+const (
+	// stallTimeout is how long calls may time out or be canceled, with none completing, before a server is left.
+	stallTimeout = time.Second
+	// idleAttemptTimeout ends an attempt on a server that responds only to pings. It is longer than the default
+	// request timeout of a server.
+	idleAttemptTimeout = 3500 * time.Millisecond
+	// idlePeriod is how long a connection is observed to decide whether it is transferring data.
+	idlePeriod = 2 * time.Second
+)
+
+// leave makes new calls start with the next server, unless they have already moved away from this server.
+func (c *Client) leave(server int) {
+	if c.preferred.CompareAndSwap(int32(server), int32((server+1)%len(c.servers))) {
+		c.nearest.noteFailover()
+	}
+}
+
+// attemptContext returns a context that ends when the call should move on from the link's server.
+func (d *delivery) attemptContext(ctx context.Context, l *link) (context.Context, func()) {
+	server := d.client.servers[l.server]
+	left := time.Until(d.deadline)
+	ctx, cancel := context.WithTimeout(ctx, min(left, d.attemptTimeout(server.RoundTrip())))
+	var timer *time.Timer
+	switch {
+	case len(d.client.servers) == 1:
+		return ctx, cancel
+	case d.attempts == 0 && d.wait == 0 && left < idleAttemptTimeout+time.Second:
+		// A short call leaves a third of its time for the next server, unless this server responds to a ping.
+		timer = time.AfterFunc(left/3, func() {
+			if !server.Responds(ctx, l.openConn(), left/3) {
+				cancel()
+			}
+		})
+	default:
+		timeout := d.forThisRound(max(idleAttemptTimeout+8*server.RoundTrip(), d.client.config.TryTimeout))
+		timer = time.AfterFunc(timeout-idlePeriod, func() {
+			defer cancel()
+			l.awaitIdle(ctx)
+		})
+	}
+	return ctx, func() {
+		timer.Stop()
+		cancel()
+	}
+}
+
+// attemptTimeout returns the limit that applies to an attempt even while it is transferring data.
+func (d *delivery) attemptTimeout(roundTrip time.Duration) time.Duration {
+	timeout := maxTimeout
+	if configured := d.client.config.TryTimeout; configured > 0 {
+		timeout = configured
+	}
+	if d.failOverAfter > 0 && len(d.client.servers) > 1 {
+		timeout = min(timeout, max(d.failOverAfter, 3*roundTrip))
+	}
+	return d.forThisRound(timeout)
+}
+
+// forThisRound doubles a timeout for each completed round, and adds the time that the server is asked to wait.
+func (d *delivery) forThisRound(timeout time.Duration) time.Duration {
+	// Both caps prevent an overflow.
+	return min(timeout, maxTimeout)<<min(d.attempts/len(d.client.servers), 20) + d.wait
+}
+
+// awaitIdle returns when the link has transferred no data for idlePeriod, or when ctx ends.
+func (l *link) awaitIdle(ctx context.Context) {
+	if l.openConn() == nil {
+		sleep(ctx, idlePeriod)
+	}
+	for ctx.Err() == nil {
+		if conn := l.openConn(); conn == nil || !conn.IsTransferring(ctx, idlePeriod) {
+			return
+		}
+	}
+}
+
+// progress detects a server that completes no calls, even if each caller waits only briefly.
+type progress struct {
+	mu          sync.Mutex
+	completedAt time.Time
+	// stalledSince is when the response to the first abandoned call was due. It is zero after a completed call.
+	stalledSince time.Time
+}
+
+func (p *progress) complete() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.completedAt = time.Now()
+	p.stalledSince = time.Time{}
+}
+
+// abandon records a call that ended without the response that was expected from the time due. It reports whether the
+// client should leave the server.
+func (p *progress) abandon(due time.Time) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if due.After(time.Now()) || p.completedAt.After(due) {
+		return false
+	}
+	if p.stalledSince.IsZero() || due.Before(p.stalledSince) {
+		p.stalledSince = due
+	}
+	if time.Since(p.stalledSince) < stallTimeout {
+		return false
+	}
+	p.stalledSince = time.Time{}
+	return true
+}

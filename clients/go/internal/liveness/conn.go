@@ -1,0 +1,205 @@
+package liveness
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync/atomic"
+	"time"
+
+	wire "sundial.example/kv/gen/kv"
+	"sundial.example/kv/oncrpc"
+)
+
+const (
+	// Silence is counted in checks, so that a pause of this process is not blamed on the server.
+	checkInterval = 250 * time.Millisecond
+	// These two timeouts apply to a fast network, and grow with the round-trip time.
+	probeTimeout          = time.Second
+	deadConnectionTimeout = 2 * time.Second
+	// A server can stop reading a connection with this many calls until its request timeout ends some of them.
+	backlogCalls   = 64
+	backlogTimeout = 3 * time.Second
+
+	slowestBytesPerSecond = 64 << 10
+	largestCallBytes      = 2 << 20
+	// An upload of this size delays the calls behind it.
+	bulkBytes = 64 << 10
+	// The responses to pings add up to less than this within a few seconds.
+	pingBytes = 1 << 10
+)
+
+// Conn is a connection to a server. It is safe for concurrent use.
+type Conn struct {
+	peer   *Peer
+	socket *socket
+	rpc    *oncrpc.Conn
+
+	callsInFlight atomic.Int32
+	isPinging     atomic.Bool
+	// The server is known to have read this many bytes.
+	confirmedBytes atomic.Int64
+}
+
+// IsOpen reports whether the connection can still be used.
+func (c *Conn) IsOpen() bool { return c.rpc.IsOpen() && c.socket.open.Err() == nil }
+
+// Close closes the connection. Its calls fail.
+func (c *Conn) Close() { c.rpc.Close() }
+
+// Call runs send, which makes one call with the stub, and monitors the connection meanwhile.
+func Call[Res any](c *Conn, send func(wire.KvV1Client) (Res, error)) (Res, error) {
+	written := c.socket.writtenBytes.Load()
+	if !c.isWaiting() {
+		c.confirmedBytes.Store(written)
+	}
+	c.callsInFlight.Add(1)
+	defer c.callsInFlight.Add(-1)
+	sent := time.Now()
+	res, err := send(wire.KvV1Client{RPC: c.rpc})
+	if err != nil {
+		return res, err
+	}
+	if written > c.confirmedBytes.Load() {
+		c.confirmedBytes.Store(written)
+	}
+	// A call may also have waited at the server, so it can only lower the estimate.
+	if elapsed := time.Since(sent); elapsed < c.peer.RoundTrip() {
+		c.peer.addRoundTrip(elapsed)
+	}
+	return res, nil
+}
+
+// IsTransferring reports whether an upload is pending, or more than a few pings' worth of data arrives within the
+// period. It also returns true if ctx ends first.
+func (c *Conn) IsTransferring(ctx context.Context, period time.Duration) bool {
+	before := c.socket.receivedBytes.Load()
+	return !sleep(ctx, period) || c.unconfirmedBytes() >= bulkBytes || c.socket.receivedBytes.Load()-before > pingBytes
+}
+
+func (c *Conn) isWaiting() bool { return c.callsInFlight.Load() > 0 || c.socket.owesReply.Load() }
+
+func (c *Conn) unconfirmedBytes() int64 {
+	return c.socket.writtenBytes.Load() - c.confirmedBytes.Load()
+}
+
+// ping sends a NULL call in the background, unless a ping is already in flight.
+func (c *Conn) ping() {
+	if c.isPinging.Swap(true) {
+		return
+	}
+	go func() {
+		defer c.isPinging.Store(false)
+		isBehindUpload := c.unconfirmedBytes() >= bulkBytes
+		elapsed, err := Call(c, func(stub wire.KvV1Client) (time.Duration, error) {
+			sent := time.Now()
+			err := stub.Null(c.socket.open)
+			return time.Since(sent), err
+		})
+		if err == nil && !isBehindUpload {
+			c.peer.addRoundTrip(elapsed)
+		}
+	}()
+}
+
+// monitor runs until the connection closes. It uses no timer while the connection is idle.
+func (c *Conn) monitor() {
+	for c.socket.open.Err() == nil {
+		if !c.isWaiting() {
+			select {
+			case <-c.socket.wrote:
+			case <-c.socket.open.Done():
+			}
+		}
+		if err := c.awaitData(); err != nil {
+			c.socket.abandon(err)
+		}
+	}
+}
+
+// awaitData follows one period of silence. It returns an error if the server hangs or the connection is dead.
+func (c *Conn) awaitData() error {
+	ctx, stopProbe := context.WithCancel(c.socket.open)
+	defer stopProbe()
+	received := c.socket.receivedBytes.Load()
+	var connectionSilence, serverSilence time.Duration
+	isProbing := false
+	for {
+		signsOfLife := c.peer.signsOfLife.Load()
+		if !sleep(ctx, checkInterval) || c.socket.receivedBytes.Load() != received || !c.isWaiting() {
+			return nil
+		}
+		connectionSilence += checkInterval
+		serverSilence += checkInterval
+		if c.peer.signsOfLife.Load() != signsOfLife {
+			serverSilence = 0
+		}
+		roundTrip := c.peer.RoundTrip()
+		pingAfter := checkInterval + 2*roundTrip
+		probeAfter := 2 * pingAfter
+		switch {
+		case hasReached(serverSilence, probeAfter+probeTimeout+8*roundTrip):
+			c.peer.OnHang()
+			return errServerHangs
+		case serverSilence < connectionSilence && hasReached(connectionSilence, c.deadAfter()):
+			return fmt.Errorf("nothing arrived for %v", connectionSilence)
+		case !isProbing && hasReached(serverSilence, probeAfter):
+			isProbing = true
+			go c.probe(ctx)
+		case hasReached(connectionSilence, pingAfter):
+			c.ping()
+		}
+	}
+}
+
+// deadAfter returns how long a connection to a live server may be silent. Nothing arrives during an upload.
+func (c *Conn) deadAfter() time.Duration {
+	upload := time.Duration(min(c.unconfirmedBytes(), largestCallBytes)) * time.Second / slowestBytesPerSecond
+	limit := deadConnectionTimeout + 4*c.peer.RoundTrip() + upload
+	if c.callsInFlight.Load() >= backlogCalls {
+		limit += backlogTimeout
+	}
+	return limit
+}
+
+// probe sends NULL calls on a separate connection until ctx is done. Their responses count as signs of life.
+func (c *Conn) probe(ctx context.Context) {
+	// Another address of the same host name may belong to another server.
+	var resolved string
+	if address, ok := c.socket.RemoteAddr().(*net.TCPAddr); ok {
+		resolved = address.String()
+	}
+	for ctx.Err() == nil {
+		probe, err := c.peer.open(ctx, resolved)
+		if err == nil {
+			for probe.IsOpen() {
+				probe.ping()
+				sleep(ctx, 2*checkInterval)
+			}
+		}
+		// A refusal is also a sign of life, because the server may be at its connection limit.
+		if ctx.Err() == nil && !isTimeout(err) {
+			c.peer.signsOfLife.Add(1)
+		}
+		sleep(ctx, checkInterval)
+	}
+}
+
+func isTimeout(err error) bool {
+	var failure net.Error
+	return errors.Is(err, errServerHangs) || errors.As(err, &failure) && failure.Timeout()
+}
+
+// hasReached compares with a limit that is rounded to the nearest check.
+func hasReached(silence, limit time.Duration) bool { return silence >= limit-checkInterval/2 }
+
+// sleep returns false if ctx ends before the duration has passed.
+func sleep(ctx context.Context, duration time.Duration) bool {
+	select {
+	case <-time.After(duration):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,102 @@
+// Package liveness opens connections that close themselves when their server hangs or the network drops them. It
+// implements section 2 of docs/client-specification.md.
+package liveness
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"sync/atomic"
+	"time"
+
+	wire "sundial.example/kv/gen/kv"
+	"sundial.example/kv/internal/certs"
+	"sundial.example/kv/internal/tcp"
+	"sundial.example/kv/oncrpc"
+)
+
+const (
+	// connectStepTimeout limits each round trip of connecting. It allows for one lost SYN.
+	connectStepTimeout = 2 * time.Second
+	// A longer sample comes from a pause or a queue, and does not reflect the distance.
+	maxRoundTrip = time.Second
+)
+
+var errServerHangs = errors.New("the server hangs: it accepts connections but does not respond")
+
+// Peer is a server, with the measurements that all connections to it share.
+type Peer struct {
+	Address string
+	// Certs is nil for unencrypted connections.
+	Certs *certs.Directory
+	// OnHang is called when the server is found to hang, even if no call is waiting for it.
+	OnHang func()
+
+	// signsOfLife increases whenever any connection receives data from the server.
+	signsOfLife atomic.Uint64
+	roundTrip   atomic.Int64
+}
+
+// RoundTrip returns the estimated round-trip time, or 0 before the first sample.
+func (p *Peer) RoundTrip() time.Duration { return time.Duration(p.roundTrip.Load()) }
+
+// addRoundTrip adds a sample. Delays only add time, so the estimate falls immediately but rises slowly.
+func (p *Peer) addRoundTrip(elapsed time.Duration) {
+	sample := min(elapsed, maxRoundTrip)
+	previous := cmp.Or(p.RoundTrip(), sample)
+	p.roundTrip.Store(int64(min(sample, previous+(sample-previous)/4)))
+}
+
+// Dial opens a monitored connection, which is closed when ctx is done.
+func (p *Peer) Dial(ctx context.Context) (*Conn, error) {
+	conn, err := p.open(ctx, "")
+	if err == nil {
+		go conn.monitor()
+	}
+	return conn, err
+}
+
+// open connects without monitoring. If resolved is not empty, it replaces the lookup of the server's host name.
+func (p *Peer) open(ctx context.Context, resolved string) (*Conn, error) {
+	conn := &Conn{peer: p}
+	handshakeDone := make(chan struct{})
+	defer close(handshakeDone)
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		dialer := net.Dialer{Timeout: connectStepTimeout}
+		raw, err := tcp.Racing(dialer.DialContext)(ctx, network, cmp.Or(resolved, address))
+		if err != nil {
+			return nil, err
+		}
+		conn.socket = newSocket(ctx, raw, p)
+		go conn.socket.limitHandshake(handshakeDone)
+		return conn.socket, nil
+	}
+	options := oncrpc.Options{Dialer: tcp.DialFunc(dial)}
+	if p.Certs != nil {
+		options.TLS = p.Certs.Config()
+	}
+	var err error
+	if conn.rpc, err = oncrpc.Dial(ctx, p.Address, wire.KV_PROGRAM, wire.KV_V1, options); err != nil {
+		return nil, err
+	}
+	return conn, nil
+}
+
+// Responds reports whether the server sends anything within the timeout. It pings conn, which is nil if the caller is
+// still connecting. It also returns true if an upload delays the ping, or if ctx ends first.
+func (p *Peer) Responds(ctx context.Context, conn *Conn, timeout time.Duration) bool {
+	before := p.signsOfLife.Load()
+	if conn != nil {
+		if conn.unconfirmedBytes() >= bulkBytes {
+			return true
+		}
+		conn.ping()
+	}
+	select {
+	case <-time.After(max(timeout, 2*p.RoundTrip())):
+		return p.signsOfLife.Load() != before
+	case <-ctx.Done():
+		return true
+	}
+}

@@ -1,0 +1,87 @@
+package liveness
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"time"
+)
+
+// socket counts the traffic of a connection. It sits below TLS, so it also counts incomplete records.
+type socket struct {
+	net.Conn
+	peer *Peer
+	// open is done when the socket is closed. Its cause is the reason.
+	open    context.Context
+	abandon context.CancelCauseFunc
+	// wrote wakes up the monitor of an idle connection.
+	wrote chan struct{}
+
+	connectedAt   time.Time
+	receivedBytes atomic.Int64
+	writtenBytes  atomic.Int64
+	// owesReply is true if nothing has arrived since the last write.
+	owesReply atomic.Bool
+}
+
+func newSocket(ctx context.Context, raw net.Conn, peer *Peer) *socket {
+	s := &socket{Conn: raw, peer: peer, wrote: make(chan struct{}, 1), connectedAt: time.Now()}
+	s.open, s.abandon = context.WithCancelCause(ctx)
+	context.AfterFunc(s.open, func() { raw.Close() })
+	return s
+}
+
+func (s *socket) Read(buffer []byte) (int, error) {
+	count, err := s.Conn.Read(buffer)
+	if count > 0 {
+		// The first response measures the whole path, whereas the TCP handshake may end at a proxy.
+		if s.receivedBytes.Load() == 0 {
+			s.peer.addRoundTrip(time.Since(s.connectedAt))
+		}
+		s.receivedBytes.Add(int64(count))
+		s.owesReply.Store(false)
+		s.peer.signsOfLife.Add(1)
+	}
+	return count, s.explain("read", err)
+}
+
+func (s *socket) Write(data []byte) (int, error) {
+	s.writtenBytes.Add(int64(len(data)))
+	s.owesReply.Store(true)
+	select {
+	case s.wrote <- struct{}{}:
+	default:
+	}
+	count, err := s.Conn.Write(data)
+	return count, s.explain("write", err)
+}
+
+func (s *socket) Close() error {
+	s.abandon(net.ErrClosed)
+	return nil
+}
+
+// explain replaces the error of a closed socket with the reason for closing it.
+func (s *socket) explain(operation string, err error) error {
+	if err == nil || s.open.Err() == nil {
+		return err
+	}
+	return &net.OpError{Op: operation, Err: context.Cause(s.open)}
+}
+
+// limitHandshake closes the socket if the server falls silent before done is closed.
+func (s *socket) limitHandshake(done <-chan struct{}) {
+	for silence := time.Duration(0); silence < connectStepTimeout; {
+		before := s.receivedBytes.Load()
+		select {
+		case <-done:
+			return
+		case <-time.After(checkInterval):
+		}
+		silence += checkInterval
+		if s.receivedBytes.Load() != before {
+			silence = 0
+		}
+	}
+	s.abandon(errServerHangs)
+}

@@ -1,0 +1,164 @@
+package kv
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Timers stand still while the machine sleeps, so none runs for longer.
+const look = 500 * time.Millisecond
+
+// releaseOptions leaves time to try a second server within cleanupGrace.
+var releaseOptions = callOptions{traffic: renewalTraffic, isWrite: true, failOverAfter: cleanupGrace / 2}
+
+// kept is a lease or a lock, which is renewed until it is released or lost.
+type kept struct {
+	what     string
+	client   *Client
+	ctx      context.Context
+	end      context.CancelCauseFunc
+	giveBack func(context.Context) error
+	// isReleased is true once a server has confirmed the release.
+	isReleased atomic.Bool
+
+	mu sync.Mutex
+	// Nobody else can have it for ttl after since, which was taken before the call was sent.
+	since, ttl time.Duration
+}
+
+// renewal returns the new time to live, or ErrLost.
+type renewal func(context.Context, callOptions) (time.Duration, error)
+
+func (c *Client) keep(what string, since, ttl time.Duration, renew renewal, giveBack func(context.Context) error) *kept {
+	k := &kept{what: what, client: c, giveBack: giveBack, since: since, ttl: ttl}
+	k.ctx, k.end = context.WithCancelCause(context.Background())
+	// On a slow network, connecting could use up the time of the first renewal.
+	c.startConnecting(&c.renewals.links[c.preferred.Load()])
+	go k.renew(renew)
+	// Apart from the renewals, so that the loss is told in time whatever they wait for.
+	go func() {
+		for left := k.left(); left > 0; left = k.left() {
+			select {
+			case <-time.After(min(left, look)):
+			case <-k.ctx.Done():
+			case <-c.open.Done():
+			}
+		}
+	}()
+	return k
+}
+
+// releaseOnShutdown registers a lock or lease for as long as it is held.
+func (c *Client) releaseOnShutdown(k *kept) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.owned[k] = struct{}{}
+	context.AfterFunc(k.ctx, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.owned, k)
+	})
+}
+
+// heldContext reads the clock whenever it is checked, because a timer fires too late after the process was paused.
+type heldContext struct {
+	context.Context
+	// check cancels the context if the lock or lease is lost.
+	check func()
+}
+
+func (h *heldContext) Done() <-chan struct{} {
+	h.check()
+	return h.Context.Done()
+}
+
+func (h *heldContext) Err() error {
+	h.check()
+	return h.Context.Err()
+}
+
+// Context returns a context that is canceled, with ErrLost as its cause, before the lock or lease can expire on the
+// servers. Release also cancels it.
+func (k *kept) Context() context.Context { return &heldContext{k.ctx, func() { k.left() }} }
+
+// Err returns nil while the lock or lease is certain to be held, and ErrLost afterwards. It reads the clock, so it is
+// correct even immediately after the process resumes from a pause.
+func (k *kept) Err() error {
+	k.left()
+	return context.Cause(k.ctx)
+}
+
+// Release releases the lock or revokes the lease, even if ctx is already canceled. If the request fails, the lock or
+// lease expires after its TTL. Release may be called more than once, and from any goroutine.
+func (k *kept) Release(ctx context.Context) error {
+	return k.release(ctx, &lostError{what: k.what, why: "it was released", isDeliberate: true})
+}
+
+func (k *kept) release(ctx context.Context, cause *lostError) error {
+	if k.isReleased.Load() {
+		return nil
+	}
+	wasLost := k.Err() != nil
+	// Admission comes first, because the application may close the client as soon as the context is canceled.
+	ctx, end, err := k.client.beginRelease(ctx)
+	k.end(cause)
+	if err != nil {
+		return err
+	}
+	defer end()
+	ctx, cancel := withCleanupGrace(ctx)
+	defer cancel()
+	if wasLost {
+		// The servers are probably unreachable, so the caller should not wait for the full timeout.
+		ctx, cancel = context.WithTimeout(ctx, cleanupGrace)
+		defer cancel()
+	}
+	if err = k.giveBack(ctx); err == nil {
+		k.isReleased.Store(true)
+	}
+	return err
+}
+
+func (k *kept) lose(why string) { k.end(&lostError{what: k.what, why: why}) }
+
+func (k *kept) left() time.Duration {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	// It counts as lost a little before the servers may give it away, because clocks drift.
+	left := k.since + k.ttl - k.ttl/20 - now()
+	if left <= 0 {
+		k.lose("it could not be renewed in time")
+	} else if k.client.open.Err() != nil {
+		k.lose("the client is closed")
+	}
+	if k.ctx.Err() != nil {
+		return 0
+	}
+	return left
+}
+
+func (k *kept) renew(renew renewal) {
+	for renewedAt := time.Now().Round(0); k.left() > 0; {
+		since, at := now(), time.Now().Round(0)
+		// A third leaves time for a lost answer. A step of the time of day may be the only sign that a virtual
+		// machine was paused.
+		if early := k.ttl/3 - max(since-k.since, at.Sub(renewedAt)); early > 0 {
+			sleep(k.ctx, min(early, look))
+			continue
+		}
+		// If a server hangs, there must be time to ask another one.
+		ttl, err := renew(withoutAdmission(k.ctx), callOptions{traffic: renewalTraffic, failOverAfter: k.ttl / 5})
+		if errors.Is(err, ErrLost) {
+			k.lose("it has expired or was revoked")
+		} else if err != nil {
+			sleep(k.ctx, pause)
+		} else if k.left() > 0 {
+			k.mu.Lock()
+			k.since, k.ttl, renewedAt = since, ttl, at
+			k.mu.Unlock()
+		}
+	}
+}

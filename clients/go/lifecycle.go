@@ -1,0 +1,193 @@
+package kv
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// Further calls wait in the client, where a timeout cannot make a write uncertain. The limit is below the
+	// server's 1024 calls per connection, so that pings still get through.
+	maxCallsInFlight = 1000
+	// cleanupGrace is how long a request that frees a lock may continue after its context has ended.
+	cleanupGrace = 2 * time.Second
+)
+
+// lifecycle tracks a client's operations, so that Close and Shutdown can cancel them or wait for them.
+type lifecycle struct {
+	// These contexts end in this order. Shutdown ends accepting first, and Close ends connected after its cleanup.
+	accepting, open, connected           context.Context
+	stopAccepting, cancelAll, disconnect context.CancelFunc
+
+	// admission prevents an operation from starting while a context above is being canceled.
+	admission  sync.RWMutex
+	operations sync.WaitGroup
+	releases   sync.WaitGroup
+	// slots holds one element for each ordinary call in flight.
+	slots chan struct{}
+}
+
+func newLifecycle() *lifecycle {
+	l := &lifecycle{slots: make(chan struct{}, maxCallsInFlight)}
+	l.connected, l.disconnect = context.WithCancel(context.Background())
+	l.open, l.cancelAll = context.WithCancel(l.connected)
+	l.accepting, l.stopAccepting = context.WithCancel(l.open)
+	return l
+}
+
+// Close cancels all calls and watches. It waits for lock waiters to leave their queues and for releases in progress,
+// which takes a few seconds if no server responds. Held locks and leases are reported as lost and expire after their
+// TTL, because the code that they protect may still be running. Use Shutdown to release them.
+func (c *Client) Close() error {
+	c.admission.Lock()
+	c.cancelAll()
+	c.admission.Unlock()
+	c.operations.Wait()
+	c.releases.Wait()
+	c.disconnect()
+	return nil
+}
+
+// Shutdown closes the client gracefully. It rejects new calls, cancels watches and lock waits, and waits for the calls
+// in flight. It then releases the client's locks, and revokes the leases that Lease created. Stop any work that relies
+// on them first. If ctx ends before that is complete, Shutdown continues like Close and returns an error.
+func (c *Client) Shutdown(ctx context.Context) error {
+	defer c.Close()
+	stop := context.AfterFunc(ctx, func() { c.Close() })
+	defer stop()
+	c.admission.Lock()
+	c.stopAccepting()
+	c.admission.Unlock()
+	c.operations.Wait()
+	if ctx.Err() != nil || c.open.Err() != nil {
+		return ctx.Err()
+	}
+
+	c.mu.Lock()
+	owned := slices.Collect(maps.Keys(c.owned))
+	c.mu.Unlock()
+	// A lease that was just detached may still be registered.
+	owned = slices.DeleteFunc(owned, func(held *kept) bool { return held.Err() != nil })
+	results := make(chan error)
+	for _, held := range owned {
+		go func() { results <- held.release(ctx, &lostError{what: held.what, why: "the client was shut down"}) }()
+	}
+	var failures []error
+	for range owned {
+		failures = append(failures, <-results)
+	}
+	return errors.Join(failures...)
+}
+
+// operationKey marks the context of an admitted operation. The value is the deadline that all of its requests share,
+// or the zero time if each request has its own timeout.
+type operationKey struct{}
+
+// withoutAdmission returns a context for requests that bypass the queue and continue during Shutdown.
+func withoutAdmission(ctx context.Context) context.Context {
+	return context.WithValue(ctx, operationKey{}, time.Time{})
+}
+
+// admit adds an operation to group, unless gate has ended. The returned context is canceled when scope ends.
+func (l *lifecycle) admit(ctx, gate, scope context.Context, group *sync.WaitGroup) (context.Context, func(), error) {
+	l.admission.RLock()
+	defer l.admission.RUnlock()
+	if gate.Err() != nil {
+		if ctx.Err() != nil {
+			return nil, nil, fmt.Errorf("%w: %w", ErrClosed, contextError(ctx))
+		}
+		return nil, nil, ErrClosed
+	}
+	group.Add(1)
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(scope, func() { cancel(errClientClosed) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
+		group.Done()
+	}, nil
+}
+
+// beginWait admits a watch request or a lock wait. Shutdown cancels it.
+func (c *Client) beginWait(ctx context.Context) (_ context.Context, end func(), _ error) {
+	return c.admit(withoutAdmission(ctx), c.accepting, c.accepting, &c.operations)
+}
+
+// beginRelease admits the release of a lock or lease, which is also allowed during Shutdown.
+func (c *Client) beginRelease(ctx context.Context) (_ context.Context, end func(), _ error) {
+	return c.admit(withoutAdmission(ctx), c.open, c.open, &c.releases)
+}
+
+// beginUnqueued admits an operation that has Config.Timeout for all of its requests. Shutdown lets it finish.
+func (c *Client) beginUnqueued(ctx context.Context) (_ context.Context, end func(), _ error) {
+	ctx = context.WithValue(ctx, operationKey{}, time.Now().Add(c.config.Timeout))
+	return c.admit(ctx, c.accepting, c.open, &c.operations)
+}
+
+// beginCall is like beginUnqueued, but also waits until fewer than maxCallsInFlight calls are in flight. It does
+// nothing within an operation that is already admitted.
+func (c *Client) beginCall(ctx context.Context) (_ context.Context, end func(), err error) {
+	if ctx.Value(operationKey{}) != nil {
+		return ctx, func() {}, nil
+	}
+	admitted, finish, err := c.beginUnqueued(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err = c.takeSlot(ctx); err != nil {
+		finish()
+		return nil, nil, err
+	}
+	return admitted, func() {
+		<-c.slots
+		finish()
+	}, nil
+}
+
+// takeSlot waits for at most nine tenths of the call's time. A write that was sent later would probably become
+// uncertain, and then pass its slot to another write with just as little time.
+func (c *Client) takeSlot(ctx context.Context) error {
+	select {
+	case c.slots <- struct{}{}:
+		return nil
+	default:
+	}
+	deadline := c.deadlineOf(ctx, 0)
+	select {
+	case c.slots <- struct{}{}:
+		if ctx.Err() == nil && c.open.Err() == nil {
+			return nil
+		}
+		<-c.slots
+	case <-time.After(time.Until(deadline) / 10 * 9):
+	case <-ctx.Done():
+	case <-c.open.Done():
+	}
+	switch own, _ := ctx.Deadline(); {
+	case ctx.Err() == context.Canceled:
+		return contextError(ctx)
+	case c.open.Err() != nil:
+		return ErrClosed
+	case own.Equal(deadline):
+		return fmt.Errorf("%w: %w", errQueueTimeout, context.DeadlineExceeded)
+	}
+	return errQueueTimeout
+}
+
+// withCleanupGrace returns a context that ends cleanupGrace later than ctx.
+func withCleanupGrace(ctx context.Context) (context.Context, func()) {
+	late, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
+		sleep(late, cleanupGrace)
+		cancel(context.Cause(ctx))
+	})
+	return late, func() {
+		stop()
+		cancel(nil)
+	}
+}
