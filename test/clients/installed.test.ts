@@ -1,6 +1,6 @@
 // test-limit-ms: 400000
 // test-budget-s: 30
-/** The clients as their users get them: installed elsewhere, they run the programs of docs/other-languages.md. */
+/** The clients as their users get them: installed elsewhere, they run the programs of their manuals. */
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
@@ -22,18 +22,25 @@ import { withCluster } from "../support/real-cluster.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
 const LACK_OF_GIT = isInstalled("git", ["--version"]) ? undefined : "git is missing";
-const PAGE = readFileSync(join(ROOT, "docs/other-languages.md"), "utf8");
 
 const withServer = (use: (address: string) => Promise<unknown>): Promise<void> =>
   withCluster({ size: 1 }, async ({ addresses }) => void (await use(addresses[0]!)));
 
-/** Runs the program of the page against a new server, and compares what it prints with its arrows. */
-function runsThePage(language: string, run: (program: string) => Promise<string>): Promise<void> {
-  const program = new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, "ms").exec(PAGE)![1]!;
-  const arrows = [...program.matchAll(/ → (.*\n)/g)].map(([, line]) => line).join("");
-  return withServer(async (address) =>
-    assert.is(await run(program.replace(/localhost:900\d/g, address)), arrows),
-  );
+/** Runs the programs of a page against a new server, and compares what each prints with its arrows. */
+function runsThePage(
+  page: string,
+  language: string,
+  run: (program: string) => Promise<string>,
+): Promise<void> {
+  const text = readFileSync(join(ROOT, "docs", page), "utf8");
+  const blocks = [...text.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, "gms"))];
+  assert.ok(blocks.length > 0, `${page} has no program`);
+  return withServer(async (address) => {
+    for (const [, program = ""] of blocks) {
+      const arrows = [...program.matchAll(/ → (.*\n)/g)].map(([, line]) => line).join("");
+      assert.is(await run(program.replace(/localhost:900\d/g, address)), arrows);
+    }
+  });
 }
 
 /** A git repository with nothing but `clients/`. */
@@ -67,12 +74,14 @@ testThatNeeds(
     assert.equal(readdirSync(wheels), [wheel]);
     await succeed([...pip, "install", "--no-index", "--target", site, join(wheels, wheel)]);
     // -S: without any other package.
-    await runsThePage("python", (program) => succeed([PYTHON, "-S", "-c", program], { cwd: site }));
+    await runsThePage("python.md", "python", (program) =>
+      succeed([PYTHON, "-S", "-c", program], { cwd: site }),
+    );
   },
 );
 
 testThatNeeds(lackOfGo(), "Go: a module elsewhere requires ours, and runs the manual", () =>
-  runsThePage("go", async (program) => {
+  runsThePage("other-languages.md", "go", async (program) => {
     const [cwd, copy] = [scratchDirectory(), scratchDirectory()];
     cpSync(GO_CLIENT, copy, { recursive: true });
     writeFileSync(join(cwd, "main.go"), program);
@@ -82,8 +91,13 @@ testThatNeeds(lackOfGo(), "Go: a module elsewhere requires ours, and runs the ma
   }),
 );
 
-testThatNeeds(lackOfPython(), "Python: threads, fork, with-blocks and exceptions", () =>
-  withServer((address) => succeed([...pythonCommand(join(ROOT, "test/clients/idioms.py")), address])),
+testThatNeeds(lackOfPython(), "Python: threads, asyncio, signals, fork and garbage collection", () =>
+  withServer((address) =>
+    succeed(pythonCommand("-m", "unittest"), {
+      cwd: join(ROOT, "test/clients/python"),
+      env: { SUNDIAL_SERVERS: address },
+    }),
+  ),
 );
 
 testThatNeeds(lackOfGo(), "Go: contexts and errors.Is", () =>

@@ -1,13 +1,11 @@
 // test-mostly-waits
 // test-limit-ms: 400000
-import { join } from "node:path";
+// test-budget-s: 30
 import { test } from "uvu";
-import { ROOT } from "../support/child-programs.ts";
-import { lackOfPython, pythonCommand } from "../support/languages.ts";
+import { lackOfPython } from "../support/languages.ts";
+import { pythonDriver } from "./python-driver.ts";
 import { testScenarios } from "./scenarios.ts";
 
-testScenarios("Python", lackOfPython(), async () =>
-  pythonCommand(join(ROOT, "test/clients/drivers/driver.py")),
-);
+testScenarios("Python", lackOfPython(), () => pythonDriver("blocking"));
 
 test.run();

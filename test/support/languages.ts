@@ -20,6 +20,15 @@ export function lackOfPythonTools(): string | undefined {
     : "tools for Python are missing: pip install -r .ci/requirements.txt";
 }
 
+export function lackOfPythonPackage(name: string): string | undefined {
+  return (
+    lackOfPython() ??
+    (isInstalled(PYTHON, ["-c", `import importlib.util; assert importlib.util.find_spec("${name}")`])
+      ? undefined
+      : `${name} is missing: pip install -r .ci/requirements.txt`)
+  );
+}
+
 export function lackOfGo(): string | undefined {
   return isInstalled("go", ["list", "iter"]) ? undefined : "Go 1.23 or later is missing";
 }
@@ -40,9 +49,9 @@ export async function succeed(command: readonly string[], options?: ProgramOptio
   return stdout;
 }
 
-/** The command that runs a script, which may import `sundial`. */
-export function pythonCommand(script: string): string[] {
-  return ["env", `PYTHONPATH=${PYTHON_CLIENT}`, PYTHON, "-B", script];
+/** The command that runs a script or module, which may import `sundial`. */
+export function pythonCommand(...args: string[]): string[] {
+  return ["env", `PYTHONPATH=${PYTHON_CLIENT}`, PYTHON, "-B", ...args];
 }
 
 /** @param source  a file or a package, in the module of the directory `cwd` */

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Protocol
 
 from .gen.kv import KvStatus
+from .xdr import XdrError
 
 
 class Error(Exception):
@@ -36,7 +37,21 @@ class DeniedError(Error):
 
 
 class ClosedError(Error):
+    """The client was closed."""
+
     code = "CLOSED"
+
+
+class CancelledError(Error):
+    """A blocking call was ended through its `Cancellation`."""
+
+    code = "ABORTED"
+
+
+class WaitTimeoutError(Error, TimeoutError):
+    """A watch or `holders` had nothing to yield within its `timeout`. It can still be used."""
+
+    code = "TIMEOUT"
 
 
 class LostError(Error):
@@ -66,6 +81,18 @@ class RefusedError(Error):
     """A server rejected the call. `code` is a kv_status without the KV_ prefix, such as NO_SPACE or INVALID."""
 
 
+class LimitError(RefusedError, XdrError):
+    """A key, a value or a number is outside the limits of the protocol. Nothing was sent."""
+
+    code = "OUT_OF_LIMITS"
+
+    def __init__(self, message: str) -> None:
+        Exception.__init__(self, message)
+
+    def __str__(self) -> str:
+        return str(self.args[0])
+
+
 class CompactedError(RefusedError):
     """The requested revision has been compacted."""
 
@@ -84,12 +111,15 @@ class Result(Protocol):
 
 
 def refusal(result: Result) -> RefusedError:
-    message = result.message or ""
+    return refused(result.status, result.message or "")
+
+
+def refused(status: KvStatus, message: str) -> RefusedError:
     # KV_GET is older than the status.
-    if result.status == KvStatus.KV_COMPACTED or message.startswith("history was compacted"):
+    if status == KvStatus.KV_COMPACTED or message.startswith("history was compacted"):
         return CompactedError(message)
-    error = (OtherClusterError if result.status == KvStatus.KV_OTHER_CLUSTER else RefusedError)(message)
-    error.code = result.status.name.removeprefix("KV_")
+    error = (OtherClusterError if status == KvStatus.KV_OTHER_CLUSTER else RefusedError)(message)
+    error.code = status.name.removeprefix("KV_")
     return error
 
 

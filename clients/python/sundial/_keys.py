@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+from ._errors import LimitError
 from .gen.kv import KV_KEY_MAX
 
 #: A key or a value. Text is sent as UTF-8.
@@ -12,6 +13,13 @@ def to_bytes(value: Bytes) -> bytes:
     if isinstance(value, (bytes, bytearray, memoryview)):
         return bytes(value)
     raise TypeError(f"keys and values must be str or bytes, not {type(value).__name__}")
+
+
+def key_bytes(key: Bytes) -> bytes:
+    data = to_bytes(key)
+    if not 0 < len(data) <= KV_KEY_MAX:
+        raise LimitError(f"a key must have between 1 and {KV_KEY_MAX} bytes; got {len(data)}")
+    return data
 
 
 class Span:
@@ -32,9 +40,7 @@ class Span:
 
     @staticmethod
     def key(key: Bytes) -> Span:
-        start = to_bytes(key)
-        if not start:
-            raise ValueError("a key must not be empty")
+        start = key_bytes(key)
         return Span(start, start + b"\0") if len(start) < KV_KEY_MAX else Span.prefix(start)
 
 

@@ -1,7 +1,7 @@
 """The conditions of a transaction's `Branch`."""
 
 from ._keys import Bytes, Span, bounds, to_bytes
-from ._leases import Lease
+from ._lease_ids import LeaseLike, lease_id
 from .gen.kv import KvCheck, KvField, KvRelation
 
 
@@ -44,9 +44,9 @@ def at_most(key: Bytes, number: int) -> KvCheck:
     return _of_key(KvField.KV_NUMBER, KvRelation.KV_AT_MOST, key, number)
 
 
-def has_lease(key: Bytes, lease: Lease | None) -> KvCheck:
+def has_lease(key: Bytes, lease: LeaseLike | None) -> KvCheck:
     """Holds if the key is attached to this lease. With None, holds if the key has no lease."""
-    return _of_key(KvField.KV_KEY_LEASE, KvRelation.KV_EQUAL, key, value=lease.id if lease else b"")
+    return _of_key(KvField.KV_KEY_LEASE, KvRelation.KV_EQUAL, key, value=lease_id(lease) if lease is not None else b"")
 
 
 def count_at_least(span: Span, keys: int) -> KvCheck:

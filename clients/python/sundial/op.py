@@ -1,22 +1,22 @@
 """The operations of a transaction's `Branch`. Each has a result with `pairs`, `more` and `number`."""
 
 from ._keys import Bytes, Span, bounds, to_bytes
-from ._leases import Lease
+from ._lease_ids import LeaseLike, lease_id
 from .gen.kv import KvOp, KvOpKind
 
 _NO_LEASE = bytes(8)
 
 
-def _of_key(kind: KvOpKind, key: Bytes, value: Bytes = b"", number: int = 0, lease: Lease | None = None) -> KvOp:
-    return KvOp(kind, to_bytes(key), b"", to_bytes(value), number, lease.id if lease else _NO_LEASE)
+def _of_key(kind: KvOpKind, key: Bytes, value: Bytes = b"", number: int = 0, lease: LeaseLike | None = None) -> KvOp:
+    return KvOp(kind, to_bytes(key), b"", to_bytes(value), number, lease_id(lease) if lease is not None else _NO_LEASE)
 
 
-def put(key: Bytes, value: Bytes, *, lease: Lease | None = None) -> KvOp:
+def put(key: Bytes, value: Bytes, *, lease: LeaseLike | None = None) -> KvOp:
     """Sets a key to a value, and attaches it to `lease` if given."""
     return _of_key(KvOpKind.KV_OP_PUT, key, value, lease=lease)
 
 
-def put_numbered(prefix: Bytes, value: Bytes, *, lease: Lease | None = None) -> KvOp:
+def put_numbered(prefix: Bytes, value: Bytes, *, lease: LeaseLike | None = None) -> KvOp:
     """Creates a key from the prefix and an increasing number in 16 hex digits. The result has that `number`."""
     return _of_key(KvOpKind.KV_OP_PUT_NUMBERED, prefix, value, lease=lease)
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 import functools
 import struct
 from collections.abc import Callable
+from dataclasses import dataclass
 from enum import IntEnum
 from typing import TypeVar
 
@@ -70,12 +71,33 @@ def _writes(kind: type[T], layout: str) -> Callable[[Writer, T], None]:
     return write
 
 
+@dataclass(frozen=True, kw_only=True)
+class DecodeOptions:
+    """Relaxes the checks of a decoder."""
+
+    #: The maximum nesting of recursive types, by default DEPTH_LIMIT. The length of a linked list does not count.
+    #: Each level also takes two or three frames of Python's recursion limit.
+    depth_limit: int | None = None
+    #: Accept padding bytes that are not zero, as libtirpc does.
+    allow_non_zero_padding: bool = False
+    #: Accept bytes after the end of the value.
+    allow_trailing_bytes: bool = False
+
+    def __post_init__(self) -> None:
+        if self.depth_limit is not None and not (isinstance(self.depth_limit, int) and self.depth_limit > 0):
+            raise ValueError(f"depth_limit must be a positive integer; got {self.depth_limit!r}")
+
+
+STRICT = DecodeOptions()
+
+
 class Reader:
     """Decodes untrusted input. Each length is checked before memory is allocated."""
 
-    __slots__ = ("at", "data", "depth", "empty_elements")
+    __slots__ = ("at", "data", "depth", "empty_elements", "options")
 
-    def __init__(self, data: bytes) -> None:
+    def __init__(self, data: bytes, options: DecodeOptions = STRICT) -> None:
+        self.options = options
         self.data = bytes(data)
         self.at = self.depth = self.empty_elements = 0
 
@@ -104,7 +126,7 @@ class Reader:
         self.at = padded = (end + 3) & -4
         if padded > len(data):
             raise _truncated(field)
-        if end != padded and data[end:padded] != _PADDING[end & 3]:
+        if end != padded and data[end:padded] != _PADDING[end & 3] and not self.options.allow_non_zero_padding:
             raise XdrError("XDR_BAD_PADDING", f"{field}: the padding is not zero")
         return data[start:end]
 
@@ -132,7 +154,7 @@ class Reader:
         return length
 
     def finish(self) -> None:
-        if self.at != len(self.data):
+        if self.at != len(self.data) and not self.options.allow_trailing_bytes:
             raise XdrError("XDR_TRAILING", f"{len(self.data) - self.at} bytes are left over")
 
 
@@ -211,9 +233,13 @@ def nested(read: Callable[[Reader], T]) -> Callable[[Reader], T]:
     @functools.wraps(read)
     def bounded(r: Reader) -> T:
         r.depth += 1
-        if r.depth > DEPTH_LIMIT:
-            raise XdrError("XDR_TOO_DEEP", f"nested deeper than {DEPTH_LIMIT}")
-        value = read(r)
+        limit = r.options.depth_limit or DEPTH_LIMIT
+        if r.depth > limit:
+            raise XdrError("XDR_TOO_DEEP", f"nested deeper than {limit}; see DecodeOptions.depth_limit")
+        try:
+            value = read(r)
+        except RecursionError:
+            raise XdrError("XDR_TOO_DEEP", "nested deeper than Python allows; see sys.setrecursionlimit") from None
         r.depth -= 1
         return value
 
@@ -244,9 +270,9 @@ def encode(write: Callable[[Writer, T], None], value: T) -> bytes:
     return bytes(w.data)
 
 
-def decode(read: Callable[[Reader], T], data: bytes) -> T:
+def decode(read: Callable[[Reader], T], data: bytes, options: DecodeOptions = STRICT) -> T:
     """Decodes one value, which must consume all of `data`."""
-    r = Reader(data)
+    r = Reader(data, options)
     value = read(r)
     r.finish()
     return value

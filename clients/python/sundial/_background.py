@@ -1,0 +1,67 @@
+"""The event loop on which all blocking clients of a process run."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import selectors
+import sys
+import threading
+
+# A forked child starts its own loop. It keeps the parent's loop here, so that no finalizer touches shared sockets.
+_loops: dict[int, asyncio.AbstractEventLoop] = {}
+# The keys are a process id and a thread id.
+_caller_driven: dict[tuple[int, int], CallerDrivenLoop] = {}
+
+# Unlike epoll and kqueue, these have no state in the kernel that a forked child would share with its parent.
+if sys.platform == "win32" or not hasattr(selectors, "PollSelector"):
+    from selectors import SelectSelector as _BaseSelector
+else:
+    from selectors import PollSelector as _BaseSelector  # type: ignore[assignment]
+
+
+class _Selector(_BaseSelector):
+    """Keeps the loop isolated under gevent, where its "thread" is a greenlet in the application's thread."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._pid = os.getpid()
+
+    def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
+        # Other greenlets run during this call. Django, for example, refuses to work if they see a running loop.
+        loop = asyncio.get_running_loop()
+        asyncio._set_running_loop(None)
+        ready = super().select(timeout)
+        if os.getpid() != self._pid:
+            # Unlike a thread, a greenlet survives fork(). It must not read the parent's replies or renew its locks.
+            threading.Event().wait()
+        asyncio._set_running_loop(loop)
+        return ready
+
+
+class CallerDrivenLoop(asyncio.SelectorEventLoop):
+    """Runs on the calling thread, during calls only. Python 3.12 cannot start a thread in an atexit function."""
+
+
+def background_loop() -> asyncio.AbstractEventLoop:
+    pid = os.getpid()
+    if _caller_driven and (own := _caller_driven.get((pid, threading.get_ident()))):
+        return own
+    if pid not in _loops:
+        # Racing threads each start a loop, and all but one stop it again. A mutex would not be safe across fork().
+        loop = asyncio.SelectorEventLoop(_Selector())
+        try:
+            threading.Thread(target=_run, args=(loop,), name="sundial", daemon=True).start()
+        except RuntimeError as error:
+            loop.close()
+            if "shutdown" not in str(error):
+                raise
+            return _caller_driven.setdefault((pid, threading.get_ident()), CallerDrivenLoop())
+        if _loops.setdefault(pid, loop) is not loop:
+            loop.call_soon_threadsafe(loop.stop)
+    return _loops[pid]
+
+
+def _run(loop: asyncio.AbstractEventLoop) -> None:
+    loop.run_forever()
+    loop.close()

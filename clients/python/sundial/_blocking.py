@@ -1,0 +1,130 @@
+"""Runs a coroutine on the background loop while the calling thread waits."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import threading
+from collections.abc import Callable, Coroutine
+from contextvars import Context
+from typing import Any, Generic, TypeVar
+
+from ._background import CallerDrivenLoop, background_loop
+from ._core.engine import CLEANUP_WAIT
+from ._errors import CancelledError, ClosedError, UncertainError
+
+T = TypeVar("T")
+
+
+class Cancellation:
+    """Cancels blocking calls from another thread or a signal handler. Pass it to any number of calls as `cancel=`."""
+
+    def __init__(self) -> None:
+        self._is_cancelled = False
+        self._callbacks: set[Callable[[], None]] = set()
+
+    @property
+    def cancelled(self) -> bool:
+        return self._is_cancelled
+
+    def cancel(self) -> None:
+        """Makes current and later calls raise CancelledError, or UncertainError for a write that was already sent."""
+        self._is_cancelled = True
+        for callback in self._callbacks.copy():
+            callback()
+
+
+def raise_if_cancelled(cancel: Cancellation | None) -> None:
+    if cancel is None:
+        return
+    if not isinstance(cancel, Cancellation):
+        raise TypeError(f"cancel must be a sundial.Cancellation; got {cancel!r}")
+    if cancel.cancelled:
+        raise CancelledError("the call was cancelled")
+
+
+def run(work: Coroutine[Any, Any, T], cancel: Cancellation | None = None) -> T:
+    try:
+        raise_if_cancelled(cancel)
+        if sys.is_finalizing():
+            raise ClosedError("the interpreter is exiting")
+        loop = background_loop()
+        if asyncio._get_running_loop() is loop:
+            raise RuntimeError("a finalizer or log handler cannot make a blocking call on the client's own thread")
+    except BaseException:
+        work.close()
+        raise
+    return _Job(loop, work).run(cancel)
+
+
+def run_cleanup(work: Coroutine[Any, Any, None], cancel: Cancellation | None = None) -> None:
+    """Like `run`, but also safe in finalizers, which can run on the background thread or after it has ended."""
+    if sys.is_finalizing():
+        work.close()
+    elif asyncio._get_running_loop() is (loop := background_loop()):
+        asyncio.run_coroutine_threadsafe(work, loop)
+    else:
+        _Job(loop, work).run(cancel)
+
+
+class _Job(Generic[T]):
+    _result: T
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, T]) -> None:
+        self._loop = loop
+        self._work = work
+        self._task: asyncio.Task[None] | None = None
+        self._error: BaseException | None = None
+        self._is_done = False
+        # A plain lock is the cheapest way to wait, and stays consistent if a signal handler raises an exception.
+        self._done = threading.Lock()
+        self._done.acquire()
+
+    def run(self, cancel: Cancellation | None) -> T:
+        try:
+            self._loop.call_soon_threadsafe(self._start, context=Context())
+            if cancel is not None:
+                cancel._callbacks.add(self._cancel)
+                if cancel.cancelled:
+                    self._cancel()
+            if isinstance(self._loop, CallerDrivenLoop):
+                self._loop.run_forever()
+            # On Windows, Ctrl-C takes effect only between two waits.
+            while not self._done.acquire(timeout=1):
+                pass
+        except BaseException:
+            # After Ctrl-C, a waiter has to leave its queue before the program exits.
+            self._cancel()
+            if not self._is_done:
+                self._done.acquire(timeout=CLEANUP_WAIT)
+            raise
+        finally:
+            if cancel is not None:
+                cancel._callbacks.discard(self._cancel)
+        if self._error is not None:
+            raise self._error
+        return self._result
+
+    def _start(self) -> None:
+        self._task = self._loop.create_task(self._execute())
+
+    def _cancel(self) -> None:
+        # The extra iteration lets the task start first. Otherwise, it would never report that it has ended.
+        self._loop.call_soon_threadsafe(self._loop.call_soon, self._cancel_task)
+
+    def _cancel_task(self) -> None:
+        if self._task is not None:
+            self._task.cancel()
+
+    async def _execute(self) -> None:
+        try:
+            self._result = await self._work
+        except asyncio.CancelledError as cancelled:
+            cause = cancelled.__cause__
+            self._error = cause if isinstance(cause, UncertainError) else CancelledError("the call was cancelled")
+        except Exception as error:
+            self._error = error
+        self._is_done = True
+        self._done.release()
+        if isinstance(self._loop, CallerDrivenLoop):
+            self._loop.stop()

@@ -1,0 +1,13 @@
+"""The protocol logic of both clients. Rule numbers refer to docs/client-specification.md.
+
+This code runs on an asyncio event loop. `sundial.aio.Client` uses the application's loop, and `sundial.Client` is a
+wrapper that runs an asyncio client on a background thread. From top to bottom:
+
+    writes, lists, watch, holders, leases, locks    what the methods of a client do
+    holds                                           validity and renewal of leases and locks
+    delivery, sessions, procedures                  failover, retries and exactly-once writes
+    engine                                          the operations of one client on one loop, and how they end
+    servers, nearest                                the choice of a server and a connection
+    connection, liveness                            concurrent calls on one socket, and detecting a dead peer
+    endpoint, certificates, cluster                 connecting, and the client's settings
+"""

@@ -1,0 +1,107 @@
+"""Loads a certificate directory (rules 9.2 to 9.4)."""
+
+from __future__ import annotations
+
+import base64
+import codecs
+import contextlib
+import itertools
+import os
+import re
+import ssl
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+_PEM_BLOCK = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \1-----", re.DOTALL)
+# A DER file has no label that names its format.
+_KEY_LABELS = ("PRIVATE KEY", "EC PRIVATE KEY", "RSA PRIVATE KEY")
+
+
+class Certificates:
+    """The files that `kv_client cert client` creates, or those of a Kubernetes secret."""
+
+    def __init__(self, directory: str | os.PathLike[str]) -> None:
+        self.directory = Path(directory).absolute()
+        self._context = _load(self.directory)
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return Certificates, (self.directory,)
+
+    def current(self) -> ssl.SSLContext:
+        """Reads the files again. While they are being replaced, returns the last context that could be loaded."""
+        with contextlib.suppress(ValueError):
+            self._context = _load(self.directory)
+        return self._context
+
+
+def _load(directory: Path) -> ssl.SSLContext:
+    is_secret = os.path.exists(directory / "tls.crt") and not os.path.exists(directory / "client.crt")
+    name = "tls" if is_secret else "client"
+    paths = (directory / "ca.crt", directory / f"{name}.crt", directory / f"{name}.key")
+    try:
+        with contextlib.suppress(ssl.SSLError):
+            return _context(*paths)
+        return _converted_context(*paths)
+    except (OSError, ValueError) as error:
+        raise ValueError(f"{directory} must have ca.crt, {name}.crt and {name}.key: {error}") from error
+
+
+def _context(authorities: Path, chain: Path, key: Path) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+    context.set_alpn_protocols(["sunrpc"])
+    context.load_verify_locations(authorities)
+    context.load_cert_chain(chain, key, _reject_passphrase)
+    return context
+
+
+def _reject_passphrase() -> str:
+    raise ValueError("the private key must not have a passphrase")
+
+
+def _converted_context(authorities: Path, chain: Path, key: Path) -> ssl.SSLContext:
+    """The ssl module reads only PEM files, and needs the key's own certificate first in the chain."""
+    certificates = _pem_blocks(chain, "CERTIFICATE")
+    reason = ""
+    with _private_file(_pem_blocks(authorities, "CERTIFICATE")) as trusted:
+        for own, key_block in itertools.product(certificates, _pem_blocks(key, *_KEY_LABELS)):
+            issuers = [other for other in certificates if other != own]
+            with _private_file([own, *issuers, key_block]) as identity:
+                try:
+                    return _context(trusted, identity, identity)
+                except ssl.SSLError as error:
+                    reason = reason or str(error)
+    raise ValueError(f"a file is damaged, or {key.name} does not belong to {chain.name} ({reason})")
+
+
+def _pem_blocks(path: Path, *labels: str) -> list[str]:
+    """Returns the blocks of a PEM file that have one of the labels, or a DER file once under each label."""
+    data = path.read_bytes()
+    is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    text = data.decode("utf-16" if is_utf16 else "latin-1")
+    if "-----BEGIN " not in text:
+        return [_pem(label, data) for label in labels]
+    found = _PEM_BLOCK.findall(text)
+    blocks = [_pem(label, base64.b64decode(body)) for label, body in found if label in labels]
+    if not blocks or len(found) != text.count("-----BEGIN "):
+        raise ValueError(f"{path.name} has a missing or incomplete {labels[0]} block")
+    return blocks
+
+
+def _pem(label: str, der: bytes) -> str:
+    return f"-----BEGIN {label}-----\n{base64.encodebytes(der).decode()}-----END {label}-----\n"
+
+
+@contextlib.contextmanager
+def _private_file(blocks: list[str]) -> Iterator[Path]:
+    """Creates a temporary file that other users cannot read. On Linux, it exists only in memory."""
+    with contextlib.ExitStack() as stack:
+        if hasattr(os, "memfd_create") and os.access("/proc/self/fd", os.R_OK):
+            descriptor = os.memfd_create("sundial")
+            stack.callback(os.close, descriptor)
+            path = Path(f"/proc/self/fd/{descriptor}")
+        else:
+            path = Path(stack.enter_context(tempfile.TemporaryDirectory()), "converted.pem")
+        path.write_text("".join(blocks), "ascii")
+        yield path

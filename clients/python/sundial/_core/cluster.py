@@ -1,0 +1,53 @@
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from .._rpc_messages import RpcError
+from .._sockets import parse_address
+from .certificates import Certificates
+
+TIMEOUT_MAX = 240
+
+
+@dataclass
+class Cluster:
+    """A client's settings and its cluster id. They hold on every event loop, and survive fork() and pickling."""
+
+    addresses: list[str]
+    certificates: Certificates | None
+    timeout: float
+    try_timeout: float | None
+    prefer_nearest: bool
+    #: The cluster id in the first response, or 0 before that.
+    id: int = 0
+
+    def require_id(self, received: int) -> None:
+        """Rejects a response from another cluster (rule 1.3)."""
+        self.id = self.id or received
+        if received not in (0, self.id):
+            raise RpcError(
+                "OTHER_CLUSTER", "the server's cluster id has changed; create a new client to use that cluster"
+            )
+
+
+def checked_addresses(addresses: Sequence[str]) -> list[str]:
+    if isinstance(addresses, str) or not (unique := list(dict.fromkeys(addresses))):
+        raise ValueError('servers must be a list of at least one address, such as ["localhost:9001"]')
+    for address in unique:
+        if parse_address(address)[1] == 0 and not address.startswith("unix:"):
+            raise ValueError(f"{address!r} has no port")
+    return unique
+
+
+def seconds(name: str, value: float) -> float:
+    """Checks that an option is a number, and not for example the text of an environment variable."""
+    if not hasattr(value, "__float__"):
+        raise TypeError(f"{name} must be a number of seconds; got {value!r}")
+    return float(value)
+
+
+def checked_timeout(timeout: float, name: str = "timeout", limit: float = TIMEOUT_MAX) -> float:
+    if not 0 < seconds(name, timeout) <= limit:
+        raise ValueError(f"{name} must be greater than 0 and at most {limit} seconds; got {timeout}")
+    return float(timeout)

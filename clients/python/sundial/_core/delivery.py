@@ -1,0 +1,252 @@
+"""Delivers a call to whichever server responds, and a write at most once (sections 3 to 5)."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import random
+import time
+from typing import Generic
+
+from .. import xdr
+from .._errors import (
+    ClosedError,
+    DeniedError,
+    Error,
+    LimitError,
+    OtherClusterError,
+    UnavailableError,
+    UncertainError,
+    refused,
+)
+from .._rpc_messages import RECORD_LIMIT, RpcError, call_length, read_result
+from ..gen.kv import KvStatus
+from .connection import Attempt, Connection
+from .endpoint import Endpoint
+from .engine import Operation
+from .nearest import NearestServer
+from .procedures import Args, Procedure, Res
+from .sessions import Session
+
+# An attempt ends after this time without any progress, even if the server responds to pings.
+_STALL_TIMEOUT = 3.5
+# However short the deadline is, a stalled first attempt leaves time for another server.
+_FIRST_ATTEMPT_SHARE = 0.7
+_RETRY_STATUSES = (KvStatus.KV_UNAVAILABLE, KvStatus.KV_BUSY, KvStatus.KV_UNCERTAIN)
+_SESSION_LOST = (KvStatus.KV_SESSION_EXPIRED, KvStatus.KV_SEQUENCE_OLD)
+# These statuses do not reveal the outcome of an earlier attempt.
+_UNSETTLED = (KvStatus.KV_TOO_LARGE, KvStatus.KV_NO_SPACE, *_SESSION_LOST)
+_DENIALS = {
+    "AUTH_TOOWEAK": "permission denied, or the servers require a client certificate (certs=)",
+    "AUTH_BADCRED": "the certificate was revoked",
+}
+_TEMPORARY = {"CONNECT_FAILED", "CONNECTION_LOST", "TIMEOUT", "SYSTEM_ERR", "CLOSED"}
+_TEMPORARY |= {status.name for status in _RETRY_STATUSES + _UNSETTLED}
+
+# Does not disturb, and is not affected by, an application that seeds the global generator.
+_random = random.SystemRandom()
+
+
+async def call(
+    operation: Operation, procedure: Procedure[Args, Res], args: Args, *, wait: float = 0, try_timeout: float = math.inf
+) -> Res:
+    """Tries the servers in turn until one of them returns a result.
+
+    `wait` is the time for which the arguments ask the server to wait. `try_timeout` limits the first attempts.
+    If the task is cancelled after a write was sent, the cause of the CancelledError is an UncertainError.
+    """
+    delivery = _Delivery(operation, procedure, _encode(procedure, args), wait, try_timeout)
+    try:
+        return await delivery.run()
+    except asyncio.CancelledError as cancelled:
+        if delivery.is_uncertain and operation.kind == "call":
+            cancelled.__cause__ = _uncertain("the call was cancelled")
+        raise
+    except ClosedError as closed:
+        if delivery.is_uncertain:
+            raise _uncertain("the client was closed") from closed
+        raise
+    finally:
+        delivery.release_session()
+
+
+def _encode(procedure: Procedure[Args, Res], args: Args) -> bytearray:
+    writer = xdr.Writer()
+    try:
+        procedure.write_args(writer, args)
+    except xdr.XdrError as error:
+        raise LimitError(str(error)) from None
+    if (length := call_length(writer.data)) > RECORD_LIMIT:
+        raise refused(KvStatus.KV_TOO_LARGE, f"the call has {length} bytes; the limit is {RECORD_LIMIT}")
+    return writer.data
+
+
+def _uncertain(reason: str) -> UncertainError:
+    return UncertainError(f"the write may or may not have been applied ({reason})")
+
+
+class _Delivery(Generic[Args, Res]):
+    def __init__(
+        self, operation: Operation, procedure: Procedure[Args, Res], args: bytearray, wait: float, try_timeout: float
+    ) -> None:
+        self._operation = operation
+        self._engine = engine = operation.engine
+        self._procedure = procedure
+        self._args = args
+        self._wait = wait
+        self._began = time.monotonic()
+        self._try_timeout = min(try_timeout, engine.cluster.try_timeout or math.inf)
+        self._stall_timeout = engine.cluster.try_timeout or _STALL_TIMEOUT
+        if len(engine.servers.endpoints) > 1:
+            self._stall_timeout = min(self._stall_timeout, operation.timeout * _FIRST_ATTEMPT_SHARE)
+        self._failures: dict[str, RpcError] = {}
+        #: The longest time that a server took to report that it has no quorum.
+        self._no_quorum_delay = 0.0
+        self._session: Session | None = None
+        self._is_settled = False
+        self.is_uncertain = False
+
+    async def run(self) -> Res:
+        servers = self._engine.servers
+        if self._engine.nearest is not None:
+            await self._find_nearest(self._engine.nearest)
+        endpoint = servers.preferred
+        backoff = 0.05
+        while True:
+            for _ in servers.endpoints:
+                try:
+                    return await self._call_server(endpoint)
+                except RpcError as failure:
+                    self._record_failure(endpoint, failure)
+                    if self._must_give_up():
+                        raise self._error() from failure
+                endpoint = servers.after(endpoint)
+            await self._pause_after_round(backoff * _random.uniform(0.5, 1))
+            backoff = min(2 * backoff, 0.4)
+
+    def release_session(self) -> None:
+        # A first write that was abandoned may still open its session at any time.
+        if self._session is not None and (self._is_settled or self._session.sequence > 1):
+            self._engine.sessions.give_back(self._session)
+
+    @property
+    def _deadline(self) -> float:
+        """A long wait outlasts an outage only once a server has responded: the addresses may be wrong."""
+        cluster = self._engine.cluster
+        if self._operation.kind != "call" and (cluster.id == 0 or self._finds_only_other_cluster()):
+            return min(self._operation.deadline, self._began + self._wait + cluster.timeout)
+        return self._operation.deadline
+
+    async def _find_nearest(self, nearest: NearestServer) -> None:
+        self._operation.require_running()
+        nearest.survey_if_due()
+        if not nearest.has_chosen:
+            nearest.waiters.append(self._operation.wake)
+            await self._operation.pause((self._deadline - time.monotonic()) / 2)
+
+    async def _call_server(self, endpoint: Endpoint) -> Res:
+        """Returns the final response, or raises RpcError if another server should be tried."""
+        while True:
+            began = time.monotonic()
+            response = read_result(await self._attempt(endpoint), self._procedure.read_response)
+            self._engine.cluster.require_id(response.header.cluster)
+            status = response.result.status
+            if status == KvStatus.KV_UNAVAILABLE:
+                self._no_quorum_delay = max(self._no_quorum_delay, time.monotonic() - began)
+            if status in _RETRY_STATUSES or (self.is_uncertain and status in _UNSETTLED):
+                raise RpcError(status.name, response.result.message, status == KvStatus.KV_UNCERTAIN)
+            endpoint.completed_at = time.monotonic()
+            if self._failures:
+                self._engine.servers.preferred = endpoint
+            if status in _SESSION_LOST and (lost := self._session) is not None:
+                self._session = None
+                if lost.sequence > 1:
+                    continue
+            self._is_settled = True
+            return response
+
+    async def _attempt(self, endpoint: Endpoint) -> xdr.Reader:
+        operation = self._operation
+        operation.require_running()
+        due_at = time.monotonic() + self._wait
+        connection = self._engine.servers.connection(endpoint, self._procedure.lane)
+        attempt = Attempt(self._procedure.number, self._prepare_to_send, operation.wake)
+        # An operation that has begun must not queue again behind a burst, while its lease or session ages.
+        connection.submit(attempt, goes_first=operation.has_sent)
+        try:
+            while attempt.outcome is None and (left := self._attempt_time_left(endpoint, connection, due_at)) > 0:
+                await operation.pause(left)
+        except (asyncio.CancelledError, ClosedError):
+            self.is_uncertain |= self._procedure.uses_session and attempt.xid is not None
+            raise
+        finally:
+            if attempt.outcome is None:
+                connection.withdraw(attempt)
+                self._engine.servers.note_unfinished(endpoint, due_at)
+        return attempt.reply()
+
+    def _attempt_time_left(self, endpoint: Endpoint, connection: Connection, due_at: float) -> float:
+        progress_at = max(due_at, endpoint.completed_at, connection.transferred_at)
+        stalls_at = progress_at + max(self._stall_timeout, 8 * endpoint.rtt)
+        return min(stalls_at, due_at + self._try_timeout, self._deadline) - time.monotonic()
+
+    def _prepare_to_send(self) -> bytearray | None:
+        """Takes a session only now, so that queued writes use none. Returns None if it is too late to send."""
+        if self._operation.is_ending or self._is_too_old_to_resend():
+            return None
+        if self._procedure.uses_session and self._session is None:
+            self._session = self._engine.sessions.take()
+            self._session.write_into(self._args)
+        self._operation.note_sent()
+        return self._args
+
+    def _record_failure(self, endpoint: Endpoint, failure: RpcError) -> None:
+        self.is_uncertain |= self._procedure.uses_session and failure.may_have_run
+        if failure.code == "TIMEOUT" and time.monotonic() >= self._deadline:
+            # An attempt that the deadline cut short reveals less about the server than an earlier failure.
+            self._failures.setdefault(endpoint.address, failure)
+        else:
+            self._failures[endpoint.address] = failure
+            self._engine.servers.leave(endpoint)
+
+    async def _pause_after_round(self, duration: float) -> None:
+        if "TIMEOUT" in self._codes():
+            self._try_timeout *= 2
+            self._stall_timeout *= 2
+        await self._operation.pause(min(duration, self._deadline - time.monotonic()))
+        # Without time for another "no quorum" response, a write that was not applied would become uncertain.
+        needed = self._no_quorum_delay if self._procedure.uses_session and not self.is_uncertain else 0
+        if self._deadline - time.monotonic() <= needed:
+            raise self._error()
+
+    def _must_give_up(self) -> bool:
+        if time.monotonic() >= self._deadline or self._is_too_old_to_resend():
+            return True
+        codes = self._codes()
+        has_tried_all = len(self._failures) == len(self._engine.servers.endpoints)
+        return has_tried_all and (codes.isdisjoint(_TEMPORARY) or not codes.isdisjoint([*_DENIALS, "GARBAGE_ARGS"]))
+
+    def _is_too_old_to_resend(self) -> bool:
+        return self.is_uncertain and self._session is not None and self._session.may_have_expired
+
+    def _codes(self) -> set[str]:
+        return {failure.code for failure in self._failures.values()}
+
+    def _finds_only_other_cluster(self) -> bool:
+        codes = self._codes()
+        return "OTHER_CLUSTER" in codes and not any(code.startswith("KV_") for code in codes)
+
+    def _error(self) -> Error:
+        reasons = "; ".join(f"{address}: {failure}" for address, failure in self._failures.items())
+        codes = self._codes()
+        if self.is_uncertain:
+            return _uncertain(reasons)
+        for denial in codes & _DENIALS.keys():
+            return DeniedError(_DENIALS[denial])
+        if "GARBAGE_ARGS" in codes:
+            return refused(KvStatus.KV_INVALID, f"an argument is invalid; numbers must be within 2^53 ({reasons})")
+        if self._finds_only_other_cluster():
+            return OtherClusterError(reasons)
+        error = UnavailableError(f"no server is available ({reasons})")
+        error.is_lasting = codes.isdisjoint(_TEMPORARY)
+        return error

@@ -1,0 +1,122 @@
+"""Opens connections to one server (rule 2.1), and records how that server responds."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import socket
+import time
+from collections.abc import Callable
+
+from .. import _rpc_messages as messages
+from .._sockets import Target, parse_address, resolve
+from ..gen.kv import KV_PROGRAM, KV_V1
+from .cluster import Cluster
+from .tasks import spawn
+
+_CONNECT_TIMEOUT = 2
+# The head start of each address of a host over the next (RFC 8305 §5).
+_NEXT_ADDRESS_DELAY = 0.25
+# A longer sample comes from a pause or a queue, and not from the distance.
+_RTT_MAX = 1
+
+
+class Endpoint:
+    def __init__(self, address: str, cluster: Cluster) -> None:
+        self.address = address
+        self.cluster = cluster
+        #: The smoothed round-trip time in seconds, or 0 before the first measurement.
+        self.rtt = 0.0
+        #: When the last byte arrived, on any connection.
+        self.received_at = -math.inf
+        #: When the server last completed a call.
+        self.completed_at = -math.inf
+        self._host, self._port = parse_address(address)
+
+    def record_rtt(self, sample: float) -> None:
+        sample = min(sample, _RTT_MAX)
+        self.rtt = (3 * self.rtt + sample) / 4 if 0 < self.rtt < sample else sample
+
+    async def connect(self) -> tuple[socket.socket, Target]:
+        """Returns a connected socket, and the address of the host that accepted it."""
+        if self.address.startswith("unix:"):
+            targets: list[Target] = [(socket.AF_UNIX, self.address.removeprefix("unix:"))]
+        else:
+            targets = await asyncio.wrap_future(resolve(self._host, self._port))
+        return await self._connect_to_any(targets)
+
+    async def _connect_to_any(self, targets: list[Target]) -> tuple[socket.socket, Target]:
+        attempts: dict[asyncio.Task[socket.socket], Target] = {}
+        failure: BaseException | None = None
+        try:
+            while targets or attempts:
+                if targets:
+                    target = targets.pop(0)
+                    attempts[spawn(self._connect_to(target))] = target
+                timeout = _NEXT_ADDRESS_DELAY if targets else _CONNECT_TIMEOUT
+                done, _ = await asyncio.wait(attempts, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
+                for attempt in done:
+                    target = attempts.pop(attempt)
+                    if (failure := attempt.exception()) is None:
+                        return attempt.result(), target
+                if not done and not targets:
+                    break
+            raise failure or TimeoutError("connecting timed out")
+        finally:
+            for attempt in attempts:
+                if not attempt.cancel() and not attempt.cancelled() and attempt.exception() is None:
+                    attempt.result().close()
+
+    async def _connect_to(self, target: Target) -> socket.socket:
+        family, address = target
+        sock = socket.socket(family)
+        try:
+            sock.setblocking(False)
+            if family in (socket.AF_INET, socket.AF_INET6):
+                sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            began = time.monotonic()
+            await asyncio.get_running_loop().sock_connect(sock, address)
+            self.record_rtt(time.monotonic() - began)
+            return sock
+        except BaseException:
+            sock.close()
+            raise
+
+    async def attach(self, sock: socket.socket, protocol: asyncio.Protocol, on_step: Callable[[], None]) -> None:
+        """Starts TLS if configured, and passes the socket to `protocol`. Calls `on_step` before each round trip."""
+        loop = asyncio.get_running_loop()
+        if self.cluster.certificates is None:
+            await loop.create_connection(lambda: protocol, sock=sock)
+            return
+        try:
+            on_step()
+            messages.require_tls_offer(*await self._call_null(sock, messages.AUTH_TLS))
+        except BaseException:
+            sock.close()
+            raise
+        tls = self.cluster.certificates.current()
+        on_step()
+        transport, _ = await loop.create_connection(lambda: protocol, sock=sock, ssl=tls, server_hostname=self._host)
+        # The server may already have rejected the client's certificate.
+        if not transport.is_closing():
+            messages.require_tls_peer(transport.get_extra_info("ssl_object"), self._host)
+
+    async def probe(self, target: Target) -> None:
+        """Calls KV_NULL on a new connection. It needs no TLS, because even a rejection is a sign of life."""
+        with await self._connect_to(target) as sock:
+            await self._call_null(sock, messages.AUTH_NONE)
+
+    async def _call_null(self, sock: socket.socket, credential: bytes) -> tuple[bytes, messages.RecordReader]:
+        """Returns the reply, and a reader with any bytes that followed it."""
+        loop = asyncio.get_running_loop()
+        records = messages.RecordReader()
+        began = time.monotonic()
+        await loop.sock_sendall(sock, messages.encode_call(0, KV_PROGRAM, KV_V1, 0, b"", credential))
+        while (record := records.take()) is None:
+            data = await loop.sock_recv(sock, 4096)
+            if not data:
+                raise ConnectionError("the connection was closed")
+            self.received_at = time.monotonic()
+            records.feed(data)
+        self.record_rtt(time.monotonic() - began)
+        return record, records

@@ -1,0 +1,154 @@
+"""The operations of one client on one event loop, and how they end (section 8)."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import math
+import os
+import time
+import weakref
+from collections.abc import Awaitable, Callable
+from typing import Literal
+
+from .._errors import ClosedError, Error
+from .cluster import Cluster
+from .nearest import NearestServer
+from .servers import Servers
+from .sessions import SessionPool
+from .tasks import call_later, spawn
+
+#: How long `close` waits for cleanup, such as leaving the queue of a lock.
+CLEANUP_WAIT = 2
+
+#: A "call" may finish during a graceful shutdown, but a "wait" may not. "cleanup" even continues during `close`.
+Kind = Literal["call", "wait", "cleanup"]
+
+
+class Engine:
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.loop = asyncio.get_running_loop()
+        self.pid = os.getpid()
+        self.servers = Servers(cluster)
+        self.nearest = NearestServer(self.servers) if cluster.prefer_nearest else None
+        self.sessions = SessionPool()
+        self.operations: set[Operation] = set()
+        self.stopped_kinds: set[Kind] = set()
+        self._tasks: set[asyncio.Task[None]] = set()
+        # The event loop refers to the connections, so they would outlive a client that is dropped without `close`.
+        weakref.finalize(self, _close_later, self.servers, self.loop, self.pid).atexit = False
+
+    @property
+    def is_idle(self) -> bool:
+        return not self.operations and not self._tasks
+
+    def start(self, operation: Operation, work: Callable[[Operation], Awaitable[object]]) -> asyncio.Task[None]:
+        """Runs `work` in the background, where the caller's cancellation does not reach it. Its failure is ignored."""
+
+        async def run() -> None:
+            with contextlib.suppress(Error), operation:
+                await work(operation)
+
+        task = spawn(run())
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+        return task
+
+    def stop(self, *kinds: Kind) -> None:
+        """Makes current and future operations of these kinds fail with ClosedError."""
+        self.stopped_kinds.update(kinds)
+        for operation in self.operations:
+            if operation.kind in kinds:
+                operation.wake()
+
+    async def close(self) -> None:
+        self.stop("call", "wait")
+        try:
+            await wait_until(lambda: self.is_idle, time.monotonic() + CLEANUP_WAIT)
+        finally:
+            self.stop("cleanup")
+            connections = self.servers.close()
+        if self._tasks:
+            await asyncio.wait(self._tasks)
+        for connection in connections:
+            await connection.wait_closed()
+
+
+class Operation:
+    """The deadline and the cancellation of one method call, which may consist of several requests.
+
+    All waiting goes through `pause`, so the client can end an operation without cancelling the application's task.
+    """
+
+    def __init__(self, engine: Engine, kind: Kind, timeout: float | None = None) -> None:
+        self.engine = engine
+        self.kind = kind
+        self.timeout = engine.cluster.timeout if timeout is None else timeout
+        self.deadline = time.monotonic() + self.timeout
+        #: Whether any request has been sent.
+        self.has_sent = False
+        #: Added to the deadline when the first request is sent.
+        self.extension = 0.0
+        self._is_stopped = False
+        self._paused: asyncio.Future[None] | None = None
+
+    def __enter__(self) -> Operation:
+        self.engine.operations.add(self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.engine.operations.discard(self)
+
+    @property
+    def time_left(self) -> float:
+        return self.deadline - time.monotonic()
+
+    @property
+    def is_ending(self) -> bool:
+        """Whether the operation is overdue, stopped or cancelled, even if its task has not noticed that yet."""
+        is_cancelled = self._paused is not None and self._paused.cancelled()
+        return is_cancelled or self._is_stopped or self.kind in self.engine.stopped_kinds or self.time_left <= 0
+
+    def note_sent(self) -> None:
+        if not self.has_sent:
+            self.has_sent = True
+            self.deadline += self.extension
+
+    def restart_timeout(self) -> None:
+        self.deadline = time.monotonic() + self.timeout
+
+    def require_running(self) -> None:
+        if self._is_stopped or self.kind in self.engine.stopped_kinds:
+            raise ClosedError("the client is closed")
+
+    def stop(self) -> None:
+        self._is_stopped = True
+        self.wake()
+
+    def wake(self) -> None:
+        if self._paused is not None and not self._paused.done():
+            self._paused.set_result(None)
+
+    async def pause(self, duration: float = math.inf) -> None:
+        """Waits until `duration` has passed, the deadline is reached, or `wake` is called."""
+        self.require_running()
+        self._paused = self.engine.loop.create_future()
+        duration = min(duration, self.time_left)
+        timer = None if duration == math.inf else call_later(duration, self.wake)
+        try:
+            await self._paused
+        finally:
+            if timer is not None:
+                timer.cancel()
+
+
+async def wait_until(condition: Callable[[], bool], deadline: float) -> None:
+    """Polls a condition. Only closing uses this, which spares every call the cost of a notification."""
+    while not condition() and time.monotonic() < deadline:
+        await asyncio.sleep(0.005)
+
+
+def _close_later(servers: Servers, loop: asyncio.AbstractEventLoop, pid: int) -> None:
+    if pid == os.getpid() and not loop.is_closed():
+        loop.call_soon_threadsafe(servers.close)

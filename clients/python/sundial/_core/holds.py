@@ -1,0 +1,205 @@
+"""The validity and the renewal of leases and locks (rules 6.1 to 6.3)."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import threading
+import time
+import weakref
+from abc import ABC, abstractmethod
+from collections.abc import Callable
+
+from .._errors import LostError
+from .engine import Engine, Operation, wait_until
+from .tasks import call_later
+
+_RENEW_SHARE = 1 / 3
+# A hold counts as lost a little before the servers may give it away, because clocks drift.
+_VALID_SHARE = 0.95
+#: The share of the TTL after which a renewal moves to the next server.
+ATTEMPT_SHARE = 1 / 5
+# Timers stand still while the machine is suspended, so the clock is read at this interval instead.
+_TICK = 0.2
+
+_logger = logging.getLogger("sundial")
+
+
+def lease_clock() -> float:
+    """Reads a clock that advances while the machine is suspended, if the system has one."""
+    clock = getattr(time, "CLOCK_BOOTTIME", None)
+    return time.monotonic() if clock is None else time.clock_gettime(clock)
+
+
+def is_fresh(since: float, ttl: float) -> bool:
+    """Whether enough of the TTL is left to return a lease or lock to the application (rule 6.4)."""
+    return lease_clock() - since < ttl / 2
+
+
+class Hold(ABC):
+    """A lease or lock that this client holds. Its validity follows from the clock, even if the event loop is blocked.
+
+    `time_left`, `check`, `enter` and `detach` are thread-safe. Everything else runs on the engine's event loop.
+    """
+
+    #: False if a graceful shutdown must not revoke it.
+    is_owned = True
+
+    def __init__(self, engine: Engine, description: str, since: float, ttl: float) -> None:
+        self.engine = engine
+        self.description = description
+        #: The application's object. If it is garbage-collected, the hold is released.
+        self.handle: weakref.ref[object] | None = None
+        #: The thread or task that is inside the `with` block.
+        self.entered_by: object = None
+        #: Whether the application itself has ended the hold.
+        self.is_given_up = False
+        self.is_detached = False
+        self._since = since
+        self._ttl = ttl
+        self._renewed_at = time.time()
+        self._guard = threading.RLock()
+        self._end_reason = ""
+        self._waiters: set[Callable[[], None]] = set()
+        self._renewing: asyncio.Task[None] | None = None
+        self._releasing: asyncio.Task[None] | None = None
+
+    @abstractmethod
+    async def send_renewal(self, operation: Operation, try_timeout: float) -> float:
+        """Returns the new TTL in seconds, or 0 if the lease or lock is gone."""
+
+    @abstractmethod
+    async def send_release(self, operation: Operation) -> None: ...
+
+    @property
+    def is_inherited(self) -> bool:
+        return self.engine.pid != os.getpid()
+
+    def time_left(self) -> float:
+        if self.is_inherited:
+            return 0
+        with self._guard:
+            left = self._since + self._ttl * _VALID_SHARE - lease_clock()
+            if left <= 0:
+                self._end_reason = self._end_reason or "it could not be renewed in time"
+            return 0 if self._end_reason else left
+
+    def check(self) -> None:
+        if self.time_left() == 0:
+            raise LostError(f"{self.description} is lost: {self._end_reason or 'it belongs to the parent process'}")
+
+    def enter(self, caller: object) -> None:
+        # This check comes first, because a forked child may have inherited the guard in its locked state.
+        self.check()
+        with self._guard:
+            self.check()
+            if self.entered_by is not None:
+                raise RuntimeError(f"{self.description} is already in use; acquire a new one for each `with` block")
+            self.entered_by = caller
+
+    def detach(self) -> None:
+        if self.is_inherited:
+            return
+        with self._guard:
+            self.is_given_up = self.is_detached = True
+            self._end_reason = self._end_reason or "it was detached"
+
+    def end(self, reason: str) -> None:
+        with self._guard:
+            self._end_reason = self._end_reason or reason
+        if self._renewing is not None:
+            self._renewing.cancel()
+        for wake in self._waiters:
+            wake()
+
+    def release(self) -> asyncio.Task[None]:
+        self.end("it was released")
+        self.entered_by = None
+        if self._releasing is None:
+            self._releasing = self.engine.start(cleanup_for(self.engine, self._ttl), self.send_release)
+        return self._releasing
+
+    async def wait_lost(self, timeout: float) -> None:
+        operation = Operation(self.engine, "cleanup", timeout)
+        self._waiters.add(operation.wake)
+        try:
+            while (left := self.time_left()) > 0 and operation.time_left > 0:
+                await operation.pause(left)
+        finally:
+            self._waiters.discard(operation.wake)
+
+    def renew_if_due(self) -> None:
+        # A jump in the time of day may be the only sign that a virtual machine was paused.
+        age = max(lease_clock() - self._since, time.time() - self._renewed_at)
+        if age + _TICK >= self._ttl * _RENEW_SHARE and (self._renewing is None or self._renewing.done()):
+            self._renewing = self.engine.start(Operation(self.engine, "cleanup", self.time_left()), self._renew)
+
+    async def _renew(self, operation: Operation) -> None:
+        since = lease_clock()
+        renewed_at = time.time()
+        ttl = await self.send_renewal(operation, self._ttl * ATTEMPT_SHARE + 2 * self.engine.servers.preferred.rtt)
+        with self._guard:
+            if ttl == 0:
+                self.end("it has expired or was revoked")
+            elif self.time_left() > 0:
+                self._since = since
+                self._ttl = ttl
+                self._renewed_at = renewed_at
+
+
+def cleanup_for(engine: Engine, ttl: float) -> Operation:
+    """Returns an operation that keeps trying to release a lease or lock until that would expire anyway."""
+    return Operation(engine, "cleanup", max(ttl, engine.cluster.timeout))
+
+
+class Keeper:
+    """Renews all holds of one engine with a single timer."""
+
+    def __init__(self, engine: Engine) -> None:
+        self.engine = engine
+        self._holds: set[Hold] = set()
+        self._timer: asyncio.TimerHandle | None = None
+
+    def add(self, hold: Hold) -> None:
+        self._holds.add(hold)
+        # Connecting now saves the first renewal several round trips.
+        self.engine.servers.connection(self.engine.servers.preferred, "renewals")
+        if self._timer is None:
+            self._timer = call_later(_TICK, self._tick)
+
+    def _tick(self) -> None:
+        for hold in list(self._holds):
+            if hold.time_left() == 0:
+                hold.end("it could not be renewed in time")
+                self._holds.remove(hold)
+            elif hold.handle is not None and hold.handle() is None:
+                _logger.warning("releasing %s, because the program has no reference to it", hold.description)
+                hold.release()
+            else:
+                hold.renew_if_due()
+        self._timer = call_later(_TICK, self._tick) if self._holds else None
+
+    async def close(self) -> None:
+        """Closes the engine, and leaves the holds to expire (rule 8.3)."""
+        for hold in self._holds:
+            hold.end("the client is closed")
+        await self.engine.close()
+
+    async def shut_down(self, timeout: float, caller: object) -> None:
+        """Lets calls finish, releases the holds and closes the engine (rule 8.4)."""
+        deadline = time.monotonic() + timeout
+        self.engine.stop("wait")
+        try:
+            await wait_until(lambda: all(other.kind != "call" for other in self.engine.operations), deadline)
+            holds = [hold for hold in self._holds if hold.time_left() > 0]
+            for hold in holds:
+                hold.end("the client was shut down")
+                # A block that another thread or task is still running releases its lock when it ends.
+                if hold.is_owned and hold.entered_by in (None, caller):
+                    hold.release()
+            await wait_until(
+                lambda: self.engine.is_idle and all(hold.entered_by in (None, caller) for hold in holds), deadline
+            )
+        finally:
+            await self.close()

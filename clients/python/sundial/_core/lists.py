@@ -1,0 +1,184 @@
+"""Paged reads: key ranges, entries and the history of a key (rule 12.3)."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import Literal, TypeVar
+
+from .._errors import LimitError, refusal
+from .._keys import Bytes, Span, bounds, key_bytes, to_bytes
+from ..gen import kv
+from . import procedures
+from .delivery import call
+from .engine import Operation
+from .source import Source
+
+T = TypeVar("T")
+
+
+@dataclass(slots=True)
+class Entry(kv.KvPair):
+    """A key with its metadata. `value` is empty unless values were requested."""
+
+    #: The size of the value in bytes.
+    size: int
+    #: True for a common prefix in a listing with a separator. Only its `key` is set.
+    is_level: bool
+    #: Whether the key has a lease. It is None if the server cannot tell, which happens only at a past revision.
+    expires: bool | None
+    #: The TTL of the lease and its remaining time, in seconds. Both are None unless `expires` is True.
+    ttl: float | None
+    time_left: float | None
+    #: The id of the lease. Only administrators receive it.
+    lease: bytes | None
+
+
+@dataclass(slots=True)
+class Version(kv.KvPair):
+    """A change in the history of a key. A "delete" has only `key` and `mod_revision`."""
+
+    kind: Literal["put", "delete"]
+
+
+@dataclass(slots=True)
+class HistoryPage:
+    changes: list[Version]
+    #: True on the last page if older changes may have been compacted.
+    is_cut_off: bool
+
+
+def consistency(serializable: bool) -> kv.KvConsistency:
+    return kv.KvConsistency.KV_SERIALIZABLE if serializable else kv.KvConsistency.KV_LINEARIZABLE
+
+
+def pair_fields(pair: kv.KvPair) -> tuple[bytes, bytes, int, int, int]:
+    return pair.key, pair.value, pair.create_revision, pair.mod_revision, pair.key_version
+
+
+def _separator_byte(separator: Bytes) -> int:
+    data = to_bytes(separator)
+    if len(data) > 1:
+        raise TypeError(f"separator must be a single byte; got {separator!r}")
+    return data[0] if data else 0
+
+
+class _Paged(Source[T]):
+    def __init__(self, limit: int | None) -> None:
+        if limit is not None and limit < 0:
+            raise LimitError(f"limit must not be negative; got {limit}")
+        self._left = limit
+        self.is_done = limit == 0
+
+    @property
+    def _page_limit(self) -> int:
+        return min(self._left or 0, kv.KV_RANGE_MAX)
+
+    def _count_page(self, items: int, has_more: bool) -> None:
+        if self._left is not None:
+            self._left -= items
+        self.is_done = not has_more or self._left == 0
+
+
+class Listing(_Paged[kv.KvListOk]):
+    def __init__(
+        self,
+        span: Span,
+        what: kv.KvListWhat,
+        *,
+        separator: Bytes = b"",
+        reverse: bool = False,
+        limit: int | None = None,
+        revision: int = 0,
+        serializable: bool = False,
+    ) -> None:
+        super().__init__(limit)
+        self._args = kv.KvListArgs(
+            kv.KvSpan(*bounds(span)),
+            what,
+            reverse,
+            _separator_byte(separator),
+            0,
+            revision,
+            consistency(serializable),
+            b"",
+        )
+
+    async def fetch(self, operation: Operation) -> list[kv.KvListOk]:
+        self._args.limit = self._page_limit
+        result = (await call(operation, procedures.LIST, self._args)).result
+        if (page := result.ok) is None:
+            raise refusal(result)
+        self._args.from_ = page.next
+        self._args.revision = page.revision
+        self._count_page(page.count, has_more=bool(page.next))
+        return [page]
+
+
+class Entries(_Paged[Entry]):
+    def __init__(
+        self,
+        span: Span,
+        *,
+        values: bool,
+        separator: Bytes,
+        reverse: bool = False,
+        limit: int | None = None,
+        revision: int = 0,
+        serializable: bool = False,
+    ) -> None:
+        start, end = bounds(span)
+        # On the wire, equal bounds would select one key instead of none.
+        super().__init__(0 if end and start == end else limit)
+        flags = kv.KV_WITH_LEASE_NAMES
+        flags |= kv.KV_WITH_VALUES if values else 0
+        flags |= kv.KV_BY_LEVEL if separator else 0
+        flags |= kv.KV_BACKWARDS if reverse else 0
+        self._args = kv.KvEntriesArgs(
+            kv.KvSpan(start, end), flags, _separator_byte(separator), 0, revision, consistency(serializable), b""
+        )
+
+    async def fetch(self, operation: Operation) -> list[Entry]:
+        self._args.limit = self._page_limit
+        marking = replace(self._args, flags=self._args.flags | kv.KV_MARK_UNKNOWN_TTL)
+        response = await call(operation, procedures.ENTRIES, marking if self._args.revision else self._args)
+        knows_leases = True
+        if self._args.revision and response.result.status == kv.KvStatus.KV_INVALID:
+            # Release 0.3.0 rejects that flag, and forgets the lease of a value when the value is replaced.
+            response = await call(operation, procedures.ENTRIES, self._args)
+            knows_leases = response.header.revision == self._args.revision
+        if (page := response.result.ok) is None:
+            raise refusal(response.result)
+        self._args.from_ = page.next
+        self._args.revision = page.revision
+        self._count_page(len(page.entries), has_more=bool(page.next))
+        return [_entry(entry, knows_leases) for entry in page.entries]
+
+
+def _entry(entry: kv.KvEntry, knows_leases: bool) -> Entry:
+    is_unknown = entry.ttl_ms == kv.KV_TTL_UNKNOWN or (entry.ttl_ms == 0 and not knows_leases)
+    expires = None if is_unknown else entry.ttl_ms > 0
+    return Entry(
+        *pair_fields(entry.pair),
+        size=entry.value_size,
+        is_level=entry.pair.mod_revision == 0,
+        expires=expires,
+        ttl=entry.ttl_ms / 1000 if expires else None,
+        time_left=entry.left_ms / 1000 if expires else None,
+        lease=entry.lease if any(entry.lease) else None,
+    )
+
+
+class History(_Paged[HistoryPage]):
+    def __init__(self, key: Bytes, *, limit: int | None = None, revision: int = 0, serializable: bool = False) -> None:
+        super().__init__(limit)
+        self._args = kv.KvHistoryArgs(key_bytes(key), 0, revision, consistency(serializable))
+
+    async def fetch(self, operation: Operation) -> list[HistoryPage]:
+        self._args.limit = self._page_limit
+        result = (await call(operation, procedures.HISTORY, self._args)).result
+        if (page := result.ok) is None:
+            raise refusal(result)
+        self._args.revision = page.next
+        self._count_page(len(page.events), has_more=page.next != 0)
+        changes = [Version(*pair_fields(event.pair), "delete" if event.kind else "put") for event in page.events]
+        return [HistoryPage(changes, page.cut_off)]

@@ -1,0 +1,114 @@
+"""Detects a hung server or a dead connection by its silence (rules 2.3 and 2.4)."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import time
+from typing import Protocol
+
+from .._rpc_messages import RpcError
+from .._sockets import Target
+from .endpoint import Endpoint
+from .tasks import call_later, spawn
+
+_SLOWEST_BYTES_PER_SECOND = 64 << 10
+_UNCONFIRMED_BYTES_MAX = 2 << 20
+_PROBE_INTERVAL = 1
+# A busy server may stop reading a connection with this many calls, until some of them time out.
+_BACKLOG_CALLS = 64
+_BACKLOG_TIME = 3
+
+
+class Monitored(Protocol):
+    @property
+    def has_calls(self) -> bool: ...
+    @property
+    def unconfirmed_bytes(self) -> int: ...
+    @property
+    def load(self) -> int: ...
+    def ping(self) -> None: ...
+    def close(self, failure: RpcError) -> None: ...
+
+
+class Liveness:
+    """Monitors one connection. A busy connection costs one timer, and an idle connection costs nothing."""
+
+    def __init__(self, connection: Monitored, endpoint: Endpoint, target: Target) -> None:
+        self._connection = connection
+        self._endpoint = endpoint
+        self._target = target
+        self._silent_since = 0.0
+        self._awaits_bytes = False
+        self._has_pinged = False
+        self._timer: asyncio.TimerHandle | None = None
+        #: Runs from the first probe until a byte arrives or the connection is closed.
+        self.probing: asyncio.Task[None] | None = None
+
+    def will_send(self) -> None:
+        if not self._is_waiting:
+            self._silent_since = time.monotonic()
+        self._awaits_bytes = True
+        if self._timer is None:
+            self._timer = call_later(self._interval, self._check)
+
+    def received(self) -> None:
+        self._silent_since = time.monotonic()
+        self._awaits_bytes = False
+        self._has_pinged = False
+        if self.probing is not None:
+            self.probing.cancel()
+            self.probing = None
+
+    def stop(self) -> None:
+        for pending in (self._timer, self.probing):
+            if pending is not None:
+                pending.cancel()
+
+    @property
+    def _is_waiting(self) -> bool:
+        return self._awaits_bytes or self._connection.has_calls
+
+    @property
+    def _interval(self) -> float:
+        return 0.25 + 2 * self._endpoint.rtt
+
+    def _check(self) -> None:
+        if not self._is_waiting:
+            self._timer = None
+            return
+        left = self._silent_since + self._interval - time.monotonic()
+        self._timer = call_later(left if left > 0 else self._interval, self._check)
+        if left > 0 or self.probing is not None:
+            return
+        if self._has_pinged:
+            self.probing = spawn(self._probe_until_dead())
+        else:
+            self._has_pinged = True
+            self._connection.ping()
+
+    async def _probe_until_dead(self) -> None:
+        while not await self._server_hangs():
+            transfer = min(self._connection.unconfirmed_bytes, _UNCONFIRMED_BYTES_MAX) / _SLOWEST_BYTES_PER_SECOND
+            backlog = _BACKLOG_TIME if self._connection.load >= _BACKLOG_CALLS else 0
+            left = self._silent_since + 2 + 4 * self._endpoint.rtt + transfer + backlog - time.monotonic()
+            await asyncio.sleep(min(left, _PROBE_INTERVAL))
+            if left <= _PROBE_INTERVAL:
+                self._connection.close(RpcError("CONNECTION_LOST", "the connection has stopped delivering data"))
+                return
+        self._connection.close(RpcError("TIMEOUT", "the server hangs"))
+
+    async def _server_hangs(self) -> bool:
+        began = time.monotonic()
+        # Before Python 3.12, wait_for can swallow a cancellation, which would close a healthy connection.
+        probe = spawn(self._probe())
+        try:
+            await asyncio.wait([probe], timeout=1 + 8 * self._endpoint.rtt)
+            return not probe.done() and self._endpoint.received_at < began
+        finally:
+            probe.cancel()
+
+    async def _probe(self) -> None:
+        # A server that refuses new connections may still serve this one.
+        with contextlib.suppress(OSError, RpcError):
+            await self._endpoint.probe(self._target)

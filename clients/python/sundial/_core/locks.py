@@ -1,0 +1,162 @@
+"""Acquires a lock, and leaves its queue however the wait ends (rules 3.3 and 8.2)."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import time
+
+from .._errors import Error, TakenError, UnavailableError, UncertainError, refusal
+from ..gen import kv
+from ..gen.kv import KvStatus
+from . import procedures
+from .cluster import checked_timeout, seconds
+from .delivery import call
+from .engine import Engine, Operation
+from .holds import ATTEMPT_SHARE, Hold, cleanup_for, is_fresh, lease_clock
+
+# Each long poll also renews the queue entry, so it may last only this share of the TTL.
+_POLL_SHARE = 2 / 5
+_POLL_MAX = 20
+_POLL_MIN = 0.2
+# The time beyond `wait` in which a request can finish. It is enough to get past a hung server.
+_REQUEST_GRACE = 3
+
+
+class LockHold(Hold):
+    def __init__(self, engine: Engine, entry: kv.KvLockOk, since: float) -> None:
+        super().__init__(engine, f"the lock at {entry.place!r}", since, entry.valid_ms / 1000)
+        self.place = entry.place
+        self.ticket = entry.ticket
+
+    async def send_renewal(self, operation: Operation, try_timeout: float) -> float:
+        entry = await _poll(operation, self.place, 0, try_timeout)
+        return 0 if entry is None else entry.valid_ms / 1000
+
+    async def send_release(self, operation: Operation) -> None:
+        await _unlock(operation, self.place)
+
+
+class LockWaiter:
+    """One acquisition of a lock."""
+
+    def __init__(self, engine: Engine, name: bytes, value: bytes, ttl: float, wait: float) -> None:
+        if not seconds("wait", wait) >= 0:
+            raise ValueError(f"wait must not be negative; got {wait}")
+        self._engine = engine
+        self._ttl = seconds("ttl", ttl)
+        self._wait = wait
+        self._wait_ends = time.monotonic() + wait
+        self._args = kv.KvLockArgs(procedures.NO_SESSION, 0, name, value, round(ttl * 1000), wait == 0)
+        self._entry: kv.KvLockOk | None = None
+        #: The KV_LOCK call. It runs in its own task, because only its response names the entry to delete.
+        self._joining: tuple[Operation, asyncio.Task[None]] | None = None
+        self._join_error: Error | None = None
+
+    async def acquire(self, timeout: float | None) -> LockHold:
+        if timeout is not None:
+            timeout = checked_timeout(timeout, limit=math.inf)
+        elif self._wait == 0:
+            timeout = self._engine.cluster.timeout
+        else:
+            timeout = self._wait + min(_REQUEST_GRACE, self._engine.cluster.timeout)
+        with Operation(self._engine, "wait", timeout) as operation:
+            try:
+                return await self._wait_for_turn(operation)
+            except (Exception, asyncio.CancelledError):
+                self._limit_join()
+                leaving = self._engine.start(cleanup_for(self._engine, self._ttl), self._leave)
+                # The program may exit next. If the servers are slow, leaving continues in the background.
+                await asyncio.wait([leaving], timeout=0.5 + 4 * self._engine.servers.preferred.rtt)
+                raise
+
+    async def _wait_for_turn(self, operation: Operation) -> LockHold:
+        while True:
+            since = lease_clock()
+            if self._entry is None:
+                # A waiter also joins again if its entry has expired during an outage.
+                await self._join(operation)
+            else:
+                await self._poll_once(operation, self._entry)
+            operation.require_running()
+            if self._entry is None:
+                continue
+            if self._entry.held and is_fresh(since, self._entry.valid_ms / 1000):
+                return LockHold(self._engine, self._entry, since)
+            if not self._entry.held and time.monotonic() >= self._wait_ends:
+                raise self._taken()
+
+    async def _join(self, operation: Operation) -> None:
+        request = Operation(self._engine, "cleanup", operation.time_left)
+        request.extension = self._ttl
+        task = self._engine.start(request, self._send_join)
+        task.add_done_callback(lambda _: operation.wake())
+        self._joining = (request, task)
+        while not task.done() and operation.time_left > 0:
+            await operation.pause()
+        if not task.done():
+            if request.has_sent:
+                raise UnavailableError("no server is available (the request for the lock did not complete in time)")
+            # The request has the same deadline, and its error names the failure of each server.
+            request.deadline = operation.deadline
+            await asyncio.wait([task])
+        task.result()
+        if self._join_error is not None:
+            raise self._join_error
+
+    async def _send_join(self, request: Operation) -> None:
+        try:
+            result = (await call(request, procedures.LOCK, self._args)).result
+        except Error as error:
+            # After an outage that outlasted the session, the waiter joins again. Any earlier entry expires.
+            if not isinstance(error, UncertainError):
+                self._join_error = error
+            return
+        self._entry = result.ok
+        if result.status not in (KvStatus.KV_OK, KvStatus.KV_GONE):
+            self._join_error = self._taken() if result.status == KvStatus.KV_CONFLICT else refusal(result)
+
+    async def _poll_once(self, operation: Operation, entry: kv.KvLockOk) -> None:
+        began = time.monotonic()
+        wait = 0 if entry.held else max(0, min(_POLL_MAX, self._ttl * _POLL_SHARE, self._wait_ends - began))
+        try:
+            self._entry = await _poll(operation, entry.place, wait, self._ttl * ATTEMPT_SHARE)
+        except UnavailableError as error:
+            if not entry.held and operation.time_left <= 0 and operation.deadline <= self._wait_ends:
+                raise self._taken() from error
+            raise
+        # A server with too many waiters responds immediately.
+        if self._entry is not None and not self._entry.held:
+            await operation.pause(min(began + _POLL_MIN, self._wait_ends) - time.monotonic())
+
+    def _limit_join(self) -> None:
+        """Stops a request that has not been sent. Otherwise, its response is needed until the entry would expire."""
+        if self._joining is not None:
+            request, _ = self._joining
+            request.deadline = min(request.deadline, time.monotonic() + self._ttl)
+            if not request.has_sent:
+                request.stop()
+
+    async def _leave(self, cleanup: Operation) -> None:
+        if self._joining is not None:
+            await asyncio.wait([self._joining[1]])
+        if self._entry is not None:
+            cleanup.restart_timeout()
+            await _unlock(cleanup, self._entry.place)
+
+    def _taken(self) -> TakenError:
+        return TakenError(f"somebody else holds the lock {self._args.name!r}")
+
+
+async def _poll(operation: Operation, place: bytes, wait: float, try_timeout: float) -> kv.KvLockOk | None:
+    """Renews a queue entry, and waits for it to become the first. Returns None if the entry is gone."""
+    args = kv.KvLockWaitArgs(place, math.ceil(wait * 1000))
+    result = (await call(operation, procedures.LOCK_WAIT, args, wait=wait, try_timeout=try_timeout)).result
+    if result.status not in (KvStatus.KV_OK, KvStatus.KV_GONE):
+        raise refusal(result)
+    return result.ok
+
+
+async def _unlock(operation: Operation, place: bytes) -> None:
+    args = kv.KvDeleteArgs(procedures.NO_SESSION, 0, place, kv.KvCondition(kv.KvWhen.KV_ALWAYS))
+    await call(operation, procedures.UNLOCK, args)

@@ -1,0 +1,57 @@
+"""The procedures of idl/kv.x that the client calls."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Generic, Literal, Protocol, TypeVar
+
+from .. import xdr
+from .._errors import Result
+from ..gen import kv
+
+
+class Response(Protocol):
+    @property
+    def header(self) -> kv.KvHeader: ...
+    @property
+    def result(self) -> Result: ...
+
+
+Args = TypeVar("Args")
+Res = TypeVar("Res", bound=Response)
+
+#: Each lane has its own connections, so renewals never wait behind bulk data, and long polls delay no other calls.
+Lane = Literal["data", "watches", "renewals"]
+
+
+@dataclass(frozen=True)
+class Procedure(Generic[Args, Res]):
+    number: int
+    write_args: Callable[[xdr.Writer, Args], None]
+    read_response: Callable[[xdr.Reader], Res]
+    lane: Lane = "data"
+    #: The arguments start with a session and a sequence number, which are filled in when the call is first sent.
+    uses_session: bool = False
+
+
+NO_SESSION = bytes(kv.KV_SESSION_SIZE)
+
+NULL = 0
+STATUS = 5
+
+PUT = Procedure(1, kv.write_kv_put_args, kv.read_kv_put_res, uses_session=True)
+GET = Procedure(2, kv.write_kv_get_args, kv.read_kv_get_res)
+DELETE = Procedure(3, kv.write_kv_delete_args, kv.read_kv_delete_res, uses_session=True)
+WATCH = Procedure(17, kv.write_kv_watch_args, kv.read_kv_watch_res, "watches")
+LIST = Procedure(18, kv.write_kv_list_args, kv.read_kv_list_res)
+TXN = Procedure(19, kv.write_kv_txn_args, kv.read_kv_txn_res, uses_session=True)
+LEASE_GRANT = Procedure(20, kv.write_kv_lease_grant_args, kv.read_kv_lease_grant_res)
+LEASE_RENEW = Procedure(21, kv.write_kv_lease_renew_args, kv.read_kv_lease_renew_res, "renewals")
+LEASE_REVOKE = Procedure(22, kv.write_kv_lease_revoke_args, kv.read_kv_lease_revoke_res, "renewals")
+LOCK = Procedure(32, kv.write_kv_lock_args, kv.read_kv_lock_res, uses_session=True)
+LOCK_WAIT = Procedure(33, kv.write_kv_lock_wait_args, kv.read_kv_lock_res, "renewals")
+ENTRIES = Procedure(34, kv.write_kv_entries_args, kv.read_kv_entries_res)
+HISTORY = Procedure(35, kv.write_kv_history_args, kv.read_kv_history_res)
+#: Deletes an entry of a lock's queue. Such a key is never created again, so a repeated deletion is harmless.
+UNLOCK = Procedure(DELETE.number, DELETE.write_args, DELETE.read_response, "renewals")

@@ -1,0 +1,61 @@
+"""Chooses the server and the connection for a call (rules 1.1 and 1.2)."""
+
+from __future__ import annotations
+
+import math
+import time
+
+from .._rpc_messages import RpcError
+from .cluster import Cluster
+from .connection import Connection
+from .endpoint import Endpoint
+from .procedures import Lane
+
+# Long polls and renewals must not queue, so their lanes open another connection at this load.
+_UNQUEUED_CALLS_MAX = 500
+
+
+class Servers:
+    def __init__(self, cluster: Cluster) -> None:
+        self.endpoints = [Endpoint(address, cluster) for address in cluster.addresses]
+        #: The server that new calls start with.
+        self.preferred = self.endpoints[0]
+        self.failed_over_at = -math.inf
+        self._stalled_since = -math.inf
+        self._connections: dict[tuple[Endpoint, Lane], list[Connection]] = {}
+
+    def after(self, endpoint: Endpoint) -> Endpoint:
+        return self.endpoints[(self.endpoints.index(endpoint) + 1) % len(self.endpoints)]
+
+    def leave(self, endpoint: Endpoint) -> None:
+        if self.preferred is endpoint:
+            self.preferred = self.after(endpoint)
+            self.failed_over_at = time.monotonic()
+            self._stalled_since = -math.inf
+
+    def note_unfinished(self, endpoint: Endpoint, due_at: float) -> None:
+        """Records that a caller gave up on a response, which the server could have sent from `due_at` on."""
+        now = time.monotonic()
+        if endpoint is not self.preferred or not endpoint.completed_at < due_at <= now:
+            return
+        if self._stalled_since <= endpoint.completed_at:
+            self._stalled_since = due_at
+        if now - self._stalled_since >= 0.25 + 4 * endpoint.rtt:
+            self.leave(endpoint)
+
+    def connection(self, endpoint: Endpoint, lane: Lane) -> Connection:
+        existing = self._connections.get((endpoint, lane), ())
+        for connection in existing:
+            if not connection.is_closed and (lane == "data" or connection.load < _UNQUEUED_CALLS_MAX):
+                return connection
+        connection = Connection(endpoint, on_timeout=lambda: self.leave(endpoint))
+        self._connections[endpoint, lane] = [*(other for other in existing if not other.is_closed), connection]
+        return connection
+
+    def close(self) -> list[Connection]:
+        """Closes all connections and returns them."""
+        connections = [connection for lane in self._connections.values() for connection in lane]
+        self._connections.clear()
+        for connection in connections:
+            connection.close(RpcError("CLOSED"))
+        return connections

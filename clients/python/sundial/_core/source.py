@@ -1,0 +1,37 @@
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable
+from typing import Generic, TypeVar
+
+from .engine import Operation
+
+T = TypeVar("T")
+Part = TypeVar("Part")
+
+
+class Source(ABC, Generic[T]):
+    """Produces the items of a `Stream`. Unlike a generator, it can continue after an error or a cancellation."""
+
+    #: True if the source waits for changes, and keeps retrying during outages.
+    waits = False
+    is_done = False
+
+    @abstractmethod
+    async def fetch(self, operation: Operation) -> list[T]:
+        """Returns the next items, which may be none. If it raises an exception, no item is lost."""
+
+
+class Flattened(Source[Part], Generic[T, Part]):
+    """Produces the parts of another source's items, such as the pairs of each page."""
+
+    def __init__(self, source: Source[T], parts_of: Callable[[T], Iterable[Part]]) -> None:
+        self._source = source
+        self._parts_of = parts_of
+        self.waits = source.waits
+        self.is_done = source.is_done
+
+    async def fetch(self, operation: Operation) -> list[Part]:
+        items = await self._source.fetch(operation)
+        self.is_done = self._source.is_done
+        return [part for item in items for part in self._parts_of(item)]

@@ -1,0 +1,21 @@
+"""Tasks and timers of the client's own.
+
+They run in an empty context. They outlive the call that started them, and must not keep its context variables alive.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine
+from contextvars import Context
+from typing import Any, TypeVar
+
+T = TypeVar("T")
+
+
+def spawn(work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+    return Context().run(asyncio.create_task, work)
+
+
+def call_later(delay: float, callback: Callable[..., object], *args: object) -> asyncio.TimerHandle:
+    return asyncio.get_running_loop().call_later(delay, callback, *args, context=Context())

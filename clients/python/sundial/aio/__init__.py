@@ -1,0 +1,12 @@
+"""The asyncio client. Errors, `Span`, `Branch`, `check` and `op` come from `sundial`.
+
+async with sundial.aio.Client(["localhost:9001", "localhost:9002", "localhost:9003"]) as kv:
+    async with kv.lock("jobs"):
+        await kv.put("mykey", "Hello World")
+"""
+
+from ._client import Client
+from ._leases import Acquisition, Lease, Lock
+from ._stream import Stream
+
+__all__ = ["Acquisition", "Client", "Lease", "Lock", "Stream"]

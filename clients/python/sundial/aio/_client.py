@@ -1,0 +1,287 @@
+from __future__ import annotations
+
+import asyncio
+import math
+import os
+from collections.abc import Callable, Coroutine, Sequence
+from typing import TYPE_CHECKING, Any
+
+from .. import op
+from .._core import leases, procedures, writes
+from .._core.certificates import Certificates
+from .._core.cluster import Cluster, checked_addresses, checked_timeout
+from .._core.delivery import call
+from .._core.engine import Engine, Operation
+from .._core.holders import Holders
+from .._core.holds import Keeper
+from .._core.lists import Entries, Entry, History, HistoryPage, Listing, Version, consistency
+from .._core.locks import LockWaiter
+from .._core.source import Flattened
+from .._core.watch import Batch, Change, Watch
+from .._core.writes import Branch
+from .._errors import ClosedError, refusal
+from .._handles import retain
+from .._keys import EVERYTHING, Bytes, Span, key_bytes, to_bytes
+from .._lease_ids import LeaseLike, lease_id
+from .._options import ListOptions, ReadOptions
+from ..gen import kv
+from ..gen.kv import KvListWhat
+from ._leases import Acquisition, Lease, Lock
+from ._stream import Stream
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+_PROGRESS_INTERVAL = 2
+
+
+class Client:
+    """An asyncio client of one cluster. Its arguments and methods are those of `sundial.Client`, without `cancel`.
+
+    It does not connect until the first call, so it can be created before the event loop runs.
+    """
+
+    def __init__(
+        self,
+        servers: Sequence[str],
+        *,
+        certs: str | os.PathLike[str] | None = None,
+        timeout: float = 10,
+        try_timeout: float | None = None,
+        prefer_nearest: bool = False,
+    ) -> None:
+        self._cluster = Cluster(
+            addresses=checked_addresses(servers),
+            certificates=None if certs is None else Certificates(certs),
+            timeout=checked_timeout(timeout),
+            try_timeout=None if try_timeout is None else checked_timeout(try_timeout, "try_timeout"),
+            prefer_nearest=prefer_nearest,
+        )
+        # Each event loop has its own connections and sessions. That includes the new loop of a forked child.
+        self._keepers: dict[asyncio.AbstractEventLoop, Keeper] = {}
+        self._is_closed = False
+
+    def __getstate__(self) -> dict[str, object]:
+        return {**vars(self), "_keepers": {}}
+
+    async def __aenter__(self) -> Client:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Ends all calls, watches and lock waits. Held locks and leases are lost, and expire after their TTL."""
+        await self._close_with(Keeper.close)
+
+    async def shutdown(self, *, timeout: float | None = None) -> None:
+        """Lets calls in flight finish, releases the client's locks and leases, and closes the client."""
+        await self._shut_down(timeout, asyncio.current_task())
+
+    async def get(
+        self, key: Bytes, *, revision: int = 0, serializable: bool = False, timeout: float | None = None
+    ) -> kv.KvPair | None:
+        """Returns a key with its value and revisions, or None if the key does not exist."""
+        args = kv.KvGetArgs(key_bytes(key), revision, consistency(serializable))
+        with self._operation(timeout) as operation:
+            result = (await call(operation, procedures.GET, args)).result
+        if result.pair is None and result.status != kv.KvStatus.KV_NOT_FOUND:
+            raise refusal(result)
+        return result.pair
+
+    async def put(
+        self,
+        key: Bytes,
+        value: Bytes,
+        *,
+        if_revision: int | None = None,
+        if_exists: bool = False,
+        lease: LeaseLike | None = None,
+        ttl: float | None = None,
+        timeout: float | None = None,
+    ) -> int:
+        """Sets a key to a value and returns the revision of the write."""
+        if if_exists and if_revision is not None:
+            raise ValueError("if_exists cannot be combined with if_revision")
+        if lease is not None and ttl is not None:
+            raise ValueError("lease and ttl cannot be combined")
+        key = key_bytes(key)
+        with self._operation(timeout) as operation:
+            if ttl is not None:
+                return await writes.put_expiring(operation, op.put(key, value), ttl, if_revision, if_exists)
+            if lease is not None or if_exists:
+                write = op.put(key, value, lease=lease)
+                return await writes.put_in_transaction(operation, write, if_revision, if_exists)
+            return await writes.put(operation, key, to_bytes(value), if_revision)
+
+    async def delete(self, key: Bytes, *, if_revision: int | None = None, timeout: float | None = None) -> bool:
+        """Deletes a key and returns whether it existed."""
+        with self._operation(timeout) as operation:
+            return await writes.delete(operation, key_bytes(key), if_revision)
+
+    async def txn(self, *branches: Branch, timeout: float | None = None) -> kv.KvTxnOk:
+        """Atomically runs the first branch whose checks all hold. Raises ConflictError if there is none."""
+        with self._operation(timeout) as operation:
+            return await writes.transact(operation, *branches)
+
+    async def add(self, key: Bytes, number: int, *, if_exists: bool = False, timeout: float | None = None) -> int:
+        """Atomically adds to the key's decimal value and returns the sum."""
+        with self._operation(timeout) as operation:
+            return (await writes.apply(operation, op.add(key_bytes(key), number), if_exists)).results[0].number
+
+    async def delete_span(self, span: Span, *, timeout: float | None = None) -> int:
+        """Deletes a key range in batches of 1000 keys, and returns the number of deleted keys."""
+        with self._operation(timeout) as operation:
+            return await writes.delete_span(operation, span)
+
+    def pages(
+        self, span: Span = EVERYTHING, *, timeout: float | None = None, **read: Unpack[ListOptions]
+    ) -> Stream[kv.KvListOk]:
+        """Reads a key range in pages of up to 1000 `pairs`, all at one `revision`."""
+        return Stream(self._engine, Listing(span, KvListWhat.KV_LIST_PAIRS, **read), timeout)
+
+    def scan(
+        self, span: Span = EVERYTHING, *, timeout: float | None = None, **read: Unpack[ListOptions]
+    ) -> Stream[kv.KvPair]:
+        """Like `pages`, but yields the pairs one by one."""
+        pages = Listing(span, KvListWhat.KV_LIST_PAIRS, **read)
+        return Stream(self._engine, Flattened(pages, lambda page: page.pairs), timeout)
+
+    def keys(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        separator: Bytes = b"",
+        timeout: float | None = None,
+        **read: Unpack[ListOptions],
+    ) -> Stream[bytes]:
+        """Lists keys without their values. A one-byte `separator` groups them, as ls shows directories."""
+        what = KvListWhat.KV_LIST_LEVELS if separator else KvListWhat.KV_LIST_KEYS
+        pages = Listing(span, what, separator=separator, **read)
+        return Stream(self._engine, Flattened(pages, lambda page: page.keys), timeout)
+
+    async def count(self, span: Span = EVERYTHING, *, timeout: float | None = None, **read: Unpack[ListOptions]) -> int:
+        """Returns the number of keys in a range."""
+        pages = Stream(self._engine, Listing(span, KvListWhat.KV_LIST_COUNT, **read), timeout)
+        return sum([page.count async for page in pages])
+
+    def entries(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        values: bool = False,
+        separator: Bytes = b"",
+        timeout: float | None = None,
+        **read: Unpack[ListOptions],
+    ) -> Stream[Entry]:
+        """Lists keys with their sizes and expiry times."""
+        return Stream(self._engine, Entries(span, values=values, separator=separator, **read), timeout)
+
+    def history(self, key: Bytes, *, timeout: float | None = None, **read: Unpack[ReadOptions]) -> Stream[Version]:
+        """Yields the changes of a key that have not been compacted, newest first."""
+        return Stream(self._engine, Flattened(History(key, **read), lambda page: page.changes), timeout)
+
+    def history_pages(
+        self, key: Bytes, *, timeout: float | None = None, **read: Unpack[ReadOptions]
+    ) -> Stream[HistoryPage]:
+        """Like `history`, but yields pages. The last page shows whether older changes may have been compacted."""
+        return Stream(self._engine, History(key, **read), timeout)
+
+    def watch_batches(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        from_revision: int = 0,
+        after: str | None = None,
+        with_state: bool = False,
+        timeout: float | None = None,
+    ) -> Stream[Batch]:
+        """Yields each change exactly once and in order, in one batch per revision.
+
+        The watch starts with the first iteration. Await it first if it must include changes that are made earlier.
+        """
+        return Stream(self._engine, Watch(span, from_revision, after, with_state, _PROGRESS_INTERVAL), timeout)
+
+    def watch(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        from_revision: int = 0,
+        after: str | None = None,
+        with_state: bool = False,
+        timeout: float | None = None,
+    ) -> Stream[Change]:
+        """Like `watch_batches`, but yields the changes one by one."""
+        batches = Watch(span, from_revision, after, with_state)
+        return Stream(self._engine, Flattened(batches, lambda batch: batch.changes), timeout)
+
+    def lease(self, ttl: float = 10, *, timeout: float | None = None) -> Acquisition[Lease]:
+        """Creates a lease that is renewed automatically. Use it with `async with` or `await`."""
+        return Acquisition(self._hold_lease(lambda operation: leases.create(operation, ttl), timeout))
+
+    def keep_lease(self, lease: LeaseLike, *, timeout: float | None = None) -> Acquisition[Lease]:
+        """Starts to renew an existing lease, given its id. Use it with `async with` or `await`."""
+        return Acquisition(self._hold_lease(lambda operation: leases.adopt(operation, lease_id(lease)), timeout))
+
+    async def revoke_lease(self, lease: LeaseLike, *, timeout: float | None = None) -> None:
+        """Revokes a lease, given its id, and deletes its keys. A missing lease is not an error."""
+        with self._operation(timeout) as operation:
+            await leases.revoke(operation, lease_id(lease))
+
+    def lock(
+        self, name: Bytes, *, ttl: float = 10, wait: float = math.inf, value: Bytes = b"", timeout: float | None = None
+    ) -> Acquisition[Lock]:
+        """Acquires a lock, waiting if necessary. Use it with `async with` or `await`."""
+        return Acquisition(self._hold_lock(key_bytes(name), to_bytes(value), ttl, wait, timeout))
+
+    def holders(self, name: Bytes, *, timeout: float | None = None) -> Stream[kv.KvPair | None]:
+        """Yields the current holder of a lock and then each new holder, or None when the lock is free."""
+        return Stream(self._engine, Holders(to_bytes(name)), timeout)
+
+    async def _hold_lease(
+        self, acquire: Callable[[Operation], Coroutine[Any, Any, leases.LeaseHold]], timeout: float | None
+    ) -> Lease:
+        keeper = self._keeper()
+        with self._operation(timeout) as operation:
+            hold = await acquire(operation)
+            operation.require_running()
+        keeper.add(hold)
+        return Lease(hold)
+
+    async def _hold_lock(self, name: bytes, value: bytes, ttl: float, wait: float, timeout: float | None) -> Lock:
+        keeper = self._keeper()
+        hold = await LockWaiter(keeper.engine, name, value, ttl, wait).acquire(timeout)
+        keeper.add(hold)
+        lock = Lock(hold)
+        retain(lock, asyncio.current_task())
+        return lock
+
+    def _operation(self, timeout: float | None) -> Operation:
+        return Operation(self._engine(), "call", None if timeout is None else checked_timeout(timeout))
+
+    def _engine(self) -> Engine:
+        return self._keeper().engine
+
+    def _keeper(self) -> Keeper:
+        if self._is_closed:
+            raise ClosedError("the client is closed")
+        loop = asyncio.get_running_loop()
+        if loop not in self._keepers:
+            for other in list(self._keepers):
+                if other.is_closed():
+                    self._keepers.pop(other, None)
+            self._keepers[loop] = Keeper(Engine(self._cluster))
+        return self._keepers[loop]
+
+    async def _shut_down(self, timeout: float | None, caller: object) -> None:
+        limit = self._cluster.timeout if timeout is None else checked_timeout(timeout)
+        await self._close_with(lambda keeper: keeper.shut_down(limit, caller))
+
+    async def _close_with(self, close: Callable[[Keeper], Coroutine[Any, Any, None]]) -> None:
+        self._is_closed = True
+        current = asyncio.get_running_loop()
+        for loop, keeper in list(self._keepers.items()):
+            if loop is not current and loop.is_running() and keeper.engine.pid == os.getpid():
+                asyncio.run_coroutine_threadsafe(close(keeper), loop)
+        if current in self._keepers:
+            await close(self._keepers[current])

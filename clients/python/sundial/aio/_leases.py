@@ -1,0 +1,93 @@
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Coroutine, Generator
+from typing import Any, TypeVar
+
+from .._core.cluster import checked_timeout, seconds
+from .._core.engine import CLEANUP_WAIT
+from .._handles import Handle, LeaseHandle, LockHandle
+
+Held = TypeVar("Held", bound="AsyncHandle")
+
+
+class AsyncHandle(Handle):
+    async def __aenter__(self: Held) -> Held:
+        """Raises LostError unless the lock or lease is held, and RuntimeError if another block is using it."""
+        self._hold.enter(asyncio.current_task())
+        return self
+
+    async def __aexit__(self, kind: object, *_: object) -> None:
+        """Raises LostError if the lock or lease was lost inside the block, unless the block raised an exception."""
+        try:
+            if kind is None and not self._hold.is_given_up:
+                self.check()
+        finally:
+            await self.release(timeout=None if kind is None else CLEANUP_WAIT)
+
+    async def wait_lost(self, timeout: float = math.inf) -> bool:
+        """Waits up to `timeout` seconds for the lock or lease to be lost. Returns True if it is not held."""
+        if self.held:
+            self._require_own_loop()
+            await self._hold.wait_lost(seconds("timeout", timeout))
+        return not self.held
+
+    async def release(self, *, timeout: float | None = None) -> None:
+        """Releases the lock or revokes the lease.
+
+        After `timeout` or a cancellation, the client keeps trying in the background until the TTL has passed.
+        """
+        if self._hold.is_inherited or self._hold.is_detached:
+            return
+        self._require_own_loop()
+        if timeout is None:
+            timeout = self._hold.engine.cluster.timeout if self.held else CLEANUP_WAIT
+        timeout = checked_timeout(timeout)
+        self._hold.is_given_up = True
+        await asyncio.wait([self._hold.release()], timeout=timeout)
+
+    def _require_own_loop(self) -> None:
+        if asyncio.get_running_loop() is not self._hold.engine.loop:
+            raise RuntimeError(f"{self._hold.description} belongs to another event loop")
+
+
+class Lease(AsyncHandle, LeaseHandle):
+    """A lease, which is renewed automatically. Its keys are deleted when it expires or is released."""
+
+
+class Lock(AsyncHandle, LockHandle):
+    """A held lock, which is renewed automatically until it is released."""
+
+
+class Acquisition(Coroutine[Any, Any, Held]):
+    """A coroutine that acquires a lock or lease. It also works in `async with`. It can be used only once."""
+
+    def __init__(self, acquire: Coroutine[Any, Any, Held]) -> None:
+        self._acquire = acquire
+        self._is_used = False
+
+    def __await__(self) -> Generator[Any, None, Held]:
+        if self._is_used:
+            raise RuntimeError("the result of lock() or lease() can be used only once; call the method again")
+        self._is_used = True
+        return self._acquire.__await__()
+
+    async def __aenter__(self) -> Held:
+        self._held = await self
+        return await self._held.__aenter__()
+
+    async def __aexit__(self, kind: object, *_: object) -> None:
+        await self._held.__aexit__(kind)
+
+    # `asyncio.create_task` needs the following three methods.
+
+    def send(self, value: object) -> object:
+        self._is_used = True
+        return self._acquire.send(value)
+
+    def throw(self, *error: Any) -> object:  # noqa: ANN401
+        return self._acquire.throw(*error)
+
+    def close(self) -> None:
+        self._acquire.close()

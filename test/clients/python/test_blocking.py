@@ -1,0 +1,229 @@
+"""The blocking client with threads, signals, fork() and garbage collection."""
+
+import asyncio
+import functools
+import gc
+import os
+import pickle
+import sys
+import threading
+import unittest
+from concurrent.futures import Future, ThreadPoolExecutor
+from typing import Any
+from unittest import mock
+
+from support import ADDRESS, LONG, eventually, interrupted_by, succeeds_in_child
+
+import sundial
+from sundial import Branch, Span, check, op
+
+
+class BlockingClient(unittest.TestCase):
+    def setUp(self) -> None:
+        self.kv = sundial.Client([ADDRESS], timeout=60, try_timeout=60)
+        self.addCleanup(self.kv.close)
+
+    def wait_for_queue(self, name: str, length: int) -> None:
+        eventually(lambda: self.kv.count(Span.prefix(f"{name}/")) == length)
+
+    def test_a_forked_child_has_sessions_of_its_own(self) -> None:
+        self.kv.add("forked", 1)
+        if (child := os.fork()) == 0:
+            self.kv.add("forked", 1)
+            self.kv.close()
+            os._exit(0)
+        os.waitpid(child, 0)
+        self.assertEqual(self.kv.add("forked", 1), 3)
+
+    def test_a_forked_child_neither_holds_nor_releases_the_lock_of_its_parent(self) -> None:
+        with self.kv.lock("parent", ttl=LONG) as lock:
+            if (child := os.fork()) == 0:
+                held = lock.held
+                lock.release()
+                os._exit(held)
+            self.assertEqual(os.waitpid(child, 0)[1], 0)
+            self.assertIsNotNone(self.kv.get(lock.place))
+
+    def test_calls_work_when_the_exiting_interpreter_starts_no_threads(self) -> None:
+        def at_exit() -> None:
+            refusal = RuntimeError("can't create new thread at interpreter shutdown")
+            with mock.patch("threading.Thread.start", side_effect=refusal), self.kv, self.kv.lock("exit", ttl=LONG):
+                self.kv.put("exit-written", "")
+
+        self.assertTrue(succeeds_in_child(at_exit))
+        self.assertEqual(list(self.kv.keys(Span.prefix("exit"))), [b"exit-written"])
+
+    def test_a_block_that_fails_releases_its_lock(self) -> None:
+        with self.assertRaises(KeyError), self.kv.lock("failing", ttl=LONG):
+            with self.assertRaises(sundial.TakenError):
+                self.kv.lock("failing", ttl=LONG, wait=0.05, timeout=60)
+            raise KeyError
+        # Both places go long before their time.
+        self.assertIn(None, self.kv.holders("failing"))
+
+    def test_a_block_whose_lock_was_lost_fails(self) -> None:
+        with self.assertRaises(sundial.LostError), self.kv.lock("lost", ttl=2) as lock:
+            self.kv.delete(lock.place)
+            lock.wait_lost()
+
+    def test_closing_ends_the_watch_of_another_thread(self) -> None:
+        with ThreadPoolExecutor() as threads:
+            change = threads.submit(next, self.kv.watch(Span.key("quiet")))
+            self.kv.put("quiet-not", "")
+            self.kv.close()
+            self.assertRaises(sundial.ClosedError, change.result)
+
+    def test_a_lock_or_lease_guards_only_one_block(self) -> None:
+        for held in (self.kv.lock("once", ttl=LONG), self.kv.lease(LONG)):
+            enter = held.__enter__
+            self.assertTrue(succeeds_in_child(functools.partial(self.assertRaises, sundial.LostError, enter)))
+            with held, ThreadPoolExecutor() as threads:
+                self.assertRaises(RuntimeError, enter)
+                self.assertRaises(RuntimeError, threads.submit(enter).result)
+                self.assertTrue(held.held)
+            self.assertRaises(sundial.LostError, enter)
+
+    def test_only_what_no_code_can_rely_on_is_released_by_garbage_collection(self) -> None:
+        self.kv.lock("unnamed", ttl=LONG)
+        self.kv.put("unnamed-lease", "", lease=self.kv.lease(LONG))
+        with self.assertLogs("sundial"):
+            asyncio.run(asyncio.to_thread(self.kv.lock, "orphan", ttl=LONG))
+            gc.collect()
+            self.wait_for_queue("orphan", 0)
+        self.assertEqual(self.kv.count(Span.prefix("unnamed")), 2)
+
+    def test_an_interrupted_waiter_leaves_the_queue(self) -> None:
+        with self.kv.lock("interrupted", ttl=LONG):
+            with self.assertRaises(KeyboardInterrupt), interrupted_by(KeyboardInterrupt()):
+                self.kv.lock("interrupted", ttl=LONG)
+            self.wait_for_queue("interrupted", 1)
+
+    def test_a_watch_continues_after_a_signal_handler_has_raised(self) -> None:
+        changes = self.kv.watch(Span.key("signals"))
+        for error in (KeyboardInterrupt, TimeoutError):
+            with self.assertRaises(error), interrupted_by(error()):
+                next(changes)
+            self.assertEqual(self.kv.put("signals", ""), next(changes).mod_revision)
+
+    def test_a_watch_continues_after_its_timeout(self) -> None:
+        changes = self.kv.watch(Span.key("timed"), timeout=3)
+        self.assertRaises(sundial.WaitTimeoutError, next, changes)
+        self.assertEqual(self.kv.put("timed", ""), next(changes).mod_revision)
+
+    def test_one_cancellation_ends_every_kind_of_wait(self) -> None:
+        stop = sundial.Cancellation()
+        with self.kv.lock("cancelled", ttl=LONG) as lock, ThreadPoolExecutor(4) as threads:
+            waits: list[Future[Any]] = [
+                threads.submit(lambda: list(self.kv.watch(Span.key("quiet"), cancel=stop))),
+                threads.submit(lambda: list(self.kv.holders("cancelled", cancel=stop))),
+                threads.submit(lock.wait_lost, cancel=stop),
+                threads.submit(self.kv.lock, "cancelled", ttl=LONG, cancel=stop),
+            ]
+            self.wait_for_queue("cancelled", 2)
+            stop.cancel()
+            for wait in waits:
+                self.assertRaises(sundial.CancelledError, wait.result)
+            self.wait_for_queue("cancelled", 1)
+
+    def test_a_cancelled_scan_yields_nothing_more(self) -> None:
+        self.kv.txn(Branch(then=[op.put("rest/1", ""), op.put("rest/2", "")]))
+        stop = sundial.Cancellation()
+        pairs = self.kv.scan(Span.prefix("rest/"), cancel=stop)
+        next(pairs)
+        stop.cancel()
+        self.assertRaises(sundial.CancelledError, next, pairs)
+
+    def test_closing_a_watch_ends_its_loop_in_another_thread(self) -> None:
+        with ThreadPoolExecutor() as threads, self.kv.watch(Span.key("quiet")) as changes:
+            seen = threads.submit(list, changes)
+            self.kv.put("quiet-not", "")
+        self.assertEqual(seen.result(), [])
+
+    def test_shutdown_does_not_release_the_lock_of_a_running_block(self) -> None:
+        client = pickle.loads(pickle.dumps(self.kv))
+        client.lock("idle", ttl=LONG)
+        with (
+            ThreadPoolExecutor() as threads,
+            self.assertRaises(sundial.LostError),
+            client.lock("busy", ttl=LONG) as lock,
+        ):
+            threads.submit(client.shutdown)
+            self.wait_for_queue("idle", 0)
+            self.assertIsNotNone(self.kv.get(lock.place))
+        self.wait_for_queue("busy", 0)
+
+    def test_leases_need_no_threads_of_their_own(self) -> None:
+        self.kv.get("k")
+        leases = [self.kv.lease(LONG) for _ in range(20)]
+        eventually(lambda: threading.active_count() == 2)
+        self.assertTrue(all(lease.held for lease in leases))
+
+    def test_a_lease_is_handed_over_by_its_id(self) -> None:
+        with self.kv.lease(LONG) as lease:
+            lease.detach()
+        self.kv.put("handed", "abc", lease=lease.id.hex())
+        [entry] = self.kv.entries(Span.key("handed"))
+        self.assertEqual((entry.size, entry.expires, entry.ttl, entry.lease), (3, True, LONG, lease.id))
+        self.assertEqual(list(self.kv.entries(Span("handed", "handed"))), [])
+        self.kv.revoke_lease(lease.id)
+        self.assertIsNone(self.kv.get("handed"))
+        self.assertRaises(sundial.LostError, self.kv.keep_lease, lease.id)
+
+    def test_history_continues_across_pages(self) -> None:
+        revisions = [self.kv.put("versions", bytes(1 << 20)) for _ in range(6)]
+        self.assertEqual([change.mod_revision for change in self.kv.history("versions", limit=5)], revisions[:0:-1])
+
+    def test_a_client_that_is_dropped_after_an_interrupt_closes_its_connections(self) -> None:
+        def open_files() -> set[str]:
+            gc.collect()
+            return set(os.listdir("/dev/fd"))
+
+        self.kv.get("k")
+        before = open_files()
+        changes = sundial.Client([ADDRESS], timeout=60).watch(Span.key("quiet"))
+        with self.assertRaises(KeyboardInterrupt), interrupted_by(KeyboardInterrupt()):
+            next(changes)
+        del changes
+        eventually(lambda: open_files() <= before)
+
+    def test_limits_raise_errors_of_the_client(self) -> None:
+        with self.assertRaises(sundial.LimitError) as caught:
+            self.kv.put("k", bytes(2 << 20))
+        self.assertIsInstance(caught.exception, sundial.xdr.XdrError)
+        self.assertEqual(str(pickle.loads(pickle.dumps(caught.exception))), str(caught.exception))
+        self.assertRaises(sundial.RefusedError, self.kv.txn, Branch(when=[check.at_most("k", sys.maxsize)]))
+
+    def test_options_of_the_wrong_type_are_rejected(self) -> None:
+        for name in ("ttl", "wait", "timeout", "cancel"):
+            self.assertRaisesRegex(TypeError, name, self.kv.lock, "typed", **{name: "5"})
+        for lease in ("", bytes(8), 7):
+            self.assertRaises(ValueError, self.kv.put, "typed", "", lease=lease)
+        self.assertRaises(TypeError, self.kv.history, "typed", reverse=True)
+        self.assertEqual(self.kv.count(Span.prefix("typed")), 0)
+
+    def test_each_check_holds_where_it_should(self) -> None:
+        revision, span = self.kv.put("n", "5"), Span.key("n")
+        for holds, fails in [
+            (check.equals("n", "5"), check.differs("n", "5")),
+            (check.at_least("n", 4), check.at_most("n", 4)),
+            (check.count_at_most(span, 2), check.count_at_least(span, 2)),
+            (check.unchanged_since(span, revision), check.unchanged_since(span, revision - 1)),
+            (check.has_lease("n", None), check.has_revision("n", revision + 1)),
+        ]:
+            with self.assertRaises(sundial.ConflictError) as caught:
+                self.kv.txn(Branch(when=[holds, fails]))
+            self.assertEqual(pickle.loads(pickle.dumps(caught.exception)).failed, [1])
+
+    def test_a_queue_is_read_in_order(self) -> None:
+        ops = [op.put_numbered("q/", "a"), op.put_numbered("q/", "b"), op.delete("q"), op.get_span(Span.prefix("q/"))]
+        self.assertEqual([pair.value for pair in self.kv.txn(Branch(then=ops)).results[3].pairs], [b"a", b"b"])
+
+    def test_mistakes_are_refused(self) -> None:
+        self.assertRaises(TypeError, self.kv.put, "k", 5)
+        self.assertRaises(TypeError, self.kv.delete_span, "k")
+        self.assertRaises(sundial.RefusedError, self.kv.delete_span, Span.prefix(""))
+        self.assertRaises(ValueError, self.kv.put, "k" * 4097, "")
+        self.assertRaises(sundial.RefusedError, self.kv.txn, Branch(then=[op.put("k", bytes(1 << 20))] * 5))
+        self.assertRaises(ValueError, self.kv.watch, after="7")
+        self.assertRaises(ValueError, sundial.Client, ADDRESS)
+        self.assertRaises(ValueError, sundial.Client, ["localhost"])
