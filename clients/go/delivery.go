@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,6 +53,8 @@ type delivery struct {
 	callOptions
 	client   *Client
 	attempts int
+	// scope ends when closing the client must end this call.
+	scope    context.Context
 	deadline time.Time
 	// Of a write, by the time of day, which also passes while this machine sleeps.
 	began       time.Time
@@ -74,6 +77,10 @@ func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], ar
 	links, done := c.linksFor(options.traffic)
 	defer done()
 	d := delivery{callOptions: options, client: c, deadline: c.deadlineOf(ctx, options.wait), began: time.Now().Round(0)}
+	d.scope = c.connected
+	if _, ok := sharedDeadline(ctx); ok {
+		d.scope = c.open
+	}
 	if c.config.PreferNearest && len(links) > 1 {
 		c.chooseNearest(ctx, time.Until(d.deadline)/2)
 	}
@@ -107,8 +114,8 @@ func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], ar
 
 // deadlineOf returns the deadline of a call that starts now, within the operation that ctx belongs to.
 func (c *Client) deadlineOf(ctx context.Context, wait time.Duration) time.Time {
-	deadline, _ := ctx.Value(operationKey{}).(time.Time)
-	if deadline.IsZero() {
+	deadline, ok := sharedDeadline(ctx)
+	if !ok {
 		deadline = time.Now().Add(c.config.Timeout + wait)
 	}
 	if own, ok := ctx.Deadline(); ok && own.Before(deadline) {
@@ -118,7 +125,7 @@ func (c *Client) deadlineOf(ctx context.Context, wait time.Duration) time.Time {
 }
 
 func (d *delivery) hasEnded(ctx context.Context) bool {
-	return ctx.Err() != nil || time.Until(d.deadline) <= 0 || isClosed(d.giveUp)
+	return ctx.Err() != nil || d.scope.Err() != nil || time.Until(d.deadline) <= 0 || isClosed(d.giveUp)
 }
 
 // markUncertain records that an attempt may have been applied.
@@ -219,6 +226,9 @@ func (d *delivery) failedBy(causes ...error) (count int) {
 
 func (d *delivery) noAnswer(ctx context.Context) error {
 	ended := contextError(ctx)
+	if d.scope.Err() != nil {
+		ended = cmp.Or[error](ended, ErrClosed)
+	}
 	// The timer of the context may be a moment behind.
 	if own, ok := ctx.Deadline(); ok && ended == nil && time.Until(own) <= 0 {
 		ended = context.DeadlineExceeded

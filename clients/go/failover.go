@@ -24,29 +24,39 @@ func (c *Client) leave(server int) {
 }
 
 // attemptContext returns a context that ends when the call should move on from the link's server.
-func (d *delivery) attemptContext(ctx context.Context, l *link) (context.Context, func()) {
+// Most attempts end within milliseconds, so it creates only one context and one timer.
+func (d *delivery) attemptContext(caller context.Context, l *link) (context.Context, func()) {
 	server := d.client.servers[l.server]
 	left := time.Until(d.deadline)
-	ctx, cancel := context.WithTimeout(ctx, min(left, d.attemptTimeout(server.RoundTrip())))
-	var timer *time.Timer
+	timeout := min(left, d.attemptTimeout(server.RoundTrip()))
+	// A short call leaves a third of its time for the next server, unless this server responds to a ping.
+	isShort := d.attempts == 0 && d.wait == 0 && left < idleAttemptTimeout+time.Second
+	var checkAfter time.Duration
 	switch {
 	case len(d.client.servers) == 1:
-		return ctx, cancel
-	case d.attempts == 0 && d.wait == 0 && left < idleAttemptTimeout+time.Second:
-		// A short call leaves a third of its time for the next server, unless this server responds to a ping.
-		timer = time.AfterFunc(left/3, func() {
-			if !server.Responds(ctx, l.openConn(), left/3) {
-				cancel()
-			}
-		})
+		checkAfter = timeout
+	case isShort:
+		checkAfter = left / 3
 	default:
-		timeout := d.forThisRound(max(idleAttemptTimeout+8*server.RoundTrip(), d.client.config.TryTimeout))
-		timer = time.AfterFunc(timeout-idlePeriod, func() {
-			defer cancel()
-			l.awaitIdle(ctx)
-		})
+		checkAfter = d.forThisRound(max(idleAttemptTimeout+8*server.RoundTrip(), d.client.config.TryTimeout)) - idlePeriod
+	}
+	ctx, cancel := context.WithCancel(d.scope)
+	timer := time.AfterFunc(min(checkAfter, timeout), func() {
+		defer cancel()
+		rest, stop := context.WithTimeout(ctx, timeout-checkAfter)
+		defer stop()
+		if !isShort {
+			l.awaitIdle(rest)
+		} else if rest.Err() == nil && server.Responds(rest, l.openConn(), left/3) {
+			<-rest.Done()
+		}
+	})
+	detach := func() bool { return false }
+	if caller.Done() != nil {
+		detach = context.AfterFunc(caller, cancel)
 	}
 	return ctx, func() {
+		detach()
 		timer.Stop()
 		cancel()
 	}

@@ -84,28 +84,52 @@ func (c *Client) Shutdown(ctx context.Context) error {
 	return errors.Join(failures...)
 }
 
-// operationKey marks the context of an admitted operation. The value is the deadline that all of its requests share,
-// or the zero time if each request has its own timeout.
-type operationKey struct{}
-
-// withoutAdmission returns a context for requests that bypass the queue and continue during Shutdown.
-func withoutAdmission(ctx context.Context) context.Context {
-	return context.WithValue(ctx, operationKey{}, time.Time{})
+// operation is the context of an admitted operation, which may consist of several requests.
+type operation struct {
+	context.Context
+	// deadline is shared by all requests. If it is zero, each request has its own timeout, and is not canceled by
+	// Close unless its context is.
+	deadline time.Time
 }
 
-// admit adds an operation to group, unless gate has ended. The returned context is canceled when scope ends.
-func (l *lifecycle) admit(ctx, gate, scope context.Context, group *sync.WaitGroup) (context.Context, func(), error) {
+type operationKey struct{}
+
+func (o *operation) Value(key any) any {
+	if key == (operationKey{}) {
+		return o
+	}
+	return o.Context.Value(key)
+}
+
+// sharedDeadline returns the deadline of the operation that ctx belongs to, if it has one.
+func sharedDeadline(ctx context.Context) (time.Time, bool) {
+	if o, ok := ctx.Value(operationKey{}).(*operation); ok {
+		return o.deadline, !o.deadline.IsZero()
+	}
+	return time.Time{}, false
+}
+
+// withoutAdmission returns a context for requests that bypass the queue and continue during Shutdown.
+func withoutAdmission(ctx context.Context) context.Context { return &operation{Context: ctx} }
+
+// admit adds an operation to group, unless gate has ended.
+func (l *lifecycle) admit(ctx, gate context.Context, group *sync.WaitGroup) error {
 	l.admission.RLock()
 	defer l.admission.RUnlock()
 	if gate.Err() != nil {
-		if ctx.Err() != nil {
-			return nil, nil, fmt.Errorf("%w: %w", ErrClosed, contextError(ctx))
-		}
-		return nil, nil, ErrClosed
+		return withContextError(ctx, ErrClosed)
 	}
 	group.Add(1)
-	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(scope, func() { cancel(errClientClosed) })
+	return nil
+}
+
+// admitUntil admits an operation whose context is canceled when gate ends. The operation can then still clean up.
+func (l *lifecycle) admitUntil(ctx, gate context.Context, group *sync.WaitGroup) (context.Context, func(), error) {
+	if err := l.admit(ctx, gate, group); err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithCancelCause(withoutAdmission(ctx))
+	stop := context.AfterFunc(gate, func() { cancel(errClientClosed) })
 	return ctx, func() {
 		stop()
 		cancel(nil)
@@ -115,18 +139,21 @@ func (l *lifecycle) admit(ctx, gate, scope context.Context, group *sync.WaitGrou
 
 // beginWait admits a watch request or a lock wait. Shutdown cancels it.
 func (c *Client) beginWait(ctx context.Context) (_ context.Context, end func(), _ error) {
-	return c.admit(withoutAdmission(ctx), c.accepting, c.accepting, &c.operations)
+	return c.admitUntil(ctx, c.accepting, &c.operations)
 }
 
 // beginRelease admits the release of a lock or lease, which is also allowed during Shutdown.
 func (c *Client) beginRelease(ctx context.Context) (_ context.Context, end func(), _ error) {
-	return c.admit(withoutAdmission(ctx), c.open, c.open, &c.releases)
+	return c.admitUntil(ctx, c.open, &c.releases)
 }
 
-// beginUnqueued admits an operation that has Config.Timeout for all of its requests. Shutdown lets it finish.
+// beginUnqueued admits an operation that has Config.Timeout for all of its requests. Shutdown lets it finish, and
+// Close cancels its requests.
 func (c *Client) beginUnqueued(ctx context.Context) (_ context.Context, end func(), _ error) {
-	ctx = context.WithValue(ctx, operationKey{}, time.Now().Add(c.config.Timeout))
-	return c.admit(ctx, c.accepting, c.open, &c.operations)
+	if err := c.admit(ctx, c.accepting, &c.operations); err != nil {
+		return nil, nil, err
+	}
+	return &operation{ctx, time.Now().Add(c.config.Timeout)}, c.operations.Done, nil
 }
 
 // beginCall is like beginUnqueued, but also waits until fewer than maxCallsInFlight calls are in flight. It does
@@ -135,7 +162,7 @@ func (c *Client) beginCall(ctx context.Context) (_ context.Context, end func(), 
 	if ctx.Value(operationKey{}) != nil {
 		return ctx, func() {}, nil
 	}
-	admitted, finish, err := c.beginUnqueued(ctx)
+	ctx, finish, err := c.beginUnqueued(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -143,7 +170,7 @@ func (c *Client) beginCall(ctx context.Context) (_ context.Context, end func(), 
 		finish()
 		return nil, nil, err
 	}
-	return admitted, func() {
+	return ctx, func() {
 		<-c.slots
 		finish()
 	}, nil
@@ -160,10 +187,7 @@ func (c *Client) takeSlot(ctx context.Context) error {
 	deadline := c.deadlineOf(ctx, 0)
 	select {
 	case c.slots <- struct{}{}:
-		if ctx.Err() == nil && c.open.Err() == nil {
-			return nil
-		}
-		<-c.slots
+		return nil
 	case <-time.After(time.Until(deadline) / 10 * 9):
 	case <-ctx.Done():
 	case <-c.open.Done():

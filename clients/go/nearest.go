@@ -55,6 +55,7 @@ func (c *Client) chooseNearest(ctx context.Context, maxWait time.Duration) {
 		select {
 		case <-n.chosen:
 		case <-ctx.Done():
+		case <-c.open.Done():
 		case <-time.After(maxWait):
 		}
 	}
