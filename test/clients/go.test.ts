@@ -1,5 +1,6 @@
 // test-mostly-waits
 // test-limit-ms: 400000
+// test-budget-s: 25
 import { join } from "node:path";
 import { test } from "uvu";
 import { ROOT } from "../support/child-programs.ts";

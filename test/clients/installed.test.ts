@@ -81,7 +81,7 @@ testThatNeeds(
 );
 
 testThatNeeds(lackOfGo(), "Go: a module elsewhere requires ours, and runs the manual", () =>
-  runsThePage("other-languages.md", "go", async (program) => {
+  runsThePage("go.md", "go", async (program) => {
     const [cwd, copy] = [scratchDirectory(), scratchDirectory()];
     cpSync(GO_CLIENT, copy, { recursive: true });
     writeFileSync(join(cwd, "main.go"), program);
