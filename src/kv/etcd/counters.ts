@@ -27,7 +27,8 @@ export class Counters {
     );
   }
 
-  private constructor(keys: readonly Uint8Array[], pairs: readonly (KvPair | undefined)[], revision: number) {
+  /** @param pairs  the counters as they were read at `revision` */
+  constructor(keys: readonly Uint8Array[], pairs: readonly (KvPair | undefined)[], revision: number) {
     this.keys = keys;
     this.last = Math.max(revision, ...pairs.map((pair) => Number(toLatin1(pair?.value ?? NO_KEY)) || 0));
     this.compares = keys.map((key, at) => isAt(key, pairs[at]?.modRevision ?? 0));

@@ -24,6 +24,8 @@ interface WatchedQueue {
   readonly end: AbortController;
   /** Resolves when etcd has created the watch. */
   readonly created: Promise<void>;
+  /** All deletions after this revision are still to come from the watch. */
+  revision: number;
 }
 
 /** Renewals are collected for this long, and then share one stream. */
@@ -64,6 +66,7 @@ export class LockWaiters {
     queue.byPlace.set(toLatin1(place), waiter);
     queue.byPredecessor.set(toLatin1(behind), waiter);
     this.count += 1;
+    if (queue.revision <= standing.revision) return waiter;
     // The watch misses earlier deletions. Starting it at a past revision would take up to 100 ms, unlike this read.
     void queue.created
       .then(() => new EtcdReader(this.parts, etcd.newCall()).head(standing.behind))
@@ -127,7 +130,13 @@ export class LockWaiters {
       onCreated = resolve;
     });
     const end = new AbortController();
-    const queue: WatchedQueue = { byPlace: new Map(), byPredecessor: new Map(), end, created };
+    const queue: WatchedQueue = {
+      byPlace: new Map(),
+      byPredecessor: new Map(),
+      end,
+      created,
+      revision: Number.POSITIVE_INFINITY,
+    };
     this.queues.set(toLatin1(name), queue);
     end.signal.addEventListener("abort", () => {
       this.queues.delete(toLatin1(name));
@@ -140,6 +149,8 @@ export class LockWaiters {
         try {
           for await (const response of connection.stream(WATCH, [{ create }], envelope, end.signal)) {
             if (response.canceled) return;
+            // A gRPC proxy may leave the revision out.
+            queue.revision = Number(response.header?.revision) || Number.POSITIVE_INFINITY;
             if (response.created) onCreated();
             for (const { kv } of response.events) {
               const key = toLatin1(pairOf(kv).key);

@@ -85,8 +85,12 @@ function placeFor(
     codec: kvLockResultCodec,
     contended: [counter],
     async plan(reader) {
-      const counters = await Counters.read(reader, [counter]);
-      const [first] = (await reader.page(queue, { limit: 1 })).pairs;
+      const found = await reader.read([
+        { key: counter },
+        { key: queue.start, rangeEnd: queue.end, limit: 1 },
+      ]);
+      const [stored, first] = found.map((response) => pairsIn(response)[0]);
+      const counters = new Counters([counter], [stored], reader.revision);
       const head = first && { key: first.key, isPlace: isOwnLease(first.lease, "place") };
       const refused = refusalOfPlace({ name, onlyIfFree }, head);
       if (refused !== undefined) return refused;

@@ -331,6 +331,18 @@ export interface RangeResponse__Output {
   'count': (string);
 }
 
+export interface RangeResult {
+  'kvs'?: (Buffer | Uint8Array | string)[];
+  'more'?: (boolean);
+  'count'?: (number | string | Long);
+}
+
+export interface RangeResult__Output {
+  'kvs': (Buffer)[];
+  'more': (boolean);
+  'count': (string);
+}
+
 export interface RequestOp {
   'range'?: (RangeRequest | null);
   'put'?: (PutRequest | null);
@@ -345,12 +357,12 @@ export interface RequestOp__Output {
 }
 
 export interface ResponseOp {
-  'range'?: (RangeResponse | null);
+  'range'?: (RangeResult | null);
   'deleteRange'?: (DeleteRangeResponse | null);
 }
 
 export interface ResponseOp__Output {
-  'range': (RangeResponse__Output | null);
+  'range': (RangeResult__Output | null);
   'deleteRange': (DeleteRangeResponse__Output | null);
 }
 

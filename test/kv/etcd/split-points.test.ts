@@ -33,7 +33,7 @@ async function visitsPerKey(keys: readonly string[], isBackwards: boolean): Prom
     if (sortOrder === "DESCEND") found.reverse();
     const kvs = found.slice(0, Number(limit)).map((name) => B(String.fromCharCode(10, name.length) + name));
     return {
-      range: { header: null, kvs, more: found.length > kvs.length, count: String(found.length) },
+      range: { kvs, more: found.length > kvs.length, count: String(found.length) },
       deleteRange: null,
     };
   };
