@@ -153,9 +153,9 @@ export class ClientPort {
     return this.rpc.address;
   }
 
-  /** The id of the cluster, or 0 if it is not known yet. */
-  get cluster(): number {
-    return this.engine.rights?.header.cluster ?? 0;
+  /** The id of the etcd cluster behind a gateway. Unlike a member's cluster, it can change while the server runs. */
+  get etcdCluster(): number | undefined {
+    return this.engine.gateway && this.engine.rights?.header.cluster;
   }
 
   /** From now on this engine answers, also on the connections that are open. */

@@ -88,12 +88,13 @@ export class HttpApi implements HttpService {
       request.onEnd(caller.retain());
       const idempotency = Idempotency.of(headers, caller);
       const onAccepted = request.expectsContinue ? () => request.response.writeContinue() : undefined;
-      const body = await this.budget.readBody(
+      const reading = this.budget.readBody(
         connection.caller,
         request.message,
         route.bodyBytes ?? 0,
         onAccepted,
       );
+      const body = reading instanceof Promise ? await reading : reading;
       if (body.length > 0) request.onEnd(() => this.budget.release(connection.caller, body.length));
       releaseConnection = keepConnection(connection);
       return await answerInLane(caller, route, {

@@ -21,8 +21,8 @@ const CONCURRENCY: Partial<Record<Lane, number>> = { transactions: 256, listings
 /** The requests of one lane, address and certificate. They share a client, and so its sessions and batches. */
 export interface Caller {
   readonly kv: Store;
-  /** The id of the cluster when the client was created. */
-  readonly cluster: number;
+  /** The value of `ClientPort.etcdCluster` when the client was created. */
+  readonly etcdCluster: number | undefined;
   /** Empty without a certificate. */
   readonly user: string;
   /** Of its requests that wait for something to happen. */
@@ -59,11 +59,11 @@ export class Callers {
   /** Returns the caller for an open connection. It stays open for the connection's later requests. */
   of(connection: HttpConnection, lane: Lane): Caller {
     // A client is bound to its cluster, whose id changes if etcd is restored under a gateway.
-    const { cluster } = this.port;
+    const { etcdCluster } = this.port;
     const lanes = this.byConnection.get(connection) ?? new Map<Lane, Caller>();
     const previous = lanes.get(lane);
-    if (previous?.cluster === cluster) return previous;
-    const name = `${cluster} ${lane} ${connection.caller}`;
+    if (previous !== undefined && previous.etcdCluster === etcdCluster) return previous;
+    const name = `${etcdCluster} ${lane} ${connection.caller}`;
     const caller = this.known.get(name) ?? this.open(name, connection, lane);
     this.byConnection.set(connection, lanes.set(lane, caller));
     connection.socket.once("close", caller.retain());
@@ -126,7 +126,7 @@ export class Callers {
     const concurrency = CONCURRENCY[lane];
     const caller = {
       kv,
-      cluster: port.cluster,
+      etcdCluster: port.etcdCluster,
       user,
       queue: concurrency === undefined ? undefined : new CallQueue(world, concurrency),
       watchPages: new CallQueue(world, Number.POSITIVE_INFINITY),

@@ -23,6 +23,7 @@ export class Query {
 
   /** @param known  any other is refused: a misspelled condition must not be ignored */
   constructor(text: string, known: readonly string[]) {
+    if (text === "") return;
     for (const part of text.split("&")) {
       if (part === "") continue;
       const [name = "", value = ""] = part.split(/=(.*)/s);
@@ -45,7 +46,8 @@ export class Query {
 
   /** The name alone means true. */
   flag(name: string, byDefault: boolean = false): boolean {
-    const text = this.text(name) ?? String(byDefault);
+    const text = this.text(name);
+    if (text === undefined) return byDefault;
     if (["", "true", "1", "false", "0"].includes(text)) return text !== "false" && text !== "0";
     throw invalid(`${name} must be true or false; got "${text}"`);
   }
