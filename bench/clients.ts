@@ -17,11 +17,11 @@ const AS_MANY = { kind: "atLeast", ratio: 1 } as const;
 type Command = readonly string[];
 type Side = readonly [cluster: KvCluster, command: Command];
 
-function ask<T>({ workspace }: PartContext, [program, ...args]: Command): Promise<T> {
+export function ask<T>({ workspace }: PartContext, [program, ...args]: Command): Promise<T> {
   return runForJson<T>(workspace, program!, args, { env: { PYTHONPATH: join(ROOT, "clients", "python") } });
 }
 
-const leaderOf = async (cluster: KvCluster): Promise<string> =>
+export const leaderOf = async (cluster: KvCluster): Promise<string> =>
   cluster.addresses.split(",")[await cluster.leader()]!;
 
 /** Calls a second. @throws Error unless the store has seen each put, and each get has brought its value */
@@ -40,7 +40,7 @@ async function rate(
   return total / seconds;
 }
 
-async function race(
+export async function race(
   context: PartContext,
   [name, peerName]: readonly [string, string],
   sides: readonly [Side, Side],

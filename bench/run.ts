@@ -1,5 +1,5 @@
 /**
- * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|http|moving|clients|startup|failover|nfs …] [--quick]`.
+ * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|http|moving|clients|asyncio|startup|failover|nfs …] [--quick]`.
  *
  * Each part compares Sundial with peers that run beside it, in turns. The result is one table of ratios, and a
  * JSON file in bench/results/. Exits 1 when a part could not be measured, never because a figure is short.
@@ -22,6 +22,7 @@ import { http } from "./http.ts";
 import { json } from "./json.ts";
 import { moving } from "./moving.ts";
 import { nfs } from "./nfs.ts";
+import { pythonAsyncio } from "./python-asyncio.ts";
 import { rpc } from "./rpc.ts";
 import { startup } from "./startup.ts";
 import { work } from "./work.ts";
@@ -35,6 +36,7 @@ const PARTS: readonly Part[] = [
   http,
   moving,
   clients,
+  pythonAsyncio,
   startup,
   failover,
   nfs,
