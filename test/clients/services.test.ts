@@ -2,14 +2,23 @@
 // test-limit-ms: 400000
 // test-budget-s: 100
 // With an empty build cache, most of that time goes into compiling Go's standard library for the race detector.
+import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";
 import { CERTIFICATE_TOOLS_MISSING } from "../support/certificates.ts";
-import { GO_CLIENT, goCommand, lackOfGoRaceDetector } from "../support/languages.ts";
+import {
+  GO_CLIENT,
+  goCommand,
+  lackOfGoRaceDetector,
+  lackOfPythonPackage,
+  pythonCommand,
+} from "../support/languages.ts";
 import { loaderFlags } from "../support/loader-flags.ts";
 import { lackOf, testThatNeeds } from "../support/needs.ts";
 import { type Program, runThroughFaults } from "./services/faults.ts";
 
+const FASTAPI_SERVICE = new URL("./services/fastapi_service.py", import.meta.url);
+const GUNICORN_SERVICE = new URL("./services/gunicorn_service.py", import.meta.url);
 const GO_SERVICE = new URL("./services/service.go", import.meta.url);
 const NODE_SERVICE = new URL("./services/node-service.ts", import.meta.url);
 
@@ -24,6 +33,21 @@ const PROGRAMS: readonly Program[] = [
     name: "a Go service under the race detector with deadlines of 500 ms",
     lack: lackOfGoRaceDetector(),
     command: () => goCommand(fileURLToPath(GO_SERVICE), GO_CLIENT, ["-race"]),
+  },
+  {
+    name: "a FastAPI service under uvicorn",
+    lack: lackOfPythonPackage("fastapi") ?? lackOfPythonPackage("uvicorn"),
+    command: async () => pythonCommand(fileURLToPath(FASTAPI_SERVICE)),
+  },
+  {
+    name: "a service with preloaded gunicorn workers",
+    lack: lackOfPythonPackage("gunicorn"),
+    command: async (port) => [
+      ...pythonCommand("-m", "gunicorn", "--preload", "--workers=2", "--threads=4", "--no-control-socket"),
+      `--bind=127.0.0.1:${port}`,
+      `--chdir=${dirname(fileURLToPath(GUNICORN_SERVICE))}`,
+      "gunicorn_service:app",
+    ],
   },
 ];
 

@@ -10,6 +10,8 @@ const DROPPED = 0;
 const DROP_EVERY = 5;
 const PAUSE_MS = 40;
 const SUCCESSES_PER_PHASE = 8;
+/** A service that is far ahead slows down. On a busy machine, the full lock queue takes longer than a short deadline. */
+const AHEAD_PAUSE_MS = 2_000;
 
 /** The values that a counter may have after its only request ended with each status. */
 const ALLOWED_VALUES: Readonly<Record<number, readonly (string | undefined)[]>> = {
@@ -31,6 +33,7 @@ export class Workload {
   private readonly statusByKey = new Map<string, number>();
   private readonly successes = { add: 0, locked: 0 };
   private readonly problems: string[] = [];
+  private atPhaseStart = { ...this.successes };
   private loops: Promise<void>[] = [];
   private isStopped = false;
 
@@ -48,11 +51,11 @@ export class Workload {
 
   /** Waits until further requests of both kinds have succeeded. */
   async progress(phase: string): Promise<void> {
-    const before = { ...this.successes };
+    this.atPhaseStart = { ...this.successes };
     for (const route of ["add", "locked"] as const)
       await eventually(
         `/${route} on port ${this.port} works ${phase}`,
-        () => this.successes[route] >= before[route] + SUCCESSES_PER_PHASE || undefined,
+        () => this.successes[route] >= this.atPhaseStart[route] + SUCCESSES_PER_PHASE || undefined,
       );
   }
 
@@ -88,7 +91,8 @@ export class Workload {
       } catch (error) {
         this.problems.push(`/${route} on port ${this.port}: ${error}`);
       }
-      await sleep(PAUSE_MS);
+      const isAhead = this.successes[route] > this.atPhaseStart[route] + 3 * SUCCESSES_PER_PHASE;
+      await sleep(isAhead ? AHEAD_PAUSE_MS : PAUSE_MS);
     }
   }
 
