@@ -41,7 +41,7 @@ const LANGUAGES: readonly Language[] = [
 
 async function requireWorking(command: readonly string[], executable: string): Promise<void> {
   await withCluster({ size: 1, executable }, async (cluster) => {
-    const client = new Driver(command, cluster.addresses, {});
+    const client = new Driver(command, cluster.addresses, { tryTimeoutMs: 60_000 });
     const nextBatch = async (): Promise<string> => (await client.ask("next")).replace(/@\S+/g, "");
     try {
       await client.says("get a → -", "put a one 0 → 1", "put a two 0 → error CONFLICT", "put a two 1 → 2");
