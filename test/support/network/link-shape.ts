@@ -1,7 +1,7 @@
 /** The properties of a link between two hosts. */
 export interface LinkShape {
   readonly rttMs: number;
-  /** The bandwidth in each direction, in Mbit/s. Default: unlimited. */
+  /** The bandwidth in each direction, in Mbit/s. A server's limited links share it when sending. Default: unlimited. */
   readonly mbit?: number;
   /** The share of packets that is lost in each direction. Default: 0. */
   readonly lossPercent?: number;

@@ -36,7 +36,7 @@ enum {
   MAX_HOSTS = 256,
   MTU = 1500,
   PORTS = 65536,
-  /* A link buffers the packets that it can transmit in this time, and drops the rest. */
+  /* An uplink buffers the packets that it can transmit in this time, and drops the rest. */
   BUFFER_MS = 50,
   /* Packets may be this late, so that one wakeup delivers many of them on a fast link. */
   TIMER_SLACK_NS = 100000,
@@ -60,7 +60,6 @@ struct link {
   int cuts;
   /* For each source port, the destination port of its last SYN since "forget". NULL: nothing is forgotten. */
   uint16_t *opened;
-  double busy_until_ms;
   long long payload_bytes;
   struct packet *first, *last;
   int to;
@@ -74,6 +73,8 @@ static struct pollfd inputs[1 + MAX_HOSTS];
 static struct pollfd *const commands = &inputs[0];
 static struct pollfd *const devices = &inputs[1];
 static int hosts;
+/* When each host's uplink is free again. Host 0 stands for many clients, so it has one uplink per destination. */
+static double server_busy_until_ms[MAX_HOSTS], client_busy_until_ms[MAX_HOSTS];
 
 static double now_ms(void) {
   struct timespec now;
@@ -139,16 +140,20 @@ static bool enqueue(int from, struct packet *packet) {
   if (packet->ip.version != 4 || to >= hosts) return false;
   struct link *link = &links[from][to];
   double now = now_ms();
-  if (link->cuts > 0 || link->busy_until_ms > now + BUFFER_MS || drand48() < link->loss) return false;
+  double *busy_until_ms = from == 0 ? &client_busy_until_ms[to] : &server_busy_until_ms[from];
+  double sent_ms = link->mbit > 0 && *busy_until_ms > now ? *busy_until_ms : now;
+  if (link->cuts > 0 || sent_ms > now + BUFFER_MS || drand48() < link->loss) return false;
   if (packet->ip.protocol == IPPROTO_TCP) {
     struct tcphdr tcp;
     memcpy(&tcp, packet->bytes + 4 * packet->ip.ihl, sizeof tcp);
     if (!passes_firewall(link, &links[to][from], &tcp)) return false;
     link->payload_bytes += packet->length - 4 * (packet->ip.ihl + tcp.doff);
   }
-  if (link->busy_until_ms < now) link->busy_until_ms = now;
-  if (link->mbit > 0) link->busy_until_ms += packet->length * 8 / (link->mbit * 1e3);
-  packet->due_ms = link->busy_until_ms + link->delay_ms;
+  if (link->mbit > 0) {
+    sent_ms += packet->length * 8 / (link->mbit * 1e3);
+    *busy_until_ms = sent_ms;
+  }
+  packet->due_ms = sent_ms + link->delay_ms;
   packet->next = NULL;
   if (link->first == NULL) {
     link->first = packet;

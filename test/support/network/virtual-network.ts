@@ -9,7 +9,7 @@ const CLIENTS = 0;
 export type Undo = () => void;
 
 /**
- * Hosts that each have a network namespace, with a separate link between every two of them. Call `enterNamespaces`
+ * Hosts that each have a network namespace, with a link between every two of them. Call `enterNamespaces`
  * first, so that everything disappears with the process. A process can have only one network.
  */
 export class VirtualNetwork {
