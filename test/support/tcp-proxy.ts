@@ -11,10 +11,6 @@ export interface TcpProxyOptions {
   /** Where it listens. Default: a free port of the loopback address. */
   readonly host?: string;
   readonly port?: number;
-  /** Where the server is. Default: the loopback address. */
-  readonly targetHost?: string;
-  /** From which address of this host it goes there. Default: the system's choice. */
-  readonly localAddress?: string;
   /** So long each byte is on its way, in each direction. Default: 0. */
   readonly delayMs?: number;
 }
@@ -40,8 +36,7 @@ export class TcpProxy {
   private targetPort: number | undefined;
 
   private constructor(server: Server, targetPort: number, options: TcpProxyOptions) {
-    const { host = "127.0.0.1", targetHost = "127.0.0.1", localAddress, delayMs = 0 } = options;
-    const target = { host: targetHost, ...(localAddress && { localAddress }) };
+    const { host = "127.0.0.1", delayMs = 0 } = options;
     this.targetPort = targetPort;
     this.host = host;
     this.delayMs = delayMs;
@@ -49,7 +44,7 @@ export class TcpProxy {
     this.server.on("connection", () => this.connections++);
     server.on("connection", (client) => {
       if (this.targetPort === undefined) client.destroy();
-      else this.join(client, connect({ ...target, port: this.targetPort }));
+      else this.join(client, connect({ host: "127.0.0.1", port: this.targetPort }));
     });
   }
 

@@ -13,13 +13,16 @@ export class Connections {
 
   constructor(data: ServerList) {
     this.data = data;
-    this.watches = new WatchLines(() => data.patient());
-    this.lockWaits = new WatchLines(() => separateFrom(this.control));
+    this.watches = new WatchLines(data);
+    this.lockWaits = new WatchLines(data, () => this.control);
   }
 
   /** For the small calls that acquire, renew and release locks and leases. */
   get control(): ServerList {
-    this.controlServers ??= this.data.world.isInProcess === true ? this.data : separateFrom(this.data);
+    if (this.controlServers === undefined) {
+      this.controlServers = this.data.world.isInProcess === true ? this.data : this.data.patient();
+      this.controlServers.preferSameAs(this.data);
+    }
     return this.controlServers;
   }
 
@@ -31,11 +34,4 @@ export class Connections {
   closeControl(): void {
     this.controlServers?.close();
   }
-}
-
-/** Returns the same servers over new connections, starting with the server that is known to work. */
-function separateFrom(servers: ServerList): ServerList {
-  const separate = servers.patient();
-  separate.prefer(separate.endpoints[servers.endpoints.indexOf(servers.preferred)]!);
-  return separate;
 }

@@ -170,9 +170,9 @@ export class Delivery implements TimeoutExtender {
     const marginMs = tryMs / 2;
     const isOvertaken = lastCompleted.sentMs > this.tryBeganMs + marginMs;
     const bytes = isOvertaken ? this.bytes : this.uploadBytes;
-    const uploadMs = Math.floor(bytes / BYTES_PER_EXTRA_SECOND) * 1_000;
+    const dataMs = Math.floor(bytes / BYTES_PER_EXTRA_SECOND) * 1_000;
     const distanceMs = this.limits.usesQueue === true && !isOvertaken ? this.endpoint.slowStartMs : 0;
-    const transferMs = world.isInProcess === true ? 0 : uploadMs + distanceMs;
+    const transferMs = world.isInProcess === true ? 0 : dataMs + distanceMs;
     let untilMs = transferMs > 0 ? this.tryBeganMs + tryMs + transferMs : Number.NEGATIVE_INFINITY;
     if (this.limits.usesQueue === true && !isOvertaken)
       untilMs = Math.max(untilMs, lastCompleted.answeredMs + marginMs);

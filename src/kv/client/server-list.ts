@@ -82,6 +82,12 @@ export class ServerList {
     this.preferredEndpoint = endpoint;
   }
 
+  /** Starts with the server that another list of the same client prefers. This does not count as a failover. */
+  preferSameAs(other: ServerList): void {
+    this.preferredEndpoint = this.endpoints[other.endpoints.indexOf(other.preferred)]!;
+    this.appliedDistances = other.appliedDistances;
+  }
+
   /** Makes calls go to the nearest healthy server. */
   preferNearest(): void {
     if (this.endpoints.length > 1) this.survey = new DistanceSurvey(this);

@@ -22,16 +22,23 @@ export interface WatchLine {
  * The connections close with the last watch, so servers learn at once that nobody is waiting.
  */
 export class WatchLines {
-  private readonly connect: () => ServerList;
+  private readonly servers: ServerList;
+  private readonly leading: (() => ServerList) | undefined;
   private readonly lines = new Set<WatchLine>();
+  private lastUsed: ServerList | undefined;
   private isClosed = false;
 
-  constructor(connect: () => ServerList) {
-    this.connect = connect;
+  /** @param leading  returns the list whose server an idle line starts with. Default: the line that was used last */
+  constructor(servers: ServerList, leading?: () => ServerList) {
+    this.servers = servers;
+    this.leading = leading;
   }
 
   take(): WatchLine {
     const line = [...this.lines].find(({ watches }) => watches < WATCHES_MAX) ?? this.open();
+    // Additional lines keep their random server, which spreads the load.
+    const leading = this.leading?.() ?? (this.lines.size === 1 ? this.lastUsed : undefined);
+    if (line.watches === 0 && leading !== undefined) line.servers.preferSameAs(leading);
     line.watches += 1;
     return line;
   }
@@ -39,6 +46,9 @@ export class WatchLines {
   giveBack(line: WatchLine): void {
     line.watches -= 1;
     if (line.watches > 0) return;
+    this.lastUsed = line.servers;
+    // Otherwise, callers whose deadline is shorter than the handshakes would never get a connection.
+    if (this.lines.size === 1 && this.isConnecting(line.servers)) return;
     this.lines.delete(line);
     line.servers.close();
   }
@@ -48,8 +58,15 @@ export class WatchLines {
     for (const { servers } of this.lines) servers.close();
   }
 
+  /** A line that chooses its own server counts as connecting until that server responds, so that it detects a hang. */
+  private isConnecting({ world, preferred, cluster }: ServerList): boolean {
+    if (world.isInProcess === true) return false;
+    if (this.leading !== undefined) return !preferred.rpc.connected;
+    return cluster === 0 || !preferred.hasMet(cluster);
+  }
+
   private open(): WatchLine {
-    const line = { servers: this.connect(), calls: new SharedCalls<KvWatched>(), watches: 0 };
+    const line = { servers: this.servers.patient(), calls: new SharedCalls<KvWatched>(), watches: 0 };
     if (this.isClosed) line.servers.close();
     this.lines.add(line);
     return line;

@@ -11,12 +11,13 @@ import {
 } from "../../../src/kv/index.ts";
 
 const [servers = "", timeoutMs, tryTimeoutMs, certs = ""] = process.argv.slice(2);
-const kv = new KvClient({
+const clientOptions = {
   servers: servers.split(","),
   timeoutMs: Number(timeoutMs),
   tryTimeoutMs: Number(tryTimeoutMs) || undefined,
   ...(certs === "" ? {} : { transport: certificates(certs) }),
-});
+};
+let kv = new KvClient(clientOptions);
 let batches: AsyncGenerator<KvBatch, void>;
 let holders: ReturnType<KvClient["holders"]>;
 let lease: Awaited<ReturnType<KvClient["leases"]["grant"]>>;
@@ -104,6 +105,11 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   },
   holder: async () => (await holders.next()).value?.value,
   close: async () => kv.close(),
+  /** Replaces the client with one that prefers the nearest server. */
+  async nearest() {
+    kv.close();
+    kv = new KvClient({ ...clientOptions, preferNearest: true });
+  },
   shutdown: () => kv.shutdown(),
   /** Runs a command with a deadline. For `lock`, this limits the wait. */
   within: (timeoutMs, ...words) => answerTo(words, { timeoutMs: Number(timeoutMs) }),

@@ -4,6 +4,7 @@ import * as assert from "uvu/assert";
 import { eventually } from "../../support/eventually.ts";
 import { FakeKvServer } from "../../support/fake-kv-server.ts";
 import { withCluster } from "../../support/real-cluster.ts";
+import { TcpProxy } from "../../support/tcp-proxy.ts";
 import {
   addressesOf,
   NO_TIMEOUTS,
@@ -99,6 +100,30 @@ export const SERVER_SCENARIOS: Scenarios = {
     await repeatUntil(client, "within 500 lock past-hung 10000 me", /^\d+$/);
     await client.says("release → -", "watch past-hung → -");
     assert.is(await next(client), "ready");
+  },
+
+  async "1.4: a client can prefer the nearest server, and returns to it after a failure"({
+    drive,
+    proxy,
+    port,
+  }) {
+    const far = await TcpProxy.listen(port, { delayMs: 150 });
+    const client = drive({}, addressesOf(far.port, proxy.port));
+    const usesNearest = (key: string): Promise<number> =>
+      eventually("the nearest server is used", async () => {
+        await client.says(`get ${key} → -`);
+        return timesSent(proxy, key) || undefined;
+      });
+    try {
+      await client.says("nearest → -");
+      await usesNearest("before-failure");
+      proxy.redirect(undefined);
+      await client.says("get during-failure → -");
+      proxy.redirect(port);
+      await usesNearest("after-failure");
+    } finally {
+      await far.close();
+    }
   },
 
   async "2.2: calls that time out do not disturb another call"({ drive, proxy }) {

@@ -3,6 +3,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_SESSION_MIN_MS } from "../../../src/kv/gen/kv.ts";
 import {
+  KvCancelledError,
   KvClient,
   KvDeniedError,
   KvRefusedError,
@@ -254,6 +255,25 @@ test("a client whose machine slept longer than sessions last does not send a wri
     Date.now = now;
   }
   assert.is(server!.writes.length, 1);
+  kv.close();
+});
+
+test("a watch uses the connection that a cancelled watch started", async () => {
+  const { cluster, kv } = clusterWithClient(1);
+  const controller = new AbortController();
+  const cancelled = kv.watchBatches({ signal: controller.signal }).next();
+  controller.abort();
+  await failureOfClass(KvCancelledError, cancelled);
+  assert.is((await kv.watchBatches().next()).value?.kind, "ready");
+  assert.is(cluster.servers[0]!.connections, 1);
+  kv.close();
+});
+
+test("later watches do not return to a server that has failed", async () => {
+  const { cluster, kv } = clusterWithClient(2);
+  cluster.servers[0]!.standingFault = answering(KvStatus.KV_UNAVAILABLE);
+  for (let watch = 0; watch < 30; watch++) for await (const _ of kv.watchBatches()) break;
+  assert.ok(cluster.servers[0]!.calls.length <= 1);
   kv.close();
 });
 
