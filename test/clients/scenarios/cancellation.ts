@@ -35,7 +35,8 @@ export const CANCELLATION_SCENARIOS: Scenarios = {
 
   async "8.2: a lock that is granted after its wait was cancelled is released"({ drive, proxy, kv }) {
     const client = drive();
-    await client.says("get unwanted → -");
+    // A call of the same kind opens the connection first, because a new connection needs a response before a write.
+    await client.says(`lock unwanted ${LONG} me → #`, "release → -");
     await proxy.holdReplies(async () => {
       await client.says(`start lock unwanted ${LONG} me → -`);
       await queueLength(kv, "unwanted", 1);

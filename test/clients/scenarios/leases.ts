@@ -118,7 +118,8 @@ export const LEASE_SCENARIOS: Scenarios = {
 
   async "6.4: a lease whose response took longer than its TTL is still valid"({ drive, proxy, kv }) {
     const client = drive();
-    await client.says("get fresh → -");
+    // A call of the same kind opens the connection first, because a new connection needs a response before a write.
+    await client.says(`lease ${LONG} → -`, "end → -");
     let granted: Promise<void> | undefined;
     await proxy.holdReplies(async () => {
       granted = client.says("lease 3125 → -");
