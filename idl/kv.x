@@ -23,7 +23,7 @@
  *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
  *     Locks              KV_LOCK, KV_LOCK_WAIT
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
- *                        KV_STORAGE (the data directory), KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+ *                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
  *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
  *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
@@ -896,6 +896,17 @@ struct kv_storage_res {
     kv_storage storage;
 };
 
+/* KV_ROUND_TRIPS returns the measured round-trip times from a server to the members that it can reach. */
+struct kv_round_trip {
+    unsigned int server;
+    unsigned int microseconds;
+};
+
+struct kv_round_trips_res {
+    kv_header header;
+    kv_round_trip round_trips<KV_MEMBERS_MAX>;
+};
+
 /* Whether a member votes. */
 enum kv_standing {
     KV_VOTER = 0,               /* votes, and counts towards the quorum */
@@ -1043,6 +1054,13 @@ const KV_HISTORY_MS = 2;        /* how far back in time the store can be read; t
 const KV_HISTORY_CHANGES = 3;   /* how many revisions back the store can be read */
 const KV_QUOTA_BYTES = 4;       /* space for current keys and values; beyond it, KV_PUT returns KV_NO_SPACE */
 const KV_SETTINGS_MAX = 64;
+
+/*
+ * A setting that is not a limit: its value is the id of a server that should lead. It appears once for each such server.
+ * A change replaces the whole list, and the value 0 alone empties it.
+ */
+const KV_PREFERRED_LEADER = 5;
+const KV_PREFERRED_LEADERS_MAX = 16;
 
 struct kv_setting {
     unsigned int name;              /* such as KV_HISTORY_BYTES; ignore unknown names, which later versions may add */
@@ -1321,5 +1339,6 @@ program KV_PROGRAM {
         kv_history_res KV_HISTORY(kv_history_args) = 35;
         kv_whoami_res KV_WHOAMI(kv_access_args) = 36;
         kv_storage_res KV_STORAGE(void) = 37;
+        kv_round_trips_res KV_ROUND_TRIPS(void) = 38;
     } = 1;
 } = 0x20004B56;

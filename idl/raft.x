@@ -178,6 +178,15 @@ struct raft_read_index_args {
     raft_header header;
 };
 
+/*
+ * The same question, from level 10. If the sender is a voter in the leader's term, the request confirms the leadership
+ * for the reads that reached the sender before it was sent.
+ */
+struct raft_read_index_in_term_args {
+    raft_header header;
+    unsigned hyper term;        /* the sender's current term */
+};
+
 struct raft_read_index_ok {
     bool confirmed;             /* false: the receiver does not lead, or could not show in time that it does */
     unsigned hyper term;
@@ -420,5 +429,6 @@ program RAFT_PROGRAM {
         raft_forward_res RAFT_FORWARD_CHECKED(raft_forward_checked_args) = 13;
         raft_hashes_res RAFT_STATE_HASH(raft_state_hash_args) = 14;
         raft_hashes_res RAFT_RECORDS_HASH(raft_records_hash_args) = 15;
+        raft_read_index_res RAFT_READ_INDEX_IN_TERM(raft_read_index_in_term_args) = 16;
     } = 1;
 } = 0x20005246;

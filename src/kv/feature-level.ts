@@ -12,12 +12,13 @@
  *         the revisions of a restored cluster leap (`store/format/leap.ts`)
  *     8   certificates are revoked, by denials that do not count as rights (`model/access.ts`)
  *     9   a put keeps the lease of its key (KV_OP_PUT_KEEP_LEASE)
+ *    10   preferred leaders (KV_PREFERRED_LEADER), and RAFT_READ_INDEX_IN_TERM
  *
  * Whoever adds something raises `FEATURE_LEVEL`, adds a line here, and puts `since` into the declaration of the
  * procedures that need it. The cluster goes to a level when something of it is first asked for, and every
  * member understands it (`node/feature-levels.ts`).
  */
-export const FEATURE_LEVEL = 9;
+export const FEATURE_LEVEL = 10;
 
 export const ARCHIVE_LEVEL = 2;
 export const COMPACTION_LEVEL = 3;
@@ -28,3 +29,4 @@ export const LATE_TWINS_LEVEL = 7;
 export const LEAP_LEVEL = 7;
 export const REVOCATION_LEVEL = 8;
 export const KEEP_LEASE_LEVEL = 9;
+export const SITES_LEVEL = 10;

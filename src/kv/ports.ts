@@ -76,6 +76,8 @@ export interface Link extends RpcCaller {
   readonly connected: boolean;
   /** The measured round-trip time to the server, or 0 before the first connection. */
   readonly roundTripMs: number;
+  /** The bytes that have arrived on all its connections so far, including parts of responses. */
+  readonly receivedBytes: number;
   /** The bytes of calls that may still be on their way to the server. */
   readonly unconfirmedBytes: number;
   close(): void;

@@ -7,6 +7,7 @@ import {
   KEEP_LEASE_LEVEL,
   LEASE_LEVEL,
   REVOCATION_LEVEL,
+  SITES_LEVEL,
   TRANSACTION_LEVEL,
 } from "./feature-level.ts";
 import {
@@ -40,10 +41,13 @@ import {
   KV_METRICS,
   KV_MOVE_LEADER,
   KV_NULL,
+  KV_PREFERRED_LEADER,
+  KV_PREFERRED_LEADERS_MAX,
   KV_PUT,
   KV_QUOTA_BYTES,
   KV_RANGE,
   KV_REPLICAS,
+  KV_ROUND_TRIPS,
   KV_SESSION_MIN_MS,
   KV_SETTINGS,
   KV_SNAPSHOT_HISTORY,
@@ -196,8 +200,14 @@ export const SETTINGS: readonly number[] = [
 ];
 
 function unfitSetting({ changes }: ArgsOf<"changeSettings">): Problem | undefined {
+  if (changes.filter(({ name }) => name === KV_PREFERRED_LEADER).length > KV_PREFERRED_LEADERS_MAX)
+    return refusal(
+      KvStatus.KV_INVALID,
+      `at most ${KV_PREFERRED_LEADERS_MAX} servers can be preferred leaders`,
+    );
   for (const { name, limit } of changes) {
-    if (!SETTINGS.includes(name)) return refusal(KvStatus.KV_INVALID, `unknown setting ${name}`);
+    if (!SETTINGS.includes(name) && name !== KV_PREFERRED_LEADER)
+      return refusal(KvStatus.KV_INVALID, `unknown setting ${name}`);
     if (name === KV_HISTORY_MS && limit > 0 && limit < KV_SESSION_MIN_MS)
       return refusal(KvStatus.KV_INVALID, "the history retention time must be at least 5 minutes");
   }
@@ -289,6 +299,8 @@ export const PROCEDURES: {
     touches: cluster,
     again: "inSession",
     since: COMPACTION_LEVEL,
+    sinceWith: ({ changes }) =>
+      changes.some(({ name }) => name === KV_PREFERRED_LEADER) ? SITES_LEVEL : undefined,
     problem: unfitSetting,
   },
   list: {
@@ -361,6 +373,7 @@ export const PROCEDURES: {
   whoami: { call: KV_WHOAMI, route: "read", touches: nothing, again: "nothing" },
   metrics: { call: KV_METRICS, route: "here", touches: nothing, again: "nothing" },
   storage: { call: KV_STORAGE, route: "here", touches: nothing, again: "nothing" },
+  roundTrips: { call: KV_ROUND_TRIPS, route: "here", touches: nothing, again: "nothing" },
   journal: { call: KV_JOURNAL, route: "here", touches: nothing, again: "nothing" },
 };
 

@@ -51,7 +51,8 @@ export class Election {
     const spacing = Math.ceil(state.config.electionTicks / 25);
     state.leader = 0;
     state.electionElapsed = 0;
-    state.electionTimeout = 1 + rank * spacing + state.random.below(Math.ceil(spacing / 2));
+    state.electionTimeout =
+      1 + rank * (spacing + 2 * state.roundTripTicks) + state.random.below(Math.ceil(spacing / 2));
   }
 
   /**

@@ -39,13 +39,13 @@ export class LeaderTransfer {
 
   /** See `Raft.quietTicks`. */
   get quietTicks(): number {
-    return Math.max(0, this.state.config.electionTicks - this.elapsedTicks - 1);
+    return Math.max(0, this.state.responseTicks - this.elapsedTicks - 1);
   }
 
   /** Returns false when the time is over and the transfer is given up. */
   tick(): boolean {
     this.elapsedTicks += 1;
-    return this.elapsedTicks < this.state.config.electionTicks;
+    return this.elapsedTicks < this.state.responseTicks;
   }
 
   /** Tells the target to stand for election, once, when it has the whole log. */

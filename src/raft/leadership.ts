@@ -114,7 +114,7 @@ export class Leadership {
     }
     const left = Math.min(
       config.heartbeatTicks - this.heartbeatElapsed,
-      config.electionTicks - electionElapsed,
+      this.state.responseTicks - electionElapsed,
     );
     return Math.max(0, left - 1);
   }
@@ -128,7 +128,7 @@ export class Leadership {
     this.heartbeatElapsed += 1;
     state.electionElapsed += 1;
     for (const progress of this.progress.values()) progress.tick();
-    if (state.electionElapsed >= state.config.electionTicks) {
+    if (state.electionElapsed >= state.responseTicks) {
       state.electionElapsed = 0;
       if (!this.checkQuorum() || !this.checkDisk()) return false;
     }

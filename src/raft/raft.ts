@@ -7,6 +7,7 @@ import { LeaderTransfer } from "./leader-transfer.ts";
 import { Leadership } from "./leadership.ts";
 import type { LogPositions } from "./log-positions.ts";
 import type { AppendRequest, Message, VoteRequest, VoteResponse } from "./messages.ts";
+import type { ReadRequester } from "./read-index.ts";
 import type { ConfigurationResult, ConfirmedRead, ProposeResult, RaftStatus, Ready, Role } from "./ready.ts";
 import { ServerState } from "./server-state.ts";
 import {
@@ -126,6 +127,11 @@ export class Raft {
     return Math.min(leadership.quietTicks, transfer?.quietTicks ?? Number.POSITIVE_INFINITY);
   }
 
+  /** Sets the measured round-trip time to the most distant voter. It affects only timeouts. */
+  setRoundTrip(ticks: number): void {
+    this.state.roundTripTicks = ticks;
+  }
+
   /** One tick of time has passed. */
   tick(): void {
     if (this.leadership !== null) {
@@ -196,10 +202,11 @@ export class Raft {
   /**
    * Asks for a read index; the answer comes as a confirmed or refused read with this `id`. False: this server
    * does not lead.
+   * @param requester  the follower that asks, with the term that it was in after its reads arrived
    */
-  readIndex(id: number): boolean {
+  readIndex(id: number, requester?: ReadRequester): boolean {
     if (this.leadership === null) return false;
-    this.leadership.reads.add(id);
+    this.leadership.reads.add(id, requester);
     return true;
   }
 

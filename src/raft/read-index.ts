@@ -1,7 +1,13 @@
-import { reachedByMajority } from "./quorum.ts";
+import { majorityOf, reachedByMajority } from "./quorum.ts";
 import type { ConfirmedRead } from "./ready.ts";
 import type { ServerState } from "./server-state.ts";
-import type { ServerId } from "./types.ts";
+import type { ServerId, Term } from "./types.ts";
+
+/** A follower that asks for a read index, and its term when it sent the request. */
+export interface ReadRequester {
+  readonly server: ServerId;
+  readonly term: Term;
+}
 
 /**
  * Linearizable reads without a log entry (dissertation §6.4): a read that comes in at commit index i may be
@@ -10,6 +16,9 @@ import type { ServerId } from "./types.ts";
  *
  * Confirmations are numbered rounds of heartbeats. One round is on its way at a time; the reads that come in
  * meanwhile share the next one.
+ *
+ * A voter's request that carries the leader's term is itself a confirmation, but only for the reads in that request.
+ * If the voter and the leader are a majority, those reads need no round (ADR 33).
  */
 export class ReadIndexQueue {
   private readonly state: ServerState;
@@ -33,19 +42,33 @@ export class ReadIndexQueue {
     return this.currentRound;
   }
 
-  add(id: number): void {
-    this.waiting.push(id);
+  add(id: number, requester?: ReadRequester): void {
+    const isConfirmed = requester !== undefined && this.knowsCommitIndex && this.completesMajority(requester);
+    if (isConfirmed) this.confirmed.push({ id, index: this.state.commitIndex });
+    else this.waiting.push(id);
+  }
+
+  /** A leader knows the commit index only after it has committed an entry of its own term (§8). */
+  private get knowsCommitIndex(): boolean {
+    const { log, commitIndex, currentTerm } = this.state;
+    return log.termAt(commitIndex) === currentTerm;
+  }
+
+  private completesMajority({ server, term }: ReadRequester): boolean {
+    const { voters, config, currentTerm } = this.state;
+    if (term !== currentTerm) return false;
+    const confirming = voters.filter((voter) => voter === config.id || voter === server);
+    return confirming.length >= majorityOf(voters.length);
   }
 
   /**
    * Begins a round if reads wait for one and none is on its way. Returns true when heartbeats must go out for
-   * it. Before the leader has committed an entry of its own term it cannot know the commit index (§8), so
-   * reads wait.
+   * it.
    */
   beginRound(): boolean {
     const { state } = this;
     if (this.confirming.length > 0 || this.waiting.length === 0) return false;
-    if (state.log.termAt(state.commitIndex) !== state.currentTerm) return false;
+    if (!this.knowsCommitIndex) return false;
     this.currentRound += 1;
     // The current commit index covers every write acknowledged before these reads arrived.
     this.confirming = this.waiting.map((id) => ({ id, index: state.commitIndex }));

@@ -41,6 +41,8 @@ export class ServerState {
   electionElapsed = 0;
   /** A follower or candidate stands for election after this many ticks; drawn again each time. */
   electionTimeout = 0;
+  /** The round-trip time to the most distant voter. Timeouts that wait for a response grow with it. */
+  roundTripTicks = 0;
   private outbox: HeldMessage[] = [];
 
   constructor(
@@ -118,12 +120,17 @@ export class ServerState {
 
   /**
    * Time-outs are drawn again each time, so that a split vote is not split again (§5.2): between one and two
-   * times `electionTicks`, or that part of it.
+   * times `electionTicks`, or that part of it, plus two round trips.
    */
   restartElectionTimer(part: number = 1): void {
     const ticks = Math.max(2, Math.ceil(this.config.electionTicks * part));
     this.electionElapsed = 0;
-    this.electionTimeout = ticks + this.random.below(ticks);
+    this.electionTimeout = ticks + this.random.below(ticks + this.roundTripTicks) + 2 * this.roundTripTicks;
+  }
+
+  /** How long a leader waits for responses. TCP needs about two round trips to repair a lost packet. */
+  get responseTicks(): number {
+    return this.config.electionTicks + 2 * this.roundTripTicks;
   }
 
   /** A leader was heard of within the shortest election time-out: no other server may take its place yet. */

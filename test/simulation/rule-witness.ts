@@ -79,9 +79,10 @@ export class RuleWitness {
   private watchReads(): void {
     const { raft, floors } = this;
     const readIndex = raft.readIndex.bind(raft);
-    raft.readIndex = (id) => {
-      const isTaken = readIndex(id);
-      if (isTaken) floors.set(id, this.consensus.commitIndex);
+    raft.readIndex = (id, requester) => {
+      const isTaken = readIndex(id, requester);
+      // A follower's read began when its request was sent, which WireWitness sees.
+      if (isTaken) floors.set(id, requester === undefined ? this.consensus.commitIndex : 0);
       return isTaken;
     };
   }

@@ -19,9 +19,12 @@ import {
 import {
   RAFT_APPEND,
   RAFT_PROGRAM,
+  RAFT_READ_INDEX_IN_TERM,
   RAFT_VOTE,
   type RaftAppendArgs,
   type RaftAppendRes,
+  type RaftReadIndexInTermArgs,
+  type RaftReadIndexRes,
   RaftStatus,
   type RaftVoteArgs,
   type RaftVoteRes,
@@ -69,6 +72,7 @@ export class WireWitness implements NetworkObserver {
     );
     if (isLinearizableRead(call)) this.floors.set(call, this.consensus.commitIndex);
     if (procedure.prog !== RAFT_PROGRAM) return;
+    if (procedure.proc === RAFT_READ_INDEX_IN_TERM.proc) this.floors.set(call, this.consensus.commitIndex);
     if (procedure.proc === RAFT_VOTE.proc) this.votesAsked(args as RaftVoteArgs);
     if (procedure.proc === RAFT_APPEND.proc) {
       const { header, term } = args as AppendArgs;
@@ -88,6 +92,14 @@ export class WireWitness implements NetworkObserver {
       this.voteAnswered(args as RaftVoteArgs, result as RaftVoteRes);
     else if (procedure.proc === RAFT_APPEND.proc)
       this.appendAnswered(appendArgsOf(call), result as RaftAppendRes);
+    else if (procedure.proc === RAFT_READ_INDEX_IN_TERM.proc)
+      this.readIndexAnswered(call, result as RaftReadIndexRes);
+  }
+
+  private readIndexAnswered(call: SeenCall, res: RaftReadIndexRes): void {
+    if (res.status !== RaftStatus.RAFT_OK || !res.ok.confirmed) return;
+    const { header } = call.args as RaftReadIndexInTermArgs;
+    this.consensus.answersRead(header.to, res.ok.index, this.floors.get(call)!);
   }
 
   replayed(from: string, to: string, procedure: AnyProcedure): void {

@@ -386,6 +386,7 @@ export class FakeKvServer implements Omit<KvV1Handlers, "entries" | "history" | 
   }
 
   metrics: KvV1Handlers["metrics"] = () => ({ header: this.header, metrics: [] });
+  readonly roundTrips: KvV1Handlers["roundTrips"] = () => ({ header: this.header, roundTrips: [] });
   readonly storage: KvV1Handlers["storage"] = () => {
     const { header } = this;
     return {

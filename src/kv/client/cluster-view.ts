@@ -3,6 +3,7 @@ import {
   KV_ALARM_DISK_HUNG,
   KV_ALARM_SNAPSHOT,
   KV_ALARM_STALLED,
+  type KvRoundTrip,
   type KvSeat,
   type KvStorage,
 } from "../gen/kv.ts";
@@ -12,6 +13,7 @@ import type { KvServerReport } from "./results.ts";
 export type UpReport = Extract<KvServerReport, { up: true }> & {
   /** Undefined if it is not known, as with servers of release 0.3.0 and earlier. */
   readonly storage?: KvStorage | undefined;
+  readonly roundTrips?: readonly KvRoundTrip[] | undefined;
 };
 
 export type ServerReport = UpReport | Extract<KvServerReport, { up: false }>;

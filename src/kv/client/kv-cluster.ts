@@ -1,7 +1,11 @@
 import {
   KV_CHANGE_MEMBERS,
+  KV_CHANGE_SETTINGS,
   KV_MEMBERS,
   KV_MOVE_LEADER,
+  KV_PREFERRED_LEADER,
+  KV_SESSION_SIZE,
+  KV_SETTINGS,
   type KvChange,
   KvChangeKind,
   type KvChangeMembersOk,
@@ -86,6 +90,46 @@ export class KvCluster {
     const { result } = await delivery.carryOut(KV_MOVE_LEADER, { server });
     if (result.status === KvStatus.KV_OK) return result.leader;
     throw delivery.refusal(result);
+  }
+
+  /** Returns the ids of the servers that should lead, or an empty list if any server may. */
+  async preferredLeaders(options: KvCallOptions = {}): Promise<number[]> {
+    const delivery = this.deliver(KV_SETTINGS, options);
+    const { result } = await delivery.carryOut(KV_SETTINGS, { consistency: KvConsistency.KV_LINEARIZABLE });
+    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+    return result.ok.settings
+      .filter(({ setting }) => setting.name === KV_PREFERRED_LEADER)
+      .map(({ setting }) => setting.limit);
+  }
+
+  /**
+   * Sets the servers that should lead. Any other leader hands over to one of them that has been healthy for 10 s.
+   * @param servers  the ids of members; an empty list removes the preference
+   */
+  async preferLeaders(servers: readonly number[], options: KvCallOptions = {}): Promise<void> {
+    const ids = [...new Set(servers)];
+    if (!ids.every(Number.isInteger))
+      throw new TypeError("servers must be an array of server ids, such as [1, 2]");
+    const { members } = await this.members(options);
+    const delivery = this.deliver(KV_CHANGE_SETTINGS, options);
+    const unknown = ids.find((id) => !members.some(({ server }) => server === id));
+    if (unknown !== undefined)
+      throw delivery.refusal({
+        status: KvStatus.KV_NOT_FOUND,
+        message: `there is no server ${unknown} in the cluster`,
+      });
+    const changes = (ids.length === 0 ? [0] : ids).map((limit) => ({ name: KV_PREFERRED_LEADER, limit }));
+    const { result } = await delivery.carryOut(KV_CHANGE_SETTINGS, {
+      session: new Uint8Array(KV_SESSION_SIZE),
+      sequence: 0,
+      changes,
+    });
+    if (result.status === KvStatus.KV_INVALID && result.message.includes(`setting ${KV_PREFERRED_LEADER}`))
+      throw delivery.refusal({
+        ...result,
+        message: "the server is too old for preferred leaders: upgrade it",
+      });
+    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
   }
 
   private async change(change: KvChange, options: KvCallOptions): Promise<KvChangeMembersOk> {

@@ -1,4 +1,4 @@
-import { KV_STATUS, KV_STORAGE } from "../gen/kv.ts";
+import { KV_ROUND_TRIPS, KV_STATUS, KV_STORAGE } from "../gen/kv.ts";
 import { isGateway, type ServerReport } from "./cluster-view.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { KvCancelledError, KvUnavailableError } from "./errors.ts";
@@ -36,7 +36,7 @@ export async function reportOf(
   }
 }
 
-/** Like `reportOf`, and adds the description of the data directory if the server can give one. */
+/** Like `reportOf`, and adds the data directory and the round-trip times if the server can report them. */
 export async function reportWithStorage(
   servers: Pick<ServerList, "isClosed">,
   endpoint: Endpoint,
@@ -44,6 +44,9 @@ export async function reportWithStorage(
 ): Promise<ServerReport> {
   const report = await reportOf(servers, endpoint, timeoutMs, undefined);
   if (!report.up || isGateway(report)) return report;
-  const response = await endpoint.rpc.call(KV_STORAGE, undefined, { timeoutMs }).catch(() => undefined);
-  return { ...report, storage: response?.storage };
+  const [directory, network] = await Promise.all([
+    endpoint.rpc.call(KV_STORAGE, undefined, { timeoutMs }).catch(() => undefined),
+    endpoint.rpc.call(KV_ROUND_TRIPS, undefined, { timeoutMs }).catch(() => undefined),
+  ]);
+  return { ...report, storage: directory?.storage, roundTrips: network?.roundTrips };
 }

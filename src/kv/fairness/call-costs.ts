@@ -73,6 +73,7 @@ const EXTRA_COSTS: { readonly [N in KvName]: ExtraCost<N> } = {
   leases: largeResult,
   status: none,
   storage: none,
+  roundTrips: none,
   journal: none,
   metrics: largeResult,
   members: none,

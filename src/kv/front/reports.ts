@@ -1,4 +1,4 @@
-import type { KvHeader, KvLine, KvMetric, KvStorage } from "../gen/kv.ts";
+import type { KvHeader, KvLine, KvMetric, KvRoundTrip, KvStorage } from "../gen/kv.ts";
 import type { KvHandlers } from "../handlers.ts";
 import { NO_STORAGE } from "../monitor/monitor.ts";
 
@@ -14,10 +14,12 @@ export const NO_REPORTS: Reports = { metrics: async () => [], lines: [], storage
 export function reportAnswers(
   header: () => KvHeader,
   reports: Reports,
-): Pick<KvHandlers, "metrics" | "journal" | "storage"> {
+  roundTrips: () => KvRoundTrip[] = () => [],
+): Pick<KvHandlers, "metrics" | "journal" | "storage" | "roundTrips"> {
   return {
     metrics: async () => ({ header: header(), metrics: [...(await reports.metrics())] }),
     journal: () => ({ header: header(), lines: [...reports.lines] }),
+    roundTrips: () => ({ header: header(), roundTrips: roundTrips() }),
     storage: () => ({ header: header(), storage: reports.storage }),
   };
 }

@@ -28,7 +28,8 @@
  *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
  *     Locks              KV_LOCK, KV_LOCK_WAIT
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
- *                        KV_STORAGE (the data directory), KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+ *                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS,
+ *                        KV_MOVE_LEADER
  *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
  *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
@@ -2746,6 +2747,44 @@ export const kvStorageResCodec: Codec<KvStorageRes> = {
   },
 };
 
+/** KV_ROUND_TRIPS returns the measured round-trip times from a server to the members that it can reach. */
+export interface KvRoundTrip {
+  readonly server: number;
+  readonly microseconds: number;
+}
+export const kvRoundTripCodec: Codec<KvRoundTrip> = {
+  encode(writer, value) {
+    writer.uint32(value.server, "kv_round_trip.server");
+    writer.uint32(value.microseconds, "kv_round_trip.microseconds");
+  },
+  decode(reader) {
+    return {
+      server: reader.uint32("kv_round_trip.server"),
+      microseconds: reader.uint32("kv_round_trip.microseconds"),
+    };
+  },
+};
+
+/** struct kv_round_trips_res */
+export interface KvRoundTripsRes {
+  readonly header: KvHeader;
+  readonly roundTrips: readonly KvRoundTrip[];
+}
+export const kvRoundTripsResCodec: Codec<KvRoundTripsRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    writer.arrayLength(value.roundTrips, KV_MEMBERS_MAX, "kv_round_trips_res.round_trips");
+    for (const item of value.roundTrips) kvRoundTripCodec.encode(writer, item);
+  },
+  decode(reader) {
+    const header = kvHeaderCodec.decode(reader);
+    const roundTrips: KvRoundTrip[] = [];
+    for (let left = reader.arrayLength(KV_MEMBERS_MAX, 8, "kv_round_trips_res.round_trips"); left > 0; left--)
+      roundTrips.push(kvRoundTripCodec.decode(reader));
+    return { header, roundTrips };
+  },
+};
+
 /** Whether a member votes. */
 export const KvStanding = {
   /** votes, and counts towards the quorum */
@@ -3227,6 +3266,13 @@ export const KV_HISTORY_CHANGES = 3;
 /** space for current keys and values; beyond it, KV_PUT returns KV_NO_SPACE */
 export const KV_QUOTA_BYTES = 4;
 export const KV_SETTINGS_MAX = 64;
+/**
+ * A setting that is not a limit: its value is the id of a server that should lead. It appears once for each
+ * such server.
+ * A change replaces the whole list, and the value 0 alone empties it.
+ */
+export const KV_PREFERRED_LEADER = 5;
+export const KV_PREFERRED_LEADERS_MAX = 16;
 
 /** struct kv_setting */
 export interface KvSetting {
@@ -4302,6 +4348,15 @@ export const KV_STORAGE: Procedure<void, KvStorageRes> = {
   result: kvStorageResCodec,
 };
 
+export const KV_ROUND_TRIPS: Procedure<void, KvRoundTripsRes> = {
+  name: "KV_ROUND_TRIPS",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 38,
+  args: voidCodec,
+  result: kvRoundTripsResCodec,
+};
+
 /** Calls version KV_V1 of KV_PROGRAM. */
 export class KvV1Client {
   readonly #caller: RpcCaller;
@@ -4441,6 +4496,10 @@ export class KvV1Client {
   storage(options?: CallOptions): Promise<KvStorageRes> {
     return this.#caller.call(KV_STORAGE, undefined, options);
   }
+
+  roundTrips(options?: CallOptions): Promise<KvRoundTripsRes> {
+    return this.#caller.call(KV_ROUND_TRIPS, undefined, options);
+  }
 }
 
 /** What a server of version KV_V1 of KV_PROGRAM answers. */
@@ -4496,6 +4555,7 @@ export interface KvV1Handlers {
   history(args: KvHistoryArgs, context: CallContext): KvHistoryRes | Promise<KvHistoryRes>;
   whoami(args: KvAccessArgs, context: CallContext): KvWhoamiRes | Promise<KvWhoamiRes>;
   storage(context: CallContext): KvStorageRes | Promise<KvStorageRes>;
+  roundTrips(context: CallContext): KvRoundTripsRes | Promise<KvRoundTripsRes>;
 }
 
 /**
@@ -4546,6 +4606,7 @@ export function kvV1Service(handlers: Partial<KvV1Handlers>): RpcService {
       dispatch(KV_HISTORY, "history", (args, context) => handlers.history!(args, context)),
       dispatch(KV_WHOAMI, "whoami", (args, context) => handlers.whoami!(args, context)),
       dispatch(KV_STORAGE, "storage", (_args, context) => handlers.storage!(context)),
+      dispatch(KV_ROUND_TRIPS, "roundTrips", (_args, context) => handlers.roundTrips!(context)),
     ]),
   };
 }

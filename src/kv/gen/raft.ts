@@ -602,6 +602,29 @@ export const raftReadIndexArgsCodec: Codec<RaftReadIndexArgs> = {
   },
 };
 
+/**
+ * The same question, from level 10. If the sender is a voter in the leader's term, the request confirms the
+ * leadership
+ * for the reads that reached the sender before it was sent.
+ */
+export interface RaftReadIndexInTermArgs {
+  readonly header: RaftHeader;
+  /** the sender's current term */
+  readonly term: number;
+}
+export const raftReadIndexInTermArgsCodec: Codec<RaftReadIndexInTermArgs> = {
+  encode(writer, value) {
+    raftHeaderCodec.encode(writer, value.header);
+    writer.uhyperNumber(value.term, "raft_read_index_in_term_args.term");
+  },
+  decode(reader) {
+    return {
+      header: raftHeaderCodec.decode(reader),
+      term: reader.uhyperNumber("raft_read_index_in_term_args.term"),
+    };
+  },
+};
+
 /** struct raft_read_index_ok */
 export interface RaftReadIndexOk {
   /** false: the receiver does not lead, or could not show in time that it does */
@@ -1494,6 +1517,15 @@ export const RAFT_RECORDS_HASH: Procedure<RaftRecordsHashArgs, RaftHashesRes> = 
   result: raftHashesResCodec,
 };
 
+export const RAFT_READ_INDEX_IN_TERM: Procedure<RaftReadIndexInTermArgs, RaftReadIndexRes> = {
+  name: "RAFT_READ_INDEX_IN_TERM",
+  prog: RAFT_PROGRAM,
+  vers: RAFT_V1,
+  proc: 16,
+  args: raftReadIndexInTermArgsCodec,
+  result: raftReadIndexResCodec,
+};
+
 /** Calls version RAFT_V1 of RAFT_PROGRAM. */
 export class RaftV1Client {
   readonly #caller: RpcCaller;
@@ -1565,6 +1597,10 @@ export class RaftV1Client {
   recordsHash(args: RaftRecordsHashArgs, options?: CallOptions): Promise<RaftHashesRes> {
     return this.#caller.call(RAFT_RECORDS_HASH, args, options);
   }
+
+  readIndexInTerm(args: RaftReadIndexInTermArgs, options?: CallOptions): Promise<RaftReadIndexRes> {
+    return this.#caller.call(RAFT_READ_INDEX_IN_TERM, args, options);
+  }
 }
 
 /** What a server of version RAFT_V1 of RAFT_PROGRAM answers. */
@@ -1597,6 +1633,10 @@ export interface RaftV1Handlers {
   ): RaftForwardRes | Promise<RaftForwardRes>;
   stateHash(args: RaftStateHashArgs, context: CallContext): RaftHashesRes | Promise<RaftHashesRes>;
   recordsHash(args: RaftRecordsHashArgs, context: CallContext): RaftHashesRes | Promise<RaftHashesRes>;
+  readIndexInTerm(
+    args: RaftReadIndexInTermArgs,
+    context: CallContext,
+  ): RaftReadIndexRes | Promise<RaftReadIndexRes>;
 }
 
 /**
@@ -1630,6 +1670,9 @@ export function raftV1Service(handlers: Partial<RaftV1Handlers>): RpcService {
       ),
       dispatch(RAFT_STATE_HASH, "stateHash", (args, context) => handlers.stateHash!(args, context)),
       dispatch(RAFT_RECORDS_HASH, "recordsHash", (args, context) => handlers.recordsHash!(args, context)),
+      dispatch(RAFT_READ_INDEX_IN_TERM, "readIndexInTerm", (args, context) =>
+        handlers.readIndexInTerm!(args, context),
+      ),
     ]),
   };
 }

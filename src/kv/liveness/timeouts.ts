@@ -1,3 +1,6 @@
+import type { CallOptions } from "../../oncrpc/procedure.ts";
+import type { Link } from "../ports.ts";
+
 /** The slowest link that timeouts allow for: 64 KiB/s, or about 0.5 Mbit/s. */
 const SLOWEST_BYTES_PER_MS = 64;
 
@@ -10,4 +13,10 @@ export const BULK_BYTES = 65_536;
 /** The longest time that sending `bytes` may take. */
 export function transferMs(bytes: number): number {
   return bytes / SLOWEST_BYTES_PER_MS;
+}
+
+/** The timeout for a call of `bytes` on which the server may work for `workMs`, with the network's share added. */
+export function timeoutOn(link: Link, workMs: number, bytes: number = 0): CallOptions {
+  const networkMs = FIRST_CALL_ROUND_TRIPS * link.roundTripMs + transferMs(link.unconfirmedBytes + bytes);
+  return { timeoutMs: workMs + networkMs };
 }

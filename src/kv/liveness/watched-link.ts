@@ -60,6 +60,8 @@ export class WatchedLink implements Link {
   private readonly path: PeerPath;
   private readonly clock: LivenessClock;
   private readonly raw: RawLink;
+  private latestTraffic: ConnectionTraffic | undefined;
+  private earlierReceivedBytes = 0;
   private stopChecks: (() => void) | undefined;
   private probe: RawLink | undefined;
   private isProbing = false;
@@ -80,6 +82,8 @@ export class WatchedLink implements Link {
     this.clock = clock;
     this.raw = this.openWith({
       onConnect: () => {
+        this.earlierReceivedBytes = this.receivedBytes;
+        this.latestTraffic = this.raw.traffic;
         this.confirmedBytes = 0;
         this.seen.receivedBytes = 0;
         this.endSilence();
@@ -99,6 +103,10 @@ export class WatchedLink implements Link {
 
   get roundTripMs(): number {
     return this.path.roundTripMs;
+  }
+
+  get receivedBytes(): number {
+    return this.earlierReceivedBytes + (this.latestTraffic?.receivedBytes ?? 0);
   }
 
   get unconfirmedBytes(): number {

@@ -33,6 +33,9 @@ export function measuredNetwork(
         get connected() {
           return link.connected;
         },
+        get receivedBytes() {
+          return link.receivedBytes;
+        },
         get roundTripMs() {
           return link.roundTripMs;
         },

@@ -14,8 +14,12 @@ export class LeaderLine {
    * The read index of `leader`, and the term in which it is valid; null when it does not lead, or cannot show
    * it. Rejects when there is no answer.
    */
-  async readIndex(leader: ServerId, timeoutMs: number): Promise<{ index: LogIndex; term: Term } | null> {
-    return (await this.peers.get(leader)?.readIndex(timeoutMs)) ?? null;
+  async readIndex(
+    leader: ServerId,
+    timeoutMs: number,
+    ownTerm: Term,
+  ): Promise<{ index: LogIndex; term: Term } | null> {
+    return (await this.peers.get(leader)?.readIndex(timeoutMs, ownTerm)) ?? null;
   }
 
   /**

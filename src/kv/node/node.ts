@@ -1,9 +1,9 @@
+import { AcceptStat, CallRefusal } from "../../oncrpc/index.ts";
 import {
-  type AppendDirective,
   type AppendRequest,
   type AppendResponse,
   EntryKind,
-  EntryRun,
+  type EntryRun,
   type Message,
   type OutgoingMessage,
   type RaftStatus,
@@ -22,11 +22,13 @@ import type { Clock } from "../ports.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { ChangeWaiters } from "./change-waiters.ts";
 import type { Checkpointer } from "./checkpointer.ts";
+import { EntrySender } from "./entry-sender.ts";
 import type { FeatureLevels } from "./feature-levels.ts";
 import type { Housekeeper } from "./housekeeper.ts";
 import type { LogTime } from "./log-time.ts";
 import { Outbox } from "./outbox.ts";
 import type { Peers } from "./peers.ts";
+import type { PreferredLeaders } from "./preferred-leaders.ts";
 import { appendRequestOf } from "./raft-wire.ts";
 import type { ReadBarriers } from "./read-barriers.ts";
 import type { ReplicaCounter } from "./replica-counter.ts";
@@ -36,7 +38,7 @@ import type { WriteQueue } from "./write-queue.ts";
 /** What the operator should know of. */
 export interface NodeEvents {
   onRoleChange(role: Role, leader: ServerId, term: Term): void;
-  /** This server stops, and has asked another one to lead. */
+  /** This server has asked another one to lead. */
   onHandOver(to: ServerId): void;
   /**
    * The disk failed or returns what was not written, or the program has a fault: the process must end at
@@ -64,10 +66,11 @@ export interface NodeParts {
   readonly checkpointer: Checkpointer;
   readonly snapshots: SnapshotsWanted;
   readonly housekeeper: Pick<Housekeeper, "look">;
+  readonly preferredLeaders: Pick<PreferredLeaders, "check">;
   readonly logTime: LogTime;
   readonly levels: Pick<FeatureLevels, "requireKnown">;
   /** What comes of each request is reported by `receive` or `lost`. */
-  readonly peers: Pick<Peers, "send">;
+  readonly peers: Pick<Peers, "send" | "longestRoundTripMs" | "areReceivingBulk">;
   readonly clock: Clock;
   readonly events: NodeEvents;
 }
@@ -84,6 +87,8 @@ const APPLY_SLICE_BYTES = 1 << 19;
 const APPLY_SLICE_MS = 20;
 /** Without a commit for this long, no record is about to carry the commit index. */
 const IDLE_MS = 100;
+/** The last entries, the request to take over, and the vote. */
+const HAND_OVER_ROUND_TRIPS = 3;
 
 export type ResponseMessage = VoteResponse | AppendResponse;
 
@@ -103,6 +108,7 @@ interface Responder {
 export class Node {
   private readonly parts: NodeParts;
   private readonly outbox: Outbox;
+  private readonly sender: EntrySender;
   private readonly responders = new Map<number, Responder>();
   private nextReplyTo = 1;
   private pumpIsDue = false;
@@ -123,6 +129,12 @@ export class Node {
   constructor(parts: NodeParts) {
     this.parts = parts;
     this.outbox = new Outbox((message) => this.dispatch(message));
+    this.sender = new EntrySender({
+      ...parts,
+      isStopped: () => this.isStopped,
+      onLost: (server) => this.lost(server),
+      onFailure: (error) => this.fail(error),
+    });
     this.ticker = new Ticker(parts.clock, {
       tick: () => this.attempt(() => this.tick()),
       quietTicks: () => this.quietTicks(),
@@ -225,9 +237,10 @@ export class Node {
 
   /** Hands leadership over, if this server leads; resolves when another server does, or after a while. */
   async handOver(timeoutMs: number): Promise<void> {
-    const { raft, clock } = this.parts;
+    const { raft, clock, peers } = this.parts;
     if (raft.role !== "leader") return;
-    const deadlineMs = clock.nowMs() + timeoutMs;
+    const networkMs = HAND_OVER_ROUND_TRIPS * peers.longestRoundTripMs(raft.configuration.voters);
+    const deadlineMs = clock.nowMs() + timeoutMs + networkMs;
     while (raft.role === "leader" || raft.leader === 0) {
       if (clock.nowMs() >= deadlineMs || !this.tryHandOver()) return;
       await new Promise<void>((resolve) => {
@@ -283,7 +296,9 @@ export class Node {
     clock.after(IDLE_MS, () => {
       this.isAwaitingIdle = false;
       if (this.isStopped) return;
-      if (raft.commitIndex !== commitIndex) return this.saveCommitWhenIdle();
+      const isWriting =
+        log.durableIndex < log.lastIndex || (raft.leader !== 0 && commitIndex < log.lastIndex);
+      if (raft.commitIndex !== commitIndex || isWriting) return this.saveCommitWhenIdle();
       this.savedCommitIndex = commitIndex;
       log.saveCommitIndex(commitIndex);
     });
@@ -375,46 +390,10 @@ export class Node {
         this.responders.delete(message.replyTo);
         break;
       case "appendRequest":
-        this.sendEntries(message);
+        this.sender.send(message);
         break;
       default:
         this.parts.peers.send(message);
-    }
-  }
-
-  private sendEntries(directive: AppendDirective): void {
-    const { log, peers } = this.parts;
-    const { prevIndex, lastIndex } = directive;
-    const entries =
-      lastIndex === prevIndex ? [] : log.entriesFrom(prevIndex + 1, lastIndex, Number.POSITIVE_INFINITY);
-    if (entries instanceof Promise) void this.sendFromDisk(directive, entries);
-    else peers.send(appendRequestOf(directive, EntryRun.join(entries)));
-  }
-
-  /**
-   * For a follower that is far behind. Leadership may be lost while the disk is read; then nothing is sent.
-   */
-  private async sendFromDisk(
-    directive: AppendDirective,
-    reading: Promise<readonly EntryRun[]>,
-  ): Promise<void> {
-    const { log, raft, peers } = this.parts;
-    const { lastIndex, ...header } = directive;
-    try {
-      const runs = [...(await reading)];
-      while (runs.at(-1)!.lastIndex < lastIndex) {
-        if (raft.role !== "leader" || raft.term !== header.term) break;
-        const from = runs.at(-1)!.lastIndex + 1;
-        if (from < log.firstIndex) throw new EntriesGoneError(`entry ${from} was discarded`);
-        runs.push(...(await log.entriesFrom(from, lastIndex, Number.POSITIVE_INFINITY)));
-      }
-      if (raft.role === "leader" && raft.term === header.term && !this.isStopped)
-        peers.send({ ...header, entries: EntryRun.join(runs) });
-    } catch (error) {
-      // The log was cut while it was read: this server does not lead any more, or the follower needs a
-      // snapshot now.
-      if (error instanceof EntriesGoneError) this.lost(header.to);
-      else this.fail(error);
     }
   }
 
@@ -446,12 +425,21 @@ export class Node {
   private sweep(): void {
     const { clock, writes, reads, waiters, log, membership, logTime, housekeeper } = this.parts;
     logTime.beat();
+    this.adaptToNetwork();
     writes.sweep(clock.nowMs());
     reads.sweep(clock.nowMs());
     waiters.sweep(clock.nowMs());
     log.retry();
     membership.retry();
     housekeeper.look();
+    this.parts.preferredLeaders.check();
+  }
+
+  private adaptToNetwork(): void {
+    const { raft, peers, writes } = this.parts;
+    const { voters } = raft.configuration;
+    raft.setRoundTrip(Math.floor(peers.longestRoundTripMs(voters) / TICK_MS));
+    if (raft.role === "leader" && peers.areReceivingBulk(voters)) writes.allowForTransfer();
   }
 
   private fail(error: unknown): void {
@@ -474,5 +462,5 @@ export class Node {
 }
 
 function stopping(): Error {
-  return new Error("the server is stopping");
+  return new CallRefusal("the server is stopping", { acceptStat: AcceptStat.SYSTEM_ERR });
 }

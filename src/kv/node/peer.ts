@@ -1,15 +1,15 @@
 import { logFor } from "../../base/debug-log.ts";
-import { RpcAcceptedError, RpcError, RpcTimeoutError } from "../../oncrpc/errors.ts";
+import { RpcAcceptedError, RpcError } from "../../oncrpc/errors.ts";
 import { AcceptStat } from "../../oncrpc/gen/rpc.ts";
 import type { CallOptions } from "../../oncrpc/procedure.ts";
 import type { AppendRequest, Message, VoteRequest } from "../../raft/index.ts";
+import { SITES_LEVEL } from "../feature-level.ts";
 import {
   type RaftAppendRes,
   type RaftForwardRes,
   type RaftHashesOk,
   type RaftHashesRes,
   type RaftHeader,
-  type RaftHelloRes,
   type RaftMember,
   type RaftRefusal,
   type RaftSnapshotHistoryOk,
@@ -20,27 +20,28 @@ import {
   RaftV1Client,
   type RaftVersionOk,
 } from "../gen/raft.ts";
+import { BULK_BYTES, timeoutOn } from "../liveness/timeouts.ts";
+import { ServerHangsError } from "../liveness/watched-link.ts";
 import type { Membership } from "../members/membership.ts";
 import type { Link, Network } from "../ports.ts";
 import { NOTHING_MISSING } from "../store/format/record-chain.ts";
 import type { RecordSpan } from "../store/record-check.ts";
 import { APPEND } from "./append-call.ts";
+import { MemberLink, NEVER, PEER_TIMEOUT_MS } from "./member-link.ts";
+import { renewsLease } from "./pending-write.ts";
 import { fromAppendOk, fromVoteOk, toAppendArgs } from "./raft-wire.ts";
 
 const debug = logFor("kv:peer");
 
-/** A call between servers that has no answer after this time is lost. */
-const OPTIONS: CallOptions = { timeoutMs: 5_000 };
 /** The time-out of questions for whose answer somebody waits. */
 const WHO_TIMEOUT_MS = 1_000;
-/** A piece of a snapshot, a megabyte, may take longer on a slow line. */
+/** Allows for a checkpoint before a snapshot, and for a piece of 1 MiB on the slowest link. */
 const SNAPSHOT_OPTIONS: CallOptions = { timeoutMs: 20_000 };
+/** Far fewer than a server accepts on one connection, so that renewals cannot block votes. */
+const CONTROL_RENEWALS_MAX = 256;
 
 /** It has no RAFT_VERSION. */
 const FIRST_RELEASE: RaftVersionOk = { software: "sundial 0.1.0", level: 1 };
-
-/** Instead of the number of a connection. */
-const NEVER = -1;
 
 export interface PeerEvents {
   /** The answer to a request that was sent. */
@@ -58,15 +59,19 @@ export interface PeerEvents {
 /**
  * Another server of the cluster, and the calls that are made to it.
  *
- * On each new connection it is asked first who it is (RAFT_HELLO): what another server answers, or the same
- * one with another data directory, must not be taken for the member's word (checklist 22, 23).
+ * Heartbeats, votes and other small calls use the control link. Entries, forwarded calls and snapshots each have
+ * their own link, so control traffic never waits behind bulk data.
  */
 export class Peer {
   readonly member: Pick<RaftMember, "server" | "address">;
   private readonly membership: Membership;
   private readonly events: PeerEvents;
-  private readonly link: Link;
-  private readonly client: RaftV1Client;
+  private readonly control: MemberLink;
+  private readonly replication: MemberLink;
+  /** The calls in flight on the replication link. */
+  private appendsInFlight = 0;
+  /** The forwarded renewals in flight on the control link. */
+  private controlRenewals = 0;
   /**
    * For calls of clients that are handed over. There can be more of them than a server takes on one
    * connection at a time, and they may wait for an election whose calls must not wait for them.
@@ -78,13 +83,6 @@ export class Peer {
   /** A separate link for snapshots, so that their pieces delay nothing else. */
   private readonly snapshotLink: Link;
   private readonly snapshotClient: RaftV1Client;
-  /** Counts the connections that have ended. */
-  private connection = 0;
-  /** On which connection the member was met last. */
-  private metOn = NEVER;
-  /** Which data directory spoke for it there. */
-  private metIncarnation = 0;
-  private meeting: Promise<void> | null = null;
   private saidVersion: RaftVersionOk | undefined;
   /** On which connection it said so. */
   private saidOn = NEVER;
@@ -103,11 +101,17 @@ export class Peer {
     this.member = member;
     this.membership = membership;
     this.events = events;
-    this.link = network.link(member.address, {
-      onConnect: () => {},
+    const onRefused = (message: string): void => this.tell(message);
+    this.control = new MemberLink(member, membership, network, {
+      onIdentified: () => this.askForVersion(),
       onDisconnect: () => void this.findOut(),
+      onRefused,
     });
-    this.client = new RaftV1Client(this.link);
+    this.replication = new MemberLink(member, membership, network, {
+      onIdentified() {},
+      onDisconnect() {},
+      onRefused,
+    });
     this.forwardLink = network.link(member.address, { onConnect: () => {}, onDisconnect: () => {} });
     this.forwardClient = new RaftV1Client(this.forwardLink);
     this.snapshotLink = network.link(member.address, { onConnect: () => {}, onDisconnect: () => {} });
@@ -115,12 +119,21 @@ export class Peer {
   }
 
   get isConnected(): boolean {
-    return this.link.connected;
+    return this.control.link.connected;
+  }
+
+  get roundTripMs(): number {
+    return this.control.link.roundTripMs;
+  }
+
+  /** Whether a large amount of entries is on its way to the member. */
+  get isReceivingBulk(): boolean {
+    return this.replication.link.unconfirmedBytes >= BULK_BYTES;
   }
 
   /** The member answers, and not something else that listens at its address. */
   get reachable(): boolean {
-    return this.isMet;
+    return this.control.isMet;
   }
 
   /** What the member runs and understands, as it said when it was met last; undefined: it has not yet. */
@@ -131,20 +144,36 @@ export class Peer {
   /** Makes the connection if there is none, so that its end will tell when the server goes down. */
   keepConnected(): void {
     const problem = (error: unknown): void => debug("%s: %s", this.member.address, error);
-    if (!this.isMet) this.meet().catch(problem);
+    if (!this.control.isMet) this.control.meet().catch(problem);
     // The other server may not have met this one when it was asked.
-    else if (this.saidOn !== this.connection) this.askForVersion().catch(problem);
+    else if (this.saidOn !== this.control.connection) this.askForVersion().catch(problem);
+    // A new leader can then replicate at once.
+    if (this.control.isMet && !this.replication.isMet) this.replication.meet().catch(problem);
+  }
+
+  /**
+   * Measures the round trip, and finds dead connections before they are needed. The other server keeps a connection
+   * with a member's call on it, however many clients it has.
+   */
+  ping(): void {
+    if (!this.control.isMet) return;
+    const header = this.membership.headerFor(this.member.server);
+    void Promise.allSettled([
+      this.control.client.null(),
+      this.replication.client.version({ header }),
+      this.forwardClient.version({ header }),
+    ]);
   }
 
   /** Asks for the latest configuration that it has heard of. */
   askForMembers(): void {
-    this.hello().catch((error: unknown) => debug("%s: %s", this.member.address, error));
+    this.control.hello().catch((error: unknown) => debug("%s: %s", this.member.address, error));
   }
 
   /** The incarnation of whichever server answers at the member's address now; 0: none does. */
   async incarnationNow(): Promise<number> {
     try {
-      const { self } = await this.hello(WHO_TIMEOUT_MS);
+      const { self } = await this.control.hello(WHO_TIMEOUT_MS);
       return self.server === this.member.server ? self.incarnation : 0;
     } catch {
       return 0;
@@ -153,43 +182,71 @@ export class Peer {
 
   requestVote(request: VoteRequest): void {
     const { server } = this.member;
-    this.whenMet(() =>
-      this.client.vote({ header: this.membership.headerFor(server), ...request }, OPTIONS),
-    ).then(
-      (res) => {
-        if (res.status === RaftStatus.RAFT_OK) this.events.onResponse(fromVoteOk(request, res.ok));
-        else this.refused(res.status, res.refusal);
-      },
-      () => this.events.onLost(server),
-    );
+    this.control
+      .whenMet(() =>
+        this.control.client.vote(
+          { header: this.membership.headerFor(server), ...request },
+          this.control.timeout(),
+        ),
+      )
+      .then(
+        (res) => {
+          if (res.status === RaftStatus.RAFT_OK) this.events.onResponse(fromVoteOk(request, res.ok));
+          else this.refused(res.status, res.refusal);
+        },
+        () => this.events.onLost(server),
+      );
   }
 
   appendEntries(request: AppendRequest): void {
     const { server } = this.member;
-    this.whenMet(() =>
-      this.link.call(APPEND, toAppendArgs(this.membership.headerFor(server), request), OPTIONS),
-    ).then(
-      (res) => this.appendAnswered(request, res),
-      () => this.events.onLost(server),
-    );
+    const { entries } = request;
+    const via = entries.length === 0 ? this.control : this.replication;
+    const count = entries.length === 0 ? 0 : 1;
+    this.appendsInFlight += count;
+    via
+      .whenMet(() => {
+        const args = toAppendArgs(this.membership.headerFor(server), request);
+        return via.link.call(APPEND, args, timeoutOn(via.link, PEER_TIMEOUT_MS, entries.dataBytes));
+      })
+      .then(
+        (res) => {
+          this.appendsInFlight -= count;
+          this.appendAnswered(request, res);
+        },
+        () => {
+          this.appendsInFlight -= count;
+          // Reporting a lost heartbeat would make the leader resend entries that are still on their way.
+          if (via === this.replication || this.appendsInFlight === 0) this.events.onLost(server);
+        },
+      );
   }
 
   timeoutNow(term: number): void {
     const { server } = this.member;
-    this.whenMet(() =>
-      this.client.timeoutNow({ header: this.membership.headerFor(server), term }, OPTIONS),
-    ).then(
-      ({ status }) => {
-        if (status !== RaftStatus.RAFT_OK) this.events.onLost(server);
-      },
-      () => this.events.onLost(server),
-    );
+    this.control
+      .whenMet(() =>
+        this.control.client.timeoutNow(
+          { header: this.membership.headerFor(server), term },
+          this.control.timeout(),
+        ),
+      )
+      .then(
+        ({ status }) => {
+          if (status !== RaftStatus.RAFT_OK) this.events.onLost(server);
+        },
+        () => this.events.onLost(server),
+      );
   }
 
   /** The leader's read index; null when it cannot confirm that it leads. */
-  async readIndex(timeoutMs: number): Promise<{ index: number; term: number } | null> {
+  async readIndex(timeoutMs: number, term: number): Promise<{ index: number; term: number } | null> {
     const header = this.membership.headerFor(this.member.server);
-    const res = await this.whenMet(() => this.client.readIndex({ header }, { timeoutMs }));
+    const res = await this.control.whenMet(() =>
+      (this.version?.level ?? 0) >= SITES_LEVEL
+        ? this.control.client.readIndexInTerm({ header, term }, { timeoutMs })
+        : this.control.client.readIndex({ header }, { timeoutMs }),
+    );
     return res.status === RaftStatus.RAFT_OK && res.ok.confirmed
       ? { index: res.ok.index, term: res.ok.term }
       : null;
@@ -203,10 +260,17 @@ export class Peer {
     rightsVersion: number = 0,
   ): Promise<Uint8Array | null> {
     const header = this.membership.headerFor(this.member.server);
+    const overtakes =
+      renewsLease(proc) &&
+      this.forwardLink.unconfirmedBytes >= BULK_BYTES &&
+      this.controlRenewals < CONTROL_RENEWALS_MAX;
+    const client = overtakes ? this.control.client : this.forwardClient;
+    const options = timeoutOn(this.forwardLink, timeoutMs);
     const call =
       rightsVersion === 0
-        ? this.forwardClient.forward({ header, proc, args }, { timeoutMs })
-        : this.forwardClient.forwardChecked({ header, proc, args, rightsVersion }, { timeoutMs });
+        ? client.forward({ header, proc, args }, options)
+        : client.forwardChecked({ header, proc, args, rightsVersion }, options);
+    if (overtakes) void this.countControlRenewal(call);
     this.forwarded += 1;
     return call.then(this.forwardAnswered, this.forwardFailed);
   }
@@ -214,7 +278,9 @@ export class Peer {
   /** Asks for its last checkpoint; null when it has none to give. Rejects when there is no answer. */
   async openSnapshot(): Promise<RaftSnapshotOpenOk | null> {
     const header = this.membership.headerFor(this.member.server);
-    const res = await this.whenMet(() => this.snapshotClient.snapshotOpen({ header }, SNAPSHOT_OPTIONS));
+    const res = await this.control.whenMet(() =>
+      this.snapshotClient.snapshotOpen({ header }, SNAPSHOT_OPTIONS),
+    );
     return res.status === RaftStatus.RAFT_OK ? res.ok : null;
   }
 
@@ -222,7 +288,7 @@ export class Peer {
   async snapshotHistory(id: number): Promise<RaftSnapshotHistoryOk | null> {
     const header = this.membership.headerFor(this.member.server);
     try {
-      const res = await this.whenMet(() =>
+      const res = await this.control.whenMet(() =>
         this.snapshotClient.snapshotHistory({ header, id }, SNAPSHOT_OPTIONS),
       );
       return res.status === RaftStatus.RAFT_OK ? res.ok : null;
@@ -241,7 +307,7 @@ export class Peer {
   ): Promise<RaftSnapshotReadOk | null> {
     const header = this.membership.headerFor(this.member.server);
     const args = { header, id, fromRevision, fromSession };
-    const res = await this.whenMet(() => this.snapshotClient.snapshotRead(args, SNAPSHOT_OPTIONS));
+    const res = await this.control.whenMet(() => this.snapshotClient.snapshotRead(args, SNAPSHOT_OPTIONS));
     return res.status === RaftStatus.RAFT_OK ? res.ok : null;
   }
 
@@ -249,32 +315,32 @@ export class Peer {
   async storeHash(revision: number): Promise<RaftStoreHashOk | null> {
     const header = this.membership.headerFor(this.member.server);
     try {
-      const res = await this.whenMet(() =>
-        this.client.storeHash({ header, revision }, { timeoutMs: WHO_TIMEOUT_MS }),
+      const res = await this.control.whenMet(() =>
+        this.control.client.storeHash({ header, revision }, this.control.timeout(WHO_TIMEOUT_MS)),
       );
       return res.status === RaftStatus.RAFT_OK ? res.ok : null;
-    } catch (error) {
-      // Followers ask each other nothing else. A call that waits longer makes the link give up a silent connection.
-      if (error instanceof RpcTimeoutError) this.askForMembers();
+    } catch {
       return null;
     }
   }
 
   /** The hashes of its state after the entry `index`, or now where that is 0; null when it does not answer. */
   stateHash(index: number): Promise<RaftHashesOk | null> {
-    return this.hashes((header) => this.client.stateHash({ header, index }, { timeoutMs: WHO_TIMEOUT_MS }));
+    return this.hashes((header) =>
+      this.control.client.stateHash({ header, index }, this.control.timeout(WHO_TIMEOUT_MS)),
+    );
   }
 
   /** The hash of these records on its disk; null when it does not answer. */
   recordsHash({ first, last, oldest }: RecordSpan): Promise<RaftHashesOk | null> {
     return this.hashes((header) =>
-      this.client.recordsHash({ header, first, last, oldest }, { timeoutMs: WHO_TIMEOUT_MS }),
+      this.control.client.recordsHash({ header, first, last, oldest }, this.control.timeout(WHO_TIMEOUT_MS)),
     );
   }
 
   private async hashes(call: (header: RaftHeader) => Promise<RaftHashesRes>): Promise<RaftHashesOk | null> {
     try {
-      const res = await this.whenMet(() => call(this.membership.headerFor(this.member.server)));
+      const res = await this.control.whenMet(() => call(this.membership.headerFor(this.member.server)));
       return res.status === RaftStatus.RAFT_OK ? res.ok : null;
     } catch (error) {
       return isWithoutProcedure(error) ? { known: true, at: 0, hashes: [] } : null;
@@ -293,9 +359,16 @@ export class Peer {
    */
   leave(): void {
     this.closed = true;
-    this.link.close();
+    this.control.link.close();
+    this.replication.link.close();
     this.snapshotLink.close();
     if (this.forwarded === 0) this.forwardLink.close();
+  }
+
+  private async countControlRenewal(call: Promise<unknown>): Promise<void> {
+    this.controlRenewals += 1;
+    await Promise.allSettled([call]);
+    this.controlRenewals -= 1;
   }
 
   private endForward(): void {
@@ -303,45 +376,10 @@ export class Peer {
     if (this.closed && this.forwarded === 0) this.forwardLink.close();
   }
 
-  /** The server at the other end of the connection is the member. */
-  private get isMet(): boolean {
-    const { server } = this.member;
-    const isSame = this.metIncarnation === this.membership.incarnationOf(server);
-    return this.metOn === this.connection && this.link.connected && isSame;
-  }
-
-  private whenMet<Res>(call: () => Promise<Res>): Promise<Res> {
-    return this.isMet ? call() : this.meet().then(call);
-  }
-
-  /** Asks who is there. @throws (the promise) when nobody answers, or it is not the member */
-  private meet(): Promise<void> {
-    this.meeting ??= this.greet(this.connection);
-    return this.meeting;
-  }
-
-  private async greet(connection: number): Promise<void> {
-    const { membership, member } = this;
-    try {
-      const answer = await this.hello();
-      const excluded = membership.exclusionBy(answer);
-      const refusal = excluded ?? (await membership.meet(member, answer));
-      // That the other server has lost its data is told to its own operator.
-      if (excluded !== null || refusal?.status === RaftStatus.RAFT_WRONG_CLUSTER) this.tell(refusal!.message);
-      if (refusal !== null) throw new Error(refusal.message);
-      if (connection !== this.connection) throw new Error("the connection broke");
-      await this.askForVersion();
-      this.metOn = connection;
-      this.metIncarnation = answer.self.incarnation;
-    } finally {
-      if (connection === this.connection) this.meeting = null;
-    }
-  }
-
   private async askForVersion(): Promise<void> {
-    const { connection } = this;
+    const { connection } = this.control;
     const header = this.membership.headerFor(this.member.server);
-    const said = await this.client.version({ header }, OPTIONS).then(
+    const said = await this.control.client.version({ header }, this.control.timeout()).then(
       (res) => (res.status === RaftStatus.RAFT_OK ? res.ok : undefined),
       (error: unknown) => {
         if (isWithoutProcedure(error)) return FIRST_RELEASE;
@@ -353,25 +391,14 @@ export class Peer {
     this.saidOn = connection;
   }
 
-  /** The two tell each other who the members are. */
-  private async hello(timeoutMs?: number): Promise<RaftHelloRes> {
-    const { self, cluster } = this.membership;
-    const options = timeoutMs === undefined ? OPTIONS : { timeoutMs };
-    const answer = await this.client.hello({ self, cluster, called: this.member.address }, options);
-    this.membership.hear(answer.cluster);
-    return answer;
-  }
-
   /**
    * The connection ended. If another one is refused, the server is down. Where there is no answer at all the
    * network may be to blame, in one direction alone: the server may well be heard meanwhile.
    */
   private async findOut(): Promise<void> {
-    this.connection += 1;
-    this.meeting = null;
     if (this.closed) return;
     try {
-      await this.meet();
+      await this.control.meet();
     } catch (error) {
       if (!this.closed && !isTimeout(error)) this.events.onGone(this.member.server);
     }
@@ -392,7 +419,8 @@ export class Peer {
     this.events.onLost(this.member.server);
     if (status === RaftStatus.RAFT_NOT_MEMBER || status === RaftStatus.RAFT_REMOVED) {
       // One of the two has not heard yet who the members are now: they tell each other when they meet again.
-      this.metOn = NEVER;
+      this.control.forgetMeeting();
+      this.replication.forgetMeeting();
     } else if (status !== RaftStatus.RAFT_NOT_FORMED) {
       // Servers that form a cluster do not come to it in the same moment; that is no news.
       this.tell(refusal.message);
@@ -411,5 +439,10 @@ function isWithoutProcedure(error: unknown): boolean {
 }
 
 function isTimeout(error: unknown): boolean {
-  return error instanceof RpcError && (error.code === "CONNECT_TIMEOUT" || error.code === "CALL_TIMEOUT");
+  return (
+    error instanceof RpcError &&
+    (error.code === "CONNECT_TIMEOUT" ||
+      error.code === "CALL_TIMEOUT" ||
+      error.cause instanceof ServerHangsError)
+  );
 }

@@ -1,4 +1,5 @@
 import type { AppendRequest, Message, ServerId, VoteRequest } from "../../raft/index.ts";
+import type { KvRoundTrip } from "../gen/kv.ts";
 import type { RaftVersionOk } from "../gen/raft.ts";
 import type { Membership } from "../members/membership.ts";
 import type { Clock, Network } from "../ports.ts";
@@ -6,6 +7,7 @@ import { Peer, type PeerEvents } from "./peer.ts";
 
 /** How often connections to other servers are looked after. */
 const KEEP_CONNECTED_MS = 500;
+const PING_MS = 2_000;
 
 /** The other servers of the cluster, as the members change. */
 export class Peers {
@@ -17,6 +19,7 @@ export class Peers {
   private readonly clock: Clock;
   private readonly events: PeerEvents;
   private cancelKeepConnected: () => void = () => {};
+  private nextPingMs = 0;
   private isClosed = false;
 
   constructor(membership: Membership, network: Network, clock: Clock, events: PeerEvents) {
@@ -50,6 +53,22 @@ export class Peers {
     return this.peers.get(server)?.reachable ?? false;
   }
 
+  get roundTrips(): KvRoundTrip[] {
+    return [...this.peers]
+      .filter(([, peer]) => peer.reachable)
+      .map(([server, peer]) => ({ server, microseconds: Math.round(peer.roundTripMs * 1_000) }));
+  }
+
+  /** The longest measured round trip to any of `servers`. */
+  longestRoundTripMs(servers: readonly ServerId[]): number {
+    return Math.max(0, ...servers.map((server) => this.peers.get(server)?.roundTripMs ?? 0));
+  }
+
+  /** Whether a large amount of entries is on its way to any of `servers`. */
+  areReceivingBulk(servers: readonly ServerId[]): boolean {
+    return servers.some((server) => this.peers.get(server)?.isReceivingBulk === true);
+  }
+
   /** See `Peer.version`. */
   versionOf(server: ServerId): RaftVersionOk | undefined {
     return this.peers.get(server)?.version;
@@ -73,8 +92,11 @@ export class Peers {
    *   it
    */
   keepConnected(isLeaderless: () => boolean): void {
+    const isPingDue = this.clock.nowMs() >= this.nextPingMs;
+    if (isPingDue) this.nextPingMs = this.clock.nowMs() + PING_MS;
     for (const peer of this.peers.values()) {
       peer.keepConnected();
+      if (isPingDue) peer.ping();
       if (peer.isConnected && isLeaderless()) peer.askForMembers();
     }
     this.cancelKeepConnected = this.clock.after(KEEP_CONNECTED_MS, () => this.keepConnected(isLeaderless));

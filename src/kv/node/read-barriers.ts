@@ -1,10 +1,11 @@
 import type { ConfirmedRead, LogIndex, Raft, ServerId, Term } from "../../raft/index.ts";
+import type { ReadRequester } from "../../raft/read-index.ts";
 import type { Clock } from "../ports.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { LeaderLine } from "./leader-line.ts";
 
 export interface ReadBarriersOptions {
-  readonly raft: Pick<Raft, "role" | "leader" | "readIndex" | "learnCommit">;
+  readonly raft: Pick<Raft, "role" | "leader" | "term" | "readIndex" | "learnCommit">;
   readonly line: Pick<LeaderLine, "readIndex">;
   readonly clock: Clock;
   /** Asks for a `flush` at the end of this turn. */
@@ -78,9 +79,9 @@ export class ReadBarriers {
    * The read index for a follower that asks; null when this server does not lead, or cannot show that it
    * does.
    */
-  readIndexForPeer(): Promise<LogIndex | null> {
+  readIndexForPeer(requester?: ReadRequester): Promise<LogIndex | null> {
     const id = this.nextId++;
-    if (this.stopped || !this.options.raft.readIndex(id)) return Promise.resolve(null);
+    if (this.stopped || !this.options.raft.readIndex(id, requester)) return Promise.resolve(null);
     return new Promise((resolve) => {
       this.confirming.set(id, { kind: "peer", resolve, deadlineMs: this.deadlineMs() });
       this.options.wake();
@@ -157,7 +158,7 @@ export class ReadBarriers {
     const lastDeadlineMs = question.readers[question.readers.length - 1]!.deadlineMs;
     let answer: { index: LogIndex; term: Term } | null = null;
     try {
-      answer = await line.readIndex(question.leader, Math.max(1, lastDeadlineMs - clock.nowMs()));
+      answer = await line.readIndex(question.leader, Math.max(1, lastDeadlineMs - clock.nowMs()), raft.term);
     } catch {
       // No answer: the readers wait for the next leader, or for this one to come back.
     }

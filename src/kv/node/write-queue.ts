@@ -19,9 +19,11 @@ import {
   giveUpUncertain,
   isTrueOf,
   type PendingWrite,
+  renewsLease,
   uncertainOr,
   type WriteAnswer,
 } from "./pending-write.ts";
+import { ProposalWindow } from "./proposal-window.ts";
 
 export type { WriteAnswer };
 
@@ -50,7 +52,7 @@ export interface WriteQueueOptions {
   readonly replay: (argBytes: Uint8Array, unread: UnreadResult) => Promise<WriteResult>;
   /** False: entries of this total size do not fit on the disk. */
   readonly hasRoomFor: (bytes: number, entries: number) => boolean;
-  /** A client gets an answer within this time, whatever happens. */
+  /** A client gets an answer within this time, unless bulk data is being replicated. */
   readonly requestTimeoutMs: number;
   /**
    * Commands that wait to be proposed, here or by the leader, in bytes; beyond, writes are answered KV_BUSY.
@@ -60,6 +62,8 @@ export interface WriteQueueOptions {
 }
 
 const WAITING_BYTES = 64 << 20;
+/** How much longer than the request timeout a write may wait while entries cross a slow link. */
+export const TRANSFER_WAIT_MS = 30_000;
 
 const asItIs = (answered: WriteAnswer): WriteAnswer => answered;
 
@@ -93,10 +97,14 @@ export class WriteQueue {
   private overdueIndex: LogIndex = 0;
   /** The times of the writes that have come in this turn. */
   private turn: Pick<PendingWrite, "deadlineMs" | "takenAtMs"> | null = null;
+  private readonly window: ProposalWindow;
+  /** Until this time, writes may exceed their deadlines by `TRANSFER_WAIT_MS`. */
+  private transferEndsMs = Number.NEGATIVE_INFINITY;
   private stopped = false;
 
   constructor(options: WriteQueueOptions) {
     this.options = options;
+    this.window = new ProposalWindow(options.clock);
   }
 
   /** Writes that are not answered yet. */
@@ -166,6 +174,7 @@ export class WriteQueue {
   applied(index: LogIndex, term: Term, result: WriteResult | null): void {
     const write = this.proposed.delete(index);
     if (write !== undefined) this.decide(write, term, result);
+    if (this.window.applied(index) && this.waiting.length > 0) this.options.wake();
     if (this.undecided.length > 0) this.decideEarlier(index, term, result);
     if (this.overdueIndex !== 0 && index >= this.overdueIndex) this.resume();
   }
@@ -184,12 +193,27 @@ export class WriteQueue {
       }
     }
     this.proposed.clear();
+    this.window.clear();
+    this.transferEndsMs = Number.NEGATIVE_INFINITY;
     this.overdueIndex = 0;
+  }
+
+  /** Bulk data is being replicated. Timing writes out now would only make their clients send them again. */
+  allowForTransfer(): void {
+    this.transferEndsMs = this.options.clock.nowMs() + this.options.requestTimeoutMs / 2;
   }
 
   /** Answers the writes whose time is over. */
   sweep(nowMs: number): void {
     this.turn = null;
+    this.expireOwn(nowMs < this.transferEndsMs ? nowMs - TRANSFER_WAIT_MS : nowMs);
+    if (this.options.raft.leader !== 0 && !this.stopped) return;
+    for (const [, forward] of this.forwards) {
+      if (forward.write.deadlineMs <= nowMs && this.endForward(forward)) giveUpUncertain(forward.write);
+    }
+  }
+
+  private expireOwn(nowMs: number): void {
     if (this.waiting.some((write) => write.deadlineMs <= nowMs)) {
       const kept = this.waiting.filter((write) => write.deadlineMs > nowMs);
       const refuse = this.overdueIndex === 0 || this.stopped ? giveUp : giveUpBusy;
@@ -213,10 +237,6 @@ export class WriteQueue {
   stop(): void {
     this.stopped = true;
     this.sweep(Number.POSITIVE_INFINITY);
-    for (const [, forward] of this.forwards) {
-      this.endForward(forward);
-      giveUpUncertain(forward.write);
-    }
   }
 
   /** The log has caught up. Writes with little time left would only time out in it, and delay the others. */
@@ -321,15 +341,37 @@ export class WriteQueue {
     }
     const nowMs = logTime.nowMs();
     if (nowMs === undefined || this.overdueIndex !== 0) return;
-    for (const write of this.waiting) stampCommand(write.command, nowMs);
-    const result = raft.propose(this.waiting.map((write) => write.command));
+    const { batch, batchBytes, rest } = this.nextBatch();
+    if (batch.length === 0) return;
+    for (const write of batch) stampCommand(write.command, nowMs);
+    const result = raft.propose(batch.map((write) => write.command));
     // While leadership is handed over, or too much is uncommitted, they go on waiting.
     if (result.outcome !== "accepted") return;
+    this.waiting = rest;
+    this.waitingBytes -= batchBytes;
     let index = result.firstIndex;
-    for (const write of this.takeWaiting()) {
+    for (const write of batch) {
       write.term = result.term;
       this.proposed.set(index++, write);
     }
+    this.window.proposed(index - 1, batchBytes);
+  }
+
+  /** Selects the oldest writes that fit the window, and all renewals. */
+  private nextBatch(): { batch: PendingWrite[]; batchBytes: number; rest: PendingWrite[] } {
+    const batch: PendingWrite[] = [];
+    const rest: PendingWrite[] = [];
+    let batchBytes = 0;
+    for (const write of this.waiting) {
+      const { length } = write.command;
+      if ((rest.length === 0 && this.window.fits(length, batchBytes)) || renewsLease(write.procedure.proc)) {
+        batch.push(write);
+        batchBytes += length;
+      } else {
+        rest.push(write);
+      }
+    }
+    return { batch, batchBytes, rest };
   }
 
   private forwardWaiting(leader: ServerId): void {
@@ -342,7 +384,8 @@ export class WriteQueue {
     const { procedure, command, rightsVersion } = write;
     this.forwards.set(forward.number, forward);
     this.forwardedBytes += command.length;
-    const timeoutMs = Math.max(1, write.deadlineMs - nowMs);
+    // The leader enforces the deadline, because only it knows whether a transfer delays the write.
+    const timeoutMs = Math.max(1, write.deadlineMs - nowMs) + TRANSFER_WAIT_MS;
     this.options.line.forward(leader, procedure.proc, commandArgs(command), timeoutMs, rightsVersion).then(
       (result) => {
         if (this.endForward(forward)) this.forwarded(write, result);

@@ -22,6 +22,7 @@ import { LogTime } from "../node/log-time.ts";
 import { Node, type NodeEvents } from "../node/node.ts";
 import type { PeerEvents } from "../node/peer.ts";
 import { Peers } from "../node/peers.ts";
+import { PreferredLeaders } from "../node/preferred-leaders.ts";
 import { Quota } from "../node/quota.ts";
 import { ReadBarriers } from "../node/read-barriers.ts";
 import { ReplicaCounter } from "../node/replica-counter.ts";
@@ -341,7 +342,14 @@ export class MemberNode implements KnownRights {
   }
 
   private makeNode(): Node {
+    const preferredLeaders = new PreferredLeaders({
+      ...this.options,
+      raft: this.core,
+      canLead: (server) => this.peers.isReachable(server) && !this.fullMembers.has(server),
+      onHandOver: (to) => this.options.events.onHandOver(to),
+    });
     return new Node({
+      preferredLeaders,
       raft: this.core,
       log: this.options.log,
       machine: this.options.machine,

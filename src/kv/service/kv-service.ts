@@ -45,7 +45,11 @@ export function kvHandlers(parts: KvServiceParts): KvHandlers {
       ...accessAnswers(parts),
       ...watchAnswers(parts),
       ...leaseAnswers(parts),
-      ...reportAnswers(() => answerHeader(parts), parts.reports ?? NO_REPORTS),
+      ...reportAnswers(
+        () => answerHeader(parts),
+        parts.reports ?? NO_REPORTS,
+        () => parts.peers.roundTrips,
+      ),
     },
     parts,
   );

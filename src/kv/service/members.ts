@@ -25,7 +25,7 @@ export interface MemberAnswerParts extends AnswerHeaderParts, LeaderQuestionPart
   readonly membership: Membership;
   readonly changes: Pick<MemberChanges, "change" | "moveLeader">;
   readonly reads: Pick<ReadBarriers, "pass">;
-  readonly peers: Pick<Peers, "isReachable">;
+  readonly peers: Pick<Peers, "isReachable" | "roundTrips">;
 }
 
 /** The procedures about the members of the cluster: only the leader can answer them. */

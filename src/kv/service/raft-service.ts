@@ -4,11 +4,13 @@ import { encodeResult } from "../../oncrpc/late-result.ts";
 import { madeOf } from "../../oncrpc/pending-result.ts";
 import type { CallContext, Procedure } from "../../oncrpc/procedure.ts";
 import type { Raft, VoteResponse } from "../../raft/index.ts";
+import type { ReadRequester } from "../../raft/read-index.ts";
 import { decodeXdr } from "../../xdr/index.ts";
 import {
   type RaftForwardRes,
   type RaftHashesRes,
   type RaftHeader,
+  type RaftReadIndexRes,
   type RaftRefusal,
   RaftStatus,
 } from "../gen/raft.ts";
@@ -115,11 +117,15 @@ function forMembers<Args extends { readonly header: RaftHeader }, Res>(
 
 function consensusHandlers(
   parts: RaftServiceParts,
-): Pick<RaftHandlers, "vote" | "append" | "timeoutNow" | "readIndex" | "version"> {
+): Pick<RaftHandlers, "vote" | "append" | "timeoutNow" | "readIndex" | "readIndexInTerm" | "version"> {
   const { membership, raft, node, reads, hasRoomFor, level } = parts;
   const { server } = membership.self;
   const diskFull = (): Refused<typeof RAFT_NO_SPACE> =>
     refused(RAFT_NO_SPACE, `the disk of server ${server} is full`);
+  const readIndexFor = async (requester: ReadRequester | undefined): Promise<RaftReadIndexRes> => {
+    const index = await reads.readIndexForPeer(requester);
+    return { status: RAFT_OK, ok: { confirmed: index !== null, term: raft.term, index: index ?? 0 } };
+  };
   return {
     vote: forMembers(parts, (args) =>
       node
@@ -148,10 +154,9 @@ function consensusHandlers(
 
     version: forMembers(parts, () => ({ status: RAFT_OK, ok: { software: SOFTWARE, level } })),
 
-    readIndex: forMembers(parts, async () => {
-      const index = await reads.readIndexForPeer();
-      return { status: RAFT_OK, ok: { confirmed: index !== null, term: raft.term, index: index ?? 0 } };
-    }),
+    readIndex: forMembers(parts, () => readIndexFor(undefined)),
+
+    readIndexInTerm: forMembers(parts, ({ header, term }) => readIndexFor({ server: header.from, term })),
   };
 }
 

@@ -1,4 +1,11 @@
-import { KV_HISTORY_BYTES, KV_HISTORY_CHANGES, KV_HISTORY_MS, KV_QUOTA_BYTES, KvStatus } from "../gen/kv.ts";
+import {
+  KV_HISTORY_BYTES,
+  KV_HISTORY_CHANGES,
+  KV_HISTORY_MS,
+  KV_PREFERRED_LEADER,
+  KV_QUOTA_BYTES,
+  KvStatus,
+} from "../gen/kv.ts";
 import type { KvHandlers } from "../handlers.ts";
 import { SETTINGS } from "../procedures.ts";
 import { BEGINNING_MS, limitOf } from "../state/limits.ts";
@@ -24,6 +31,8 @@ export function settingsAnswers(parts: SettingsAnswerParts): Pick<KvHandlers, "s
           used: used[name]!,
         };
       });
+      for (const server of machine.settings.preferredLeaders)
+        settings.push({ setting: { name: KV_PREFERRED_LEADER, limit: server }, isDefault: false, used: 0 });
       return { header: answerHeader(parts), result: { status: KvStatus.KV_OK, ok: { settings } } };
     },
   };

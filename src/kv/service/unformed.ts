@@ -58,6 +58,7 @@ export function unformedRaftHandlers(hello: (args: RaftHelloArgs) => RaftHelloRe
     append: refused,
     timeoutNow: refused,
     readIndex: refused,
+    readIndexInTerm: refused,
     forward: refused,
     forwardChecked: refused,
     snapshotOpen: refused,

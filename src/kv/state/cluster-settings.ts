@@ -1,5 +1,5 @@
 import { decodeXdr, encodeXdr } from "../../xdr/index.ts";
-import type { KvSetting } from "../gen/kv.ts";
+import { KV_PREFERRED_LEADER, type KvSetting } from "../gen/kv.ts";
 import { type StoreMark, storeUpkeepCodec } from "../gen/store.ts";
 import { mixed } from "../store/format/store-hash.ts";
 
@@ -16,6 +16,8 @@ const NEVER: StoreMark = { logTimeMs: -SPACING_MS, revision: 0 };
  */
 export class ClusterSettings {
   private readonly limits = new Map<number, number>();
+  /** The ids of the servers that should lead. */
+  preferredLeaders: readonly number[] = [];
   /** The oldest first. */
   private marks: StoreMark[] = [];
   private isChanged = false;
@@ -73,8 +75,7 @@ export class ClusterSettings {
   }
 
   save(): Uint8Array {
-    const limits = [...this.limits].map(([name, limit]) => ({ name, limit }));
-    return encodeXdr(storeUpkeepCodec, { limits, marks: this.marks });
+    return encodeXdr(storeUpkeepCodec, { limits: this.all(), marks: this.marks });
   }
 
   restore(saved: Uint8Array): void {
@@ -83,9 +84,22 @@ export class ClusterSettings {
     this.marks = [...marks];
   }
 
+  private all(): KvSetting[] {
+    const limits = [...this.limits].map(([name, limit]) => ({ name, limit }));
+    return [
+      ...limits,
+      ...this.preferredLeaders.map((server) => ({ name: KV_PREFERRED_LEADER, limit: server })),
+    ];
+  }
+
   private set(settings: readonly KvSetting[]): void {
-    for (const { name, limit } of settings) this.limits.set(name, limit);
-    this.sum = [...this.limits].reduce((sum, [name, limit]) => (sum + mixed(mixed(0, name), limit)) | 0, 0);
+    const leaders = new Set<number>();
+    for (const { name, limit } of settings) {
+      if (name === KV_PREFERRED_LEADER) leaders.add(limit);
+      else this.limits.set(name, limit);
+    }
+    if (leaders.size > 0) this.preferredLeaders = [...leaders].filter((server) => server !== 0);
+    this.sum = this.all().reduce((sum, { name, limit }) => (sum + mixed(mixed(0, name), limit)) | 0, 0);
   }
 
   /** Drops a mark when its neighbours are close enough together for their age. */

@@ -70,6 +70,7 @@ const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
   metrics: undefined,
   journal: undefined,
   storage: undefined,
+  roundTrips: undefined,
   entries: { span: { start: KEY, end: KEY }, flags: KV_WITH_LEASE_NAMES } as unknown as ArgsOf<"entries">,
   history: { key: KEY, limit: 0, revision: 0, consistency },
   whoami: { consistency },
@@ -85,6 +86,7 @@ const OPEN: readonly KvName[] = [
   "metrics",
   "journal",
   "storage",
+  "roundTrips",
 ];
 
 const { certificate } = await makeCertificate({ kind: "client", user: "ann", groups: ["dev"] }, 1);

@@ -48,8 +48,8 @@ test("a call that was sent, and got no answer, may have been carried out (checkl
 test("nobody is asked where the leader is no other server", async () => {
   const line = lineTo(() => Promise.reject(new Error("asked")));
   assert.is(await line.forward(7, 1, ARGS, 100), null);
-  assert.is(await line.readIndex(7, 100), null);
-  assert.equal(await line.readIndex(2, 100), { index: 5, term: 2 });
+  assert.is(await line.readIndex(7, 100, 2), null);
+  assert.equal(await line.readIndex(2, 100, 2), { index: 5, term: 2 });
 });
 
 test.run();

@@ -93,6 +93,7 @@ class Bench {
         return this.append;
       },
       readIndex: () => this.readIndex,
+      readIndexInTerm: () => this.readIndex,
       forward: () => this.forward,
       snapshotOpen: () =>
         this.snapshot === null ? NO_SNAPSHOT : { status: RaftStatus.RAFT_OK, ok: this.snapshot },
@@ -327,11 +328,11 @@ test("a peer is kept connected, so that its end is noticed", async () => {
 
 test("the read index comes with its term; null when the peer cannot confirm or refuses", async () => {
   const bench = new Bench();
-  assert.equal(await bench.complete(bench.peer.readIndex(100)), { term: 4, index: 9 });
+  assert.equal(await bench.complete(bench.peer.readIndex(100, 4)), { term: 4, index: 9 });
   bench.readIndex = { status: RaftStatus.RAFT_OK, ok: { confirmed: false, term: 4, index: 0 } };
-  assert.is(await bench.complete(bench.peer.readIndex(100)), null);
+  assert.is(await bench.complete(bench.peer.readIndex(100, 4)), null);
   bench.readIndex = { status: RaftStatus.RAFT_NOT_FORMED, refusal: { message: "" } };
-  assert.is(await bench.complete(bench.peer.readIndex(100)), null);
+  assert.is(await bench.complete(bench.peer.readIndex(100, 4)), null);
 });
 
 test("a snapshot is opened and read; null when the peer has it not, or refuses", async () => {

@@ -1,4 +1,5 @@
 /** Writes that a follower hands to the leader, which may change, hang or vanish meanwhile (checklist 26, 27). */
+import { TRANSFER_WAIT_MS } from "../../../src/kv/node/write-queue.ts";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -72,7 +73,7 @@ test("two servers that each take the other for the leader: the client is answere
   }
   assert.is(statusOf(write), KvStatus.KV_UNAVAILABLE, "nobody has done anything");
   assert.ok(bench.line.forwards.length <= 1 + REQUEST_TIMEOUT_MS / 10);
-  assert.ok(bench.line.forwards.every(({ timeoutMs }) => timeoutMs >= 1 && timeoutMs <= REQUEST_TIMEOUT_MS));
+  assert.ok(bench.line.forwards.every(({ timeoutMs }) => timeoutMs >= 1 && timeoutMs <= REQUEST_TIMEOUT_MS + TRANSFER_WAIT_MS));
 });
 
 test("the leader's reply is lost: KV_UNCERTAIN without a session", async () => {

@@ -6,6 +6,7 @@ import {
   KV_JOURNAL,
   KV_METRICS,
   KV_PROGRAM,
+  KV_ROUND_TRIPS,
   KV_STORAGE,
   KvRole,
   KvStatus,
@@ -66,6 +67,7 @@ test("clients are told that there is no cluster yet; what a server knows of itse
       assert.equal(members, [{ server: 3, address: "c:3", reachable: true, matchIndex: 0 }]);
     } else if (number === KV_METRICS.proc) assert.equal(res, { header, metrics: [] });
     else if (number === KV_JOURNAL.proc) assert.equal(res, { header, lines: [] });
+    else if (number === KV_ROUND_TRIPS.proc) assert.equal(res, { header, roundTrips: [] });
     else if (number === KV_STORAGE.proc) assert.equal(res, { header, storage: NO_STORAGE });
     else {
       const message = "the cluster is not formed yet: the servers have not all found each other";

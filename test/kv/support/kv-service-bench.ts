@@ -138,7 +138,7 @@ export class KvServiceBench {
         pieceBytes: 1000,
         requestTimeoutMs: 100,
       }),
-      peers: { isReachable: (server) => server === 2 },
+      peers: { roundTrips: [], isReachable: (server) => server === 2 },
       isDiskFull: () => this.diskFull,
       isFetchingSnapshot: () => this.fetching,
     });

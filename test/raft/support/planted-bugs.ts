@@ -159,7 +159,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     name: "checklist 18: reads are confirmed before the term's first entry is committed",
     caughtBy: "random",
     file: "read-index.ts",
-    find: "if (state.log.termAt(state.commitIndex) !== state.currentTerm) return false;",
+    find: "if (!this.knowsCommitIndex) return false;",
     replace: "",
   },
   {

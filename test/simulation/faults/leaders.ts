@@ -6,6 +6,7 @@ import { changedSource } from "./changed-source.ts";
 import { lateDisk } from "./late-disk.ts";
 import { lateQuestion } from "./late-question.ts";
 import { loyalClients } from "./loyal-clients.ts";
+import { loyalFollower } from "./loyal-follower.ts";
 import type { LeaderFault } from "./names.ts";
 import { returnedLeader } from "./returned-leader.ts";
 import type { Scene, Strike } from "./strike.ts";
@@ -48,6 +49,7 @@ export const LEADER_STRIKES: Readonly<Record<LeaderFault, Strike>> = {
     });
   },
   loyalClients,
+  loyalFollower,
   lateDisk,
   changedSource,
   lateQuestion,

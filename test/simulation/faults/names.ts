@@ -8,6 +8,8 @@ export const NETWORK_FAULTS = [
   "oneWayCut",
   "partialCut",
   "split",
+  "slowLinks",
+  "droppedConnections",
 ] as const;
 export type NetworkFault = (typeof NETWORK_FAULTS)[number];
 
@@ -34,6 +36,7 @@ export const LEADER_FAULTS = [
   "shortReigns",
   "lostSource",
   "loyalClients",
+  "loyalFollower",
   "lateDisk",
   "changedSource",
   "lateQuestion",

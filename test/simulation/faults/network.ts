@@ -2,6 +2,7 @@ import {
   RAFT_APPEND,
   RAFT_PROGRAM,
   RAFT_READ_INDEX,
+  RAFT_READ_INDEX_IN_TERM,
   RAFT_TIMEOUT_NOW,
   RAFT_VOTE,
 } from "../../../src/kv/gen/raft.ts";
@@ -15,6 +16,7 @@ import type { Scene, Strike } from "./strike.ts";
 const DUPLICABLE: ReadonlySet<number> = new Set([
   RAFT_APPEND.proc,
   RAFT_READ_INDEX.proc,
+  RAFT_READ_INDEX_IN_TERM.proc,
   RAFT_TIMEOUT_NOW.proc,
   RAFT_VOTE.proc,
 ]);
@@ -29,6 +31,18 @@ export const NETWORK_STRIKES: Readonly<Record<NetworkFault, Strike>> = {
   lostMessages: (_, scene) => changeWeather(scene, { lostShare: scene.dice.fraction(0, 0.2) }),
   doubledMessages: (_, scene) => changeWeather(scene, { duplicatedShare: scene.dice.fraction(0, 0.5) }),
   oldMessages: (_, scene) => changeWeather(scene, { replayedShare: scene.dice.fraction(0, 0.2) }),
+  slowLinks(victim, { cluster: { network }, dice }) {
+    const shape = { roundTripMs: dice.pick([30, 200, 300]), megabitsPerSecond: dice.pick([1, 10, 1_000]) };
+    const areAllSlow = dice.oneIn(2);
+    network.shapeOf = (...ends) => (areAllSlow || ends.includes(victim.address) ? shape : undefined);
+    return () => {
+      network.shapeOf = () => undefined;
+    };
+  },
+  droppedConnections(victim, { cluster }) {
+    cluster.network.dropConnections(victim.address);
+    return () => {};
+  },
   isolation(victim, { cluster }) {
     cluster.isolate(victim);
     return () => cluster.network.heal();

@@ -26,4 +26,10 @@ function coreBug(name: string): (typeof PLANTED_BUGS)[number] {
 export const CORE_BUGS: readonly PlantedBug[] = [
   ...PLANTED_BUGS.filter((bug) => bug.caughtBy === "random" && !CONFIGURATION_BUGS.includes(bug)),
   ...ALSO.map(coreBug),
+  {
+    name: "a follower's request confirms its reads, although it and the leader are no majority",
+    file: "read-index.ts",
+    find: "confirming.length >= majorityOf(voters.length)",
+    replace: "confirming.length >= Math.min(2, majorityOf(voters.length))",
+  },
 ].map(({ name, file, find, replace }) => ({ name, file: `src/raft/${file}`, find, replace }));

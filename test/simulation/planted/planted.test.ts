@@ -56,4 +56,10 @@ test("an interrupted promotion exposes a learner that blocks elections", async (
   assert.match(violation, "until a write is committed");
 });
 
+test("a follower that is cut off with its leader exposes reads that are confirmed too easily", async () => {
+  const bug = PLANTED_BUGS.find(({ name }) => name.startsWith("a follower's request confirms"))!;
+  const { violation } = await hunt(bug, 2 * SEEDS, "loyalFollower");
+  assert.match(violation, "read");
+});
+
 test.run();

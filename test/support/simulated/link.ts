@@ -3,6 +3,7 @@ import { RpcCancelledError, RpcTimeoutError, RpcTransportError } from "../../../
 import type { CallOptions, Procedure } from "../../../src/oncrpc/procedure.ts";
 import { decodeXdr, encodeXdr } from "../../../src/xdr/index.ts";
 import type { AnyProcedure, SeenCall, SimulatedHost, SimulatedNetwork } from "./network.ts";
+import { SEGMENT_BYTES } from "./wire.ts";
 
 const CONNECT_TIMEOUT_MS = 1_000;
 const CALL_TIMEOUT_MS = 30_000;
@@ -230,9 +231,10 @@ export class SimulatedLink implements RawLink {
       this.inFlight -= 1;
       this.unread.shift()?.();
     }
-    // Only the growth of the counter matters.
-    const onPart = (): void => {
-      connection.receivedBytes += 1;
+    let missingBytes = HEADER_BYTES + resultBytes;
+    const onPart = (bytes: number = SEGMENT_BYTES): void => {
+      missingBytes -= bytes;
+      connection.receivedBytes += bytes;
       connection.owesReply = false;
     };
     this.network.sendBack(
@@ -241,7 +243,7 @@ export class SimulatedLink implements RawLink {
       { connection, bytes: HEADER_BYTES + resultBytes, onPart },
       () => {
         this.host.enter(() => {
-          onPart();
+          onPart(missingBytes);
           if (this.traffic === connection && this.take(call)) settle();
         });
       },

@@ -1,6 +1,6 @@
 import type { SimulatedClock } from "./clock.ts";
 
-const SEGMENT_BYTES = 8_192;
+export const SEGMENT_BYTES = 8_192;
 
 /** A message on a connection. */
 export interface Transfer {

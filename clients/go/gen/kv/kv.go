@@ -24,7 +24,7 @@
 //     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
 //     Locks              KV_LOCK, KV_LOCK_WAIT
 //     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
-//                        KV_STORAGE (the data directory), KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+//                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
 //     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
 //     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
 //     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
@@ -2695,6 +2695,39 @@ func WriteKvStorageRes(w *xdr.Writer, v KvStorageRes) {
 	WriteKvStorage(w, v.Storage)
 }
 
+// KV_ROUND_TRIPS returns the measured round-trip times from a server to the members that it can reach.
+type KvRoundTrip struct {
+	Server       uint32
+	Microseconds uint32
+}
+
+func ReadKvRoundTrip(r *xdr.Reader) (v KvRoundTrip) {
+	v.Server = r.Uint32()
+	v.Microseconds = r.Uint32()
+	return v
+}
+
+func WriteKvRoundTrip(w *xdr.Writer, v KvRoundTrip) {
+	w.Uint32(v.Server)
+	w.Uint32(v.Microseconds)
+}
+
+type KvRoundTripsRes struct {
+	Header     KvHeader
+	RoundTrips []KvRoundTrip
+}
+
+func ReadKvRoundTripsRes(r *xdr.Reader) (v KvRoundTripsRes) {
+	v.Header = ReadKvHeader(r)
+	v.RoundTrips = xdr.ReadArray(r, KV_MEMBERS_MAX, 8, ReadKvRoundTrip, "kv_round_trips_res.round_trips")
+	return v
+}
+
+func WriteKvRoundTripsRes(w *xdr.Writer, v KvRoundTripsRes) {
+	WriteKvHeader(w, v.Header)
+	xdr.WriteArray(w, v.RoundTrips, KV_MEMBERS_MAX, WriteKvRoundTrip, "kv_round_trips_res.round_trips")
+}
+
 // Whether a member votes.
 type KvStanding int32
 
@@ -3205,6 +3238,12 @@ const KV_HISTORY_CHANGES = 3
 const KV_QUOTA_BYTES = 4
 
 const KV_SETTINGS_MAX = 64
+
+// A setting that is not a limit: its value is the id of a server that should lead. It appears once for each such server.
+// A change replaces the whole list, and the value 0 alone empties it.
+const KV_PREFERRED_LEADER = 5
+
+const KV_PREFERRED_LEADERS_MAX = 16
 
 type KvSetting struct {
 	// such as KV_HISTORY_BYTES; ignore unknown names, which later versions may add
@@ -4155,4 +4194,9 @@ func (c KvV1Client) Whoami(ctx context.Context, args KvAccessArgs) (KvWhoamiRes,
 func (c KvV1Client) Storage(ctx context.Context) (KvStorageRes, error) {
 	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 37, func(w *xdr.Writer) {
 	}, ReadKvStorageRes)
+}
+
+func (c KvV1Client) RoundTrips(ctx context.Context) (KvRoundTripsRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 38, func(w *xdr.Writer) {
+	}, ReadKvRoundTripsRes)
 }

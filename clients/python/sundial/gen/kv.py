@@ -23,7 +23,7 @@ PROC_UNAVAIL for a procedure that it does not support (docs/upgrading.md).
     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
     Locks              KV_LOCK, KV_LOCK_WAIT
     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
-                       KV_STORAGE (the data directory), KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
+                       KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
@@ -2356,6 +2356,41 @@ def write_kv_storage_res(w: xdr.Writer, v: KvStorageRes) -> None:
     write_kv_storage(w, v.storage)
 
 
+@dataclass(slots=True)
+class KvRoundTrip:
+    """KV_ROUND_TRIPS returns the measured round-trip times from a server to the members that it can reach."""
+    server: int
+    microseconds: int
+
+
+def read_kv_round_trip(r: xdr.Reader) -> KvRoundTrip:
+    return KvRoundTrip(r.uint32(), r.uint32())
+
+
+def write_kv_round_trip(w: xdr.Writer, v: KvRoundTrip) -> None:
+    w.uint32(v.server)
+    w.uint32(v.microseconds)
+
+
+@dataclass(slots=True)
+class KvRoundTripsRes:
+    header: KvHeader
+    round_trips: list[KvRoundTrip]
+
+
+def read_kv_round_trips_res(r: xdr.Reader) -> KvRoundTripsRes:
+    return KvRoundTripsRes(
+        read_kv_header(r),
+        [read_kv_round_trip(r) for _ in range(r.count(KV_MEMBERS_MAX, 8, "kv_round_trips_res.round_trips"))],
+    )
+
+
+def write_kv_round_trips_res(w: xdr.Writer, v: KvRoundTripsRes) -> None:
+    write_kv_header(w, v.header)
+    for _item_round_trips in w.array(v.round_trips, KV_MEMBERS_MAX, "kv_round_trips_res.round_trips"):
+        write_kv_round_trip(w, _item_round_trips)
+
+
 class KvStanding(IntEnum):
     """Whether a member votes."""
     # votes, and counts towards the quorum
@@ -2780,6 +2815,10 @@ KV_HISTORY_CHANGES: Final = 3
 # space for current keys and values; beyond it, KV_PUT returns KV_NO_SPACE
 KV_QUOTA_BYTES: Final = 4
 KV_SETTINGS_MAX: Final = 64
+# A setting that is not a limit: its value is the id of a server that should lead. It appears once for each such server.
+# A change replaces the whole list, and the value 0 alone empties it.
+KV_PREFERRED_LEADER: Final = 5
+KV_PREFERRED_LEADERS_MAX: Final = 16
 
 
 @dataclass(slots=True)
@@ -3646,3 +3685,7 @@ class KvV1Client:
     def storage(self, timeout: float | None = None) -> KvStorageRes:
         w = xdr.Writer()
         return self._rpc.call(KV_PROGRAM, KV_V1, 37, w, read_kv_storage_res, timeout)
+
+    def round_trips(self, timeout: float | None = None) -> KvRoundTripsRes:
+        w = xdr.Writer()
+        return self._rpc.call(KV_PROGRAM, KV_V1, 38, w, read_kv_round_trips_res, timeout)

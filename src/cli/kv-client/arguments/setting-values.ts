@@ -1,4 +1,4 @@
-import { type KvSettingChanges, type KvSettings, SETTING_NUMBERS } from "../../../kv/client/settings.ts";
+import { type KvSettings, SETTING_NUMBERS } from "../../../kv/client/settings.ts";
 import { DEFAULT_LIMITS } from "../../../kv/model/default-limits.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 
@@ -17,6 +17,12 @@ export const SETTING_NAMES: readonly SettingName[] = [
   { name: "history-changes", key: "historyChanges", kind: "number" },
   { name: "quota", key: "quotaBytes", kind: "size" },
 ];
+
+export const PREFERRED_LEADERS = "preferred-leaders";
+
+export interface ParsedSettings extends Partial<Record<keyof KvSettings, number | null>> {
+  preferredLeaders?: number[];
+}
 
 const UNITS: Readonly<Record<Kind, Readonly<Record<string, number>>>> = {
   size: {
@@ -46,11 +52,17 @@ const FORMS: Readonly<Record<Kind, string>> = {
  * lower case.
  * @throws CommandFailure that names what is wrong, and the right form
  */
-export function parseSettings(words: readonly string[]): KvSettingChanges {
-  const changes: Partial<Record<keyof KvSettings, number | null>> = {};
+export function parseSettings(words: readonly string[]): ParsedSettings {
+  const changes: ParsedSettings = {};
   for (const pair of pairsIn(words.join(" "))) {
     const [name = "", value] = pair.split(/=(.*)/);
-    const found = SETTING_NAMES.find((one) => one.name === name.toLowerCase().replaceAll("_", "-"));
+    const plainName = name.toLowerCase().replaceAll("_", "-");
+    if (plainName === PREFERRED_LEADERS) {
+      if (changes.preferredLeaders !== undefined) throw usage(`${PREFERRED_LEADERS} is given twice`);
+      changes.preferredLeaders = serverIdsOf(value ?? "");
+      continue;
+    }
+    const found = SETTING_NAMES.find((one) => one.name === plainName);
     if (found === undefined) throw usage(`there is no setting "${name}"; ${NAMES_TEXT}`);
     if (value === undefined) throw usage(`write a value after ${found.name}, as in ${found.name}=none`);
     if (found.key in changes) throw usage(`${found.name} is given twice`);
@@ -73,7 +85,7 @@ function pairsIn(text: string): string[] {
   return pairs;
 }
 
-const NAMES_TEXT = `the settings are ${SETTING_NAMES.map(({ name }) => name).join(", ")}`;
+const NAMES_TEXT = `the settings are ${SETTING_NAMES.map(({ name }) => name).join(", ")}, ${PREFERRED_LEADERS}`;
 
 function limitOf({ name, key, kind }: SettingName, text: string): number | null {
   if (text.toLowerCase() === "none") return null;
@@ -83,6 +95,13 @@ function limitOf({ name, key, kind }: SettingName, text: string): number | null 
   const isRight = limit <= Number.MAX_SAFE_INTEGER && (kind !== "number" || Number.isInteger(limit));
   if (isRight && Math.floor(limit) > 0) return Math.floor(limit);
   throw usage(`${name}=${text}: write ${FORMS[kind]}, or none for no limit`);
+}
+
+function serverIdsOf(text: string): number[] {
+  if (/^(none|default)$/i.test(text)) return [];
+  const ids = text.split(/[ ,]+/);
+  if (ids.every((id) => /^\d{1,10}$/.test(id))) return ids.map(Number);
+  throw usage(`${PREFERRED_LEADERS}=${text}: write the ids of servers, such as 1,2, or none`);
 }
 
 function usage(problem: string): CommandFailure {

@@ -1,29 +1,40 @@
 import { sizeText } from "../../../base/size-text.ts";
-import { parseSettings, SETTING_NAMES, type SettingName } from "../arguments/setting-values.ts";
+import {
+  PREFERRED_LEADERS,
+  parseSettings,
+  SETTING_NAMES,
+  type SettingName,
+} from "../arguments/setting-values.ts";
 import type { CommandContext } from "../command-context.ts";
 import { render } from "../output/output-format.ts";
 import type { Table } from "../output/table.ts";
 
 /** @param words  `name=value` each; empty: the settings are only shown */
 export async function settings(context: CommandContext, words: readonly string[]): Promise<void> {
-  const changes = parseSettings(words);
+  const { preferredLeaders, ...changes } = parseSettings(words);
   const client = context.connect();
-  if (words.length > 0) {
+  if (preferredLeaders !== undefined) {
+    await client.cluster.preferLeaders(preferredLeaders);
+    context.io.stdout.reportWrite();
+  }
+  if (Object.keys(changes).length > 0) {
     await client.changeSettings(changes);
     context.io.stdout.reportWrite();
   }
-  const now = await client.settings();
+  const [now, leaders] = await Promise.all([client.settings(), client.cluster.preferredLeaders()]);
+  const leaderRows = leaders.length === 0 ? [] : [[PREFERRED_LEADERS, leaders.join(), "-", ""]];
+  const json = (): unknown => (leaders.length === 0 ? now : { ...now, preferredLeaders: leaders });
   const table = (): Table => ({
     titles: ["SETTING", ">LIMIT", ">USED", "NOTE"],
     rows: SETTING_NAMES.map((setting) => {
       const { limit, used, isDefault } = now[setting.key];
       const text = limit === null ? "none" : valueText(setting, limit);
       return [setting.name, text, valueText(setting, used), isDefault ? "default" : ""];
-    }),
+    }).concat(leaderRows),
   });
   const { output } = context.options;
   await context.io.stdout.write(
-    await render(output === "json" ? "json" : "table", { simple: () => "", json: () => now, table }),
+    await render(output === "json" ? "json" : "table", { simple: () => "", json, table }),
   );
 }
 

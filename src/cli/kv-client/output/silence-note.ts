@@ -45,6 +45,9 @@ export class SilenceNote {
         get callsInFlight() {
           return real.callsInFlight;
         },
+        get receivedBytes() {
+          return real.receivedBytes;
+        },
         get roundTripMs() {
           return real.roundTripMs;
         },

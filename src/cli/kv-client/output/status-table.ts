@@ -37,12 +37,13 @@ export function statusTable(reports: readonly ServerReport[]): Table {
       ...columns.map((title) => `>${title}`),
       "VERSION",
       ">SYNCED",
+      "RTT",
       "NOTE",
     ],
     rows: reports.map((report) =>
       report.up
         ? upRow(report, notes)
-        : ["-", report.address, "down", ...columns.map(() => "-"), "-", "-", report.reason],
+        : ["-", report.address, "down", ...columns.map(() => "-"), "-", "-", "-", report.reason],
     ),
   };
 }
@@ -102,8 +103,17 @@ function upRow(report: UpReport, comparisons: ReadonlyMap<ServerReport, string>)
     megabytes(status.memoryBytes),
     status.software.replace(/^sundial /, ""),
     report.storage === undefined ? "-" : `${report.storage.lastTerm}/${report.storage.lastIndex}`,
+    roundTripsText(report),
     notes.join("; "),
   ];
+}
+
+/** The round-trip time to each other server, as in `2:1ms,3:82ms`. */
+function roundTripsText({ roundTrips = [] }: UpReport): string {
+  return (
+    roundTrips.map(({ server, microseconds }) => `${server}:${Math.ceil(microseconds / 1_000)}ms`).join() ||
+    "-"
+  );
 }
 
 function unreachableNotes(members: readonly KvMember[], self: number): string[] {
@@ -165,6 +175,7 @@ export function reportJson(report: ServerReport): Record<string, unknown> {
     ...header,
     ...status,
     role: roleOf(report),
+    roundTrips: report.roundTrips,
     syncedTerm: report.storage?.lastTerm,
     syncedIndex: report.storage?.lastIndex,
   };

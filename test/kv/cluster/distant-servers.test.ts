@@ -1,0 +1,141 @@
+// test-computes
+/** Clusters on simulated links with latency and limited bandwidth. All times are simulated. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
+import { SimulatedCluster, type SimulatedClusterOptions } from "../../support/simulated/cluster.ts";
+import type { SimulatedServer } from "../../support/simulated/server.ts";
+
+const DEFAULT_TIMES = { heartbeatMs: 100, electionTimeoutMs: 1_000, requestTimeoutMs: 3_000 };
+const MEGABYTE = new Uint8Array(1_000_000);
+
+/** Clients are close to every server. */
+async function start(roundTripMs: number, megabitsPerSecond: number, options: SimulatedClusterOptions = {}) {
+  const log = { segmentBytes: 4 << 20 };
+  const cluster = await SimulatedCluster.start({
+    level: FEATURE_LEVEL,
+    times: DEFAULT_TIMES,
+    log,
+    ...options,
+  });
+  const isServer = (end: string) => cluster.servers.some(({ address }) => address === end);
+  cluster.network.shapeOf = (...ends) =>
+    ends.every(isServer) ? { roundTripMs, megabitsPerSecond } : undefined;
+  await cluster.converge();
+  await cluster.advance(20_000);
+  return { cluster, leader: cluster.leader!, follower: cluster.followers()[0]! };
+}
+
+function clientAt(cluster: SimulatedCluster, { address }: SimulatedServer) {
+  return cluster.kvClient(cluster.random, { servers: [address], timeoutMs: 60_000 });
+}
+
+async function durationOf(cluster: SimulatedCluster, call: Promise<unknown>) {
+  const startedMs = cluster.clock.nowMs;
+  let endedMs = 0;
+  await cluster.complete(
+    call.then(() => {
+      endedMs = cluster.clock.nowMs;
+    }),
+    "the call ends",
+    60_000,
+  );
+  return endedMs - startedMs;
+}
+
+test("large values through a follower cause no election, and cost no lock", async () => {
+  const { cluster, leader, follower } = await start(200, 10);
+  const { term } = leader.raft;
+  const lock = await cluster.complete(
+    clientAt(cluster, follower).lock("job", { ttlMs: 5_000 }),
+    "it is held",
+  );
+  const puts = [follower, leader].flatMap((server) => {
+    const kv = clientAt(cluster, server);
+    return [1, 2, 3, 4, 5].map((n) => kv.put(`${server.id}/${n}`, MEGABYTE));
+  });
+  await durationOf(cluster, Promise.all(puts));
+  assert.equal([cluster.leader?.raft.term, lock.isHeld], [term, true]);
+  const sent = cluster.network.sentBytes(leader.address, follower.address);
+  assert.ok(sent < 11_000_000, `10 MB took ${sent} bytes`);
+});
+
+test("a follower that catches up receives the missing entries once", async () => {
+  const { cluster, leader, follower } = await start(30, 10);
+  follower.crash("process");
+  const kv = clientAt(cluster, leader);
+  for (let n = 0; n < 12; n++) await durationOf(cluster, kv.put("key", MEGABYTE));
+  const before = cluster.network.sentBytes(leader.address, follower.address);
+  await cluster.startServer(follower);
+  await cluster.converge();
+  const sent = cluster.network.sentBytes(leader.address, follower.address) - before;
+  assert.ok(sent > 12_000_000 && sent < 1.1 * 12_000_000, `12 MB took ${sent} bytes`);
+});
+
+for (const [servers, level, roundTrips] of [
+  [3, FEATURE_LEVEL, 1],
+  [5, FEATURE_LEVEL, 2],
+  [3, 9, 2],
+] as const) {
+  test(`a read at a follower of ${servers} servers at level ${level} takes ${roundTrips} round trips between them`, async () => {
+    const { cluster, follower } = await start(200, 1_000, { servers, level });
+    assert.is(
+      Math.round((await durationOf(cluster, clientAt(cluster, follower).get("key"))) / 200),
+      roundTrips,
+    );
+  });
+}
+
+test("a learner's request confirms nothing", async () => {
+  const { cluster } = await start(200, 1_000);
+  const learner = await cluster.add(true);
+  await cluster.converge();
+  await cluster.advance(2_000);
+  assert.is(Math.round((await durationOf(cluster, clientAt(cluster, learner).get("key"))) / 200), 2);
+});
+
+test("a follower replaces connections that were dropped silently, without help from the client", async () => {
+  const { cluster, follower } = await start(30, 1_000);
+  await durationOf(cluster, clientAt(cluster, follower).put("key", "before"));
+  cluster.network.dropConnections(follower.address);
+  await cluster.advance(6_000);
+  assert.ok((await durationOf(cluster, clientAt(cluster, follower).put("key", "after"))) < 200);
+});
+
+test("moving the leader takes one term at 300 ms", async () => {
+  const { cluster, leader, follower } = await start(300, 1_000);
+  const { term } = leader.raft;
+  await durationOf(cluster, clientAt(cluster, leader).cluster.moveLeader(follower.id));
+  assert.equal([cluster.leader?.id, follower.raft.term], [follower.id, term + 1]);
+});
+
+test("leadership returns to a preferred server, and waits longer if that server keeps failing", async () => {
+  const { cluster, leader, follower } = await start(30, 1_000);
+  const admin = clientAt(cluster, leader).cluster;
+  await durationOf(cluster, admin.preferLeaders([follower.id]));
+  const waits: number[] = [];
+  for (let failure = 0; failure < 5; failure++) {
+    const sinceMs = cluster.clock.nowMs;
+    await cluster.until(() => cluster.leader === follower, "the preferred server leads", 200_000);
+    waits.push(cluster.clock.nowMs - sinceMs);
+    const { term } = follower.raft;
+    await cluster.advance(12_000);
+    assert.is(cluster.leader?.raft.term, term);
+    follower.crash("process");
+    await cluster.elect();
+    await cluster.startServer(follower);
+  }
+  assert.ok(Math.min(...waits) >= 9_900 && Math.max(...waits) >= 40_000, waits.join());
+  assert.equal(follower.machine.settings.preferredLeaders, [follower.id]);
+  await durationOf(cluster, admin.preferLeaders([]));
+  assert.equal(await cluster.complete(admin.preferredLeaders(), "the setting is read"), []);
+  assert.is(
+    await cluster.complete(
+      admin.preferLeaders([9]).catch(({ code }) => code),
+      "it is refused",
+    ),
+    "NOT_FOUND",
+  );
+});
+
+test.run();
