@@ -306,12 +306,14 @@ const KV_WITH_LEASE_NAMES = 2;      /* ignored unless the caller is an administr
 const KV_BY_LEVEL = 4;              /* as KV_LIST_LEVELS */
 const KV_BACKWARDS = 8;
 const KV_MARK_UNKNOWN_TTL = 16;     /* release 0.3.0 returns KV_INVALID for this flag */
+const KV_TIMES_IN_SECONDS = 32;     /* ttl_ms and left_ms are in seconds, rounded up. Use it if ttl_ms is 0xffffffff,
+                                       which stands for any longer etcd lease. Release 0.3.0 returns KV_INVALID */
 
 const KV_TTL_UNKNOWN = 1;
 
 struct kv_entries_args {
     kv_span span;                   /* as in KV_RANGE; if end equals start and is not empty: that key only */
-    unsigned int flags;             /* bitwise OR of the five flags above */
+    unsigned int flags;             /* bitwise OR of the six flags above */
     unsigned int separator;         /* for KV_BY_LEVEL: a byte, such as '/' */
     unsigned int limit;             /* maximum number of entries; 0: KV_RANGE_MAX */
     kv_revision revision;           /* the revision to read at, or 0 for the current revision */
@@ -776,7 +778,7 @@ enum kv_role {
 };
 
 struct kv_member {
-    unsigned int server;
+    unsigned int server;            /* on a gateway, above KV_MEMBERS_MAX for an endpoint of another etcd cluster */
     string address<KV_TEXT_MAX>;    /* host:port */
     bool reachable;                 /* whether the responding server can reach this member */
     unsigned hyper match_index;     /* the last log entry known to be on the member's disk; 0 unless the leader

@@ -1,4 +1,12 @@
-import type { KvStatus } from "./gen/kv.ts";
+import {
+  KV_BACKWARDS,
+  KV_BY_LEVEL,
+  KV_MARK_UNKNOWN_TTL,
+  KV_TIMES_IN_SECONDS,
+  KV_WITH_LEASE_NAMES,
+  KV_WITH_VALUES,
+  type KvStatus,
+} from "./gen/kv.ts";
 
 /** The keys with `start` <= key < `end`; an empty `end` means no upper bound. */
 export interface KeySpan {
@@ -32,3 +40,12 @@ export function hasSession({ session }: { readonly session: Uint8Array }): boole
 export function isRevocation({ who }: { readonly who: string }): boolean {
   return who.startsWith("cert:");
 }
+
+/** The flags that KV_ENTRIES accepts. */
+export const ENTRY_FLAGS: number =
+  KV_WITH_VALUES |
+  KV_WITH_LEASE_NAMES |
+  KV_BY_LEVEL |
+  KV_BACKWARDS |
+  KV_MARK_UNKNOWN_TTL |
+  KV_TIMES_IN_SECONDS;

@@ -26,6 +26,13 @@ const LOCK_NAME_MAX = KV_KEY_MAX - 1 - TICKET_DIGITS;
 const FIRST_DIGITS = "00";
 const SLASH = 0x2f;
 
+/** The longest time that a response can carry. Only etcd's own clients can grant longer leases. */
+export const LEASE_TIME_MAX = 0xffff_ffff;
+
+export function cappedTime(time: number): number {
+  return Math.min(time, LEASE_TIME_MAX);
+}
+
 export function unfitGrant({ lease, ttlMs }: KvLeaseGrantArgs): Problem | undefined {
   return unfitId(lease) ?? unfitTtl(ttlMs);
 }

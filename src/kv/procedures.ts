@@ -1,6 +1,6 @@
 import type { CallContext, Procedure } from "../oncrpc/procedure.ts";
 import type { Codec } from "../xdr/index.ts";
-import { isRevocation, type KeySpan, type KvLimits, type Problem } from "./arguments.ts";
+import { ENTRY_FLAGS, isRevocation, type KeySpan, type KvLimits, type Problem } from "./arguments.ts";
 import {
   ACCESS_LEVEL,
   COMPACTION_LEVEL,
@@ -12,8 +12,6 @@ import {
 } from "./feature-level.ts";
 import {
   KV_ACCESS,
-  KV_BACKWARDS,
-  KV_BY_LEVEL,
   KV_CHANGE_ACCESS,
   KV_CHANGE_MEMBERS,
   KV_CHANGE_SETTINGS,
@@ -33,7 +31,6 @@ import {
   KV_LIST,
   KV_LOCK,
   KV_LOCK_WAIT,
-  KV_MARK_UNKNOWN_TTL,
   KV_MAY_ADMINISTER,
   KV_MAY_READ,
   KV_MAY_WRITE,
@@ -63,8 +60,6 @@ import {
   KV_WATCH_NO_VALUES,
   KV_WATCH_PREVIOUS,
   KV_WHOAMI,
-  KV_WITH_LEASE_NAMES,
-  KV_WITH_VALUES,
   KvStatus,
   type KvV1Handlers,
 } from "./gen/kv.ts";
@@ -253,8 +248,6 @@ function unfitList({ separator }: { readonly separator: number }): Problem | und
     ? undefined
     : refusal(KvStatus.KV_INVALID, "the separator must be one byte (0 to 255)");
 }
-
-const ENTRY_FLAGS = KV_WITH_VALUES | KV_WITH_LEASE_NAMES | KV_BY_LEVEL | KV_BACKWARDS | KV_MARK_UNKNOWN_TTL;
 
 const LEASE_DEFAULTS = { route: "log", touches: forWriters, again: "sameEnd", since: LEASE_LEVEL } as const;
 

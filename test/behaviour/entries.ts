@@ -2,6 +2,7 @@ import * as assert from "uvu/assert";
 import {
   KV_BACKWARDS,
   KV_BY_LEVEL,
+  KV_TIMES_IN_SECONDS,
   KV_VALUE_MAX,
   KV_WITH_LEASE_NAMES,
   KV_WITH_VALUES,
@@ -63,7 +64,7 @@ export const OF_ENTRIES: Behaviours = {
     assert.equal((await entries(b, "", { span: one })).map(shown), ["en/a 0"]);
     assert.equal((await entries(b, "", { span: one, revision: revision - 1 })).map(shown), ["en/a 8"]);
     assertStatus(
-      (await a.stub.entries({ span: one, flags: 32, separator: 0, limit: 0, from: B(""), ...NOW })).result,
+      (await a.stub.entries({ span: one, flags: 64, separator: 0, limit: 0, from: B(""), ...NOW })).result,
       "KV_INVALID",
     );
   },
@@ -99,6 +100,7 @@ export const OF_ENTRIES: Behaviours = {
       ],
     );
     assert.ok(found[1]!.leftMs > 500_000 && found[1]!.leftMs <= 600_000);
+    assert.is((await entries(b, "ti/kept", { flags: KV_TIMES_IN_SECONDS }))[0]!.ttlMs, 600);
     assert.is(T((await entries(b, "ti/kept"))[0]!.lease), none);
     await a.stub.leaseRevoke({ leases: [lease], onlyLate: false });
     await a.delete(T(place));

@@ -4,6 +4,7 @@ import {
   KV_ENTRIES,
   KV_HISTORY,
   KV_MARK_UNKNOWN_TTL,
+  KV_TIMES_IN_SECONDS,
   KV_TTL_UNKNOWN,
   KV_WITH_LEASE_NAMES,
   KV_WITH_VALUES,
@@ -13,6 +14,7 @@ import {
   KvStatus,
   type KvEntry as WireEntry,
 } from "../gen/kv.ts";
+import { LEASE_TIME_MAX } from "../lease.ts";
 import type { KvListOptions, KvReadOptions } from "./call-options.ts";
 import type { Delivery } from "./delivery.ts";
 import { KvRefusedError } from "./errors.ts";
@@ -129,6 +131,36 @@ async function ask(deliver: Deliver, options: KvEntriesOptions, isOneKey: boolea
     consistency: consistencyOf(options),
     from: boundBytes("from", from),
   };
+  const page = await readPage(deliver, args);
+  return page.entries.some(hasCappedTime) ? withLongLeases(deliver, args, page) : page;
+}
+
+function hasCappedTime({ ttlMs }: WireEntry): boolean {
+  return ttlMs === LEASE_TIME_MAX;
+}
+
+/** Reads a page again in seconds, because an etcd lease is too long for milliseconds. etcd counts whole seconds anyway. */
+async function withLongLeases(
+  deliver: Deliver,
+  args: KvEntriesArgs,
+  capped: KvEntriesOk,
+): Promise<KvEntriesOk> {
+  try {
+    const page = await send(deliver(), { ...args, flags: args.flags | KV_TIMES_IN_SECONDS });
+    const entries = page.entries.map((entry) => ({
+      ...entry,
+      ttlMs: entry.ttlMs * 1_000,
+      leftMs: entry.leftMs * 1_000,
+    }));
+    return { ...page, entries };
+  } catch (error) {
+    // Release 0.3.0 rejects the flag.
+    if (error instanceof KvRefusedError && error.code === "INVALID") return capped;
+    throw error;
+  }
+}
+
+async function readPage(deliver: Deliver, args: KvEntriesArgs): Promise<KvEntriesOk> {
   if (args.revision === 0) return send(deliver(), args);
   try {
     return await send(deliver(), { ...args, flags: args.flags | KV_MARK_UNKNOWN_TTL });

@@ -1,4 +1,5 @@
 import { type KvLeaseState, KvStatus } from "../gen/kv.ts";
+import { cappedTime } from "../lease.ts";
 import { refusal } from "../refusal.ts";
 import { confirmRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
@@ -30,9 +31,8 @@ function leaseNameOf(id: bigint): Buffer {
   return name;
 }
 
-/** etcd's own clients can have leases that last longer than 32 bits of milliseconds. */
 function millisecondsOf(seconds: string): number {
-  return Math.min(Math.max(0, Number(seconds) * 1_000), 0xffff_ffff);
+  return Math.max(0, Number(seconds) * 1_000);
 }
 
 /** Lets leases begin anew. Resolves with the time of each in milliseconds; 0: it had ended. */
@@ -46,7 +46,7 @@ export function keepAlive(etcd: EtcdClient, call: EtcdCall, ids: readonly string
       if (left.size === 0) return ids.map((one) => times.get(one)!);
       const requests = [...left].map((id) => ({ id }));
       for await (const { id, ttl } of connection.stream(LEASE_KEEP_ALIVE, requests, envelope, signal)) {
-        if (left.delete(id)) times.set(id, millisecondsOf(ttl));
+        if (left.delete(id)) times.set(id, cappedTime(millisecondsOf(ttl)));
         if (left.size === 0) return ids.map((one) => times.get(one)!);
       }
       throw timedOut(connection.url);
@@ -108,7 +108,9 @@ export function etcdLeaseAnswers(
         .sort((a, b) => (a < b ? -1 : 1));
       const states = await someAtOnce(ids.slice(0, LISTED_MAX), (id) => stateOf(etcd, call, String(id)));
       return okWith({
-        leases: states.filter(({ ttlMs }) => ttlMs > 0),
+        leases: states
+          .filter(({ ttlMs }) => ttlMs > 0)
+          .map((state) => ({ ...state, ttlMs: cappedTime(state.ttlMs), leftMs: cappedTime(state.leftMs) })),
         next: leaseNameOf(ids[LISTED_MAX] ?? 0n),
       });
     },

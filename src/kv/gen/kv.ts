@@ -939,13 +939,18 @@ export const KV_BY_LEVEL = 4;
 export const KV_BACKWARDS = 8;
 /** release 0.3.0 returns KV_INVALID for this flag */
 export const KV_MARK_UNKNOWN_TTL = 16;
+/**
+ * ttl_ms and left_ms are in seconds, rounded up. Use it if ttl_ms is 0xffffffff,
+ * which stands for any longer etcd lease. Release 0.3.0 returns KV_INVALID
+ */
+export const KV_TIMES_IN_SECONDS = 32;
 export const KV_TTL_UNKNOWN = 1;
 
 /** struct kv_entries_args */
 export interface KvEntriesArgs {
   /** as in KV_RANGE; if end equals start and is not empty: that key only */
   readonly span: KvSpan;
-  /** bitwise OR of the five flags above */
+  /** bitwise OR of the six flags above */
   readonly flags: number;
   /** for KV_BY_LEVEL: a byte, such as '/' */
   readonly separator: number;
@@ -2354,6 +2359,7 @@ function checkKvRole(value: number): KvRole {
 
 /** struct kv_member */
 export interface KvMember {
+  /** on a gateway, above KV_MEMBERS_MAX for an endpoint of another etcd cluster */
   readonly server: number;
   /** host:port */
   readonly address: string;

@@ -2,6 +2,7 @@ import {
   KV_BACKWARDS,
   KV_BY_LEVEL,
   KV_LEASE_MIN_MS,
+  KV_TIMES_IN_SECONDS,
   KV_TTL_UNKNOWN,
   KV_WITH_LEASE_NAMES,
   KV_WITH_VALUES,
@@ -11,6 +12,7 @@ import {
   KvListWhat,
 } from "../gen/kv.ts";
 import { keyOrSpan } from "../key-prefix.ts";
+import { cappedTime } from "../lease.ts";
 import type { Pair } from "./pairs.ts";
 
 /* What the flags of KV_ENTRIES make of a list. */
@@ -37,12 +39,13 @@ export function pairEntry(
   pair: Pair,
   { lease, ttlMs, leftMs }: EntryLease = LASTING,
 ): KvEntry {
+  const unitMs = flags & KV_TIMES_IN_SECONDS ? 1_000 : 1;
   return {
     pair: flags & KV_WITH_VALUES ? pair : { ...pair, value: NO_VALUE },
     valueSize: pair.value.length,
     lease: flags & KV_WITH_LEASE_NAMES ? lease : NO_LEASE_NAME,
-    ttlMs,
-    leftMs,
+    ttlMs: cappedTime(Math.ceil(ttlMs / unitMs)),
+    leftMs: cappedTime(Math.ceil(leftMs / unitMs)),
   };
 }
 

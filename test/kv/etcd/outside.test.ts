@@ -37,6 +37,18 @@ testWithEtcd(
   },
 );
 
+testWithEtcd("an entry has the true time of a lease that lasts a year", {}, async (etcd) => {
+  const { kv, stub } = await etcd.gateway();
+  const yearMs = 365 * 86_400_000;
+  const [, id] = /lease (\w+)/.exec(await etcd.ctl("lease", "grant", String(yearMs / 1_000)))!;
+  await etcd.ctl("put", "k", "v", `--lease=${id}`);
+  const { ttlMs, leftMs } = (await kv.entry("k"))!.lease!;
+  assert.is(ttlMs, yearMs);
+  assert.ok(leftMs > 0.99 * yearMs);
+  const { result } = await stub.leases({ from: Buffer.alloc(8), consistency: 0 });
+  assert.is("ok" in result && result.ok.leases[0]!.ttlMs, 0xffff_ffff);
+});
+
 testWithEtcd("the alarm CORRUPT is named by the log, by status and by writes", {}, async (etcd) => {
   const gateway = await etcd.gateway();
   const [, memberID] = /"MemberID" : (\d+)/.exec(await etcd.ctl("endpoint", "status", "--write-out=fields"))!;

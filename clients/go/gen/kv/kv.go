@@ -948,12 +948,16 @@ const KV_BACKWARDS = 8
 // release 0.3.0 returns KV_INVALID for this flag
 const KV_MARK_UNKNOWN_TTL = 16
 
+// ttl_ms and left_ms are in seconds, rounded up. Use it if ttl_ms is 0xffffffff,
+// which stands for any longer etcd lease. Release 0.3.0 returns KV_INVALID
+const KV_TIMES_IN_SECONDS = 32
+
 const KV_TTL_UNKNOWN = 1
 
 type KvEntriesArgs struct {
 	// as in KV_RANGE; if end equals start and is not empty: that key only
 	Span KvSpan
-	// bitwise OR of the five flags above
+	// bitwise OR of the six flags above
 	Flags uint32
 	// for KV_BY_LEVEL: a byte, such as '/'
 	Separator uint32
@@ -2315,6 +2319,7 @@ func WriteKvRole(w *xdr.Writer, v KvRole) {
 }
 
 type KvMember struct {
+	// on a gateway, above KV_MEMBERS_MAX for an endpoint of another etcd cluster
 	Server uint32
 	// host:port
 	Address string

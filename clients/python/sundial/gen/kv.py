@@ -800,6 +800,9 @@ KV_BY_LEVEL: Final = 4
 KV_BACKWARDS: Final = 8
 # release 0.3.0 returns KV_INVALID for this flag
 KV_MARK_UNKNOWN_TTL: Final = 16
+# ttl_ms and left_ms are in seconds, rounded up. Use it if ttl_ms is 0xffffffff,
+# which stands for any longer etcd lease. Release 0.3.0 returns KV_INVALID
+KV_TIMES_IN_SECONDS: Final = 32
 KV_TTL_UNKNOWN: Final = 1
 
 
@@ -807,7 +810,7 @@ KV_TTL_UNKNOWN: Final = 1
 class KvEntriesArgs:
     # as in KV_RANGE; if end equals start and is not empty: that key only
     span: KvSpan
-    # bitwise OR of the five flags above
+    # bitwise OR of the six flags above
     flags: int
     # for KV_BY_LEVEL: a byte, such as '/'
     separator: int
@@ -2015,6 +2018,7 @@ def write_kv_role(w: xdr.Writer, v: KvRole) -> None:
 
 @dataclass(slots=True)
 class KvMember:
+    # on a gateway, above KV_MEMBERS_MAX for an endpoint of another etcd cluster
     server: int
     # host:port
     address: str
