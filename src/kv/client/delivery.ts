@@ -76,6 +76,7 @@ export class Delivery implements TimeoutExtender {
   private bytes = 0;
   /** When the current try was sent: the bytes of all calls in flight, and the bytes that its link had received. */
   private uploadBytes = 0;
+  private receivedBytes = 0;
   private wasMayBeApplied = false;
   /** Created on first use, because most calls succeed immediately. */
   private recordedFailures: CallFailures | undefined;
@@ -135,6 +136,7 @@ export class Delivery implements TimeoutExtender {
           this.requireMemory();
           isCalled = true;
           this.uploadBytes = this.servers.queue.bytesInFlight;
+          this.receivedBytes = rpc.receivedBytes;
           res = await rpc.call(procedure, args, this.callOptions());
           this.requireCluster(endpoint, res.header.cluster);
         } catch (error) {
@@ -165,11 +167,11 @@ export class Delivery implements TimeoutExtender {
    * much newer calls, a small call is stuck and must move on. Dead connections are detected by the link instead.
    */
   extensionMs(tryMs: number): number {
-    const { lastCompleted } = this.endpoint;
+    const { lastCompleted, rpc } = this.endpoint;
     const { world } = this.servers;
     const marginMs = tryMs / 2;
     const isOvertaken = lastCompleted.sentMs > this.tryBeganMs + marginMs;
-    const bytes = isOvertaken ? this.bytes : this.uploadBytes;
+    const bytes = isOvertaken ? this.bytes : this.uploadBytes + rpc.receivedBytes - this.receivedBytes;
     const dataMs = Math.floor(bytes / BYTES_PER_EXTRA_SECOND) * 1_000;
     const distanceMs = this.limits.usesQueue === true && !isOvertaken ? this.endpoint.slowStartMs : 0;
     const transferMs = world.isInProcess === true ? 0 : dataMs + distanceMs;

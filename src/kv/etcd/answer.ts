@@ -6,7 +6,10 @@ import type { EtcdClient } from "./client.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 
 /** The procedures whose answers have a header and a result with a status. */
-export type RefusableName = Exclude<KvName, "null" | "status" | "metrics" | "journal" | "storage" | "roundTrips">;
+export type RefusableName = Exclude<
+  KvName,
+  "null" | "status" | "metrics" | "journal" | "storage" | "roundTrips"
+>;
 
 export type ResultOf<N extends RefusableName> = ResOf<N>["result"];
 

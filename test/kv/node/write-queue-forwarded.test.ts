@@ -1,5 +1,5 @@
 /** Writes that a follower hands to the leader, which may change, hang or vanish meanwhile (checklist 26, 27). */
-import { TRANSFER_WAIT_MS } from "../../../src/kv/node/write-queue.ts";
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -11,6 +11,7 @@ import {
   kvDeleteArgsCodec,
   kvDeleteResCodec,
 } from "../../../src/kv/gen/kv.ts";
+import { TRANSFER_WAIT_MS } from "../../../src/kv/node/write-queue.ts";
 import { RpcAcceptedError, RpcTimeoutError } from "../../../src/oncrpc/errors.ts";
 import { AcceptStat } from "../../../src/oncrpc/gen/rpc.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
@@ -73,7 +74,11 @@ test("two servers that each take the other for the leader: the client is answere
   }
   assert.is(statusOf(write), KvStatus.KV_UNAVAILABLE, "nobody has done anything");
   assert.ok(bench.line.forwards.length <= 1 + REQUEST_TIMEOUT_MS / 10);
-  assert.ok(bench.line.forwards.every(({ timeoutMs }) => timeoutMs >= 1 && timeoutMs <= REQUEST_TIMEOUT_MS + TRANSFER_WAIT_MS));
+  assert.ok(
+    bench.line.forwards.every(
+      ({ timeoutMs }) => timeoutMs >= 1 && timeoutMs <= REQUEST_TIMEOUT_MS + TRANSFER_WAIT_MS,
+    ),
+  );
 });
 
 test("the leader's reply is lost: KV_UNCERTAIN without a session", async () => {
