@@ -108,8 +108,8 @@ export class Peer {
       onRefused,
     });
     this.replication = new MemberLink(member, membership, network, {
-      onIdentified() {},
-      onDisconnect() {},
+      onIdentified: () => {},
+      onDisconnect: () => {},
       onRefused,
     });
     this.forwardLink = network.link(member.address, { onConnect: () => {}, onDisconnect: () => {} });

@@ -1,6 +1,7 @@
 import type { RawLink, RawLinkEvents } from "../../../src/kv/liveness/watched-link.ts";
+import type { ExtendableCallOptions } from "../../../src/oncrpc/client/pending-calls.ts";
 import { RpcCancelledError, RpcTimeoutError, RpcTransportError } from "../../../src/oncrpc/errors.ts";
-import type { CallOptions, Procedure } from "../../../src/oncrpc/procedure.ts";
+import type { Procedure } from "../../../src/oncrpc/procedure.ts";
 import { decodeXdr, encodeXdr } from "../../../src/xdr/index.ts";
 import type { AnyProcedure, SeenCall, SimulatedHost, SimulatedNetwork } from "./network.ts";
 import { SEGMENT_BYTES } from "./wire.ts";
@@ -74,13 +75,13 @@ export class SimulatedLink implements RawLink {
   async call<Args, Result>(
     procedure: Procedure<Args, Result>,
     args: Args,
-    options: CallOptions = {},
+    options: ExtendableCallOptions = {},
   ): Promise<Result> {
     if (this.closed) throw new RpcCancelledError("CLIENT_CLOSED", `the link to ${this.to} was closed`, false);
     const { timeoutMs = CALL_TIMEOUT_MS, signal } = options;
     if (signal?.aborted) throw this.takenBack(signal, false);
     const argBytes = encodeXdr(procedure.args, args);
-    const resultBytes = await this.carry({ procedure, args, argBytes }, timeoutMs, signal);
+    const resultBytes = await this.carry({ procedure, args, argBytes }, timeoutMs, options);
     return decodeXdr(procedure.result, resultBytes);
   }
 
@@ -106,13 +107,22 @@ export class SimulatedLink implements RawLink {
     this.traffic = undefined;
   }
 
-  private carry(seen: SeenCall, timeoutMs: number, signal: AbortSignal | undefined): Promise<Uint8Array> {
+  private carry(
+    seen: SeenCall,
+    timeoutMs: number,
+    { signal, extender }: ExtendableCallOptions,
+  ): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const timeOut = (): void => {
         if (!this.waiting.has(call)) return;
+        const extensionMs = call.sent ? (extender?.extensionMs(timeoutMs) ?? 0) : 0;
+        if (extensionMs > 0) {
+          forgetTimer = this.network.clock.after(Math.ceil(extensionMs), () => this.host.enter(timeOut));
+          return;
+        }
         this.fail(call, new RpcTimeoutError(`${this.to}: no reply in ${timeoutMs} ms`, timeoutMs, call.sent));
       };
-      const forgetTimer = Number.isFinite(timeoutMs)
+      let forgetTimer = Number.isFinite(timeoutMs)
         ? this.network.clock.after(timeoutMs, () => this.host.enter(timeOut))
         : () => {};
       const takeBack = (): void => this.fail(call, this.takenBack(signal!, call.sent));
