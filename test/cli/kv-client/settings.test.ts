@@ -53,7 +53,7 @@ test("sizes, times and numbers are taken as people write them", async () => {
 });
 
 test("what is wrong is named, with the right form, and nothing is changed", async () => {
-  const names = "the settings are history-size, history-age, history-changes, quota";
+  const names = "the settings are history-size, history-age, history-changes, quota, preferred-leaders";
   const size = "write a size with its unit, such as 500MB or 8GiB, or none for no limit";
   const time = "write a time with its unit, such as 90m, 24h or 7d, or none for no limit";
   const number = "write a whole number, such as 1000000, or none for no limit";

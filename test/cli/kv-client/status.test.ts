@@ -12,10 +12,10 @@ test("status prints a row a server, and one that is down has a row that says so"
   assert.is(
     stdout,
     [
-      "SERVER  ADDRESS  ROLE      TERM  REVISION  LOG  APPLIED  KEYS  SESSIONS   MEMORY  VERSION  SYNCED  NOTE",
-      "1       s1:1     leader       3         1    5        5     1         1  12.3 MB  fake        3/5",
-      "2       s2:1     follower     3         1    5        5     1         1  12.3 MB  fake        3/5",
-      "-       s3:1     down         -         -    -        -     -         -        -  -             -  connection refused (ECONNREFUSED)",
+      "SERVER  ADDRESS  ROLE      TERM  REVISION  LOG  APPLIED  KEYS  SESSIONS   MEMORY  VERSION  SYNCED  RTT  NOTE",
+      "1       s1:1     leader       3         1    5        5     1         1  12.3 MB  fake        3/5  -",
+      "2       s2:1     follower     3         1    5        5     1         1  12.3 MB  fake        3/5  -",
+      "-       s3:1     down         -         -    -        -     -         -        -  -             -  -    connection refused (ECONNREFUSED)",
       "",
     ].join("\n"),
   );
@@ -95,11 +95,11 @@ test("status without --server looks at all members, and ends with what they come
   assert.is(
     healthy.stdout,
     [
-      "SERVER  ADDRESS         ROLE      TERM  REVISION  LOG  APPLIED  KEYS  SESSIONS   MEMORY  VERSION  SYNCED  NOTE",
-      "1       localhost:9001  leader       3         0    4        4     0         0  12.3 MB  fake        3/4",
-      "2       localhost:9002  follower     3         0    4        4     0         0  12.3 MB  fake        3/4",
-      "3       localhost:9003  follower     3         0    4        4     0         0  12.3 MB  fake        3/4",
-      "4       localhost:9004  follower     3         0    4        4     0         0  12.3 MB  fake        3/4",
+      "SERVER  ADDRESS         ROLE      TERM  REVISION  LOG  APPLIED  KEYS  SESSIONS   MEMORY  VERSION  SYNCED  RTT  NOTE",
+      "1       localhost:9001  leader       3         0    4        4     0         0  12.3 MB  fake        3/4  -",
+      "2       localhost:9002  follower     3         0    4        4     0         0  12.3 MB  fake        3/4  -",
+      "3       localhost:9003  follower     3         0    4        4     0         0  12.3 MB  fake        3/4  -",
+      "4       localhost:9004  follower     3         0    4        4     0         0  12.3 MB  fake        3/4  -",
       "Healthy: server 1 leads, all 4 servers answer, and 1 may fail without harm.",
       "",
     ].join("\n"),
