@@ -41,6 +41,8 @@ export class DistanceSurvey {
   private isRunning = false;
   private dueMs = Number.NEGATIVE_INFINITY;
   private failovers = 0;
+  /** The highest revision in the surveys so far. A server that has not reached it by the next survey is lagging. */
+  private newestRevision = 0;
 
   constructor(servers: SurveyedServers) {
     this.servers = servers;
@@ -86,14 +88,16 @@ export class DistanceSurvey {
   }
 
   private async measure(endpoint: Endpoint, samplesMs: number[]): Promise<number> {
-    const { servers } = this;
+    const { servers, newestRevision } = this;
     const startMs = servers.world.nowMs();
     try {
       const report = await endpoint.rpc.call(KV_STATUS, undefined, { timeoutMs: SURVEY_TIMEOUT_MS });
       samplesMs.push(servers.world.nowMs() - startMs);
       if (samplesMs.length > SAMPLES) samplesMs.shift();
       const isOwnCluster = servers.cluster === 0 || servers.cluster === report.header.cluster;
-      return isOwnCluster && canServe(report) ? Math.min(...samplesMs) : UNHEALTHY;
+      const { cluster, revision } = report.header;
+      if (cluster === servers.cluster) this.newestRevision = Math.max(this.newestRevision, revision);
+      return isOwnCluster && canServe(report) && revision >= newestRevision ? Math.min(...samplesMs) : UNHEALTHY;
     } catch {
       // If no server works, the caller's own call reports the reason.
       return UNHEALTHY;

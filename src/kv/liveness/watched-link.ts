@@ -70,6 +70,8 @@ export class WatchedLink implements Link {
   private isMeasuring = false;
   /** The server has read this many bytes of the current connection. */
   private confirmedBytes = 0;
+  /** Where the oldest unanswered ping ends in the current connection. Only the bytes before it can delay it. */
+  private pingEndBytes = 0;
   private connectionSilentMs = 0;
   private serverSilentMs = 0;
   /** The counters at the start of the silence. */
@@ -85,6 +87,7 @@ export class WatchedLink implements Link {
         this.earlierReceivedBytes = this.receivedBytes;
         this.latestTraffic = this.raw.traffic;
         this.confirmedBytes = 0;
+        this.pingEndBytes = 0;
         this.seen.receivedBytes = 0;
         this.endSilence();
         events.onConnect();
@@ -152,6 +155,7 @@ export class WatchedLink implements Link {
     const isRoundTrip = isPing && this.unconfirmedBytes < BULK_BYTES;
     const sentMs = this.clock.nowMs();
     this.isMeasuring = true;
+    if (isPing && this.pingEndBytes <= this.confirmedBytes) this.pingEndBytes = writtenBytes;
     response.then(() => {
       this.isMeasuring = false;
       if (this.raw.traffic === traffic) this.confirmedBytes = Math.max(this.confirmedBytes, writtenBytes);
@@ -208,7 +212,9 @@ export class WatchedLink implements Link {
     // A firewall that has dropped one connection has probably dropped this one too.
     if (this.path.deadConnections !== this.seen.deadConnections) return baseMs;
     const backlogMs = this.callsInFlight >= BACKLOG_CALLS ? BACKLOG_MS : 0;
-    return baseMs + backlogMs + transferMs(Math.min(this.unconfirmedBytes, LARGEST_CALL_BYTES));
+    const bytesToPing = this.pingEndBytes - this.confirmedBytes;
+    const uploadBytes = bytesToPing > 0 ? bytesToPing : this.unconfirmedBytes;
+    return baseMs + backlogMs + transferMs(Math.min(uploadBytes, LARGEST_CALL_BYTES));
   }
 
   private async sendProbe(): Promise<void> {
@@ -235,6 +241,11 @@ export class WatchedLink implements Link {
     this.probe?.close();
     this.probe = undefined;
   }
+}
+
+/** Call this before a call of `bytes`. A ping ahead of a long upload shows quickly if the connection is already dead. */
+export function pingBeforeUpload(link: Link, bytes: number): void {
+  if (transferMs(bytes) > DEAD_CONNECTION_MS && link.connected) link.call(KV_NULL, undefined).catch(ignore);
 }
 
 /** Compares with a limit that is rounded to the nearest check. */

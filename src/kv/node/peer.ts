@@ -21,7 +21,7 @@ import {
   type RaftVersionOk,
 } from "../gen/raft.ts";
 import { BULK_BYTES, timeoutOn } from "../liveness/timeouts.ts";
-import { ServerHangsError } from "../liveness/watched-link.ts";
+import { DeadConnectionError, pingBeforeUpload, ServerHangsError } from "../liveness/watched-link.ts";
 import type { Membership } from "../members/membership.ts";
 import type { Link, Network } from "../ports.ts";
 import { NOTHING_MISSING } from "../store/format/record-chain.ts";
@@ -70,6 +70,11 @@ export class Peer {
   private readonly replication: MemberLink;
   /** The calls in flight on the replication link. */
   private appendsInFlight = 0;
+  /**
+   * The term in which entries were lost on a dead connection, or 0 once entries arrive again. Meanwhile, heartbeats
+   * queue behind the entries, so that a leader that cannot replicate does not appear healthy.
+   */
+  private stalledInTerm = 0;
   /** The forwarded renewals in flight on the control link. */
   private controlRenewals = 0;
   /**
@@ -201,21 +206,25 @@ export class Peer {
   appendEntries(request: AppendRequest): void {
     const { server } = this.member;
     const { entries } = request;
-    const via = entries.length === 0 ? this.control : this.replication;
+    const via = entries.length === 0 && request.term !== this.stalledInTerm ? this.control : this.replication;
     const count = entries.length === 0 ? 0 : 1;
     this.appendsInFlight += count;
     via
       .whenMet(() => {
         const args = toAppendArgs(this.membership.headerFor(server), request);
+        pingBeforeUpload(via.link, entries.dataBytes);
         return via.link.call(APPEND, args, timeoutOn(via.link, PEER_TIMEOUT_MS, entries.dataBytes));
       })
       .then(
         (res) => {
           this.appendsInFlight -= count;
+          if (entries.length > 0) this.stalledInTerm = 0;
           this.appendAnswered(request, res);
         },
-        () => {
+        (error: Error) => {
           this.appendsInFlight -= count;
+          if (entries.length > 0 && error.cause instanceof DeadConnectionError)
+            this.stalledInTerm = request.term;
           // Reporting a lost heartbeat would make the leader resend entries that are still on their way.
           if (via === this.replication || this.appendsInFlight === 0) this.events.onLost(server);
         },
@@ -265,6 +274,7 @@ export class Peer {
       this.forwardLink.unconfirmedBytes >= BULK_BYTES &&
       this.controlRenewals < CONTROL_RENEWALS_MAX;
     const client = overtakes ? this.control.client : this.forwardClient;
+    pingBeforeUpload(this.forwardLink, args.length);
     const options = timeoutOn(this.forwardLink, timeoutMs);
     const call =
       rightsVersion === 0

@@ -1,9 +1,12 @@
 // test-computes
 /** Clusters on simulated links with latency and limited bandwidth. All times are simulated. */
+
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
+import type { WatchedLink } from "../../../src/kv/liveness/watched-link.ts";
 import { SimulatedCluster, type SimulatedClusterOptions } from "../../support/simulated/cluster.ts";
+import type { SimulatedLink } from "../../support/simulated/link.ts";
 import type { SimulatedServer } from "../../support/simulated/server.ts";
 
 const DEFAULT_TIMES = { heartbeatMs: 100, electionTimeoutMs: 1_000, requestTimeoutMs: 3_000 };
@@ -136,6 +139,25 @@ test("leadership returns to a preferred server, and waits longer if that server 
     ),
     "NOT_FOUND",
   );
+});
+
+test("a leader whose heartbeats arrive, but whose entries do not, is replaced", async () => {
+  const { cluster, leader } = await start(30, 1_000);
+  const shape = { roundTripMs: 30, megabitsPerSecond: 1_000, largestMessageBytes: 1_400 };
+  cluster.network.shapeOf = (from) => (from === leader.address ? shape : undefined);
+  clientAt(cluster, leader)
+    .put("key", new Uint8Array(3_000))
+    .catch(() => {});
+  await cluster.until(() => (cluster.leader ?? leader) !== leader, "another server leads", 30_000);
+});
+
+test("a large value does not hide that its connections were already dead", async () => {
+  const { cluster, leader } = await start(30, 1_000);
+  for (const peer of leader.node["peers"].byServer.values()) {
+    const link = peer["replication"].link as WatchedLink;
+    (link["raw"] as SimulatedLink).traffic!.isDropped = true;
+  }
+  assert.ok((await durationOf(cluster, clientAt(cluster, leader).put("key", MEGABYTE))) < 4_000);
 });
 
 test.run();

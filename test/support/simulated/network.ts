@@ -31,6 +31,8 @@ export interface Weather {
 export interface LinkShape {
   readonly roundTripMs: number;
   readonly megabitsPerSecond: number;
+  /** A longer message never arrives, and blocks its connection, as with an MTU black hole. */
+  readonly largestMessageBytes?: number;
 }
 
 export const CALM: Weather = { minDelayMs: 0.2, maxDelayMs: 0.4, lostShare: 0, duplicatedShare: 0 };
@@ -224,6 +226,7 @@ export class SimulatedNetwork {
   }
 
   private sendOnce(shape: LinkShape | undefined, payload: Payload, message: Message): void {
+    if (payload.bytes > (shape?.largestMessageBytes ?? payload.bytes)) payload.connection.isDropped = true;
     if (payload.connection.isDropped || this.random() < this.weather.lostShare) return;
     if (shape === undefined) this.travel(message);
     else this.sendInSegments(shape, payload, message);
