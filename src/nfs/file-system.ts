@@ -47,6 +47,8 @@ export interface FileChanges {
   readonly mode?: number | undefined;
   readonly atimeNs?: bigint | undefined;
   readonly mtimeNs?: bigint | undefined;
+  /** True if both times stand for "now". Any user who can write the file may make this change. */
+  readonly isTouch?: boolean | undefined;
 }
 
 export type NewFile =

@@ -63,7 +63,10 @@ export class WriteProcedures {
     let { mode } = changes;
     if (mode !== undefined) mode = modeFor(user, mode, changes.gid ?? file.gid);
     else if (changes.size !== undefined) mode = modeAfterWrite(user, file);
-    await this.checkSync(this.writer.change(file, { ...changes, mode }));
+    const isTouch = [newAttributes.atime, newAttributes.mtime].every(
+      ({ setIt }) => setIt === nfs.TimeHow.SET_TO_SERVER_TIME,
+    );
+    await this.checkSync(this.writer.change(file, { ...changes, mode, ...(isTouch && { isTouch }) }));
     return { status, wcc: await this.changed(file) };
   }
 
@@ -217,8 +220,8 @@ export class WriteProcedures {
   }
 
   /** Changes a file's attributes unless it has them already, and returns the result. */
-  private async apply(file: FileInfo, changes: FileChanges): Promise<FileInfo> {
-    const names = Object.keys(changes) as (keyof FileChanges)[];
+  private async apply(file: FileInfo, changes: Omit<FileChanges, "isTouch">): Promise<FileInfo> {
+    const names = Object.keys(changes) as (keyof typeof changes)[];
     if (names.every((name) => changes[name] === undefined || changes[name] === file[name])) return file;
     await this.writer.change(file, changes);
     return this.files.find(file.handle);

@@ -1,16 +1,18 @@
 import { spawnSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { existsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { blockingFs, fromPromises } from "../../src/nfs/index.ts";
+import { errnoOf } from "../../src/base/system-error.ts";
+import { blockingFs, type FileInfo, fromPromises } from "../../src/nfs/index.ts";
 import { enterNamespaces } from "../support/namespaces.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
 const MOUNT = `mount -t tmpfs tmpfs "$0" && cd "$0" && mkdir -p lower/d upper work both && echo old >lower/d/f &&
+  for i in 0 1 2; do touch lower/a$i && chmod 4755 lower/a$i && ln lower/a$i lower/b$i; done &&
   mkdir -p lower/e/inner && touch lower/e/inner/mode lower/e/inner/linked && ln -s nowhere lower/e/inner/moved && sleep 0.05 &&
-  mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay both`;
+  mount -t overlay -o index=off,lowerdir=lower,upperdir=upper,workdir=work overlay both`;
 const NO_NAMESPACES = enterNamespaces();
 const TOP = scratchDirectory();
 const LACK =
@@ -42,6 +44,29 @@ testThatNeeds(LACK, "handles survive every other operation that copies a file fr
   await files.writer!.rename(inner, "moved", outer, "moved");
   for (const { handle } of [outer, inner, mode, linked, moved])
     assert.equal((await files.find(handle)).handle, handle);
+});
+
+testThatNeeds(LACK, "a change never reaches only another hard link of a file from the image", async () => {
+  const files = await fromPromises(blockingFs, join(TOP, "both"));
+  const root = await files.root();
+  const changes = [
+    (file: FileInfo) => files.writer!.change(file, { mode: 0o600 }),
+    (file: FileInfo) => files.writer!.change(file, { mtimeNs: 0n }),
+    (file: FileInfo) => files.writer!.link!(file, root, "new"),
+  ];
+  for (const [i, change] of changes.entries()) {
+    const { handle } = await files.lookup(root, `a${i}`);
+    const before = await files.lookup(root, `b${i}`);
+    assert.is(await change(await files.find(handle)).catch(errnoOf), "ESTALE");
+    assert.not(existsSync(join(TOP, "both/new")));
+    // The second attempt copies the intended name, and the third changes the copy.
+    assert.is(await change(await files.lookup(root, `a${i}`)).catch(errnoOf), "ESTALE");
+    await change(await files.lookup(root, `a${i}`));
+    const after = await files.lookup(root, `b${i}`);
+    assert.equal([after.mode, after.mtimeNs], [before.mode, before.mtimeNs]);
+  }
+  await files.writer!.change(await files.lookup(root, "new"), { mode: 0o640 });
+  assert.is(statSync(join(TOP, "both/a2")).mode & 0o7777, 0o640);
 });
 
 test.after(() => void spawnSync("umount", ["-Rl", TOP]));

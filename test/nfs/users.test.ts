@@ -1,5 +1,5 @@
 /** User mapping, and servers that do not run as root. */
-import { chmodSync, chownSync, mkdirSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, mkdirSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { memfs } from "memfs";
 import { test } from "uvu";
@@ -117,6 +117,31 @@ testThatNeeds(
       chownSync(join(directory, "private"), SERVER_UID, SERVER_UID);
       assert.is(await statusOf(nfs.read({ file: await nfs.at("private"), offset: 0n, count: 1 })), "ACCES");
     }),
+);
+
+const HAS_UTIME_NOW = Number(process.versions.uv.split(".")[1]) >= 51;
+
+testThatNeeds(lackOfOtherUser(), "without root, touch needs only write permission if libuv supports it", () =>
+  withoutRoot(0, async (nfs, directory) => {
+    const path = join(directory, "shared");
+    writeFileSync(path, "text");
+    chmodSync(path, 0o666);
+    utimesSync(path, 1, 1);
+    const object = await nfs.at("shared");
+    const chosen = { setIt: TimeHow.SET_TO_CLIENT_TIME, time: { seconds: 5, nseconds: 0 } };
+    for (const [time, isAllowed] of [
+      [chosen, false],
+      [{ setIt: TimeHow.SET_TO_SERVER_TIME }, HAS_UTIME_NOW],
+    ] as const) {
+      const newAttributes = sattr({ atime: time, mtime: time });
+      assert.is(
+        await statusOf(nfs.setattr({ object, newAttributes, guard: null })),
+        isAllowed ? "OK" : "PERM",
+      );
+      const { mtimeMs, ctimeMs } = statSync(path);
+      assert.is(mtimeMs, isAllowed ? ctimeMs : 1000);
+    }
+  }),
 );
 
 test.run();

@@ -130,7 +130,7 @@ export class Identities {
     return this.hasBirthTimes && nsOf(stats, "birth") !== 0n;
   }
 
-  private mayBeOverlay({ dev }: PromisesStats): boolean {
+  mayBeOverlay({ dev }: PromisesStats): boolean {
     return this.isOverlay || BigInt(dev) !== this.device;
   }
 }

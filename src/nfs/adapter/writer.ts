@@ -7,7 +7,7 @@ import { ignoring } from "../status.ts";
 import type { Identities } from "./identities.ts";
 import { type Inodes, type Owner, type PathFile, pathIn } from "./inodes.ts";
 import type { Opener } from "./opener.ts";
-import { ifGone, nativeOf, type PromisesFs } from "./promises-fs.ts";
+import { BIGINT, ifGone, nativeOf, type PromisesFs } from "./promises-fs.ts";
 import { secondsOf } from "./stats.ts";
 
 export interface Volume {
@@ -22,12 +22,18 @@ export interface Volume {
 const { O_WRONLY, O_CREAT, O_EXCL } = constants;
 /** memfs fills a hole with zeros, so one small call could take all memory. */
 const HOLE_MAX_BYTES = 256 * 1024 * 1024;
+/**
+ * Recent versions of libuv read an infinite time as "now", which needs only write permission. Node.js accepts that
+ * value only as a string.
+ */
+const UTIME_NOW = "Infinity" as unknown as number;
 /** The errors of platforms and file systems that cannot sync a directory. */
 const ifUnsupported = ignoring("EINVAL", "EISDIR", "EPERM", "ENOTSUP", "ENOSYS");
 
 export function writerOf(volume: Volume): FileWriter<PathFile> {
   const { fs, identities, inodes, opener, shouldSync } = volume;
   const link = async (file: PathFile, directory: PathFile, name: string): Promise<void> => {
+    await requireStableLinks(volume, file);
     await identities.pinned(file, () => fs.link!(nativeOf(file.path), nativeOf(pathIn(directory, name))));
     await syncMetadata(volume, await inodes.lookup(directory, name), directory);
   };
@@ -44,6 +50,7 @@ export function writerOf(volume: Volume): FileWriter<PathFile> {
       if (shouldSync) await opener.using(file, "write", async (open) => open.sync?.());
     },
     async change(file, changes) {
+      await requireStableLinks(volume, file);
       await identities.pinned(file, () => setAttributes(volume, file, changes));
       await syncMetadata(volume, file);
     },
@@ -56,6 +63,24 @@ export function writerOf(volume: Volume): FileWriter<PathFile> {
     rename: (from, name, to, newName) => rename(volume, from, name, to, newName),
     ...(fs.link && { link }),
   };
+}
+
+/**
+ * overlayfs separates a name from its other hard links when it copies the file from a lower layer. A handle does not
+ * say which name the client means, so a change could reach the wrong file. This triggers the copy without changing
+ * the file, and fails with ESTALE if the result is a different file.
+ */
+async function requireStableLinks({ fs, identities }: Volume, file: PathFile): Promise<void> {
+  if (!file.inode.hasHardLinks) return;
+  const path = nativeOf(file.path);
+  if (!identities.mayBeOverlay(await fs.lstat(path, BIGINT))) return;
+  await identities.pinned(file, async () => {
+    // chmod is preferred, because even a chown that keeps the owner clears the set-user-ID bit.
+    const isCopied =
+      file.type !== "symlink" && (await fs.chmod(path, file.mode).then(() => true, ignoring("EPERM")));
+    if (!isCopied) await fs.lchown(path, -1, -1);
+    if (identities.idOf(await fs.lstat(path, BIGINT)) !== file.id) throw fileError("ESTALE");
+  });
 }
 
 async function create(
@@ -127,8 +152,11 @@ async function setAttributes(volume: Volume, file: PathFile, changes: FileChange
   try {
     await fs.lutimes(path, secondsOf(atimeNs ?? current.atimeNs), secondsOf(mtimeNs ?? current.mtimeNs));
   } catch (error) {
+    if (errnoOf(error) !== "EPERM") throw error;
     // Clients send the current time with a truncation. Only the owner can set it, but truncating has done so already.
-    if (size === undefined || errnoOf(error) !== "EPERM") throw error;
+    if (size !== undefined) return;
+    if (!changes.isTouch) throw error;
+    await fs.lutimes(path, UTIME_NOW, UTIME_NOW).catch(() => Promise.reject(error));
   }
 }
 

@@ -262,6 +262,41 @@ test("a listing has each name once although keys are deleted and history is comp
   assert.equal(listed, names);
 });
 
+test("after a compaction, a listing fails only if a name has moved across its position", async () => {
+  const nfs = await mount("--prefix=moved/");
+  const names = ["a", ...Array.from({ length: 20 }, (_, i) => `a-${10 + i}`)];
+  for (const wasDirectory of [false, true])
+    for (const isDirectory of [false, true]) {
+      const name = `${wasDirectory}-${isDirectory}`;
+      const inner = `moved/${name}/a/x`;
+      await put(names.map((key) => [`moved/${name}/${key}`, ""]));
+      if (wasDirectory) await put([[inner, ""]]);
+      const dir = await nfs.at(name);
+      const { entries } = await nfs.page(dir, 2n, 1_200);
+      const { cookie } = entries.at(-1)!;
+      await (isDirectory ? put([[inner, ""]]) : kv.deleteRange({ prefix: inner }));
+      await kv.compact(await put([["elsewhere", ""]]));
+      if (wasDirectory === isDirectory)
+        assert.equal(
+          [...entries.map((entry) => entry.name), ...(await nfs.names(dir, cookie))].sort(),
+          names,
+        );
+      else assert.is(await statusOf(nfs.readdir({ dir, cookie, cookieverf, count: 999 })), "IO");
+    }
+});
+
+testThatNeeds(
+  process.getuid?.() === 0 ? undefined : "requires root",
+  "root is told what to check if mounting fails",
+  async () => {
+    await mount();
+    await eventually(
+      "the advice appears",
+      () => mounts[0]!.program.stderr().includes("modprobe nfs") || undefined,
+    );
+  },
+);
+
 test("an open file is readable for as long as any retained revision has its value", async () => {
   const long = "x".repeat(60);
   await put(["short", long, "lost"].map((name) => [`kept/${name}`, "old"]));

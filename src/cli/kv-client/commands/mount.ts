@@ -50,6 +50,10 @@ export async function mount(
   });
   const { directory, command, failure } = mounted;
   if (failure !== undefined) await note(`not mounted: ${failure}`);
+  if (failure !== undefined && process.getuid?.() === 0)
+    await note(
+      "mounting failed even as root; check that mount(8) is installed, that the kernel supports NFS (modprobe nfs), and that a container has CAP_SYS_ADMIN",
+    );
   const line =
     failure === undefined ? `mounted on ${directory}` : `serving; to mount, run as root:\n  ${command}`;
   const json = { directory, port: mounted.port, mounted: failure === undefined, command };

@@ -12,12 +12,18 @@ interface StoreFile extends FileInfo {
   readonly revision: number;
 }
 
+interface Mark {
+  readonly key: Buffer;
+  /** The paths that were listed as files, and would sort after `key` as directories. Undefined if unknown. */
+  readonly listed: readonly string[] | undefined;
+}
+
 interface ListingStart {
   readonly revision: number;
   /** The position to continue after, or 0 to start at the beginning. */
   readonly after: bigint;
   /** The key at that position, if it is known. */
-  readonly mark?: Buffer | undefined;
+  readonly mark?: Mark | undefined;
 }
 
 export interface StoreView {
@@ -47,7 +53,10 @@ export class StoreFiles implements FileSystem<StoreFile> {
   /** When a file last was its key's value. Its `modRevision` may be long compacted. */
   private readonly seenAt = new LruCache<bigint, number>(10_000);
   /** Where a listing goes on after a cookie. */
-  private readonly marks = new LruCache<string, Buffer>(MIB, ({ length }) => length + ENTRY_BYTES);
+  private readonly marks = new LruCache<string, Mark & { readonly path: string }>(
+    2 * MIB,
+    ({ key, listed = [] }) => key.length * (1 + listed.length) + ENTRY_BYTES,
+  );
 
   constructor(keys: Keys, view: StoreView) {
     this.keys = keys;
@@ -176,10 +185,15 @@ export class StoreFiles implements FileSystem<StoreFile> {
 
   /** Translates a cookie of a compacted revision into the position of the same key at the current revision. */
   private async resumeAfterCompaction({ id, target }: StoreFile, cookie: bigint): Promise<ListingStart> {
-    const lastKey = this.marks.get(`${id} ${cookie}`);
+    const last = this.marks.get(`${id} ${cookie}`);
     const { revision } = await this.directoryAt(target);
     if (cookie % POSITIONS <= 1n) return { revision, after: cookie % POSITIONS };
-    if (lastKey === undefined) throw fileError("EBADCOOKIE");
+    if (last === undefined) throw fileError("EBADCOOKIE");
+    const hasMoved = await this.hasNameMovedAcross(target, last.path, last.listed, revision).catch(
+      ifCompacted,
+    );
+    if (hasMoved === undefined) throw fileError("EAGAIN");
+    if (hasMoved) throw fileError("EBADCOOKIE");
     let start: ListingStart = { revision, after: 1n };
     for (let from: Buffer | undefined = Buffer.alloc(0); from !== undefined; ) {
       const page: KvEntryList | undefined = await this.keys
@@ -187,12 +201,33 @@ export class StoreFiles implements FileSystem<StoreFile> {
         .catch(ifCompacted);
       if (page === undefined) throw fileError("EAGAIN");
       for (const { key } of page.entries) {
-        if (key.compare(lastKey) > 0) return start;
-        start = { revision, after: start.after + 1n, mark: key };
+        if (key.compare(last.key) > 0) return start;
+        start = { revision, after: start.after + 1n, mark: { key, listed: last.listed } };
       }
       from = page.next;
     }
     return start;
+  }
+
+  /**
+   * Checks whether continuing after `path` could repeat or omit a name. The file `a` sorts before `a-1`, but the
+   * directory `a/` sorts after it, so a name moves when it changes from one to the other.
+   */
+  private async hasNameMovedAcross(
+    directory: HandleTarget,
+    path: string,
+    listed: Mark["listed"],
+    revision: number,
+  ): Promise<boolean> {
+    for (let end = directory.path.length; end <= path.length; end++) {
+      const stem = path.slice(0, end);
+      if (stem + SLASH <= path || stem.includes(SLASH, directory.path.length)) continue;
+      const wasListed = listed?.includes(stem);
+      if (await this.keys.hasLevel(stem + SLASH, revision)) {
+        if (wasListed !== false) return true;
+      } else if (!wasListed && (await this.keys.entry(stem, revision)) !== undefined) return true;
+    }
+    return false;
   }
 
   /** Position 1 is that of the level's own value; each key or level in it has one of those that follow. */
@@ -204,8 +239,9 @@ export class StoreFiles implements FileSystem<StoreFile> {
     const cookieAt = (position: bigint): bigint => BigInt(revision % REVISIONS) * POSITIONS + position;
     const own = after === 0n ? await this.ownValueOf(target, revision) : undefined;
     if (own !== undefined) yield { name: VALUE_NAME, cookie: cookieAt(1n), file: own };
+    let listed: Mark["listed"] = after <= 1n ? [] : mark?.listed;
     let position = mark === undefined ? 1n : after - 1n;
-    for (let from: Buffer | undefined = mark ?? Buffer.alloc(0); from !== undefined; ) {
+    for (let from: Buffer | undefined = mark?.key ?? Buffer.alloc(0); from !== undefined; ) {
       // Without a mark, as after a restart, the position is counted out in answers as large as they come.
       const most = after - position > limit ? {} : { limit: limit + 2 };
       const { entries, next } = await this.keys.page(target.path, {
@@ -227,7 +263,8 @@ export class StoreFiles implements FileSystem<StoreFile> {
           (level > last && next ? await this.keys.hasLevel(level, revision) : paths.has(level))
         )
           continue;
-        this.marks.set(`${id} ${cookie}`, entry.key);
+        listed = listed?.filter((earlier) => earlier + SLASH > path).concat(entry.isLevel ? [] : [path]);
+        this.marks.set(`${id} ${cookie}`, { key: entry.key, path, listed });
         const name = nameOf(path.slice(target.path.length, entry.isLevel ? -1 : undefined), this.keys.hashOf);
         yield { name, cookie, file: this.childOf(target, entry, revision) };
       }
