@@ -1,3 +1,4 @@
+import { TICK_MS } from "../../src/kv/node/ticker.ts";
 import { RAFT_HELLO } from "../../src/kv/gen/raft.ts";
 import type { MemberNode } from "../../src/kv/server/member.ts";
 import { majorityOf } from "../../src/raft/quorum.ts";
@@ -117,7 +118,8 @@ export class LeadershipWatch {
       sight.heardMs = nowMs;
       return;
     }
-    const patienceMs = NOTICED_AFTER_TIMEOUTS * this.electionTimeoutMs + 2 * LOOK_EVERY_MS;
+    const timeoutMs = this.electionTimeoutMs + 2 * server.raft["state"].roundTripTicks * TICK_MS;
+    const patienceMs = NOTICED_AFTER_TIMEOUTS * timeoutMs + 2 * LOOK_EVERY_MS;
     if (nowMs - sight.heardMs > patienceMs + ON_THEIR_WAY_MS)
       this.complain(`server ${server.id} still leads, though it has heard no majority for long`);
     if (nowMs - sight.lackedMs > patienceMs)
@@ -164,7 +166,9 @@ export class LeadershipWatch {
 
   /** Nothing keeps `other` from answering `server`: it also was met on this connection, before which it is sent nothing. */
   private answers(server: SimulatedServer, other: SimulatedServer): boolean {
-    return isWell(other) && !this.cluster.network.awaits(server.address, other.address, RAFT_HELLO);
+    const { network } = this.cluster;
+if (network.isImpaired(server.address, other.address)) return false;
+    return isWell(other) && !network.awaits(server.address, other.address, RAFT_HELLO);
   }
 
   /**

@@ -26,7 +26,7 @@ const ADDITIONS: Readonly<Record<string, readonly (readonly [before: string, add
     ],
   ],
   "src/kv/procedures.ts": [
-    ["KV_NULL,\n  KV_PUT", "KV_PLANTED,\n"],
+    ["KV_PUT,\n  KV_QUOTA_BYTES", "KV_PLANTED,\n"],
     [
       "null: { call: KV_NULL",
       `planted: { call: KV_PLANTED, route: "log", touches: writesKey, again: "inSession", since: ${FEATURE_LEVEL + 1} },\n`,

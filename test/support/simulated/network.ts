@@ -125,6 +125,11 @@ export class SimulatedNetwork {
     this.hosts.get(address)?.dropConnections();
   }
 
+  /** Whether the link is slow, or `from` still uses a dropped connection on it. */
+  isImpaired(from: string, to: string): boolean {
+    return this.shapeOf(from, to) !== undefined || this.hosts.get(from)?.usesDroppedConnection(to) === true;
+  }
+
   /** The bytes that have crossed a shaped link in one direction. */
   sentBytes(from: string, to: string): number {
     return this.wires.get(wayOf(from, to))?.sentBytes ?? 0;
@@ -350,6 +355,11 @@ export class SimulatedHost {
     return () => {
       isStopped = true;
     };
+  }
+
+  /** @internal */
+  usesDroppedConnection(address: string): boolean {
+    return this.outgoing.some(({ to, traffic }) => to === address && traffic?.isDropped === true);
   }
 
   /** @internal */
