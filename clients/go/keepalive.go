@@ -23,6 +23,8 @@ type kept struct {
 	giveBack func(context.Context) error
 	// isReleased is true once a server has confirmed the release.
 	isReleased atomic.Bool
+	// workDone is closed when WithLock returns. It is nil for other locks and for leases.
+	workDone <-chan struct{}
 
 	mu sync.Mutex
 	// Nobody else can have it for ttl after since, which was taken before the call was sent.
@@ -122,13 +124,39 @@ func (k *kept) release(ctx context.Context, cause *lostError) error {
 	return err
 }
 
+// shutDown releases the lock or lease. If WithLock is using it, shutDown cancels the work instead, and waits until
+// WithLock has released the lock or the lock expires.
+func (k *kept) shutDown(ctx context.Context) error {
+	cause := &lostError{what: k.what, why: "the client was shut down"}
+	if k.workDone == nil {
+		return k.release(ctx, cause)
+	}
+	expired := time.After(k.left())
+	k.end(cause)
+	select {
+	case <-k.workDone:
+	case <-expired:
+	case <-k.client.open.Done():
+	}
+	return ctx.Err()
+}
+
+// validUntil returns a time a little before the servers may give the lock or lease away, because clocks drift.
+// The caller must hold mu.
+func (k *kept) validUntil() time.Duration { return k.since + k.ttl - k.ttl/20 }
+
+func (k *kept) mayHaveExpired() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return now() >= k.validUntil()
+}
+
 func (k *kept) lose(why string) { k.end(&lostError{what: k.what, why: why}) }
 
 func (k *kept) left() time.Duration {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	// It counts as lost a little before the servers may give it away, because clocks drift.
-	left := k.since + k.ttl - k.ttl/20 - now()
+	left := k.validUntil() - now()
 	if left <= 0 {
 		k.lose("it could not be renewed in time")
 	} else if k.client.open.Err() != nil {

@@ -56,6 +56,8 @@ func (c *Client) Close() error {
 // Shutdown closes the client gracefully. It rejects new calls, cancels watches and lock waits, and waits for the calls
 // in flight. It then releases the client's locks, and revokes the leases that Lease created. Stop any work that relies
 // on them first. If ctx ends before that is complete, Shutdown continues like Close and returns an error.
+//
+// A function that runs under WithLock has its context canceled, and its lock is released only after it has returned.
 func (c *Client) Shutdown(ctx context.Context) error {
 	defer c.Close()
 	stop := context.AfterFunc(ctx, func() { c.Close() })
@@ -75,7 +77,7 @@ func (c *Client) Shutdown(ctx context.Context) error {
 	owned = slices.DeleteFunc(owned, func(held *kept) bool { return held.Err() != nil })
 	results := make(chan error)
 	for _, held := range owned {
-		go func() { results <- held.release(ctx, &lostError{what: held.what, why: "the client was shut down"}) }()
+		go func() { results <- held.shutDown(ctx) }()
 	}
 	var failures []error
 	for range owned {

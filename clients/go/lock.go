@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"iter"
 	"regexp"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	wire "sundial.example/kv/gen/kv"
@@ -36,6 +38,18 @@ type Lock struct {
 // Lock acquires a lock. It waits until ctx is canceled, and keeps retrying during outages. Canceling ctx after the
 // lock is acquired does not release the lock.
 func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*Lock, error) {
+	return c.acquire(ctx, name, options, &criticalSection{})
+}
+
+// criticalSection is the state that WithLock shares with its lock.
+type criticalSection struct {
+	// done is closed when WithLock returns. It is nil for a lock from Client.Lock.
+	done chan struct{}
+	// wasDeleted is true if the release found that somebody else had deleted the queue entry.
+	wasDeleted atomic.Bool
+}
+
+func (c *Client) acquire(ctx context.Context, name string, options LockOptions, section *criticalSection) (*Lock, error) {
 	if err := checkPair(name, options.Value); err != nil {
 		return nil, err
 	}
@@ -75,7 +89,7 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 			place = ok.Place
 		// An answer that took long would give a lock that is about to be lost.
 		case ok.Held && now()-since < duration(ok.ValidMs)/2:
-			return c.hold(ok, since), nil
+			return c.hold(ok, since, section), nil
 		case place == nil:
 			place = ok.Place
 		// A server with too many waiters answers at once.
@@ -97,12 +111,15 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 func (c *Client) WithLock(
 	ctx context.Context, name string, options LockOptions, work func(context.Context, *Lock) error,
 ) error {
-	lock, err := c.Lock(ctx, name, options)
+	section := &criticalSection{done: make(chan struct{})}
+	defer close(section.done)
+	lock, err := c.acquire(ctx, name, options, section)
 	if err != nil {
 		return err
 	}
 	// A failed release does not undo the work, and the lock then expires.
-	defer lock.Release(ctx)
+	release := sync.OnceFunc(func() { _ = lock.Release(ctx) })
+	defer release()
 	guarded, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	check := func() {
@@ -113,8 +130,12 @@ func (c *Client) WithLock(
 	stop := context.AfterFunc(lock.ctx, check)
 	defer stop()
 	err = work(&heldContext{guarded, check}, lock)
+	release()
 	if lost, isLost := lock.Err().(*lostError); isLost && !lost.isDeliberate && !errors.Is(err, lost) {
 		return errors.Join(err, lost)
+	}
+	if section.wasDeleted.Load() && !errors.Is(err, ErrLost) {
+		return errors.Join(err, &lostError{what: lock.what, why: "it was deleted or revoked"})
 	}
 	return err
 }
@@ -123,9 +144,6 @@ func (c *Client) WithLock(
 func (c *Client) leaveQueue(ctx context.Context, place []byte) error {
 	args := wire.KvDeleteArgs{Key: place}
 	_, err := write(ctx, c, wire.KvV1Client.Delete, &args, &args.Session, &args.Sequence, releaseOptions)
-	if errors.Is(err, ErrNotFound) {
-		return nil
-	}
 	return err
 }
 
@@ -134,7 +152,7 @@ func (c *Client) askTurn(ctx context.Context, place []byte, l callOptions) (wire
 	return call(ctx, c, wire.KvV1Client.LockWait, wire.KvLockWaitArgs{Place: place, WaitMs: milliseconds(l.wait)}, l)
 }
 
-func (c *Client) hold(ok *wire.KvLockOk, since time.Duration) *Lock {
+func (c *Client) hold(ok *wire.KvLockOk, since time.Duration, section *criticalSection) *Lock {
 	renew := func(ctx context.Context, l callOptions) (time.Duration, error) {
 		res, err := c.askTurn(ctx, ok.Place, l)
 		if err != nil {
@@ -142,9 +160,23 @@ func (c *Client) hold(ok *wire.KvLockOk, since time.Duration) *Lock {
 		}
 		return duration(res.Result.Ok.ValidMs), nil
 	}
-	leave := func(ctx context.Context) error { return c.leaveQueue(ctx, ok.Place) }
+	var held *kept
+	var releases atomic.Int32
+	leave := func(ctx context.Context) error {
+		releases.Add(1)
+		err := c.leaveQueue(ctx, ok.Place)
+		if !errors.Is(err, ErrNotFound) {
+			return err
+		}
+		// A repeated or late release proves nothing: another one may have deleted the entry, or it may have expired.
+		if releases.Load() == 1 && !held.mayHaveExpired() {
+			section.wasDeleted.Store(true)
+		}
+		return nil
+	}
 	what := fmt.Sprintf("the lock at %q", ok.Place)
-	held := c.keep(what, since, duration(ok.ValidMs), renew, leave)
+	held = c.keep(what, since, duration(ok.ValidMs), renew, leave)
+	held.workDone = section.done
 	c.releaseOnShutdown(held)
 	return &Lock{held, string(ok.Place), ok.Ticket}
 }

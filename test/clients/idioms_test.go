@@ -230,7 +230,29 @@ func TestWithLockReleasesAfterAPanicAndReportsOnlyAnUnintendedLoss(t *testing.T)
 		run(func(context.Context, *kv.Lock) error { panic("failed") })
 	}()
 	is(t, run(func(ctx context.Context, lock *kv.Lock) error { return lock.Release(ctx) }), nil)
-	is(t, run(func(context.Context, *kv.Lock) error { return client.Shutdown(ctx) }), kv.ErrLost)
+	is(t, run(func(ctx context.Context, lock *kv.Lock) error {
+		_, err := client.Delete(ctx, lock.Place)
+		return err
+	}), kv.ErrLost)
+	is(t, run(func(ctx context.Context, _ *kv.Lock) error { return client.Shutdown(ctx) }), kv.ErrLost)
+}
+
+func TestShutdownReleasesALockOnlyAfterItsWorkHasReturned(t *testing.T) {
+	client, rival := connect(t, os.Getenv("SUNDIAL_SERVERS")), connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	options := kv.LockOptions{TTL: time.Hour, NoWait: true}
+	stopped := make(chan error, 1)
+	is(t, client.WithLock(ctx, "busy", options, func(guarded context.Context, _ *kv.Lock) error {
+		go func() { stopped <- client.Shutdown(ctx) }()
+		<-guarded.Done()
+		for range 5 {
+			_, err := rival.Lock(ctx, "busy", options)
+			is(t, err, kv.ErrConflict)
+		}
+		return nil
+	}), kv.ErrLost)
+	is(t, <-stopped, nil)
+	_, err := rival.Lock(ctx, "busy", options)
+	is(t, err, nil)
 }
 
 func TestACancelledIteratorYieldsNoBufferedItems(t *testing.T) {

@@ -11,7 +11,7 @@ from ._blocking import Cancellation, run, run_cleanup
 from ._core.lists import Entry, HistoryPage, Version
 from ._core.watch import Batch, Change
 from ._core.writes import Branch
-from ._handles import retain
+from ._handles import thread_locks
 from ._keys import EVERYTHING, Bytes, Span
 from ._lease_ids import LeaseLike
 from ._leases import Lease, Lock
@@ -65,10 +65,10 @@ class Client:
     def shutdown(self, *, timeout: float | None = None, cancel: Cancellation | None = None) -> None:
         """Lets calls in flight finish, releases the client's locks and leases, and closes the client.
 
-        If another thread is inside the `with` block of a lock, that lock is released when the block ends. Anything
+        If any thread is inside the `with` block of a lock, that lock is released when the block ends. Anything
         that has not finished after `timeout` is treated as in `close`.
         """
-        run_cleanup(self._client._shut_down(timeout, threading.current_thread()), cancel)
+        run_cleanup(self._client._shut_down(timeout, [threading.current_thread()]), cancel)
 
     def get(
         self,
@@ -305,7 +305,7 @@ class Client:
         Other clients can read `value` with `holders`.
         """
         lock = Lock(run(self._client.lock(name, ttl=ttl, wait=wait, value=value, timeout=timeout), cancel))
-        retain(lock, threading.current_thread())
+        thread_locks().add(lock)
         return lock
 
     def holders(

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import threading
 import weakref
 from contextvars import ContextVar
 
@@ -13,11 +15,18 @@ from ._core.locks import LockHold
 class Handle:
     def __init__(self, hold: Hold) -> None:
         self._hold = hold
+        self._retained_in: weakref.WeakSet[AcquiredLocks] = weakref.WeakSet()
         if hold.is_owned:
             hold.handle = weakref.ref(self)
 
     def __reduce__(self) -> tuple[object, ...]:
         raise TypeError("a lock or lease cannot be copied or pickled; pass lease.id or lock.ticket instead")
+
+    def _enter(self, caller: object) -> None:
+        self._hold.enter(caller)
+        # The `with` statement refers to this object for as long as the program relies on it.
+        for acquired in self._retained_in:
+            acquired.discard(self)
 
     @property
     def held(self) -> bool:
@@ -62,31 +71,44 @@ class LockHandle(Handle):
         return self._hold.place
 
 
-class _AcquiredLocks:
-    """The locks that one thread or task has acquired."""
+class AcquiredLocks:
+    """Protects locks from garbage collection while a thread, task or `asyncio.to_thread` call runs.
+
+    That code may rely on a lock without having stored it in a variable.
+    """
 
     def __init__(self, caller: object) -> None:
         self.caller = weakref.ref(caller)
-        self._locks: list[LockHandle] = []
+        self._locks: set[Handle] = set()
         self._prune_at = 0
 
-    def add(self, lock: LockHandle) -> None:
+    def add(self, lock: Handle) -> None:
         if len(self._locks) >= self._prune_at:
-            self._locks = [other for other in self._locks if other.held]
+            self._locks -= {other for other in self._locks.copy() if not other.held}
             self._prune_at = 2 * len(self._locks)
-        self._locks.append(lock)
+        self._locks.add(lock)
+        lock._retained_in.add(self)
+
+    def discard(self, lock: Handle) -> None:
+        self._locks.discard(lock)
 
 
-_acquired: ContextVar[_AcquiredLocks] = ContextVar("sundial locks")
+_thread_locks: ContextVar[AcquiredLocks] = ContextVar("sundial thread locks")
+_task_locks: ContextVar[AcquiredLocks] = ContextVar("sundial task locks")
 
 
-def retain(lock: LockHandle, caller: object) -> None:
-    """Protects a lock from garbage collection while the current thread, task or `asyncio.to_thread` call runs.
+def thread_locks() -> AcquiredLocks:
+    return _locks_of(threading.current_thread(), _thread_locks)
 
-    That code may rely on the lock without having stored it in a variable.
-    """
-    acquired = _acquired.get(None)
+
+def task_locks() -> AcquiredLocks | None:
+    task = asyncio.current_task() if asyncio._get_running_loop() else None
+    return None if task is None else _locks_of(task, _task_locks)
+
+
+def _locks_of(caller: object, variable: ContextVar[AcquiredLocks]) -> AcquiredLocks:
+    acquired = variable.get(None)
     if acquired is None or acquired.caller() is not caller:
-        acquired = _AcquiredLocks(caller)
-        _acquired.set(acquired)
-    acquired.add(lock)
+        acquired = AcquiredLocks(caller)
+        variable.set(acquired)
+    return acquired

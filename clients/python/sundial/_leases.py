@@ -20,12 +20,16 @@ class _BlockingHandle(Handle):
 
     def __enter__(self: Self) -> Self:
         """Raises LostError unless the lock or lease is held, and RuntimeError if another block is using it."""
-        self._hold.enter(threading.current_thread())
+        self._enter(threading.current_thread())
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
         """Raises LostError if the lock or lease was lost inside the block, unless the block raised an exception."""
-        run_cleanup(self._inner.__aexit__(kind))
+        try:
+            run_cleanup(self._inner.__aexit__(kind))
+        finally:
+            # A signal handler may have raised an exception before the release started.
+            self._hold.has_exited = True
 
     def wait_lost(self, timeout: float = math.inf, *, cancel: Cancellation | None = None) -> bool:
         """Waits up to `timeout` seconds for the lock or lease to be lost. Returns True if it is not held."""

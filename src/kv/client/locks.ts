@@ -1,6 +1,7 @@
 import type { KvLockOk } from "../gen/kv.ts";
 import type { KvCallOptions } from "./call-options.ts";
 import type { ClientCore } from "./client-core.ts";
+import { KvLostError } from "./errors.ts";
 import { type Held, KeepAlive } from "./keep-alive.ts";
 import type { KvBytes } from "./key-value-bytes.ts";
 import { CLEANUP_WAIT_MS } from "./lifecycle.ts";
@@ -38,6 +39,7 @@ export class KvLock {
   private readonly core: ClientCore;
   private readonly alive: KeepAlive;
   private released: Promise<void> | undefined;
+  private wasDeleted = false;
 
   /** @internal See `KvClient.lock`. */
   constructor(core: ClientCore, name: Uint8Array, { place, ticket }: KvLockOk, held: Held) {
@@ -98,6 +100,8 @@ export class KvLock {
       this.signal.throwIfAborted();
       const result = await work(this);
       this.alive.throwIfExpired();
+      await this.release();
+      if (this.wasDeleted) throw new KvLostError(`the lock ${this.name} is lost: it was deleted or revoked`);
       return result;
     } finally {
       await this.release();
@@ -109,6 +113,10 @@ export class KvLock {
     const { core } = this;
     const waitMs = this.isHeld ? core.timeoutMs : CLEANUP_WAIT_MS;
     this.alive.end();
-    return core.lifecycle.cleanUp(leaveQueue(core, this.place), waitMs);
+    const leaving = leaveQueue(core, this.place).then((deleted) => {
+      // After a slow release, the entry may have expired when the work had already finished.
+      this.wasDeleted = deleted === undefined && this.leftMs > 0;
+    });
+    return core.lifecycle.cleanUp(leaving, waitMs);
   }
 }

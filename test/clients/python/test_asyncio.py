@@ -1,9 +1,11 @@
 """The asyncio client with cancellation, many tasks and several event loops."""
 
 import asyncio
+import gc
 import itertools
 import threading
 import unittest
+import weakref
 from collections.abc import Coroutine, Generator
 from typing import Any
 
@@ -69,6 +71,20 @@ class AsyncioClient(unittest.IsolatedAsyncioTestCase):
                     task.result()
                     self.assertGreaterEqual(step, 6)
                     break
+
+    async def test_a_lock_from_wait_for_is_kept_without_a_variable(self) -> None:
+        lock = weakref.ref(await asyncio.wait_for(self.kv.lock("unassigned", ttl=LONG), 60))
+        await self.kv.get("k")
+        gc.collect()
+        self.assertIsNotNone(lock())
+
+    async def test_shutdown_does_not_wait_for_the_block_that_awaits_it(self) -> None:
+        client = sundial.aio.Client([ADDRESS], timeout=60)
+        with self.assertRaises(sundial.LostError):
+            async with client.lock("enclosing", ttl=LONG) as lock:
+                await asyncio.wait_for(client.shutdown(), 30)
+                self.assertIsNotNone(await self.kv.get(lock.place))
+        self.assertIsNone(await self.kv.get(lock.place))
 
     async def test_forty_tasks_take_turns(self) -> None:
         events: list[int] = []

@@ -152,6 +152,33 @@ class BlockingClient(unittest.TestCase):
             self.assertIsNotNone(self.kv.get(lock.place))
         self.wait_for_queue("busy", 0)
 
+    def test_shutdown_inside_a_block_releases_the_lock_when_the_block_ends(self) -> None:
+        client = sundial.Client([ADDRESS], timeout=60)
+        with self.assertRaises(sundial.LostError), client.lock("own", ttl=LONG) as lock:
+            client.shutdown()
+            self.assertIsNotNone(self.kv.get(lock.place))
+        self.wait_for_queue("own", 0)
+
+    def test_a_lock_is_released_if_the_end_of_its_block_is_interrupted(self) -> None:
+        lock = self.kv.lock("exiting", ttl=LONG)
+        interrupt = mock.Mock(side_effect=KeyboardInterrupt)
+        with self.assertRaises(KeyboardInterrupt), mock.patch.object(sundial.aio.Lock, "__aexit__", interrupt), lock:
+            pass
+        self.wait_for_queue("exiting", 0)
+        # A signal handler can also raise before the first statement of `__exit__`.
+        with mock.patch.object(sundial.Lock, "__exit__", return_value=None), self.kv.lock("exiting", ttl=LONG):
+            pass
+        self.wait_for_queue("exiting", 0)
+
+    def test_releasing_a_lost_lock_does_not_hide_the_loss(self) -> None:
+        with self.assertRaises(sundial.LostError), self.kv.lock("hidden", ttl=LONG) as lock:
+            self.kv.close()
+            lock.release()
+
+    def test_a_block_fails_if_its_release_finds_the_lock_deleted(self) -> None:
+        with self.assertRaises(sundial.LostError), self.kv.lock("deleted", ttl=LONG) as lock:
+            self.kv.delete(lock.place)
+
     def test_leases_need_no_threads_of_their_own(self) -> None:
         self.kv.get("k")
         leases = [self.kv.lease(LONG) for _ in range(20)]

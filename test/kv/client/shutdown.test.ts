@@ -2,7 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
-import { KvCancelledError, type KvClient, KvUnavailableError } from "../../../src/kv/index.ts";
+import { KvCancelledError, type KvClient, KvLostError, KvUnavailableError } from "../../../src/kv/index.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { SimulatedCluster } from "../../support/simulated/cluster.ts";
 
@@ -87,6 +87,11 @@ simulated(
     assert.is(await other.count(), 0);
   },
 );
+
+simulated("withLock fails if its release finds the lock deleted", async ({ kv, other }) => {
+  const working = kv.withLock("jobs", (lock) => other.delete(lock.place));
+  await failureOfClass(KvLostError, working);
+});
 
 simulated("withLock succeeds if the callback releases the lock itself", async ({ kv, sleep }) => {
   const result = kv.withLock(

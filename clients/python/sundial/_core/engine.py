@@ -86,8 +86,7 @@ class Operation:
         self.kind = kind
         self.timeout = engine.cluster.timeout if timeout is None else timeout
         self.deadline = time.monotonic() + self.timeout
-        #: Whether any request has been sent.
-        self.has_sent = False
+        self.requests_sent = 0
         #: Added to the deadline when the first request is sent.
         self.extension = 0.0
         self._is_stopped = False
@@ -110,10 +109,14 @@ class Operation:
         is_cancelled = self._paused is not None and self._paused.cancelled()
         return is_cancelled or self._is_stopped or self.kind in self.engine.stopped_kinds or self.time_left <= 0
 
+    @property
+    def has_sent(self) -> bool:
+        return self.requests_sent > 0
+
     def note_sent(self) -> None:
         if not self.has_sent:
-            self.has_sent = True
             self.deadline += self.extension
+        self.requests_sent += 1
 
     def restart_timeout(self) -> None:
         self.deadline = time.monotonic() + self.timeout

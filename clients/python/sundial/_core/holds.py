@@ -13,7 +13,7 @@ from collections.abc import Callable
 
 from .._errors import LostError
 from .engine import Engine, Operation, wait_until
-from .tasks import call_later
+from .tasks import call_later, spawn
 
 _RENEW_SHARE = 1 / 3
 # A hold counts as lost a little before the servers may give it away, because clocks drift.
@@ -53,9 +53,11 @@ class Hold(ABC):
         self.handle: weakref.ref[object] | None = None
         #: The thread or task that is inside the `with` block.
         self.entered_by: object = None
-        #: Whether the application itself has ended the hold.
+        #: Whether the application itself has ended the hold, before it was lost.
         self.is_given_up = False
         self.is_detached = False
+        #: Whether the `with` block has ended. The keeper then releases the hold, if the block failed to do so.
+        self.has_exited = False
         self._since = since
         self._ttl = ttl
         self._renewed_at = time.time()
@@ -76,11 +78,15 @@ class Hold(ABC):
     def is_inherited(self) -> bool:
         return self.engine.pid != os.getpid()
 
+    @property
+    def valid_until(self) -> float:
+        return self._since + self._ttl * _VALID_SHARE
+
     def time_left(self) -> float:
         if self.is_inherited:
             return 0
         with self._guard:
-            left = self._since + self._ttl * _VALID_SHARE - lease_clock()
+            left = self.valid_until - lease_clock()
             if left <= 0:
                 self._end_reason = self._end_reason or "it could not be renewed in time"
             return 0 if self._end_reason else left
@@ -102,7 +108,8 @@ class Hold(ABC):
         if self.is_inherited:
             return
         with self._guard:
-            self.is_given_up = self.is_detached = True
+            self.is_given_up |= self.time_left() > 0
+            self.is_detached = True
             self._end_reason = self._end_reason or "it was detached"
 
     def end(self, reason: str) -> None:
@@ -112,6 +119,12 @@ class Hold(ABC):
             self._renewing.cancel()
         for wake in self._waiters:
             wake()
+
+    def note_deleted(self) -> None:
+        """Records that the release found nothing to delete, so the hold had been lost earlier."""
+        with self._guard:
+            self.is_given_up = False
+            self._end_reason = "it was deleted or revoked"
 
     def release(self) -> asyncio.Task[None]:
         self.end("it was released")
@@ -160,6 +173,7 @@ class Keeper:
         self.engine = engine
         self._holds: set[Hold] = set()
         self._timer: asyncio.TimerHandle | None = None
+        self._closing: asyncio.Task[None] | None = None
 
     def add(self, hold: Hold) -> None:
         self._holds.add(hold)
@@ -173,6 +187,8 @@ class Keeper:
             if hold.time_left() == 0:
                 hold.end("it could not be renewed in time")
                 self._holds.remove(hold)
+            elif hold.has_exited:
+                hold.release()
             elif hold.handle is not None and hold.handle() is None:
                 _logger.warning("releasing %s, because the program has no reference to it", hold.description)
                 hold.release()
@@ -186,7 +202,7 @@ class Keeper:
             hold.end("the client is closed")
         await self.engine.close()
 
-    async def shut_down(self, timeout: float, caller: object) -> None:
+    async def shut_down(self, timeout: float, callers: list[object]) -> None:
         """Lets calls finish, releases the holds and closes the engine (rule 8.4)."""
         deadline = time.monotonic() + timeout
         self.engine.stop("wait")
@@ -195,11 +211,23 @@ class Keeper:
             holds = [hold for hold in self._holds if hold.time_left() > 0]
             for hold in holds:
                 hold.end("the client was shut down")
-                # A block that another thread or task is still running releases its lock when it ends.
-                if hold.is_owned and hold.entered_by in (None, caller):
+                # A block that is still running releases its lock when it ends.
+                if hold.is_owned and hold.entered_by is None:
                     hold.release()
-            await wait_until(
-                lambda: self.engine.is_idle and all(hold.entered_by in (None, caller) for hold in holds), deadline
-            )
+            await self._wait_for_blocks([hold for hold in holds if hold.entered_by not in callers], deadline)
+            if any(hold.entered_by is not None for hold in holds) and time.monotonic() < deadline:
+                # The caller's own blocks can end only after this call, and need a connection for their releases.
+                self.engine.stop("call")
+                self._closing = spawn(self._close_after_blocks(holds, deadline))
+        finally:
+            if self._closing is None:
+                await self.close()
+
+    async def _wait_for_blocks(self, holds: list[Hold], deadline: float) -> None:
+        await wait_until(lambda: self.engine.is_idle and all(hold.entered_by is None for hold in holds), deadline)
+
+    async def _close_after_blocks(self, holds: list[Hold], deadline: float) -> None:
+        try:
+            await self._wait_for_blocks(holds, deadline)
         finally:
             await self.close()

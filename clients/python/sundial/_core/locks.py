@@ -34,7 +34,10 @@ class LockHold(Hold):
         return 0 if entry is None else entry.valid_ms / 1000
 
     async def send_release(self, operation: Operation) -> None:
-        await _unlock(operation, self.place)
+        status = await _unlock(operation, self.place)
+        # A repeated or late request proves nothing: the first one may have deleted the entry, or it may have expired.
+        if status == KvStatus.KV_NOT_FOUND and operation.requests_sent == 1 and lease_clock() < self.valid_until:
+            self.note_deleted()
 
 
 class LockWaiter:
@@ -157,6 +160,6 @@ async def _poll(operation: Operation, place: bytes, wait: float, try_timeout: fl
     return result.ok
 
 
-async def _unlock(operation: Operation, place: bytes) -> None:
+async def _unlock(operation: Operation, place: bytes) -> KvStatus:
     args = kv.KvDeleteArgs(procedures.NO_SESSION, 0, place, kv.KvCondition(kv.KvWhen.KV_ALWAYS))
-    await call(operation, procedures.UNLOCK, args)
+    return (await call(operation, procedures.UNLOCK, args)).result.status

@@ -20,13 +20,13 @@ from .._core.source import Flattened
 from .._core.watch import Batch, Change, Watch
 from .._core.writes import Branch
 from .._errors import ClosedError, refusal
-from .._handles import retain
+from .._handles import AcquiredLocks, task_locks
 from .._keys import EVERYTHING, Bytes, Span, key_bytes, to_bytes
 from .._lease_ids import LeaseLike, lease_id
 from .._options import ListOptions, ReadOptions
 from ..gen import kv
 from ..gen.kv import KvListWhat
-from ._leases import Acquisition, Lease, Lock
+from ._leases import Acquisition, Lease, Lock, calling_tasks
 from ._stream import Stream
 
 if TYPE_CHECKING:
@@ -76,7 +76,7 @@ class Client:
 
     async def shutdown(self, *, timeout: float | None = None) -> None:
         """Lets calls in flight finish, releases the client's locks and leases, and closes the client."""
-        await self._shut_down(timeout, asyncio.current_task())
+        await self._shut_down(timeout, calling_tasks())
 
     async def get(
         self, key: Bytes, *, revision: int = 0, serializable: bool = False, timeout: float | None = None
@@ -232,7 +232,7 @@ class Client:
         self, name: Bytes, *, ttl: float = 10, wait: float = math.inf, value: Bytes = b"", timeout: float | None = None
     ) -> Acquisition[Lock]:
         """Acquires a lock, waiting if necessary. Use it with `async with` or `await`."""
-        return Acquisition(self._hold_lock(key_bytes(name), to_bytes(value), ttl, wait, timeout))
+        return Acquisition(self._hold_lock(key_bytes(name), to_bytes(value), ttl, wait, timeout, task_locks()))
 
     def holders(self, name: Bytes, *, timeout: float | None = None) -> Stream[kv.KvPair | None]:
         """Yields the current holder of a lock and then each new holder, or None when the lock is free."""
@@ -248,12 +248,17 @@ class Client:
         keeper.add(hold)
         return Lease(hold)
 
-    async def _hold_lock(self, name: bytes, value: bytes, ttl: float, wait: float, timeout: float | None) -> Lock:
+    async def _hold_lock(
+        self, name: bytes, value: bytes, ttl: float, wait: float, timeout: float | None, requester: AcquiredLocks | None
+    ) -> Lock:
         keeper = self._keeper()
         hold = await LockWaiter(keeper.engine, name, value, ttl, wait).acquire(timeout)
         keeper.add(hold)
         lock = Lock(hold)
-        retain(lock, asyncio.current_task())
+        # With `wait_for` or `gather`, the task that called `lock` is not the one that runs this code.
+        for acquired in (requester, task_locks()):
+            if acquired is not None:
+                acquired.add(lock)
         return lock
 
     def _operation(self, timeout: float | None) -> Operation:
@@ -273,9 +278,9 @@ class Client:
             self._keepers[loop] = Keeper(Engine(self._cluster))
         return self._keepers[loop]
 
-    async def _shut_down(self, timeout: float | None, caller: object) -> None:
+    async def _shut_down(self, timeout: float | None, callers: list[object]) -> None:
         limit = self._cluster.timeout if timeout is None else checked_timeout(timeout)
-        await self._close_with(lambda keeper: keeper.shut_down(limit, caller))
+        await self._close_with(lambda keeper: keeper.shut_down(limit, callers))
 
     async def _close_with(self, close: Callable[[Keeper], Coroutine[Any, Any, None]]) -> None:
         self._is_closed = True

@@ -2,7 +2,9 @@ from __future__ import annotations
 
 import asyncio
 import math
+import weakref
 from collections.abc import Coroutine, Generator
+from contextvars import ContextVar
 from typing import Any, TypeVar
 
 from .._core.cluster import checked_timeout, seconds
@@ -11,20 +13,28 @@ from .._handles import Handle, LeaseHandle, LockHandle
 
 Held = TypeVar("Held", bound="AsyncHandle")
 
+_entering_task: ContextVar[weakref.ref[object]] = ContextVar("sundial entering task")
+
+
+def calling_tasks() -> list[object]:
+    """Returns the current task, and the task that started it from an `async with` block, as `wait_for` does."""
+    parent = _entering_task.get(None)
+    return [asyncio.current_task(), None if parent is None else parent()]
+
 
 class AsyncHandle(Handle):
     async def __aenter__(self: Held) -> Held:
         """Raises LostError unless the lock or lease is held, and RuntimeError if another block is using it."""
-        self._hold.enter(asyncio.current_task())
+        task = asyncio.current_task()
+        self._enter(task)
+        _entering_task.set(weakref.ref(task))
         return self
 
     async def __aexit__(self, kind: object, *_: object) -> None:
         """Raises LostError if the lock or lease was lost inside the block, unless the block raised an exception."""
-        try:
-            if kind is None and not self._hold.is_given_up:
-                self.check()
-        finally:
-            await self.release(timeout=None if kind is None else CLEANUP_WAIT)
+        await self.release(timeout=None if kind is None else CLEANUP_WAIT)
+        if kind is None and not self._hold.is_given_up:
+            self.check()
 
     async def wait_lost(self, timeout: float = math.inf) -> bool:
         """Waits up to `timeout` seconds for the lock or lease to be lost. Returns True if it is not held."""
@@ -44,7 +54,7 @@ class AsyncHandle(Handle):
         if timeout is None:
             timeout = self._hold.engine.cluster.timeout if self.held else CLEANUP_WAIT
         timeout = checked_timeout(timeout)
-        self._hold.is_given_up = True
+        self._hold.is_given_up |= self.held
         await asyncio.wait([self._hold.release()], timeout=timeout)
 
     def _require_own_loop(self) -> None:
