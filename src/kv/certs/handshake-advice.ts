@@ -63,7 +63,7 @@ export function adviceOfServer(
   if (/NOT_RETURN_A_CERTIFICATE/.test(code))
     return "it sent no certificate: create one with kv_client cert client";
   if (!/^ECONNRESET$|^EPIPE$|ALERT/.test(code)) return problemOf(code, CALLER, own) ?? reason;
-  const guess = `it may not accept ${own.directory.file}; check its error message, and compare its ca.crt with ${own.directory.authorityFile}, and its clock with ${clockText()}`;
+  const guess = `it may not accept ${own.directory.file}; check its error message, and compare its ca.crt with ${own.directory.authorityFile}, and its clock with ${clockText()}. A client that was only cancelled needs no action`;
   return `it closed the connection during the handshake: ${ownProblem(own) ?? guess}`;
 }
 

@@ -92,6 +92,8 @@ export class Fairness {
       context.reservation = call;
       // A long poll that only reads causes no work while it waits, so it stays out of the window.
       if (isPoll && !isWrite) return handler(args, context);
+      // A client takes a connection for dead if its pings get no response.
+      if (name === "null") return handler(args, context);
       if (this.window.admits(client, bytes)) {
         call.start();
         return handler(args, context);

@@ -7,8 +7,6 @@ const RISE_WEIGHT = 0.25;
 export class PeerPath {
   /** Grows whenever any connection hears from the server. */
   signsOfLife = 0;
-  /** The number of connections that stayed silent although the server was alive. */
-  deadConnections = 0;
   private estimateMs: number | undefined;
 
   /** The estimated round-trip time, or 0 before the first sample. */

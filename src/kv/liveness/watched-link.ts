@@ -75,7 +75,7 @@ export class WatchedLink implements Link {
   private connectionSilentMs = 0;
   private serverSilentMs = 0;
   /** The counters at the start of the silence. */
-  private readonly seen = { receivedBytes: 0, signsOfLife: 0, deadConnections: 0 };
+  private readonly seen = { receivedBytes: 0, signsOfLife: 0 };
 
   /** @param open  creates a client for the server */
   constructor(open: WatchedLink["open"], path: PeerPath, clock: LivenessClock, events: LinkEvents) {
@@ -195,7 +195,6 @@ export class WatchedLink implements Link {
       traffic.abandon(new ServerHangsError());
       this.endSilence();
     } else if (wasHeardElsewhere && hasReached(connectionSilentMs, this.deadAfterMs())) {
-      this.path.deadConnections += 1;
       traffic.abandon(new DeadConnectionError(`nothing arrived for ${connectionSilentMs} ms`));
       this.endSilence();
     } else if (!this.hasPinged && hasReached(connectionSilentMs, pingAfterMs)) {
@@ -209,8 +208,6 @@ export class WatchedLink implements Link {
   /** Nothing arrives during an upload, and the operating system does not report the upload's progress. */
   private deadAfterMs(): number {
     const baseMs = DEAD_CONNECTION_MS + 4 * this.roundTripMs;
-    // A firewall that has dropped one connection has probably dropped this one too.
-    if (this.path.deadConnections !== this.seen.deadConnections) return baseMs;
     const backlogMs = this.callsInFlight >= BACKLOG_CALLS ? BACKLOG_MS : 0;
     const bytesToPing = this.pingEndBytes - this.confirmedBytes;
     const uploadBytes = bytesToPing > 0 ? bytesToPing : this.unconfirmedBytes;
@@ -235,7 +232,6 @@ export class WatchedLink implements Link {
     this.connectionSilentMs = 0;
     this.serverSilentMs = 0;
     this.seen.signsOfLife = this.path.signsOfLife;
-    this.seen.deadConnections = this.path.deadConnections;
     this.hasPinged = false;
     this.isProbing = false;
     this.probe?.close();

@@ -243,7 +243,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     name: "followers that suspect the leader stand for election all at once",
     caughtBy: "suspect-leader",
     file: "election.ts",
-    find: "1 + rank * spacing",
+    find: "1 + rank * (spacing + 2 * state.roundTripTicks)",
     replace: "1",
   },
   {
@@ -264,7 +264,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     name: "checklist 13: the election time-out is the same each time",
     caughtBy: "election",
     file: "server-state.ts",
-    find: "ticks + this.random.below(ticks)",
+    find: "ticks + this.random.below(ticks + this.roundTripTicks)",
     replace: "ticks + (this.config.seed % ticks)",
   },
   {

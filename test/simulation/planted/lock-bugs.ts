@@ -10,9 +10,9 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "lock: a waiter counts its time from the answer",
-    file: "src/kv/client/locks.ts",
-    find: "ok)) return { since, validMs",
-    replace: "ok)) return { since: now(world), validMs",
+    file: "src/kv/client/lock-waiter.ts",
+    find: "this.holdOrLeave(entry, since)",
+    replace: "this.holdOrLeave(entry, now(core.world))",
   },
   {
     name: "lock: a ticket is used again",
