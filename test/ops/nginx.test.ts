@@ -101,4 +101,29 @@ testThatNeeds(
     }),
 );
 
+testThatNeeds(NGINX_LACK, "locks are renewed and taken while a follower hangs", () =>
+  withNginx(async ({ cluster, http }) => {
+    const leader = await cluster.leader();
+    const follower = cluster.running.find((server) => server !== leader)!;
+    // Three requests in a row reach all three servers, and leave an idle connection to each.
+    const names = ["a", "b", "c"];
+    for (const name of names) await http.ask(`PUT keys/${name}`);
+    const take = (name: string) => http.ask(`POST locks/${name}`, { body: {} });
+    const held = await Promise.all(names.map(take));
+    follower.signal("SIGSTOP");
+    try {
+      const responses = await Promise.all([
+        ...held.map(({ json }) => http.ask(`POST ${json.url.slice(4)}`)),
+        ...names.map((name) => take(`free-${name}`)),
+      ]);
+      assert.equal(
+        responses.map(({ status }) => status),
+        [200, 200, 200, 201, 201, 201],
+      );
+    } finally {
+      follower.signal("SIGCONT");
+    }
+  }),
+);
+
 test.run();
