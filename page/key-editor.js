@@ -135,5 +135,11 @@ function conflictText(before, now) {
       : "the key exists";
   if (before.expires && !exists)
     return "the key has expired or was deleted. If you save it anyway, it will never expire";
+  if (now.expires && !before.expires)
+    return "another client has given the key a time to live. If you save it anyway, it will still expire";
+  if (before.expires && !now.expires)
+    return "another client has removed the key's time to live. If you save it anyway, it will never expire";
+  if (now.expires)
+    return "another client has changed the key since you opened it. It keeps its current time to live, which may also have changed";
   return `another client has ${exists ? "changed" : "deleted"} the key since you opened it`;
 }

@@ -96,6 +96,21 @@ const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promis
     await user.sees('{"port": 2,}', "#value");
   },
 
+  async "a conflict reports a time to live that was added or removed"(user, page, kv) {
+    await kv.put("timed", "same");
+    await openKey(user, page, "timed");
+    await user.press("Edit");
+    await user.fill("Value", "mine");
+    await kv.put("timed", "same", { ttlMs: 600_000 });
+    await user.press("Save");
+    await user.sees("it will still expire");
+    await kv.put("timed", "same");
+    await user.press("Save anyway");
+    await user.sees("it will never expire");
+    await user.press("Save anyway");
+    await user.sees("mine", "#value");
+  },
+
   async "an old version is restored, also after a deletion"(user, page, kv) {
     const { revision } = await kv.put("motd", BINARY);
     await kv.put("motd", "wrong", { ttlMs: 600_000 });
