@@ -1,6 +1,7 @@
 /** Retries, pipelining and unusual requests over HTTP. `http.test.ts` runs these on both engines. */
 import * as assert from "uvu/assert";
 import type { KvClient } from "../../src/kv/client/kv-client.ts";
+import { eventually } from "../support/eventually.ts";
 import { type HttpCaller, type Json, requestHead, type Sent, statusesIn } from "../support/http-api.ts";
 
 /** `a` and `b` call different servers of one cluster. */
@@ -51,12 +52,26 @@ export const EDGE_CASES: Record<string, HttpBehaviour> = {
     const grant = keyed("grant", { ttlMs: 600_000 });
     const { json: lease } = await a.ask("POST leases", grant);
     assert.is(await b.outcome("POST leases", keyed("grant", { ttlMs: 500_000 })), "422 INVALID");
+    assert.is(await b.outcome(`DELETE leases/${lease.id}`, keyed("grant")), "422 INVALID");
     for (const key of "abcde") await a.ask(`PUT keys/granted/${key}?lease=${lease.id}`);
     for (const server of [a, b]) {
       assert.equal((await server.ask(`DELETE leases/${lease.id}`, keyed("revoke"))).json, { deleted: 5 });
       assert.equal((await server.ask("POST leases", grant)).json, lease);
       assert.is(await server.outcome(`POST leases/${lease.id}`), "410 GONE");
     }
+  },
+
+  async "a put that reuses an Idempotency-Key does not renew the first key"(a, b, kv) {
+    const put = (server: HttpCaller, key: string) =>
+      server.outcome(`PUT keys/${key}?ttlMs=777000`, keyed("reused"));
+    const leftMs = async () => (await kv.entry("reused"))!.lease!.leftMs;
+    assert.is(await put(a, "reused"), "201");
+    await eventually("the lease has aged", async () => (await leftMs()) < 775_900 || undefined);
+    assert.is(await put(b, "reused-other"), "422 INVALID");
+    assert.ok((await leftMs()) < 775_900);
+    await kv.delete("reused");
+    assert.is(await put(b, "reused"), "201");
+    assert.is(await kv.entry("reused"), undefined);
   },
 
   async "a rejected put with an Idempotency-Key leaves no lease"(a, b) {

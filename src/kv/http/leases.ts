@@ -47,6 +47,25 @@ export async function withOwnLease(
 ): Promise<Reply> {
   const { kv, idempotency, timeoutMs } = request;
   const id = newLeaseId(request, ttlMs, true);
+  const fact = `put with ${id}`;
+  if (await idempotency?.isMarked(fact)) {
+    // The put comes first, so that a different request with this Idempotency-Key renews nothing.
+    const repeated = await put(id);
+    await kv.leases.renew(id, { timeoutMs });
+    return repeated;
+  }
+  const reply = await grantAndPut(request, id, ttlMs, put);
+  await idempotency?.mark(fact);
+  return reply;
+}
+
+async function grantAndPut(
+  request: ApiRequest,
+  id: string,
+  ttlMs: number,
+  put: (lease: string) => Promise<Reply>,
+): Promise<Reply> {
+  const { kv, idempotency, timeoutMs } = request;
   // A lease from an earlier request with this Idempotency-Key may have a key, so it must never be revoked here.
   if (idempotency !== undefined && (await kv.leases.renew(id, { timeoutMs })) !== undefined) return put(id);
   await create(request, id, ttlMs, true);
@@ -95,6 +114,11 @@ async function renew({ kv, name }: ApiRequest): Promise<Reply> {
 async function revoke({ kv, idempotency, name }: ApiRequest): Promise<Reply> {
   const id = name.toString();
   const countName = `deleted with ${id}`;
+  await idempotency?.claim(`revoke ${id}`).catch((error: unknown) => {
+    // A revocation frees resources, so it must also work in a store that is full or busy.
+    const code = problemOf(error)?.code;
+    if (code !== "NO_SPACE" && code !== "BUSY") throw error;
+  });
   const deleted = await kv.leases.revoke(id);
   // A missing lease is no failure, because an earlier attempt may have revoked it.
   if (deleted === undefined) return { json: { deleted: (await idempotency?.markedCount(countName)) ?? 0 } };
