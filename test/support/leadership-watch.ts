@@ -1,5 +1,5 @@
-import { TICK_MS } from "../../src/kv/node/ticker.ts";
 import { RAFT_HELLO } from "../../src/kv/gen/raft.ts";
+import { TICK_MS } from "../../src/kv/node/ticker.ts";
 import type { MemberNode } from "../../src/kv/server/member.ts";
 import { majorityOf } from "../../src/raft/quorum.ts";
 import type { SimulatedCluster } from "./simulated/cluster.ts";
@@ -167,7 +167,7 @@ export class LeadershipWatch {
   /** Nothing keeps `other` from answering `server`: it also was met on this connection, before which it is sent nothing. */
   private answers(server: SimulatedServer, other: SimulatedServer): boolean {
     const { network } = this.cluster;
-if (network.isImpaired(server.address, other.address)) return false;
+    if (network.isImpaired(server.address, other.address)) return false;
     return isWell(other) && !network.awaits(server.address, other.address, RAFT_HELLO);
   }
 

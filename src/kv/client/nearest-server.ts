@@ -97,7 +97,9 @@ export class DistanceSurvey {
       const isOwnCluster = servers.cluster === 0 || servers.cluster === report.header.cluster;
       const { cluster, revision } = report.header;
       if (cluster === servers.cluster) this.newestRevision = Math.max(this.newestRevision, revision);
-      return isOwnCluster && canServe(report) && revision >= newestRevision ? Math.min(...samplesMs) : UNHEALTHY;
+      return isOwnCluster && canServe(report) && revision >= newestRevision
+        ? Math.min(...samplesMs)
+        : UNHEALTHY;
     } catch {
       // If no server works, the caller's own call reports the reason.
       return UNHEALTHY;

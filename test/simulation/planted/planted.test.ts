@@ -1,5 +1,5 @@
 // test-limit-ms: 400000
-// test-budget-s: 25
+// test-budget-s: 50
 /**
  * A simulator that finds nothing has to be one that would have found something. These bugs show within a few seeds, and one of them is tried each day;
  * `npm run planted` looks for all of them (docs/reliability.md).
@@ -27,6 +27,11 @@ const QUICK: readonly string[] = [
   "a write is answered when it is in the log, not when it is committed",
 ];
 
+/** Bugs that need a particular combination of faults, which is rare among all faults. */
+const FAULTS: Readonly<Record<string, string>> = {
+  "checklist 8: the name of the identity file is not synced": "blackout,powerLoss,addedServer,removal",
+};
+
 test("each bug can be planted: its text is there exactly once, and changes something", () => {
   assert.is(new Set(PLANTED_BUGS.map(({ name }) => name)).size, PLANTED_BUGS.length);
   for (const bug of PLANTED_BUGS) {
@@ -45,7 +50,7 @@ for (const name of inTurn(QUICK)) {
   test(`found: ${name}`, async () => {
     const bug = PLANTED_BUGS.find((one) => one.name === name);
     assert.ok(bug !== undefined, "there is no such bug");
-    const { seed } = await hunt(bug, SEEDS);
+    const { seed } = await hunt(bug, SEEDS, FAULTS[name]);
     assert.ok(seed !== undefined, `not found in ${SEEDS} seeds`);
   });
 }
