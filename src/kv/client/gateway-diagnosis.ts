@@ -47,7 +47,7 @@ function ofGateway({ address, status }: UpReport): Problem[] {
     minor(
       0,
       `the endpoint ${url} belongs to another etcd cluster, and is not used`,
-      "rejoin it to the cluster, or restart the gateway with the right --etcd if the cluster was replaced",
+      "check which cluster has your data, then either restart the gateway with all its members in --etcd or rejoin this member",
     ),
   );
   const away = members.filter(({ reachable }) => !reachable);

@@ -89,6 +89,7 @@ export class EtcdClient {
     const { header } = response;
     if (header !== null && header.revision !== "0") {
       this.header = header;
+      this.pin.noteRevision(header.revision);
       call.revision = Number(header.revision);
     }
     return response;

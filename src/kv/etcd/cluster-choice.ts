@@ -33,7 +33,11 @@ export function firstCluster(
 ): ClusterIdentity | undefined {
   const ofMajority = reports.find((report) => 2 * supportFor(report, reports) > endpoints);
   if (ofMajority !== undefined) return ofMajority;
-  const plausible = reports.filter(({ voters }) => voters === undefined || 2 * voters.length >= endpoints);
+  const plausible = reports.filter(({ voters, isEmpty }) => {
+    if (voters === undefined) return true;
+    // One member at one of two endpoints may just have two addresses. If it is empty, it may have lost its data.
+    return isEmpty ? 2 * voters.length > endpoints : 2 * voters.length >= endpoints;
+  });
   return plausible.find((report) => supportFor(report, plausible) === plausible.length);
 }
 

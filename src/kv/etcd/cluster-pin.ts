@@ -25,6 +25,7 @@ export class ClusterPin {
   private readonly endpoints: readonly EtcdEndpoint[];
   private readonly clock: Clock;
   private cluster: ClusterIdentity | undefined;
+  private hasData = false;
 
   constructor(endpoints: readonly EtcdEndpoint[], clock: Clock) {
     this.endpoints = endpoints;
@@ -34,6 +35,11 @@ export class ClusterPin {
   /** The id of the cluster, or undefined until a cluster has been chosen. */
   get id(): string | undefined {
     return this.cluster?.id;
+  }
+
+  /** Records the revision of a response from the cluster. An empty cluster has revision 1. */
+  noteRevision(revision: string): void {
+    this.hasData ||= Number(revision) > 1;
   }
 
   /** @throws EtcdError (the promise) unless the connection leads to the gateway's cluster */
@@ -68,6 +74,7 @@ export class ClusterPin {
     );
     if (![...responses].some(([{ control }, report]) => this.admit(control, report))) this.choose(responses);
     const reports = new Map([...responses].filter(([{ control }, report]) => this.admit(control, report)));
+    for (const { status } of reports.values()) this.noteRevision(status.header!.revision);
     this.followMembership([...reports.values()]);
     return { reports, strays: [...responses.keys()].filter((endpoint) => !reports.has(endpoint)), failures };
   }
@@ -82,6 +89,7 @@ export class ClusterPin {
     const replacement = replacementOf(old, reported, endpoints.length);
     if (replacement === undefined) return;
     this.cluster = replacement;
+    this.hasData = false;
     for (const { requests, watches, control } of endpoints)
       for (const connection of [requests, watches, control]) connection.distrust();
     this.onReplaced();
@@ -89,8 +97,12 @@ export class ClusterPin {
 
   private admit(connection: EtcdConnection, { cluster, status, generation }: MemberReport): boolean {
     if (this.cluster === undefined) return false;
+    // Members that restart with the same flags but without their data get the same ids again.
+    const hasLostData = this.hasData && cluster.isEmpty;
     // A member cannot leave its cluster without a restart. While its connection lasts, any membership is genuine.
-    const isOwn = connection.isVerified ? cluster.id === this.cluster.id : belongsTo(this.cluster, cluster);
+    const isOwn = connection.isVerified
+      ? cluster.id === this.cluster.id
+      : belongsTo(this.cluster, cluster) && !hasLostData;
     if (isOwn) connection.trust(generation, status.version);
     else connection.distrust();
     return isOwn;

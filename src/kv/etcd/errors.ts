@@ -72,7 +72,7 @@ export const ETCD_CORRUPT =
 export const ETCD_LEARNER = "this etcd member is a learner; list only voting members in --etcd";
 
 export function strayText(url: string): string {
-  return `etcd at ${url} belongs to another cluster, and is not used; rejoin it to the cluster, or restart the gateway with the right --etcd if the cluster was replaced`;
+  return `etcd at ${url} belongs to another cluster, and is not used; check which cluster has your data, then either restart the gateway with all its members in --etcd or rejoin this member`;
 }
 
 export function timedOut(url: string): EtcdError {

@@ -34,6 +34,14 @@ test("a new gateway chooses the cluster that accounts for its endpoints, or wait
   assert.is(firstCluster([STRAY], 1), STRAY);
 });
 
+test("a new gateway does not choose an empty one-member cluster at one of two endpoints", () => {
+  const empty = { ...STRAY, isEmpty: true };
+  assert.is(firstCluster([empty], 2), undefined);
+  assert.is(firstCluster([empty, REAL], 2), REAL);
+  assert.is(firstCluster([empty, empty], 2), empty);
+  assert.is(firstCluster([STRAY], 2), STRAY);
+});
+
 test("a replacement needs a leader, most endpoints and enough voters; an empty cluster needs all endpoints", () => {
   assert.is(replacementOf(REAL, [RESTORED, RESTORED], 3), RESTORED);
   assert.is(replacementOf(REAL, [RESTORED], 1), RESTORED);

@@ -88,4 +88,36 @@ testWithEtcd(
   },
 );
 
+testWithEtcd(
+  "an empty cluster with the same ids is served only when it responds at all endpoints",
+  { size: 3 },
+  async (cluster) => {
+    await cluster.ctl("put", "k", "1");
+    await inProcess(cluster.urls, async (parts) => {
+      const { etcd, reader } = parts;
+      let replacements = 0;
+      etcd.pin.onReplaced = () => {
+        replacements++;
+      };
+      assert.ok(await reader().get(B("k")));
+      const { id } = etcd.pin;
+      await Promise.all([0, 1, 2].map((member) => cluster.kill(member)));
+      for (const member of [0, 1]) cluster.startMember(member, [`--data-dir=${scratchDirectory()}`]);
+      await eventually(
+        "both empty members are strays",
+        async () => (await etcd.pin.survey()).strays.length === 2 || undefined,
+      );
+      await failureOfClass(EtcdError, new EtcdReader(parts, etcd.newCall(500)).get(B("k")));
+
+      cluster.startMember(2, [`--data-dir=${scratchDirectory()}`]);
+      await eventually(
+        "all members are accepted",
+        async () => (await etcd.pin.survey()).reports.size === 3 || undefined,
+      );
+      assert.equal([etcd.pin.id, replacements], [id, 1]);
+      assert.is(await reader().get(B("k")), undefined);
+    });
+  },
+);
+
 test.run();

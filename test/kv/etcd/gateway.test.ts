@@ -73,6 +73,8 @@ testWithEtcd(
     assertStatus(await puts(2, "x".repeat(900_000)), "KV_TOO_LARGE", /--max-request-bytes/);
     await etcd.ctl("put", `long/${"k".repeat(5_000)}`, "v");
     assertStatus(await caller.range("long/"), "KV_TOO_LARGE", /a key of 5005 bytes/);
+    assert.is((await gateway.kvClient("del", "--prefix", "long/", "--with-locks")).code, 0);
+    assert.is((await etcd.ctl("get", "--prefix", "long/")).trim(), "");
     const filled = await caller.fill(...Array.from({ length: 1_001 }, (_, i) => `m/${i}`));
     await etcd.ctl("del", "--prefix", "m/");
     assertStatus(await caller.watch("m/", filled + 1), "KV_TOO_LARGE", /changes 1001 /);
