@@ -313,4 +313,18 @@ benchTest(
   },
 );
 
+benchTest("a ping is answered while the calls before it wait for the window", async (bench) => {
+  const { engine } = bench;
+  bench.engine = (name, ...rest) => (name === "null" ? undefined : engine(name, ...rest));
+  void bench
+    .kv("other")
+    .get(GET)
+    .catch(() => {});
+  await until("the other connection is active", () => bench.started.length === 1);
+  const client = bench.kv("uploader");
+  void Promise.allSettled([client.put(LARGE_PUT), client.put(PUT)]);
+  await client.null();
+  assert.equal([bench.started.length, bench.throttled.queue], [2, 1]);
+});
+
 test.run();

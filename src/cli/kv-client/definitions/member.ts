@@ -45,7 +45,9 @@ export function addMoveLeader(program: Command, run: Runner): void {
   program
     .command("move-leader")
     .summary("Make another server the leader.")
-    .description("Make another server the leader: the one with this id, or whichever is ready first.")
+    .description(
+      "Make another server the leader: the one with this id, or whichever is ready first. If the setting preferred-leaders names other servers, leadership returns to one of them.",
+    )
     .addArgument(serverArgument("[id]"))
     .action(run(code, "moveLeader"));
 }

@@ -1,6 +1,7 @@
 import type { ClientWorld, ServerLink } from "../../../kv/client/client-world.ts";
 import { failureOfError } from "../../../kv/client/try-failure.ts";
 import { KV_NULL, KV_WATCH, KvStatus } from "../../../kv/gen/kv.ts";
+import { FIRST_CALL_ROUND_TRIPS } from "../../../kv/liveness/timeouts.ts";
 import { NOT_FORMED } from "../../../kv/refusal.ts";
 import { formatAddress, type HostPort } from "../../../oncrpc/address.ts";
 import { RpcError } from "../../../oncrpc/errors.ts";
@@ -57,7 +58,7 @@ export class SilenceNote {
         close: () => real.close(),
         call: (procedure, args, options) => {
           const answer = real.call(procedure, args, options);
-          if (!this.isOver) this.listen(world, server, procedure, answer);
+          if (!this.isOver) this.listen(world, real, server, procedure, answer);
           return answer;
         },
       };
@@ -93,6 +94,7 @@ export class SilenceNote {
 
   private listen(
     world: ClientWorld,
+    link: ServerLink,
     server: HostPort,
     { proc }: Pick<Procedure<never, unknown>, "proc">,
     answer: Promise<unknown>,
@@ -102,10 +104,13 @@ export class SilenceNote {
     const failed = (why: string): void => {
       this.failure = `${address}: ${why}`;
     };
-    this.endWait ??= world.after(SILENCE_MS, () => {
+    const waited = (): void => {
       // Where nothing changes, a watch waits for long.
       if (proc !== KV_WATCH.proc || this.failure !== undefined) this.tell();
       this.isOver = true;
+    };
+    this.endWait ??= world.after(SILENCE_MS, () => {
+      this.endWait = world.after(FIRST_CALL_ROUND_TRIPS * link.roundTripMs, waited);
     });
     answer.then(
       (res) => {
