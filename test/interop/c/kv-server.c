@@ -601,6 +601,16 @@ kv_storage_res *kv_storage_1_svc(void *args, struct svc_req *request)
     return &res;
 }
 
+kv_round_trips_res *kv_round_trips_1_svc(void *args, struct svc_req *request)
+{
+    static kv_round_trips_res res;
+
+    (void)args;
+    (void)request;
+    res.header = header();
+    return &res;
+}
+
 kv_journal_res *kv_journal_1_svc(void *args, struct svc_req *request)
 {
     static kv_journal_res res;
