@@ -131,7 +131,7 @@ test("a type that cannot stand for the released one is noticed", async () => {
     [/put\(key: KvBytes,/, "put(key: string,", "value_KvClient"],
     [/get connected\(\): boolean;/, "", "value_RpcClient"],
     [/readonly servers: readonly string\[\];/, "$& readonly secret: string;", "new_KvClient"],
-    [/readonly ifRevision\?: number;/, "", "keys_KvWriteOptions"],
+    [/readonly ifRevision\?: number \| undefined;/, "", "keys_KvWriteOptions"],
     [/readonly replicas: number;/, "readonly replicas: string;", "type_KvReplicasOk"],
     [/stringCodec\(limit\?: number\)/, "stringCodec(limit: number)", "value_stringCodec"],
     [/^export \{ unixTransport \}.*$/m, "", "value_unixTransport"],
@@ -148,7 +148,7 @@ test("a type that cannot stand for the released one is noticed", async () => {
 
 test("more options, more of a result and more codes are no break", async () => {
   const additions: readonly Replacement[] = [
-    [/readonly ifRevision\?: number;/, "$& readonly lease?: number;"],
+    [/readonly ifRevision\?: number \| undefined;/, "$& readonly lease?: number;"],
     [/readonly replicas: number;/, "$& readonly learners: number;"],
     [/readonly KV_BUSY: 6;/, "$& readonly KV_COMPACTED: 13;"],
     [/ \| "XDR_TRAILING"/, '$& | "XDR_NEW"'],

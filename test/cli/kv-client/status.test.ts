@@ -107,7 +107,7 @@ test("status without --server looks at all members, and ends with what they come
   cluster.servers[3]!.isDown = true;
   const { exitCode, stdout } = await runKvClient(cluster, ["status"], { isAlone: true });
   assert.is(exitCode, 0);
-  assert.match(stdout, /^4\s+localhost:9004\s+down(\s+-){9}\s+connection refused/m);
+  assert.match(stdout, /^4\s+localhost:9004\s+down(\s+-){10}\s+connection refused/m);
   assert.match(
     stdout,
     /\nServer 4 \(localhost:9004\) does not answer: connection refused \(ECONNREFUSED\); start it again, or .*\.\n$/,
