@@ -121,6 +121,8 @@ export class SimulatedLink implements RawLink {
           return;
         }
         this.fail(call, new RpcTimeoutError(`${this.to}: no reply in ${timeoutMs} ms`, timeoutMs, call.sent));
+        // Nothing watches the links of test clients, so they replace a dropped connection after a timeout.
+        if (this.events.onConnectStep === undefined && this.traffic?.isDropped) this.lose(undefined);
       };
       let forgetTimer = Number.isFinite(timeoutMs)
         ? this.network.clock.after(timeoutMs, () => this.host.enter(timeOut))
