@@ -207,8 +207,8 @@ export class WriteQueue {
   sweep(nowMs: number): void {
     this.turn = null;
     this.expireOwn(nowMs < this.transferEndsMs ? nowMs - TRANSFER_WAIT_MS : nowMs);
-    if (this.options.raft.leader !== 0 && !this.stopped) return;
     for (const [, forward] of this.forwards) {
+      if (forward.leader === this.options.raft.leader && !this.stopped) continue;
       if (forward.write.deadlineMs <= nowMs && this.endForward(forward)) giveUpUncertain(forward.write);
     }
   }

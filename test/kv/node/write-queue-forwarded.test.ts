@@ -252,4 +252,12 @@ test("a server whose machine slept longer than sessions last hands no write on a
   assert.is(statusOf(write), KvStatus.KV_UNCERTAIN);
 });
 
+test("a write that was forwarded to a former leader ends at its deadline", async () => {
+  const bench = new Bench();
+  const write = await bench.forwarded();
+  bench.raft.leader += 1;
+  await bench.pass(REQUEST_TIMEOUT_MS);
+  assert.is(statusOf(write), KvStatus.KV_UNCERTAIN);
+});
+
 test.run();
