@@ -29,7 +29,6 @@ interface ProcessEntry {
   readonly session: number;
   readonly isInForeground: boolean;
   readonly startTicks: number;
-  readonly isMainThreadGone: boolean;
 }
 
 /**
@@ -129,14 +128,20 @@ export class JobProcesses {
     return entries;
   }
 
-  private isMember({ pid, session, startTicks, isMainThreadGone }: ProcessEntry): boolean {
-    const { members, sessions, mark, markDescriptor } = this.identity;
-    if (members[pid] === startTicks || sessions.includes(session)) return true;
-    // The environment and the descriptors can only be read through a running thread.
-    return (isMainThreadGone ? threadsOf(pid) : [pid]).some(
-      (thread) =>
-        readProcessFile(thread, "environ").includes(mark) ||
-        (markDescriptor !== undefined && descriptorTarget(thread, markDescriptor).includes(mark)),
+  private isMember({ pid, session, startTicks }: ProcessEntry): boolean {
+    const { members, sessions } = this.identity;
+    if (members[pid] === startTicks || sessions.includes(session) || this.hasMark(pid)) return true;
+    // The mark can only be read through a running thread. An exiting main thread loses its environment before its
+    // descriptors, and before it is shown as a zombie, so this check must come after the one above.
+    const mayHaveExited = readProcessFile(pid, "environ") === "";
+    return mayHaveExited && threadsOf(pid).some((thread) => this.hasMark(thread));
+  }
+
+  private hasMark(thread: number): boolean {
+    const { mark, markDescriptor } = this.identity;
+    return (
+      readProcessFile(thread, "environ").includes(mark) ||
+      (markDescriptor !== undefined && descriptorTarget(thread, markDescriptor).includes(mark))
     );
   }
 }
@@ -183,7 +188,6 @@ function entryOf(pid: number): ProcessEntry | undefined {
     session: Number(session),
     isInForeground: group === foregroundGroup,
     startTicks: Number(rest[13]),
-    isMainThreadGone: state === "Z",
   };
 }
 
