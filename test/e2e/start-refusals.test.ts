@@ -72,7 +72,8 @@ test("exit 3: the host is not one of this machine", () =>
 test("exit 5: a second server on the data directory of a server that runs, whatever its id and port", () =>
   withCluster(alone, async (cluster) => {
     const [first] = cluster.servers;
-    for (const changes of [{}, { id: 2 }, { port: first!.port - 1 }]) {
+    const [port] = await freePorts(1);
+    for (const changes of [{}, { id: 2 }, { port }]) {
       const end = await endOf(cluster.variant(first!, changes));
       assert.is(end.code, EXIT.IN_USE);
       assert.is(
@@ -195,11 +196,12 @@ test("exit 4: the others know a server by another address than it has now", () =
   withCluster(alone, async (cluster) => {
     const [first] = cluster.servers;
     await first!.kill("SIGTERM");
-    const end = await endOf(cluster.variant(first!, { port: first!.port - 1 }));
+    const [port] = await freePorts(1);
+    const end = await endOf(cluster.variant(first!, { port }));
     assert.is(end.code, EXIT.DISAGREEMENT);
     assert.is(
       lastLine(end),
-      `${first!.dataDir}: the cluster knows this server as ${first!.address}, not localhost:${first!.port - 1}; start it with that --host and --port, or with --advertise=${first!.address}`,
+      `${first!.dataDir}: the cluster knows this server as ${first!.address}, not localhost:${port}; start it with that --host and --port, or with --advertise=${first!.address}`,
     );
   }));
 
@@ -349,7 +351,7 @@ test("exit 4: a stranger that wants to join a cluster that is formed", () =>
     const peers = [one!, two!, three!].map((server) => server.address);
     const stranger = cluster.variant(one!, {
       id: 4,
-      port: one!.port - 1,
+      port: (await freePorts(1))[0],
       dataDir: dataDirIn(cluster, "stranger"),
       flags: [`--peers=${peers.join()}`],
     });
