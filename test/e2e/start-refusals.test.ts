@@ -73,7 +73,7 @@ test("exit 5: a second server on the data directory of a server that runs, whate
   withCluster(alone, async (cluster) => {
     const [first] = cluster.servers;
     const [port] = await freePorts(1);
-    for (const changes of [{}, { id: 2 }, { port }]) {
+    for (const changes of [{}, { id: 2 }, { port: port! }]) {
       const end = await endOf(cluster.variant(first!, changes));
       assert.is(end.code, EXIT.IN_USE);
       assert.is(
@@ -197,7 +197,7 @@ test("exit 4: the others know a server by another address than it has now", () =
     const [first] = cluster.servers;
     await first!.kill("SIGTERM");
     const [port] = await freePorts(1);
-    const end = await endOf(cluster.variant(first!, { port }));
+    const end = await endOf(cluster.variant(first!, { port: port! }));
     assert.is(end.code, EXIT.DISAGREEMENT);
     assert.is(
       lastLine(end),
@@ -351,7 +351,7 @@ test("exit 4: a stranger that wants to join a cluster that is formed", () =>
     const peers = [one!, two!, three!].map((server) => server.address);
     const stranger = cluster.variant(one!, {
       id: 4,
-      port: (await freePorts(1))[0],
+      port: (await freePorts(1))[0]!,
       dataDir: dataDirIn(cluster, "stranger"),
       flags: [`--peers=${peers.join()}`],
     });
