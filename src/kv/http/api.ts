@@ -3,6 +3,7 @@ import { realClock } from "../front/real-ports.ts";
 import { type Caller, Callers } from "./callers.ts";
 import type { HttpConnection } from "./connection.ts";
 import { Idempotency } from "./idempotency.ts";
+import { exceededJsonLimitAtStart } from "./json-limits.ts";
 import { MemoryBudget } from "./memory-budget.ts";
 import { RESERVED_SHARE, TOO_MANY_CONNECTIONS } from "./newest-connections.ts";
 import { rejectPreconditions } from "./preconditions.ts";
@@ -88,12 +89,10 @@ export class HttpApi implements HttpService {
       request.onEnd(caller.retain());
       const idempotency = Idempotency.of(headers, caller);
       const onAccepted = request.expectsContinue ? () => request.response.writeContinue() : undefined;
-      const reading = this.budget.readBody(
-        connection.caller,
-        request.message,
-        route.bodyBytes ?? 0,
+      const reading = this.budget.readBody(connection.caller, request.message, route.bodyBytes ?? 0, {
         onAccepted,
-      );
+        findEarlyProblem: takesJson(route) ? exceededJsonLimitAtStart : undefined,
+      });
       const body = reading instanceof Promise ? await reading : reading;
       if (body.length > 0) request.onEnd(() => this.budget.release(connection.caller, body.length));
       releaseConnection = keepConnection(connection);
@@ -163,6 +162,10 @@ function keepConnection(connection: HttpConnection): () => void {
   throw new Problem("BUSY", TOO_MANY_CONNECTIONS, { headers: { connection: "close" } });
 }
 
+function takesJson(route: Route): boolean {
+  return route.method === "POST" && route.bodyBytes !== undefined;
+}
+
 async function answerInLane({ queue }: Caller, route: Route, request: ApiRequest): Promise<Reply> {
   if (queue?.tryAdmit(0) === false && !(await queue.wait(0, request.timeoutMs, undefined)))
     throw new Problem(
@@ -171,9 +174,8 @@ async function answerInLane({ queue }: Caller, route: Route, request: ApiRequest
     );
   try {
     // A burst of requests starts over several turns. Routes that take JSON ration their own parsing if it can be large.
-    const takesJson = route.method === "POST" && route.bodyBytes !== undefined;
     const start = (): Promise<Reply> => route.answer(request);
-    const reply = await (takesJson ? start() : request.compute(start));
+    const reply = await (takesJson(route) ? start() : request.compute(start));
     return reply.buildJson === undefined ? reply : await request.compute(() => encodedReply(reply));
   } finally {
     queue?.release(0);

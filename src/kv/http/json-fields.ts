@@ -1,6 +1,6 @@
 import { encodingOf } from "../../base/text-encoding.ts";
 import { KV_OPS_MAX } from "../gen/kv.ts";
-import { checkJsonLimits } from "./json-limits.ts";
+import { exceededJsonLimit } from "./json-limits.ts";
 import { invalid, Problem } from "./problem.ts";
 
 /** An object in the body of a request. Each method throws a `Problem` that names the field. */
@@ -14,7 +14,10 @@ export class JsonFields {
     let parsed: unknown;
     try {
       const decoder = new TextDecoder(encodingOf(body), { fatal: true });
-      checkJsonLimits(decoder.encoding === "utf-8" ? body : Buffer.from(decoder.decode(body)));
+      const problem = exceededJsonLimit(
+        decoder.encoding === "utf-8" ? body : Buffer.from(decoder.decode(body)),
+      );
+      if (problem !== undefined) throw problem;
       parsed = JSON.parse(decoder.decode(body).trim() || "{}");
     } catch (error) {
       if (error instanceof Problem) throw error;

@@ -1,4 +1,5 @@
-import { invalid } from "./problem.ts";
+import { encodingOf } from "../../base/text-encoding.ts";
+import { invalid, type Problem } from "./problem.ts";
 
 /** A valid body has three levels. */
 const DEPTH_MAX = 16;
@@ -8,11 +9,10 @@ const ITEMS_MAX = 20_000;
 const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,[]{}');
 
 /**
- * Rejects JSON that would be expensive to parse. `JSON.parse` cannot be interrupted, and a few megabytes of brackets
+ * Returns a problem for JSON that would be expensive to parse. `JSON.parse` cannot be interrupted, and a few megabytes of brackets
  * cost it a second and hundreds of megabytes. Syntax errors are left for the parser to report.
- * @throws Problem
  */
-export function checkJsonLimits(utf8: Buffer): void {
+export function exceededJsonLimit(utf8: Buffer): Problem | undefined {
   let depth = 0;
   let items = 0;
   let strings = 0;
@@ -21,17 +21,23 @@ export function checkJsonLimits(utf8: Buffer): void {
     if (code === QUOTE) {
       // A field has at most two strings. More is a syntax error, at which the parser stops.
       strings += 1;
-      if (strings > 2 * items + 1) return;
+      if (strings > 2 * items + 1) return undefined;
       at = closingQuote(utf8, at);
     } else if (code === CLOSE_ARRAY || code === CLOSE_OBJECT) {
       depth -= 1;
     } else if (code === COMMA || code === OPEN_ARRAY || code === OPEN_OBJECT) {
       if (code !== COMMA) depth += 1;
       items += 1;
-      if (depth > DEPTH_MAX) throw invalid(`the body is nested more than ${DEPTH_MAX} levels deep`);
-      if (items > ITEMS_MAX) throw invalid(`the body has more than ${ITEMS_MAX} fields and array items`);
+      if (depth > DEPTH_MAX) return invalid(`the body is nested more than ${DEPTH_MAX} levels deep`);
+      if (items > ITEMS_MAX) return invalid(`the body has more than ${ITEMS_MAX} fields and array items`);
     }
   }
+  return undefined;
+}
+
+/** Checks the start of a body. Other encodings than UTF-8 are only checked when the body is complete. */
+export function exceededJsonLimitAtStart(start: Buffer): Problem | undefined {
+  return encodingOf(start) === "utf-8" ? exceededJsonLimit(start) : undefined;
 }
 
 function closingQuote(utf8: Buffer, opening: number): number {

@@ -8,7 +8,16 @@ const POOL_BYTES = 128 << 20;
 const FREE_BYTES = 16 << 10;
 /** Node.js would read up to 2 MiB from each connection in one turn of the event loop. */
 const BYTES_PER_TURN = 32 << 10;
+/** Reading a rejected body is useless work, so it gets a lower rate: about 10 MB per second. */
+const REJECTED_PAUSE_MS = 5;
 const NO_BODY = Buffer.alloc(0);
+
+export interface BodyHooks {
+  /** Called when the headers give no reason to reject the body. */
+  readonly onAccepted?: (() => void) | undefined;
+  /** Checks the first chunk. If it returns a problem, the body is read to its end, but not kept. */
+  readonly findEarlyProblem?: ((start: Buffer) => Problem | undefined) | undefined;
+}
 
 /** The memory for bodies that are being received, and for replies that their clients have not read. */
 export class MemoryBudget {
@@ -38,14 +47,13 @@ export class MemoryBudget {
 
   /**
    * Reads a request body and reserves memory as it arrives. On success, the caller must release that memory.
-   * @param onAccepted  called when the headers give no reason to reject the body
    * @throws Problem
    */
   readBody(
     caller: string,
     request: IncomingMessage,
     limitBytes: number,
-    onAccepted?: () => void,
+    { onAccepted, findEarlyProblem }: BodyHooks = {},
   ): Promise<Buffer> | Buffer {
     const {
       "content-length": length = "0",
@@ -77,8 +85,9 @@ export class MemoryBudget {
       // One buffer: a chunk of one byte takes a hundred.
       let body: Buffer = NO_BODY;
       let bytes = 0;
-      let pauseAtBytes = BYTES_PER_TURN;
-      const end = (problem?: Problem): void => {
+      let receivedBytes = 0;
+      let earlyProblem: Problem | undefined;
+      const end = (problem: Problem | undefined = earlyProblem): void => {
         request.off("data", add).off("end", end).off("close", cutOff);
         if (problem === undefined) return void resolve(body.subarray(0, bytes));
         this.release(caller, bytes);
@@ -86,22 +95,35 @@ export class MemoryBudget {
       };
       const cutOff = (): void => end(new Problem("INVALID", "the request body is incomplete"));
       const add = (chunk: Buffer): void => {
-        const needed = bytes + chunk.length;
-        if (needed > limitBytes) return void end(tooLarge());
-        if (!this.take(caller, chunk.length, needed)) return void end(budgetExceeded());
-        if (needed > body.length)
-          body = Buffer.concat([body], Math.max(needed, Math.min(2 * bytes, Number(length) || limitBytes)));
-        chunk.copy(body, bytes);
-        bytes = needed;
-        if (bytes >= pauseAtBytes) {
-          pauseAtBytes = bytes + BYTES_PER_TURN;
-          request.pause();
-          realClock.endOfTurn(() => request.resume());
+        if (receivedBytes === 0 && chunk.length !== Number(length)) earlyProblem = findEarlyProblem?.(chunk);
+        receivedBytes += chunk.length;
+        if (receivedBytes > limitBytes) return void end(tooLarge());
+        if (earlyProblem !== undefined) return;
+        if (!this.take(caller, chunk.length, receivedBytes)) return void end(budgetExceeded());
+        if (receivedBytes > body.length) {
+          const grownBytes = Math.min(2 * bytes, Number(length) || limitBytes);
+          body = Buffer.concat([body], Math.max(receivedBytes, grownBytes));
         }
+        chunk.copy(body, bytes);
+        bytes = receivedBytes;
       };
       request.on("data", add).on("end", end).on("close", cutOff);
+      limitBytesPerTurn(request, () => earlyProblem !== undefined);
     });
   }
+}
+
+function limitBytesPerTurn(request: IncomingMessage, isRejected: () => boolean): void {
+  let bytes = 0;
+  const resume = (): void => void request.resume();
+  request.on("data", (chunk: Buffer) => {
+    bytes += chunk.length;
+    if (bytes < BYTES_PER_TURN) return;
+    bytes = 0;
+    request.pause();
+    if (isRejected()) realClock.after(REJECTED_PAUSE_MS, resume);
+    else realClock.endOfTurn(resume);
+  });
 }
 
 export function budgetExceeded(): Problem {

@@ -2,6 +2,7 @@ import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { PassThrough } from "node:stream";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { exceededJsonLimitAtStart } from "../../../src/kv/http/json-limits.ts";
 import { MemoryBudget } from "../../../src/kv/http/memory-budget.ts";
 import { isProblem } from "../support/problems.ts";
 
@@ -89,6 +90,17 @@ test("a caller that has used up its share leaves room for the large bodies and r
   assert.not(budget.take("heavy", 1 << 20));
   assert.ok(budget.take(CALLER, 1 << 20));
   assert.is(await upload(budget, CHUNKED, ["x".repeat(LIMIT_BYTES)]), "x".repeat(LIMIT_BYTES));
+});
+
+test("a body that starts with too deeply nested JSON is rejected without being kept", async () => {
+  const budget = new MemoryBudget();
+  const request = Object.assign(new PassThrough(), { headers: CHUNKED });
+  const hooks = { findEarlyProblem: exceededJsonLimitAtStart };
+  const body = budget.readBody(CALLER, request as unknown as IncomingMessage, LIMIT_BYTES, hooks);
+  for (const chunk of ["[".repeat(17), "]".repeat(17)]) request.emit("data", Buffer.from(chunk));
+  assertReserved(budget, 0);
+  request.emit("end");
+  assert.ok(isProblem(400)(await Promise.resolve(body).catch((error: unknown) => error)));
 });
 
 test.run();
