@@ -70,6 +70,7 @@ import { KvLeases } from "./leases.ts";
 import { countKeys, listKeys, pagesBackwards, pagesForwards, pairsOf } from "./lists.ts";
 import { LockWaiter } from "./lock-waiter.ts";
 import type { KvLock, KvLockOptions } from "./locks.ts";
+import { PairRecipient } from "./pair-recipient.ts";
 import {
   boundsOf,
   checkedInteger,
@@ -222,15 +223,16 @@ export class KvClient {
   }
 
   /** Reads `key`. Returns undefined if the key does not exist. */
-  async get(key: KvBytes, options: KvReadOptions = NO_OPTIONS): Promise<KvPair | undefined> {
-    // As the callback of `map` it is given an index.
-    if (typeof options !== "number") GET_OPTIONS.check(options);
-    const args = { key: keyBytes(key), revision: revisionOf(options), consistency: consistencyOf(options) };
-    const delivery = this.delivery(KV_GET, options);
-    const { result } = await delivery.carryOut(KV_GET, args);
-    if (result.status === KvStatus.KV_OK) return ownPair(result.pair);
-    if (result.status === KvStatus.KV_NOT_FOUND) return undefined;
-    throw delivery.refusal(result);
+  get(key: KvBytes, options: KvReadOptions = NO_OPTIONS): Promise<KvPair | undefined> {
+    try {
+      // As the callback of `map` it is given an index.
+      if (options !== NO_OPTIONS && typeof options !== "number") GET_OPTIONS.check(options);
+      const args = { key: keyBytes(key), revision: revisionOf(options), consistency: consistencyOf(options) };
+      const delivery = this.delivery(KV_GET, options);
+      return delivery.carryOutFor(new PairRecipient(delivery), KV_GET, args);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   /**

@@ -1,4 +1,5 @@
 import { EncodedResult } from "../../oncrpc/late-result.ts";
+import { madeOf, PendingResult } from "../../oncrpc/pending-result.ts";
 import type { Raft } from "../../raft/index.ts";
 import { hasSession } from "../arguments.ts";
 import { KvConsistency, KvStatus } from "../gen/kv.ts";
@@ -73,15 +74,35 @@ function wayTo(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler 
   }
   const answer = answers[name] as AnyHandler;
   if (route !== "read") return answer;
+  // Gets are the most frequent reads. Their answers are never promises, so they can wait without one.
+  const passBarrier = name === "get" ? sharedBarrier(reads) : () => reads.pass();
   return (args, context) => {
     if (args.consistency === KvConsistency.KV_SERIALIZABLE) return answer(args, context);
-    return reads
-      .pass()
-      .then((passed) =>
-        passed
-          ? answer(args, context)
-          : { header: answerHeader(parts), result: refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts)) },
-      );
+    return madeOf(passBarrier(), (passed: boolean) =>
+      passed
+        ? answer(args, context)
+        : { header: answerHeader(parts), result: refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts)) },
+    );
+  };
+}
+
+/** Returns a function like `reads.pass`, which subscribes to each barrier only once for all of its readers. */
+function sharedBarrier(reads: RouteParts["reads"]): () => PendingResult<boolean> {
+  const readersOf = new Map<Promise<boolean>, PendingResult<boolean>[]>();
+  const subscribe = (barrier: Promise<boolean>): PendingResult<boolean>[] => {
+    const readers: PendingResult<boolean>[] = [];
+    readersOf.set(barrier, readers);
+    void barrier.then((passed) => {
+      readersOf.delete(barrier);
+      for (const reader of readers) reader.resolve(passed);
+    });
+    return readers;
+  };
+  return () => {
+    const barrier = reads.pass();
+    const reader = new PendingResult<boolean>();
+    (readersOf.get(barrier) ?? subscribe(barrier)).push(reader);
+    return reader;
   };
 }
 
