@@ -1,4 +1,5 @@
 import { KV_ROUND_TRIPS, KV_STATUS, KV_STORAGE } from "../gen/kv.ts";
+import { distantTimeout } from "../liveness/distant-timeout.ts";
 import { isGateway, type ServerReport } from "./cluster-view.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { KvCancelledError, KvUnavailableError } from "./errors.ts";
@@ -11,7 +12,7 @@ import { failureOfError } from "./try-failure.ts";
  * @throws KvCancelledError (the promise) when the call is taken back
  */
 export async function reportOf(
-  servers: Pick<ServerList, "isClosed">,
+  servers: Pick<ServerList, "isClosed" | "world">,
   endpoint: Endpoint,
   timeoutMs: number,
   signal: AbortSignal | undefined,
@@ -19,7 +20,9 @@ export async function reportOf(
   const { address } = endpoint;
   if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
   try {
-    const limits = signal === undefined ? { timeoutMs } : { timeoutMs, signal };
+    const timeout =
+      servers.world.extendsTimeouts === true ? distantTimeout(endpoint.rpc, timeoutMs) : { timeoutMs };
+    const limits = signal === undefined ? timeout : { ...timeout, signal };
     const res = await endpoint.rpc.call(KV_STATUS, undefined, limits);
     return { up: true, address, ...res };
   } catch (error) {
@@ -38,7 +41,7 @@ export async function reportOf(
 
 /** Like `reportOf`, and adds the data directory and the round-trip times if the server can report them. */
 export async function reportWithStorage(
-  servers: Pick<ServerList, "isClosed">,
+  servers: Pick<ServerList, "isClosed" | "world">,
   endpoint: Endpoint,
   timeoutMs: number,
 ): Promise<ServerReport> {
