@@ -18,11 +18,9 @@ function intervalOf(span: KeySpan): Interval {
 
 /** Returns a function that checks whether one of the spans contains a key. */
 export function spanMatcher(spans: readonly KeySpan[]): (key: Uint8Array) => boolean {
-  const intervals = spans.map(intervalOf);
-  return (key) => {
-    const text = toLatin1(key);
-    return intervals.some(({ start, end }) => text >= start && text < end);
-  };
+  const tree = new IntervalTree<true>();
+  for (const interval of spans.map(intervalOf)) if (!tree.get(interval)) tree.add(interval, true);
+  return (key) => tree.containing(toLatin1(key)).length > 0;
 }
 
 /** Finds the owners of the spans that contain a key, in time that is logarithmic in the number of spans. */

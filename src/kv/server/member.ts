@@ -203,7 +203,8 @@ export class MemberNode implements KnownRights {
 
   /** Of what it answers now. */
   get header(): KvHeader {
-    return answerHeader({ ...this.options, raft: this.core });
+    const { membership, machine } = this.options;
+    return answerHeader({ membership, machine, raft: this.core });
   }
 
   /** How much of a snapshot has arrived; undefined: none is being received. */

@@ -14,8 +14,8 @@ export interface SearchPace {
   readonly nextTurn: (callback: () => void) => void;
 }
 
-/** That takes some milliseconds. */
-const KEYS_PER_TURN = 5_000;
+/** This takes about as long as one connection may use in a turn. */
+const KEYS_PER_TURN = 2_000;
 /** How many searches, one after the other, can have a part of a turn. */
 const SLICES = 10;
 /** The fixed cost of a search, as a part of a slice. */

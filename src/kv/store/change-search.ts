@@ -30,14 +30,18 @@ export class ChangeSearch {
   private readonly sought: SoughtChanges;
   private nextRevision: number;
   private bytes = 0;
+  /** A step can end inside a transaction, whose changes count only when all of them have been scanned. */
+  private unscannedRevision: number;
+  private foundInTransaction: number[] = [];
 
   constructor(store: SearchedStore, sought: SoughtChanges) {
     this.store = store;
     this.sought = sought;
     this.nextRevision = sought.from;
+    this.unscannedRevision = sought.from;
   }
 
-  /** The first revision that was not looked at. */
+  /** The first revision that the result does not cover. It is never inside a transaction. */
   get next(): number {
     return this.nextRevision;
   }
@@ -47,6 +51,7 @@ export class ChangeSearch {
     const { revision, oldestRevision, isBetweenHistories } = this.store;
     const { next, revisions, bytes } = this;
     if (next > revision || isBetweenHistories || (oldestRevision > 0 && next <= oldestRevision)) return true;
+    if (this.unscannedRevision > next) return false;
     return revisions.length >= KV_EVENTS_MAX || bytes >= this.sought.limitBytes;
   }
 
@@ -59,16 +64,24 @@ export class ChangeSearch {
   advance(cost: number): number {
     let spent = 0;
     if (this.isDone) return spent;
-    this.store.changes.scan(this.next, this.store.revision, (change) => {
+    this.store.changes.scan(this.unscannedRevision, this.store.revision, (change) => {
       const bytes = change.key.length + change.value.length;
       spent += COST + bytes / COST_BYTES;
-      this.nextRevision = change.revision + 1;
+      this.unscannedRevision = change.revision + 1;
       if (this.sought.isSought(change)) {
-        this.revisions.push(change.revision);
+        this.foundInTransaction.push(change.revision);
         this.bytes += bytes;
       }
-      return !isLast(change) || (spent < cost && !this.isDone);
+      if (isLast(change)) this.endTransaction();
+      return spent < cost && !this.isDone;
     });
     return spent;
+  }
+
+  private endTransaction(): void {
+    this.nextRevision = this.unscannedRevision;
+    if (this.foundInTransaction.length === 0) return;
+    for (const revision of this.foundInTransaction) this.revisions.push(revision);
+    this.foundInTransaction = [];
   }
 }

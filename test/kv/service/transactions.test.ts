@@ -12,6 +12,7 @@ import {
 } from "../../../src/kv/gen/kv.ts";
 import { carryOut } from "../../../src/kv/model/decision.ts";
 import { decideTransaction } from "../../../src/kv/state/transactions.ts";
+import { ChangeSearch } from "../../../src/kv/store/change-search.ts";
 import { type BranchText, okOf, txnArgs } from "../../support/transactions.ts";
 import { KvServiceBench } from "../support/kv-service-bench.ts";
 
@@ -92,7 +93,9 @@ test("an answer has at most KV_EVENTS_MAX changes, and a transaction may have as
   bench.fill("x");
   const keys = Array.from({ length: KV_EVENTS_MAX }, (_, at) => `${at}`);
   const revision = bench.together(keys, "");
-  const { result } = await bench.watch({ from: 2 });
+  const watching = bench.watch({ from: 2 });
+  await bench.clock.advance(1);
+  const { result } = await watching;
   assert.equal([result.ok.events.length, result.ok.next], [KV_EVENTS_MAX, revision + 1]);
   assert.is(result.status, KvStatus.KV_OK);
 });
@@ -115,6 +118,19 @@ test("when the quota is used up, a transaction that only deletes goes on; one th
   assert.is(bench.submitted.length, 0);
   await statusOf(remove);
   assert.is(bench.submitted.length, 1);
+});
+
+test("a search can pause inside a transaction, and reports its changes only when it has all of them", () => {
+  const bench = new Bench();
+  bench.together(["a", "b", "c"], "1");
+  bench.fill("d");
+  const search = new ChangeSearch(bench.machine.store, { from: 1, isSought: () => true, limitBytes: 1 });
+  for (let step = 0; step < 2; step++) {
+    search.advance(1);
+    assert.equal([search.revisions, search.next, search.isDone], [[], 1, false]);
+  }
+  search.advance(1);
+  assert.equal([search.revisions, search.next, search.isDone], [[1, 2, 3], 4, true]);
 });
 
 test.run();
