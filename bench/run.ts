@@ -6,7 +6,7 @@
  */
 
 import { mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { clients } from "./clients.ts";
 import { cluster } from "./cluster.ts";
@@ -14,7 +14,7 @@ import { codec } from "./codec.ts";
 import { failover } from "./failover.ts";
 import { judge, type Result } from "./harness/comparison.ts";
 import { describeMachine } from "./harness/machine.ts";
-import type { Part, PartContext } from "./harness/part.ts";
+import type { Part, PartContext, WorkOptions } from "./harness/part.ts";
 import { formatTable } from "./harness/table.ts";
 import { ROOT } from "./harness/workers.ts";
 import { Workspace } from "./harness/workspace.ts";
@@ -94,10 +94,25 @@ function pick(names: readonly string[]): readonly Part[] {
 async function main(): Promise<void> {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
-    options: { quick: { type: "boolean", default: false } },
+    options: {
+      quick: { type: "boolean", default: false },
+      "data-dir": { type: "string" },
+      only: { type: "string" },
+      base: { type: "string" },
+      without: { type: "string" },
+      rounds: { type: "string" },
+    },
   });
   const parts = pick(positionals);
-  const workspace = new Workspace();
+  if (values.rounds !== undefined && !/^[1-9]\d*$/.test(values.rounds))
+    throw new Error(`--rounds must be a positive integer; got ${values.rounds}`);
+  const options: WorkOptions = {
+    only: values.only?.split(","),
+    base: values.base && resolve(values.base),
+    without: values.without?.split(","),
+    rounds: values.rounds === undefined ? undefined : Number(values.rounds),
+  };
+  const workspace = new Workspace(values["data-dir"] && resolve(values["data-dir"]));
   process.on("exit", () => workspace.close());
   for (const [signal, exitCode] of [
     ["SIGINT", 130],
@@ -107,7 +122,7 @@ async function main(): Promise<void> {
     process.on(signal, () => process.exit(exitCode));
   }
   const progress = (text: string): void => console.error(`... ${text}`);
-  const report = await runParts(parts, { workspace, quick: values.quick, progress });
+  const report = await runParts(parts, { ...options, workspace, quick: values.quick, progress });
   print(report, values.quick);
   console.log(`Saved:    ${save(report, values.quick)}`);
   process.exit(report.failed.length > 0 ? 1 : 0);

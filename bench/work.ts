@@ -1,5 +1,6 @@
 import { join } from "node:path";
-import type { Comparison } from "./harness/comparison.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Comparison, Target } from "./harness/comparison.ts";
 import { freePorts } from "./harness/free-port.ts";
 import type { KvCluster } from "./harness/kv-cluster.ts";
 import { peakMemoryBytes } from "./harness/machine.ts";
@@ -7,121 +8,113 @@ import type { Part, PartContext, PartReport } from "./harness/part.ts";
 import { poll } from "./harness/poll.ts";
 import { runProgram } from "./harness/run-program.ts";
 import { runWork, type Work, type WorkFigures } from "./harness/work.ts";
+import { compareWork, type WorkResults } from "./harness/work-results.ts";
 import { buildWorkers, ROOT, workerArgs } from "./harness/workers.ts";
+import { AGED, FRESH, GROUPS, selectWorkloads, WORKLOADS, type Workload } from "./harness/workloads.ts";
 import type { Workspace } from "./harness/workspace.ts";
 import { prepareEtcd } from "./peers/etcd/etcd.ts";
 import type { EtcdCluster } from "./peers/etcd/etcd-cluster.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
+import { SundialCluster } from "./sundial/sundial-cluster.ts";
 
-type Data = Pick<Work, "keys" | "valueBytes">;
-
-/** A kind of work, and the ratios to etcd that Sundial and the gateway have to reach; without one it is not run. */
-interface Goal {
-  readonly name: string;
-  readonly work: Omit<Work, "prefix" | "warmUpMs" | "measureMs">;
-  readonly sundial: number;
-  readonly gateway?: number;
-}
-
-const SMALL: Data = { keys: 10_000, valueBytes: 256 };
-const SHORT: Data = { keys: 10_000, valueBytes: 100 };
-const LARGE: Data = { keys: 500, valueBytes: 65_536 };
-
-function goal(name: string, work: Goal["work"], sundial: number, gateway?: number): Goal {
-  return { name: `${name}, ${work.clients} at a time`, work, sundial, ...(gateway && { gateway }) };
-}
-
-const FRESH = goal("put", { kind: "put", clients: 64, ...SMALL }, 4.5, 0.6);
-const AGED = goal("put, history at its budget", { ...FRESH.work, historyPuts: 100_000 }, 4.5);
 const AGED_TO_FRESH = 0.85;
-
-const GOALS: readonly Goal[] = [
-  goal("put", { kind: "put", clients: 1000, ...SMALL }, 5.4),
-  goal("put", { kind: "put", clients: 1, ...SMALL }, 1.3, 0.6),
-  goal("get", { kind: "get", clients: 64, ...SMALL }, 4.4, 1),
-  goal("get", { kind: "get", clients: 1, ...SMALL }, 1.8, 0.5),
-  goal("range of 1,000 pairs", { kind: "range", clients: 4, ...SHORT }, 1.5, 0.5),
-  goal("check and three puts", { kind: "txn", clients: 64, ...SMALL }, 3, 0.5),
-  goal("put to 200 watchers", { kind: "watch", clients: 8, watchers: 200, ...SMALL }, 2.5, 1),
-  goal("lock and unlock", { kind: "lock", clients: 8, ...SMALL }, 3.4, 1),
-  FRESH,
-  AGED,
-  goal("get of 64 KiB", { kind: "get", clients: 8, ...LARGE }, 2),
-  goal("put of 64 KiB", { kind: "put", clients: 8, ...LARGE }, 2),
-  goal("load 100 new keys", { kind: "load", clients: 8, ...SHORT }, 2, 0.7),
-];
+const LATENCY_TO_ETCD: Target = { kind: "alwaysAtMost", ratio: 0.5 };
+const THROUGHPUT_TO_BASE = 0.95;
 
 const ROUNDS = 3;
 const TIMES = { warmUpMs: 1_000, measureMs: 2_500 };
+/** Long enough for at least two checkpoints. */
+const STEADY_TIMES = { warmUpMs: 3_000, measureMs: 25_000 };
 const QUICK_TIMES = { warmUpMs: 50, measureMs: 200 };
-const QUICK_HISTORY_PUTS = 2_000;
+const QUICK_KEYS = 2_000;
+/** A server starts a checkpoint at most 10 s after a write. */
+const CHECKPOINT_WAIT_MS = 12_000;
+/** Larger data sets are written in transactions. */
+const SINGLY_FILLED_KEYS_MAX = 10_000;
 const START_TIMEOUT_MS = 30_000;
 const MIB = 2 ** 20;
 
 /** Servers with empty data, and the client that calls them. */
-interface Target {
-  readonly client: readonly string[];
+interface Servers {
+  readonly client: (work: Work) => readonly string[];
   readonly pids: readonly number[];
   readonly stop: () => Promise<void>;
 }
 
-interface Side {
-  readonly name: string;
-  readonly goals: readonly Goal[];
-  readonly start: () => Promise<Target>;
-  readonly figures: Map<Goal, WorkFigures[]>;
+interface Side extends WorkResults {
+  readonly start: () => Promise<Servers>;
   /** Of the process that held the most, in each round. */
   readonly peakMib: number[];
 }
 
-/** Many kinds of work, each by one client process with one connection: Sundial, etcd, and the gateway before etcd. */
+interface Sides {
+  ours: Side;
+  base?: Side;
+  etcd?: Side;
+  gateway?: Side;
+}
+
+/** Runs many workloads, each from one client process, on Sundial, another build, etcd, and the gateway to etcd. */
 export const work: Part = {
   name: "work",
   run: async (context: PartContext): Promise<PartReport> => {
-    const { workspace, quick } = context;
-    const sundial = await prepareSundial(workspace);
+    const { workspace, quick, base, without = [], rounds = quick ? 1 : ROUNDS } = context;
+    if (without.some((name) => name !== "etcd" && name !== "gateway"))
+      throw new Error(`--without accepts etcd and gateway; got ${without.join()}`);
+    const workloads = selectWorkloads(context.only);
+    await prepareSundial(workspace);
     await buildWorkers(workspace);
-    const etcd = await prepareEtcd(workspace);
-    if (typeof etcd === "string") return { comparisons: [], measured: [], missing: [etcd] };
-    const [ours, theirs, gateway] = [
-      sideOf("Sundial", GOALS, async () => leaderOf(await sundial.start(), kvWork)),
-      sideOf(etcd.name, GOALS, async () => {
-        const servers = await etcd.start();
-        return leaderOf(servers, (address) => servers.worker(address));
-      }),
-      sideOf(
-        "gateway",
-        GOALS.filter((one) => one.gateway !== undefined),
-        async () => gatewayTo(workspace, await etcd.start()),
-      ),
-    ] as const;
-    for (let round = 1; round <= (quick ? 1 : ROUNDS); round++)
-      for (const side of [ours, theirs, gateway]) {
-        context.progress(`work, round ${round}: ${side.name}`);
-        await runRound(context, side);
-      }
-    return {
-      comparisons: compare(ours, theirs, gateway),
-      measured: ["3 kv_servers, or one gateway before etcd, driven by KvClient", etcd.measured],
-      missing: [],
-    };
+    const etcd = without.includes("etcd") ? undefined : await prepareEtcd(workspace);
+    const startBuild = async (root: string): Promise<Servers> =>
+      serversOf(await SundialCluster.start(workspace, root), (addresses) => kvWork(root, addresses));
+    const sides: Sides = { ours: sideOf("Sundial", workloads, () => startBuild(ROOT)) };
+    const measured = ["3 kv_servers, or one gateway before etcd, driven by KvClient"];
+    if (base !== undefined) sides.base = sideOf("base", workloads, () => startBuild(base));
+    if (typeof etcd === "object") {
+      measured.push(etcd.measured);
+      sides.etcd = sideOf(etcd.name, workloads, async () => {
+        const cluster = await etcd.start();
+        return serversOf(cluster, (addresses) => cluster.worker(addresses));
+      });
+      const forGateway = workloads.filter((one) => one.gateway !== undefined);
+      if (!without.includes("gateway"))
+        sides.gateway = sideOf("gateway", forGateway, async () => gatewayTo(workspace, await etcd.start()));
+    }
+    for (let round = 1; round <= rounds; round++)
+      for (const [group, members] of Object.entries(GROUPS))
+        for (const side of Object.values(sides) as Side[]) {
+          const selected = members.filter((one) => side.figures.has(one));
+          if (selected.length === 0) continue;
+          context.progress(`work, round ${round}, ${group}: ${side.name}`);
+          const peakMib = await runGroup(context, side, selected);
+          // The peak includes mapped files, so for a large store it only shows the size of the data.
+          if (group !== "uncached") side.peakMib[round - 1] = Math.max(side.peakMib[round - 1] ?? 0, peakMib);
+        }
+    return { comparisons: compare(sides), measured, missing: typeof etcd === "string" ? [etcd] : [] };
   },
 };
 
-function sideOf(name: string, goals: readonly Goal[], start: Side["start"]): Side {
-  return { name, goals, start, figures: new Map(goals.map((one) => [one, []])), peakMib: [] };
+function sideOf(name: string, workloads: readonly Workload[], start: Side["start"]): Side {
+  return { name, start, figures: new Map(workloads.map((one) => [one, []])), peakMib: [] };
 }
 
-function kvWork(address: string): string[] {
-  return [process.execPath, ...workerArgs("kv-work", [address])];
+function kvWork(root: string, addresses: string): string[] {
+  return [process.execPath, ...workerArgs("kv-work", [root, addresses])];
 }
 
-async function leaderOf(servers: KvCluster, client: (address: string) => string[]): Promise<Target> {
-  const address = servers.addresses.split(",")[await servers.leader()]!;
-  return { client: client(address), pids: servers.pids, stop: () => servers.stop() };
+async function serversOf(cluster: KvCluster, client: (addresses: string) => string[]): Promise<Servers> {
+  const addresses = cluster.addresses.split(",");
+  const leader = addresses[await cluster.leader()]!;
+  // The leader has the same share of the connections in every round.
+  const all = [...addresses.filter((address) => address !== leader), leader].join();
+  return {
+    client: ({ connections }) => client(connections === undefined ? leader : all),
+    pids: cluster.pids,
+    stop: () => cluster.stop(),
+  };
 }
 
-async function gatewayTo(workspace: Workspace, etcd: EtcdCluster): Promise<Target> {
+async function gatewayTo(workspace: Workspace, etcd: EtcdCluster): Promise<Servers> {
   const [port] = await freePorts(1);
   const flags = ["--engine=etcd", `--etcd=${etcd.addresses}`, `--port=${port}`];
   const running = workspace.start("gateway", process.execPath, [join(ROOT, "bin", "kv_server"), ...flags]);
@@ -131,80 +124,90 @@ async function gatewayTo(workspace: Workspace, etcd: EtcdCluster): Promise<Targe
     async () => running.output().includes("listening") || undefined,
   );
   return {
-    client: kvWork(`127.0.0.1:${port}`),
+    client: () => kvWork(ROOT, `127.0.0.1:${port}`),
     pids: [running.pid, ...etcd.pids],
     stop: () => running.stop("SIGKILL").then(() => etcd.stop()),
   };
 }
 
-async function runRound({ workspace, quick }: PartContext, side: Side): Promise<void> {
-  const times = quick ? QUICK_TIMES : TIMES;
-  let peakBytes = 0;
-  // These two have a cluster of their own, so that neither pays for what the others wrote.
-  const pair = side.goals.filter((one) => one === FRESH || one === AGED);
-  for (const goals of [side.goals.filter((one) => !pair.includes(one)), pair]) {
-    const { client, pids, stop } = await side.start();
-    const run = (one: Goal, changes: Partial<Work> = {}): Promise<WorkFigures> =>
-      runWork(
-        workspace,
-        client,
-        { prefix: `${GOALS.indexOf(one)}/`, ...one.work, ...times, ...changes },
-        pids,
-      );
-    await run(FRESH, { prefix: "warm-up/" });
-    // All first, so that what is read has left the servers' memory by then.
-    for (const one of goals)
-      if (one.work.kind === "get" || one.work.kind === "range") await run(one, { kind: "fill", clients: 64 });
-    for (const one of goals)
-      side.figures
-        .get(one)!
-        .push(await run(one, quick && one === AGED ? { historyPuts: QUICK_HISTORY_PUTS } : {}));
-    peakBytes = Math.max(peakBytes, ...pids.map(peakMemoryBytes));
-    await stop();
-    // What these servers still have to write or discard must not be the next ones' load.
-    await runProgram(workspace, "sync", []);
-  }
-  side.peakMib.push(peakBytes / MIB);
+function workOf(workload: Workload, quick: boolean): Work {
+  const { kind, keys, historyPuts } = workload.work;
+  const full = {
+    prefix: `${WORKLOADS.indexOf(workload)}/`,
+    ...workload.work,
+    ...(kind === "steady" ? STEADY_TIMES : TIMES),
+  };
+  if (!quick) return full;
+  return {
+    ...full,
+    ...QUICK_TIMES,
+    keys: Math.min(keys, QUICK_KEYS),
+    ...(historyPuts && { historyPuts: QUICK_KEYS }),
+  };
 }
 
-/** @throws Error when two sides did not do the same */
-function compare(ours: Side, etcd: Side, gateway: Side): Comparison[] {
-  const of = (side: Side, one: Goal, figure: keyof WorkFigures): number[] =>
-    side.figures.get(one)!.map((figures) => figures[figure]);
-  const lines = (side: Side, one: Goal, name: string, ratio: number): Comparison[] => {
-    const bytes = new Set([...of(side, one, "bytesEach"), ...of(etcd, one, "bytesEach")]);
-    if (bytes.size > 1)
-      throw new Error(`${name}: the bytes of an operation differ: ${[...bytes].join(", ")}`);
-    const line = (benchmark: string, unit: string, figure: keyof WorkFigures): Comparison => ({
-      benchmark,
-      unit,
-      peerName: etcd.name,
-      sundial: of(side, one, figure),
-      peer: of(etcd, one, figure),
-    });
-    return [
-      { ...line(name, "1/s", "rate"), target: { kind: "atLeast", ratio } },
-      line("  processor time of the servers", "µs", "serversUs"),
-      line("  processor time of the client", "µs", "clientUs"),
-    ];
+/** Runs workloads on a new cluster, and returns the peak memory of its largest server in MiB. */
+async function runGroup(
+  { workspace, quick }: PartContext,
+  side: Side,
+  workloads: readonly Workload[],
+): Promise<number> {
+  const { client, pids, stop } = await side.start();
+  const run = (workload: Workload, changes: Partial<Work> = {}): Promise<WorkFigures> => {
+    const changed = { ...workOf(workload, quick), ...changes };
+    return runWork(workspace, client(changed), changed, pids);
   };
-  return [
-    ...ours.goals.flatMap((one) => lines(ours, one, one.name, one.sundial)),
-    {
+  // The latency workload has its own warm-up. This one would leave a faster contestant more history to compact.
+  if (workloads[0]!.work.kind !== "steady") await run(FRESH, { prefix: "warm-up/" });
+  const reads = workloads.filter((one) => one.work.kind === "get" || one.work.kind === "range");
+  for (const one of reads)
+    await run(
+      one,
+      one.work.keys > SINGLY_FILLED_KEYS_MAX ? { kind: "bulk", clients: 8 } : { kind: "fill", clients: 64 },
+    );
+  if (reads.length > 0 && !quick) await sleep(CHECKPOINT_WAIT_MS);
+  for (const one of workloads) side.figures.get(one)!.push(await run(one));
+  const peakBytes = Math.max(...pids.map(peakMemoryBytes));
+  await stop();
+  // What these servers still have to write or discard must not be the next ones' load.
+  await runProgram(workspace, "sync", []);
+  return peakBytes / MIB;
+}
+
+function atLeast(ratio: number | undefined): Target | undefined {
+  return ratio === undefined ? undefined : { kind: "atLeast", ratio };
+}
+
+function compare({ ours, base, etcd, gateway }: Sides): Comparison[] {
+  const rows: Comparison[] = [];
+  for (const one of ours.figures.keys()) {
+    const isLatency = one.work.kind === "steady";
+    if (etcd !== undefined || base === undefined)
+      rows.push(...compareWork(ours, etcd, one, isLatency ? LATENCY_TO_ETCD : atLeast(one.sundial)));
+    if (base !== undefined)
+      rows.push(...compareWork(ours, base, one, isLatency ? undefined : atLeast(THROUGHPUT_TO_BASE)));
+  }
+  const [aged, fresh] = [AGED, FRESH].map((one) => ours.figures.get(one)?.map(({ rate }) => rate));
+  if (aged !== undefined && fresh !== undefined)
+    rows.push({
       benchmark: AGED.name,
       unit: "1/s",
       peerName: "below it",
-      sundial: of(ours, AGED, "rate"),
-      peer: of(ours, FRESH, "rate"),
-      target: { kind: "atLeast", ratio: AGED_TO_FRESH },
-    },
-    {
-      benchmark: "peak memory of a server",
-      unit: "MiB",
-      peerName: etcd.name,
-      sundial: ours.peakMib,
-      peer: etcd.peakMib,
-    },
-    ...gateway.goals.flatMap((one) => lines(gateway, one, `gateway: ${one.name}`, one.gateway!)),
-  ];
+      sundial: aged,
+      peer: fresh,
+      target: atLeast(AGED_TO_FRESH),
+    });
+  for (const peer of [etcd, base])
+    if (peer !== undefined && peer.peakMib.length > 0)
+      rows.push({
+        benchmark: "peak memory of a server",
+        unit: "MiB",
+        peerName: peer.name,
+        sundial: ours.peakMib,
+        peer: peer.peakMib,
+      });
+  if (gateway !== undefined)
+    for (const one of gateway.figures.keys())
+      rows.push(...compareWork(gateway, etcd, one, atLeast(one.gateway), `gateway: ${one.name}`));
+  return rows;
 }

@@ -4,6 +4,8 @@ import { median } from "./median.ts";
 export type Target =
   | { readonly kind: "atLeast"; readonly ratio: number }
   | { readonly kind: "atMost"; readonly ratio: number }
+  /** Applies to every round instead of the median. */
+  | { readonly kind: "alwaysAtMost"; readonly ratio: number }
   /** A limit on Sundial's own figure, for what has no peer. */
   | { readonly kind: "within"; readonly value: number };
 
@@ -39,17 +41,21 @@ export function judge(comparison: Comparison): Result {
     sundialMedian,
     peerMedian: median(peer),
     ratio,
-    verdict: target === undefined ? "" : verdictOn(target, sundialMedian, ratio),
+    verdict: target === undefined ? "" : verdictOn(target, sundialMedian, ratios),
   };
 }
 
-function verdictOn(target: Target, sundial: number | undefined, ratio: number | undefined): Verdict {
+function verdictOn(target: Target, sundial: number | undefined, ratios: readonly number[]): Verdict {
+  const ratio = median(ratios);
   switch (target.kind) {
     case "within":
       return sundial !== undefined && sundial <= target.value ? "ok" : "short";
     case "atLeast":
       if (ratio === undefined) return "no peer";
       return ratio >= target.ratio ? "ok" : "short";
+    case "alwaysAtMost":
+      if (ratio === undefined) return "no peer";
+      return Math.max(...ratios) <= target.ratio ? "ok" : "short";
     case "atMost":
       if (ratio === undefined) return "no peer";
       return ratio <= target.ratio ? "ok" : "short";

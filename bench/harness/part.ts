@@ -1,7 +1,18 @@
 import type { Comparison } from "./comparison.ts";
 import type { Workspace } from "./workspace.ts";
 
-export interface PartContext {
+/** The command-line options of the `work` part. */
+export interface WorkOptions {
+  /** The names of workloads or groups. Default: all. */
+  readonly only?: readonly string[] | undefined;
+  /** The directory of another build of Sundial, which runs as a further contestant. */
+  readonly base?: string | undefined;
+  /** The contestants to omit. */
+  readonly without?: readonly string[] | undefined;
+  readonly rounds?: number | undefined;
+}
+
+export interface PartContext extends WorkOptions {
   readonly workspace: Workspace;
   /** A smoke run: does everything, so briefly that the figures mean nothing. */
   readonly quick: boolean;

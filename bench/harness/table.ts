@@ -38,6 +38,8 @@ function formatTarget(target: Target, unit: string): string {
       return `>= ${target.ratio}x`;
     case "atMost":
       return `<= ${target.ratio}x`;
+    case "alwaysAtMost":
+      return `<= ${target.ratio}x in every round`;
     case "within":
       return `<= ${target.value} ${unit}`;
   }

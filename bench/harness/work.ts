@@ -2,13 +2,14 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
-import { cpuSeconds } from "./machine.ts";
+import { cpuSeconds, ownMemoryBytes } from "./machine.ts";
 import type { Workspace } from "./workspace.ts";
 
 /** What one client process does. `workers/kv-work.ts` and `peers/etcd-load/work.go` take it as JSON. */
 export interface Work {
   /**
    *     fill   writes each key once; nothing is measured
+   *     bulk   the same, in transactions of 100 keys
    *     put    the keys in turn
    *     get    at random
    *     range  1,000 neighbours
@@ -16,14 +17,17 @@ export interface Work {
    *     load   puts 100 new keys in a transaction
    *     watch  puts, until every watcher has seen each put
    *     lock   takes and releases one lock
+   *     steady starts a call every millisecond: a put, then a get, and so on
    */
-  readonly kind: "fill" | "put" | "get" | "range" | "txn" | "load" | "watch" | "lock";
+  readonly kind: "fill" | "bulk" | "put" | "get" | "range" | "txn" | "load" | "watch" | "lock" | "steady";
   /** Of all its keys. */
   readonly prefix: string;
   readonly keys: number;
   readonly valueBytes: number;
-  /** Each has one call at a time, and all share one connection. */
+  /** Each has one call at a time. */
   readonly clients: number;
+  /** Puts use this many connections, spread over all servers. Default: one connection to the leader. */
+  readonly connections?: number;
   /** Ten share a connection. */
   readonly watchers?: number;
   /** History is limited to about this many puts, and half as many again are made before the warm-up. */
@@ -32,12 +36,20 @@ export interface Work {
   readonly measureMs: number;
 }
 
+/** When a call started and finished, relative to its scheduled time. */
+export interface CallTiming {
+  readonly startedMs: number;
+  readonly finishedMs: number;
+}
+
 /** What the client prints when the measured time is over. */
 export interface WorkDone {
   readonly operations: number;
   readonly seconds: number;
   /** Of all values that were written, read or seen. */
   readonly valueBytes: number;
+  /** Only for `steady`. */
+  readonly calls?: readonly CallTiming[];
 }
 
 export interface WorkFigures {
@@ -46,6 +58,9 @@ export interface WorkFigures {
   /** Processor time for one operation, in microseconds. */
   readonly serversUs: number;
   readonly clientUs: number;
+  /** The memory of the largest server at the end, without mapped files. */
+  readonly memoryMib: number;
+  readonly calls: readonly CallTiming[];
 }
 
 /**
@@ -70,9 +85,17 @@ export async function runWork(
       before = used();
       continue;
     }
-    const { operations, seconds, valueBytes } = JSON.parse(line) as WorkDone;
+    const { operations, seconds, valueBytes, calls = [] } = JSON.parse(line) as WorkDone;
     const [serversUs = 0, clientUs = 0] = used().map((now, i) => ((now - before![i]!) * 1e6) / operations);
-    figures = { rate: operations / seconds, bytesEach: valueBytes / operations, serversUs, clientUs };
+    const memoryMib = Math.max(...serverPids.map(ownMemoryBytes)) / 2 ** 20;
+    figures = {
+      rate: operations / seconds,
+      bytesEach: valueBytes / operations,
+      serversUs,
+      clientUs,
+      memoryMib,
+      calls,
+    };
     child.stdin.end();
   }
   const [[code], problem] = await ended;

@@ -26,14 +26,15 @@ export interface Running {
  * `close` ends and removes all of it. It is also called when the harness is interrupted, hence without waiting.
  */
 export class Workspace {
-  /** On a real disk, so that fdatasync is one. */
+  /** On a real disk by default, so that fdatasync has its real cost. */
   readonly directory: string;
   private readonly children = new Set<ChildProcess>();
   private logs = 0;
 
-  constructor() {
+  /** @param parent  the directory in which the workspace is created */
+  constructor(parent?: string) {
     const onDisk = statfsSync(tmpdir()).type === TMPFS_MAGIC ? "/var/tmp" : tmpdir();
-    this.directory = mkdtempSync(join(onDisk, "sundial-bench-"));
+    this.directory = mkdtempSync(join(parent ?? onDisk, "sundial-bench-"));
   }
 
   /** Makes a directory in the workspace. */

@@ -1,8 +1,10 @@
-/** Does a `Work` with `KvClient`, as `runWork` expects: `kv-work.js HOST:PORT JSON`. */
+/** Does a `Work` with the `KvClient` of the build in ROOT, as `runWork` expects: `kv-work.js ROOT SERVERS JSON`. */
 import { randomBytes } from "node:crypto";
 import { EventEmitter, once } from "node:events";
-import { KvClient } from "../../src/kv/index.ts";
+import { pathToFileURL } from "node:url";
+import type * as Sundial from "../../src/kv/index.ts";
 import type { Work, WorkDone } from "../harness/work.ts";
+import { runOpenLoop } from "./open-loop.ts";
 
 const RANGE_PAIRS = 1000;
 const LOADED_KEYS = 100;
@@ -10,10 +12,15 @@ const WATCHERS_PER_CLIENT = 10;
 /** What a record takes besides its value. */
 const RECORD_BYTES = 56;
 
-const servers = [process.argv[2]!];
-const work = JSON.parse(process.argv[3]!) as Work;
+const { KvClient }: typeof Sundial = await import(pathToFileURL(`${process.argv[2]}/dist/kv/index.js`).href);
+const servers = process.argv[3]!.split(",");
+const work = JSON.parse(process.argv[4]!) as Work;
 const { prefix, keys } = work;
-const kv = new KvClient({ servers, timeoutMs: 60_000 });
+const connections = Array.from(
+  { length: work.connections ?? 1 },
+  (_, index) => new KvClient({ servers: [servers[index % servers.length]!], timeoutMs: 60_000 }),
+);
+const kv = connections[0]!;
 const value = randomBytes(work.valueBytes);
 const keyOf = (number: number): string => prefix + String(number).padStart(8, "0");
 const random = (below: number): number => Math.floor(Math.random() * below);
@@ -32,13 +39,15 @@ function wrote(count: number): void {
   valueBytes += count * value.length;
 }
 
-async function put(): Promise<void> {
-  await kv.put(keyOf(next++ % keys), value);
+async function put(client: number): Promise<void> {
+  await connections[client % connections.length]!.put(keyOf(next++ % keys), value);
   wrote(1);
 }
 
 const OPERATIONS: Readonly<Record<Work["kind"], (client: number) => Promise<void>>> = {
   fill: put,
+  bulk: (client) => OPERATIONS.load(client),
+  steady: (call) => (call % 2 === 0 ? put(call) : OPERATIONS.get(call)),
   put,
   watch: put,
   async get() {
@@ -90,8 +99,7 @@ async function startWatchers(): Promise<void> {
   }
 }
 
-async function run(goesOn: () => boolean): Promise<WorkDone> {
-  const operation = OPERATIONS[work.kind];
+async function run(goesOn: () => boolean, operation = OPERATIONS[work.kind]): Promise<WorkDone> {
   const beganMs = performance.now();
   let operations = 0;
   valueBytes = 0;
@@ -104,15 +112,23 @@ async function run(goesOn: () => boolean): Promise<WorkDone> {
   return { operations, seconds: (performance.now() - beganMs) / 1000, valueBytes };
 }
 
+async function runSteadily(durationMs: number): Promise<WorkDone> {
+  valueBytes = 0;
+  const calls = await runOpenLoop(durationMs, OPERATIONS.steady);
+  return { operations: calls.length, seconds: durationMs / 1000, valueBytes, calls };
+}
+
 function runFor(durationMs: number): Promise<WorkDone> {
+  if (work.kind === "steady") return runSteadily(durationMs);
+  if (work.kind === "fill" || work.kind === "bulk") return run(() => next < keys);
   const endMs = performance.now() + durationMs;
-  return run(() => (work.kind === "fill" ? next < keys : performance.now() < endMs));
+  return run(() => performance.now() < endMs);
 }
 
 await startWatchers();
 if (work.historyPuts !== undefined) {
   await kv.changeSettings({ historyBytes: work.historyPuts * (value.length + RECORD_BYTES) });
-  await run(() => next < 1.5 * work.historyPuts!);
+  await run(() => next < 1.5 * work.historyPuts!, put);
 }
 await runFor(work.warmUpMs);
 console.log("measuring");

@@ -23,9 +23,10 @@ const (
 type work struct {
 	Kind, Prefix                                     string
 	Keys, ValueBytes, Clients, Watchers, HistoryPuts int
-	WarmUpMs, MeasureMs                              int
+	Connections, WarmUpMs, MeasureMs                 int
 
 	etcd                               *client
+	connections                        []*client
 	value                              string
 	next, written, valueBytes, holders atomic.Int64
 	// Of each client.
@@ -37,9 +38,10 @@ type work struct {
 }
 
 type workDone struct {
-	Operations int64   `json:"operations"`
-	Seconds    float64 `json:"seconds"`
-	ValueBytes int64   `json:"valueBytes"`
+	Operations int64        `json:"operations"`
+	Seconds    float64      `json:"seconds"`
+	ValueBytes int64        `json:"valueBytes"`
+	Calls      []callTiming `json:"calls,omitempty"`
 }
 
 func must[T any](result T, err error) T {
@@ -74,8 +76,8 @@ func (w *work) read(ctx context.Context, key string, options ...opOption) {
 func (w *work) operate(ctx context.Context, client int) error {
 	var puts []op
 	switch w.Kind {
-	case "fill", "put", "watch":
-		must(w.etcd.Put(ctx, w.key(w.take()%w.Keys), w.value))
+	case "fill", "put", "watch", "steady":
+		must(w.connections[client%len(w.connections)].Put(ctx, w.key(w.take()%w.Keys), w.value))
 		w.wrote(1)
 	case "get":
 		w.read(ctx, w.key(rand.Intn(w.Keys)))
@@ -92,7 +94,7 @@ func (w *work) operate(ctx context.Context, client int) error {
 			return errors.New("the check of a transaction has failed")
 		}
 		w.revisions[client] = answer.Header.Revision
-	case "load":
+	case "load", "bulk":
 		for i := 0; i < loadedKeys; i++ {
 			puts = append(puts, opPut(w.key(w.take()), w.value))
 		}
@@ -166,12 +168,15 @@ func (w *work) run(ctx context.Context, goesOn func() bool) workDone {
 	for w.seen.Load() < w.written.Load()*int64(w.Watchers) {
 		<-w.caughtUp
 	}
-	return workDone{operations.Load(), time.Since(began).Seconds(), w.valueBytes.Load()}
+	return workDone{operations.Load(), time.Since(began).Seconds(), w.valueBytes.Load(), nil}
 }
 
 func (w *work) runFor(ctx context.Context, ms int) workDone {
 	end := time.Now().Add(time.Duration(ms) * time.Millisecond)
-	if w.Kind == "fill" {
+	if w.Kind == "steady" {
+		return w.runSteadily(ctx, ms)
+	}
+	if w.Kind == "fill" || w.Kind == "bulk" {
 		return w.run(ctx, func() bool { return int(w.next.Load()) < w.Keys })
 	}
 	return w.run(ctx, func() bool { return time.Now().Before(end) })
@@ -181,6 +186,10 @@ func (w *work) runFor(ctx context.Context, ms int) workDone {
 func runWork(ctx context.Context, s settings) (any, error) {
 	w := &work{etcd: must(connect(s.endpoints[0])), caughtUp: make(chan struct{}, 1)}
 	must(0, json.Unmarshal([]byte(os.Args[len(os.Args)-1]), w))
+	w.connections = []*client{w.etcd}
+	for i := 1; i < w.Connections; i++ {
+		w.connections = append(w.connections, must(connect(s.endpoints[i%len(s.endpoints)])))
+	}
 	w.value = newValue(w.ValueBytes)
 	w.revisions = make([]int64, w.Clients)
 	for w.Kind == "lock" && len(w.sessions) < w.Clients {
