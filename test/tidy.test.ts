@@ -37,6 +37,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   raft: [],
   kv: ["base", "xdr", "oncrpc", "raft"],
   cli: ["base", "xdr", "oncrpc", "rpcgen", "rpcbind", "nfs", "gssapi", "json", "raft", "kv"],
+  server: ["base", "oncrpc", "kv", "cli"],
 };
 
 /** Folders each of which may import those before it. */

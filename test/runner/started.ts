@@ -1,5 +1,6 @@
 const KV_SERVER = "src/cli/kv-server/program.ts";
 const KV_CLIENT = "src/cli/kv-client/program.ts";
+const EMBEDDED_SERVER = "src/cli/embedded-server.ts";
 const RPCBIND = "src/cli/rpcbind-ts/program.ts";
 const RPCINFO = "src/cli/rpcinfo-ts/program.ts";
 const TOOLKIT = "src/oncrpc/index.ts";
@@ -94,6 +95,9 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
     TOOLKIT,
   ],
   "test/rpcgen/command-line.test.ts": ["src/cli/rpcgen-ts/program.ts"],
+  "test/server/application.ts": [EMBEDDED_SERVER, "src/server/index.ts"],
+  "test/server/embedded.test.ts": [EMBEDDED_SERVER],
+  "test/server/lifetime.test.ts": [KV_CLIENT],
   "test/support/bound-calc.ts": [TOOLKIT],
   "test/support/http-cluster.ts": [KV_CLIENT],
   "test/support/next-version.ts": [KV_SERVER],

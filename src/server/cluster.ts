@@ -1,0 +1,135 @@
+import { randomBytes } from "node:crypto";
+import { rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { KvClient } from "../kv/client/kv-client.ts";
+import { Clients, type EmbeddedClientOptions } from "./clients.ts";
+import { EmbeddedServerError } from "./errors.ts";
+import { CLUSTER_OPTIONS, checkOptions, LEADER_OPTIONS } from "./flags.ts";
+import type { ClusterOptions } from "./options.ts";
+import { LOOPBACK, type ReservedPort, reservePort } from "./reserved-port.ts";
+import { EmbeddedServer } from "./server.ts";
+
+const LEADER_TIMEOUT_MS = 60_000;
+const STATUS_TIMEOUT_MS = 1_000;
+const POLL_INTERVAL_MS = 10;
+
+/**
+ * Starts a temporary cluster on free ports. Resolves when it has a leader. Closing it deletes its data.
+ * @throws EmbeddedServerError if an option is invalid or a server cannot start
+ */
+export async function startCluster(options: ClusterOptions = {}): Promise<EmbeddedCluster> {
+  checkOptions(options, CLUSTER_OPTIONS);
+  const { size = 3, ...common } = options;
+  // The servers create this directory, after they have checked their options.
+  const directory = resolve(tmpdir(), `sundial-${randomBytes(8).toString("hex")}`);
+  const ports = await reservePorts(size);
+  const peers = ports.map(({ port }, index) => `${index + 1}@${LOOPBACK}:${port}`);
+  const servers = ports.map((port, index) => {
+    const id = index + 1;
+    const dataDir = join(directory, String(id));
+    return new EmbeddedServer({ ...common, id, host: LOOPBACK, peers, dataDir }, port, directory);
+  });
+  const cluster = new EmbeddedCluster(servers, directory);
+  try {
+    await Promise.all(servers.map((server) => server.restart()));
+    await cluster.leader();
+  } catch (error) {
+    // The first error is the cause. An unusable directory, for example, cannot be deleted either.
+    await cluster.close().catch(() => {});
+    throw error;
+  }
+  return cluster;
+}
+
+async function reservePorts(count: number): Promise<ReservedPort[]> {
+  const ports: ReservedPort[] = [];
+  try {
+    while (ports.length < count) ports.push(await reservePort());
+  } catch (error) {
+    for (const port of ports) port.release();
+    throw error;
+  }
+  return ports;
+}
+
+/** A temporary cluster on the loopback interface. */
+export class EmbeddedCluster {
+  /** The servers in the order of their ids, which start at 1. */
+  readonly servers: readonly EmbeddedServer[];
+  /** The `host:port` of each server. */
+  readonly addresses: readonly string[];
+  private readonly directory: string;
+  private readonly clients = new Clients();
+  private readonly statusClient: KvClient;
+  private closing: Promise<void> | undefined;
+
+  /** @internal */
+  constructor(servers: readonly EmbeddedServer[], directory: string) {
+    this.servers = Object.freeze(servers);
+    this.addresses = Object.freeze(servers.map((server) => server.address));
+    this.directory = directory;
+    this.statusClient = this.client();
+  }
+
+  /** Creates a client that uses all servers. Closing the cluster also closes the client. */
+  client(options?: EmbeddedClientOptions): KvClient {
+    return this.clients.create(this.addresses, options);
+  }
+
+  /**
+   * Waits until a majority of the servers respond and all that respond agree on the leader, and returns the leader.
+   * @throws EmbeddedServerError `TIMEOUT` after `timeoutMs` (default: 60,000), or `CLOSED`
+   */
+  async leader(options: { readonly timeoutMs?: number | undefined } = {}): Promise<EmbeddedServer> {
+    checkOptions(options, LEADER_OPTIONS);
+    const { timeoutMs = LEADER_TIMEOUT_MS } = options;
+    const deadlineMs = performance.now() + timeoutMs;
+    do {
+      const leader = await this.agreedLeader(Math.min(timeoutMs, STATUS_TIMEOUT_MS)).finally(() =>
+        this.requireOpen(),
+      );
+      if (leader !== undefined) return leader;
+      await sleep(POLL_INTERVAL_MS);
+    } while (performance.now() < deadlineMs);
+    const states = this.servers.map(describeState).join("; ");
+    throw new EmbeddedServerError("TIMEOUT", `the cluster has no leader after ${timeoutMs} ms: ${states}`);
+  }
+
+  /** Closes the cluster's clients, ends its servers, releases their ports and deletes their data. */
+  close(): Promise<void> {
+    this.closing ??= this.destroy();
+    return this.closing;
+  }
+
+  /** Calls `close`, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  private requireOpen(): void {
+    if (this.closing !== undefined) throw new EmbeddedServerError("CLOSED", "the cluster is closed");
+  }
+
+  private async agreedLeader(timeoutMs: number): Promise<EmbeddedServer | undefined> {
+    const reports = (await this.statusClient.status({ timeoutMs })).filter((report) => report.up);
+    const members = this.servers.filter(({ error }) => error?.code !== "REMOVED");
+    if (reports.length <= members.length / 2) return undefined;
+    const leader = members.find(({ id }) => reports.every(({ status }) => status.leader === id));
+    // Followers name a dead leader until they notice its failure.
+    return reports.some(({ address }) => address === leader?.address) ? leader : undefined;
+  }
+
+  private async destroy(): Promise<void> {
+    this.clients.close();
+    // The data is about to be deleted, so a clean shutdown is of no use.
+    await Promise.allSettled(this.servers.flatMap((server) => [server.kill(), server.close()]));
+    await rm(this.directory, { recursive: true, force: true });
+  }
+}
+
+function describeState({ id, pid, error }: EmbeddedServer): string {
+  if (error !== undefined) return `server ${id} failed (${error.message})`;
+  return `server ${id} is ${pid === undefined ? "down" : "running"}`;
+}

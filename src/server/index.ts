@@ -1,0 +1,16 @@
+/**
+ * Runs Sundial servers from a Node.js program. See docs/embedding.md.
+ *
+ * ```ts
+ * import { startCluster } from "sundial-kv/server";
+ *
+ * const cluster = await startCluster({ size: 3 });
+ * await cluster.client().put("a", "b");
+ * await cluster.close();
+ * ```
+ */
+export type { EmbeddedClientOptions } from "./clients.ts";
+export { type EmbeddedCluster, startCluster } from "./cluster.ts";
+export { EmbeddedServerError, type EmbeddedServerErrorCode } from "./errors.ts";
+export type { ClusterOptions, CommonOptions, ServerLogEntry, ServerOptions } from "./options.ts";
+export { type EmbeddedServer, startServer } from "./server.ts";
