@@ -4,18 +4,17 @@
  * Node takes longer to find and load hundreds of small modules than a command takes to do what it is for, or a server to be ready.
  */
 
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { basename, dirname, isAbsolute, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { basename, isAbsolute, join } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { rollup } from "rollup";
 import { QUICK_COMMANDS } from "../src/cli/kv-client/quick-commands.ts";
 import { codeFile } from "../src/cli/load-script.ts";
-import { manPage } from "./man-page.ts";
-
-const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
+import { buildCommonJs } from "./commonjs.ts";
+import { writeManPages } from "./man-page.ts";
+import { ROOT } from "./manifest.ts";
 
 /** What is not a module of our kind asks for Node's own modules by `require`, and must find one. */
 const REQUIRE = `import { createRequire as requireOf } from "node:module"; const require = requireOf(import.meta.url);`;
@@ -124,8 +123,6 @@ async function bundleClient(): Promise<void> {
     `import { isQuick } from "./quick-commands.js";
     export const runClient = (argv) => loadScript(import.meta.url, {}, isQuick(argv) ? "quick" : "script").runClient(argv);`,
   );
-  mkdirSync(join(ROOT, "man", "man1"), { recursive: true });
-  writeFileSync(join(ROOT, "man", "man1", "kv_client.1"), manPage());
 }
 
 /**
@@ -171,6 +168,9 @@ async function bundleServer(): Promise<void> {
   rmSync(joined, { recursive: true });
 }
 
+// This step reads the compiled modules, some of which the bundles replace.
+await buildCommonJs();
+writeManPages();
 await Promise.all([
   build({ ...optionsFor("rpcinfo-ts", [], REQUIRE), external: ["debug"] }),
   build({

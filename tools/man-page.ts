@@ -1,10 +1,14 @@
-/** kv_client(1), made from what `--help` prints. */
+/** kv_client(1) and kv_server(1), made from what `--help` prints. */
 
 import type { EventEmitter } from "node:events";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import type { Command } from "commander";
 import { SOFTWARE } from "../src/base/version.ts";
 import { processIo } from "../src/cli/kv-client/command-io.ts";
 import { buildProgram } from "../src/cli/kv-client/program.ts";
+import { buildServerProgram } from "../src/cli/kv-server/program.ts";
+import { ROOT } from "./manifest.ts";
 
 function roff(text: string): string {
   return text
@@ -50,22 +54,31 @@ function sections(parent: Command): string[] {
     ]);
 }
 
-export function manPage(): string {
-  const program = buildProgram({ io: processIo() });
+function manPage(program: Command, related: Command): string {
   return [
-    `.TH KV_CLIENT 1 "" "${SOFTWARE}"`,
+    `.TH ${program.name().toUpperCase()} 1 "" "${SOFTWARE}"`,
     ".nh",
     ".ad l",
     ".SH NAME",
-    `kv_client \\- ${roff(program.description())}`,
+    `${program.name()} \\- ${roff(program.description())}`,
     ".SH SYNOPSIS",
     roff(program.createHelp().commandUsage(program)),
     ".SH OPTIONS",
     ...terms(program),
-    ".SH COMMANDS",
-    ...sections(program),
+    ...(program.commands.length === 0 ? [] : [".SH COMMANDS", ...sections(program)]),
     ".SH EXAMPLES AND EXIT STATUS",
     ...afterword(program).slice(1),
+    ".SH SEE ALSO",
+    `.BR ${related.name()} (1)`,
     "",
   ].join("\n");
+}
+
+export function writeManPages(): void {
+  const client = buildProgram({ io: processIo() });
+  const server = buildServerProgram(async () => {});
+  const directory = join(ROOT, "man", "man1");
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, "kv_client.1"), manPage(client, server));
+  writeFileSync(join(directory, "kv_server.1"), manPage(server, client));
 }

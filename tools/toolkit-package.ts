@@ -19,8 +19,8 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join, normalize } from "node:path";
 import { fileURLToPath } from "node:url";
+import { ROOT } from "./manifest.ts";
 
-const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 const OLD_NAME = "sundial-kv";
 const NAME = "sundial-rpc";
 const MODULES: readonly string[] = ["xdr", "oncrpc", "gssapi", "rpcgen", "json", "rpcbind", "nfs"];
@@ -98,6 +98,9 @@ function manifestOf(whole: Manifest, packages: ReadonlySet<string>): object {
     type,
     engines,
     bin: Object.fromEntries(PROGRAMS.map((name) => [name, `bin/${name}`])),
+    typesVersions: {
+      "*": Object.fromEntries(MODULES.map((name) => [name, [`./dist/cjs/${name}/index.d.ts`]])),
+    },
     exports: Object.fromEntries(
       [...MODULES, "package.json"].map((name) => [`./${name}`, exports[`./${name}`]]),
     ),
@@ -135,9 +138,12 @@ export function packToolkit(destination: string): string {
     ...PROGRAMS.map((name) => `dist/cli/${name}/program.js`),
   ];
   const { files, packages } = closureOf(entries);
+  const commonJs = [...files, "dist/package.json"]
+    .map((path) => path.replace("dist/", "dist/cjs/"))
+    .filter((path) => existsSync(join(ROOT, path)));
   const directory = mkdtempSync(join(tmpdir(), "sundial-toolkit-"));
   try {
-    for (const path of [...files, ...PROGRAMS.map((name) => `bin/${name}`), ...COPIED])
+    for (const path of [...files, ...commonJs, ...PROGRAMS.map((name) => `bin/${name}`), ...COPIED])
       copyRenamed(path, directory);
     edit(join(directory, "examples/README.md"), (text) =>
       text.replace(/## With the store\n[\s\S]*?(?=## )/, ""),

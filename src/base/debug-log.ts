@@ -1,4 +1,5 @@
 import { createRequire } from "node:module";
+import { loadBuiltin } from "./load-builtin.ts";
 
 /** A logger of the `debug` package, or one that does nothing. */
 export interface Log {
@@ -17,7 +18,20 @@ const silent: Log = Object.assign(() => {}, { enabled: false });
  */
 export function logFor(module: string): Log {
   if (!process.env["DEBUG"]) return silent;
-  return loadDebug()(`sundial:${module}`);
+  const namespace = `sundial:${module}`;
+  return loadDebug()?.(namespace) ?? plainLog(namespace, process.env["DEBUG"]);
+}
+
+/** Logs without the `debug` package, if the comma-separated patterns select the namespace. */
+function plainLog(namespace: string, selection: string): Log {
+  const matches = (pattern: string): boolean =>
+    new RegExp(`^${pattern.replace(/[^\w*]/g, "\\$&").replace(/\*+/g, ".*")}$`).test(namespace);
+  const patterns = selection.split(/[\s,]+/);
+  const isExcluded = patterns.some((pattern) => pattern.startsWith("-") && matches(pattern.slice(1)));
+  if (isExcluded || !patterns.some(matches)) return silent;
+  const log = (format: string, ...values: readonly unknown[]): void =>
+    console.error(`${new Date().toISOString()} ${namespace} ${format}`, ...values);
+  return Object.assign(log, { enabled: true });
 }
 
 interface Debug {
@@ -26,13 +40,19 @@ interface Debug {
   log: (...values: readonly unknown[]) => void;
 }
 
-function loadDebug(): Debug {
-  return createRequire(import.meta.url)("debug");
+/** Returns undefined in an application's bundle that cannot reach the package. */
+function loadDebug(): Debug | undefined {
+  try {
+    return createRequire(import.meta.url)("debug");
+  } catch {
+    return undefined;
+  }
 }
 
 /** Gives each line of all loggers to `say` instead of writing it to standard error. */
 export function sendLogTo(say: (line: string) => void): void {
   if (!process.env["DEBUG"]) return;
-  const { format }: typeof import("node:util") = createRequire(import.meta.url)("node:util");
-  loadDebug().log = (...values) => say(format(...values));
+  const { format } = loadBuiltin("node:util");
+  const debug = loadDebug();
+  if (debug !== undefined) debug.log = (...values) => say(format(...values));
 }

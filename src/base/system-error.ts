@@ -22,16 +22,21 @@ const MEANINGS: Readonly<Record<string, string>> = {
 
 /** The errno code of an error from Node, e.g. `ECONNREFUSED`; undefined when it carries none. */
 export function errnoOf(error: unknown): string | undefined {
-  if (!(error instanceof Error)) return undefined;
+  if (!isError(error)) return undefined;
   const code: unknown = "code" in error ? error.code : undefined;
   if (typeof code === "string") return code;
   // Trying several addresses of one name fails with an AggregateError, whose parts carry the codes.
-  return error instanceof AggregateError ? errnoOf(error.errors[0]) : undefined;
+  return "errors" in error && Array.isArray(error.errors) ? errnoOf(error.errors[0]) : undefined;
 }
 
 /** One line about an error from Node: its meaning and its code, e.g. `connection refused (ECONNREFUSED)`. */
 export function describeSystemError(error: unknown): string {
   const errno = errnoOf(error);
   if (errno !== undefined && Object.hasOwn(MEANINGS, errno)) return `${MEANINGS[errno]} (${errno})`;
-  return error instanceof Error && error.message !== "" ? error.message : String(errno ?? error);
+  return isError(error) && error.message !== "" ? error.message : String(errno ?? error);
+}
+
+/** Unlike `instanceof`, this also recognizes the errors of Node.js from inside a sandbox such as Jest's. */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";
 }

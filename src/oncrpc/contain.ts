@@ -1,4 +1,4 @@
-import { createRequire } from "node:module";
+import { loadBuiltin } from "../base/load-builtin.ts";
 import { isPromise } from "./late-result.ts";
 
 /*
@@ -29,7 +29,7 @@ export function errorDetail(error: unknown): string {
   if (typeof error === "string") return error;
   if (error instanceof Error && error.stack !== undefined) return error.stack;
   // Importing node:util at the top would slow down the start of every command.
-  const { inspect }: typeof import("node:util") = createRequire(import.meta.url)("node:util");
+  const { inspect } = loadBuiltin("node:util");
   return inspect(error);
 }
 

@@ -1,4 +1,4 @@
-import { createRequire } from "node:module";
+import { loadBuiltin } from "../../base/load-builtin.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
 import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
@@ -79,7 +79,7 @@ export function realWorld(transport: TransportFactory): ClientWorld {
 function bootClock(): () => number {
   const lead = (): number => {
     // Only what holds a lease needs it.
-    const { uptime }: typeof import("node:os") = createRequire(import.meta.url)("node:os");
+    const { uptime } = loadBuiltin("node:os");
     return uptime() * 1_000 - performance.now();
   };
   let first: number | undefined;

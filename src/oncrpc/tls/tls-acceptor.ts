@@ -2,7 +2,7 @@ import { constants } from "node:crypto";
 import { EventEmitter } from "node:events";
 import type { Duplex } from "node:stream";
 import { createServer, type Server, TLSSocket } from "node:tls";
-import { errnoOf } from "../../base/system-error.ts";
+import { errnoOf, isError } from "../../base/system-error.ts";
 import { contain } from "../contain.ts";
 import { RpcTlsOptionsError } from "../errors.ts";
 import {
@@ -76,7 +76,7 @@ export class TlsAcceptor {
     try {
       this.server = createServer(context);
     } catch (error) {
-      throw new RpcTlsOptionsError(`tls: ${error instanceof Error ? error.message : String(error)}`, error);
+      throw new RpcTlsOptionsError(`tls: ${isError(error) ? error.message : String(error)}`, error);
     }
   }
 
@@ -147,7 +147,7 @@ export class TlsAcceptor {
     const guise = inGuise(this.server, (event, ...args) => {
       const [first, second] = args;
       const isSecured = event === "secureConnection" && first instanceof TLSSocket;
-      const isFailed = event === "tlsClientError" && first instanceof Error && second instanceof TLSSocket;
+      const isFailed = event === "tlsClientError" && isError(first) && second instanceof TLSSocket;
       // One failure may be reported several times.
       if (isSettled || !(isSecured || isFailed)) return;
       isSettled = true;
