@@ -47,14 +47,14 @@ export class GatheredReads {
 
   /** @throws EtcdError (the promise) */
   read(call: EtcdCall, ranges: readonly RangeRequest[], serializable: boolean): Promise<ReadAnswer> {
-    if (serializable || ranges.some(({ rangeEnd, revision }) => rangeEnd !== undefined || revision !== 0))
+    if (serializable || ranges.some(({ rangeEnd, revision = 0 }) => rangeEnd !== undefined || revision !== 0))
       return this.ask(call, ranges, serializable);
     const weight = ranges.reduce((sum, { keysOnly }) => sum + (keysOnly === true ? 1 : VALUE_WEIGHT), 0);
     if (this.weight + weight > READS_AT_ONCE) this.send();
     this.weight += weight;
     return new Promise((resolve) => {
       if (this.waiting.push({ call, ranges, resolve }) > 1) return;
-      if (this.underWay === 0) queueMicrotask(() => this.send());
+      if (this.underWay === 0) this.etcd.clock.endOfTurn(() => this.send());
       else this.cancel = this.etcd.clock.after(GATHER_MS, () => this.send());
     });
   }
@@ -73,11 +73,9 @@ export class GatheredReads {
 
   private async askFor(waiting: readonly Waiting[]): Promise<void> {
     const shared = this.etcd.newCall(Math.min(...waiting.map(({ call }) => call.leftMs)));
-    const asked = this.ask(
-      shared,
-      waiting.flatMap(({ ranges }) => ranges),
-      false,
-    );
+    const batch: RangeRequest[] = [];
+    for (const { ranges } of waiting) batch.push(...ranges);
+    const asked = this.ask(shared, batch, false);
     try {
       const { responses, revision } = await asked;
       for (const { call, ranges, resolve } of waiting) {

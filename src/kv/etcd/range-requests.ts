@@ -12,11 +12,11 @@ type RangeResponses = Pick<TxnResponse__Output, "header" | "responses">;
 export function readingOf(ranges: readonly RangeRequest[], serializable: boolean): Attempt<RangeResponses> {
   return (connection, envelope, timeoutMs) => {
     const { readsInTransactions, withLease } = connection.traits;
-    const requests = ranges.map((range) =>
-      range.keysOnly === true && range.rangeEnd === undefined
-        ? { ...range, ...withLease, serializable }
-        : { ...range, serializable },
-    );
+    const requests = ranges.map((range) => {
+      const needsLease = range.keysOnly === true && range.rangeEnd === undefined;
+      if (needsLease) return { serializable, ...range, ...withLease };
+      return serializable ? { serializable, ...range } : range;
+    });
     return readsInTransactions
       ? connection.ask(TXN, { success: requests.map((range) => ({ range })) }, envelope, timeoutMs)
       : readSeparately(requests, (request) => connection.ask(RANGE, request, envelope, timeoutMs));

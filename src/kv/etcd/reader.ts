@@ -62,7 +62,8 @@ export class EtcdReader {
   /** Without any request it still finds out the revision, and brings the rights up to date. */
   async read(requests: readonly RangeRequest[] = []): Promise<ResponseOp__Output[]> {
     const { parts, call, revision, serializable } = this;
-    const ranges = requests.slice(0, READS_AT_ONCE).map((request) => ({ revision, ...request }));
+    const batch = requests.slice(0, READS_AT_ONCE);
+    const ranges = revision === 0 ? batch : batch.map((request) => ({ revision, ...request }));
     const { responses, revision: present } = await parts.reads.read(call, ranges, serializable);
     if (revision > present) throw new Refused(KvStatus.KV_FUTURE_REVISION);
     this.revision ||= present;
