@@ -77,7 +77,7 @@ export class EtcdEngine implements KnownRights {
       ...pairWriteAnswers(parts),
       ...transactionAnswers(parts),
       ...etcdLeaseAnswers(forRenewals),
-      ...lockAnswers(parts),
+      ...lockAnswers(parts, parts.lockWaiters),
       ...lockWaitAnswers(forRenewals, parts.lockWaiters, waits),
       ...etcdAccessAnswers(parts),
       ...clusterAnswers(parts),

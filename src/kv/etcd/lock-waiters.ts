@@ -15,6 +15,8 @@ export interface LockWaiter {
   /** Aborted when the place or its predecessor may have been deleted. */
   readonly outdated: AbortController;
   expiresMs: number;
+  /** When the lease of a new place was requested. It is undefined after the first wait. */
+  grantedMs?: number | undefined;
 }
 
 /** The waiters for one lock, and the watch that they share. Keys are in latin1. */
@@ -33,6 +35,9 @@ const RENEWAL_BATCH_MS = 20;
 /** With this many waiters, their calls end at multiples of `ALIGNMENT_MS`, so that their requests form batches. */
 const MANY_WAITERS = 32;
 const ALIGNMENT_MS = 250;
+/** A new lease is not renewed until it has reached this age, or this share of its TTL. */
+const FRESH_MS = 100;
+const FRESH_SHARE = 1 / 50;
 
 /**
  * Keeps waiting for a lock cheap. All waiters for a lock share one watch, and their leases are renewed in batches.
@@ -75,9 +80,23 @@ export class LockWaiters {
     return waiter;
   }
 
-  /** Renews the waiter's lease. Resolves with its TTL in milliseconds, or 0 if it has expired. */
+  /** Remembers a new place if its lock is already watched, so that its first wait can start without a request. */
+  expect(standing: KvLockOk, lease: string, grantedMs: number): void {
+    if (standing.held || !this.queues.has(toLatin1(lockOf(standing.place)))) return;
+    this.add(standing, lease).grantedMs = grantedMs;
+  }
+
+  /**
+   * Renews the waiter's lease, unless it has only just been granted. Resolves with the milliseconds for which the lease
+   * is valid, counted from this call, or with 0 if it has expired.
+   */
   async renew(waiter: LockWaiter): Promise<number> {
-    waiter.expiresMs = this.parts.etcd.clock.nowMs() + waiter.standing.validMs;
+    const nowMs = this.parts.etcd.clock.nowMs();
+    const { validMs } = waiter.standing;
+    const ageMs = Math.ceil(nowMs - (waiter.grantedMs ?? Number.NEGATIVE_INFINITY));
+    waiter.grantedMs = undefined;
+    waiter.expiresMs = nowMs + validMs;
+    if (ageMs < Math.min(FRESH_MS, validMs * FRESH_SHARE)) return validMs - ageMs;
     if (this.batch === undefined) {
       const leases: string[] = [];
       this.batch = { leases, times: this.renewSoon(leases) };
@@ -172,6 +191,7 @@ export class LockWaiters {
     queue.byPlace.delete(toLatin1(waiter.standing.place));
     queue.byPredecessor.delete(toLatin1(waiter.standing.behind));
     this.count -= 1;
-    waiter.outdated.abort();
+    // Without a reason, Node.js creates an exception with a stack trace.
+    waiter.outdated.abort("outdated");
   }
 }

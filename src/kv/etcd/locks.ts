@@ -29,10 +29,10 @@ import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
 const NEARBY = 32;
 
 /** Locks, as in Sundial's own store: a queue of keys, each bound to a lease of its own. */
-export function lockAnswers(parts: WriterParts): EtcdAnswers<"lock"> {
+export function lockAnswers(parts: WriterParts, waiters: LockWaiters): EtcdAnswers<"lock"> {
   return {
     lock: (args, call, context) =>
-      new WriteOnce(parts, args, call, context, placeFor(parts, call, args)).run(),
+      new WriteOnce(parts, args, call, context, placeFor(parts, waiters, call, args)).run(),
   };
 }
 
@@ -45,20 +45,24 @@ export function lockWaitAnswers(
     async lockWait(args, call, context) {
       const { version } = parts.rights.access;
       let waiter = args.waitMs === 0 ? undefined : waiters.find(args.place);
+      let validMs: number;
       if (waiter === undefined) {
         const { result, lease } = await keep(parts, call, args.place, version);
         if (!("ok" in result) || result.ok.held || args.waitMs === 0) return result;
         waiter = waiters.add(result.ok, lease);
-      } else if ((await waiters.renew(waiter)) === 0) return LOST;
+        validMs = result.ok.validMs;
+      } else {
+        validMs = await waiters.renew(waiter);
+        if (validMs === 0) return LOST;
+      }
       context.reservation?.executed();
-      const { validMs } = waiter.standing;
       const outdated = waiter.outdated.signal;
       const waitMs = waiters.align(patienceOf(args, validMs));
       const wait = (over: AbortSignal): Promise<void> => firstAbort([over, outdated]);
       await call.aside(() => waits.run(context, (gone) => within(parts.etcd.clock, waitMs, wait, gone)));
       let result = outdated.aborted
         ? undefined
-        : await unchangedStanding(new EtcdReader(parts, call), waiter);
+        : await unchangedStanding(new EtcdReader(parts, call), waiter, validMs);
       if (result === undefined) {
         ({ result } = await standing(new EtcdReader(parts, call), args.place, validMs));
         // The watch has missed a deletion, so its member or its connection hangs.
@@ -72,6 +76,7 @@ export function lockWaitAnswers(
 
 function placeFor(
   parts: WriterParts,
+  waiters: LockWaiters,
   call: EtcdCall,
   { name, value, ttlMs, onlyIfFree }: KvLockArgs,
 ): EtcdWrite<KvLockResult> {
@@ -80,6 +85,7 @@ function placeFor(
   const { version } = parts.rights.access;
   const counter = counterKey(name);
   let lease: string | undefined;
+  let grantedMs: number | undefined;
   return {
     proc: KV_LOCK.proc,
     codec: kvLockResultCodec,
@@ -94,6 +100,7 @@ function placeFor(
       const head = first && { key: first.key, isPlace: isOwnLease(first.lease, "place") };
       const refused = refusalOfPlace({ name, onlyIfFree }, head);
       if (refused !== undefined) return refused;
+      grantedMs ??= parts.etcd.clock.nowMs();
       lease ??= await parts.leases.grant(call, "place", ttlMs);
       const place = placeOf(name, counters.last + 1);
       return {
@@ -105,14 +112,12 @@ function placeFor(
           ...counters.advance(1),
         ],
         notes: { number: counters.last },
-        result: async (revision, responses) =>
-          placed(
-            place,
-            revision,
-            await predecessorIn(responses, reader.at(revision), place),
-            ttlMs,
-            revision,
-          ),
+        async result(revision, responses) {
+          const before = await predecessorIn(responses, reader.at(revision), place);
+          const result = placed(place, revision, before, ttlMs, revision);
+          if ("ok" in result) waiters.expect(result.ok, lease!, grantedMs!);
+          return result;
+        },
       };
     },
     again: async (_reader, _revision, { number }) =>
@@ -203,12 +208,16 @@ async function keep(
 }
 
 /** New places join at the end, so a waiter keeps its position while its own key and its predecessor exist. */
-async function unchangedStanding(reader: EtcdReader, waiter: LockWaiter): Promise<KvLockResult | undefined> {
+async function unchangedStanding(
+  reader: EtcdReader,
+  waiter: LockWaiter,
+  validMs: number,
+): Promise<KvLockResult | undefined> {
   const { place, behind } = waiter.standing;
   const responses = await reader.read([place, behind].map((key) => ({ key, keysOnly: true })));
   const [own, predecessor] = responses.map((response) => pairsIn(response)[0]);
   if (own?.lease !== waiter.lease || predecessor === undefined) return undefined;
-  return okWith({ ...waiter.standing, revision: reader.revision });
+  return okWith({ ...waiter.standing, validMs, revision: reader.revision });
 }
 
 function firstAbort(signals: readonly AbortSignal[]): Promise<void> {

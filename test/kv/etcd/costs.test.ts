@@ -4,10 +4,13 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { historyOf } from "../../../src/kv/etcd/key-history.ts";
 import { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
+import { LockWaiters } from "../../../src/kv/etcd/lock-waiters.ts";
 import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
+import { LEASE_GRANT } from "../../../src/kv/etcd/protocol.ts";
 import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
 import { realRandom } from "../../../src/kv/front/real-ports.ts";
 import { KvConsistency } from "../../../src/kv/gen/kv.ts";
+import { placeOf } from "../../../src/kv/lease.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { assertStatus, B, Caller, firstTurn, granted, T, under } from "../../behaviour/caller.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
@@ -106,6 +109,43 @@ testWithEtcd(
     await caller.delete(T(places[0]!));
     assert.ok(granted(await next).held);
   },
+);
+
+testWithEtcd(
+  "only the first wait after a recent grant skips the renewal, and it reports the time left",
+  {},
+  ({ urls }) =>
+    inProcess(urls, async (parts) => {
+      const { etcd } = parts;
+      await etcd.persist(etcd.newCall(), "watch", async () => {});
+      await etcd.ask(etcd.newCall(), "repeatable", LEASE_GRANT, { id: "1", ttl: 600 });
+      const { clock } = etcd;
+      const nowMs = Math.floor(clock.nowMs());
+      Object.assign(etcd, { clock: { ...clock, nowMs: () => nowMs } });
+      const waiters = new LockWaiters(parts);
+      const place = placeOf(B("job"), 2);
+      const standing = {
+        place,
+        behind: placeOf(B("job"), 1),
+        ticket: 2,
+        held: false,
+        validMs: 600_000,
+        revision: Number.POSITIVE_INFINITY,
+      };
+      waiters.expect(standing, "1", nowMs - 30);
+      assert.is(waiters.find(place), undefined, "joining a queue does not start a watch");
+
+      // The infinite revision keeps `add` from starting a read that could outlive the test.
+      waiters.add(standing, "1");
+      waiters.expect(standing, "1", nowMs - 30);
+      const fresh = waiters.find(place)!;
+      waiters.expect(standing, "1", nowMs - 100);
+      const old = waiters.find(place)!;
+      const times = await Promise.all([fresh, fresh, old].map((waiter) => waiters.renew(waiter)));
+      Object.assign(etcd, { clock });
+      waiters.clear();
+      assert.equal(times, [599_970, 600_000, 600_000]);
+    }),
 );
 
 test.run();
