@@ -73,6 +73,15 @@ testWithEtcd(
     assertStatus(await puts(2, "x".repeat(900_000)), "KV_TOO_LARGE", /--max-request-bytes/);
     await etcd.ctl("put", `long/${"k".repeat(5_000)}`, "v");
     assertStatus(await caller.range("long/"), "KV_TOO_LARGE", /a key of 5005 bytes/);
+    const { place } = granted(await caller.lock("long/m"));
+    await caller.fill("long/a", "long/n");
+    for (const letter of "lz") await etcd.ctl("put", `long/${letter.repeat(5_000)}`, "v");
+    assert.match((await gateway.kvClient("del", "--prefix", "long/")).stdout, "OK 5 keys");
+    assert.is(
+      (await etcd.ctl("get", "--prefix", "long/", "--keys-only")).trim(),
+      Buffer.from(place).toString(),
+    );
+    await etcd.ctl("put", `long/${"k".repeat(5_000)}`, "v");
     assert.is((await gateway.kvClient("del", "--prefix", "long/", "--with-locks")).code, 0);
     assert.is((await etcd.ctl("get", "--prefix", "long/")).trim(), "");
     const filled = await caller.fill(...Array.from({ length: 1_001 }, (_, i) => `m/${i}`));

@@ -33,6 +33,12 @@ export class SkippedKeys {
     if (reason.isFailure) this.failures += 1;
   }
 
+  clear(): void {
+    this.reasons.clear();
+    this.count = 0;
+    this.failures = 0;
+  }
+
   countOf(reason: SkipReason): number {
     return this.reasons.get(reason)?.count ?? 0;
   }

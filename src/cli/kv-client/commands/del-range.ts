@@ -1,6 +1,7 @@
 import type { KvKeyEntry } from "../../../kv/client/results.ts";
 import type { KvKeysDeleted, KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { deleteOversized } from "../bulk/oversized-keys.ts";
 import { dataKeys, deleteListed } from "../bulk/range-deletion.ts";
 import { SkippedKeys } from "../bulk/skipped-keys.ts";
 import { hasCode, StoreReader } from "../bulk/store-reader.ts";
@@ -52,10 +53,7 @@ async function* deleteData(
   skipped: SkippedKeys,
 ): AsyncGenerator<KvKeysDeleted, void> {
   const reader = new StoreReader(context, true);
-  try {
-    await reader.kv.count({ ...span, limit: 1 });
-  } catch (error) {
-    if (!hasCode(error, "DENIED")) throw error;
+  if (!(await mayRead(reader, span))) {
     let deleted = 0;
     for await (const step of reader.kv.deletions(span)) {
       deleted += step.keys;
@@ -65,7 +63,24 @@ async function* deleteData(
       await context.note("you may not read this range, so any lock keys in it were deleted too");
     return;
   }
-  yield* deleteListed(reader.kv, dataKeys(reader, span, skipped));
+  try {
+    yield* deleteListed(reader.kv, dataKeys(reader, span, skipped));
+  } catch (error) {
+    if (!hasCode(error, "TOO_LARGE") || !(await reader.isGateway())) throw error;
+    yield* deleteOversized(reader.kv, span);
+    skipped.clear();
+    yield* deleteListed(reader.kv, dataKeys(reader, span, skipped));
+  }
+}
+
+async function mayRead({ kv }: StoreReader, span: KvSpanOptions): Promise<boolean> {
+  try {
+    await kv.count({ ...span, limit: 1 });
+  } catch (error) {
+    if (hasCode(error, "DENIED")) return false;
+    if (!hasCode(error, "TOO_LARGE")) throw error;
+  }
+  return true;
 }
 
 export async function delSpan(

@@ -1,0 +1,77 @@
+/** Other etcd clients can write keys and values that are too large for a gateway's responses. */
+import type { KeySpan } from "../../../kv/arguments.ts";
+import { keyAfter } from "../../../kv/client/key-value-bytes.ts";
+import type { KvClient } from "../../../kv/client/kv-client.ts";
+import { boundsOf } from "../../../kv/client/read-arguments.ts";
+import type { KvKeysDeleted, KvSpanOptions } from "../../../kv/client/transaction.ts";
+import { KV_LIST, KvConsistency, KvListWhat, KvStatus } from "../../../kv/gen/kv.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { hasCode } from "./store-reader.ts";
+
+/** Each key costs one comparison, and etcd allows 128 in a transaction by default. */
+const ADJACENT_MAX = 100;
+
+/** Deletes only the oversized keys of a range. They cannot be named, so it deletes the gaps between the other keys. */
+export async function* deleteOversized(
+  kv: KvClient,
+  range: KvSpanOptions,
+): AsyncGenerator<KvKeysDeleted, void> {
+  let { start, end } = boundsOf(range);
+  for (;;) {
+    try {
+      for await (const { pairs } of kv.pages({ start, end }))
+        if (pairs.length > 0) start = keyAfter(pairs.at(-1)!.key);
+      return;
+    } catch (error) {
+      if (!hasCode(error, "TOO_LARGE")) throw error;
+    }
+    const { gap, revision } = await leadingGap(kv, { start, end });
+    // Another client may have changed the first key since the read above.
+    if (await canReadFirstKey(kv, gap, revision)) continue;
+    const deletion = await kv.txn().if(gap).isUnchangedSince(revision).deleteRange(gap).commit();
+    yield { keys: deletion.results[0], revision: deletion.revision };
+  }
+}
+
+/** Returns the part of a span that holds its first key and the oversized keys that directly follow it. */
+async function leadingGap(kv: KvClient, span: KeySpan): Promise<{ gap: KeySpan; revision: number }> {
+  const count = async (limit: number, revision: number) => {
+    const delivery = kv.delivery(KV_LIST, {});
+    const { result } = await delivery.carryOut(KV_LIST, {
+      span,
+      what: KvListWhat.KV_LIST_COUNT,
+      backwards: false,
+      separator: 0,
+      limit,
+      revision,
+      consistency: KvConsistency.KV_LINEARIZABLE,
+      from: new Uint8Array(0),
+    });
+    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+    return result.ok;
+  };
+  const { revision } = await count(0, 0);
+  for (let limit = 1; limit <= ADJACENT_MAX; limit++) {
+    try {
+      // A count returns only the key after its limit.
+      const { next } = await count(limit, revision);
+      return { gap: { start: span.start, end: next.length > 0 ? Buffer.from(next) : span.end }, revision };
+    } catch (error) {
+      if (!hasCode(error, "TOO_LARGE")) throw error;
+    }
+  }
+  throw new CommandFailure(
+    ExitCode.INCOMPLETE,
+    `more than ${ADJACENT_MAX} adjacent keys are too long to read; add --with-locks to delete the whole range, including its locks`,
+  );
+}
+
+async function canReadFirstKey(kv: KvClient, span: KeySpan, revision: number): Promise<boolean> {
+  try {
+    await kv.pages({ ...span, revision, limit: 1 }).next();
+    return true;
+  } catch (error) {
+    if (hasCode(error, "TOO_LARGE")) return false;
+    throw error;
+  }
+}
