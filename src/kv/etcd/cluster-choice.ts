@@ -32,7 +32,12 @@ export function firstCluster(
   endpoints: number,
 ): ClusterIdentity | undefined {
   const ofMajority = reports.find((report) => 2 * supportFor(report, reports) > endpoints);
-  if (ofMajority !== undefined) return ofMajority;
+  if (ofMajority !== undefined) {
+    const withData = reports.filter(({ isEmpty }) => !isEmpty);
+    if (supportFor(ofMajority, withData) > 0) return ofMajority;
+    // The empty members may have belonged to the cluster that has data, if that cluster is large enough.
+    return withData.some(({ voters = [] }) => 2 * voters.length > endpoints) ? undefined : ofMajority;
+  }
   const plausible = reports.filter(({ voters, isEmpty }) => {
     if (voters === undefined) return true;
     // One member at one of two endpoints may just have two addresses. If it is empty, it may have lost its data.

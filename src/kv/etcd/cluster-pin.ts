@@ -83,7 +83,9 @@ export class ClusterPin {
     const { cluster: old, endpoints } = this;
     const reported = endpoints.flatMap((endpoint) => responses.get(endpoint)?.cluster ?? []);
     if (old === undefined) {
-      this.cluster = firstCluster(reported, endpoints.length);
+      const first = firstCluster(reported, endpoints.length);
+      this.cluster = first;
+      this.hasData = first !== undefined && reported.some((one) => !one.isEmpty && belongsTo(first, one));
       return;
     }
     const replacement = replacementOf(old, reported, endpoints.length);
@@ -122,6 +124,6 @@ function reasonForNoCluster({ strays, failures }: Survey): EtcdError {
   return new EtcdError(
     "UNREACHABLE",
     KvStatus.KV_UNAVAILABLE,
-    `cannot determine which etcd cluster to serve: no cluster at ${urls} accounts for most endpoints; start the other members, or list only one cluster's members in --etcd`,
+    `cannot determine which etcd cluster to serve: no cluster at ${urls} accounts for most endpoints, or that cluster is empty while another has data; start the other members, or list only one cluster's members in --etcd`,
   );
 }

@@ -42,6 +42,13 @@ test("a new gateway does not choose an empty one-member cluster at one of two en
   assert.is(firstCluster([STRAY], 2), STRAY);
 });
 
+test("a new gateway waits if an empty majority may have replaced the members of a cluster with data", () => {
+  const empty = { ...RESTORED, isEmpty: true };
+  assert.is(firstCluster([empty, empty, REAL], 3), undefined);
+  assert.is(firstCluster([empty, empty, STRAY], 3), empty);
+  assert.is(firstCluster([empty, empty], 3), empty);
+});
+
 test("a replacement needs a leader, most endpoints and enough voters; an empty cluster needs all endpoints", () => {
   assert.is(replacementOf(REAL, [RESTORED, RESTORED], 3), RESTORED);
   assert.is(replacementOf(REAL, [RESTORED], 1), RESTORED);

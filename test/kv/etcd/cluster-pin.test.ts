@@ -2,8 +2,11 @@
 // test-limit-ms: 300000
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { ClusterPin } from "../../../src/kv/etcd/cluster-pin.ts";
+import type { EtcdEndpoint } from "../../../src/kv/etcd/endpoint.ts";
 import { EtcdError } from "../../../src/kv/etcd/errors.ts";
 import { EtcdReader } from "../../../src/kv/etcd/reader.ts";
+import { realClock } from "../../../src/kv/front/real-ports.ts";
 import { KV_MEMBERS_MAX } from "../../../src/kv/gen/kv.ts";
 import { assertStatus, B, Caller } from "../../behaviour/caller.ts";
 import { EtcdRelay } from "../../support/etcd-relay.ts";
@@ -119,5 +122,18 @@ testWithEtcd(
     });
   },
 );
+
+test("a new gateway does not use empty members while a member with the same ids has data", async () => {
+  const endpoints = ["1", "1", "7"].map((revision) => ({
+    roundTripMs: 0,
+    control: { isVerified: false, trust() {}, distrust() {} },
+    probe: async () => ({
+      status: { header: { revision } },
+      cluster: { id: "1", voters: ["a", "b", "c"], hasLeader: revision === "1", isEmpty: revision === "1" },
+    }),
+  })) as unknown as EtcdEndpoint[];
+  const { strays } = await new ClusterPin(endpoints, realClock).survey();
+  assert.equal(strays, endpoints.slice(0, 2));
+});
 
 test.run();
