@@ -1,7 +1,7 @@
 /** What is refused before a file system sees it: wrong names, wrong types, and what the modes forbid (POSIX). */
 import { sep } from "node:path";
 import { stringToBytes } from "../xdr/index.ts";
-import { type FileChanges, type FileInfo, fileError } from "./file-system.ts";
+import { type FileChanges, type FileInfo, type FileSystem, fileError } from "./file-system.ts";
 import type { User } from "./users.ts";
 
 export const NAME_MAX_BYTES = 255;
@@ -18,22 +18,43 @@ const isIn = (user: User, gid: number): boolean =>
 export const owns = (user: User, file: FileInfo): boolean => user.uid === 0 || user.uid === file.uid;
 
 /** @param rights  a sum of READ, WRITE and EXECUTE */
-export function may(user: User, file: FileInfo, rights: number): boolean {
+export async function may(files: FileSystem, user: User, file: FileInfo, rights: number): Promise<boolean> {
+  if (!modeAllows(user, file, rights)) return false;
+  if (rights === 0 || owns(user, file)) return true;
+  return files.permits?.(file, user, rights) ?? true;
+}
+
+function modeAllows(user: User, file: FileInfo, rights: number): boolean {
   if (user.uid === 0)
     return (rights & EXECUTE) === 0 || file.type === "directory" || (file.mode & 0o111) !== 0;
   const shift = user.uid === file.uid ? 6 : isIn(user, file.gid) ? 3 : 0;
   return ((file.mode >> shift) & rights) === rights;
 }
 
-export function requireDirectory(user: User, directory: FileInfo, rights: number): void {
+export async function requireDirectory(
+  files: FileSystem,
+  user: User,
+  directory: FileInfo,
+  rights: number,
+): Promise<void> {
   if (directory.type !== "directory") throw fileError("ENOTDIR");
-  if (!may(user, directory, rights)) throw fileError("EACCES");
+  if (!(await may(files, user, directory, rights))) throw fileError("EACCES");
 }
 
 /** The owner may have opened the file before its mode changed, and to run a program it must be read (RFC 1813 §4.4). */
-export function requireData(user: User, file: FileInfo, right: typeof READ | typeof WRITE): void {
+export async function requireData(
+  files: FileSystem,
+  user: User,
+  file: FileInfo,
+  right: typeof READ | typeof WRITE,
+): Promise<void> {
   if (file.type !== "file") throw fileError(file.type === "directory" ? "EISDIR" : "EINVAL");
-  if (owns(user, file) || may(user, file, right) || (right === READ && may(user, file, EXECUTE))) return;
+  if (
+    owns(user, file) ||
+    (await may(files, user, file, right)) ||
+    (right === READ && (await may(files, user, file, EXECUTE)))
+  )
+    return;
   throw fileError("EACCES");
 }
 
@@ -51,20 +72,21 @@ export function requireRemovable(user: User, directory: FileInfo, file: FileInfo
 }
 
 /** @param choosesTime  a time is not simply now, which whoever may write can have */
-export function requireChangeable(
+export async function requireChangeable(
+  files: FileSystem,
   user: User,
   file: FileInfo,
   changes: FileChanges,
   choosesTime: boolean,
-): void {
+): Promise<void> {
   const { size, uid, gid, mode, atimeNs, mtimeNs } = changes;
-  if (size !== undefined) requireData(user, file, WRITE);
+  if (size !== undefined) await requireData(files, user, file, WRITE);
   if (size !== undefined && !Number.isSafeInteger(size)) throw fileError("EFBIG");
   if (uid !== undefined && uid !== file.uid && user.uid !== 0) throw fileError("EPERM");
   if (gid !== undefined && gid !== file.gid && !isIn(user, gid)) throw fileError("EPERM");
   if (owns(user, file)) return;
   if (choosesTime || (uid ?? gid ?? mode) !== undefined) throw fileError("EPERM");
-  if ((atimeNs ?? mtimeNs) !== undefined && !may(user, file, WRITE)) throw fileError("EACCES");
+  if ((atimeNs ?? mtimeNs) !== undefined && !(await may(files, user, file, WRITE))) throw fileError("EACCES");
 }
 
 /** Nobody makes a program that runs in a group that is not theirs. */

@@ -12,6 +12,8 @@ export interface FileInfo {
   readonly type: FileType;
   /** The permission bits, at most `0o7777`. The server enforces them. */
   readonly mode: number;
+  /** In the result of `create`, the permission bits that a default ACL has removed. The server leaves them unset. */
+  readonly withheldMode?: number | undefined;
   /** The number of hard links. */
   readonly links: number;
   readonly uid: number;
@@ -97,6 +99,16 @@ export interface FileSystem<File extends FileInfo = FileInfo> {
    * @param wanted  a sum of 4 (read), 2 (write) and 1 (execute or search)
    */
   allowedAccess?(file: File, wanted: number): Promise<number>;
+  /**
+   * Applies rules that the mode does not show, such as an ACL. The server calls this only if the mode allows the
+   * access, and never for root or the file's owner.
+   * @param rights  a sum of 4 (read), 2 (write) and 1 (execute or search)
+   */
+  permits?(
+    file: File,
+    user: { readonly uid: number; readonly gid: number; readonly gids: readonly number[] },
+    rights: number,
+  ): Promise<boolean>;
   readlink?(link: File): Promise<string>;
   space?(): Promise<Space>;
   /** The write operations. If omitted, the file system is read-only and all changes fail with `EROFS`. */

@@ -28,9 +28,9 @@ export function listingHandlers(
   const page = async ({ dir, cookie, count }: Readdir3args, context: CallContext, isPlus: boolean) => {
     const directory = await files.find(dir).catch(throwVisibly);
     const user = userOf(context);
-    requireDirectory(user, directory, READ);
+    await requireDirectory(files, user, directory, READ);
     // Handles and attributes require the same permission as LOOKUP.
-    const hasDetails = isPlus && may(user, directory, EXECUTE);
+    const hasDetails = isPlus && (await may(files, user, directory, EXECUTE));
     let room = Math.min(count, LISTING_BYTES) - EMPTY_BYTES;
     const usualBytes = ENTRY_BYTES + USUAL_NAME_BYTES + (isPlus ? PLUS_BYTES + padded(dir) : 0);
     const taken: DirectoryEntry[] = [];

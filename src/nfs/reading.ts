@@ -30,7 +30,7 @@ export async function lookUp(
   directory: FileInfo,
   name: string,
 ): Promise<FileInfo> {
-  requireDirectory(user, directory, EXECUTE);
+  await requireDirectory(files, user, directory, EXECUTE);
   if (name === ".") return directory;
   if (name === "..") return files.parent(directory);
   requireName(name, "EINVAL");
@@ -64,7 +64,7 @@ export function readingHandlers(files: FileSystem, userOf: UserMapping): Partial
     },
     read: async ({ file: handle, offset, count }, context) => {
       const file = await files.find(handle);
-      requireData(userOf(context), file, READ);
+      await requireData(files, userOf(context), file, READ);
       const left = Math.max(0, file.size - Number(offset));
       const wanted = Math.min(count, left, TRANSFER_BYTES);
       const data = wanted === 0 ? new Uint8Array(0) : await files.read(file, Number(offset), wanted);
@@ -100,7 +100,11 @@ export function readingHandlers(files: FileSystem, userOf: UserMapping): Partial
  */
 async function accessOf(files: FileSystem, user: User, file: FileInfo): Promise<number> {
   let allowed = 0;
-  for (const permission of [READ, WRITE, EXECUTE]) if (may(user, file, permission)) allowed |= permission;
+  for (const permission of [READ, WRITE, EXECUTE]) {
+    // To change a directory, a single ACL entry must grant both permissions.
+    const rights = permission === WRITE && file.type === "directory" ? WRITE | EXECUTE : permission;
+    if (await may(files, user, file, rights)) allowed |= permission;
+  }
   // Writes to pipes, sockets and devices never reach the server.
   if (files.writer === undefined && (file.type === "file" || file.type === "directory")) allowed &= ~WRITE;
   allowed &= (await files.allowedAccess?.(file, allowed)) ?? allowed;

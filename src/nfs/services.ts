@@ -78,7 +78,7 @@ export function servicesFor(
           let directory = await files.root();
           for (const name of path.split("/").filter(Boolean))
             directory = await lookUp(files, userOf(context), directory, name);
-          requireDirectory(userOf(context), directory, 0);
+          await requireDirectory(files, userOf(context), directory, 0);
           return {
             fhsStatus: Mountstat3.MNT3_OK,
             mountinfo: { fhandle: directory.handle, authFlavors: [AuthFlavor.AUTH_SYS] },

@@ -59,7 +59,13 @@ export class WriteProcedures {
     const file = await this.files.find(object);
     if (guard !== null && nsOf(guard) !== nsOf(timeOf(file.ctimeNs))) throw fileError("ENOT_SYNC");
     const changes = changesOf(newAttributes);
-    requireChangeable(user, file, changes, "time" in newAttributes.atime || "time" in newAttributes.mtime);
+    await requireChangeable(
+      this.files,
+      user,
+      file,
+      changes,
+      "time" in newAttributes.atime || "time" in newAttributes.mtime,
+    );
     let { mode } = changes;
     if (mode !== undefined) mode = modeFor(user, mode, changes.gid ?? file.gid);
     else if (changes.size !== undefined) mode = modeAfterWrite(user, file);
@@ -76,7 +82,7 @@ export class WriteProcedures {
   ): Promise<nfs.Write3res> {
     const user = this.userOf(context);
     const file = await this.files.find(handle);
-    requireData(user, file, WRITE);
+    await requireData(this.files, user, file, WRITE);
     if (count > data.length) throw fileError("EINVAL");
     if (!Number.isSafeInteger(Number(offset) + count)) throw fileError("EFBIG");
     const mode = modeAfterWrite(user, file);
@@ -90,7 +96,7 @@ export class WriteProcedures {
 
   async commit({ file: handle }: nfs.Range3args, context: CallContext): Promise<nfs.Commit3res> {
     const file = await this.files.find(handle);
-    requireData(this.userOf(context), file, WRITE);
+    await requireData(this.files, this.userOf(context), file, WRITE);
     await this.checkSync(this.writer.sync(file));
     return ok({ wcc: wccOf(file, file), verf: this.verf });
   }
@@ -107,7 +113,7 @@ export class WriteProcedures {
       throw fileError("EEXIST");
     if (changes.size === undefined) return this.made(directory, there);
     const cut = { size: changes.size, mode: modeAfterWrite(user, there) };
-    requireChangeable(user, there, { size: cut.size }, false);
+    await requireChangeable(this.files, user, there, { size: cut.size }, false);
     await this.checkSync(this.writer.change(there, cut));
     return this.made(directory, await this.files.find(there.handle));
   }
@@ -150,7 +156,8 @@ export class WriteProcedures {
     requireRemovable(user, source, file);
     if (replaced !== undefined) requireRemovable(user, target, replaced);
     const isDirectory = file.type === "directory";
-    if (isDirectory && source.id !== target.id && !may(user, file, WRITE)) throw fileError("EACCES");
+    if (isDirectory && source.id !== target.id && !(await may(this.files, user, file, WRITE)))
+      throw fileError("EACCES");
     if (replaced !== undefined && isDirectory !== (replaced.type === "directory"))
       throw fileError(isDirectory ? "ENOTDIR" : "EISDIR");
     if (replaced?.id !== file.id) await this.writer.rename(source, from.name, target, to.name);
@@ -183,7 +190,7 @@ export class WriteProcedures {
   ): Promise<[User, FileInfo]> {
     const user = this.userOf(context);
     const directory = await this.files.find(dir);
-    requireDirectory(user, directory, WRITE | EXECUTE);
+    await requireDirectory(this.files, user, directory, WRITE | EXECUTE);
     requireName(name, ofDots);
     return [user, directory];
   }
@@ -211,11 +218,15 @@ export class WriteProcedures {
       ...owner,
       mode: modeWithin(0o1777),
     });
+    const { withheldMode = 0 } = file;
     file = (await this.apply(file, owner).catch(ignoring("EPERM", "EINVAL"))) ?? file;
     const isCallers = file.uid === owner.uid && file.gid === owner.gid;
-    file = await this.apply(file, { ...wanted, mode: modeWithin(isCallers ? 0o7777 : 0o1777) });
+    file = await this.apply(file, {
+      ...wanted,
+      mode: modeWithin((isCallers ? 0o7777 : 0o1777) & ~withheldMode),
+    });
     // Clients assume that they can write a file that they have created, and do not call ACCESS first.
-    if (file.type === "file") requireData(user, file, WRITE);
+    if (file.type === "file") await requireData(this.files, user, file, WRITE);
     return file;
   }
 

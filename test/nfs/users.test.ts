@@ -8,7 +8,7 @@ import { ACCESS3_MODIFY, ACCESS3_READ, Createmode3, TimeHow } from "../../src/nf
 import { type FileSystem, type FileWriter, fileError, fromPromises, serveNfs } from "../../src/nfs/index.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { lackOfOtherUser } from "../support/other-user.ts";
-import { SERVER_UID, startExport } from "./exports.ts";
+import { SERVER_UID, startExport, startServer } from "./exports.ts";
 import { NfsCaller, sattr, statusOf, withNfs } from "./support.ts";
 
 const inMemory = (): Promise<FileSystem> => fromPromises(memfs().fs.promises, "/");
@@ -119,9 +119,7 @@ testThatNeeds(
     }),
 );
 
-const HAS_UTIME_NOW = Number(process.versions.uv.split(".")[1]) >= 51;
-
-testThatNeeds(lackOfOtherUser(), "without root, touch needs only write permission if libuv supports it", () =>
+testThatNeeds(lackOfOtherUser(), "without root, touch needs only write permission", () =>
   withoutRoot(0, async (nfs, directory) => {
     const path = join(directory, "shared");
     writeFileSync(path, "text");
@@ -131,7 +129,7 @@ testThatNeeds(lackOfOtherUser(), "without root, touch needs only write permissio
     const chosen = { setIt: TimeHow.SET_TO_CLIENT_TIME, time: { seconds: 5, nseconds: 0 } };
     for (const [time, isAllowed] of [
       [chosen, false],
-      [{ setIt: TimeHow.SET_TO_SERVER_TIME }, HAS_UTIME_NOW],
+      [{ setIt: TimeHow.SET_TO_SERVER_TIME }, true],
     ] as const) {
       const newAttributes = sattr({ atime: time, mtime: time });
       assert.is(
@@ -141,6 +139,53 @@ testThatNeeds(lackOfOtherUser(), "without root, touch needs only write permissio
       const { mtimeMs, ctimeMs } = statSync(path);
       assert.is(mtimeMs, isAllowed ? ctimeMs : 1000);
     }
+  }),
+);
+
+async function checkHandlesOutlastModes(nfs: NfsCaller): Promise<void> {
+  const outer = await nfs.directory(await nfs.root(), "outer");
+  const dir = await nfs.directory(outer, "inner");
+  const chmod = async (object: Uint8Array, mode: number): Promise<void> =>
+    assert.is(await statusOf(nfs.setattr({ object, newAttributes: sattr({ mode }), guard: null })), "OK");
+  for (const mode of [0, 0o200, 0o600]) {
+    await chmod(outer, mode);
+    const file = await nfs.file(dir, "a", "text", mode);
+    assert.is(await statusOf(nfs.rename({ from: { dir, name: "a" }, to: { dir, name: "b" } })), "OK");
+    assert.equal(await nfs.names(dir), ["b"]);
+    assert.is(await nfs.text(file), "text");
+    assert.is((await nfs.stat(file)).mode, mode);
+    await Promise.all([nfs.text(file), chmod(file, 0o040), nfs.text(file)]);
+    assert.equal([(await nfs.stat(file)).mode, (await nfs.stat(outer)).mode], [0o040, mode]);
+    assert.is(await statusOf(nfs.lookup({ dir: outer, name: "inner" })), "ACCES");
+  }
+}
+
+test("on memfs, handles keep working whatever the modes are", async () =>
+  withNfs(await inMemory(), {}, (as) => checkHandlesOutlastModes(as(1234))));
+
+testThatNeeds(lackOfOtherUser(), "without root, handles keep working whatever the modes are", () =>
+  withoutRoot(SERVER_UID, async (nfs, directory) => {
+    await checkHandlesOutlastModes(nfs);
+    const file = await nfs.file(await nfs.directory(await nfs.root(), "drop", 0o333), "f", "text");
+    const restarted = await startServer(directory, 0, SERVER_UID);
+    const again = new NfsCaller(restarted.port, SERVER_UID);
+    try {
+      assert.is(await again.text(file), "text");
+      assert.is(statSync(join(directory, "drop")).mode & 0o777, 0o333);
+    } finally {
+      again.connection.close();
+      await restarted.stop();
+    }
+  }),
+);
+
+testThatNeeds(lackOfOtherUser(), "without root, a writer can truncate another user's set-user-ID file", () =>
+  withoutRoot(SERVER_UID, async (nfs, directory) => {
+    writeFileSync(join(directory, "f"), "text");
+    chmodSync(join(directory, "f"), 0o4666);
+    const object = await nfs.at("f");
+    assert.is(await statusOf(nfs.setattr({ object, newAttributes: sattr({ size: 0n }), guard: null })), "OK");
+    assert.is((await nfs.stat(object)).mode, 0o666);
   }),
 );
 

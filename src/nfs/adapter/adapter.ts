@@ -1,10 +1,13 @@
 import { type FileSystem, fileError, type Space } from "../file-system.ts";
 import { refuseOptions, requireBooleans } from "../server.ts";
+import { Acls } from "./acls.ts";
 import { Identities } from "./identities.ts";
 import { Inodes, type PathFile } from "./inodes.ts";
 import { Listings } from "./listings.ts";
+import { isLocalFile } from "./local-programs.ts";
 import { correctMemfs, volumeNumberOf } from "./memfs.ts";
 import { Opener } from "./opener.ts";
+import { OwnerAccess } from "./owner-access.ts";
 import { BIGINT, nativeOf, type PromisesFs, textOf } from "./promises-fs.ts";
 import { typeOf } from "./stats.ts";
 import { writerOf } from "./writer.ts";
@@ -42,11 +45,14 @@ export async function fromPromises(
   const device = BigInt(stats.dev);
   const isInMemory = device === 0n;
   const isOverlay = Number((await fs.statfs?.(top).catch(() => undefined))?.type) === OVERLAYFS_MAGIC;
-  const posixFs = isInMemory ? correctMemfs(fs) : fs;
+  const ownerAccess = new OwnerAccess(isInMemory ? correctMemfs(fs) : fs, top, readOnly);
+  const posixFs = ownerAccess.fs;
+  const isLocal = !isInMemory && (await isLocalFile(top, stats));
+  const acls = isLocal ? new Acls(ownerAccess) : undefined;
   const identities = new Identities(posixFs, device, isOverlay);
   const inodes = new Inodes(posixFs, identities, { path: top, stats }, isInMemory ? volumeNumberOf(fs) : 0n);
   const listings = new Listings(posixFs, inodes);
-  const opener = new Opener(posixFs, identities);
+  const opener = new Opener(posixFs, identities, readOnly);
   const files: FileSystem<PathFile> = {
     root: () => inodes.root(),
     find: (handle) => inodes.find(handle),
@@ -54,6 +60,7 @@ export async function fromPromises(
     parent: (directory) => inodes.parent(directory),
     list: (directory, after, expected) => listings.list(directory, after, expected),
     allowedAccess: (file, wanted) => opener.allowedAccess(file, wanted),
+    ...(acls && { permits: (file, user, rights) => acls.permits(file, user, rights) }),
     read: (file, offset, count) =>
       opener.using(file, "read", async (open) => {
         const data = Buffer.allocUnsafe(count);
@@ -64,11 +71,21 @@ export async function fromPromises(
         }
         return data;
       }),
-    readlink: async (link) => textOf(await fs.readlink(nativeOf(link.path), { encoding: "buffer" })),
+    readlink: async (link) => textOf(await posixFs.readlink(nativeOf(link.path), { encoding: "buffer" })),
     ...(fs.statfs && { space: () => spaceOf(fs, top) }),
     writer: readOnly
       ? undefined
-      : writerOf({ fs: posixFs, identities, inodes, opener, isInMemory, shouldSync: sync }),
+      : writerOf({
+          fs: posixFs,
+          identities,
+          inodes,
+          opener,
+          ownerAccess,
+          acls,
+          isLocal,
+          isInMemory,
+          shouldSync: sync,
+        }),
   };
   return files;
 }

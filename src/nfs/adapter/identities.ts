@@ -29,7 +29,7 @@ export interface IdentifiedFile {
 }
 
 /** Linux's flag to open a file of any type without accessing it. Node.js has no constant for it. */
-const O_PATH = 0o10_000_000;
+export const O_PATH = 0o10_000_000;
 
 /** Returns the birth time, or the change time if the file system does not record birth times. */
 export function stampOf(stats: PromisesStats): bigint {

@@ -42,7 +42,7 @@ const HANDLE_BYTES = 28;
 /** Marks a file that a search has failed to find. */
 const LOST = -1;
 /** The clock for file times advances in ticks of up to 10 ms, and can be one tick behind. */
-const CLOCK_TICK_MS = 20;
+export const CLOCK_TICK_MS = 20;
 
 const ifUnreachable = ignoring("ENOENT", "ENOTDIR", "ELOOP", "EACCES", "ENAMETOOLONG");
 

@@ -4,9 +4,12 @@ import { errnoOf } from "../../base/system-error.ts";
 import { SET_GID, SET_UID } from "../checks.ts";
 import { type FileChanges, type FileWriter, fileError, type NewFile } from "../file-system.ts";
 import { ignoring } from "../status.ts";
+import type { Acls } from "./acls.ts";
 import type { Identities } from "./identities.ts";
 import { type Inodes, type Owner, type PathFile, pathIn } from "./inodes.ts";
+import { runOnFile } from "./local-programs.ts";
 import type { Opener } from "./opener.ts";
+import type { OwnerAccess } from "./owner-access.ts";
 import { BIGINT, ifGone, nativeOf, type PromisesFs } from "./promises-fs.ts";
 import { secondsOf } from "./stats.ts";
 
@@ -15,6 +18,10 @@ export interface Volume {
   readonly identities: Identities;
   readonly inodes: Inodes;
   readonly opener: Opener;
+  readonly ownerAccess: OwnerAccess;
+  readonly acls: Acls | undefined;
+  /** Whether other programs can reach the files by their paths. */
+  readonly isLocal: boolean;
   readonly isInMemory: boolean;
   readonly shouldSync: boolean;
 }
@@ -96,7 +103,11 @@ async function create(
   else if (what.type === "directory") await fs.mkdir(path, what.mode);
   else await (await fs.open(path, O_WRONLY | O_CREAT | O_EXCL, what.mode | 0o200)).close();
   const file = await inodes.lookup(directory, name, true);
-  const { uid = file.uid, gid = file.gid, mode, ...others } = attributes;
+  const { uid = file.uid, gid = file.gid, mode: wantedMode, ...others } = attributes;
+  // The server restores the permissions that its umask has removed, but not those that a default ACL has removed.
+  const removed = "mode" in what ? what.mode & ~file.mode & 0o777 : 0;
+  const withheldMode = removed !== 0 && (await volume.acls?.mayHaveAcl(directory)) ? removed : 0;
+  const mode = wantedMode === undefined ? undefined : wantedMode & ~withheldMode;
   await identities.pinned(file, async () => {
     if (uid !== file.uid || gid !== file.gid) {
       const isStored = await setOwner(volume, file, { uid, gid }).then(
@@ -109,7 +120,7 @@ async function create(
     await setAttributes(volume, file, { ...others, mode: mode === file.mode ? undefined : mode });
   });
   await syncMetadata(volume, file, directory);
-  return inodes.find(file.handle);
+  return { ...(await inodes.find(file.handle)), withheldMode };
 }
 
 async function rename(
@@ -144,19 +155,30 @@ async function setAttributes(volume: Volume, file: PathFile, changes: FileChange
   if ((changes.uid ?? changes.gid) !== undefined && !(isLent && keepsOwner))
     await setOwner(volume, file, { uid, gid });
   if (size !== undefined) await opener.using(file, "write", (open) => open.truncate(size));
+  const current = size === undefined ? file : await inodes.find(file.handle);
+  // Truncating can clear the set-user-ID bit of a file whose mode the server may not change.
+  const hasMode = size !== undefined && current.mode === mode;
   // chmod would follow a symbolic link, whose own mode has no effect.
-  if (mode !== undefined && file.type !== "symlink")
+  if (mode !== undefined && !hasMode && file.type !== "symlink")
     await fs.chmod(path, isLent && file.type === "file" ? mode & ~(SET_UID | SET_GID) : mode);
   if ((atimeNs ?? mtimeNs) === undefined) return;
-  const current = size === undefined ? file : await inodes.find(file.handle);
   try {
     await fs.lutimes(path, secondsOf(atimeNs ?? current.atimeNs), secondsOf(mtimeNs ?? current.mtimeNs));
   } catch (error) {
     if (errnoOf(error) !== "EPERM") throw error;
     // Clients send the current time with a truncation. Only the owner can set it, but truncating has done so already.
     if (size !== undefined) return;
-    if (!changes.isTouch) throw error;
-    await fs.lutimes(path, UTIME_NOW, UTIME_NOW).catch(() => Promise.reject(error));
+    if (!changes.isTouch || !(await touch(volume, file))) throw error;
+  }
+}
+
+/** Sets both times to now, which needs only write permission. Returns whether it has succeeded. */
+async function touch({ fs, ownerAccess, isLocal }: Volume, { path }: PathFile): Promise<boolean> {
+  try {
+    await fs.lutimes(nativeOf(path), UTIME_NOW, UTIME_NOW);
+    return true;
+  } catch {
+    return isLocal && (await ownerAccess.run([path], () => runOnFile(path, "touch", []))) !== undefined;
   }
 }
 
@@ -173,18 +195,18 @@ function requireRoom({ isInMemory }: Volume, file: PathFile, offset: number): vo
 async function syncMetadata(volume: Volume, ...files: readonly PathFile[]): Promise<void> {
   if (!volume.shouldSync || volume.isInMemory) return;
   for (const file of files)
-    await syncFileOrParent(volume, file, "sync").catch((cause) => {
+    await syncFileOrParent(volume, file).catch((cause) => {
       // The client gets EIO. Other statuses would imply that nothing has changed, or make the client repeat the change.
       throw new Error(`cannot sync ${file.path}: ${cause.message}`, { cause });
     });
 }
 
 /** Falls back to the parent directory for a file that cannot be opened, such as a symbolic link. */
-async function syncFileOrParent(volume: Volume, file: PathFile, purpose: "sync" | "read"): Promise<void> {
+async function syncFileOrParent(volume: Volume, file: PathFile): Promise<void> {
   if (file.type === "file" || file.type === "directory") {
-    const syncing = volume.opener.using(file, purpose, async (open) => open.sync?.()).catch(ifUnsupported);
+    const syncing = volume.opener.using(file, "read", async (open) => open.sync?.()).catch(ifUnsupported);
     if (await syncing.then(() => true, ignoring("EACCES", "ESTALE"))) return;
   }
   const parent = await volume.inodes.parent(file);
-  if (parent.id !== file.id) await syncFileOrParent(volume, parent, "read");
+  if (parent.id !== file.id) await syncFileOrParent(volume, parent);
 }

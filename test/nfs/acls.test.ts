@@ -1,0 +1,80 @@
+/** Exports that contain files with POSIX ACLs. */
+import { spawnSync } from "node:child_process";
+import { chownSync, mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { ACCESS3_EXECUTE, ACCESS3_LOOKUP, ACCESS3_MODIFY, ACCESS3_READ } from "../../src/nfs/gen/nfs.ts";
+import { testThatNeeds } from "../support/needs.ts";
+import { lackOfOtherUser } from "../support/other-user.ts";
+import { scratchDirectory } from "../support/scratch-directory.ts";
+import { SERVER_UID, startExport } from "./exports.ts";
+import { cookieverf, NfsCaller, sattr, statusOf } from "./support.ts";
+
+const CALLER = 2000;
+/** Sets `user::rwx,user:3000:rwx,group::RIGHTS,mask::rwx,other::---`. */
+const SET_ACL = `
+import os, struct, sys
+kind, rights, *paths = sys.argv[1:]
+entries = [(1, 7, -1), (2, 7, 3000), (4, int(rights), -1), (16, 7, -1), (32, 0, -1)]
+value = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
+for path in paths:
+    os.setxattr(path, "system.posix_acl_" + kind, value)`;
+
+function setAcl(kind: "access" | "default", groupRights: number, ...paths: string[]): boolean {
+  return spawnSync("python3", ["-c", SET_ACL, kind, String(groupRights), ...paths]).status === 0;
+}
+
+const lack =
+  lackOfOtherUser() ??
+  (setAcl("access", 0, scratchDirectory())
+    ? undefined
+    : "ACLs need python3 and a file system that supports them");
+
+async function checkRights(nfs: NfsCaller, rights: number): Promise<void> {
+  const file = await nfs.at("file");
+  const dir = await nfs.at("dir");
+  for (const [needed, object, access, call] of [
+    [4, file, ACCESS3_READ, () => nfs.read({ file, offset: 0n, count: 1 })],
+    [2, file, ACCESS3_MODIFY, () => nfs.put(file, "x")],
+    [
+      2,
+      file,
+      ACCESS3_MODIFY,
+      () => nfs.setattr({ object: file, newAttributes: sattr({ size: 1n }), guard: null }),
+    ],
+    [4, dir, ACCESS3_READ, () => nfs.readdir({ dir, cookie: 0n, cookieverf, count: 4096 })],
+    [1, dir, ACCESS3_LOOKUP, () => nfs.lookup({ dir, name: "." })],
+    [3, dir, ACCESS3_MODIFY, () => nfs.mkdir({ where: { dir, name: "new" }, attributes: sattr() })],
+  ] as const) {
+    const isAllowed = (rights & needed) === needed;
+    assert.is(await nfs.isGranted(object, access), isAllowed, `${rights}: ACCESS for ${call}`);
+    assert.is(await statusOf(call()), isAllowed ? "OK" : "ACCES", `${rights}: ${call}`);
+  }
+  assert.is(await nfs.isGranted(file, ACCESS3_EXECUTE), (rights & 1) !== 0);
+}
+
+for (const setup of ["plain-root", "plain-user"] as const)
+  testThatNeeds(lack, `${setup}: callers get no access that an ACL or a default ACL denies`, async () => {
+    const { directory, port, stop } = await startExport(setup);
+    const nfs = new NfsCaller(port, CALLER);
+    try {
+      const paths = [join(directory, "file"), join(directory, "dir")] as const;
+      writeFileSync(paths[0], "text");
+      mkdirSync(paths[1]);
+      for (const path of paths) chownSync(path, SERVER_UID, CALLER);
+      for (const rights of [7, 0, 5, 6]) {
+        assert.ok(setAcl("access", rights, ...paths));
+        await checkRights(nfs, setup === "plain-root" ? rights : 0);
+      }
+      const own = await nfs.directory(await nfs.root(), "own");
+      assert.is((await nfs.stat(await nfs.file(own, "before", "", 0o666))).mode, 0o666);
+      assert.ok(setAcl("default", 0, join(directory, "own")));
+      assert.is((await nfs.stat(await nfs.file(own, "after", "", 0o666))).mode, 0o660);
+    } finally {
+      nfs.connection.close();
+      await stop();
+    }
+  });
+
+test.run();
