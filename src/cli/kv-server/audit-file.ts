@@ -1,4 +1,4 @@
-import { closeSync, constants, fstatSync, openSync, statSync, write, writeSync } from "node:fs";
+import { closeSync, constants, fstatSync, openSync, readSync, statSync, write, writeSync } from "node:fs";
 import { isatty } from "node:tty";
 import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 
@@ -32,8 +32,10 @@ export class AuditFile {
   private readonly path: string | undefined;
   private readonly onProblem: (problem: string) => void;
   private fd: number;
-  /** The part of the current write that the disk has not accepted yet. */
+  /** The lines of the current write that are not completely written yet. */
   private begun: Buffer = NOTHING;
+  /** How much of the first of those lines is in the open file. A new file gets the whole line again. */
+  private writtenBytes = 0;
   /** Lines queued after the current write. */
   private waiting = "";
   private isWriting = false;
@@ -49,6 +51,7 @@ export class AuditFile {
     this.path = standard === undefined ? path : undefined;
     this.fd = standard === undefined ? openSync(path, FLAGS, MODE) : openStandard(standard);
     this.onProblem = onProblem;
+    if (standard === undefined && endsInPartialLine(path)) this.add("");
   }
 
   /** All lines are written. */
@@ -64,7 +67,11 @@ export class AuditFile {
 
   /** Writes what can be written without waiting, for use at exit. */
   finish(): void {
-    const rest = Buffer.concat([this.isWriting ? NOTHING : this.begun, Buffer.from(this.waiting)]);
+    if (!this.isWriting && !this.isFlushed) this.followName();
+    const rest = Buffer.concat([
+      this.isWriting ? NOTHING : this.begun.subarray(this.writtenBytes),
+      Buffer.from(this.waiting),
+    ]);
     this.waiting = "";
     try {
       for (let at = 0; at < rest.length; ) at += writeSync(this.fd, rest, at);
@@ -81,13 +88,16 @@ export class AuditFile {
       if (this.waiting === "") return;
       this.begun = Buffer.from(this.waiting);
       this.waiting = "";
-      this.followName();
     }
+    this.followName();
     this.isWriting = true;
-    write(this.fd, this.begun, (error, written) => {
+    write(this.fd, this.begun.subarray(this.writtenBytes), (error, written) => {
       this.isWriting = false;
       if (error !== null) return this.failed(error);
-      this.begun = this.begun.subarray(written);
+      const end = this.writtenBytes + written;
+      const lineStart = this.begun.subarray(0, end).lastIndexOf("\n") + 1;
+      this.begun = this.begun.subarray(lineStart);
+      this.writtenBytes = end - lineStart;
       if (this.isFlushed && !this.isAstray) this.problem = "";
       this.write();
     });
@@ -95,10 +105,7 @@ export class AuditFile {
 
   private failed(error: Error): void {
     const isSlow = errnoOf(error) === "EAGAIN";
-    if (!isSlow) {
-      this.tell(describeSystemError(error));
-      this.followName();
-    }
+    if (!isSlow) this.tell(describeSystemError(error));
     this.retry = setTimeout(() => this.write(), isSlow ? RETRY_MS.pipe : RETRY_MS.disk).unref();
   }
 
@@ -110,7 +117,11 @@ export class AuditFile {
       if (named?.ino !== open.ino || named.dev !== open.dev) {
         const before = this.fd;
         this.fd = openSync(this.path, FLAGS, MODE);
+        this.writtenBytes = 0;
         closeSync(before);
+      } else if (open.isFile() && open.size < this.writtenBytes) {
+        // The file was truncated, for example by logrotate's copytruncate.
+        this.writtenBytes = 0;
       }
       this.isAstray = false;
     } catch (error) {
@@ -122,6 +133,23 @@ export class AuditFile {
   private tell(problem: string): void {
     if (problem !== this.problem) this.onProblem(problem);
     this.problem = problem;
+  }
+}
+
+/** A server that stops while its disk is full leaves a partial line, which must not swallow the next line. */
+function endsInPartialLine(path: string): boolean {
+  let fd: number | undefined;
+  try {
+    const file = statSync(path);
+    if (!file.isFile() || file.size === 0) return false;
+    fd = openSync(path, "r");
+    const last = Buffer.alloc(1);
+    return readSync(fd, last, 0, 1, file.size - 1) === 1 && last.toString() !== "\n";
+  } catch {
+    // The server may have permission to write the file but not to read it.
+    return false;
+  } finally {
+    if (fd !== undefined) closeSync(fd);
   }
 }
 

@@ -56,6 +56,7 @@ export class Audit implements Guard {
       const isDenied = outcome instanceof CallRefusal && "authStat" in outcome.refusedWith;
       if (!isNoted && !isDenied) return;
       const answer = status === KvStatus.KV_OK ? answerIn(name, outcome) : undefined;
+      const mayBeApplied = status === KvStatus.KV_UNCERTAIN || (status === undefined && !isDenied);
       this.write({
         time,
         ...callerOf(context),
@@ -64,6 +65,7 @@ export class Audit implements Guard {
         ...ASKED[name]?.(args as never),
         outcome: isDenied ? "DENIED" : (STATUS_NAMES.get(status!) ?? "FAILED"),
         revision: answer?.result.ok?.revision,
+        ...(mayBeApplied && name in DONE && { changes: null }),
         ...(answer && DONE[name]?.(args as never, answer.result.ok as never, answer.header)),
       });
     };

@@ -1,6 +1,6 @@
 /** The lines of --audit, also when their file cannot take them. */
 import { execFileSync } from "node:child_process";
-import { closeSync, constants, openSync, readFileSync, readSync } from "node:fs";
+import { closeSync, constants, openSync, readFileSync, readSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -60,6 +60,46 @@ test("a change of rights says who may do what from then on", async () => {
   assert.equal(
     [procedure, given, revoked, outcome],
     ["KV_CHANGE_ACCESS", ['user:bob may read,write "app/"...'], [], "OK"],
+  );
+});
+
+test("a partly written line is repeated whole after a rotation", async () => {
+  const path = join(scratchDirectory(), "pipe");
+  execFileSync("mkfifo", [path]);
+  const reader = openReader(path);
+  const file = new AuditFile(path, (problem) => assert.unreachable(problem));
+  const longerThanPipe = "x".repeat(2 << 20);
+  file.add(longerThanPipe);
+  file.add("next");
+  renameSync(path, `${path}.1`);
+  await eventually("all lines are written", () => file.isFlushed || undefined);
+  closeSync(reader);
+  assert.ok(readFileSync(path, "utf8") === `${longerThanPipe}\nnext\n`);
+});
+
+test("a partial line from an earlier run does not swallow the next line", async () => {
+  const path = join(scratchDirectory(), "audit.log");
+  writeFileSync(path, "partial");
+  for (const line of ["first", "second"]) {
+    const file = new AuditFile(path, (problem) => assert.unreachable(problem));
+    file.add(line);
+    await eventually("the line is written", () => file.isFlushed || undefined);
+  }
+  assert.is(readFileSync(path, "utf8"), "partial\nfirst\nsecond\n");
+});
+
+test("the changes of a write are null if it may have been applied", async () => {
+  const path = join(scratchDirectory(), "audit.log");
+  const guard = new Audit(path, (problem) => assert.unreachable(problem));
+  for (const status of [KvStatus.KV_UNCERTAIN, undefined, KvStatus.KV_BUSY])
+    guard.begin("put", {}, callContext(), {})(status, undefined);
+  const lines = await eventually("three lines", () => {
+    const complete = readFileSync(path, "utf8").split("\n").slice(0, -1);
+    return complete.length === 3 ? complete : undefined;
+  });
+  assert.equal(
+    lines.map((line) => JSON.parse(line).changes),
+    [null, null, undefined],
   );
 });
 
