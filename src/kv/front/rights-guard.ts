@@ -32,6 +32,8 @@ export interface KnownRights {
 
 const NOBODY: Names = new Set();
 const REVOKED = "the certificate was revoked";
+const LAST_ADMINISTRATOR =
+  "this change would lock out the last administrator, whose group is denied admin; first grant admin to another user or group";
 const NAMES = new WeakMap<X509Certificate, Names>();
 
 /** The questions about certificates that the guard needs answered. */
@@ -102,15 +104,14 @@ export function withRights(
     };
     const answer = (member: KnownRights, args: unknown, context: CallContext): unknown => {
       if (!isWritten) return read(member, args, context);
-      const revokes =
-        isChange && (args as KvChangeAccessArgs).granted.some(({ who }) => who.startsWith("cert:"));
+      if (!isChange) return handler(args, context);
+      const change = args as KvChangeAccessArgs;
+      if (member.access.locksOutLastAdministrator(change, namesOf(context)))
+        return { header: member.header, result: refusal(KvStatus.KV_INVALID, LAST_ADMINISTRATOR) };
+      const revokes = change.granted.some(({ who }) => who.startsWith("cert:"));
       return revokes ? revoke(member, args, context) : handler(args, context);
     };
-    const answerWhenCurrent = async (
-      member: KnownRights,
-      args: unknown,
-      context: CallContext,
-    ): Promise<unknown> => {
+    const answerWhenCurrent: typeof answer = async (member, args, context) => {
       if (!(await member.catchUp()) && problem(member, args, context) !== REVOKED)
         return { header: member.header, result: refusal(KvStatus.KV_UNAVAILABLE) };
       require(member, args, context);

@@ -103,6 +103,17 @@ export class Access {
   }
 
   /**
+   * Whether a change would leave the caller as the only administrator, but denied through one of its groups.
+   * `decide` cannot detect this, because the log does not record who is in a group.
+   */
+  locksOutLastAdministrator(args: KvChangeAccessArgs, caller: Names): boolean {
+    const next = new Access(this.rights);
+    if (next.change(args).status !== KvStatus.KV_OK || next.isOpen || next.mayAdminister(caller))
+      return false;
+    return !hasAdministrator(next.all.filter(({ who }) => !(who.startsWith("user:") && caller.has(who))));
+  }
+
+  /**
    * Checks that the caller has a right for every key of a span.
    * @param needed  KV_MAY_READ or KV_MAY_WRITE
    * @returns the first part that is not allowed; undefined if all of it is

@@ -91,6 +91,8 @@ export async function accessTest(
   key: string | undefined,
   { group: groups = [] }: AccessTestOptions,
 ): Promise<void> {
+  if (!/^(user|group):./s.test(who))
+    throw new CommandFailure(ExitCode.USAGE, `expected user:NAME or group:NAME; got "${who}"`);
   const needed = mayOf(right);
   const { rights } = await context.connect().access.list();
   const access = new Access(rights);
