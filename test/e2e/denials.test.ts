@@ -1,7 +1,8 @@
 // test-limit-ms: 300000
 /** A denial leaves nothing behind, is audited, and is not mistaken for an outage. */
+import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -94,6 +95,47 @@ test("a revoked client tries each server once, even if one is down", async () =>
   const { exitCode, stderr } = await runKvClient(cluster, ["put", "key", "value"]);
   assert.is(exitCode, 4);
   assert.match(stderr, "revoked");
+});
+
+test("revoking a directory covers its replaced certificates, and --undo does not restore those", async () => {
+  const directory = join(secure.home, "carol");
+  const serials: string[] = [];
+  for (const role of ["client", "client", "client", "server"]) {
+    await runAs(".", "cert", role, "carol");
+    serials.push(
+      new X509Certificate(readFileSync(join(directory, `${role}.crt`))).serialNumber.replace(/^0+/, ""),
+    );
+  }
+  const revokedAfter = async (...args: string[]): Promise<string[]> => {
+    await runAs("root", "cert", "revoke", ...args);
+    const { stdout } = await runAs("root", "access", "list");
+    return serials.filter((serial) => stdout.includes(serial));
+  };
+  assert.equal(await revokedAfter(directory), serials);
+  assert.equal(await revokedAfter(directory, "--undo"), serials.slice(0, 2));
+  assert.equal(await revokedAfter(join(directory, "replaced.pem"), "--undo"), []);
+});
+
+test("revoking a directory covers a stale client.p12 that no renewal recorded", async () => {
+  const directory = join(secure.home, "erin");
+  await runAs(".", "cert", "client", "erin", "--p12");
+  const { serialNumber } = new X509Certificate(readFileSync(join(directory, "client.crt")));
+  await runAs(".", "cert", "client", "erin");
+  rmSync(join(directory, "replaced.pem"));
+  assert.match((await runAs("root", "cert", "revoke", directory)).stdout, serialNumber.replace(/^0+/, ""));
+});
+
+test("access test rejects a name without user: or group:", async () => {
+  assert.is((await runAs("root", "access", "test", "ann", "write", "drop/a")).exitCode, 2);
+});
+
+test("the last administrator cannot deny admin to her own group", async () => {
+  await runAs(".", "cert", "client", "root", "--group=ops");
+  const deny = (): Promise<CommandResult> => runAs("root", "access", "deny", "group:ops", "admin");
+  assert.match((await deny()).stderr, "last administrator");
+  assert.is((await runAs("root", "access", "grant", "user:dave", "admin")).exitCode, 0);
+  await deny();
+  assert.is((await runAs("root", "access", "list")).exitCode, 4);
 });
 
 test.run();

@@ -1,7 +1,15 @@
 /** `kv_client cert` makes what TLS needs: also other programs than ours take it. */
 import { execFileSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
-import { chmodSync, copyFileSync, existsSync, readFileSync, statSync } from "node:fs";
+import {
+  appendFileSync,
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -148,6 +156,33 @@ test("no command overwrites the ca.crt of another CA, or recommends doing so", a
 
   await made(join(home, "staging"), "ca");
   assert.match(await refused(1, home, "server", "staging"), "ca.crt");
+});
+
+test("a renewal warns about the previous certificate, a stale client.p12, and dropped groups and hosts", async () => {
+  const home = scratchDirectory();
+  await made(home, "ca");
+  await made(home, "client", "alice", "--group=ops", "--group=dev", "--p12");
+  const { serialNumber } = certificateIn(home, "alice", "client.crt");
+  const { stderr } = await cert(home, "client", "alice", "--group=dev");
+  for (const part of [serialNumber, "client.p12", "--group=ops"]) assert.match(stderr, part);
+  assert.not.match(stderr, "--group=dev");
+  await made(home, "server", "db1", "10.0.0.1");
+  assert.match((await cert(home, "server", "db1")).stderr, "10.0.0.1");
+  writeFileSync(join(home, "db1", "server.crt"), "damaged");
+  await made(home, "server", "db1");
+});
+
+test("while a CA is being replaced, new directories trust both CAs", async () => {
+  const old = scratchDirectory();
+  const home = scratchDirectory();
+  await made(old, "ca");
+  await made(home, "ca");
+  appendFileSync(join(home, "ca.crt"), readFileSync(join(old, "ca.crt")));
+  await made(home, "client", "bob");
+  assert.is(
+    readFileSync(join(home, "bob", "ca.crt"), "utf8"),
+    `${certificateIn(home, "ca.crt")}${certificateIn(old, "ca.crt")}`,
+  );
 });
 
 test.run();

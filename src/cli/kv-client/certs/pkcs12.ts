@@ -1,4 +1,4 @@
-import { createHash, createPrivateKey, type X509Certificate } from "node:crypto";
+import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
 import { BmpString, OctetString } from "asn1js";
 import {
   Attribute,
@@ -63,4 +63,18 @@ export async function pkcs12(
     hmacHashAlgorithm: "SHA-256",
   });
   return Buffer.from(file.toSchema().toBER());
+}
+
+/**
+ * Reads the certificate from a file that {@link pkcs12} wrote. This needs no password, because only the key is encrypted.
+ * @throws Error if the file has another layout
+ */
+export function certificateInPkcs12(bytes: Uint8Array): X509Certificate {
+  const { authSafe } = PFX.fromBER(new Uint8Array(bytes));
+  const { safeContents } = AuthenticatedSafe.fromBER(authSafe.content.getValue());
+  const { safeBags } = SafeContents.fromBER(safeContents[0]?.content.getValue());
+  const bag = safeBags.find(({ bagId }) => bagId === CERTIFICATE_BAG)?.bagValue;
+  if (!(bag instanceof CertBag && bag.certValue instanceof OctetString))
+    throw new Error("the file has no unencrypted certificate");
+  return new X509Certificate(Buffer.from(bag.certValue.getValue()));
 }

@@ -1,13 +1,15 @@
 import type { X509Certificate } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { serialName } from "../../../kv/certs/certificate.ts";
 import { isRoot } from "../../../kv/certs/chain.ts";
 import { certificatesIn } from "../../../kv/certs/pem.ts";
+import { hasExpired } from "../../../kv/certs/validity.ts";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE } from "../../../kv/gen/kv.ts";
 import { nameOf } from "../../../oncrpc/tls/certificate-host.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { BROWSER_FILE, REPLACED_FILE } from "../certs/renewal.ts";
 import type { CommandContext } from "../command-context.ts";
 import { render } from "../output/output-format.ts";
 
@@ -20,13 +22,21 @@ const ALL = KV_MAY_READ | KV_MAY_WRITE | KV_MAY_ADMINISTER;
 const NO_KEY = new Uint8Array(0);
 const FILES = ["client.crt", "server.crt", "tls.crt"];
 
-/** Has all servers refuse one certificate, or accept it again. */
+/** Has all servers refuse the certificates in a file or directory, or accept them again. */
 export async function certRevoke(
   context: CommandContext,
   which: string,
   options: CertRevokeOptions,
 ): Promise<void> {
-  const certificates = options.serial ? [] : revocableIn(which);
+  const current = options.serial ? [] : filesAt(which).flatMap(revocableIn);
+  const others = options.serial
+    ? []
+    : [...replacedIn(which), ...(await browserCertificateIn(which, context))];
+  const replaced = others.filter(
+    (one) => !hasExpired(one) && !current.some(({ raw }) => raw.equals(one.raw)),
+  );
+  // A certificate may have been replaced because it was stolen, so --undo must name it explicitly.
+  const certificates = options.undo ? current : [...current, ...replaced];
   const given = options.serial ? [which] : certificates.map(({ serialNumber }) => serialNumber);
   const names = [...new Set(given.map(serialName))];
   if (!names.every((who) => /^cert:[0-9A-F]{1,64}$/.test(who)))
@@ -52,7 +62,38 @@ export async function certRevoke(
     table: () => ({ titles: [], rows: [] }),
   });
   await context.io.stdout.write(text);
-  for (const certificate of certificates) await context.note(describe(certificate));
+  for (const description of new Set(certificates.map(describe))) await context.note(description);
+  if (options.undo && replaced.length > 0)
+    await context.note(
+      `this does not apply to the earlier certificates in ${which}; name their file or serial numbers`,
+    );
+}
+
+/** Returns the certificate files in a directory, or else the path itself. */
+function filesAt(path: string): string[] {
+  const files = FILES.map((name) => join(path, name)).filter((file) => existsSync(file));
+  return files.length > 0 ? files : [path];
+}
+
+/** Returns the certificates that renewals have replaced in a directory. */
+function replacedIn(directory: string): X509Certificate[] {
+  const file = join(directory, REPLACED_FILE);
+  return existsSync(file) ? revocableIn(file) : [];
+}
+
+/** Returns the certificate in a directory's client.p12, which may be older than its client.crt. */
+async function browserCertificateIn(directory: string, context: CommandContext): Promise<X509Certificate[]> {
+  const file = join(directory, BROWSER_FILE);
+  if (!existsSync(file)) return [];
+  const { certificateInPkcs12 } = await import("../certs/pkcs12.ts");
+  try {
+    return [certificateInPkcs12(readFileSync(file))];
+  } catch {
+    await context.note(
+      `warning: ${file} is encrypted or unreadable; if it holds a different certificate, name that one with --serial`,
+    );
+    return [];
+  }
 }
 
 /** Gives the serial number with its leading zeros, as OpenSSL and the audit log print it. */
@@ -63,13 +104,8 @@ function describe(certificate: X509Certificate): string {
 
 /**
  * Returns the certificates in a file that have issued none of the others: it may hold an old one and its renewal.
- * @param path  the file, or the directory with it
  */
-function revocableIn(path: string): X509Certificate[] {
-  const stateOf = (name: string) => statSync(name, { throwIfNoEntry: false });
-  const file = stateOf(path)?.isDirectory()
-    ? (FILES.map((name) => join(path, name)).find(stateOf) ?? path)
-    : path;
+function revocableIn(file: string): X509Certificate[] {
   let content: Buffer;
   try {
     content = readFileSync(file);

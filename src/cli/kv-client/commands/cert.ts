@@ -16,6 +16,7 @@ import { lastDay } from "../../../kv/certs/validity.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
 import { type MadeCertificate, makeCertificate, NAME_MAX, type Subject } from "../certs/make-certificate.ts";
+import { BROWSER_FILE, prepareRenewal } from "../certs/renewal.ts";
 import type { CommandContext } from "../command-context.ts";
 import { render } from "../output/output-format.ts";
 
@@ -32,7 +33,6 @@ export interface CertClientOptions extends CertOptions {
 const DEFAULT_DIRECTORY = "certs";
 /** The authority's key is rarely needed. `makeDirectory` makes everything else. */
 const DIRECTORY_MODE = 0o700;
-const BROWSER_FILE = "client.p12";
 const PUBLIC_MODE = 0o644;
 
 /** Makes an authority, but never a second one in the same place: nobody would trust what that one signs. */
@@ -112,14 +112,21 @@ async function certify(
       `${directory} holds a CA, whose ca.crt would be overwritten; move that directory, or choose another name`,
     );
   makeFolder(directory);
+  const certificate = certificatesIn(made.certificate, directory)[0]!;
+  const warnings = await prepareRenewal(directory, certificateFile(role), certificate);
+  if (role === "client" && !p12 && existsSync(join(directory, BROWSER_FILE)))
+    warnings.push(
+      `${join(directory, BROWSER_FILE)} still holds an earlier certificate; add --p12 to renew it`,
+    );
   await write(directory, AUTHORITY_FILE, authority.certificate);
   await write(directory, keyFile(role), made.key);
   await write(directory, certificateFile(role), made.certificate);
+  for (const warning of warnings) await context.note(`warning: ${warning}`);
   const files = [AUTHORITY_FILE, certificateFile(role), keyFile(role)];
   if (!p12) return tell(context, directory, files, made, adviceFor(directory));
   const { pkcs12 } = await import("../certs/pkcs12.ts");
   const password = randomBytes(12).toString("hex");
-  const bytes = await pkcs12(name, certificatesIn(made.certificate, directory)[0]!, made.key, password);
+  const bytes = await pkcs12(name, certificate, made.key, password);
   await replaceFile(join(directory, BROWSER_FILE), (put) => put(bytes));
   const advice = `${adviceFor(directory)}\na browser imports ${BROWSER_FILE} with the password ${password}, and ${AUTHORITY_FILE} as an authority`;
   // The password is stored nowhere else.
