@@ -1,5 +1,5 @@
 /**
- * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|http|moving|clients|asyncio|startup|failover|nfs …] [--quick]`.
+ * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|http|moving|clients|asyncio|startup|embedded|failover|nfs …] [--quick]`.
  *
  * Each part compares Sundial with peers that run beside it, in turns. The result is one table of ratios, and a
  * JSON file in bench/results/. Exits 1 when a part could not be measured, never because a figure is short.
@@ -11,6 +11,7 @@ import { parseArgs } from "node:util";
 import { clients } from "./clients.ts";
 import { cluster } from "./cluster.ts";
 import { codec } from "./codec.ts";
+import { embedded } from "./embedded.ts";
 import { failover } from "./failover.ts";
 import { judge, type Result } from "./harness/comparison.ts";
 import { describeMachine } from "./harness/machine.ts";
@@ -38,6 +39,7 @@ const PARTS: readonly Part[] = [
   clients,
   pythonAsyncio,
   startup,
+  embedded,
   failover,
   nfs,
 ];
