@@ -12,7 +12,7 @@ import { templateOf } from "./template.ts";
 
 export interface SchemaOptions extends Pick<CompileOptions, "defines" | "includeDirectories" | "readFile"> {
   /** Whether to decode readable opaque data as `{"text": …}` instead of hex. Default: false. */
-  readonly showText?: boolean;
+  readonly showText?: boolean | undefined;
 }
 
 /** Thrown when the name of a type or procedure is unknown or ambiguous. */

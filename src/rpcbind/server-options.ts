@@ -6,19 +6,19 @@ export interface RpcbindServerOptions {
    * IP addresses to listen on in addition to the loopback addresses. `0.0.0.0` means all IPv4 addresses, and
    * `::` all IPv6 addresses. Default: none.
    */
-  readonly hosts?: readonly string[];
+  readonly hosts?: readonly string[] | undefined;
   /** A single address to add to `hosts`. */
-  readonly host?: string;
+  readonly host?: string | undefined;
   /** The TCP and UDP port, or 0 for any free port. Default: 111, the standard port, which requires root. */
-  readonly port?: number;
+  readonly port?: number | undefined;
   /** The path of a Unix-domain socket to listen on. C programs expect `RPCBIND_SOCKET`. Default: no socket. */
   readonly socketPath?: string | undefined;
   /** Whether to forward calls from other machines to registered programs. Default: false. */
-  readonly remoteCalls?: boolean;
+  readonly remoteCalls?: boolean | undefined;
   /** The file that stores registrations across restarts. Default: they are not stored. */
   readonly stateFile?: string | undefined;
   /** Receives one-line warnings for the operator. */
-  readonly onWarning?: (text: string) => void;
+  readonly onWarning?: ((text: string) => void) | undefined;
 }
 
 const OPTION_NAMES: readonly string[] = [

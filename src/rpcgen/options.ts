@@ -4,50 +4,50 @@ export interface CompileOptions {
    * The language to generate. For Python and Go, the output has types, codecs and clients. These targets
    * ignore `hyper` and `server`. Default: "typescript".
    */
-  readonly target?: "typescript" | "python" | "go";
+  readonly target?: "typescript" | "python" | "go" | undefined;
   /**
    * Import the types of the `.x` files that are compiled together or listed in `imports`. Without this option,
    * a Python or Go module copies the types that it uses, and `#include` copies definitions. Default: false.
    */
-  readonly shareTypes?: boolean;
+  readonly shareTypes?: boolean | undefined;
   /**
    * With `shareTypes`, the Python package or Go import path of the directory that holds the generated modules.
    * Go requires it. In Python, "." selects relative imports, and the default is top-level modules.
    */
-  readonly package?: string;
+  readonly package?: string | undefined;
   /** The type for 64-bit integers. "number" rejects values beyond 2^53 − 1. Default: "bigint". */
-  readonly hyper?: "bigint" | "number";
+  readonly hyper?: "bigint" | "number" | undefined;
   /**
    * Selects text or raw bytes for strings. Each key is a type (`filename`), a field (`entry.name`), or `*`
    * for all other strings. Default: text, which also preserves bytes that are not UTF-8.
    */
-  readonly strings?: Readonly<Record<string, "text" | "bytes">>;
+  readonly strings?: Readonly<Record<string, "text" | "bytes">> | undefined;
   /** Whether to generate procedure constants and client classes. Default: true. */
-  readonly client?: boolean;
+  readonly client?: boolean | undefined;
   /** Whether to generate procedure constants, handler interfaces and dispatch tables. Default: true. */
-  readonly server?: boolean;
+  readonly server?: boolean | undefined;
   /** The module path of the XDR runtime. Default: "sundial-kv/xdr", or the target's equivalent. */
-  readonly importXdr?: string;
+  readonly importXdr?: string | undefined;
   /** The module path of the RPC runtime. Default: "sundial-kv/oncrpc", or the target's equivalent. */
-  readonly importOncrpc?: string;
+  readonly importOncrpc?: string | undefined;
   /**
    * Accept only the languages of RFC 4506 and RFC 5531; an extension is an error that suggests a replacement.
    * Default: false.
    */
-  readonly strict?: boolean;
+  readonly strict?: boolean | undefined;
   /** Preprocessor macros by name, like a C compiler's `-D`. RPC_HDR is 1 unless you override it. */
-  readonly defines?: Readonly<Record<string, string>>;
+  readonly defines?: Readonly<Record<string, string>> | undefined;
   /**
    * Where `#include` looks for files; for `#include "file"` the directory of the including file comes first.
    */
-  readonly includeDirectories?: readonly string[];
+  readonly includeDirectories?: readonly string[] | undefined;
   /**
    * Reads an included file. Paths have slashes; they are relative if the name of the source or the include
    * directory is. Default: there are no files.
    *
    * @returns the text; undefined if there is no such file
    */
-  readonly readFile?: (path: string) => string | undefined;
+  readonly readFile?: ((path: string) => string | undefined) | undefined;
   /**
    * Definitions to import from other modules instead of generating them. Each value is a module path. There
    * are three kinds of key.
@@ -61,13 +61,13 @@ export interface CompileOptions {
    * codec under the names that the compiler would use (`DesBlock`, `desBlockCodec`). The type must not
    * include null.
    */
-  readonly imports?: Readonly<Record<string, string>>;
+  readonly imports?: Readonly<Record<string, string>> | undefined;
 }
 
+type EmitterOption = "hyper" | "client" | "server" | "shareTypes" | "importXdr" | "importOncrpc";
+
 /** What the emitters need of the options, with the defaults filled in. */
-export type ResolvedOptions = Required<
-  Pick<CompileOptions, "hyper" | "client" | "server" | "shareTypes" | "importXdr" | "importOncrpc">
->;
+export type ResolvedOptions = { readonly [Name in EmitterOption]: NonNullable<CompileOptions[Name]> };
 
 /** What the names of the runtime's modules begin with. */
 const RUNTIMES = { typescript: "sundial-kv/", python: "sundial.", go: "sundial.example/kv/" } as const;

@@ -7,16 +7,16 @@ import { bufferOf, byteOffsetOf, isUint8Array } from "./typed-array.ts";
 
 export interface XdrReaderOptions {
   /** Accept padding bytes that are not zero, as libtirpc does. Default: false. */
-  readonly allowNonZeroPadding?: boolean;
+  readonly allowNonZeroPadding?: boolean | undefined;
   /** Let {@link XdrReader.finish} pass when bytes are left over. Default: false. */
-  readonly allowTrailingBytes?: boolean;
+  readonly allowTrailingBytes?: boolean | undefined;
   /**
    * Accept enum values that the `.x` file does not define, as C does. They are decoded as plain numbers, and
    * select the default arm of a union. Any nonzero bool is decoded as true. Default: false.
    */
-  readonly allowUnknownEnums?: boolean;
+  readonly allowUnknownEnums?: boolean | undefined;
   /** The maximum nesting of recursive types. The length of a linked list does not count. Default: 128. */
-  readonly depthLimit?: number;
+  readonly depthLimit?: number | undefined;
 }
 
 /**

@@ -1,12 +1,12 @@
 /** How long to wait before the next attempt to connect. */
 export interface BackoffOptions {
   /** The delay after the first failure, in milliseconds. Default: 20. */
-  readonly minMs?: number;
+  readonly minMs?: number | undefined;
   /**
    * The maximum delay, in milliseconds. Each failure doubles the delay up to this value. Default: 1000, or `minMs`
    * if that is larger.
    */
-  readonly maxMs?: number;
+  readonly maxMs?: number | undefined;
 }
 
 const DEFAULT_MIN_MS = 20;

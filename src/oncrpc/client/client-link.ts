@@ -12,7 +12,7 @@ const log = logFor("oncrpc:client");
 export interface ClientLinkOptions extends ClientConnectionOptions {
   readonly connectTimeoutMs: number;
   readonly backoff: BackoffOptions;
-  readonly onConnectStep?: (step: number, elapsedMs: number) => void;
+  readonly onConnectStep?: ((step: number, elapsedMs: number) => void) | undefined;
 }
 
 /** The receiver of what happens on a {@link ClientLink}. */

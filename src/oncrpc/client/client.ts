@@ -16,45 +16,45 @@ import type { PendingCall } from "./pending-calls.ts";
 
 export interface RpcClientOptions extends RecordReaderOptions {
   /** The default timeout for calls. `Infinity` disables it. Default: 30 s. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** The timeout for opening a connection, including the name lookup. Default: 5 s. */
-  readonly connectTimeoutMs?: number;
+  readonly connectTimeoutMs?: number | undefined;
   /**
    * The client drops a connection on which nothing arrives for this long after a call, even if that call has timed
    * out. The value must exceed the time of the slowest call. Default: no limit.
    */
-  readonly silenceTimeoutMs?: number;
+  readonly silenceTimeoutMs?: number | undefined;
   /**
    * The maximum bytes of calls to buffer while connecting or while the server is not reading. Further calls fail
    * immediately. Calls buffered on a connection are sent when the server reads again, even if they have timed out.
    * Default: 64 MiB.
    */
-  readonly unsentLimitBytes?: number;
+  readonly unsentLimitBytes?: number | undefined;
   /**
    * How long `send` and `close` wait when no more data can be written. The kernel frees its send buffer in steps of a
    * megabyte or more, so the value must exceed the time that the server needs for that many calls. Default: 10 minutes.
    */
-  readonly writeTimeoutMs?: number;
+  readonly writeTimeoutMs?: number | undefined;
   /** The delay before reconnecting after a failure. */
-  readonly backoff?: BackoffOptions;
+  readonly backoff?: BackoffOptions | undefined;
   /** The credential for calls that do not set one. Default: AUTH_NONE. */
-  readonly credential?: Credential;
+  readonly credential?: Credential | undefined;
   /** Options for decoding results. */
-  readonly xdr?: XdrReaderOptions;
+  readonly xdr?: XdrReaderOptions | undefined;
   /**
    * @internal Called after each round trip of connecting, counted from 0. With this option, `connectTimeoutMs`
    * applies to each round trip.
    */
-  readonly onConnectStep?: (step: number, elapsedMs: number) => void;
+  readonly onConnectStep?: ((step: number, elapsedMs: number) => void) | undefined;
   /** Called each time a connection opens. */
-  readonly onConnect?: () => void;
+  readonly onConnect?: (() => void) | undefined;
   /** Called each time a connection ends, except after {@link RpcClient.close}. */
-  readonly onDisconnect?: (error: RpcTransportError) => void;
+  readonly onDisconnect?: ((error: RpcTransportError) => void) | undefined;
   /**
    * Receives errors thrown by `onConnect`, `onDisconnect`, a stream or the runtime. Such an error closes the
    * connection and has no other effect. Default: a process warning.
    */
-  readonly onConnectionError?: OnConnectionError;
+  readonly onConnectionError?: OnConnectionError | undefined;
 }
 
 const UNFINISHED = "; only part of a record has arrived (see lastFragmentAfterBytes)";

@@ -38,21 +38,21 @@ export interface FailedCall {
 
 export interface DispatcherOptions {
   /** How strictly arguments are read. */
-  readonly xdr?: XdrReaderOptions;
+  readonly xdr?: XdrReaderOptions | undefined;
   /**
    * Called with the error of a handler, or for a result that has no XDR form or is too large for a datagram.
    * The caller sees only SYSTEM_ERR.
    */
-  readonly onHandlerError?: (error: unknown, call: FailedCall) => void;
+  readonly onHandlerError?: ((error: unknown, call: FailedCall) => void) | undefined;
   /**
    * Judges the credentials of calls. Default: AUTH_NONE and AUTH_SYS are let in, and any other is
    * AUTH_REJECTEDCRED.
    */
-  readonly authenticate?: Authenticate;
+  readonly authenticate?: Authenticate | undefined;
   /** Serves callers that prove who they are by RPCSEC_GSS. Default: they are told AUTH_REJECTEDCRED. */
-  readonly gss?: GssServerOptions;
+  readonly gss?: GssServerOptions | undefined;
   /** True: in plaintext only the TLS probe is answered. */
-  readonly requireTls?: boolean;
+  readonly requireTls?: boolean | undefined;
   /** Told of what `onHandlerError` throws. */
   readonly onError: OnConnectionError;
 }

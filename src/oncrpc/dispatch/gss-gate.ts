@@ -30,7 +30,7 @@ export interface GssServerOptions {
    * The maximum number of contexts. Above it, the least recently used context is evicted, and its client creates a
    * new one. Default: 4096.
    */
-  readonly contextsLimit?: number;
+  readonly contextsLimit?: number | undefined;
 }
 
 /** A verified call, with its arguments unwrapped. */

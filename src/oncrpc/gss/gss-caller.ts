@@ -10,7 +10,7 @@ export interface GssCallerOptions extends GssProgram {
    */
   readonly initiate: () => GssContext;
   /** The level of protection for calls. Default: `privacy`. */
-  readonly protection?: GssProtection;
+  readonly protection?: GssProtection | undefined;
 }
 
 /**

@@ -3,16 +3,16 @@ import type { ByteBudget } from "./byte-budget.ts";
 
 export interface RecordReaderOptions {
   /** The maximum size of a record, excluding fragment headers. Default: 4 MiB. */
-  readonly recordLimitBytes?: number;
+  readonly recordLimitBytes?: number | undefined;
   /** The maximum number of fragments below 512 bytes in a record. Default: 1024. */
-  readonly fragmentsLimit?: number;
+  readonly fragmentsLimit?: number | undefined;
   /**
    * For devices that never set the last-fragment bit. A fragment also ends its record if the record then has at
    * least this many bytes. With 1, each fragment is a record. By default, only the bit ends a record.
    */
-  readonly lastFragmentAfterBytes?: number;
+  readonly lastFragmentAfterBytes?: number | undefined;
   /** The memory budget for partly received records. Default: no limit. */
-  readonly budget?: ByteBudget;
+  readonly budget?: ByteBudget | undefined;
 }
 
 export const DEFAULT_RECORD_LIMIT_BYTES: number = 4 * 1024 * 1024;

@@ -29,9 +29,9 @@ export interface RpcbindClientOptions {
    * The owner to claim when registering. rpcbind prefers the identity that it can verify. Default: the user
    * ID.
    */
-  readonly owner?: string;
+  readonly owner?: string | undefined;
   /** The protocol versions to use. Default: 2, 3 and 4. */
-  readonly versions?: readonly RpcbindVersion[];
+  readonly versions?: readonly RpcbindVersion[] | undefined;
 }
 
 /**

@@ -35,7 +35,7 @@ export interface RpcConnection {
 /** Options for one connection that is passed to `RpcServer.serve`. */
 export interface ServeOptions {
   /** The credential for outgoing calls on this connection. Default: `RpcServerOptions.credential`. */
-  readonly credential?: Credential;
+  readonly credential?: Credential | undefined;
 }
 
 /** Creates the budget of a new connection. The budget calls `resume` when a throttled connection may continue. */

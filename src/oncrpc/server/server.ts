@@ -46,40 +46,40 @@ export interface RpcServerOptions {
   /** The programs and versions to serve. */
   readonly services: readonly RpcService[];
   /** Resource limits. Limits that are omitted or undefined keep their defaults. */
-  readonly limits?: Partial<ServerLimits>;
+  readonly limits?: Partial<ServerLimits> | undefined;
   /** Options for decoding arguments. */
-  readonly xdr?: XdrReaderOptions;
+  readonly xdr?: XdrReaderOptions | undefined;
   /**
    * Called when a handler throws, or when its result cannot be encoded or is too large for a datagram. The caller
    * receives only SYSTEM_ERR. Default: a process warning.
    */
-  readonly onHandlerError?: (error: unknown, call: FailedCall) => void;
+  readonly onHandlerError?: ((error: unknown, call: FailedCall) => void) | undefined;
   /**
    * Receives errors thrown outside handlers, by a hook, a listener, a stream or the runtime. Such an error closes
    * the connection or drops the UDP call, unless it comes from `onHandlerError` or `tls.renewal`. Default: a
    * process warning.
    */
-  readonly onConnectionError?: OnConnectionError;
+  readonly onConnectionError?: OnConnectionError | undefined;
   /**
    * Accepts or denies each call, and can replace its credential. RPCSEC_GSS calls reach this hook only after
    * verification. By default, AUTH_NONE and AUTH_SYS are accepted, and other flavors are denied with
    * AUTH_REJECTEDCRED.
    */
-  readonly authenticate?: Authenticate;
+  readonly authenticate?: Authenticate | undefined;
   /** Enables RPCSEC_GSS (Kerberos). By default, such calls are denied with AUTH_REJECTEDCRED. */
-  readonly gss?: GssServerOptions;
+  readonly gss?: GssServerOptions | undefined;
   /** The credential for callbacks through `context.caller` and `connection.caller`. Default: AUTH_NONE. */
-  readonly credential?: Credential;
+  readonly credential?: Credential | undefined;
   /**
    * Offers TLS to clients that request it (RFC 9289). It does not apply to UDP, because Node has no DTLS. Default:
    * no TLS.
    */
-  readonly tls?: TlsServerOptions;
+  readonly tls?: TlsServerOptions | undefined;
   /**
    * Rations the work of each connection that is not kept by `keepConnection`. Default: no budgets.
    * @internal
    */
-  readonly budgetFor?: BudgetFactory;
+  readonly budgetFor?: BudgetFactory | undefined;
 }
 
 /** Counters since the server was created. */

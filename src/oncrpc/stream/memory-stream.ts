@@ -2,11 +2,11 @@ import type { ByteStream, ByteStreamReceiver, ClientTransport } from "./byte-str
 
 export interface MemoryStreamOptions {
   /** The name of each end in messages. Default: `memory`. */
-  readonly peer?: string;
+  readonly peer?: string | undefined;
   /** The maximum size of a chunk. Larger writes arrive in several chunks. Default: no limit. */
-  readonly chunkBytes?: number;
+  readonly chunkBytes?: number | undefined;
   /** The number of unread bytes at which a stream stops accepting writes. Default: 64 KiB. */
-  readonly windowBytes?: number;
+  readonly windowBytes?: number | undefined;
 }
 
 const DEFAULT_WINDOW_BYTES = 64 * 1024;

@@ -22,9 +22,9 @@ export interface TlsAcceptorOptions extends TlsIdentity {
    * client may stay anonymous, but a certificate that it presents must be valid and signed by a CA in `ca`.
    * Default: `optional`.
    */
-  readonly clientCertificates?: "optional" | "required";
+  readonly clientCertificates?: "optional" | "required" | undefined;
   /** Whether clients must negotiate the ALPN protocol `sunrpc`. Default: `required`. */
-  readonly alpn?: AlpnRule;
+  readonly alpn?: AlpnRule | undefined;
 }
 
 /** The connection's owner enforces the timeout, but Node needs a number. */

@@ -9,13 +9,13 @@ export type Pem = string | Buffer;
 /** The certificate, private key and trusted CAs of one side of a TLS connection. */
 export interface TlsIdentity {
   /** The certificate to present, followed by any intermediate CA certificates. */
-  readonly cert?: Pem;
+  readonly cert?: Pem | undefined;
   /** The private key of `cert`. */
-  readonly key?: Pem;
+  readonly key?: Pem | undefined;
   /** The passphrase of an encrypted `key`. */
-  readonly passphrase?: string;
+  readonly passphrase?: string | undefined;
   /** The CAs that are trusted to sign the peer's certificate. */
-  readonly ca?: Pem | readonly Pem[];
+  readonly ca?: Pem | readonly Pem[] | undefined;
 }
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;

@@ -15,24 +15,24 @@ export interface TlsServerOptions extends TlsAcceptorOptions {
    * Deny plaintext calls with AUTH_TOOWEAK, including calls of procedure 0. Only the AUTH_TLS probe is answered.
    * Default: false.
    */
-  readonly require?: boolean;
+  readonly require?: boolean | undefined;
   /**
    * The maximum number of concurrent TLS handshakes. Further clients wait, for at most `handshakeTimeoutMs`.
    * Default: 256.
    */
-  readonly handshakesLimit?: number;
+  readonly handshakesLimit?: number | undefined;
   /**
    * Whether clients must send the AUTH_TLS probe first (RFC 9289 §4.1). With `optional`, a connection may also
    * start directly with the handshake, as stunnel's do. Default: `required`.
    */
-  readonly probe?: "required" | "optional";
+  readonly probe?: "required" | "optional" | undefined;
   /**
    * Called before each handshake. Return an identity to apply it as `setTls` does, or undefined to keep the
    * current one. An invalid identity is ignored, and is not reported to `onOutcome`.
    */
-  readonly renewal?: () => TlsIdentity | undefined;
+  readonly renewal?: (() => TlsIdentity | undefined) | undefined;
   /** Reports for each connection whether it uses TLS, uses plaintext, or failed the handshake. */
-  readonly onOutcome?: (outcome: TlsOutcome) => void;
+  readonly onOutcome?: ((outcome: TlsOutcome) => void) | undefined;
 }
 
 const DEFAULT_HANDSHAKES_LIMIT = 256;

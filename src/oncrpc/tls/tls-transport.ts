@@ -37,19 +37,19 @@ export interface TlsClientOptions extends TlsIdentity, LocalEnd {
    * does not offer TLS; an attacker on the network can force this fallback. A failed handshake is an error in both
    * modes. Default: `require`.
    */
-  readonly mode?: "require" | "try";
+  readonly mode?: "require" | "try" | undefined;
   /**
    * When to send the AUTH_TLS probe. RFC 9289 requires `first`. With `fallback`, the client starts directly with the
    * handshake, which saves a round trip if the server has `probe: "optional"`. If the server rejects that, the client
    * reconnects and sends the probe. Default: `first`.
    */
-  readonly probe?: "first" | "fallback";
+  readonly probe?: "first" | "fallback" | undefined;
   /** The host name or IP address that the server's certificate must match. Default: the server's `host`. */
-  readonly servername?: string;
+  readonly servername?: string | undefined;
   /** Whether the server must negotiate the ALPN protocol `sunrpc`. Default: `required`. */
-  readonly alpn?: AlpnRule;
+  readonly alpn?: AlpnRule | undefined;
   /** Reports for each connection whether it uses TLS, uses plaintext, or failed to negotiate TLS. */
-  readonly onOutcome?: (outcome: TlsOutcome) => void;
+  readonly onOutcome?: ((outcome: TlsOutcome) => void) | undefined;
 }
 
 /** The server ended the connection right after the handshake, which is how TLS 1.3 refuses a client certificate. */

@@ -16,15 +16,15 @@ const log = logFor("oncrpc:client");
 
 export interface BroadcastOptions {
   /** How long to wait for replies. Default: 5 s. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** The intervals at which the call is retransmitted until the timeout. */
-  readonly retransmission?: RetransmissionOptions;
+  readonly retransmission?: RetransmissionOptions | undefined;
   /** The destination addresses. Default: the broadcast address of each IPv4 network of this machine. */
-  readonly addresses?: readonly string[];
+  readonly addresses?: readonly string[] | undefined;
   /** The credential for the call. Default: AUTH_NONE. */
-  readonly credential?: Credential;
+  readonly credential?: Credential | undefined;
   /** Options for decoding results. */
-  readonly xdr?: XdrReaderOptions;
+  readonly xdr?: XdrReaderOptions | undefined;
 }
 
 /** One server's reply to a broadcast. */

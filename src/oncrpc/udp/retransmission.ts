@@ -5,12 +5,12 @@ export interface RetransmissionOptions {
    * a server without a duplicate request cache executes every copy. Default: 1000, as RFC 8085 §3.1.1 advises for
    * an unknown round-trip time.
    */
-  readonly minMs?: number;
+  readonly minMs?: number | undefined;
   /**
    * The maximum delay, in milliseconds. Each retransmission doubles the delay up to this value. Default: 16,000,
    * or `minMs` if that is larger.
    */
-  readonly maxMs?: number;
+  readonly maxMs?: number | undefined;
 }
 
 const DEFAULT_MIN_MS = 1000;

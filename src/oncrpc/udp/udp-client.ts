@@ -15,18 +15,18 @@ import { portTarget, type UdpOrigin, type UdpTarget } from "./udp-target.ts";
 
 export interface RpcUdpClientOptions extends UdpOrigin {
   /** The default timeout for calls. `Infinity` disables it. Default: 30 s. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** The intervals at which a call is retransmitted until it times out. */
-  readonly retransmission?: RetransmissionOptions;
+  readonly retransmission?: RetransmissionOptions | undefined;
   /**
    * The maximum size of a call, up to 65,507 bytes. Larger calls fail; replies are not limited. The default of
    * 8,800 is the buffer size of libtirpc servers, which ignore a larger call or return GARBAGE_ARGS.
    */
-  readonly callLimitBytes?: number;
+  readonly callLimitBytes?: number | undefined;
   /** The credential for calls that do not set one. Default: AUTH_NONE. */
-  readonly credential?: Credential;
+  readonly credential?: Credential | undefined;
   /** Options for decoding results. */
-  readonly xdr?: XdrReaderOptions;
+  readonly xdr?: XdrReaderOptions | undefined;
 }
 
 const ANY_ADDRESS_HINT = "; if the server replies from another of its addresses, set anyAddress";

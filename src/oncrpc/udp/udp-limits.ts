@@ -34,14 +34,14 @@ export interface UdpListenOptions extends Partial<UdpLimits> {
    * socket, so that a reply comes from the address that was called. These sockets share the port (SO_REUSEADDR), so any
    * user who may bind the port can intercept calls. Default: `false` on a privileged port, and `true` on any other.
    */
-  readonly oneSocket?: boolean;
+  readonly oneSocket?: boolean | undefined;
   /**
    * Limits for the duplicate request cache, which prevents a retransmitted call from running twice. A duplicate of
    * a finished call gets the cached reply. A duplicate is dropped if the call is still in progress, was one-way,
    * or had a reply larger than `bytesLimit`. Procedure 0 is never cached. `false` disables the cache, which is
    * slightly faster, and safe if all procedures are idempotent. For the defaults, see `DuplicateCacheLimits`.
    */
-  readonly duplicateCache?: Partial<DuplicateCacheLimits> | false;
+  readonly duplicateCache?: Partial<DuplicateCacheLimits> | false | undefined;
 }
 
 /** The options with all defaults filled in. */
