@@ -66,6 +66,8 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/ops/nginx-cluster.ts": [KV_CLIENT],
   "test/ops/ops.test.ts": [KV_SERVER, KV_CLIENT],
   "test/ops/pods.ts": [KV_SERVER, KV_CLIENT],
+  "test/package/debian.check.ts": [KV_SERVER, KV_CLIENT],
+  "test/package/npm-routes.check.ts": [KV_SERVER, KV_CLIENT],
   "test/released/certified.ts": [KV_CLIENT],
   "test/released/clients.test.ts": [KV_SERVER, KV_CLIENT],
   "test/released/defaults.test.ts": [KV_SERVER, KV_CLIENT],
@@ -106,5 +108,6 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/support/real-server.ts": [KV_SERVER],
   "test/support/rpcbind-programs.ts": [RPCBIND, RPCINFO],
   "test/support/shell.ts": [KV_SERVER, KV_CLIENT],
+  "test/tools/libraries.test.ts": [KV_SERVER, KV_CLIENT, "src/kv/index.ts", TOOLKIT],
   "test/tools/toolkit-package.test.ts": ["src/cli/rpcgen-ts/program.ts", "src/xdr/index.ts", TOOLKIT],
 };

@@ -1,0 +1,31 @@
+import { execFile, execFileSync } from "node:child_process";
+import { dirname, join } from "node:path";
+import { promisify } from "node:util";
+import { MANIFEST } from "../manifest.ts";
+import { writeFile } from "./files.ts";
+import { APPLICATION } from "./tree.ts";
+
+/** The launcher works wherever the archive is unpacked, and through a symbolic link. */
+function launcher(program: string): string {
+  return `#!/bin/sh
+launcher=$(command -p readlink -f -- "$0") || exit
+application=\${launcher%/*/*}/${APPLICATION}
+exec "$application/node" "$application/${program}" "$@"
+`;
+}
+
+/**
+ * Builds the archive from a copy of `tree`, which it makes next to the original.
+ * @returns the path of the archive
+ */
+export async function buildArchive(tree: string): Promise<string> {
+  const name = `${MANIFEST.name}-${MANIFEST.version}-${process.platform}-${process.arch}`;
+  const root = join(dirname(tree), name);
+  execFileSync("cp", ["-a", tree, root]);
+  for (const [command, program] of Object.entries(MANIFEST.bin))
+    writeFile(join(root, "bin", command), launcher(program), 0o755);
+  const owner = ["--owner=0", "--group=0", "--numeric-owner"];
+  execFileSync("tar", ["-cf", `${root}.tar`, ...owner, "-C", dirname(root), name]);
+  await promisify(execFile)("xz", ["--threads=0", `${root}.tar`]);
+  return `${root}.tar.xz`;
+}
