@@ -10,6 +10,7 @@ import {
   KvStatus,
 } from "../gen/kv.ts";
 import { SnapshotPartError } from "../snapshot-file/errors.ts";
+import type { SnapshotAbout } from "../snapshot-file/header.ts";
 import type { SnapshotTally } from "../snapshot-file/tally.ts";
 import { SnapshotFileWriter } from "../snapshot-file/writer.ts";
 import { knowsDeletions, type MissingHistory, NOTHING_MISSING } from "../store/format/record-chain.ts";
@@ -82,8 +83,8 @@ class SnapshotCalls {
 export class KvSnapshot implements AsyncIterable<Uint8Array> {
   /** The revision of the store in the snapshot. */
   readonly revision: number;
-  /** @internal The id of the cluster that the snapshot comes from. */
-  readonly cluster: number;
+  /** @internal The cluster and the log position that the snapshot comes from. */
+  readonly about: SnapshotAbout;
   private readonly calls: SnapshotCalls;
   private readonly sessions: readonly Uint8Array[];
   private readonly file: SnapshotFileWriter;
@@ -112,11 +113,11 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
   ) {
     this.calls = calls;
     this.revision = ok.revision;
-    this.cluster = cluster;
     this.source = ok;
     this.sessions = sessions;
     const { id: _, ...position } = ok;
-    this.file = new SnapshotFileWriter({ cluster, ...position, missing: beginning.missing });
+    this.about = { cluster, ...position, missing: beginning.missing };
+    this.file = new SnapshotFileWriter(this.about);
     this.beginning = beginning;
   }
 

@@ -59,8 +59,7 @@ export function decodeHistory(bytes: Uint8Array): MissingHistory {
  * @throws SnapshotPartError
  */
 export function decodeHeader(bytes: Uint8Array): SnapshotAbout & { readonly hasHistory: boolean } {
-  if (Buffer.compare(bytes.subarray(0, MAGIC.length), MAGIC) !== 0)
-    throw new SnapshotPartError("this is not a Sundial snapshot file");
+  if (!hasMagic(bytes)) throw new SnapshotPartError("this is not a Sundial snapshot file");
   if (bytes.length < HEADER_BYTES) throw new SnapshotPartError("the file ends within its header");
   const { magic: _, format, checksum, ...about } = decoded(snapshotHeaderCodec, bytes);
   if (checksum !== crc32(bytes.subarray(0, HEADER_BYTES - 4)))
@@ -69,6 +68,11 @@ export function decodeHeader(bytes: Uint8Array): SnapshotAbout & { readonly hasH
   if (hasHistory || format === SNAPSHOT_FORMAT) return { ...about, missing: NOTHING_MISSING, hasHistory };
   const known = `${SNAPSHOT_FORMAT} and ${SNAPSHOT_COMPACTED_FORMAT}`;
   throw new SnapshotPartError(`the file has format ${format}; this version supports ${known}`);
+}
+
+/** Whether the bytes start like a snapshot file of any format. */
+export function hasMagic(bytes: Uint8Array): boolean {
+  return Buffer.compare(bytes.subarray(0, MAGIC.length), MAGIC) === 0;
 }
 
 function decoded<T>(codec: Codec<T>, bytes: Uint8Array): T {

@@ -4,6 +4,7 @@ import { lstatSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileS
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { decodeHeader, encodeHeader, HEADER_BYTES } from "../../../src/kv/snapshot-file/header.ts";
 import { KvServiceBench } from "../../kv/support/kv-service-bench.ts";
 import { FakeCluster } from "../../support/fake-kv-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
@@ -55,6 +56,36 @@ test("save --without-history leaves out earlier values, and nothing else beside 
   const refused = await runKvClient(cluster, ["snapshot", "save", "-", "--without-history"]);
   assert.is(refused.exitCode, 2);
   assert.match(refused.stderr, /--without-history needs a file/);
+});
+
+test("save keeps a backup that is newer, of another cluster or unreadable, and replaces an older one", async () => {
+  const { stdoutBytes } = await runKvClient(clusterWithStore(), ["snapshot", "save", "-"]);
+  const about = decodeHeader(stdoutBytes.subarray(0, HEADER_BYTES));
+  const cases: [old: Uint8Array, keptAs?: string][] = [
+    [encodeHeader({ ...about, appliedIndex: about.appliedIndex + 1 }), "newer"],
+    [encodeHeader({ ...about, appliedTerm: about.appliedTerm + 1, appliedIndex: 1 }), "newer"],
+    [encodeHeader({ ...about, cluster: about.cluster + 1 }), "cluster"],
+    [encodeHeader(about).fill(0xff, 20, 24), "unreadable"],
+    [encodeHeader({ ...about, appliedIndex: about.appliedIndex - 1 })],
+  ];
+  for (const flags of [[], ["--without-history"]])
+    for (const [old, keptAs] of cases) {
+      const directory = scratchDirectory();
+      const path = join(directory, "backup");
+      writeFileSync(path, old);
+      const { exitCode, stderr } = await runKvClient(clusterWithStore(), [
+        "snapshot",
+        "save",
+        path,
+        ...flags,
+      ]);
+      assert.is(exitCode, 0, stderr);
+      const [, kept] = readdirSync(directory).sort();
+      assert.is(kept?.split(/[.-]/)[1], keptAs);
+      if (kept === undefined) continue;
+      assert.match(stderr, kept);
+      assert.ok(readFileSync(join(directory, kept)).equals(old));
+    }
 });
 
 test("save - writes to standard output and nothing else there", async () => {

@@ -3,7 +3,6 @@ import { join } from "node:path";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvSnapshot } from "../../../kv/client/kv-snapshot.ts";
 import { snapshotFileAt } from "../../../kv/server/file-on-disk.ts";
-import { SnapshotFileReader } from "../../../kv/snapshot-file/reader.ts";
 import { withoutHistory } from "../../../kv/snapshot-file/without-history.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { type Fill, replaceFile, type Write } from "../../replace-file.ts";
@@ -11,6 +10,7 @@ import type { CommandContext } from "../command-context.ts";
 import type { Output } from "../command-io.ts";
 import { Progress } from "../output/progress.ts";
 import { type SnapshotSummary, summaryText } from "../output/snapshot-summary.ts";
+import { keepBackup } from "./keep-backup.ts";
 
 export interface SnapshotSaveOptions {
   readonly serializable?: boolean;
@@ -39,34 +39,17 @@ export async function snapshotSave(
     await io.stderr.write(await summaryText(global.output, "saved", "standard output", summary));
     return;
   }
-  await keepIfOfOtherCluster(context, file, snapshot.cluster);
-  const summary = await (options.withoutHistory ? replaceByLatest(file, copyTo) : replaceFile(file, copyTo));
+  const download: Fill<SnapshotSummary> = async (write) => {
+    const summary = await copyTo(write);
+    // This comes last, so that a failed download leaves the existing file in place.
+    const note = await keepBackup(file, snapshot.about);
+    if (note !== undefined) await context.note(note);
+    return summary;
+  };
+  const summary = await (options.withoutHistory
+    ? replaceByLatest(file, download)
+    : replaceFile(file, download));
   await io.stdout.write(await summaryText(global.output, "saved", file, summary));
-}
-
-/**
- * Servers that have lost their disks can form a new, empty cluster. A scheduled backup of that cluster must not
- * destroy the last backup of the old one.
- */
-async function keepIfOfOtherCluster(context: CommandContext, file: string, cluster: number): Promise<void> {
-  const old = snapshotFileAt(file);
-  const reader = await SnapshotFileReader.open({ path: file, read: () => firstChunk(old.read()) }).catch(
-    () => undefined,
-  );
-  if (reader === undefined || reader.about.cluster === cluster) return;
-  const kept = `${file}.cluster-${reader.about.cluster}-${reader.about.revision}`;
-  await replaceFile(kept, async (write) => {
-    for await (const chunk of old.read()) await write(chunk);
-  });
-  await context.note(`${file} was a backup of another cluster, so it is kept as ${kept}`);
-}
-
-/** Closes the file before it yields, because the reader of a header never asks for the rest. */
-async function* firstChunk(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const iterator = chunks[Symbol.asyncIterator]();
-  const { done, value } = await iterator.next();
-  await iterator.return?.();
-  if (done !== true) yield value;
 }
 
 /** Without a majority, a server cannot know whether the last entries of its log were acknowledged. */

@@ -1,0 +1,58 @@
+import { realpath, rename } from "node:fs/promises";
+import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
+import { snapshotFileAt } from "../../../kv/server/file-on-disk.ts";
+import { SnapshotPartError } from "../../../kv/snapshot-file/errors.ts";
+import {
+  decodeHeader,
+  HEADER_BYTES,
+  hasMagic,
+  type SnapshotAbout,
+} from "../../../kv/snapshot-file/header.ts";
+import { replaceFile } from "../../replace-file.ts";
+
+/**
+ * Keeps an existing backup under another name, unless its replacement is known to be at least as new. Servers
+ * that have lost their disks can form an empty cluster, and a lagging survivor serves old data. In both cases,
+ * the existing backup may be the last copy of some writes.
+ *
+ * @returns a note for the user, if the backup was kept
+ */
+export async function keepBackup(file: string, replacement: SnapshotAbout): Promise<string | undefined> {
+  let old: SnapshotAbout | undefined;
+  try {
+    old = await readHeader(file);
+  } catch (error) {
+    return errnoOf(error) === "ENOENT" ? undefined : keepUnreadable(file, error);
+  }
+  if (old === undefined) return undefined;
+  if (old.cluster !== replacement.cluster)
+    return keepCopy(file, `cluster-${old.cluster}-${old.revision}`, "a backup of another cluster");
+  const lead = old.appliedTerm - replacement.appliedTerm || old.appliedIndex - replacement.appliedIndex;
+  if (lead <= 0) return undefined;
+  const suffix = `newer-${old.cluster}-${old.appliedTerm}-${old.appliedIndex}`;
+  return keepCopy(file, suffix, "newer than this snapshot");
+}
+
+/** Returns undefined if the file is not a backup. */
+async function readHeader(file: string): Promise<SnapshotAbout | undefined> {
+  for await (const chunk of snapshotFileAt(file).read())
+    return hasMagic(chunk) ? decodeHeader(chunk.subarray(0, HEADER_BYTES)) : undefined;
+  return undefined;
+}
+
+async function keepCopy(file: string, suffix: string, reason: string): Promise<string> {
+  const kept = `${file}.${suffix}`;
+  await replaceFile(kept, async (write) => {
+    for await (const chunk of snapshotFileAt(file).read()) await write(chunk);
+  });
+  return `${file} was ${reason}, so it is kept as ${kept}`;
+}
+
+/** Renames the file, because copying would have to read it. */
+async function keepUnreadable(file: string, error: unknown): Promise<string> {
+  const target = await realpath(file);
+  const kept = `${target}.unreadable-${Date.now()}`;
+  await rename(target, kept);
+  const problem = error instanceof SnapshotPartError ? error.message : describeSystemError(error);
+  return `${file} could not be read: ${problem}; it is kept as ${kept}`;
+}
