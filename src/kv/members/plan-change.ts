@@ -54,12 +54,20 @@ function planAddition({ address: text, learner }: KvAddMember, { configuration }
       KvStatus.KV_INVALID,
       `${address} is the address of server ${member.server}, which is already a member; if that server is permanently lost, remove it first: kv_client member remove ${member.server}`,
     );
-  if (member !== undefined) return { kind: "done", server: member.server };
+  if (member !== undefined) return planRepeatedAddition(member, learner);
   if (configuration.members.length >= RAFT_MEMBERS_MAX)
     return refuse(KvStatus.KV_INVALID, `a cluster can have at most ${RAFT_MEMBERS_MAX} members`);
   const standing = learner ? RaftStanding.RAFT_LEARNER : RaftStanding.RAFT_JOINING;
   const changed = withNewMember(configuration, address, standing);
   return { kind: "propose", server: changed.lastServer, configuration: changed };
+}
+
+function planRepeatedAddition({ server, address, standing }: RaftSeat, learner: boolean): Plan {
+  if (learner === (standing === RaftStanding.RAFT_LEARNER)) return { kind: "done", server };
+  const conflict = learner
+    ? `will become a voter; to add it as a learner, remove it first: kv_client member remove ${server}`
+    : `is a learner; to make it a voter, run: kv_client member promote ${server}`;
+  return refuse(KvStatus.KV_INVALID, `${address} was already added as server ${server}, which ${conflict}`);
 }
 
 function planPromotion(server: ServerId, { configuration }: Situation): Plan {

@@ -63,6 +63,16 @@ test("a new server gets the next id and joins as a learner; asked for again, it 
   assert.is(proposal(plan(add("s4:9", true))).members[3]!.standing, RaftStanding.RAFT_LEARNER);
 });
 
+test("adding a server again in the other role is refused", () => {
+  for (const learner of [false, true]) {
+    const added = proposal(plan(add("s4:9", learner)));
+    assert.equal(plan(add("s4:9", learner), added), { kind: "done", server: 4 });
+    const [status, message] = refusal(plan(add("s4:9", !learner), added));
+    assert.is(status, KvStatus.KV_INVALID);
+    assert.match(message, learner ? "member promote 4" : "member remove 4");
+  }
+});
+
 test("a server at the address of one that votes is no new one: that has to be removed first", () => {
   assert.equal(refusal(plan(add("s3:9"))), [
     KvStatus.KV_INVALID,
