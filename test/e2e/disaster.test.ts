@@ -2,7 +2,7 @@
 // test-budget-s: 30
 /** What is left after a disaster, and what becomes of the numbers that programs have kept. */
 
-import { readdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -197,6 +197,34 @@ test("--inspect and --salvage show the log position that status showed, and over
     assert.match((await examine("--inspect")).stderr, "end of the log");
   }));
 
+test("--salvage with --accept-loss saves the store when the log is damaged or missing", () =>
+  withCluster({ size: 1 }, async (cluster) => {
+    const server = cluster.server(1);
+    await cluster.client().put("key", "MARKER");
+    await cluster.client().put("later", "value");
+    await save(cluster, "forces-a-checkpoint");
+    await server.kill("SIGKILL");
+    const log = join(server.dataDir, "log");
+    const segment = join(log, readdirSync(log).sort()[0]!);
+    const bytes = readFileSync(segment);
+    bytes[bytes.indexOf("MARKER")]! ^= 1;
+    const file = join(cluster.directory, "salvaged");
+    const command = [process.execPath, KV_SERVER, `--data-dir=${server.dataDir}`, `--salvage=${file}`];
+    for (const damage of [() => writeFileSync(segment, bytes), () => rmSync(log, { recursive: true })]) {
+      damage();
+      rmSync(file, { force: true });
+      const refused = await run(command);
+      assert.is(refused.code, 6);
+      assert.match(refused.stderr, "--accept-loss");
+      const { code, stdout, stderr } = await run([...command, "--accept-loss"]);
+      assert.is(code, 0, stderr);
+      assert.match(stdout, "keys: 2");
+      assert.match(stderr, "only the store");
+    }
+    const kv = await restore(cluster, `--restore=${file}`);
+    assert.is((await kv.get("key"))?.value.toString(), "MARKER");
+  }));
+
 test("a server starts although every server in its --join has left the cluster", () =>
   withCluster({ size: 1 }, async (cluster) => {
     const founder = cluster.server(1);
@@ -220,6 +248,7 @@ test("status gives the recorded address of a server that was started at another 
     const { code, stderr } = await cluster.kvClient(`--server=${moved.address}`, "status");
     assert.is(code, 3);
     assert.match(stderr, `Start it at ${cluster.server(1).address}`);
+    assert.match(stderr, `--advertise=${cluster.server(1).address}`);
   }));
 
 test.run();

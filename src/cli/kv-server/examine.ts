@@ -13,11 +13,14 @@ import { onStop } from "../signals.ts";
 import { exitWith } from "./exit.ts";
 import type { ServerFlags } from "./server-options.ts";
 
+const SURVIVOR_ADVICE =
+  "use another survivor or a backup. If only the log is affected, add --accept-loss to use the store's last checkpoint";
+
 /**
  * Prints how new the data directory is. With `--salvage`, also writes its content to a backup file.
  * @throws KvServerError
  */
-export async function examine({ dataDir, salvage: file }: ServerFlags): Promise<void> {
+export async function examine({ dataDir, salvage: file, acceptLoss }: ServerFlags): Promise<void> {
   requireDataDirectory(dataDir);
   if (file === "") throw new KvServerError("USAGE", "--salvage is empty; name the backup file to write");
   if (file !== undefined && existsSync(file))
@@ -27,15 +30,20 @@ export async function examine({ dataDir, salvage: file }: ServerFlags): Promise<
   onStop(async (signal) => exitWith(new KvServerError("INTERNAL", `interrupted by ${signal}`)));
   const copy = join(scratch, "copy");
   try {
-    const summary = await salvage(dataDir, copy, async (chunks) => {
+    const save = async (chunks: Iterable<Uint8Array>): Promise<void> => {
       if (file !== undefined) await writeBackup(file, chunks);
-    });
+    };
+    const summary = await salvage(dataDir, copy, save, acceptLoss);
+    if (summary.isStoreOnly)
+      sayLine(
+        `kv_server: the log in ${dataDir} is unusable, so only the store was read; any writes after entry ${summary.lastIndex} are missing`,
+      );
     if (summary.hasLostEnd) sayLine(`kv_server: ${lostEndWarning(dataDir)}`);
     writeSync(process.stdout.fd, summaryText(summary));
   } catch (error) {
     if (error instanceof CommandFailure) throw new KvServerError("DISK_FAILED", error.message, error);
     const { code, message } = toServerError(error, `examining ${dataDir} in ${dirname(scratch)}`);
-    const text = message.split(copy).join(dataDir).replace(DAMAGE_ADVICE, "use another survivor or a backup");
+    const text = message.split(copy).join(dataDir).replace(DAMAGE_ADVICE, SURVIVOR_ADVICE);
     throw new KvServerError(code, text, error);
   }
   if (file !== undefined)

@@ -1,11 +1,16 @@
 import { copyFile, cp, mkdir, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { stepByStep } from "../../base/steps.ts";
+import { errnoOf } from "../../base/system-error.ts";
 import { KvServerError } from "../errors.ts";
 import { FEATURE_LEVEL } from "../feature-level.ts";
 import { nextTurn, realRandom } from "../front/real-ports.ts";
+import { LogDamagedError } from "../log/errors.ts";
 import { Log } from "../log/log.ts";
-import { readIdentity } from "../members/identity.ts";
+import { type Identity, readIdentity } from "../members/identity.ts";
 import { SnapshotFileWriter } from "../snapshot-file/writer.ts";
+import { openingStateMachine } from "../state/open-state-machine.ts";
+import type { StateMachine } from "../state/state-machine.ts";
 import { LmdbRecordStore } from "../store/lmdb/lmdb-record-store.ts";
 import type { OutgoingSnapshot } from "../store/outgoing-snapshot.ts";
 import { snapshotFileAt } from "./file-on-disk.ts";
@@ -32,7 +37,17 @@ export interface SurvivorSummary {
   readonly keys: number;
   /** The disk has lost entries that it had synced. */
   readonly hasLostEnd: boolean;
+  /** The log was unusable, so the data ends at the store's last checkpoint. */
+  readonly isStoreOnly: boolean;
 }
+
+/** The state that was recovered from a copy of a data directory. */
+interface Recovered extends Pick<SurvivorSummary, "hasLostEnd" | "isStoreOnly"> {
+  readonly machine: StateMachine;
+}
+
+/** Cleanup steps, which run in reverse order. */
+type Undo = (() => Promise<void>)[];
 
 export function lostEndWarning(directory: string): string {
   return `the end of the log in ${directory} is lost, so acknowledged writes may be missing; check whether another server or a backup has a newer log`;
@@ -65,53 +80,99 @@ export function survivorAt(path: string, dataDir: string, warn: (message: string
  *
  * @param scratch  a directory for a copy, which is removed again
  * @param save  receives the content of the file, which is produced as it is read
+ * @param acceptLoss  use the store alone if the log is damaged or missing
  * @throws KvServerError, and as `openState`
  */
 export async function salvage(
   directory: string,
   scratch: string,
   save: (chunks: Iterable<Uint8Array>) => Promise<void>,
+  acceptLoss: boolean = false,
 ): Promise<SurvivorSummary> {
-  const undo: (() => Promise<void>)[] = [() => rm(scratch, { recursive: true, force: true })];
+  const undo: Undo = [() => rm(scratch, { recursive: true, force: true })];
   try {
     await copyAtRest(directory, scratch);
     const disk = await RealDisk.open(scratch);
     undo.push(() => disk.close());
-    const logDisk = await RealDisk.open(join(scratch, LOG_DIRECTORY));
-    undo.push(() => logDisk.close());
     const identity = (await readIdentity(disk))!;
-    const state = await openState({
-      identity,
-      renew: async () => identity,
-      openLog: (how) => Log.open(logDisk, { random: realRandom, ...how }),
-      openRecords: () => LmdbRecordStore.open(join(scratch, STORE_FILE)),
-      dataDir: directory,
-      pause: nextTurn,
-    });
-    undo.push(
-      () => state.log.close(),
-      () => state.records.close(),
+    const { machine, hasLostEnd, isStoreOnly } = await recoverAll(directory, scratch, identity, undo).catch(
+      (error: unknown) => {
+        if (acceptLoss && isLogUnusable(error)) return recoverStore(directory, scratch, undo);
+        throw error;
+      },
     );
-    const snapshot = await applyAll(state);
-    if (snapshot === null || identity.cluster === null)
+    if (machine.appliedIndex === 0 || identity.cluster === null)
       throw new KvServerError(
         "USAGE",
         `${directory} has no data: its server has never been part of a cluster`,
       );
-    await save(snapshotChunks(snapshot, identity.cluster.id));
-    const { log, machine } = state;
+    const { store } = machine;
+    // After cleaning, all copies of one directory produce the same file.
+    while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
+    await save(snapshotChunks((await store.openSnapshot())!, identity.cluster.id));
     return {
       server: identity.server,
       cluster: identity.cluster.id,
-      lastTerm: log.termAt(log.lastIndex),
-      lastIndex: log.lastIndex,
+      lastTerm: machine.appliedTerm,
+      lastIndex: machine.appliedIndex,
       revision: machine.revision,
-      keys: machine.store.keyCount,
-      hasLostEnd: state.hasLostEnd || identity.former !== undefined,
+      keys: store.keyCount,
+      hasLostEnd: hasLostEnd || identity.former !== undefined,
+      isStoreOnly,
     };
   } finally {
     for (const step of undo.reverse()) await step();
   }
+}
+
+/** Whether `openState` failed because the log is damaged, is missing or does not match the store. */
+function isLogUnusable(error: unknown): boolean {
+  return error instanceof LogDamagedError || (error instanceof KvServerError && error.code === "DAMAGED");
+}
+
+async function recoverAll(
+  directory: string,
+  scratch: string,
+  identity: Identity,
+  undo: Undo,
+): Promise<Recovered> {
+  const logDisk = await RealDisk.open(join(scratch, LOG_DIRECTORY));
+  undo.push(() => logDisk.close());
+  const state = await openState({
+    identity,
+    renew: async () => identity,
+    openLog: (how) => Log.open(logDisk, { random: realRandom, ...how }),
+    openRecords: () => LmdbRecordStore.open(join(scratch, STORE_FILE)),
+    dataDir: directory,
+    pause: nextTurn,
+  });
+  undo.push(
+    () => state.log.close(),
+    () => state.records.close(),
+  );
+  await applyAll(state);
+  return { machine: state.machine, hasLostEnd: state.hasLostEnd, isStoreOnly: false };
+}
+
+async function recoverStore(directory: string, scratch: string, undo: Undo): Promise<Recovered> {
+  const records = await LmdbRecordStore.open(join(scratch, STORE_FILE));
+  undo.push(() => records.close());
+  const machine = await stepByStep(openingStateMachine(records), nextTurn);
+  requireKnownLevel(machine);
+  if (machine.appliedIndex === 0)
+    throw new KvServerError(
+      "DAMAGED",
+      `the log in ${directory} is unusable, and the store has no checkpoint; use another survivor or a backup`,
+    );
+  return { machine, hasLostEnd: false, isStoreOnly: true };
+}
+
+function requireKnownLevel({ featureLevel }: StateMachine): void {
+  if (featureLevel > FEATURE_LEVEL)
+    throw new KvServerError(
+      "USAGE",
+      "the directory was written by a later version; use that version to restore it",
+    );
 }
 
 /** A server without a majority writes next to nothing. */
@@ -124,10 +185,7 @@ async function copyAtRest(directory: string, scratch: string): Promise<void> {
     const before = await changedAt();
     for (const name of [STORE_FILE, "identity.json"])
       await copyFile(join(directory, name), join(scratch, name));
-    await cp(join(directory, LOG_DIRECTORY), join(scratch, LOG_DIRECTORY), {
-      recursive: true,
-      dereference: true,
-    });
+    await copyLog(join(directory, LOG_DIRECTORY), join(scratch, LOG_DIRECTORY));
     if ((await changedAt()) === before) return;
   }
   throw new KvServerError(
@@ -136,7 +194,18 @@ async function copyAtRest(directory: string, scratch: string): Promise<void> {
   );
 }
 
-async function applyAll({ log, machine }: OpenState): Promise<OutgoingSnapshot | null> {
+/** A missing directory is copied as an empty one, which `openState` reports as a missing log. */
+async function copyLog(from: string, to: string): Promise<void> {
+  try {
+    await stat(from);
+  } catch (error) {
+    if (errnoOf(error) === "ENOENT") return mkdir(to);
+    throw error;
+  }
+  await cp(from, to, { recursive: true, dereference: true });
+}
+
+async function applyAll({ log, machine }: OpenState): Promise<void> {
   const { store } = machine;
   const checkpoint = (): Promise<void> => {
     const { appliedIndex, appliedTerm, logTimeMs, sections } = machine;
@@ -150,18 +219,10 @@ async function applyAll({ log, machine }: OpenState): Promise<OutgoingSnapshot |
         index++
       )
         machine.apply(run, index);
-    if (machine.featureLevel > FEATURE_LEVEL)
-      throw new KvServerError(
-        "USAGE",
-        "the directory was written by a later version; use that version to restore it",
-      );
+    requireKnownLevel(machine);
     if (store.uncheckpointedBytes >= CHECKPOINT_BYTES) await checkpoint();
   }
-  if (machine.appliedIndex === 0) return null;
-  await checkpoint();
-  // Then copies of one directory come to the same file.
-  while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
-  return store.openSnapshot();
+  if (machine.appliedIndex > 0) await checkpoint();
 }
 
 function* snapshotChunks(snapshot: OutgoingSnapshot, cluster: number): Generator<Uint8Array> {
