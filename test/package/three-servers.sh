@@ -7,7 +7,8 @@ trap 'kill $(jobs -p); wait' EXIT
 
 id=0
 for port in "$@"; do
-  kv_server --id=$((++id)) --port="$port" --peers="localhost:$1,localhost:$2,localhost:$3" &
+  id=$((id + 1))
+  kv_server --id=$id --port="$port" --peers="localhost:$1,localhost:$2,localhost:$3" &
 done
 kv_client --server="localhost:$1" --timeout=120s put greeting "Hello World" >&2
 kv_client --server="localhost:$2" --timeout=120s lock jobs -- kv_client --server="localhost:$3" --timeout=120s get greeting
