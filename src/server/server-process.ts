@@ -45,7 +45,7 @@ export class ServerProcess {
   constructor({ args, temporaryDirectory, cwd, onLog, onError }: ProcessOptions) {
     const child = fork(programPath(), {
       cwd,
-      env: { ...process.env, ...HIDDEN_VARIABLES },
+      env: environmentFor(args),
       execArgv: [],
       stdio: ["ignore", "ignore", "pipe", "ipc"],
       // Ctrl-C must reach only the application, which may need the server while it shuts down.
@@ -135,6 +135,13 @@ export class ServerProcess {
     const fallback = `server process ${this.child.pid} ended with ${signal ?? `exit code ${exitCode}`}`;
     return new EmbeddedServerError(code, this.fatalMessage ?? (this.output.trim() || fallback));
   }
+}
+
+function environmentFor(args: readonly string[]): NodeJS.ProcessEnv {
+  const environment = { ...process.env, ...HIDDEN_VARIABLES };
+  // Loading these CAs can take a quarter of the startup time, and a member trusts only the CAs in `certs`.
+  if (!args.includes("--engine=etcd")) environment["NODE_EXTRA_CA_CERTS"] = undefined;
+  return environment;
 }
 
 export function stoppedWhileStarting(): EmbeddedServerError {

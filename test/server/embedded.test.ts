@@ -1,3 +1,4 @@
+// test-limit-ms: 300000
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";

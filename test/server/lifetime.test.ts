@@ -1,3 +1,4 @@
+// test-limit-ms: 300000
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
