@@ -1,5 +1,6 @@
 import { networkInterfaces } from "node:os";
 import { logFor } from "../base/debug-log.ts";
+import { RPCBPROG } from "../oncrpc/gen/rpcbind.ts";
 import {
   AcceptStat,
   AuthStat,
@@ -80,7 +81,7 @@ export class Binder {
     const owner = await this.identity.ownerOf(context, claim);
     const isDone = (netids ?? [undefined])
       .map((netid) => this.registry.unset({ prog, vers, netid }, owner))
-      .includes(true);
+      .every((isRemoved) => isRemoved);
     if (isDone) this.statistics.of(version).takenBack();
     log("%d version %d is %s for %o", prog, vers, isDone ? "unregistered" : "not unregistered", owner);
     return isDone;
@@ -156,8 +157,11 @@ export class Binder {
         throw new CallRefusal("not registered", { acceptStat: AcceptStat.PROG_UNAVAIL });
       throw new CallRefusal("other versions", { acceptStat: AcceptStat.PROG_MISMATCH, mismatchInfo });
     }
-    const results = await this.passing.pass(entry, call);
-    return { entry, address: addressFor(entry, "", caller) ?? entry.address, results };
+    const address = addressFor(entry, "", caller);
+    // The caller has already reached rpcbind itself, whichever address that has registered.
+    if (address === undefined && prog !== RPCBPROG)
+      throw new CallRefusal("the program listens only on loopback", { acceptStat: AcceptStat.PROG_UNAVAIL });
+    return { entry, address: address ?? entry.address, results: await this.passing.pass(entry, call) };
   }
 }
 

@@ -7,14 +7,16 @@ import { addressMismatch, transportOf } from "../oncrpc/rpcbind/netid.ts";
 
 /** Printable ASCII without spaces; the longest names in use have nine characters. */
 const NETID = /^[\x21-\x7e]{1,16}$/;
-/**
- * Printable, and as long as the path of a Unix-domain socket may be (unix(7)), which is the longest address.
- */
-const ADDRESS = /^[\x21-\x7e]{1,107}$/;
+const ADDRESS = /^[\x21-\x7e]+$/;
+/** A socket path may also have spaces and non-ASCII text, but no control characters or line breaks. */
+const PATH = /^\/[^\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]*$/u;
+/** The longest address is the path of a Unix-domain socket (unix(7)). */
+const ADDRESS_BYTES_MAX = 107;
 
 /** Whether the address is one of the transport. Transports that are not known here may have any. */
 export function isPlausible({ netid, address }: BoundProgram & { readonly address: string }): boolean {
-  if (!NETID.test(netid) || !ADDRESS.test(address)) return false;
+  if (!NETID.test(netid) || Buffer.byteLength(address) > ADDRESS_BYTES_MAX) return false;
+  if (!ADDRESS.test(address) && !PATH.test(address)) return false;
   if (transportOf(netid) === undefined) return true;
   try {
     return addressMismatch(netid, parseUniversalAddress(address)) === undefined;

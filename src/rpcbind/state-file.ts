@@ -4,6 +4,7 @@ import { makeDirectory } from "../base/make-directory.ts";
 import { type Rpcblist, rpcblistPtrCodec } from "../oncrpc/gen/rpcbind.ts";
 import { linked, listOf } from "../oncrpc/rpcbind/linked-list.ts";
 import { decodeXdr, encodeXdr, XdrError } from "../xdr/index.ts";
+import { UNKNOWN } from "./owner.ts";
 import type { Entry } from "./registry.ts";
 
 /*
@@ -14,11 +15,21 @@ import type { Entry } from "./registry.ts";
 /** Where Debian's rpcbind keeps it. */
 export const STATE_FILE = "/run/rpcbind/rpcbind.xdr";
 
+/** That format cannot mark an owner as unverified, so a second file with this suffix repeats those entries. */
+const UNVERIFIED = ".unverified";
+
 /**
  * Writes the file, for its user alone.
  * @throws Error of the system
  */
 export async function saveState(path: string, entries: readonly Entry[]): Promise<void> {
+  await rm(path + UNVERIFIED, { force: true });
+  await writeEntries(path, entries);
+  const unverified = entries.filter(({ owner }) => !owner.isProven);
+  if (unverified.length > 0) await writeEntries(path + UNVERIFIED, unverified);
+}
+
+async function writeEntries(path: string, entries: readonly Entry[]): Promise<void> {
   const list = linked(entries, ({ prog, vers, netid, address, owner }, rpcbNext: Rpcblist | null) => ({
     rpcbMap: { rProg: prog, rVers: vers, rNetid: netid, rAddr: address, rOwner: owner.name },
     rpcbNext,
@@ -35,12 +46,22 @@ export async function saveState(path: string, entries: readonly Entry[]): Promis
 }
 
 /**
- * Reads the file; a missing file counts as empty. The file does not record whether owners were verified, so
- * they are treated as verified, which is the safe choice.
+ * Reads the file; a missing file counts as empty. A named owner is treated as verified unless it was saved
+ * as unverified, which is the safe choice.
  *
  * @throws Error when it cannot be read, or is no such file
  */
 export async function loadState(path: string): Promise<Entry[]> {
+  const entries = await readEntries(path);
+  // Damage to the second file must not cost any registration.
+  const listed = await readEntries(path + UNVERIFIED).catch(() => []);
+  const unverified = new Set(listed.map((entry) => JSON.stringify(entry)));
+  return entries.map((entry) =>
+    unverified.has(JSON.stringify(entry)) ? { ...entry, owner: { ...entry.owner, isProven: false } } : entry,
+  );
+}
+
+async function readEntries(path: string): Promise<Entry[]> {
   let bytes: Uint8Array;
   try {
     bytes = await readFile(path);
@@ -56,7 +77,7 @@ export async function loadState(path: string): Promise<Entry[]> {
         vers: map.rVers,
         netid: map.rNetid,
         address: map.rAddr,
-        owner: { name: map.rOwner, isProven: true },
+        owner: { name: map.rOwner, isProven: map.rOwner !== UNKNOWN.name },
       }),
       ({ rpcbNext }) => rpcbNext,
     );

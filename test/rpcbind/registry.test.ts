@@ -59,6 +59,8 @@ const SENSELESS: readonly (readonly [string, string])[] = [
   ["tcp\u001b[2J", "127.0.0.1.35.41"],
   ["sctp", "\u001b[2J"],
   ["sctp", "a b"],
+  ["local", "/run/\u009b2J"],
+  ["local", `/${"é".repeat(54)}`],
   ["n".repeat(17), "x"],
 ];
 
@@ -73,6 +75,7 @@ test("SET: other transports than are served here are taken, whatever their addre
     entry(1, "tcp6", "::.35.41"),
     entry(1, "udp6", "2001:db8::1.35.41"),
     entry(1, "local", "/run/echo.sock"),
+    entry(2, "local", "/run/my app/josé.sock"),
     entry(1, "rdma", "0.0.0.0.78.81"),
     entry(1, "ticots", "host.rpc"),
   );

@@ -349,6 +349,11 @@ test("-r: calls are passed on for others, but not to programs that would take th
     await denied(stranger.indirect(set, HELLO));
     const passed = await stranger.indirect({ ...NULL, prog: 100_000, vers: 4 }, undefined);
     assert.is(passed.address, `127.0.0.1.${port >> 8}.${port & 255}`);
+
+    const program = { prog: ECHO_PROG, vers: ECHO_VERS, netid: "tcp" };
+    await setUp.unset(program);
+    assert.ok(await setUp.set({ ...program, address: address.replace("0.0.0.0", "127.0.0.1") }));
+    assert.is((await failureOfClass(RpcAcceptedError, stranger.indirect(ECHO, HELLO))).code, "PROG_UNAVAIL");
     await echo.close();
   }));
 
@@ -374,6 +379,7 @@ test("who says nothing that could be checked is unknown, and unknown ones are al
     assert.equal(owners, ["unknown", "1234"]);
     assert.is(await nobody.unset({ ...PROGRAM, vers: 2 }), false);
     assert.is(await pretender.unset({ ...PROGRAM, vers: 2 }), false);
+    assert.is(await version(from("udp", "127.0.0.1:40000"), 2).unset({ ...PROGRAM, vers: 2 }), false);
     assert.is(await pretender.unset(PROGRAM), true);
     assert.is(await claimed.unset({ ...PROGRAM, vers: 2 }), true);
   }));

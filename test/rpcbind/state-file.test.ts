@@ -29,4 +29,17 @@ test("a file that cannot be written leaves nothing behind", async () => {
   assert.match(String(await failureOf(saveState("/proc/none/rpcbind.xdr", [ENTRY]))), "ENOENT");
 });
 
+test("an owner is verified after a restart only if it was verified before", async () => {
+  const path = join(scratchDirectory(), "rpcbind.xdr");
+  for (const isProven of [false, true]) {
+    const entries = [
+      ENTRY,
+      { ...ENTRY, vers: 2, owner: { name: "1000", isProven } },
+      { ...ENTRY, vers: 3, owner: { name: "unknown", isProven: false } },
+    ];
+    await saveState(path, entries);
+    assert.equal(await loadState(path), entries);
+  }
+});
+
 test.run();
