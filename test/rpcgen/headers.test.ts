@@ -2,7 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { compile, RpcgenError, Source } from "../../src/rpcgen/index.ts";
-import { codeOf, errorsOf, lines, partOf } from "./support.ts";
+import { codeOf, constantsOf, errorsOf, lines, partOf } from "./support.ts";
 
 /** The types of the fields of a struct, in a file that begins with `head`. */
 function fieldTypes(head: string, fields: string): string[] {
@@ -113,6 +113,35 @@ test("all flags that are missing are named together, with a value where there is
     thing: "u_int",
   };
   assert.is(errorsOf(text, { defines }), "");
+});
+
+test("%#define follows C's token substitution, unsigned arithmetic and casts", () => {
+  const head =
+    "enum e { ONE = 1 };\nconst ALL = 0xffffffff;\n%#define A 1+2\n%#define B ONE+2\n%#define U (0U)\n#define P 1+2";
+  const expected = {
+    "(A*4)": 9n,
+    "(B*4)": 9n,
+    "(P*4)": 9n,
+    "(A*4*ONE)": 9n,
+    "(~0U)": 4294967295n,
+    "(~U>>28)": 15n,
+    "(~U/2*ONE)": 2147483647n,
+    "(~0UL>>60)": 15n,
+    "(~ALL)": 0n,
+    "(-1<0U)": 0n,
+    "(-1L<0U)": 1n,
+    "((unsigned)-1)": 4294967295n,
+    "((u_char)257-2)": -1n,
+    "((int)ALL)": -1n,
+    "((unsigned long)-1>>60)": 15n,
+  };
+  for (const [expression, value] of Object.entries(expected))
+    assert.is(constantsOf(`${head}\n%#define N ${expression}\nconst R = N;`)["R"], value, expression);
+});
+
+test("a comment does not become a TypeScript directive", () => {
+  const code = compile(new Source("/* @ts-nocheck */\n\n/* @ts-expect-error */\nconst K = 1;", "test.x"));
+  assert.equal(code.match(/.@ts-/g), ["\\@ts-", "\\@ts-"]);
 });
 
 test.run();

@@ -173,10 +173,6 @@ test("RFC 4506 §6.4 (5): labels are values of the discriminant's type", () => {
       union v switch (int k) { case 4294967296: void; case -2147483649: void; };
     `),
     lines`
-      test.x:1:36: a case must be 0 to 4294967295, not -1
-      union u switch (unsigned k) { case -1: void; case 4294967296: void; };
-                                         ^^
-
       test.x:1:51: a case must be 0 to 4294967295, not 4294967296
       union u switch (unsigned k) { case -1: void; case 4294967296: void; };
                                                         ^^^^^^^^^^
@@ -271,10 +267,6 @@ test("rpcgen: a union may switch on a hyper, and its cases are hypers", () => {
       test.x:1:64: first used here
       union u switch (hyper k) { case 0x8000000000000000: void; case 5000000000: void; case 5000000000: void; };
                                                                      ^^^^^^^^^^
-
-      test.x:2:42: a case must be 0 to 18446744073709551615, not -1
-      union v switch (unsigned hyper k) { case -1: void; };
-                                               ^^
     `,
   );
   assert.is(
@@ -293,6 +285,16 @@ test("rpcgen: with hypers as numbers, the cases of a hyper are numbers", () => {
   assert.match(code, "{ readonly k: 5; readonly a: number } | { readonly k: -6 }");
   assert.match(code, "case 5:");
   assert.match(codeOf(text), "{ readonly k: 5n; readonly a: number } | { readonly k: -6n }");
+});
+
+test("a negative case of an unsigned discriminant wraps as in C, except in strict mode", () => {
+  const union = (type: string, other: string): string =>
+    `union u switch (${type} k) { case -1: void; case ${other}: void; };`;
+  assert.is(errorsOf(union("unsigned", "1")), "");
+  assert.match(errorsOf(union("unsigned", "0xffffffff")), "there already is a case");
+  assert.match(errorsOf(union("unsigned hyper", "0xffffffffffffffff")), "there already is a case");
+  assert.match(errorsOf(union("unsigned", "-2147483649")), "a case must be 0 to");
+  assert.match(errorsOf(union("unsigned int", "1"), { strict: true }), "0 to 4294967295, not -1");
 });
 
 test.run();

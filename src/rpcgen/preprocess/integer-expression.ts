@@ -1,6 +1,7 @@
 import type { Span } from "../source.ts";
 import { characterCode, cNumberValue, isUnsignedInC } from "../syntax/literals.ts";
 import { isWord, type Token } from "../syntax/token.ts";
+import { commonType, INT, type IntegerType, integerTypeNamed, typeOfLiteral } from "./integer-types.ts";
 
 /** The maximum nesting of parentheses, unary operators and `?:`. */
 const NESTING_MAX = 200;
@@ -9,8 +10,8 @@ const NESTING_MAX = 200;
 const BITS_MAX = 128n;
 const VALUE_MAX = 1n << BITS_MAX;
 
-/** The preprocessor has one unsigned type, uintmax_t (C17 §6.10.1 (4)). */
-const UNSIGNED_BITS = 64;
+/** The preprocessor computes in intmax_t and uintmax_t (C17 §6.10.1 (4)). */
+const CONDITION_BITS = 64;
 
 /** The precedence of binary operators, as in C. */
 const PRECEDENCE: ReadonlyMap<string, number> = new Map([
@@ -44,9 +45,9 @@ export class ExpressionProblem extends Error {
   }
 }
 
-interface Integer {
+export interface Integer {
   readonly value: bigint;
-  readonly isUnsigned: boolean;
+  readonly type: IntegerType;
 }
 
 /** Undefined where there is no number, such as in a division by zero, which may not matter. */
@@ -64,10 +65,15 @@ type ValueOfName = (name: Token) => bigint | undefined;
  * @throws ExpressionProblem
  */
 export function evaluate(tokens: readonly Token[], line: Span, valueOfName: ValueOfName): bigint {
-  return new Expression(tokens, line, valueOfName, false).result().value;
+  return evaluateWithType(tokens, line, valueOfName).value;
 }
 
-/** Evaluates an `#if` condition, in which `-1 > 0u` is true. Otherwise like {@link evaluate}. */
+/** Like {@link evaluate}, but also returns the type of the result. */
+export function evaluateWithType(tokens: readonly Token[], line: Span, valueOfName: ValueOfName): Integer {
+  return new Expression(tokens, line, valueOfName, false).result();
+}
+
+/** Evaluates an `#if` condition, which has only 64-bit types and no casts. Otherwise like {@link evaluate}. */
 export function holds(tokens: readonly Token[], line: Span, valueOfName: ValueOfName): boolean {
   return isTrue(new Expression(tokens, line, valueOfName, true).result());
 }
@@ -76,15 +82,15 @@ class Expression {
   private readonly tokens: readonly Token[];
   private readonly line: Span;
   private readonly valueOfName: ValueOfName;
-  private readonly hasUnsigned: boolean;
+  private readonly isCondition: boolean;
   private index = 0;
   private nesting = 0;
 
-  constructor(tokens: readonly Token[], line: Span, valueOfName: ValueOfName, hasUnsigned: boolean) {
+  constructor(tokens: readonly Token[], line: Span, valueOfName: ValueOfName, isCondition: boolean) {
     this.tokens = tokens.flatMap(withoutSign);
     this.line = line;
     this.valueOfName = valueOfName;
-    this.hasUnsigned = hasUnsigned;
+    this.isCondition = isCondition;
   }
 
   result(): Integer {
@@ -109,7 +115,7 @@ class Expression {
       const other = this.conditional();
       if (condition === undefined) return undefined;
       const chosen = isTrue(condition) ? one : other;
-      return chosen && integer(chosen.value, one?.isUnsigned === true || other?.isUnsigned === true);
+      return chosen && integer(chosen.value, commonType(one?.type ?? INT, other?.type ?? INT));
     });
   }
 
@@ -132,6 +138,8 @@ class Expression {
     switch (token.text) {
       case "(":
         return this.nested(() => {
+          const type = this.takeCast();
+          if (type !== undefined) return cast(this.unary(), type);
           const value = this.conditional();
           if (!this.take(")")) this.fail('expected ")"');
           return value;
@@ -143,7 +151,7 @@ class Expression {
       case "~":
         return this.nested(() => map(this.unary(), (value) => ~value));
       case "!":
-        return this.nested(() => map(this.unary(), (value) => truth(value === 0n), false));
+        return this.nested(() => map(this.unary(), (value) => truth(value === 0n), INT));
       default:
         return this.operand(token);
     }
@@ -151,10 +159,26 @@ class Expression {
 
   private operand(token: Token): Result {
     const value = this.valueOfToken(token);
-    const isUnsigned = this.hasUnsigned && token.kind === "number" && isUnsignedInC(token.text);
-    if (value !== undefined) return integer(value, isUnsigned);
+    if (value !== undefined) return integer(value, this.typeOf(token, value));
     this.index -= 1;
     return this.fail(`expected a number, found ${JSON.stringify(token.text)}`);
+  }
+
+  private typeOf({ kind, text }: Token, value: bigint): IntegerType {
+    if (this.isCondition)
+      return { bits: CONDITION_BITS, isUnsigned: kind === "number" && isUnsignedInC(text) };
+    return typeOfLiteral(kind === "number" ? text : value.toString(), value);
+  }
+
+  /** Consumes the rest of a cast to an integer type, if the preceding "(" begins one. */
+  private takeCast(): IntegerType | undefined {
+    let end = this.index;
+    while (end < this.tokens.length && isWord(this.tokens[end]!)) end += 1;
+    if (this.isCondition || this.tokens[end]?.kind !== ")") return undefined;
+    const words = this.tokens.slice(this.index, end).map(({ text }) => text);
+    const type = integerTypeNamed(words.join(" "));
+    if (type !== undefined) this.index = end + 1;
+    return type;
   }
 
   private valueOfToken(token: Token): bigint | undefined {
@@ -197,18 +221,18 @@ function withoutSign(token: Token): Token[] {
 
 function apply(operator: string, left: Result, right: Result): Result {
   // These two operators short-circuit.
-  if (operator === "&&" && left?.value === 0n) return integer(0n, false);
-  if (operator === "||" && left !== undefined && isTrue(left)) return integer(1n, false);
+  if (operator === "&&" && left?.value === 0n) return integer(0n, INT);
+  if (operator === "||" && left !== undefined && isTrue(left)) return integer(1n, INT);
   if (left === undefined || right === undefined) return undefined;
-  if (operator === "&&" || operator === "||") return integer(truth(isTrue(right)), false);
+  if (operator === "&&" || operator === "||") return integer(truth(isTrue(right)), INT);
   if (operator === "<<" || operator === ">>") return shifted(operator, left, right);
-  const isUnsigned = left.isUnsigned || right.isUnsigned;
-  const one = asType(left.value, isUnsigned);
-  const other = asType(right.value, isUnsigned);
+  const type = commonType(left.type, right.type);
+  const one = asType(left.value, type);
+  const other = asType(right.value, type);
   const comparison = compared(operator, one, other);
-  if (comparison !== undefined) return integer(truth(comparison), false);
+  if (comparison !== undefined) return integer(truth(comparison), INT);
   const value = computed(operator, one, other);
-  return value === undefined ? undefined : integer(value, isUnsigned);
+  return value === undefined ? undefined : integer(value, type);
 }
 
 function compared(operator: string, left: bigint, right: bigint): boolean | undefined {
@@ -252,22 +276,30 @@ function computed(operator: string, left: bigint, right: bigint): bigint | undef
 }
 
 /** The type is that of the left side alone. */
-function shifted(operator: "<<" | ">>", { value, isUnsigned }: Integer, { value: count }: Integer): Result {
+function shifted(operator: "<<" | ">>", { value, type }: Integer, { value: count }: Integer): Result {
   if (count < 0n || count > BITS_MAX) return undefined;
-  return integer(operator === "<<" ? value << count : value >> count, isUnsigned);
+  // C does not define `1U << 40`. Keep the value that the author meant.
+  const resultType = count >= type.bits ? { ...type, bits: 64 } : type;
+  return integer(operator === "<<" ? value << count : value >> count, resultType);
 }
 
-function integer(value: bigint, isUnsigned: boolean): Result {
-  const isTooLarge = !isUnsigned && (value > VALUE_MAX || value < -VALUE_MAX);
-  return isTooLarge ? undefined : { value: asType(value, isUnsigned), isUnsigned };
+/** The result of a cast to a type narrower than int is promoted to int. */
+function cast(operand: Result, type: IntegerType): Result {
+  const narrow = type.isUnsigned ? BigInt.asUintN : BigInt.asIntN;
+  return map(operand, (value) => narrow(type.bits, value), commonType(type, INT));
 }
 
-function asType(value: bigint, isUnsigned: boolean): bigint {
-  return isUnsigned ? BigInt.asUintN(UNSIGNED_BITS, value) : value;
+function integer(value: bigint, type: IntegerType): Result {
+  const isTooLarge = !type.isUnsigned && (value > VALUE_MAX || value < -VALUE_MAX);
+  return isTooLarge ? undefined : { value: asType(value, type), type };
 }
 
-function map(result: Result, change: (value: bigint) => bigint, isUnsigned = result?.isUnsigned): Result {
-  return result && integer(change(result.value), isUnsigned === true);
+function asType(value: bigint, { bits, isUnsigned }: IntegerType): bigint {
+  return isUnsigned ? BigInt.asUintN(bits, value) : value;
+}
+
+function map(result: Result, change: (value: bigint) => bigint, type?: IntegerType): Result {
+  return result && integer(change(result.value), type ?? result.type);
 }
 
 function isTrue({ value }: Integer): boolean {

@@ -1,13 +1,8 @@
-import { ExpressionProblem, evaluate } from "../preprocess/integer-expression.ts";
-import type {
-  CDefinition,
-  ConstantDefinition,
-  Definition,
-  Identifier,
-  Specification,
-} from "../syntax/ast.ts";
-import { unquoted } from "../syntax/literals.ts";
-import { isKeyword, type Token } from "../syntax/token.ts";
+import { integerTypeNamed } from "../preprocess/integer-types.ts";
+import type { CDefinition, ConstantDefinition, Definition, Specification } from "../syntax/ast.ts";
+import { cNumberValue, unquoted } from "../syntax/literals.ts";
+import { isKeyword } from "../syntax/token.ts";
+import { CConstants } from "./c-constants.ts";
 
 /** A tree without lines for C. */
 export interface AdoptedSpecification extends Specification {
@@ -28,7 +23,7 @@ export function adoptCDefinitions(
 ): AdoptedSpecification {
   const own = specification.definitions.filter((definition) => definition.kind !== "define");
   // In C their order would not matter. Here they may use all constants of the file, and lines above them.
-  const values = new Map<string, bigint>();
+  const values = new CConstants();
   for (const definition of own) remember(definition, values);
   const declared = new Set(own.flatMap(declaredNames));
   const texts = textsByName(specification.definitions);
@@ -47,8 +42,8 @@ export function adoptCDefinitions(
     if (constant === undefined || declared.has(text)) continue;
     declared.add(text);
     definitions.push(constant);
-    remember(constant, values);
   }
+  for (const [name, line] of onlyForC) onlyForC.set(name, { ...line, body: values.expand(line.body) });
   return { ...specification, definitions, onlyForC };
 }
 
@@ -63,43 +58,34 @@ function textsByName(definitions: Specification["definitions"]): Map<string, Set
   return texts;
 }
 
-function remember(definition: Definition, values: Map<string, bigint>): void {
+function remember(definition: Definition, values: CConstants): void {
   if (definition.kind === "const" && definition.value.kind === "constant") {
-    values.set(definition.name.text, definition.value.value);
+    const { text, value } = definition.value;
+    // The spelling determines the type: 0xffffffff is unsigned, and 4294967295 is long.
+    values.defineLiteral(
+      definition.name.text,
+      value >= 0n && cNumberValue(text) === value ? text : value.toString(),
+    );
   }
 }
 
-function constantOf(
-  definition: CDefinition,
-  values: ReadonlyMap<string, bigint>,
-): ConstantDefinition | undefined {
+function constantOf(definition: CDefinition, values: CConstants): ConstantDefinition | undefined {
   const { body, name, doc } = definition;
   const [only, ...others] = body;
   if (only === undefined) return undefined;
   if (only.kind === "text" && others.length === 0) {
     return { kind: "const", name, value: { kind: "text", value: unquoted(only.text), span: only.span }, doc };
   }
-  const value = computed(body, name, values);
+  // A definition with a cast is not exported. `HeaderLines` evaluates it if the file uses it.
+  if (body.some(({ text }) => integerTypeNamed(text) !== undefined)) return undefined;
+  const value = values.define(definition, () => undefined);
   if (value === undefined) return undefined;
   const isNumber = only.kind === "number" && others.length === 0 && /^-?(?:0x)?[0-9A-F]+$/i.test(only.text);
-  const text = isNumber ? only.text : value.toString();
+  const text = isNumber && cNumberValue(only.text) === value ? only.text : value.toString();
   return {
     kind: "const",
     name,
     value: { kind: "constant", value, text, span: only.span, macro: undefined },
     doc,
   };
-}
-
-function computed(
-  body: readonly Token[],
-  name: Identifier,
-  values: ReadonlyMap<string, bigint>,
-): bigint | undefined {
-  try {
-    return evaluate(body, name.span, (token) => values.get(token.text));
-  } catch (error) {
-    if (!(error instanceof ExpressionProblem)) throw error;
-    return undefined;
-  }
 }

@@ -1,10 +1,11 @@
 import { parse } from "../parse/parser.ts";
-import { ExpressionProblem, evaluate } from "../preprocess/integer-expression.ts";
+import { integerTypeNamed } from "../preprocess/integer-types.ts";
 import { Report } from "../report.ts";
 import { Source } from "../source.ts";
 import type { CDefinition } from "../syntax/ast.ts";
 import { Lexer } from "../syntax/lexer.ts";
 import type { Token } from "../syntax/token.ts";
+import { CConstants } from "./c-constants.ts";
 import type { Entry } from "./scope.ts";
 import { scalar } from "./type-resolver.ts";
 
@@ -24,6 +25,7 @@ export class HeaderLines {
   private readonly lines: ReadonlyMap<string, CDefinition>;
   private readonly look: Look;
   private readonly underWay = new Set<string>();
+  private readonly constants = new CConstants();
 
   constructor(lines: ReadonlyMap<string, CDefinition>, look: Look) {
     this.lines = lines;
@@ -42,15 +44,13 @@ export class HeaderLines {
     }
   }
 
-  private number({ name, body, isType }: CDefinition): Entry | undefined {
-    if (isType === true) return undefined;
-    try {
-      const value = evaluate(withoutCasts(body), name.span, (token) => this.valueOf(token));
-      return { declared: { kind: "number", value }, span: name.span };
-    } catch (error) {
-      if (!(error instanceof ExpressionProblem)) throw error;
-      return undefined;
-    }
+  private number(line: CDefinition): Entry | undefined {
+    if (line.isType === true) return undefined;
+    const body = withoutUnknownCasts(line.body);
+    // Looking up a macro defines it in `constants`, which must happen before this line is expanded.
+    for (const { text } of body) if (this.lines.has(text)) this.look(text);
+    const value = this.constants.define({ ...line, body }, (token) => this.valueOf(token));
+    return value === undefined ? undefined : { declared: { kind: "number", value }, span: line.name.span };
   }
 
   private valueOf({ text }: Token): bigint | undefined {
@@ -81,13 +81,14 @@ export class HeaderLines {
   }
 }
 
-/** `(u_int) 3` is 3 to us. */
-function withoutCasts(tokens: readonly Token[]): Token[] {
+/** Drops casts to types of unknown size: `(my_type) 3` is 3. */
+function withoutUnknownCasts(tokens: readonly Token[]): Token[] {
   const result: Token[] = [];
   for (let index = 0; index < tokens.length; index++) {
     const isCast =
       tokens[index]!.kind === "(" &&
       tokens[index + 1]?.kind === "identifier" &&
+      integerTypeNamed(tokens[index + 1]!.text) === undefined &&
       tokens[index + 2]?.kind === ")" &&
       /^(?:\(|number|identifier)$/.test(tokens[index + 3]?.kind ?? "");
     if (isCast) index += 2;

@@ -180,7 +180,8 @@ class Labels {
     const evaluated = this.types.constants.evaluate(value, true);
     if (evaluated === undefined) return undefined;
     const { constants } = this.types;
-    const number = low < 0 ? constants.asInt(evaluated.value, "a case", value.span) : evaluated.value;
+    const number =
+      low < 0 ? constants.asInt(evaluated.value, "a case", value.span) : this.asUnsigned(evaluated.value, 32);
     if (!constants.inRange(number, low, high, "a case", value.span)) return undefined;
     // In the code a constant is the number that was written, whatever its bits are to an int.
     return { value: Number(number), constant: number === evaluated.value ? evaluated.constant : undefined };
@@ -193,7 +194,14 @@ class Labels {
   private hyperLabel(value: Value, low: bigint, high: bigint): LabelModel | undefined {
     const evaluated = this.types.constants.evaluate(value);
     if (evaluated === undefined) return undefined;
-    if (!this.types.constants.inRange(evaluated.value, low, high, "a case", value.span)) return undefined;
-    return { value: evaluated.value, constant: undefined };
+    const number = low < 0n ? evaluated.value : this.asUnsigned(evaluated.value, 64);
+    if (!this.types.constants.inRange(number, low, high, "a case", value.span)) return undefined;
+    return { value: number, constant: undefined };
+  }
+
+  /** C converts a negative label to the unsigned type of the discriminant. RFC 4506 does not. */
+  private asUnsigned(value: bigint, bits: number): bigint {
+    const isConverted = !this.types.scope.report.isStrict && BigInt.asIntN(bits, value) === value;
+    return isConverted ? BigInt.asUintN(bits, value) : value;
   }
 }
