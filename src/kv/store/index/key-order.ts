@@ -111,6 +111,9 @@ export class KeyOrder {
   private count = 0;
   /** How many keys come before each block; undefined: not counted since the last change. */
   private ranks: number[] | undefined;
+  /** The position after the key that was added last, where a sorted load continues. It is only a guess. */
+  private expectedBlock = 0;
+  private expectedAt = 1;
 
   /** @param isDated  each block knows its newest change, so a key that changes must be `redate`d */
   constructor(entries: KeyEntries, { isDated = false }: { readonly isDated?: boolean } = {}) {
@@ -131,9 +134,12 @@ export class KeyOrder {
   /** Adds a key that is not there. */
   add(ref: number, key: Uint8Array): void {
     this.resize(1);
-    const number = this.blockFor(key);
+    const isExpected = this.belongsAtExpected(key);
+    const number = isExpected ? this.expectedBlock : this.blockFor(key);
     const block = this.blocks[number];
-    const at = block?.search(key) ?? 0;
+    const at = isExpected ? this.expectedAt : (block?.search(key) ?? 0);
+    this.expectedBlock = number;
+    this.expectedAt = at + 1;
     const isLast = number >= this.blocks.length - 1 && at === (block?.count ?? 0);
     // Keys that come in their order fill one block after the other.
     if (block === undefined || (block.count === BLOCK_REFS && isLast)) this.addBlock(ref);
@@ -210,6 +216,15 @@ export class KeyOrder {
     const block = this.blockFor(key);
     const at = this.blocks[block]!.search(key);
     return at === this.blocks[block]!.count ? { block: block + 1, at: 0 } : { block, at };
+  }
+
+  private belongsAtExpected(key: Uint8Array): boolean {
+    const { entries, blocks, expectedBlock, expectedAt } = this;
+    const block = blocks[expectedBlock];
+    if (block === undefined || expectedAt > block.count) return false;
+    if (entries.compare(block.at(expectedAt - 1), key) > 0) return false;
+    const next = expectedAt < block.count ? block.at(expectedAt) : blocks[expectedBlock + 1]?.at(0);
+    return next === undefined || entries.compare(next, key) > 0;
   }
 
   private resize(more: number): void {

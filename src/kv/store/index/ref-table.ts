@@ -5,6 +5,8 @@ export interface IdsByRef<Id> {
   isAt(ref: number, id: Id): boolean;
 }
 
+const WIDEST_TAG_MASK = -1 << 24;
+
 const EMPTY = 0;
 const GONE = 1;
 /** The lowest number that can be a ref. */
@@ -21,6 +23,11 @@ const SPLIT_SLOTS = 8192;
 
 interface Part {
   readonly slots: Uint32Array;
+  /**
+   * The high bits that no ref of this part uses. In them, a slot holds the same bits of its id's hash. A lookup
+   * reads the id, which is a CPU cache miss, only if they match.
+   */
+  tagMask: number;
   /** A power of two: the hashes of its ids are equal modulo this. */
   readonly step: number;
   /** Slots that are not empty, including tombstones. */
@@ -52,7 +59,7 @@ export class RefTable<Id> {
   find(id: Id, hash: number): number {
     const part = this.parts[hash & (PARTS - 1)]!;
     const slot = this.slotOf(part, id, hash);
-    return slot === -1 ? 0 : part.slots[slot]!;
+    return slot === -1 ? 0 : refIn(part, part.slots[slot]!);
   }
 
   /** Sets the ref of `id`, and forgets another one that it had. */
@@ -60,7 +67,7 @@ export class RefTable<Id> {
     const part = this.parts[hash & (PARTS - 1)]!;
     const known = this.slotOf(part, id, hash);
     if (known === -1) this.add(hash, ref);
-    else part.slots[known] = ref;
+    else fill(part, known, hash, ref);
   }
 
   /** Makes room for this many ids in all, before any is there. */
@@ -104,10 +111,14 @@ export class RefTable<Id> {
     this.count -= 1;
   }
 
-  private slotOf({ slots }: Part, id: Id, hash: number): number {
+  private slotOf(part: Part, id: Id, hash: number): number {
+    const { slots, tagMask } = part;
     const last = slots.length - 1;
-    for (let slot = firstSlot(hash) & last; slots[slot] !== EMPTY; slot = (slot + 1) & last)
-      if (slots[slot]! >= REF_MIN && this.ids.isAt(slots[slot]!, id)) return slot;
+    for (let slot = firstSlot(hash) & last; slots[slot] !== EMPTY; slot = (slot + 1) & last) {
+      const word = slots[slot]!;
+      if (((word ^ hash) & tagMask) === 0 && word !== GONE && this.ids.isAt(refIn(part, word), id))
+        return slot;
+    }
     return -1;
   }
 
@@ -125,7 +136,8 @@ export class RefTable<Id> {
       this.slots += each;
     }
     this.slots -= part.slots.length;
-    for (const ref of part.slots) {
+    for (let slot = 0; slot < part.slots.length; slot++) {
+      const ref = refIn(part, part.slots[slot]!);
       if (ref < REF_MIN) continue;
       const hash = this.ids.hashAt(ref);
       insert(this.parts[hash & (PARTS - 1)]!, hash, ref);
@@ -138,7 +150,7 @@ export class RefTable<Id> {
 }
 
 function emptyPart(length: number, step: number): Part {
-  return { slots: new Uint32Array(length), step, used: 0, live: 0 };
+  return { slots: new Uint32Array(length), tagMask: WIDEST_TAG_MASK, step, used: 0, live: 0 };
 }
 
 function insert(part: Part, hash: number, ref: number): void {
@@ -146,9 +158,24 @@ function insert(part: Part, hash: number, ref: number): void {
   const last = slots.length - 1;
   let slot = firstSlot(hash) & last;
   while (slots[slot] !== EMPTY) slot = (slot + 1) & last;
-  slots[slot] = ref;
+  fill(part, slot, hash, ref);
   part.used += 1;
   part.live += 1;
+}
+
+function fill(part: Part, slot: number, hash: number, ref: number): void {
+  const { slots } = part;
+  // A larger ref takes bits away from the tags, beginning with the lowest.
+  while ((ref & part.tagMask) !== 0) {
+    const lowestBit = part.tagMask & ~(part.tagMask << 1);
+    for (let other = 0; other < slots.length; other++) slots[other]! &= ~lowestBit;
+    part.tagMask <<= 1;
+  }
+  slots[slot] = ref | (hash & part.tagMask);
+}
+
+function refIn({ tagMask }: Part, word: number): number {
+  return (word & ~tagMask) >>> 0;
 }
 
 /** Uses the bits of the hash that do not select the part. */

@@ -55,8 +55,10 @@ export class SortedRefs {
   insert(index: number, ref: number): void {
     if (this.count === this.refs.length) this.enlarge();
     const { entries, refs, heads, count } = this;
-    refs.copyWithin(index + 1, index, count);
-    heads.copyWithin(index + 1, index, count);
+    if (index < count) {
+      refs.copyWithin(index + 1, index, count);
+      heads.copyWithin(index + 1, index, count);
+    }
     refs[index] = ref;
     this.count = count + 1;
     if (this.isDated) this.newest = Math.max(this.newest, entries.shownRevision(ref));

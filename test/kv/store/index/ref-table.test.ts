@@ -36,4 +36,18 @@ test("all ids are found in a table that was sized for fewer ids, or for exactly 
 test("all ids are found when every hash leads to the same part, however often it splits", () =>
   fillAndFind((id) => (scattered(id) | 0x3ff) >>> 0, 0));
 
+test("all ids are found while their refs grow to 32 bits", () => {
+  const hashAt = (ref: number): number => scattered(ref % 1024);
+  const table = new RefTable<number>({ hashAt, isAt: (ref, id) => ref % 1024 === id });
+  const refs = new Map<number, number>();
+  for (let bit = 10; bit < 32; bit++) {
+    // Half of these ids exist already, and get a larger ref.
+    for (let id = 10 * bit; id < 10 * bit + 20; id++) {
+      refs.set(id, 2 ** bit + id);
+      table.set(id, hashAt(id), 2 ** bit + id);
+    }
+    for (let id = 0; id < 1024; id++) assert.is(table.find(id, hashAt(id)), refs.get(id) ?? 0);
+  }
+});
+
 test.run();
