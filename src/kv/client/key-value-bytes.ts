@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { isUint8Array } from "../../xdr/typed-array.ts";
 import { KV_KEY_MAX, KV_VALUE_MAX } from "../gen/kv.ts";
 import { endOfPrefix } from "../key-prefix.ts";

@@ -1,3 +1,5 @@
+// The global `Buffer` is a getter, which is slow enough to matter for each pair of a range.
+import { Buffer } from "node:buffer";
 import { copyInto } from "../../xdr/typed-array.ts";
 import type { KvHeader, KvServerStatus, KvPair as WirePair } from "../gen/kv.ts";
 import type { KvError } from "./errors.ts";

@@ -21,6 +21,7 @@ import type { RecordStore } from "../store/format/record-store.ts";
 import type { KeyImage } from "../store/index/key-image.ts";
 import { ARENA_LIMIT_BYTES } from "../store/index/ref.ts";
 import { LmdbRecordStore } from "../store/lmdb/lmdb-record-store.ts";
+import { RECORD_CACHE_BYTES } from "../store/record-cache.ts";
 import { DirectoryLock } from "./directory-lock.ts";
 import type { DiskWatchdog } from "./disk-watchdog.ts";
 import type { ServerEvent } from "./events.ts";
@@ -131,7 +132,7 @@ export async function openDataDirectory(
     const renew = async (): Promise<Identity> =>
       acceptLoss ? identity : renewIdentity(watched, realRandom, identity);
     const hashKey = { low: realRandom.identifier() | 0, high: realRandom.identifier() | 0 };
-    const limits = { indexBytes: openingLimitBytes(keyMemoryBytes), hashKey };
+    const limits = { indexBytes: openingLimitBytes(keyMemoryBytes), cacheBytes: RECORD_CACHE_BYTES, hashKey };
     const openIndex = (): Promise<KeyImage | undefined> => openImage(disk, hashKey);
     const state = await openState({
       identity,

@@ -25,7 +25,9 @@ export interface PairAnswerParts extends AnswerHeaderParts {
 
 export const TAKING_IN = "this server was far behind and is installing a snapshot; try another server";
 
-const USUAL_PAIR_BYTES = 192;
+/** The space that a range response needs besides its pairs, and that a pair needs besides its key and value. */
+const RESPONSE_OVERHEAD_BYTES = 128;
+const PAIR_OVERHEAD_BYTES = 40;
 
 type UnreadableStatus = typeof KvStatus.KV_FUTURE_REVISION | typeof KvStatus.KV_UNAVAILABLE;
 
@@ -101,7 +103,8 @@ function readRange(parts: PairAnswerParts, search: ListSearch): KvRangeRes | Enc
   const obstacle = unreadable(parts.machine, search.revision, KvStatus.KV_INVALID);
   if (obstacle !== undefined) return { header, result: obstacle };
   if (!search.isDone) search.advance(Number.POSITIVE_INFINITY);
-  const writer = new XdrWriter((search.count + 1) * USUAL_PAIR_BYTES);
+  const fullPageBytes = parts.limits.rangeBytes + search.count * PAIR_OVERHEAD_BYTES;
+  const writer = new XdrWriter(RESPONSE_OVERHEAD_BYTES + Math.min(search.pairsBytes, fullPageBytes));
   kvHeaderCodec.encode(writer, header);
   writer.int32(KvStatus.KV_OK);
   writer.bool(search.writePairs(writer, parts.limits.rangeBytes));

@@ -13,6 +13,8 @@ import { StateMachine } from "./state-machine.ts";
 export interface StateLimits {
   /** What keys and their history may take in memory. Default: anything. */
   readonly indexBytes?: number;
+  /** See `RecoveryOptions`. */
+  readonly cacheBytes?: number;
   /** Fewer deleted keys are not looked for. Default: what is worth it. */
   readonly purgedMin?: number;
   /** See `KeyIndex`. */
@@ -34,10 +36,10 @@ export function openStateMachine(records: RecordStore, limits?: StateLimits, ima
 /** The same in steps. */
 export function* openingStateMachine(
   records: RecordStore,
-  { indexBytes: indexLimitBytes, hashKey, purgedMin, ...limits }: StateLimits = {},
+  { indexBytes: indexLimitBytes, hashKey, purgedMin, cacheBytes, ...limits }: StateLimits = {},
   image?: KeyImage,
 ): Steps<StateMachine> {
-  const store = yield* MvccStore.opening(records, { indexLimitBytes, hashKey, purgedMin, image });
+  const store = yield* MvccStore.opening(records, { indexLimitBytes, hashKey, purgedMin, cacheBytes, image });
   const sections = new Sections(limits.sessions);
   sections.restore(
     store.recoveredSessions.map(({ id, state }) => [toLatin1(id), decodeXdr(itemCodec, state)]),

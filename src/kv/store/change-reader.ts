@@ -1,27 +1,38 @@
-import { XdrError } from "../../xdr/index.ts";
+import { XdrError, type XdrWriter } from "../../xdr/index.ts";
+import { kvPairCodec } from "../gen/kv.ts";
 import type { Pair } from "../model/pairs.ts";
 import { type Change, changeCodec, lastRevisionUpTo, pairOf } from "./change.ts";
+import { copyOf } from "./format/byte-views.ts";
 import { StoreDamagedError } from "./format/errors.ts";
 import { LEAP_MIN, mayBeLeap } from "./format/leap.ts";
 import { CHECKSUM_BYTES, decodeBody, isWhole, revisionOf } from "./format/record-codec.ts";
 import type { RecordStore } from "./format/record-store.ts";
+import { copyPair, writePair } from "./format/wire-pair.ts";
 import type { RecentRecords } from "./recent-records.ts";
+import type { RecordCache } from "./record-cache.ts";
 import { recordOrDamaged } from "./recover-store.ts";
 
 /** A record up to this size shares its page with its metadata, so verifying its checksum reads nothing more. */
 const CHECKED_BYTES_MAX = 4096;
 
-/** Finds changes by their revisions: in memory, as long as no checkpoint has them, and then on the disk. */
+/**
+ * Finds changes by their revisions: in memory, as long as no checkpoint has them, and then on the disk.
+ *
+ * Only reads of pairs use the cache. The key index has shown that their records exist, whereas the cache may still
+ * hold a record that compaction has removed.
+ */
 export class ChangeReader {
   /** The file, for messages to people. */
   readonly path: string;
   private readonly records: RecordStore;
+  private readonly cache: RecordCache;
   private readonly recent: () => RecentRecords;
   private readonly oldest: () => number;
 
-  constructor(records: RecordStore, recent: () => RecentRecords, oldest: () => number) {
+  constructor(records: RecordStore, cache: RecordCache, recent: () => RecentRecords, oldest: () => number) {
     this.path = records.path;
     this.records = records;
+    this.cache = cache;
     this.recent = recent;
     this.oldest = oldest;
   }
@@ -47,21 +58,21 @@ export class ChangeReader {
    * @throws StoreDamagedError
    */
   pairAt(revision: number): Pair {
-    const change = this.at(revision);
-    if (change === undefined) throw new StoreDamagedError(this.path, revision, "the record is missing");
-    return pairOf(change);
+    const recent = this.recent().at(revision);
+    if (recent !== undefined) return pairOf(recent);
+    const cached = this.cache.get(revision);
+    if (cached !== undefined) return decodeBody(kvPairCodec, copyOf(cached));
+    return pairOf(this.decoded(copyOf(this.sealedAt(revision)), revision));
   }
 
   /**
-   * A record that must be there, checked, and valid until the next read or change.
+   * Writes the same pair as a kv_pair, without decoding it.
+   * @returns the size of key and value
    * @throws StoreDamagedError
    */
-  sealedAt(revision: number): Uint8Array {
-    const item = this.viewOf(revision);
-    // One that never left memory needs no check. Decoding says what is wrong.
-    if (revision < this.firstInMemory && !(isWhole(item) && revisionOf(item) === revision))
-      recordOrDamaged(item, this.path, revision);
-    return item;
+  writePairAt(writer: XdrWriter, revision: number): number {
+    const cached = this.cache.get(revision);
+    return cached === undefined ? writePair(writer, this.sealedAt(revision)) : copyPair(writer, cached);
   }
 
   /**
@@ -69,6 +80,8 @@ export class ChangeReader {
    * @throws StoreDamagedError
    */
   peekAt(revision: number): Pair {
+    const cached = this.cache.get(revision);
+    if (cached !== undefined) return decodeBody(kvPairCodec, cached);
     return pairOf(this.decoded(this.sealedAt(revision), revision));
   }
 
@@ -87,14 +100,30 @@ export class ChangeReader {
    * @throws StoreDamagedError
    */
   metadataAt(revision: number, key: Uint8Array): Pair {
+    const cached = this.cache.get(revision);
+    if (cached !== undefined) return { ...decodeBody(kvPairCodec, cached), key };
     const item = this.viewOf(revision);
-    const change =
-      item.length <= CHECKED_BYTES_MAX
-        ? recordOrDamaged(item, this.path, revision)
-        : this.decoded(item, revision);
+    const change = this.decoded(
+      item.length <= CHECKED_BYTES_MAX ? this.verified(item, revision) : item,
+      revision,
+    );
     if (change.revision !== revision || Buffer.compare(change.key, key) !== 0)
       throw new StoreDamagedError(this.path, revision, "the record does not match the key index");
     return { ...pairOf(change), key };
+  }
+
+  /** Returns a record that must exist. It is verified, and valid until the next read or change. */
+  private sealedAt(revision: number): Uint8Array {
+    return this.verified(this.viewOf(revision), revision);
+  }
+
+  /** Verifies a record and offers it to the cache, unless it has never left memory. */
+  private verified(item: Uint8Array, revision: number): Uint8Array {
+    if (revision >= this.firstInMemory) return item;
+    // Decoding throws an error that describes the damage.
+    if (!(isWhole(item) && revisionOf(item) === revision)) recordOrDamaged(item, this.path, revision);
+    this.cache.offer(revision, item);
+    return item;
   }
 
   private viewOf(revision: number): Uint8Array {

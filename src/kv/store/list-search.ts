@@ -5,7 +5,6 @@ import { levelEntry, weightOf } from "../model/entries.ts";
 import { type KeysLeft, keysLeft, type ListQuery, levelOf } from "../model/list-query.ts";
 import { bytesOf, type Pair } from "../model/pairs.ts";
 import type { ChangeReader } from "./change-reader.ts";
-import { writePair } from "./format/wire-pair.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 
 /**
@@ -71,6 +70,12 @@ export class ListSearch {
     return this.found;
   }
 
+  /** Estimates the size of the encoded pairs. At the current revision, the estimate is an upper bound. */
+  get pairsBytes(): number {
+    const { entries } = this.index;
+    return this.refs.reduce((sum, ref) => sum + entries.recordBytes(ref), 0);
+  }
+
   /** The key to continue with; undefined: there are no more. */
   get next(): Uint8Array | undefined {
     return this.nextKey;
@@ -132,7 +137,7 @@ export class ListSearch {
     writer.uint32(records.length);
     for (let at = 0, bytes = 0; at < records.length; at++) {
       const { position } = writer;
-      bytes += writePair(writer, changes.sealedAt(records[at]!));
+      bytes += changes.writePairAt(writer, records[at]!);
       if (at === 0 || bytes <= limitBytes) continue;
       writer.truncate(position);
       writer.patchUint32(countAt, at);

@@ -32,12 +32,14 @@ import { ListSearch } from "./list-search.ts";
 import { OutgoingSnapshot } from "./outgoing-snapshot.ts";
 import { RecentHashes } from "./recent-hashes.ts";
 import { RecentRecords } from "./recent-records.ts";
+import { RecordCache } from "./record-cache.ts";
 import { type RecoveredStore, type RecoveryOptions, recordOrDamaged, recoverStore } from "./recover-store.ts";
 import { SpaceReclaimer } from "./space-reclaimer.ts";
 import { SpanChanges } from "./span-changes.ts";
 
 /** The most of a snapshot to load in one step, which takes a few milliseconds. */
 const CATCH_UP_RECORDS = 1000;
+const SMALL_CACHE_BYTES = 32 << 10;
 
 export class MvccStore {
   /** What the last checkpoint remembered, as found when the store was opened. */
@@ -81,10 +83,11 @@ export class MvccStore {
 
   /** The same in steps. */
   static *opening(records: RecordStore, options: RecoveryOptions = {}): Steps<MvccStore> {
-    return new MvccStore(records, yield* recoverStore(records, options), options.purgedMin);
+    return new MvccStore(records, yield* recoverStore(records, options), options);
   }
 
-  private constructor(records: RecordStore, recovered: RecoveredStore, purgedMin: number | undefined) {
+  private constructor(records: RecordStore, recovered: RecoveredStore, options: RecoveryOptions) {
+    const { purgedMin, cacheBytes = SMALL_CACHE_BYTES } = options;
     this.records = records;
     this.recovered = recovered.position;
     this.recoveredOrigin = recovered.origin;
@@ -98,6 +101,7 @@ export class MvccStore {
     this.recent = new RecentRecords(recovered.revision + 1);
     this.changes = new ChangeReader(
       records,
+      new RecordCache(cacheBytes),
       () => this.recent,
       () => this.oldestRevision,
     );

@@ -1,6 +1,7 @@
 import { crc32 } from "node:zlib";
 import { XdrWriter } from "../../xdr/index.ts";
 import { type Change, changeCodec } from "./change.ts";
+import { copyOf } from "./format/byte-views.ts";
 import { CHECKSUM_BYTES, decodeBody, recordBytes } from "./format/record-codec.ts";
 
 const CHUNK_BYTES = 1 << 20;
@@ -153,10 +154,4 @@ export class RecentRecords {
     }
     return this.chunks[low]!;
   }
-}
-
-function copyOf(bytes: Uint8Array): Uint8Array {
-  const copy = Buffer.allocUnsafe(bytes.length);
-  copy.set(bytes);
-  return copy;
 }

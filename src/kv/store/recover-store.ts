@@ -57,6 +57,8 @@ const NOTHING: MetaItem = {
 export interface RecoveryOptions {
   /** What the index may take in memory. Default: anything. */
   readonly indexLimitBytes?: number | undefined;
+  /** The size of the record cache. The default is small, for stores that serve no clients. */
+  readonly cacheBytes?: number | undefined;
   /** See `KeyIndex`. */
   readonly hashKey?: HashKey | undefined;
   /** Fewer deleted keys are not looked for. Default: the fewest that are worth a pass. */

@@ -56,11 +56,13 @@ test("keys are found without their records, pairs with them", async () => {
   store.put(bytes("a"), bytes("1"));
   await store.checkpoint({ logId: 1, appliedIndex: 1, appliedTerm: 1, logTimeMs: 1 }, []);
   let reads = 0;
-  const record = records.record.bind(records);
-  records.record = (revision) => {
-    reads += 1;
-    return record(revision);
-  };
+  for (const method of ["record", "view"] as const) {
+    const read = records[method].bind(records);
+    records[method] = (revision) => {
+      reads += 1;
+      return read(revision);
+    };
+  }
   const search = store.search({ ...EVERYTHING, revision: 1 });
   search.advance(Number.POSITIVE_INFINITY);
   assert.equal(found(search), ["a"]);

@@ -3,6 +3,7 @@
  */
 import { crc32 } from "node:zlib";
 import { type Codec, encodeXdr, XdrError, XdrReader } from "../../../xdr/index.ts";
+import { viewOfPart } from "./byte-views.ts";
 
 export const CHECKSUM_BYTES = 4;
 /** Behind checksum and kind. */
@@ -39,7 +40,7 @@ export class SealError extends Error {
 const reader = new XdrReader(new Uint8Array(0));
 
 export function isWhole(item: Uint8Array): boolean {
-  return item.length >= CHECKSUM_BYTES && crc32(item.subarray(CHECKSUM_BYTES)) === checksumOf(item);
+  return item.length >= CHECKSUM_BYTES && crc32(viewOfPart(item, CHECKSUM_BYTES)) === checksumOf(item);
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { XdrWriter } from "../../../xdr/index.ts";
+import { viewOfPart } from "./byte-views.ts";
 import { hyperAt, REVISION_AT, revisionOf, wordAt } from "./record-codec.ts";
 
 /* Where the fields of a sealed store_record begin (`idl/store.x`). */
@@ -17,9 +18,19 @@ export function writePair(writer: XdrWriter, item: Uint8Array): number {
   const end = valueAt + 4 + ((valueBytes + 3) & ~3);
   // A store_together may follow, whose second field is `behind`.
   const behind = item.length > end ? wordAt(item, end + 4) : 0;
-  writer.encoded(item.subarray(KEY_AT, end));
+  writer.encoded(viewOfPart(item, KEY_AT, end));
   writer.uhyperNumber(hyperAt(item, CREATE_REVISION_AT));
   writer.uhyperNumber(revisionOf(item) + behind);
   writer.uhyperNumber(hyperAt(item, KEY_VERSION_AT));
   return keyBytes + valueBytes;
+}
+
+/**
+ * Writes a kv_pair that is already encoded.
+ * @returns the size of key and value
+ */
+export function copyPair(writer: XdrWriter, pair: Uint8Array): number {
+  const keyBytes = wordAt(pair, 0);
+  writer.encoded(pair);
+  return keyBytes + wordAt(pair, 4 + ((keyBytes + 3) & ~3));
 }

@@ -4,6 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import type { Database } from "lmdb";
 import { KvServerError } from "../../errors.ts";
 import { fromLatin1, toLatin1 } from "../../model/latin1.ts";
+import { viewOfPart } from "../format/byte-views.ts";
 import { CheckpointError } from "../format/errors.ts";
 import type {
   CheckpointContent,
@@ -116,7 +117,7 @@ export class LmdbRecordStore implements RecordStore {
   view(revision: number): Uint8Array | undefined {
     const bytes = orDamaged(this.path, revision, () => this.file.records.getBinaryFast(revision));
     // The library's own buffer only claims to have that length.
-    return bytes && new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+    return bytes && viewOfPart(bytes, 0);
   }
 
   scan(
