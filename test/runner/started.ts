@@ -102,6 +102,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/server/lifetime.test.ts": [KV_CLIENT],
   "test/support/bound-calc.ts": [TOOLKIT],
   "test/support/http-cluster.ts": [KV_CLIENT],
+  "test/support/installed-package.ts": [KV_SERVER, KV_CLIENT, "src/kv/index.ts"],
   "test/support/next-version.ts": [KV_SERVER],
   "test/support/real-cluster.ts": [KV_CLIENT],
   "test/support/real-etcd.ts": [KV_SERVER, KV_CLIENT],
