@@ -10,6 +10,8 @@ export class LineError extends Error {
 
 export interface SplitValue {
   readonly value: unknown;
+  /** The JSON text of the value. */
+  readonly text: string;
   /** The line on which the value starts. */
   readonly line: number;
   /** True for an element of a top-level array. */
@@ -56,7 +58,7 @@ export class JsonSplitter {
       const line = text.slice(start, end);
       const value = this.parseWholeLine(line);
       if (value === undefined) yield* this.scan(line);
-      else yield { value, line: this.currentLine++, isListed: false };
+      else yield { value, text: line, line: this.currentLine++, isListed: false };
       start = end;
     }
     const { limit } = this.options;
@@ -149,7 +151,7 @@ export class JsonSplitter {
     const line = this.firstLine;
     this.reset();
     try {
-      return { value: JSON.parse(text), line, isListed: this.list?.head === "" };
+      return { value: JSON.parse(text), text, line, isListed: this.list?.head === "" };
     } catch (error) {
       const { message } = error as Error;
       const offset = Number(/ at position (\d+)/.exec(message)?.[1] ?? 0);

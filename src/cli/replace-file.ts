@@ -1,5 +1,5 @@
-import { rmSync } from "node:fs";
-import { type FileHandle, open, readdir, readlink, realpath, rename, rm } from "node:fs/promises";
+import { rmSync, type Stats, writeFileSync } from "node:fs";
+import { type FileHandle, open, readdir, readlink, realpath, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { isUnderNohup } from "../base/nohup.ts";
 import { describeSystemError, errnoOf } from "../base/system-error.ts";
@@ -10,22 +10,36 @@ export type Fill<T> = (write: Write) => Promise<T>;
 
 /** Between the name of a file and the id of the process that is writing it. */
 const PART = ".part-";
+const OWNER_ONLY = 0o600;
 const INTERRUPTIONS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /**
  * Puts a file in the place of the one that is there, if any, when all of it is on the disk: whatever happens,
  * there is the old one or the new one under the name.
  *
- * @param mode  who may use it, less what the umask takes away. Default: its owner only
+ * @param mode  the permissions before the umask, or "keep" for those of the old file. Default: its owner only
  */
-export async function replaceFile<T>(path: string, fill: Fill<T>, mode: number = 0o600): Promise<T> {
+export async function replaceFile<T>(
+  path: string,
+  fill: Fill<T>,
+  mode: number | "keep" = OWNER_ONLY,
+): Promise<T> {
+  const old = await stat(path).catch(() => undefined);
+  // The empty file that the shell creates for `/dev/stdout > file` has nothing to lose.
+  const isInUse = old !== undefined && (old.size > 0 || old.nlink === 0);
+  if (isInUse && (await descriptorAt(path)) !== undefined)
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      `${path} is redirected to a file that was already written to; give the name of a file instead`,
+    );
   const place = await placeOf(path);
   await removeLeftovers(place);
   const unfinished = `${place}${PART}${process.pid}`;
   const forget = removeOnSignal(unfinished);
   try {
-    const file = await open(unfinished, "w", mode);
+    const file = await open(unfinished, "w", mode === "keep" ? OWNER_ONLY : mode);
     try {
+      if (mode === "keep" && old !== undefined) await copyPermissions(old, file);
       const result = await fill((bytes) => writeAll(file, bytes));
       await file.sync();
       await rename(unfinished, place);
@@ -39,6 +53,40 @@ export async function replaceFile<T>(path: string, fill: Fill<T>, mode: number =
     throw isOfFile(error) ? unwritable(path, error) : error;
   } finally {
     forget();
+  }
+}
+
+/** Writes to the open descriptor that a path such as /dev/stdout names. Any other file is replaced, and keeps its permissions. */
+export async function writeOutputFile<T>(path: string, fill: Fill<T>): Promise<T> {
+  const descriptor = await descriptorAt(path);
+  if (!descriptor?.isOwn) return replaceFile(path, fill, "keep");
+  try {
+    return await fill(async (bytes) => writeFileSync(descriptor.fd, bytes));
+  } catch (error) {
+    throw isOfFile(error) ? unwritable(path, error) : error;
+  }
+}
+
+/** Returns the file descriptor that a path names, directly or through links, and whether this process owns it. */
+async function descriptorAt(path: string): Promise<{ fd: number; isOwn: boolean } | undefined> {
+  // This also ends a loop of links.
+  if ((await stat(path).catch(() => undefined)) === undefined) return undefined;
+  const directory = await realpath(dirname(path));
+  const match = /^\/(?:dev|proc\/(\d+)(?:\/task\/\d+)?)\/fd$/.exec(directory);
+  if (match !== null) {
+    const [, pid] = match;
+    return { fd: Number(basename(path)), isOwn: pid === undefined || pid === (await readlink("/proc/self")) };
+  }
+  const target = await readlink(path).catch(() => undefined);
+  return target === undefined ? undefined : descriptorAt(resolve(directory, target));
+}
+
+async function copyPermissions({ uid, gid, mode }: Stats, file: FileHandle): Promise<void> {
+  try {
+    await file.chown(uid, gid);
+    await file.chmod(mode & 0o777);
+  } catch {
+    // With another owner or group, the same mode would admit other users. The file therefore stays private.
   }
 }
 

@@ -132,7 +132,9 @@ testThatNeeds(
       await terminal.shows(/n\t41.*> /s);
       terminal.type("put tab 'a\tb'\nget tab -o json\n");
       await terminal.shows(/"a\\tb".*> /s);
-      terminal.type("nonsense\n");
+      terminal.type("txn -i\nif k missing\nput k lost\nend\nget k\n");
+      await terminal.shows(/ignoring the input.*two words.*> /s);
+      terminal.type("nonsense\nput k lost\n");
       await terminal.shows(/unknown command.*> /s);
       assert.is(proxy.connections, 1);
       terminal.type("watch k --with-state\n");

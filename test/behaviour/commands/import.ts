@@ -1,5 +1,15 @@
 import * as assert from "uvu/assert";
-import { type CommandTests, contents, EXPIRING, exitsWith, file, fill, numbered, output } from "./support.ts";
+import {
+  beforeFirstTransaction,
+  type CommandTests,
+  contents,
+  EXPIRING,
+  exitsWith,
+  file,
+  fill,
+  numbered,
+  output,
+} from "./support.ts";
 
 export const IMPORT: CommandTests = {
   async "import restores every byte of an export, and skips expiring keys"(site) {
@@ -100,6 +110,38 @@ export const IMPORT: CommandTests = {
     await exitsWith(2, site, `import ${renamed} --delete-others`);
     await output(site, `import ${renamed} --delete-others --prefix i9/test/`);
     assert.equal(await contents(kv, "i9/"), ["prod/a=1", "test/a=1"]);
+  },
+
+  async "renaming keys in an export does not widen what --delete-others deletes"(site) {
+    const kv = site.client();
+    await fill(kv, "i11/", { "p/web/a": "", "p/web/b": "", "p/web/c": "", "s/db": "", "s/web/old": "" });
+    const exported = await output(site, "export --prefix i11/p/web/");
+    const flags = "--strip-prefix i11/p/ --add-prefix i11/s/ --delete-others";
+    await exitsWith(2, site, `import ${file(exported.replace(/web.([abc])/g, "x/$1"))} ${flags}`);
+    await output(site, `import ${file(exported.replace(/web.([ac])/g, "x/$1"))} ${flags}`);
+    const partial = await output(site, "export --prefix i11/p/ --exclude p/db");
+    await exitsWith(
+      2,
+      site,
+      `import ${file(partial.replaceAll("p/web", "s/web"))} --prefix i11/s/ --delete-others`,
+    );
+    assert.equal(await contents(kv, "i11/s/"), ["db=", "web/b=", "x/a=", "x/c="]);
+  },
+
+  async "import does not recreate a key that another client deletes while it runs"(site) {
+    const kv = site.client();
+    await kv.put("i12", "old");
+    await beforeFirstTransaction(
+      () => kv.delete("i12"),
+      () => exitsWith(1, site, `import ${file('{"key":"i12","value":"new"}')}`),
+    );
+    assert.not.ok(await kv.get("i12"));
+  },
+
+  async "import --with-expiring makes an unchanged key permanent"(site) {
+    await site.client().put("i13", "1", EXPIRING);
+    await output(site, `import ${file(await output(site, "export --prefix i13"))} --with-expiring`);
+    assert.is(await output(site, "ttl i13"), "none\n");
   },
 
   async "import fails on a key that may be a lock key, unless --assume-no-locks is given"(site) {

@@ -30,6 +30,14 @@ export const ROLLBACK: CommandTests = {
     assert.equal(await contents(kv, "r1/"), ["changed=x", "new=x", "same=3"]);
   },
 
+  async "a large deletion prints the revision that restores all of its keys"(site) {
+    await fill(site.client(), "r8/", numbered(1_001));
+    const [, start] = /after revision (\d+)/.exec((await exitsWith(0, site, "del --prefix r8/")).stderr)!;
+    const { stdout, stderr } = await exitsWith(0, site, `rollback --prefix r8/ --to ${start}`);
+    assert.match(stdout, "1001 written");
+    assert.match(stderr, "earlier run");
+  },
+
   async "rollback KEY changes only that key"(site) {
     const kv = site.client();
     const good = await fill(kv, "r2/", { a: "1", ab: "1" });

@@ -124,4 +124,12 @@ test("a job keeps the output format of the current context", () =>
     assert.is(JSON.parse(stdout).value, "prod");
   }));
 
+test("concurrent changes to the contexts file are all kept", () =>
+  withEnvironment({ SUNDIAL_CONFIG: join(scratchDirectory(), "config.json") }, async () => {
+    const names = ["a", "b", "c"];
+    await Promise.all(names.map((name) => run(`context set ${name} --server=localhost:1`)));
+    const { contexts } = JSON.parse((await run("context list -o json")).stdout);
+    assert.equal(Object.keys(contexts).sort(), names);
+  }));
+
 test.run();

@@ -37,4 +37,12 @@ test("an edited number can be incremented, and incr explains a trailing newline"
     assert.match(stderr, "newline");
   }));
 
+test("edit survives a Ctrl-C that the editor handles, and drops an added byte order mark", () =>
+  withLocalServer(async (server) => {
+    await withEnvironment({ VISUAL: "kill -INT $$; echo '\ufeffnew' >" }, () =>
+      runKvClient(server, ["edit", "k"]),
+    );
+    assert.is((await server.kv.get("k"))?.value.toString(), "new");
+  }));
+
 test.run();

@@ -1,8 +1,18 @@
 import type { Command } from "commander";
 
-/** The whole command line, of a command at the top. */
-export function typedWords({ parent }: Command): readonly string[] {
-  return (parent as Command & { readonly rawArgs: readonly string[] }).rawArgs;
+/** The whole command line, given the program or one of its direct subcommands. */
+export function typedWords(command: Command): readonly string[] {
+  return ((command.parent ?? command) as Command & { readonly rawArgs: readonly string[] }).rawArgs;
+}
+
+/**
+ * commander reads a value such as `-Vq9` as a group of flags, and would print the version and succeed.
+ * @throws UsageError
+ */
+export function rejectJoinedVersionFlag(program: Command): void {
+  const word = typedWords(program).find((typed) => typed === "--version" || typed.startsWith("-V"));
+  if (word === "-V" || word === "--version") return;
+  program.error(`error: unknown option '${word}'; write -- before a key or value that begins with a dash`);
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { KvEntry } from "../../../kv/client/entries.ts";
 import { type Expiry, expiryOf } from "./expiry.ts";
 import { LOCK_KEY, SkippedKeys, type SkipReason } from "./skipped-keys.ts";
-import { hasValue } from "./store-reader.ts";
+import { hasValue, type Target } from "./store-reader.ts";
 
 export interface PlannedWrite {
   readonly key: Buffer;
@@ -92,11 +92,13 @@ export class Plan {
   }
 
   /** Plans to store a value from a file or from history as a permanent key. */
-  put(key: Buffer, value: Buffer, expiry: Expiry, current: KvEntry | undefined): void {
+  put(key: Buffer, value: Buffer, expiry: Expiry, target: Target): void {
+    const current = target === "deleted" ? undefined : target;
     const reason = reasonToSkip(expiry, this.policy);
     const hasLease = current !== undefined && expiryOf(current) !== "permanent";
-    const mustLoseLease = hasLease && expiry === "permanent";
+    const mustLoseLease = hasLease && expiry !== "unrecorded" && expiry !== "possibleLock";
     if (reason !== undefined) this.skipped.add(reason, key);
+    else if (target === "deleted") this.skipped.add(CHANGED, key);
     else if (hasValue(current, value) && !mustLoseLease) this.unchanged += 1;
     else if (this.mayOverwrite(current)) {
       const checks = [{ key, modRevision: current?.modRevision ?? 0 }];
@@ -120,14 +122,15 @@ export class Plan {
   copy(
     source: KvEntry,
     key: Buffer,
-    current: KvEntry | undefined | "unread",
+    current: Target | "unread",
     { deletesSource, sharesLease }: Readonly<Record<"deletesSource" | "sharesLease", boolean>>,
   ): void {
     const { value } = source;
     const lease = sharesLease ? source.lease : source.lease && { ...source.lease, id: undefined };
     const expiry = expiryOf(source);
-    const target = current === "unread" ? undefined : current;
+    const target = typeof current === "string" ? undefined : current;
     if (expiry === "lock") this.skipped.add(LOCK_KEY, source.key);
+    else if (current === "deleted") this.skipped.add(CHANGED, key);
     else if (!deletesSource && target !== undefined && isCopy(source, target)) this.unchanged += 1;
     else if (this.mayOverwrite(target)) {
       const writes: PlannedWrite[] = [{ key, value, lease }];

@@ -15,6 +15,9 @@ export interface EntryPage {
   readonly revision: number;
 }
 
+/** The entry of a key to be written. A missing key is "deleted" if it existed when the command started. */
+export type Target = KvEntry | undefined | "deleted";
+
 interface LookUpOptions {
   readonly values?: boolean;
   readonly revision?: number;
@@ -47,6 +50,7 @@ export class StoreReader {
   private readonly context: CommandContext;
   private readonly acceptsOldServers: boolean;
   private areServersOld = false;
+  private isStartCompacted = false;
   private gateway: Promise<boolean> | undefined;
 
   /** @param acceptsOldServers  whether to read from release 0.2.0 and earlier, which do not report expiry */
@@ -126,6 +130,33 @@ export class StoreReader {
       }),
     );
     return found;
+  }
+
+  /**
+   * Marks the missing keys that existed at the revision at which the command started.
+   * @param entries  the current entry of each key
+   */
+  async markDeletedSince(
+    revision: number,
+    keys: readonly Buffer[],
+    entries: readonly (KvEntry | undefined)[],
+  ): Promise<readonly Target[]> {
+    if (revision === 0 || this.isStartCompacted) return entries;
+    try {
+      const missing = keys.filter((_, at) => entries[at] === undefined);
+      const past = await this.lookUp(missing, { revision });
+      let next = 0;
+      return entries.map((entry) => entry ?? (past[next++] === undefined ? undefined : "deleted"));
+    } catch (error) {
+      // A large import can exceed the history limits with its own writes, and must still finish.
+      if (!hasCode(error, "COMPACTED")) throw error;
+      if (this.isStartCompacted) return entries;
+      this.isStartCompacted = true;
+      await this.context.note(
+        `the starting revision ${revision} has been compacted, so keys that another client deleted since then may be created again`,
+      );
+      return entries;
+    }
   }
 
   /** Returns true if the server is a gateway to etcd. */

@@ -2,6 +2,7 @@ import { mkdir } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import type { Command } from "commander";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { withFileLock } from "../../file-lock.ts";
 import { replaceFile } from "../../replace-file.ts";
 import {
   absoluteServer,
@@ -26,25 +27,25 @@ export async function contextSet(
       ExitCode.USAGE,
       `invalid context name "${name}": start with a letter or digit, and use only letters, digits and _ . @ -`,
     );
-  const { current, contexts } = readConfiguration();
   const { options } = context;
   const isTyped = (option: string): boolean => command.getOptionValueSourceWithGlobals(option) === "cli";
-  const before = contexts.get(name);
-  const server = isTyped("server") ? options.server.map(absoluteServer) : before?.server;
-  if (server === undefined)
-    throw new CommandFailure(ExitCode.USAGE, `the new context "${name}" needs --server`);
-  const certs = isTyped("certs") ? (options.certs ? resolve(options.certs) : undefined) : before?.certs;
-  const output = isTyped("output") ? options.output : before?.output;
-  await save(context, { current, contexts: new Map(contexts).set(name, { server, certs, output }) });
+  const saved = await update(context, ({ current, contexts }) => {
+    const before = contexts.get(name);
+    const server = isTyped("server") ? options.server.map(absoluteServer) : before?.server;
+    if (server === undefined)
+      throw new CommandFailure(ExitCode.USAGE, `the new context "${name}" needs --server`);
+    const certs = isTyped("certs") ? (options.certs ? resolve(options.certs) : undefined) : before?.certs;
+    const output = isTyped("output") ? options.output : before?.output;
+    return { current, contexts: new Map(contexts).set(name, { server, certs, output }) };
+  });
   const shell = context.session?.program;
-  if (shell?.getOptionValue("context") === name) switchContext(shell, name, { server, certs, output });
-  if (current !== name)
+  if (shell?.getOptionValue("context") === name) switchContext(shell, name, contextNamed(saved, name));
+  if (saved.current !== name)
     await context.note(`to make this the current context, run: kv_client context use ${name}`);
 }
 
 export async function contextUse(context: CommandContext, name: string): Promise<void> {
-  const configuration = readConfiguration();
-  const chosen = contextNamed(configuration, name);
+  const chosen = contextNamed(readConfiguration(), name);
   const shell = context.session?.program;
   const isPinnedByJob = shell === undefined && hasJobServers() && !hasOwnContextsFile();
   if (isPinnedByJob && chosen.server.join(",") !== process.env["SUNDIAL_SERVERS"])
@@ -52,7 +53,11 @@ export async function contextUse(context: CommandContext, name: string): Promise
       ExitCode.USAGE,
       `context use cannot change the cluster of a running job; use --context ${name}, or set SUNDIAL_CONTEXT=${name}`,
     );
-  await save(context, { ...configuration, current: name });
+  await update(context, (configuration) => {
+    // Another command may have removed the context in the meantime.
+    contextNamed(configuration, name);
+    return { ...configuration, current: name };
+  });
   if (shell !== undefined) return switchContext(shell, name, chosen);
   for (const variable of hasJobServers() ? ["SUNDIAL_CONTEXT"] : ["SUNDIAL_SERVERS", "SUNDIAL_CONTEXT"])
     if (process.env[variable])
@@ -60,12 +65,13 @@ export async function contextUse(context: CommandContext, name: string): Promise
 }
 
 export async function contextRemove(context: CommandContext, name: string): Promise<void> {
-  const configuration = readConfiguration();
-  contextNamed(configuration, name);
-  const contexts = new Map([...configuration.contexts].filter(([other]) => other !== name));
-  await save(context, {
-    current: configuration.current === name ? undefined : configuration.current,
-    contexts,
+  await update(context, (configuration) => {
+    contextNamed(configuration, name);
+    const contexts = new Map([...configuration.contexts].filter(([other]) => other !== name));
+    return {
+      current: configuration.current === name ? undefined : configuration.current,
+      contexts,
+    };
   });
 }
 
@@ -88,11 +94,20 @@ export async function contextList({ io, options }: CommandContext): Promise<void
   await io.stdout.write(text);
 }
 
-async function save({ io, options }: CommandContext, { current, contexts }: Configuration): Promise<void> {
+/** Changes the contexts file under a lock, and returns its new contents. */
+async function update(
+  { io, options }: CommandContext,
+  change: (configuration: Configuration) => Configuration,
+): Promise<Configuration> {
   const file = configurationFile();
   // If that fails, so does the next step, which names the cause.
   await mkdir(dirname(file), { recursive: true }).catch(() => {});
-  const text = JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2);
-  await replaceFile(file, (write) => write(Buffer.from(`${text}\n`)));
+  const saved = await withFileLock(file, async () => {
+    const { current, contexts } = change(readConfiguration());
+    const text = JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2);
+    await replaceFile(file, (write) => write(Buffer.from(`${text}\n`)));
+    return { current, contexts };
+  });
   await io.stdout.write(options.output === "json" ? '{"status":"OK"}\n' : "OK\n");
+  return saved;
 }

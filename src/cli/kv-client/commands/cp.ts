@@ -9,7 +9,7 @@ import { type PrefixChange, startsWith, withPrefixChanged } from "../bulk/key-pr
 import type { Plan } from "../bulk/plan.ts";
 import { applyChange, conflict } from "../bulk/planner.ts";
 import { keysText } from "../bulk/skipped-keys.ts";
-import { hasValue, StoreReader, spanAround } from "../bulk/store-reader.ts";
+import { hasValue, StoreReader, spanAround, type Target } from "../bulk/store-reader.ts";
 import { readAhead } from "../bulk/streams.ts";
 import { type BulkResult, countViews, printSummary, statusOf } from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -68,7 +68,7 @@ function copyViews(result: BulkResult, isPrefix: boolean): Views {
 interface Pairing {
   readonly source: KvEntry;
   readonly key: Buffer;
-  readonly current: KvEntry | undefined | "unread";
+  readonly current: Target | "unread";
 }
 
 class Copy {
@@ -139,11 +139,12 @@ class Copy {
     const mustRead = (key: Buffer): boolean => allowsBatches || this.options.ifAbsent || looksLikePlace(key);
     for await (const { entries } of reader.pages({ ...this.span, revision, values: true })) {
       const keys = entries.map(({ key }) => this.targetOf(key));
-      const targets = await reader.lookUp(
+      const found = await reader.lookUp(
         keys.filter(mustRead),
         { values: allowsBatches && !this.isMove },
         entries,
       );
+      const targets = allowsBatches ? await reader.markDeletedSince(revision, keys, found) : found;
       let next = 0;
       yield keys.map((key, at) => ({
         source: entries[at]!,

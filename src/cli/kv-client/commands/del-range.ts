@@ -99,6 +99,10 @@ export async function delSpan(
       for await (const step of deletions) {
         deleted += step.keys;
         transactions += 1;
+        if (transactions === 2)
+          await context.note(
+            `this deletion is not atomic: it needs several transactions, starting after revision ${revision - 1}`,
+          );
         revision = step.revision;
         progress.add(step.keys);
       }

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { startsWith } from "../bulk/key-prefix.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
 import { JobProcesses } from "../job/processes.ts";
@@ -15,6 +16,7 @@ import type { Table } from "../output/table.ts";
 import { withCondition } from "../write-condition.ts";
 
 const NEWLINE = 0x0a;
+const BOM = Buffer.from("\ufeff");
 /** Nobody closes an editor so soon: it has gone into the background. */
 const FORKED_MS = 1_000;
 const WAIT_ADVICE = 'some editors need an option to wait, as in EDITOR="code --wait"';
@@ -40,7 +42,8 @@ export async function edit(context: CommandContext, keyText: string): Promise<vo
   const openedMs = performance.now();
   try {
     const failure = await runEditor(file, processes.variables);
-    const value = withoutAddedNewline(await readFile(file).catch(ofFile("the file could not be read")), old);
+    const saved = await readFile(file).catch(ofFile("the file could not be read"));
+    const value = withoutAddedNewline(withoutAddedBom(saved, old), old);
     isTyped = !value.equals(old);
     isQuiet = !isTyped && failure === undefined;
     if (failure !== undefined) throw new CommandFailure(ExitCode.NO, `nothing written: ${failure}`);
@@ -90,11 +93,11 @@ async function clear({ note }: CommandContext, file: string): Promise<void> {
 /** @returns what went wrong, if anything did */
 async function runEditor(file: string, variables: NodeJS.ProcessEnv): Promise<string | undefined> {
   const editor = process.env["VISUAL"] || process.env["EDITOR"] || "vi";
-  // Ctrl-C is meant for the editor.
+  // Ctrl-C is meant for the editor, so both this process and the shell in between must survive it.
   const ignore = (): void => {};
   process.on("SIGINT", ignore);
   try {
-    const child = spawn("sh", ["-c", `${editor} "$1"`, "sh", file], {
+    const child = spawn("sh", ["-c", `trap : INT; ${editor} "$1"`, "sh", file], {
       stdio: "inherit",
       env: { ...process.env, ...variables },
     });
@@ -104,6 +107,10 @@ async function runEditor(file: string, variables: NodeJS.ProcessEnv): Promise<st
   } finally {
     process.off("SIGINT", ignore);
   }
+}
+
+function withoutAddedBom(value: Buffer, old: Buffer): Buffer {
+  return startsWith(value, BOM) && !startsWith(old, BOM) ? value.subarray(BOM.length) : value;
 }
 
 function withoutAddedNewline(value: Buffer, old: Buffer): Buffer {

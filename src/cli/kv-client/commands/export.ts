@@ -2,7 +2,7 @@ import { stat } from "node:fs/promises";
 import { describeSystemError } from "../../../base/system-error.ts";
 import type { KvEntry } from "../../../kv/client/entries.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { replaceFile } from "../../replace-file.ts";
+import { writeOutputFile } from "../../replace-file.ts";
 import { keysText, SkippedKeys } from "../bulk/skipped-keys.ts";
 import { StoreReader } from "../bulk/store-reader.ts";
 import { readAhead } from "../bulk/streams.ts";
@@ -38,13 +38,13 @@ export async function exportPairs(
     stdout.requireReader();
     await run.writeLines((text) => stdout.write(text), !stdout.isTerminal);
   } else {
-    // A path such as /dev/stdout must not be replaced.
+    // A device or a pipe must not be replaced.
     if ((await stat(file).catch(() => undefined))?.isFile() === false)
       throw new CommandFailure(
         ExitCode.USAGE,
         `${file} is not a regular file; use --dir for a directory, or redirect the output with >`,
       );
-    await replaceFile(file, (write) => run.writeLines((text) => write(Buffer.from(text)), true));
+    await writeOutputFile(file, (write) => run.writeLines((text) => write(Buffer.from(text)), true));
   }
   await run.report();
 }

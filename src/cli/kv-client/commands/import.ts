@@ -151,10 +151,19 @@ async function prefixesToClean(
   { note, options: { hex } }: CommandContext,
   { coverage, isCutShort }: ImportInput,
   { rename, prefix }: Selection,
-  { assumeComplete, wholeStore }: ImportOptions,
+  { assumeComplete, wholeStore, prefix: statedPrefix }: ImportOptions,
 ): Promise<Buffer[]> {
   if ((isCutShort || coverage.lacksFirstLine) && !assumeComplete)
     throw usage(`nothing written or deleted: ${CUT_SHORT}`);
+  const areKeysRenamed = coverage.hasRangeWithoutKeys && !coverage.isRecorded;
+  if (areKeysRenamed && coverage.hasExclusions)
+    throw usage(
+      "nothing written or deleted: the keys of the export were renamed, so its --exclude patterns may not match them; import the original export with --strip-prefix and --add-prefix",
+    );
+  if (areKeysRenamed && !statedPrefix && !wholeStore)
+    throw usage(
+      "nothing written or deleted: the keys of the export were renamed, so its range is unknown; give their new prefix with --prefix, or add --whole-store",
+    );
   const prefixes = coverage.prefixes(rename, prefix);
   if (prefixes.length === 0)
     throw usage(
@@ -176,7 +185,8 @@ async function prefixesToClean(
 async function* planPuts(plan: Plan, reader: StoreReader, input: ImportInput): AsyncGenerator<number> {
   const batches = mapAhead(input.batches(plan.skipped), CONCURRENT_LOOKUPS, async (pairs) => {
     const keys = pairs.map(({ key }) => key);
-    return { pairs, current: await reader.lookUp(keys, { values: true }, pairs) };
+    const entries = await reader.lookUp(keys, { values: true }, pairs);
+    return { pairs, current: await reader.markDeletedSince(plan.revision, keys, entries) };
   });
   for await (const { pairs, current } of batches) {
     for (const [at, { key, value, expiry }] of pairs.entries()) plan.put(key, value, expiry, current[at]);

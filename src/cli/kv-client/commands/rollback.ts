@@ -10,7 +10,7 @@ import { applyChange, conflict } from "../bulk/planner.ts";
 import { keysText, type SkipReason } from "../bulk/skipped-keys.ts";
 import { hasCode, hasValue, StoreReader, spanAround } from "../bulk/store-reader.ts";
 import { readAhead } from "../bulk/streams.ts";
-import { countViews, printSummary, statusOf } from "../bulk/summary.ts";
+import { type BulkResult, countViews, printSummary, statusOf } from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData, quoteData } from "../data-text.ts";
 
@@ -92,12 +92,24 @@ export async function rollback(
           `nothing to roll back: no such key exists now or existed at revision ${named}`,
           "NOT_FOUND",
         );
-  if (transactions > 0)
-    await context.note(
-      `to reverse this rollback, roll the same keys back with ${isAtomic ? `--undo ${revision}` : `--to ${before}`}${replaceExpiring ? ", which does not restore values that had a lease" : ""}`,
-    );
+  if (transactions > 0) await context.note(reversalAdvice(result, before, options));
   const fields = { revision, startRevision: before, atomic: isAtomic };
   await printSummary(context, result, countViews(result, statusOf(result), fields));
+}
+
+function reversalAdvice(
+  { isAtomic, revision }: BulkResult,
+  before: number,
+  options: RollbackOptions,
+): string {
+  const { undo, batches, prefix, wholeStore, replaceExpiring } = options;
+  let advice = `to reverse the writes of this run, roll the same keys back with ${isAtomic ? `--undo ${revision}` : `--to ${before}`}`;
+  if (replaceExpiring) advice += ", which does not restore values that had a lease";
+  const mayBeResumed = undo === undefined ? prefix !== undefined || wholeStore : batches;
+  if (mayBeResumed)
+    advice +=
+      "; if an earlier run was interrupted, roll back to the starting revision that it printed instead";
+  return advice;
 }
 
 function spanOf(keyText: string | undefined, options: RollbackOptions, isHex: boolean): KvSpanOptions {

@@ -18,23 +18,52 @@ const STORING_COMMANDS = ["put", "elect"];
 export async function shell(context: CommandContext, _options: object, command: Command): Promise<void> {
   const session: Session = { program: command.parent!, clients: new Map() };
   const input: AsyncIterable<Uint8Array> & { readonly isTTY?: boolean } = context.io.stdin();
-  const isTyped = input.isTTY === true;
-  const source = isTyped ? typedLines(context, session) : await scriptLines(input);
+  const terminal = input.isTTY ? new LineReader() : undefined;
+  const source = terminal ? typedLines(context, session, terminal) : await scriptLines(input);
   try {
     for (let line = await source.command(); line !== undefined; line = await source.command()) {
       if (/^\s*(#|$)/.test(line)) continue;
       const { words, name, problem } = parseLine(session.program, line);
-      if (words[0] === "exit" || words[0] === "quit") return;
+      if (words[0] === "exit" || words[0] === "quit") throw new CommandEnd(exitCodeOf(words[1]));
       // A value may contain an indented `end`, as Lua and Ruby code does.
       const maxIndent = name === "put" ? indentOf(line) : Number.POSITIVE_INFINITY;
       if (problem) await context.note(problem);
-      const code = problem
-        ? ExitCode.USAGE
-        : await runLine(context, session, words, () => source.input(maxIndent));
-      if (code !== 0 && !isTyped) throw new CommandEnd(code);
+      let hasUnreadInput = readsInput(session.program, words);
+      const readInput = (): Promise<string[]> => {
+        hasUnreadInput = false;
+        return source.input(maxIndent);
+      };
+      const code = problem ? ExitCode.USAGE : await runLine(context, session, words, readInput);
+      if (code === ExitCode.DONE) continue;
+      if (terminal === undefined) throw new CommandEnd(code);
+      // The body of a rejected block must not run as commands, even if the command's name was mistyped.
+      if (hasUnreadInput) await skipInput(context, terminal, maxIndent);
+      else if (code === ExitCode.USAGE && terminal.discardWaiting() > 0)
+        await context.note("the remaining pasted lines were not run");
     }
   } finally {
     closeClients(session);
+  }
+}
+
+function exitCodeOf(text: string = "0"): number {
+  if (/^\d+$/.test(text) && Number(text) <= 255) return Number(text);
+  if (text.startsWith("#")) return ExitCode.DONE;
+  throw new CommandFailure(ExitCode.USAGE, `the exit code must be between 0 and 255; got ${text}`);
+}
+
+/** Returns true if the command takes the following lines as its input. */
+function readsInput(program: Command, words: readonly string[]): boolean {
+  const { command, position } = completionState(program, words);
+  if (command.name() === "put") return words.includes("-");
+  return ["txn", "import"].includes(command.name()) && position === 0;
+}
+
+async function skipInput({ note }: CommandContext, reader: LineReader, maxIndent: number): Promise<void> {
+  await note('ignoring the input of this command, up to the line "end" or Ctrl-C');
+  for (;;) {
+    const line = await reader.read("... ");
+    if (typeof line !== "string" || isEnd(line, maxIndent)) return;
   }
 }
 
@@ -54,7 +83,8 @@ function parseLine(program: Command, line: string): ParsedLine {
   const name = completionState(program, words).command.name();
   if (open !== undefined) return { words, name, problem: `the closing ${open} is missing` };
   if (words[0] === "shell") return { words, name, problem: "cannot start a shell inside a shell" };
-  const ambiguous = STORING_COMMANDS.includes(name) ? ambiguousWord(text) : undefined;
+  const argumentsBefore = (at: number): number => completionState(program, words.slice(0, at)).position;
+  const ambiguous = STORING_COMMANDS.includes(name) ? ambiguousWord(text, argumentsBefore) : undefined;
   if (ambiguous === undefined) return { words, name };
   const literal = `'${shellText(ambiguous, "'")}'`;
   return {
@@ -122,8 +152,7 @@ function closeClients({ clients }: Session): void {
   clients.clear();
 }
 
-function typedLines({ again }: CommandContext, session: Session): LineSource {
-  const reader = new LineReader();
+function typedLines({ again }: CommandContext, session: Session, reader: LineReader): LineSource {
   const asking: RunAgain = (words, environment) => again(words, { ...environment, session });
   const completer: Completer = async (line) => {
     const { words, lastAt, open } = shellLine(line);

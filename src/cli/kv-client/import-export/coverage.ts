@@ -7,16 +7,25 @@ interface RecordedRange {
   readonly exclusions: Exclusions;
   /** The number of first lines minus the number of last lines. It is 0 for a complete export. */
   balance: number;
+  /** False if no key of the file is in the range, which means that its keys were renamed after the export. */
+  hasKeys: boolean;
 }
 
 /** The key ranges that a file covers, according to its markers. A file can consist of several exports. */
 export class Coverage {
   private readonly ranges = new Map<string, RecordedRange>();
-  private areKeysRenamed = false;
 
-  /** False if there are no markers, or if the keys were renamed after the export, which makes its prefix meaningless. */
+  /** False if there are no markers, or if all keys were renamed to other prefixes. */
   get isRecorded(): boolean {
-    return this.ranges.size > 0 && !this.areKeysRenamed;
+    return [...this.ranges.values()].some(({ hasKeys }) => hasKeys);
+  }
+
+  get hasRangeWithoutKeys(): boolean {
+    return [...this.ranges.values()].some(({ hasKeys }) => !hasKeys);
+  }
+
+  get hasExclusions(): boolean {
+    return [...this.ranges.values()].some(({ exclusions }) => !exclusions.isEmpty);
   }
 
   get lacksLastLine(): boolean {
@@ -29,28 +38,34 @@ export class Coverage {
 
   /** @param key  the key of the line that has the marker */
   add(marker: ExportMarker, key: Buffer): void {
-    this.areKeysRenamed ||= !startsWith(key, marker.prefix);
     const name = markerText({ ...marker, first: false, last: false });
     const range = this.ranges.get(name) ?? {
       prefix: marker.prefix,
       exclusions: new Exclusions(marker.exclude),
       balance: 0,
+      hasKeys: false,
     };
+    range.hasKeys ||= startsWith(key, marker.prefix);
     range.balance += Number(marker.first) - Number(marker.last);
     this.ranges.set(name, range);
   }
 
-  /** Returns true if an export would have included the key. For a file without markers, the user states the range. */
+  /** Records a key of the file. All markers must have been added. */
+  addKey(key: Buffer): void {
+    for (const range of this.ranges.values()) range.hasKeys ||= startsWith(key, range.prefix);
+  }
+
+  /** Returns true if an export would have included the key. If no range is recorded, the user states the range. */
   includes(key: Buffer): boolean {
-    for (const { prefix, exclusions } of this.ranges.values())
-      if ((this.areKeysRenamed || startsWith(key, prefix)) && !exclusions.has(key)) return true;
-    return this.ranges.size === 0;
+    for (const { prefix, exclusions, hasKeys } of this.ranges.values())
+      if (hasKeys && startsWith(key, prefix) && !exclusions.has(key)) return true;
+    return !this.isRecorded;
   }
 
   /** Returns the covered prefixes after `rename`, limited to `within`. They do not overlap. */
   prefixes(rename: PrefixChange, within: Buffer): Buffer[] {
     const recorded = this.isRecorded
-      ? Array.from(this.ranges.values(), ({ prefix }) => prefix)
+      ? [...this.ranges.values()].filter(({ hasKeys }) => hasKeys).map(({ prefix }) => prefix)
       : [rename.from];
     const sorted = recorded
       .flatMap((prefix) => intersection(prefix, rename.from))

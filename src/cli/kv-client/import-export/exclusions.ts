@@ -17,8 +17,12 @@ export class Exclusions {
     this.patterns = patterns.map((pattern) => [...`*/${pattern.replace(/^\.?\/|\/$/g, "")}/*`]);
   }
 
+  get isEmpty(): boolean {
+    return this.patterns.length === 0;
+  }
+
   has(key: Buffer): boolean {
-    if (this.patterns.length === 0) return false;
+    if (this.isEmpty) return false;
     const text = [...`/${key}/`];
     return this.patterns.some((pattern) => matches(pattern, text));
   }

@@ -98,6 +98,9 @@ export class ImportInput {
       }
       progress.add(pairs.length);
     }
+    // The lines with the markers were edited, so only the other lines can show whether a range is still in use.
+    if (this.coverage.hasRangeWithoutKeys)
+      for await (const pairs of this.source.read()) for (const { key } of pairs) this.coverage.addKey(key);
   }
 
   /** Yields the pairs to import, with their final keys and values. */

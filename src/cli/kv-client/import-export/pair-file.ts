@@ -55,6 +55,8 @@ const PAIR_FIELDS = new Set([
 ]);
 /** The fields of the object that encloses a list of pairs. */
 const LIST_FIELDS = new Set(["header", "kvs", "prev_kvs", "deleted", "count", "more", "revision", "pairs"]);
+/** Matches the name of a key or value field. It cannot match inside a string, where quotes are escaped. */
+const DATA_FIELD = /[{,]\s*"(?:key|value)(?:Hex)?"\s*:/g;
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
 /** Binary files that are easily mistaken for an export, by the bytes at an offset. */
@@ -94,43 +96,70 @@ export async function* pairsOfFile(
   allowsEmptyValues: boolean = false,
 ): AsyncGenerator<InputPair[], void> {
   const splitter = new JsonSplitter(SPLITTING);
-  let decoder: InstanceType<typeof TextDecoder> | undefined;
-  const etcd = { pairs: 0, values: 0 };
-  const pairsIn = (text: string): InputPair[] => {
+  let decodeChunk: ChunkDecoder | undefined;
+  const etcd = { pairs: 0, values: 0, lastLine: 0 };
+  const requireValues = (line: number): void => {
+    if (etcd.pairs > 0 && etcd.values === 0 && !allowsEmptyValues)
+      throw new LineError(
+        line,
+        "no key has a value; create the file without --keys-only, or add --empty-values",
+      );
+  };
+  const pairsIn = ({ text, isValid }: DecodedChunk): InputPair[] => {
     const pairs: InputPair[] = [];
-    const invalidAt = text.indexOf("\ufffd");
+    const invalidAt = isValid ? -1 : text.indexOf("\ufffd");
     for (const object of splitter.push(invalidAt === -1 ? text : text.slice(0, invalidAt))) {
       const fields = object.value as Fields;
       if ("key" in fields || !("header" in fields || "pairs" in fields)) {
-        etcd.pairs += Number("mod_revision" in fields);
-        etcd.values += Number("value" in fields);
+        if ("mod_revision" in fields) {
+          etcd.pairs += 1;
+          etcd.values += Number("value" in fields);
+          etcd.lastLine = object.line;
+        }
         pairs.push(pairOf(object));
         continue;
       }
       requireWholeList(fields, object.line);
-      if (etcd.pairs > 0 && etcd.values === 0 && !allowsEmptyValues)
-        throw new LineError(
-          object.line,
-          "no key has a value; create the file without --keys-only, or add --empty-values",
-        );
+      requireValues(object.line);
     }
     if (invalidAt !== -1) throw new LineError(splitter.line, "this is not UTF-8; save the file as UTF-8");
     return pairs;
   };
   for await (const chunk of chunks) {
-    decoder ??= decoderFor(Buffer.from(chunk));
-    const text = decoder.decode(chunk, { stream: true });
-    const pairs = pairsIn(text);
-    if (/\S/.test(text)) yield pairs;
+    decodeChunk ??= decoderFor(Buffer.from(chunk));
+    const decoded = decodeChunk(chunk);
+    const pairs = pairsIn(decoded);
+    if (/\S/.test(decoded.text)) yield pairs;
   }
-  pairsIn(decoder?.decode() ?? "");
+  if (decodeChunk !== undefined) pairsIn(decodeChunk());
   splitter.end();
+  requireValues(etcd.lastLine);
 }
 
-function decoderFor(head: Buffer): InstanceType<typeof TextDecoder> {
+interface DecodedChunk {
+  readonly text: string;
+  /** False if U+FFFD in the text stands for invalid bytes. Valid text can contain that character too. */
+  readonly isValid: boolean;
+}
+
+/** Decodes the next chunk. A call without a chunk ends the input. */
+type ChunkDecoder = (chunk?: Uint8Array) => DecodedChunk;
+
+function decoderFor(head: Buffer): ChunkDecoder {
   const format = BINARY_FORMATS.find(({ at, hex }) => head.toString("hex", at, at + hex.length / 2) === hex);
   if (format !== undefined) throw new LineError(1, format.problem);
-  return new TextDecoder(encodingOf(head));
+  const lenient = new TextDecoder(encodingOf(head));
+  const strict = new TextDecoder(lenient.encoding, { fatal: true });
+  return (chunk) => {
+    const options = { stream: chunk !== undefined };
+    const text = lenient.decode(chunk, options);
+    try {
+      strict.decode(chunk, options);
+      return { text, isValid: true };
+    } catch {
+      return { text, isValid: false };
+    }
+  };
 }
 
 function requireWholeList(fields: Fields, line: number): void {
@@ -143,7 +172,7 @@ function requireWholeList(fields: Fields, line: number): void {
     throw new LineError(line, `this output counts keys but does not contain them; ${FORMATS}`);
 }
 
-function pairOf({ value: object, line, isListed }: SplitValue): InputPair {
+function pairOf({ value: object, text, line, isListed }: SplitValue): InputPair {
   const fields = object as Fields;
   const isFromEtcd = "mod_revision" in fields;
   const isForeign = isFromEtcd || "flags" in fields;
@@ -164,6 +193,9 @@ function pairOf({ value: object, line, isListed }: SplitValue): InputPair {
     isForeign,
     line,
   );
+  // JSON.parse keeps only the last of two fields with the same name.
+  if ((text.match(DATA_FIELD)?.length ?? 0) > 2)
+    throw new LineError(line, "the key or the value is given twice; write each pair in its own { }");
   const expiry = expiryIn(fields, key);
   const marker = fields["export"] === undefined ? undefined : markerOf(fields["export"], line);
   return { key, value, line, expiry, marker, warning: warningFor(fields, expiry) };

@@ -7,15 +7,12 @@ const WORD = new RegExp(`(?:${PART.source})+`, "gs");
 /**
  * Returns the first word whose quotes or backslashes may be meant as data, such as `{"a":1}` or `C:\temp`. Shell rules
  * would silently remove them. The words of a job's command, after `KEY VALUE --`, are not checked.
+ * @param argumentsBefore  counts the arguments before the word at an index, without options and their values
  */
-export function ambiguousWord(line: string): string | undefined {
+export function ambiguousWord(line: string, argumentsBefore: (at: number) => number): string | undefined {
   const words: string[] = line.match(WORD) ?? [];
-  const commandAt = words.findIndex((word, at) => word === "--" && hasKeyAndValue(words.slice(0, at)));
+  const commandAt = words.findIndex((word, at) => word === "--" && argumentsBefore(at) >= 2);
   return words.slice(0, commandAt === -1 ? undefined : commandAt).find(isAmbiguous);
-}
-
-function hasKeyAndValue(words: readonly string[]): boolean {
-  return words.filter((word) => !word.startsWith("-")).length >= 3;
 }
 
 function isAmbiguous(word: string): boolean {

@@ -61,6 +61,11 @@ export class LineReader {
     return end;
   }
 
+  /** Discards the lines that were pasted or typed ahead, and returns their number. */
+  discardWaiting(): number {
+    return this.waiting.splice(0).length;
+  }
+
   remember(line: string): void {
     if (line === this.history[0] || line.startsWith(" ")) return;
     this.history.unshift(line);

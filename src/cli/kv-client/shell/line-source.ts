@@ -37,15 +37,15 @@ export class ScriptLines implements LineSource {
   async input(maxIndent: number): Promise<string[]> {
     const start = this.next;
     const end = this.find(start, (line) => isEnd(line, maxIndent));
-    // Without a terminator, an indented `end` may be meant as one. With two, the first may be meant as data.
+    // Without a terminator, an indented or upper-case `end` may be meant as one. With two, the first may be meant as data.
     const rival =
       end === this.lines.length
-        ? this.find(start, isEnd)
+        ? this.find(start, (line) => isEnd(line.toLowerCase()))
         : this.find(end + 1, (line) => isEnd(line) || MAY_READ_INPUT.test(line));
-    if (isEnd(this.lines[rival] ?? ""))
+    if (isEnd(this.lines[rival]?.toLowerCase() ?? ""))
       throw new CommandFailure(
         ExitCode.USAGE,
-        `nothing written: it is unclear whether the "end" on line ${rival + 1} ends the input of line ${start}; use exactly one unindented "end", or run the command outside the shell with its input in a file`,
+        `nothing written: it is unclear whether the "end" on line ${rival + 1} ends the input of line ${start}; use exactly one unindented "end" in lower case, or run the command outside the shell with its input in a file`,
       );
     this.next = end + 1;
     return this.lines.slice(start, end);

@@ -1,3 +1,4 @@
+import { isUtf8 } from "node:buffer";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { parseData } from "../data-text.ts";
 
@@ -38,9 +39,9 @@ const UTF_16 = Buffer.of(0xff, 0xfe);
 export function textOfFile(file: string, bytes: Buffer): string {
   if (bytes.subarray(0, 2).equals(UTF_16)) return bytes.toString("utf16le").slice(1);
   const text = bytes.toString().replace(/^\ufeff/, "");
+  if (isUtf8(bytes)) return text;
   const lines = text.split("\n");
   const line = lines.findIndex((one) => one.includes("\ufffd"));
-  if (line === -1) return text;
   const place = { line: line + 1, column: [...lines[line]!.split("\ufffd")[0]!].length + 1 };
   throw new TextError(
     file,

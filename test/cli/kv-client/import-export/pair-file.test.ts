@@ -96,6 +96,8 @@ test("a mistake is named with its line", async () => {
     ['{"key":"a","flags":0,"value":"plain text"}', 2, /not base64/],
     ['[{"key":"a","value":"YQ=="}]', 2, /text or base64/],
     ['{"header":{},"kvs":[\n', 3, /cut off/],
+    ['{"key":"YQ==","mod_revision":2}', 2, /--keys-only/],
+    ['{"key":"a","value":"1","key":"b","value":"2"}', 2, /twice/],
     ["a=b", 2, /expected {/],
     ['{"header":{},"succeeded":true,"responses":[]}', 2, /"succeeded"/],
     ['{"header":{},"deleted":3}', 2, /counts keys/],
@@ -133,6 +135,10 @@ testThatNeeds(ETCD_LACK, "what etcdctl prints is read, unless it lacks keys or v
   } finally {
     await etcd.stop();
   }
+});
+
+test("U+FFFD is valid text", async () => {
+  assert.equal(texts(await read('{"key":"key","value":"\ufffd"}', 2)), ["key=\ufffd"]);
 });
 
 test.run();

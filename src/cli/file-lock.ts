@@ -1,0 +1,34 @@
+import { lstatSync, rmSync, writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { errnoOf } from "../base/system-error.ts";
+
+const RETRY_MS = 20;
+/** A lock of this age was left behind by a process that was killed. */
+const ABANDONED_MS = 30_000;
+
+/** Runs a short update of a file while `PATH.lock` makes other updates wait. */
+export async function withFileLock<T>(path: string, update: () => Promise<T>): Promise<T> {
+  const lock = `${path}.lock`;
+  const isLocked = await acquire(lock);
+  try {
+    return await update();
+  } finally {
+    if (isLocked) rmSync(lock, { force: true });
+  }
+}
+
+/** Returns false if the directory cannot be written. The update then reports that error for the file itself. */
+async function acquire(lock: string): Promise<boolean> {
+  for (;;) {
+    try {
+      const held = lstatSync(lock, { throwIfNoEntry: false });
+      if (held !== undefined && Math.abs(Date.now() - held.mtimeMs) > ABANDONED_MS)
+        rmSync(lock, { force: true });
+      writeFileSync(lock, "", { flag: "wx" });
+      return true;
+    } catch (error) {
+      if (errnoOf(error) !== "EEXIST") return false;
+    }
+    await sleep(RETRY_MS);
+  }
+}
