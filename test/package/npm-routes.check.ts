@@ -5,9 +5,9 @@ import { pathToFileURL } from "node:url";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { MANIFEST, ROOT } from "../../tools/manifest.ts";
-import { freePorts } from "../support/free-ports.ts";
 import { npmInstall, outputOf, packedFile } from "../support/installed-package.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
+import { checkThreeServers } from "./three-servers.ts";
 
 const SOURCES: Readonly<Record<string, () => string>> = {
   "the packed file": packedFile,
@@ -17,10 +17,7 @@ const SOURCES: Readonly<Record<string, () => string>> = {
 async function checkPrograms(directory: string): Promise<void> {
   for (const name of Object.keys(MANIFEST.bin))
     assert.match(await outputOf([join(directory, name), "--help"]), `Usage: ${name}`);
-  const ports = (await freePorts(3)).map(String);
-  const options = { cwd: scratchDirectory(), env: { PATH: `${directory}:${process.env["PATH"]}` } };
-  const script = join(import.meta.dirname, "three-servers.sh");
-  assert.is((await outputOf(["bash", script, ...ports], options)).trim(), "Hello World");
+  await checkThreeServers(directory);
 }
 
 for (const [name, source] of Object.entries(SOURCES)) {

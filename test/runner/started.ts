@@ -68,6 +68,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/ops/pods.ts": [KV_SERVER, KV_CLIENT],
   "test/package/debian.check.ts": [KV_SERVER, KV_CLIENT],
   "test/package/npm-routes.check.ts": [KV_SERVER, KV_CLIENT],
+  "test/package/three-servers.ts": [KV_SERVER, KV_CLIENT],
   "test/released/certified.ts": [KV_CLIENT],
   "test/released/clients.test.ts": [KV_SERVER, KV_CLIENT],
   "test/released/defaults.test.ts": [KV_SERVER, KV_CLIENT],

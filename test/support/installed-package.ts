@@ -22,8 +22,7 @@ export async function outputOf(command: readonly string[], options?: ProgramOpti
 }
 
 /** Runs `npm install` with these arguments in a new project, and returns the project's directory. */
-export async function npmInstall(args: readonly string[]): Promise<string> {
-  const cwd = scratchDirectory();
+export async function npmInstall(args: readonly string[], cwd: string = scratchDirectory()): Promise<string> {
   writeFileSync(join(cwd, "package.json"), '{ "private": true }');
   // npm run adds the checkout's compiler to the PATH, where a user would not have it.
   const PATH = process.env["PATH"]!.split(":")
