@@ -53,8 +53,8 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
   {
     name: "transactions: the search for what has changed ends in the middle of one",
     file: "src/kv/store/change-search.ts",
-    find: "return !isLast(change) || (spent < cost && !this.isDone);",
-    replace: "return spent < cost && !this.isDone;",
+    find: "if (isLast(change)) this.endTransaction();",
+    replace: "this.endTransaction();",
   },
   {
     name: "transactions: who waits for changes is told of the first ones of a transaction",
