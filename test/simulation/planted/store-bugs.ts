@@ -92,7 +92,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "a restored archive holds the first write of a session instead of its last",
     file: "src/kv/store/index/ref-table.ts",
-    find: "    else part.slots[known] = ref;\n",
+    find: "    else fill(part, known, hash, ref);\n",
     replace: "",
   },
   {
