@@ -179,7 +179,9 @@ function describeOtherServer(event: OtherServerEvent): string {
     case "peerBack":
       return `server ${event.server} (${event.address}) is back after ${Math.round(event.awayMs / 1_000)} s`;
     case "handingOver":
-      return `handing leadership over to server ${event.to}`;
+      return event.cause === "blockedPort"
+        ? `handing leadership over to server ${event.to}, because the other servers cannot connect to this one; check its firewall and its address`
+        : `handing leadership over to server ${event.to}`;
   }
 }
 

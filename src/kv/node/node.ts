@@ -28,7 +28,6 @@ import type { Housekeeper } from "./housekeeper.ts";
 import type { LogTime } from "./log-time.ts";
 import { Outbox } from "./outbox.ts";
 import type { Peers } from "./peers.ts";
-import type { PreferredLeaders } from "./preferred-leaders.ts";
 import { appendRequestOf } from "./raft-wire.ts";
 import type { ReadBarriers } from "./read-barriers.ts";
 import type { ReplicaCounter } from "./replica-counter.ts";
@@ -39,7 +38,7 @@ import type { WriteQueue } from "./write-queue.ts";
 export interface NodeEvents {
   onRoleChange(role: Role, leader: ServerId, term: Term): void;
   /** This server has asked another one to lead. */
-  onHandOver(to: ServerId): void;
+  onHandOver(to: ServerId, cause?: "blockedPort"): void;
   /**
    * The disk failed or returns what was not written, or the program has a fault: the process must end at
    * once, without another word to anyone.
@@ -66,7 +65,8 @@ export interface NodeParts {
   readonly checkpointer: Checkpointer;
   readonly snapshots: SnapshotsWanted;
   readonly housekeeper: Pick<Housekeeper, "look">;
-  readonly preferredLeaders: Pick<PreferredLeaders, "check">;
+  /** Each may hand the leadership to a server that is better suited. */
+  readonly handOverRules: readonly { check(): void }[];
   readonly logTime: LogTime;
   readonly levels: Pick<FeatureLevels, "requireKnown">;
   /** What comes of each request is reported by `receive` or `lost`. */
@@ -432,7 +432,7 @@ export class Node {
     log.retry();
     membership.retry();
     housekeeper.look();
-    this.parts.preferredLeaders.check();
+    for (const rule of this.parts.handOverRules) rule.check();
   }
 
   private adaptToNetwork(): void {

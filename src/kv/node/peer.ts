@@ -40,6 +40,9 @@ const SNAPSHOT_OPTIONS: CallOptions = { timeoutMs: 20_000 };
 /** Far fewer than a server accepts on one connection, so that renewals cannot block votes. */
 const CONTROL_RENEWALS_MAX = 256;
 
+/** After this many calls of `keepConnected`, the member has missed two pings. */
+const ONE_WAY_CHECKS = 10;
+
 /** It has no RAFT_VERSION. */
 const FIRST_RELEASE: RaftVersionOk = { software: "sundial 0.1.0", level: 1 };
 
@@ -92,6 +95,8 @@ export class Peer {
   /** On which connection it said so. */
   private saidOn = NEVER;
   private lastRefusal = "";
+  /** Counts checks instead of time, so that a pause of this process is not taken for the member's silence. */
+  private checksWithoutCall = 0;
   private closed = false;
   private readonly forwardAnswered = (res: RaftForwardRes): Uint8Array | null => {
     this.endForward();
@@ -141,6 +146,15 @@ export class Peer {
     return this.control.isMet;
   }
 
+  /** Whether the member responds to this server, but its own calls do not arrive. */
+  get isOneWay(): boolean {
+    return this.checksWithoutCall >= ONE_WAY_CHECKS;
+  }
+
+  noteCall(): void {
+    this.checksWithoutCall = 0;
+  }
+
   /** What the member runs and understands, as it said when it was met last; undefined: it has not yet. */
   get version(): RaftVersionOk | undefined {
     return this.saidVersion;
@@ -148,6 +162,8 @@ export class Peer {
 
   /** Makes the connection if there is none, so that its end will tell when the server goes down. */
   keepConnected(): void {
+    const shouldPing = this.reachable && (this.version?.level ?? 0) >= SITES_LEVEL;
+    this.checksWithoutCall = shouldPing ? this.checksWithoutCall + 1 : 0;
     const problem = (error: unknown): void => debug("%s: %s", this.member.address, error);
     if (!this.control.isMet) this.control.meet().catch(problem);
     // The other server may not have met this one when it was asked.

@@ -53,6 +53,15 @@ export class Peers {
     return this.peers.get(server)?.reachable ?? false;
   }
 
+  /** See `Peer.isOneWay`. */
+  isOneWay(server: ServerId): boolean {
+    return this.peers.get(server)?.isOneWay ?? false;
+  }
+
+  noteCallFrom(server: ServerId): void {
+    this.peers.get(server)?.noteCall();
+  }
+
   get roundTrips(): KvRoundTrip[] {
     return [...this.peers]
       .filter(([, peer]) => peer.reachable)

@@ -89,6 +89,6 @@ export type ServerEvent =
   /** What the server has noticed in checking itself; it continues. */
   | { readonly kind: "finding"; readonly message: string }
   | ({ readonly kind: "leasesExpired" } & ExpiredLeases)
-  | { readonly kind: "handingOver"; readonly to: ServerId }
+  | { readonly kind: "handingOver"; readonly to: ServerId; readonly cause?: "blockedPort" | undefined }
   /** The server cannot go on; the process must end. Nothing that was acknowledged is lost by that. */
   | { readonly kind: "failed"; readonly error: unknown };

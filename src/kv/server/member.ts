@@ -11,6 +11,7 @@ import { votersOf } from "../members/cluster.ts";
 import type { Membership } from "../members/membership.ts";
 import type { Access } from "../model/access.ts";
 import type { RaftHandlers } from "../node/append-call.ts";
+import { BlockedPort } from "../node/blocked-port.ts";
 import { ChangeWaiters } from "../node/change-waiters.ts";
 import { Checkpointer } from "../node/checkpointer.ts";
 import { FeatureLevels } from "../node/feature-levels.ts";
@@ -343,14 +344,15 @@ export class MemberNode implements KnownRights {
   }
 
   private makeNode(): Node {
-    const preferredLeaders = new PreferredLeaders({
-      ...this.options,
-      raft: this.core,
-      canLead: (server) => this.peers.isReachable(server) && !this.fullMembers.has(server),
-      onHandOver: (to) => this.options.events.onHandOver(to),
-    });
+    const { core: raft, peers } = this;
+    const { machine, clock, events } = this.options;
+    const canLead = (server: number): boolean =>
+      peers.isReachable(server) && !peers.isOneWay(server) && !this.fullMembers.has(server);
     return new Node({
-      preferredLeaders,
+      handOverRules: [
+        new BlockedPort({ raft, peers, clock, onHandOver: (to) => events.onHandOver(to, "blockedPort") }),
+        new PreferredLeaders({ raft, machine, clock, canLead, onHandOver: (to) => events.onHandOver(to) }),
+      ],
       raft: this.core,
       log: this.options.log,
       machine: this.options.machine,
@@ -417,6 +419,8 @@ export class MemberNode implements KnownRights {
       node: this.node,
       reads: this.reads,
       kv: this.kv,
+      peers: this.peers,
+      isDiskHung: this.options.isDiskHung,
       hasRoomFor: (bytes, entries) => this.hasRoomFor(bytes, entries),
       snapshots: this.source,
       machine: this.options.machine,

@@ -321,7 +321,7 @@ export class KvServer {
           port.observation.meters.follows(leader);
           this.news.changed(role, leader, term);
         },
-        onHandOver: (to) => onEvent({ kind: "handingOver", to }),
+        onHandOver: (to, cause) => onEvent({ kind: "handingOver", to, cause }),
         onFailure: (error) => onEvent({ kind: "failed", error }),
         onFinding: (message) => onEvent({ kind: "finding", message }),
         onFault: (error, procedure, index) =>

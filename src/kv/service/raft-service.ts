@@ -21,6 +21,7 @@ import type { Membership } from "../members/membership.ts";
 import type { RaftHandlers } from "../node/append-call.ts";
 import type { HashCheck } from "../node/hash-check.ts";
 import type { Node } from "../node/node.ts";
+import type { Peers } from "../node/peers.ts";
 import { fromAppendArgs, fromVoteArgs } from "../node/raft-wire.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import { isForwarded, nameOf, PROCEDURES } from "../procedures.ts";
@@ -32,6 +33,8 @@ export interface RaftServiceParts {
   readonly membership: Membership;
   readonly raft: Raft;
   readonly node: Node;
+  readonly peers: Pick<Peers, "noteCallFrom">;
+  readonly isDiskHung: (() => boolean) | undefined;
   readonly reads: ReadBarriers;
   /** The KV program, for calls that a follower hands over. */
   readonly kv: KvHandlers;
@@ -104,14 +107,16 @@ export function raftHandlers(parts: RaftServiceParts): RaftHandlers {
 
 /** Checks the caller before anything else, and refuses strangers. */
 function forMembers<Args extends { readonly header: RaftHeader }, Res>(
-  { membership }: RaftServiceParts,
+  { membership, peers }: RaftServiceParts,
   answer: (args: Args, context: CallContext) => Res,
 ): (args: Args, context: CallContext) => Res {
   return (args, context) => {
     const refusal = membership.check(args.header);
+    if (refusal !== null) return refused(refusal.status, refusal.message) as Res;
     // Servers reach each other however many clients there are.
-    if (refusal === null) context.keepConnection?.();
-    return refusal === null ? answer(args, context) : (refused(refusal.status, refusal.message) as Res);
+    context.keepConnection?.();
+    peers.noteCallFrom(args.header.from);
+    return answer(args, context);
   };
 }
 
@@ -148,6 +153,8 @@ function consensusHandlers(
     timeoutNow: forMembers(parts, ({ header: { from, to }, term }) => {
       if (node.isLeaving) return refused(RAFT_LEAVING, `server ${server} is being stopped`);
       if (!hasRoomFor(0, 1)) return diskFull();
+      if (parts.isDiskHung?.())
+        return refused(RAFT_NO_SPACE, `the disk of server ${server} does not respond`);
       node.receive({ kind: "timeoutNow", from, to, term });
       return { status: RAFT_OK };
     }),

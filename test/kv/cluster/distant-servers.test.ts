@@ -151,6 +151,25 @@ test("a leader whose heartbeats arrive, but whose entries do not, is replaced", 
   await cluster.until(() => (cluster.leader ?? leader) !== leader, "another server leads", 30_000);
 });
 
+test("a leader that nobody can connect to hands over once, even if it is preferred", async () => {
+  const { cluster, leader, follower } = await start(30, 1_000);
+  await durationOf(cluster, clientAt(cluster, leader).cluster.preferLeaders([leader.id]));
+  const { term } = leader.raft;
+  cluster.network.blockPort(leader.address);
+  assert.ok((await durationOf(cluster, clientAt(cluster, follower).put("key", "value"))) < 7_000);
+  await cluster.advance(40_000);
+  assert.is(follower.raft.term, term + 1);
+});
+
+test("a leader with a blocked port stays if the others could not elect a successor", async () => {
+  const { cluster, leader, follower } = await start(30, 1_000);
+  const { term } = leader.raft;
+  follower.crash("process");
+  cluster.network.blockPort(leader.address);
+  await cluster.advance(20_000);
+  assert.equal([leader.raft.role, leader.raft.term], ["leader", term]);
+});
+
 test("a large value does not hide that its connections were already dead", async () => {
   const { cluster, leader } = await start(30, 1_000);
   for (const peer of leader.node["peers"].byServer.values()) {

@@ -91,6 +91,11 @@ export class SimulatedLink implements RawLink {
     this.failAll((call) => new RpcCancelledError("CLIENT_CLOSED", `${this.to}: closed`, call.sent));
   }
 
+  /** @internal Drops the connection silently. */
+  drop(): void {
+    if (this.traffic !== undefined) this.traffic.isDropped = true;
+  }
+
   /** @internal The connection with `target` is no more. */
   broken(target: SimulatedHost): void {
     if (this.traffic?.target === target && !this.traffic.isDropped) this.lose(undefined);
@@ -150,7 +155,7 @@ export class SimulatedLink implements RawLink {
     if (this.connecting) return;
     this.connecting = true;
     const { network, from, to } = this;
-    if (network.isCut(from, to) || network.isCut(to, from)) {
+    if (network.isCut(from, to) || network.isCut(to, from) || network.blockedPorts.has(to)) {
       network.clock.after(CONNECT_TIMEOUT_MS, () =>
         this.host.enter(() => this.notConnected("CONNECT_TIMEOUT")),
       );

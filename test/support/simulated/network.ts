@@ -73,6 +73,8 @@ export class SimulatedNetwork {
   /** Errors that handlers threw, which the callers see as SYSTEM_ERR. */
   readonly handlerErrors: unknown[] = [];
   observer: NetworkObserver | undefined;
+  /** @internal */
+  readonly blockedPorts: Set<string> = new Set();
   /** Called when some have been parted from others. */
   onParted: () => void = () => {};
   readonly clock: SimulatedClock;
@@ -125,6 +127,12 @@ export class SimulatedNetwork {
     this.hosts.get(address)?.dropConnections();
   }
 
+  /** Silently drops the current and future connections to an address until `heal`. Its own connections work. */
+  blockPort(address: string): void {
+    this.blockedPorts.add(address);
+    this.hosts.get(address)?.dropIncomingConnections();
+  }
+
   /** Whether the link is slow, or `from` still uses a dropped connection on it. */
   isImpaired(from: string, to: string): boolean {
     return this.shapeOf(from, to) !== undefined || this.hosts.get(from)?.usesDroppedConnection(to) === true;
@@ -149,6 +157,7 @@ export class SimulatedNetwork {
   /** Opens all ways, and lets all connections go on. */
   heal(): void {
     this.cuts.clear();
+    this.blockedPorts.clear();
     this.stalled.clear();
     this.sendHeldUp();
   }
@@ -364,9 +373,12 @@ export class SimulatedHost {
 
   /** @internal */
   dropConnections(): void {
-    for (const { traffic } of [...this.incoming, ...this.outgoing]) {
-      if (traffic !== undefined) traffic.isDropped = true;
-    }
+    for (const link of [...this.incoming, ...this.outgoing]) link.drop();
+  }
+
+  /** @internal */
+  dropIncomingConnections(): void {
+    for (const link of this.incoming) link.drop();
   }
 
   /** The process ends, and its connections with it. */
