@@ -13,7 +13,7 @@ export interface FormationOptions {
   readonly ask: AskHello;
   /** What the answers come to. Default: the servers that are named form a cluster, see `agreeOnMembers`. */
   readonly decide?: (newcomer: Newcomer, answers: ReadonlyMap<string, RaftHelloRes>) => Agreement;
-  /** Between two rounds of questions. */
+  /** The pause between two rounds of questions, apart from the first few. */
   readonly retryMs: number;
   readonly onWaiting: OnWaiting;
   /** Told why this server is no member yet, when that changes and every ten seconds. */
@@ -32,6 +32,9 @@ export type OnWaiting = (awaited: readonly Awaited[]) => void;
 
 const REMINDER_MS = 10_000;
 const EXCLUDED_RETRY_MS = 500;
+/** Servers are usually started together, so the first rounds follow each other quickly. */
+const QUICK_ROUNDS = 10;
+const QUICK_RETRY_MS = 10;
 
 /**
  * Finds out to which cluster a server belongs, at its first start: asks others who they are until that is
@@ -71,7 +74,7 @@ export class Formation {
    * @throws KvServerError `DISAGREEMENT`
    */
   async run(): Promise<RaftCluster | null> {
-    while (!this.stopped) {
+    for (let round = 1; !this.stopped; round++) {
       const agreement = this.decide();
       if (agreement.kind === "disagreement") throw new KvServerError("DISAGREEMENT", agreement.message);
       if (agreement.kind === "agreed") return agreement.cluster;
@@ -79,7 +82,7 @@ export class Formation {
       else if (this.wasAsked && this.isNews(agreement.message)) this.options.onExcluded?.(agreement.message);
       await this.askAll();
       const { kind } = this.decide();
-      if (kind === "waiting") await this.pause(this.options.retryMs);
+      if (kind === "waiting") await this.pause(round <= QUICK_ROUNDS ? QUICK_RETRY_MS : this.options.retryMs);
       // A member asks a majority before it answers a stranger.
       if (kind === "excluded") await this.pause(EXCLUDED_RETRY_MS);
     }
