@@ -1,5 +1,6 @@
+import { LruCache } from "../../base/lru-cache.ts";
 import { XdrError, type XdrWriter } from "../../xdr/index.ts";
-import { kvPairCodec } from "../gen/kv.ts";
+import { KV_VALUE_MAX, kvPairCodec } from "../gen/kv.ts";
 import type { Pair } from "../model/pairs.ts";
 import { type Change, changeCodec, lastRevisionUpTo, pairOf } from "./change.ts";
 import { copyOf } from "./format/byte-views.ts";
@@ -14,6 +15,11 @@ import { recordOrDamaged } from "./recover-store.ts";
 
 /** A record up to this size shares its page with its metadata, so verifying its checksum reads nothing more. */
 const CHECKED_BYTES_MAX = 4096;
+/** From this size on, fetching a record costs much more than the rest of a listing's work for it. */
+const LARGE_RECORD_BYTES = 32 << 10;
+const LARGE_RECORDS_REMEMBERED = 8_192;
+/** Stands in for values of which only the length matters. */
+const BLANK = new Uint8Array(KV_VALUE_MAX);
 
 /**
  * Finds changes by their revisions: in memory, as long as no checkpoint has them, and then on the disk.
@@ -26,6 +32,8 @@ export class ChangeReader {
   readonly path: string;
   private readonly records: RecordStore;
   private readonly cache: RecordCache;
+  /** The LMDB binding can only copy whole records, so the metadata of large ones is fetched once. */
+  private readonly largeMetadata = new LruCache<number, Omit<Pair, "key">>(LARGE_RECORDS_REMEMBERED);
   private readonly recent: () => RecentRecords;
   private readonly oldest: () => number;
 
@@ -96,12 +104,14 @@ export class ChangeReader {
 
   /**
    * Returns a pair for its metadata. Only the length of its value may be used. The checksum covers the value, so a
-   * large record is checked against the key index and its own length instead, and its value is not read.
+   * large record is checked against the key index and its own length instead.
    * @throws StoreDamagedError
    */
   metadataAt(revision: number, key: Uint8Array): Pair {
     const cached = this.cache.get(revision);
     if (cached !== undefined) return { ...decodeBody(kvPairCodec, cached), key };
+    const remembered = this.largeMetadata.get(revision);
+    if (remembered !== undefined) return { ...remembered, key };
     const item = this.viewOf(revision);
     const change = this.decoded(
       item.length <= CHECKED_BYTES_MAX ? this.verified(item, revision) : item,
@@ -109,7 +119,10 @@ export class ChangeReader {
     );
     if (change.revision !== revision || Buffer.compare(change.key, key) !== 0)
       throw new StoreDamagedError(this.path, revision, "the record does not match the key index");
-    return { ...pairOf(change), key };
+    const { key: _, value, ...numbers } = pairOf(change);
+    if (item.length >= LARGE_RECORD_BYTES)
+      this.largeMetadata.set(revision, { ...numbers, value: BLANK.subarray(0, value.length) });
+    return { ...numbers, key, value };
   }
 
   /** Returns a record that must exist. It is verified, and valid until the next read or change. */

@@ -57,6 +57,16 @@ test("scans of ten times the cache do not evict the working set, even if each re
   assert.is(diskReads(0, 100), 0);
 });
 
+test("listings fetch a large record only once", async () => {
+  const { disk, store } = await storeOf(2, () => 100_000);
+  const metadata = () => store.changes.metadataAt(1, bytes(keyOf(0)));
+  const first = metadata();
+  disk.reads = 0;
+  const second = metadata();
+  assert.is(disk.reads, 0);
+  assert.equal({ ...second, value: second.value.length }, { ...first, value: 100_000 });
+});
+
 test("a new working set replaces the old one", async () => {
   const { diskReads } = await storeOf(600);
   for (let first = 0; first < 600; first += 100) assert.is(diskReads(first, first + 100, 4), 0);
