@@ -119,7 +119,8 @@ export class Siege {
       ...findBrokenPromises(events, servers, undefined, programs === undefined),
       ...(programs?.broken ?? []),
     ];
-    if (healingMs > HEALING_LIMIT_MS)
+    // The large values must still reach a lagging follower, and then the client that reads everything.
+    if (healingMs > HEALING_LIMIT_MS + this.victims.transferMs(2 * this.load.floodedBytes))
       broken.push(`the servers were equal only ${Math.round(healingMs)} ms after they were healed`);
     if (broken.length > 0) throw new BrokenPromiseError(broken.slice(0, BROKEN_SHOWN).join("\n"));
     await cluster.voting(...cluster.servers);

@@ -78,6 +78,12 @@ export class Victims {
     return ground;
   }
 
+  /** How long a healthy link needs for this many bytes. It is 0 unless the bandwidth is limited. */
+  transferMs(bytes: number): number {
+    const mbit = this.equipment.network?.shape.mbit || Number.POSITIVE_INFINITY;
+    return (8 * bytes) / (1_000 * mbit);
+  }
+
   get network(): VirtualNetwork {
     return present(this.equipment.network);
   }

@@ -104,6 +104,10 @@ export class Workload {
     await Promise.all(flooding);
   }
 
+  get floodedBytes(): number {
+    return this.floods * FLOOD_BYTES;
+  }
+
   /** What there was so far. */
   events(): HistoryEvent[] {
     return this.recorder.events();
