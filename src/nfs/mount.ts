@@ -12,7 +12,7 @@ import { ignoring } from "./status.ts";
 export interface NfsMountOptions extends Pick<NfsServerOptions, "onError" | "squash" | "anonymous"> {
   /**
    * The TCP port. By default, a port from 20000 to 29999 is derived from the directory's path, with any free
-   * port as the fallback.
+   * port as the fallback. A mount that is taken over keeps its port, because open files depend on it.
    */
   readonly port?: number | undefined;
   /**
@@ -88,10 +88,19 @@ export async function mountNfs(
     `${HOST}:/`,
     directory,
   ];
-  const mounted = oldPort === undefined ? failureOf(mount) : undefined;
   // The unmount is lazy, so that a shell in the directory cannot prevent it. It does not access the mount, which may
   // not respond.
   const unmount = ["umount", "-lci", directory];
+  let command = shellLine(mount);
+  const takeOver = async (): Promise<string | undefined> => {
+    const mismatch = await findMismatch(directory, files, cacheLookups);
+    if (mismatch === undefined) return undefined;
+    const failure = await failureOf(unmount);
+    if (failure === undefined) return failureOf(mount);
+    command = `${shellLine(unmount)} && ${command}`;
+    return `the existing mount ${mismatch}, and cannot be replaced: ${failure}`;
+  };
+  const mounted = oldPort === undefined ? failureOf(mount) : takeOver();
   const unmountAtExit = (): void => {
     if (portMountedAt(directory) === port) spawnSync(unmount[0]!, unmount.slice(1), AT_EXIT);
   };
@@ -111,7 +120,27 @@ export async function mountNfs(
   const active = { close, unmountAtExit };
   if (activeMounts.size === 0) startListening();
   activeMounts.add(active);
-  return { directory, port, command: shellLine(mount), failure: await mounted, close };
+  const failure = await mounted;
+  return { directory, port, command, failure, close };
+}
+
+/** Returns the reason why the existing mount cannot be reused, if there is one. The server must be running. */
+async function findMismatch(
+  directory: string,
+  files: FileSystem,
+  cacheLookups: boolean,
+): Promise<string | undefined> {
+  const flags = flagsMountedAt(directory);
+  if (files.writer !== undefined && flags.includes("ro")) return "is read-only";
+  // Such a mount still works, so it is not a failure for a user who cannot replace it.
+  if (!cacheLookups && !flags.includes("lookupcache=none") && process.getuid?.() === 0)
+    return "caches lookups";
+  // The kernel never caches statfs. A call from this process could occupy a thread that the server needs.
+  const failure = await failureOf(["env", "LC_ALL=C", "stat", "-f", directory]);
+  // Error 521 is the kernel's EBADHANDLE, which means that another kind of file system made the root's handle.
+  return /(Stale (NFS )?file handle|Unknown error 521)$/.test(failure ?? "")
+    ? "belongs to another export"
+    : undefined;
 }
 
 function startListening(): void {
@@ -150,14 +179,18 @@ async function mountPointOf(given: string): Promise<string> {
 }
 
 function portMountedAt(directory: string): number | undefined {
+  const flag = flagsMountedAt(directory).find((one) => one.startsWith("port="));
+  return flag === undefined ? undefined : Number(flag.slice("port=".length));
+}
+
+function flagsMountedAt(directory: string): string[] {
   const table = existsSync(MOUNT_TABLE) ? readFileSync(MOUNT_TABLE, "utf8") : "";
   const escaped = directory.replace(
     /[ \t\n\\]/g,
     (blank) => `\\${blank.charCodeAt(0).toString(8).padStart(3, "0")}`,
   );
   const line = table.split("\n").findLast((one) => one.startsWith(`${HOST}:/ ${escaped} nfs `));
-  const port = /,port=(\d+)/.exec(line ?? "")?.[1];
-  return port === undefined ? undefined : Number(port);
+  return line?.split(" ")[3]?.split(",") ?? [];
 }
 
 /** Runs a command. Undefined: it has succeeded. */

@@ -189,4 +189,19 @@ testThatNeeds(lackOfOtherUser(), "without root, a writer can truncate another us
   }),
 );
 
+testThatNeeds(
+  lackOfOtherUser(),
+  "without root, changing a file's group keeps the owner that is recorded in memory",
+  () =>
+    withoutRoot(0, async (nfs) => {
+      const object = await nfs.file(await nfs.root(), "file");
+      assert.is(
+        await statusOf(nfs.setattr({ object, newAttributes: sattr({ gid: SERVER_UID }), guard: null })),
+        "OK",
+      );
+      const { uid, gid } = await nfs.stat(object);
+      assert.equal([uid, gid], [0, SERVER_UID]);
+    }),
+);
+
 test.run();

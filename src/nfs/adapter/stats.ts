@@ -26,6 +26,8 @@ export function deviceNumbersOf({ rdev }: PromisesStats): FileInfo["deviceNumber
 
 /** Node.js truncates times to microseconds. Adding half of one prevents a rounding error from losing a whole one. */
 export function secondsOf(ns: bigint): number {
+  // Node.js reads a negative number as the current time, but accepts the same value as a string.
+  if (ns < 0n) return String(-secondsOf(-ns)) as unknown as number;
   return (Number(ns / 1000n) + (ns % 1_000_000_000n === 0n ? 0 : 0.5)) / 1e6;
 }
 

@@ -162,6 +162,14 @@ async function setAttributes(volume: Volume, file: PathFile, changes: FileChange
   if (mode !== undefined && !hasMode && file.type !== "symlink")
     await fs.chmod(path, isLent && file.type === "file" ? mode & ~(SET_UID | SET_GID) : mode);
   if ((atimeNs ?? mtimeNs) === undefined) return;
+  // The kernel's clock for file times lags behind Date.now(), so a file that is written next could seem older.
+  if (
+    changes.isTouch &&
+    volume.isLocal &&
+    process.platform === "linux" &&
+    (await setTimesToNow(fs, file.path))
+  )
+    return;
   try {
     await fs.lutimes(path, secondsOf(atimeNs ?? current.atimeNs), secondsOf(mtimeNs ?? current.mtimeNs));
   } catch (error) {
@@ -174,17 +182,28 @@ async function setAttributes(volume: Volume, file: PathFile, changes: FileChange
 
 /** Sets both times to now, which needs only write permission. Returns whether it has succeeded. */
 async function touch({ fs, ownerAccess, isLocal }: Volume, { path }: PathFile): Promise<boolean> {
+  if (await setTimesToNow(fs, path)) return true;
+  return isLocal && (await ownerAccess.run([path], () => runOnFile(path, "touch", []))) !== undefined;
+}
+
+async function setTimesToNow(fs: PromisesFs, path: string): Promise<boolean> {
   try {
     await fs.lutimes(nativeOf(path), UTIME_NOW, UTIME_NOW);
     return true;
   } catch {
-    return isLocal && (await ownerAccess.run([path], () => runOnFile(path, "touch", []))) !== undefined;
+    return false;
   }
 }
 
 async function setOwner({ fs, inodes, isInMemory }: Volume, file: PathFile, owner: Owner): Promise<void> {
-  await fs.lchown(nativeOf(file.path), owner.uid, owner.gid);
-  inodes.setOwner(file, isInMemory ? owner : undefined);
+  const path = nativeOf(file.path);
+  // An unchanged user or group that is recorded only in memory stays there, because the server may not store it.
+  const recorded = isInMemory ? undefined : file.inode.owner;
+  const stored = recorded === undefined ? owner : await fs.lstat(path, BIGINT);
+  const uid = owner.uid === recorded?.uid ? Number(stored.uid) : owner.uid;
+  const gid = owner.gid === recorded?.gid ? Number(stored.gid) : owner.gid;
+  await fs.lchown(path, uid, gid);
+  inodes.setOwner(file, isInMemory || uid !== owner.uid || gid !== owner.gid ? owner : undefined);
 }
 
 function requireRoom({ isInMemory }: Volume, file: PathFile, offset: number): void {

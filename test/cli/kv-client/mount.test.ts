@@ -1,3 +1,4 @@
+// test-budget-s: 20
 // test-limit-ms: 300000
 /** `kv_client mount` call by call, where it cannot mount and only serves. Linux mounts it in nfs/kernel/kernel.test.ts. */
 import { hash } from "node:crypto";
@@ -401,6 +402,14 @@ test("where it cannot mount it prints the command for root; what cannot work end
   );
   program.process.kill("SIGTERM");
   assert.is((await program.ended).code, 0);
+});
+
+test("the roots of different prefixes have different ctimes, so a takeover invalidates the cached listing", async () => {
+  const rootCtime = async (prefix: string): Promise<object> => {
+    const nfs = await mount("--hex", `--prefix=${prefix}`);
+    return (await nfs.stat(await nfs.root())).ctime;
+  };
+  assert.not.equal(await rootCtime("fe"), await rootCtime("ff"));
 });
 
 test.run();

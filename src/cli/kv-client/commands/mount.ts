@@ -1,3 +1,4 @@
+import { isUtf8 } from "node:buffer";
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { parsePosition } from "../../../kv/client/watch-position.ts";
@@ -27,7 +28,9 @@ export async function mount(
   const prefix = parseData(text, options.hex);
   // What would fail each read fails the command.
   await kv.entries({ prefix, revision, limit: 1 }).next();
-  const identity = [await clusterOf(kv, prefix, options.timeout), revision, prefix].join();
+  // Different binary prefixes can decode to the same text.
+  const exactPrefix = isUtf8(prefix) ? prefix : JSON.stringify(prefix);
+  const identity = [await clusterOf(kv, prefix, options.timeout), revision, exactPrefix].join();
   const failures = new MountFailures(revision, note);
   const keys = new Keys(kv, prefix, (error, at) => failures.onClusterError(error, at));
   const owner = {
@@ -49,6 +52,10 @@ export async function mount(
     throw new CommandFailure(ExitCode.USAGE, `${path}: ${describeSystemError(error)}${advice}`);
   });
   const { directory, command, failure } = mounted;
+  if (port && port !== mounted.port)
+    await note(
+      `--port ${port} is ignored, because the existing mount uses port ${mounted.port}; to change the port, unmount ${directory} and restart this command`,
+    );
   if (failure !== undefined) await note(`not mounted: ${failure}`);
   if (failure !== undefined && process.getuid?.() === 0)
     await note(

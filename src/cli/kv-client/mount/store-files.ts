@@ -309,7 +309,8 @@ export class StoreFiles implements FileSystem<StoreFile> {
       size: target.size,
       atimeNs: timeNs,
       mtimeNs: timeNs,
-      ctimeNs: timeNs,
+      // All views share the root's handle, so only its ctime makes Linux drop the listing of an earlier view.
+      ctimeNs: isRoot(target) ? timeNs + BigInt(this.tag) : timeNs,
       target,
       revision,
     };
