@@ -13,8 +13,11 @@ export interface StartMessage {
   readonly temporaryDirectory: string | undefined;
 }
 
-/** The time for a graceful shutdown after the application has ended. */
-const ORPHAN_TIMEOUT_MS = 5_000;
+/**
+ * The time for a graceful shutdown after the application has ended. It is shorter than a start, so that a restarted
+ * application finds the directory and the port free. Being killed loses no data.
+ */
+const ORPHAN_TIMEOUT_MS = 100;
 const REMOVE_ATTEMPTS = 10;
 
 function kill(): void {

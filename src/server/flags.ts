@@ -14,6 +14,8 @@ type OptionTypes<Options> = Readonly<Record<keyof Options, OptionType>>;
 const INTEGER: OptionType = { description: "a whole number", accepts: Number.isInteger };
 const BOOLEAN: OptionType = { description: "true or false", accepts: (value) => typeof value === "boolean" };
 const FUNCTION: OptionType = { description: "a function", accepts: (value) => typeof value === "function" };
+const STANDARD_OUTPUT = ["-", "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"];
+
 const STRING: OptionType = {
   description: "a string",
   accepts: (value) => typeof value === "string" && !value.includes("\0"),
@@ -68,7 +70,7 @@ export const SERVER_OPTIONS: OptionTypes<ServerOptions> = {
   insecure: BOOLEAN,
   audit: {
     description: "the path of a file, because an embedded server has no standard output",
-    accepts: (value) => value !== "-" && value !== "/dev/stdout" && STRING.accepts(value),
+    accepts: (value) => STRING.accepts(value) && !STANDARD_OUTPUT.includes(String(value)),
   },
   rpcbind: BOOLEAN,
   http: {

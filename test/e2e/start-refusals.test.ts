@@ -201,7 +201,7 @@ test("exit 4: the others know a server by another address than it has now", () =
     assert.is(end.code, EXIT.DISAGREEMENT);
     assert.is(
       lastLine(end),
-      `${first!.dataDir}: the cluster knows this server as ${first!.address}, not localhost:${port}; start it with that --host and --port, or with --advertise=${first!.address}`,
+      `${first!.dataDir}: the cluster knows this server as ${first!.address}, not localhost:${port}; start it with that --host and --port, or with --advertise=${first!.address} if that address reaches it. To move it, start it at the old address and run kv_client member update`,
     );
   }));
 

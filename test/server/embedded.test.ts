@@ -123,6 +123,7 @@ test("invalid options are rejected before anything is created", async () => {
     [{ peers: [9001] }, "peers must be"],
     [{ peers: ["localhost:1"] }, "port is required"],
     [{ audit: "-" }, "audit must be"],
+    [{ audit: "/dev/fd/1" }, "audit must be"],
     [{ port: 70_000 }, "--port"],
     [{ certs: join(dataDir, "missing") }, "missing"],
   ];

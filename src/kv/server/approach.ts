@@ -44,7 +44,7 @@ export function approachOf(options: ApproachOptions, identity: Identity): Approa
   if (members.length > 0) return { kind: "join", members, clusterId: cluster.id };
   throw new KvServerError(
     "DISAGREEMENT",
-    `${dataDir}: the cluster knows this server as ${address}, not ${advertise}; start it with that --host and --port, or with --advertise=${address}`,
+    `${dataDir}: the cluster knows this server as ${address}, not ${advertise}; start it with that --host and --port, or with --advertise=${address} if that address reaches it. To move it, start it at the old address and run kv_client member update`,
   );
 }
 
