@@ -3,9 +3,12 @@ import { decoded, encoded } from "./bytes.js";
 /* The URL's fragment holds what the page shows, so that links, bookmarks and the Back button work. */
 
 export function currentAddress() {
-  const [tab = "", query = ""] = location.hash.slice(1).split("?");
+  const [tab = "", query = ""] = splitAtFirst(location.hash.slice(1), "?");
   const given = new Map(
-    query.split("&").map((part) => [part.split("=")[0], decoded(part.split("=")[1] ?? "")]),
+    query.split("&").map((part) => {
+      const [name, value = ""] = splitAtFirst(part, "=");
+      return [name, decoded(value)];
+    }),
   );
   return {
     tab: tab === "leases" || tab === "locks" ? tab : "keys",
@@ -13,6 +16,12 @@ export function currentAddress() {
     key: given.get("key") || undefined,
     search: given.get("search") ?? "",
   };
+}
+
+/** @param {string} text @param {string} separator */
+function splitAtFirst(text, separator) {
+  const [first, ...rest] = text.split(separator);
+  return [first, rest.join(separator)];
 }
 
 /** @param {string} prefix @param {string | undefined} key @param {string} search */

@@ -57,7 +57,7 @@ export async function drawLocks(signal) {
       at === 0
         ? "holder"
         : `waiter ${at}${lock.more && at === lock.queue.length - 1 ? " (more follow)" : ""}`,
-      shown(field(place, "value")),
+      "value" in place || "valueHex" in place ? shown(field(place, "value")) : "(too long to show)",
       String(place.ticket),
       span(place.leftMs),
     ]),

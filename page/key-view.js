@@ -33,6 +33,8 @@ export class KeyView {
     this.rights = rights;
     this.redraw = redraw;
     forget("key");
+    // The previous key's buttons must not stay usable while this key loads, or if it fails to load.
+    byId("key").replaceChildren();
   }
 
   /** @param {AbortSignal} signal */

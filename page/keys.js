@@ -62,6 +62,7 @@ async function draw(signal) {
   fill(prefixInput, prefix);
   fill(searchInput, search);
   updateSearch();
+  if (view !== undefined && view.key !== key && !view.isEditing) view = new KeyView(key, view.rights, redraw);
   const own = new Rights(await ask("whoami", {}, { signal }));
   signal.throwIfAborted();
   rights = Object.assign(rights ?? own, own);

@@ -168,6 +168,11 @@ const BEHAVIOURS: Record<string, HttpBehaviour> = {
     await b.ask(`DELETE ${first.url.slice(4)}`);
     assert.ok((await waiting).json.ticket > first.ticket);
     assert.is(await a.outcome(`POST ${first.url.slice(4)}`), "410 GONE");
+
+    const dataKey = first.place.replace("l/1", "numbered");
+    assert.is(await a.outcome(`PUT keys/${dataKey}`), "201");
+    assert.is(await a.outcome(`DELETE places/${dataKey}`), "410 GONE");
+    assert.is(await a.outcome(`DELETE keys/${dataKey}`), "200");
   },
 
   async "a copy of a request that times out takes no lock from the copy that got it"(a, b) {

@@ -188,6 +188,26 @@ const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promis
     assert.is((await kv.get("proxied"))?.keyVersion, 1);
   },
 
+  async "a link to a key with = and ? clears the previous key's pane before it loads"(user, page, kv) {
+    await kv.put("env", "previous");
+    await kv.put("env=a?b", "linked");
+    await openKey(user, page, "env");
+    const held = await holdNext(page, /v1\/keys.*env%3d/i);
+    await page.evaluate('location.hash = "#keys?key=env=a?b"');
+    const route = await held();
+    assert.is(await page.locator("#key button").count(), 0);
+    await route.continue();
+    await user.sees("linked", "#value");
+  },
+
+  async "a lock's long value is not shown as empty"(user, page) {
+    const http = new HttpCaller(Number(new URL(page.url()).port));
+    const body = { ttlMs: 600_000, value: "x".repeat(257) };
+    assert.is(await http.outcome("POST locks/long", { body }), "201");
+    await page.evaluate('location.hash = "#locks"');
+    await user.sees("too long to show", "#holders");
+  },
+
   async "a refresh keeps the focus, and fetches no value or history again"(user, page, kv) {
     for (let version = 1; version <= 23; version++) await kv.put("calm", `version ${version}`);
     await openKey(user, page, "calm");

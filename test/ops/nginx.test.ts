@@ -74,6 +74,7 @@ testThatNeeds(
 
         for (const server of cluster.running) await server.kill("SIGKILL");
         assert.is(await http.outcome("GET keys/a"), "503 UNAVAILABLE");
+        assert.is(await http.outcome("GET events"), "503 UNAVAILABLE");
         assert.is(await http.outcome("PUT keys/a"), "504 UNCERTAIN");
         await stream.reopened();
         for (const server of cluster.servers.slice(1)) server.start();

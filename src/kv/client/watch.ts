@@ -63,7 +63,7 @@ export interface KvBatch {
 }
 
 /** How long a server is asked to wait for a change. */
-const WAIT_MS = 20_000;
+export const WAIT_MS = 20_000;
 /** How much longer than that an answer may take before another server is asked. */
 const ANSWER_MS = 5_000;
 
@@ -260,7 +260,7 @@ export class Watch {
     // Not the first call: "now" must be later than the start of this watch. Nor with a time-out of its own.
     const isShared = waitMs > 0 && limits.timeoutMs === undefined;
     const { cluster, ok } = await parts.outages.outlast(limits, () =>
-      isShared ? calls.join(`${from} ${this.name}`, limits.signal, call) : call(limits.signal),
+      isShared ? calls.join(`${from} ${waitMs} ${this.name}`, limits.signal, call) : call(limits.signal),
     );
     this.cluster = cluster;
     return ok;

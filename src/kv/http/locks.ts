@@ -1,4 +1,5 @@
 import { jsonData } from "../../base/json-data.ts";
+import type { KvEntry } from "../client/entries.ts";
 import { KvTakenError } from "../client/errors.ts";
 import type { QueueEntry } from "../client/front-end-client.ts";
 import { keyAfter, keyBytes, valueBytes } from "../client/key-value-bytes.ts";
@@ -139,9 +140,26 @@ async function renew({ kv, name }: ApiRequest): Promise<Reply> {
 
 async function release(request: ApiRequest): Promise<Reply> {
   requirePlace(request.name);
+  if (await isDataKey(request)) throw lost();
   const revision = await deleteKey(request);
   if (revision === undefined) throw lost();
   return { json: { revision } };
+}
+
+/** Returns false for a caller without read permission, who must still be able to release a lock. */
+async function isDataKey({ kv, name }: ApiRequest): Promise<boolean> {
+  try {
+    const entry = await kv.entry(name);
+    return entry !== undefined && !isPlace(entry);
+  } catch (error) {
+    if (problemOf(error)?.code === "DENIED") return false;
+    throw error;
+  }
+}
+
+/** Numbered keys look like places, but only a place has a lease without an id. */
+function isPlace({ key, lease }: KvEntry): boolean {
+  return looksLikePlace(key) && lease !== undefined && lease.id === undefined;
 }
 
 function requirePlace(name: Buffer): void {
@@ -169,7 +187,7 @@ async function show({ kv, name }: ApiRequest): Promise<Reply> {
   return { buildJson: () => json };
 }
 
-/** The first of the queue holds the lock. Numbered keys look like places, but have no lease without a name. */
+/** The first of the queue holds the lock. */
 async function queueJson(
   kv: Store,
   name: Buffer,
@@ -177,9 +195,7 @@ async function queueJson(
 ): Promise<{ queue: object[]; more: boolean }> {
   const { entries, next } = (await kv.entries({ ...queueOf(name), values: true, limit: PLACES_SHOWN }).next())
     .value!;
-  const places = entries.filter(
-    ({ key, lease }) => looksLikePlace(key) && lease !== undefined && lease.id === undefined,
-  );
+  const places = entries.filter(isPlace);
   const queue = places.map(({ createRevision: ticket, value, lease }) => ({
     ticket,
     ...(value.length <= shownBytes && jsonData("value", value)),

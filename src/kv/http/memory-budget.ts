@@ -79,6 +79,10 @@ export class MemoryBudget {
             headers: { "accept-encoding": "identity" },
           },
         );
+      if (chunked !== undefined && chunked.toLowerCase() !== "chunked")
+        throw new Problem("INVALID", `Transfer-Encoding ${chunked} is not supported; use only chunked`, {
+          status: 501,
+        });
       if ("content-range" in request.headers)
         throw new Problem("INVALID", "Content-Range is not supported; send the whole body");
       onAccepted?.();

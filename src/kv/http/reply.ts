@@ -75,8 +75,23 @@ export function writeReply(
     fields.push("content-type", contentType ?? (json ? "application/json" : "application/octet-stream"));
     fields.push("content-length", String(Buffer.byteLength(body)));
   }
-  response.writeHead(status, fields).end(body);
+  response.writeHead(status, fields);
+  if (status >= 400 && wouldCloseDuringUpload(request)) endAfterUpload(request, body);
+  else response.end(body);
   return response.writableFinished ? undefined : written(request, (done) => response.once("finish", done));
+}
+
+function wouldCloseDuringUpload({ message, response, expectsContinue }: HttpRequest): boolean {
+  return !response.shouldKeepAlive && !message.complete && !expectsContinue;
+}
+
+/**
+ * Sends the body now, but delays closing. A client that is still sending would get a reset instead of the response
+ * (RFC 9112 §9.6). The server's request timeout limits the delay.
+ */
+function endAfterUpload({ message, response }: HttpRequest, body: Uint8Array | string): void {
+  response.write(body);
+  message.once("end", () => response.end()).resume();
 }
 
 /** Waits for a write's callback, or for the connection to break, in which case Node.js drops the callback. */

@@ -7,7 +7,8 @@ import type { SessionPool } from "../client/session-pool.ts";
 /** Everything that the HTTP API needs from the client library. `FrontEndClient` implements it. */
 export type Store = KeyStore & WatchStore & LeaseStore & LockStore & SessionStore;
 
-interface KeyStore extends Pick<KvClient, "put" | "list" | "entries" | "history" | "txn" | "transact"> {
+interface KeyStore
+  extends Pick<KvClient, "put" | "list" | "entry" | "entries" | "history" | "txn" | "transact"> {
   readonly access: Pick<KvClient["access"], "whoami">;
   read(key: Uint8Array, options: KvReadOptions): Promise<RevisionedRead>;
 }

@@ -46,11 +46,14 @@ export class WatchReader<Encoded extends object> {
     this.signal.addEventListener("abort", () => kv.lines.giveBack(this.line));
   }
 
-  /** Waits for the next page that has at least one batch, and returns it encoded. */
-  async next(): Promise<Encoded> {
+  /**
+   * Waits for the next page that has at least one batch, and returns it encoded.
+   * @param waitMs  returns how long the next call to the store may wait before it reports its progress
+   */
+  async next(waitMs?: () => number): Promise<Encoded> {
     try {
       for (;;) {
-        let encoded = await this.readIfRoom();
+        let encoded = await this.readIfRoom(waitMs?.());
         if (encoded === "must queue") encoded = await this.queueAndRead();
         if (encoded !== "empty") return encoded;
       }
@@ -59,10 +62,10 @@ export class WatchReader<Encoded extends object> {
     }
   }
 
-  private async readIfRoom(): Promise<Encoded | "empty" | "must queue"> {
+  private async readIfRoom(waitMs: number | undefined): Promise<Encoded | "empty" | "must queue"> {
     // Reading the state does not wait for a change, so memory can be reserved first.
     if (this.watch.isInState) return "must queue";
-    const page = await this.watch.read(this.line);
+    const page = await this.watch.read(this.line, waitMs);
     this.isEstablished = true;
     if (this.queue.isFull) return "must queue";
     const bytes = pageBytes(page);

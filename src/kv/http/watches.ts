@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { changeJson } from "../client/json-views.ts";
-import type { KvBatch, KvWatchOptions } from "../client/watch.ts";
+import { type KvBatch, type KvWatchOptions, WAIT_MS } from "../client/watch.ts";
 import { realClock } from "../front/real-ports.ts";
 import { KV_WAIT_MAX_MS } from "../gen/kv.ts";
 import { Problem, problemOf } from "./problem.ts";
@@ -16,6 +16,7 @@ export const WATCH_ROUTES: readonly Route[] = [
 ];
 
 const DEFAULT_WAIT_MS = 30_000;
+const SHORTEST_WAIT_MS = 64;
 const RETRY = "retry: 1000\n";
 const LATE = Symbol("late");
 
@@ -70,11 +71,23 @@ async function poll(request: ApiRequest): Promise<Reply> {
   });
   let page = await firstPage(reader, request.timeoutMs);
   while (!page.hasChanges) {
-    const next = await within(endMs - realClock.nowMs(), reader.next());
+    const next = await within(
+      endMs - realClock.nowMs(),
+      reader.next(() => storeWaitMs(endMs)),
+    );
     if (next === LATE) break;
     page = next;
   }
   return page.reply;
+}
+
+/**
+ * The store reports progress only when a wait ends. The waits get shorter towards the end of a poll, so that it returns
+ * a recent position. They are powers of two, because only polls with equal waits share a call.
+ */
+function storeWaitMs(endMs: number): number {
+  const remainingMs = Math.max(endMs - realClock.nowMs() - SHORTEST_WAIT_MS, SHORTEST_WAIT_MS);
+  return Math.min(WAIT_MS, 2 ** Math.floor(Math.log2(remainingMs)));
 }
 
 /** Server-sent events: one for each revision, whose id is the position after it. */

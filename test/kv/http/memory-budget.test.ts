@@ -71,6 +71,7 @@ test("an interrupted body is rejected and its memory is released", async () => {
 test("compressed and partial bodies are rejected", async () => {
   const sendWith = (header: IncomingHttpHeaders) =>
     upload(new MemoryBudget(), { ...CHUNKED, ...header }, ["abc"]);
+  assert.ok(isProblem(501)(await sendWith({ "transfer-encoding": "gzip, chunked" })));
   assert.ok(isProblem(415)(await sendWith({ "content-encoding": "gzip" })));
   assert.ok(isProblem(400)(await sendWith({ "content-range": "bytes 0-2/9" })));
 });

@@ -143,4 +143,19 @@ testThatNeeds(
   },
 );
 
+test("RFC 9112 §9.6: a client that sends its whole body before it reads still gets the rejection", () =>
+  serve(
+    async () => plain(413, "too large"),
+    undefined,
+    async (port) => {
+      const body = Buffer.alloc(8 << 20);
+      const socket = connect(port, "127.0.0.1");
+      socket.write(
+        `PUT / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: ${body.length}\r\n\r\n`,
+      );
+      await once(socket.end(body), "finish");
+      assert.match((await socket.toArray()).join(""), "HTTP/1.1 413");
+    },
+  ));
+
 test.run();

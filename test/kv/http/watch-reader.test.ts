@@ -58,29 +58,52 @@ for (const [name, options, expected] of [
   });
 }
 
+function answer(
+  kv: object,
+  routePath: string,
+  search: string,
+  watchPages = new CallQueue({ nowMs: () => 0, after: () => () => {} }),
+) {
+  const route = WATCH_ROUTES.find(({ path }) => path === routePath)!;
+  const request: Partial<Omit<ApiRequest, "kv">> & { kv: typeof kv } = {
+    kv,
+    watchPages,
+    query: new Query(search, route.parameters),
+    headers: {},
+    timeoutMs: 1_000,
+    beginWait: () => new AbortController().signal,
+    compute: async (work) => work(),
+  };
+  return route.answer(request as unknown as ApiRequest);
+}
+
 test("a stream that waits its turn for longer than the request timeout is not refused", () =>
   withStoppedTime(async (pass) => {
     const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
     await cluster.elect();
     const kv = cluster.kvClient(cluster.random, { servers: cluster.servers.map(({ address }) => address) });
-    const route = WATCH_ROUTES.find(({ path }) => path === "events")!;
     const watchPages = new CallQueue({ nowMs: () => 0, after: () => () => {} });
     watchPages.tryAdmit(BYTES_IN_FLIGHT_MAX);
-    const request: Partial<Omit<ApiRequest, "kv">> & { kv: typeof kv } = {
-      kv,
-      watchPages,
-      query: new Query("state", route.parameters),
-      headers: {},
-      timeoutMs: 1_000,
-      beginWait: () => new AbortController().signal,
-      compute: async (work) => work(),
-    };
-    const reply = route.answer(request as unknown as ApiRequest);
+    const reply = answer(kv, "events", "state", watchPages);
     await cluster.advance(500);
     pass(2_000);
     watchPages.release(BYTES_IN_FLIGHT_MAX);
     const { events } = await cluster.complete(reply, "the stream starts");
     assert.match(String(await events!()), "event: ready");
+    kv.close();
+  }));
+
+test("a poll of a quiet key returns a position after the writes to other keys", () =>
+  withStoppedTime(async (pass) => {
+    const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
+    await cluster.elect();
+    const kv = cluster.kvClient(cluster.random, { servers: cluster.servers.map(({ address }) => address) });
+    const reply = answer(kv, "watch", "key=quiet&waitMs=5000");
+    await cluster.advance(500);
+    const { revision } = await cluster.complete(kv.put("other", ""), "written");
+    await cluster.advance(4_400);
+    pass(5_000);
+    assert.match(String((await reply).body), `:${revision}"`);
     kv.close();
   }));
 
