@@ -1,5 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { KvLeases } from "../../../src/kv/client/leases.ts";
 import { withLocalServer } from "../../support/local-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 
@@ -11,5 +12,39 @@ test("ttl distinguishes an expiring key, a permanent key and a missing key", () 
     assert.is((await runKvClient(server, ["ttl", "permanent"])).stdout, "none\n");
     assert.is((await runKvClient(server, ["ttl", "missing"])).exitCode, 1);
   }));
+
+for (const command of [[""], ["true", "caf\ufffd"]])
+  test(`put rejects the command ${JSON.stringify(command)}`, () =>
+    withLocalServer(async (server) => {
+      assert.is((await runKvClient(server, ["put", "k", "1", "--ttl=1h", "--", ...command])).exitCode, 2);
+    }));
+
+for (const other of [undefined, "theirs"])
+  test(`after its lease ends, put with a command ${other ? "keeps another client's value" : "writes the key again"}`, () =>
+    withLocalServer(async (server) => {
+      const { renewUntilGone } = KvLeases.prototype;
+      KvLeases.prototype.renewUntilGone = async (id) => {
+        KvLeases.prototype.renewUntilGone = renewUntilGone;
+        if (other) await server.kv.put("k", other);
+        await server.kv.leases.revoke(id);
+      };
+      let stop = (): void => {};
+      const interrupt = new Promise<void>((resolve) => {
+        stop = resolve;
+      });
+      const read = async (): Promise<string | undefined> => (await server.kv.get("k"))?.value.toString();
+      let whileRunning: string | undefined;
+      const write = async (note: string | Uint8Array): Promise<void> => {
+        if (!String(note).includes("again")) return;
+        whileRunning = await read();
+        stop();
+      };
+      await runKvClient(server, ["put", "k", "mine", "--ttl=1h", "--", "sleep", "600"], {
+        interrupt,
+        stderr: { isTerminal: false, write },
+      });
+      assert.is(whileRunning, other ?? "mine");
+      assert.is(await read(), other);
+    }));
 
 test.run();

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvLease } from "../../../kv/client/leases.ts";
@@ -5,40 +6,96 @@ import { CommandEnd, CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { runJob } from "../job/job-runner.ts";
 
+/** A key that exists while a command runs. */
+export interface RegisteredKey {
+  readonly key: Buffer;
+  readonly ttlMs: number;
+  put(lease: KvLease): Promise<unknown>;
+  /** Writes the key after its lease has ended. Rejects with a `KvConflictError` if it belongs to another client. */
+  putAgain(lease: KvLease): Promise<unknown>;
+}
+
+const CHECK_EVERY_MAX_MS = 60_000;
+
+class Registration {
+  private readonly kv: KvClient;
+  private readonly target: RegisteredKey;
+  /** The newest lease, whose put may have failed. */
+  private granted: KvLease | undefined;
+  /** The lease of the last successful put. */
+  private held: KvLease | undefined;
+  private wasDeleted = false;
+
+  constructor(kv: KvClient, target: RegisteredKey) {
+    this.kv = kv;
+    this.target = target;
+  }
+
+  async register(put: RegisteredKey["put"]): Promise<void> {
+    // If an uncertain put was applied, its key would look like the key of another client.
+    if (this.granted !== this.held) await this.kv.leases.revoke(this.granted!.id);
+    this.granted = await this.kv.leases.grant(this.target.ttlMs, { keepAlive: false });
+    await put(this.granted);
+    this.held = this.granted;
+  }
+
+  async keep({ note }: CommandContext, signal: AbortSignal): Promise<void> {
+    for (;;) {
+      await this.kv.leases.renewUntilGone(this.held!.id, { signal });
+      if (signal.aborted) return;
+      if (this.wasDeleted) return note("another client deleted the key, so it is not written again");
+      try {
+        await this.register(this.target.putAgain);
+        await note("the key had expired, and was written again");
+      } catch (error) {
+        if (!(error instanceof KvError)) throw error;
+        if (error.code === "CONFLICT")
+          return note("another client wrote the key, so it is not written again");
+        // The next renewal waits for the servers, and finds the lease gone again.
+        if (!["UNAVAILABLE", "UNCERTAIN", "GONE"].includes(error.code)) throw error;
+      }
+    }
+  }
+
+  /** A deletion can be distinguished from an expiry only while the lease exists. */
+  async detectDeletion(signal: AbortSignal): Promise<void> {
+    const { kv, target } = this;
+    while (!this.wasDeleted) {
+      await sleep(Math.min(target.ttlMs / 3, CHECK_EVERY_MAX_MS), undefined, { signal });
+      const { id } = this.held!;
+      try {
+        if ((await kv.get(target.key)) === undefined)
+          this.wasDeleted = (await kv.leases.renew(id)) !== undefined;
+      } catch (error) {
+        if (!(error instanceof KvError)) throw error;
+        if (error.code === "DENIED") return;
+      }
+    }
+  }
+
+  async end(): Promise<void> {
+    await this.granted?.end();
+  }
+}
+
 /**
- * Keeps a key for as long as a command runs, and exits with the command's exit code. A key whose lease has ended
- * meanwhile is put again; where that is refused, the command is ended.
+ * Keeps a key for as long as a command runs, and exits with the command's exit code. A key that has expired
+ * is put again; if that is refused, the command is ended.
  */
 export async function runRegistered(
   context: CommandContext,
   kv: KvClient,
-  ttlMs: number,
-  put: (lease: KvLease) => Promise<unknown>,
+  target: RegisteredKey,
   toRun: readonly string[],
 ): Promise<void> {
-  let lease: KvLease | undefined;
-  const register = async (): Promise<void> => {
-    lease = await kv.leases.grant(ttlMs, { keepAlive: false });
-    await put(lease);
-  };
+  const registration = new Registration(kv, target);
   const ended = new AbortController();
   const lost = new AbortController();
-  const keep = async (): Promise<void> => {
-    for (;;) {
-      await kv.leases.renewUntilGone(lease!.id, { signal: ended.signal });
-      if (ended.signal.aborted) return;
-      await context.note("the key has expired; writing it again");
-      const expired = lease;
-      await register().catch((error: unknown) => {
-        // The next renewal waits for the servers, and finds it gone again.
-        if (!(error instanceof KvError) || !["UNAVAILABLE", "UNCERTAIN"].includes(error.code)) throw error;
-        lease = expired;
-      });
-    }
-  };
   try {
-    await register();
-    keep().catch((error: unknown) => lost.abort(error));
+    await registration.register(target.put);
+    Promise.all([registration.keep(context, ended.signal), registration.detectDeletion(ended.signal)]).catch(
+      (error: unknown) => lost.abort(error),
+    );
     const { code } = await runJob(context, toRun, { stop: lost.signal });
     if (lost.signal.aborted)
       throw new CommandFailure(
@@ -48,6 +105,6 @@ export async function runRegistered(
     if (code !== 0) throw new CommandEnd(code);
   } finally {
     ended.abort();
-    await lease?.end();
+    await registration.end();
   }
 }

@@ -2,6 +2,7 @@ import type { Command } from "commander";
 import type { KvPutOptions } from "../../../kv/client/call-options.ts";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
+import type { KvLease } from "../../../kv/client/leases.ts";
 import { KV_VALUE_MAX, type KvPutOk, type KvReplicasOk } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { commandAfterDashes } from "../arguments/dashes.ts";
@@ -27,6 +28,7 @@ export interface PutOptions {
 const REPLICAS_TIMEOUT_MS = 1_000;
 /** A slower write was delayed by something other than distance. */
 const DISTANCE_MAX_MS = 5_000;
+const CANNOT_CREATE = "the lease has expired, and --if-exists prevents creating the key again";
 
 export async function put(
   context: CommandContext,
@@ -55,7 +57,12 @@ export async function put(
     );
   if (toRun.length > 0) {
     const { runRegistered } = await import("./put-while.ts");
-    return runRegistered(context, kv, ttlMs!, (own) => putWith({ lease: own }), toRun);
+    const putFirst = (own: KvLease): Promise<KvPutOk> => putWith({ lease: own });
+    const putAgain = async (own: KvLease): Promise<KvPutOk> => {
+      if (ifExists) throw new CommandFailure(ExitCode.NO, CANNOT_CREATE);
+      return ifRevision === undefined ? kv.put(key, value, { lease: own, ifRevision: 0 }) : putFirst(own);
+    };
+    return runRegistered(context, kv, { key, ttlMs: ttlMs!, put: putFirst, putAgain }, toRun);
   }
   const startMs = performance.now();
   const ok = await putWith({

@@ -58,6 +58,14 @@ export class JobRunner {
   private readonly guardian: Socket;
 
   constructor(context: CommandContext, command: readonly string[]) {
+    if (command[0] === "")
+      throw new CommandFailure(ExitCode.USAGE, "the name of the command to run is empty");
+    // Node has already replaced invalid bytes, so the command would get a different argument.
+    if (command.some((word) => word.includes("\ufffd")))
+      throw new CommandFailure(
+        ExitCode.USAGE,
+        "the command and its arguments must be UTF-8, without U+FFFD; put the command in a script",
+      );
     this.context = context;
     this.command = command;
     const env = { ...process.env, NODE_OPTIONS: "" };
