@@ -88,6 +88,13 @@ test("expiry that release 0.3.0 did not record is unknown, and that release stil
     await exitsWith(0, server, `rollback --prefix k/ --to ${old} --assume-permanent`);
     await restartWith(released);
     assert.equal(await contents(kv, "k/"), ["changed=1", "same=1"]);
+    // The key of unknown expiry comes after more deletions than fit in one transaction.
+    const { revision } = await kv.put("m/z", "1");
+    await kv.delete("m/z");
+    for (let batch = 0; batch < 5; batch++)
+      await fill(kv, `m/${batch}/`, Object.fromEntries(Array.from({ length: 1000 }, (_, at) => [at, ""])));
+    await exitsWith(1, server, `rollback --prefix m/ --to ${revision}`);
+    assert.is(await kv.count({ prefix: "m/" }), 5000);
   } finally {
     kv.close();
     await server.kill("SIGKILL");

@@ -16,7 +16,7 @@ import { type BulkResult, printSteps } from "./summary.ts";
 export interface BulkChange {
   readonly dryRun: boolean;
   readonly policy: ExpiryPolicy;
-  /** Set if a key of unknown expiry stops the change, provided that nothing has been written yet. */
+  /** Set if a key of unknown expiry stops the change before its first write. `describe` may then run twice. */
   readonly needsKnownExpiry?: boolean;
   /** The number of keys to process, if it is known. */
   readonly total?: number;
@@ -96,7 +96,7 @@ class Attempt {
       const { written, deleted, transactions } = writer.counts;
       if (transactions > 0)
         await context.note(
-          `${written} written and ${deleted} deleted before the failure; run the same command again to finish`,
+          `at least ${written} written and ${deleted} deleted before the failure; run the same command again to finish`,
         );
       throw error;
     }
@@ -136,7 +136,7 @@ class Attempt {
     const { change, held } = this;
     const { skipped } = this.plan;
     if (skipped.has(CHANGED)) throw conflict(KEYS_CHANGED);
-    this.requireKnownExpiry();
+    this.requireKnownExpiry(this.plan);
     if (change.dryRun || held.length === 0) return this.stream(held);
     try {
       await this.writer.writeAtomically(held, change.unchanged);
@@ -153,7 +153,7 @@ class Attempt {
         ExitCode.REFUSED,
         `nothing written: the change does not fit in one transaction (${limit}); ${tooLargeAdvice}`,
       );
-    this.requireKnownExpiry();
+    if (this.change.needsKnownExpiry) await this.checkAllExpiries();
     this.isAtomic = false;
     await this.context.note(
       `this change is not atomic: it needs several transactions, starting after revision ${this.plan.revision}. If it is interrupted, run the same command again.`,
@@ -161,8 +161,17 @@ class Attempt {
     await this.stream(this.held.splice(0));
   }
 
-  private requireKnownExpiry(): void {
-    if (!this.change.needsKnownExpiry || !this.plan.skipped.has(UNKNOWN_EXPIRY)) return;
+  /** Plans the whole change without applying it, because a key on a later page can stop it too. */
+  private async checkAllExpiries(): Promise<void> {
+    const plan = new Plan(this.plan.revision, this.change.policy);
+    for await (const _ of this.change.describe(plan)) {
+      plan.takeSteps();
+      this.requireKnownExpiry(plan);
+    }
+  }
+
+  private requireKnownExpiry(plan: Plan): void {
+    if (!this.change.needsKnownExpiry || !plan.skipped.has(UNKNOWN_EXPIRY)) return;
     throw new CommandFailure(
       ExitCode.NO,
       "nothing written: the expiry of some keys is unknown; add --assume-permanent if they had no lease",

@@ -20,6 +20,8 @@ type Guard = (txn: AnyTransaction) => void;
 const BATCH_STEPS = KV_OPS_MAX / 2;
 const BATCH_BYTES = 512 << 10;
 const CONCURRENT_BATCHES = 4;
+/** Slower batches are sent one at a time, because they would time out if they shared a slow link. */
+const FAST_BATCH_MS = 750;
 
 export function bytesOf({ writes }: Step): number {
   return writes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
@@ -45,6 +47,7 @@ export class StepWriter {
   /** The batch size shrinks to the server's limit. By default, etcd accepts 128 operations in a transaction. */
   private stepsMax = BATCH_STEPS;
   private tooLarge: SkipReason | undefined;
+  private concurrency = 1;
   private expectsEmptyRanges = true;
 
   constructor(reader: StoreReader, plan: Plan) {
@@ -73,7 +76,7 @@ export class StepWriter {
       this.batch.push(step);
       this.batchBytes += bytesOf(step);
       if (this.batch.length >= this.stepsMax || this.batchBytes >= BATCH_BYTES)
-        await this.send(CONCURRENT_BATCHES);
+        await this.send(this.concurrency);
     }
   }
 
@@ -93,7 +96,10 @@ export class StepWriter {
   }
 
   private async send(concurrency: number): Promise<void> {
-    const writing = this.writeBatch(this.batch);
+    const startMs = performance.now();
+    const writing = this.writeBatch(this.batch).then(() => {
+      this.concurrency = performance.now() - startMs < FAST_BATCH_MS ? CONCURRENT_BATCHES : 1;
+    });
     writing.catch(() => {});
     this.running.push(writing);
     this.batch = [];

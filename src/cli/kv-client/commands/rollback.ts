@@ -77,7 +77,7 @@ export async function rollback(
     tooLargeAdvice:
       undo !== undefined && !options.batches ? "add --batches to use several transactions" : undefined,
     attempts: 1,
-    needsKnownExpiry: true,
+    needsKnownExpiry: !options.assumePermanent,
     revision: async () => before,
     describe: (plan) => restore(plan, versions, replaceExpiring === true),
   });
