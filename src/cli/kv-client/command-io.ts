@@ -1,4 +1,4 @@
-import { writeFileSync } from "node:fs";
+import { fstatSync, writeFileSync } from "node:fs";
 import { Socket } from "node:net";
 import { isUnderNohup } from "../../base/nohup.ts";
 import { describeSystemError, errnoOf } from "../../base/system-error.ts";
@@ -87,9 +87,20 @@ export function processIo(): ProcessIo {
   return {
     stdout: new StreamOutput(() => process.stdout),
     stderr: new StreamOutput(() => process.stderr),
-    stdin: () => process.stdin,
+    stdin: standardInput,
     orInterrupted: interrupts(),
   };
+}
+
+/** Node replaces input that it cannot read with an empty stream. */
+function standardInput(): AsyncIterable<Uint8Array> {
+  const stats = fstatSync(0);
+  if (stats.isDirectory() || stats.isBlockDevice())
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      "standard input is a directory or a block device; use a file or a pipe",
+    );
+  return process.stdin;
 }
 
 const INTERRUPTS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;

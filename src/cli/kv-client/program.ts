@@ -2,7 +2,7 @@ import { Command } from "commander";
 import { SOFTWARE } from "../../base/version.ts";
 import { parseCommandLine } from "../command-line.ts";
 import { CommandEnd, ExitCode } from "../exit-codes.ts";
-import { rejectJoinedVersionFlag } from "./arguments/dashes.ts";
+import { rejectJoinedVersionFlag, rejectLostOptions } from "./arguments/dashes.ts";
 import { addGlobalOptions, completeOptions, globalOptionsOf } from "./arguments/global-options.ts";
 import type { Command as TypedCommand } from "./arguments/typed-commander.ts";
 import { UsageError } from "./arguments/usage-error.ts";
@@ -99,6 +99,7 @@ export function buildProgram(
   const program = new Command("kv_client")
     .description("Reads and writes a Sundial cluster, a replicated key-value store.")
     .on("option:version", (): void => rejectJoinedVersionFlag(program))
+    .hook("preSubcommand", (_program, command) => rejectLostOptions(command))
     .version(SOFTWARE, "-V, --version", "print the version")
     .helpOption("-h, --help", "print this help")
     .commandsGroup("Tools:")

@@ -146,4 +146,11 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
   });
 }
 
+test("a directory as standard input is not an empty value", async () => {
+  const command = [process.execPath, ...RUN_MAIN, "--server=127.0.0.1:25399", "put", "k", "-"];
+  const { code, stderr } = await end(spawn("sh", ["-c", '"$@" < .', "sh", ...command]));
+  assert.is(code, 2);
+  assert.match(stderr, "directory");
+});
+
 test.run();

@@ -16,6 +16,28 @@ export function rejectJoinedVersionFlag(program: Command): void {
 }
 
 /**
+ * commander takes any word as the value of an option, so `--exclude $UNSET --dry-run` would not be a dry run. It also
+ * keeps only the last of several prefixes. This makes both a usage error.
+ */
+export function rejectLostOptions(command: Command): void {
+  for (const option of command.options.filter(({ required }) => required)) {
+    const isSinglePrefix = option.name().endsWith("prefix") && option.parseArg === undefined;
+    let first: string | undefined;
+    command.on(`option:${option.name()}`, (value: string) => {
+      const joined = `${option.long}=${value}`;
+      const isOption = value === "--help" || command.options.some(({ long }) => long === value.split("=")[0]);
+      if (isOption && !typedWords(command).includes(joined))
+        command.error(
+          `error: ${option.long} needs a value, but is followed by ${value}; if that is the value, write ${joined}`,
+        );
+      first ??= value;
+      if (isSinglePrefix && value !== first)
+        command.error(`error: ${option.long} can be given only once; run the command for each prefix`);
+    });
+  }
+}
+
+/**
  * Separates the keys from the command to run. commander forgets where `--` stood. If no key stands before
  * `--`, it announces a key that begins with a dash, and the command follows after a second `--`.
  */

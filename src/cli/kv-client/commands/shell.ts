@@ -77,11 +77,17 @@ interface ParsedLine {
 
 function parseLine(program: Command, line: string): ParsedLine {
   const text = line.replace(/^\s*kv_client\s/, "").trimEnd();
-  const { words: typed, open } = shellLine(text);
+  const { words: typed, open, isContinued } = shellLine(text);
   // Users of redis-cli write SET and GET.
   const words = typed.map((word, at) => (at === 0 && !word.startsWith("-") ? word.toLowerCase() : word));
   const name = completionState(program, words).command.name();
   if (open !== undefined) return { words, name, problem: `the closing ${open} is missing` };
+  if (isContinued)
+    return {
+      words,
+      name,
+      problem: "the line ends with a backslash; write the whole command on one line, or quote the backslash",
+    };
   if (words[0] === "shell") return { words, name, problem: "cannot start a shell inside a shell" };
   const argumentsBefore = (at: number): number => completionState(program, words.slice(0, at)).position;
   const ambiguous = STORING_COMMANDS.includes(name) ? ambiguousWord(text, argumentsBefore) : undefined;

@@ -6,6 +6,8 @@ export interface ShellLine {
   readonly lastAt: number;
   /** The quote that is not closed yet. */
   readonly open: string | undefined;
+  /** True if the line ends with a backslash that has nothing to escape. */
+  readonly isContinued: boolean;
 }
 
 export function shellLine(line: string): ShellLine {
@@ -22,10 +24,11 @@ export function shellLine(line: string): ShellLine {
     else {
       const escapes =
         character === "\\" && (open === undefined || (open === '"' && /["\\$`]/.test(line[at + 1] ?? "")));
-      words[words.length - 1] += escapes ? (line[++at] ?? "") : character;
+      if (escapes && at === line.length - 1) return { words, lastAt, open, isContinued: true };
+      words[words.length - 1] += escapes ? line[++at]! : character;
     }
   }
-  return { words, lastAt, open };
+  return { words, lastAt, open, isContinued: false };
 }
 
 /** As it has to be typed after the quote that is open, or outside of quotes. */
