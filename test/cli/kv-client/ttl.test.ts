@@ -13,11 +13,15 @@ test("ttl distinguishes an expiring key, a permanent key and a missing key", () 
     assert.is((await runKvClient(server, ["ttl", "missing"])).exitCode, 1);
   }));
 
-for (const command of [[""], ["true", "caf\ufffd"]])
-  test(`put rejects the command ${JSON.stringify(command)}`, () =>
-    withLocalServer(async (server) => {
-      assert.is((await runKvClient(server, ["put", "k", "1", "--ttl=1h", "--", ...command])).exitCode, 2);
-    }));
+test("put rejects an empty command, and warns about an argument that may not have been UTF-8", () =>
+  withLocalServer(async (server) => {
+    const put = (...command: string[]) =>
+      runKvClient(server, ["put", "k", "1", "--ttl=1h", "--", ...command]);
+    assert.is((await put("")).exitCode, 2);
+    const { exitCode, stderr } = await put("true", "caf\ufffd");
+    assert.is(exitCode, 0);
+    assert.match(stderr, "UTF-8");
+  }));
 
 for (const other of [undefined, "theirs"])
   test(`after its lease ends, put with a command ${other ? "keeps another client's value" : "writes the key again"}`, () =>

@@ -16,13 +16,11 @@ export function rejectJoinedVersionFlag(program: Command): void {
 }
 
 /**
- * commander takes any word as the value of an option, so `--exclude $UNSET --dry-run` would not be a dry run. It also
- * keeps only the last of several prefixes. This makes both a usage error.
+ * commander takes any word as the value of an option, so `--exclude $UNSET --dry-run` would not be a dry run. This
+ * makes it a usage error.
  */
 export function rejectLostOptions(command: Command): void {
   for (const option of command.options.filter(({ required }) => required)) {
-    const isSinglePrefix = option.name().endsWith("prefix") && option.parseArg === undefined;
-    let first: string | undefined;
     command.on(`option:${option.name()}`, (value: string) => {
       const joined = `${option.long}=${value}`;
       const isOption = value === "--help" || command.options.some(({ long }) => long === value.split("=")[0]);
@@ -30,9 +28,6 @@ export function rejectLostOptions(command: Command): void {
         command.error(
           `error: ${option.long} needs a value, but is followed by ${value}; if that is the value, write ${joined}`,
         );
-      first ??= value;
-      if (isSinglePrefix && value !== first)
-        command.error(`error: ${option.long} can be given only once; run the command for each prefix`);
     });
   }
 }

@@ -57,8 +57,6 @@ export async function importPairs(
       throw usage(
         "--delete-others needs a file or a directory, because a broken pipe looks like a shorter list",
       );
-    if (source.tree !== undefined && options.prefix && options.addPrefix && !options.stripPrefix)
-      throw usage("--prefix and --add-prefix both add a prefix to the keys of a directory; give only one");
     if (source.tree !== undefined && !context.options.hex) requireSeparator(options);
     await importInput(context, new ImportInput(source, selection), selection, options);
   } catch (error) {

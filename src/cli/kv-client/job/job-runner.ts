@@ -60,11 +60,10 @@ export class JobRunner {
   constructor(context: CommandContext, command: readonly string[]) {
     if (command[0] === "")
       throw new CommandFailure(ExitCode.USAGE, "the name of the command to run is empty");
-    // Node has already replaced invalid bytes, so the command would get a different argument.
+    // Node has already replaced invalid bytes, and they cannot be told from a real U+FFFD.
     if (command.some((word) => word.includes("\ufffd")))
-      throw new CommandFailure(
-        ExitCode.USAGE,
-        "the command and its arguments must be UTF-8, without U+FFFD; put the command in a script",
+      void context.note(
+        "bytes in the command that are not UTF-8 become U+FFFD; a script keeps them unchanged",
       );
     this.context = context;
     this.command = command;
