@@ -54,6 +54,21 @@ class AsyncioClient(unittest.IsolatedAsyncioTestCase):
         while await self.kv.count(Span.prefix(f"{name}/")) != length:
             await asyncio.sleep(0.005)
 
+    async def test_a_watch_advances_although_every_read_is_cancelled_before_the_response(self) -> None:
+        watch = await self.kv.watch(Span.key("impatient"))
+        await self.kv.put("impatient", "value")
+
+        async def read_impatiently() -> bytes:
+            while True:
+                read = asyncio.ensure_future(anext(watch))
+                await asyncio.sleep(0)
+                if not read.cancel():
+                    return read.result().value
+                await asyncio.wait([read])
+                await asyncio.sleep(0.005)
+
+        self.assertEqual(await asyncio.wait_for(read_impatiently(), 60), b"value")
+
     async def test_cancelling_at_any_await_leaves_no_lock_and_no_waiter(self) -> None:
         async def work() -> None:
             async with self.kv.lock("steps", ttl=LONG), self.kv.lease(LONG) as lease:

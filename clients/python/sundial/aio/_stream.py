@@ -7,8 +7,9 @@ from typing import Any, TypeVar
 
 from .._core.cluster import TIMEOUT_MAX, checked_timeout
 from .._core.engine import Engine, Operation
+from .._core.pending_fetch import PendingFetch
 from .._core.source import Source
-from .._errors import ClosedError, UnavailableError, WaitTimeoutError
+from .._errors import ClosedError, WaitTimeoutError
 
 T = TypeVar("T")
 
@@ -16,7 +17,7 @@ T = TypeVar("T")
 class Stream(AsyncIterator[T]):
     """The items of a watch or a listing, for `async for`.
 
-    A stream starts with the first iteration. To start it earlier, await it or use it in `async with`. It makes
+    A stream starts with the first iteration. To start it earlier, await it or use it in `async with`. It starts
     requests only while a task waits for it, so it need not be closed. After an error or a cancellation, the next
     iteration continues at the same position.
     """
@@ -31,6 +32,7 @@ class Stream(AsyncIterator[T]):
         self._timeout = timeout
         self._items: deque[T] = deque()
         self._reading: Operation | None = None
+        self._pending: PendingFetch | None = None
         self._has_started = False
         self._is_closed = False
 
@@ -57,6 +59,8 @@ class Stream(AsyncIterator[T]):
         self._items.clear()
         if self._reading is not None:
             self._reading.stop()
+        if self._pending is not None:
+            await self._pending.cancel()
 
     async def _fill(self) -> None:
         await self._read_until(lambda: bool(self._items))
@@ -70,20 +74,34 @@ class Stream(AsyncIterator[T]):
         with Operation(self._engine(), "wait" if waits else "call", self._timeout) as operation:
             self._reading = operation
             try:
-                while not is_enough() and not self._source.is_done:
-                    items = await self._source.fetch(operation)
-                    if self._is_closed:
-                        return
-                    self._items.extend(items)
-                    self._has_started = True
+                while not is_enough() and not self._source.is_done and not self._is_closed:
+                    if waits and self._has_started:
+                        await self._fetch_in_background(operation)
+                    else:
+                        await self._fetch(operation)
                     if not waits:
                         operation.restart_timeout()
             except ClosedError:
                 if not self._is_closed:
                     raise
-            except UnavailableError as error:
-                if waits and self._has_started and operation.time_left <= 0:
-                    raise WaitTimeoutError(f"nothing arrived within {operation.timeout:g} seconds") from error
-                raise
             finally:
                 self._reading = None
+
+    async def _fetch(self, operation: Operation) -> None:
+        items = await self._source.fetch(operation)
+        if not self._is_closed:
+            self._items.extend(items)
+            self._has_started = True
+
+    async def _fetch_in_background(self, reader: Operation) -> None:
+        reader.require_running()
+        pending = self._pending = self._pending or PendingFetch(reader.engine, self._fetch)
+        if pending.engine is not reader.engine:
+            await pending.cancel()
+            self._pending = None
+            return
+        if not await pending.wait(reader):
+            raise WaitTimeoutError(f"nothing arrived within {reader.timeout:g} seconds")
+        self._pending = None
+        if pending.error is not None:
+            raise pending.error
