@@ -7,9 +7,12 @@ import os
 import selectors
 import sys
 import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 # A forked child starts its own loop. It keeps the parent's loop here, so that no finalizer touches shared sockets.
 _loops: dict[int, asyncio.AbstractEventLoop] = {}
+_thread_ids: dict[asyncio.AbstractEventLoop, int] = {}
 # The keys are a process id and a thread id.
 _caller_driven: dict[tuple[int, int], CallerDrivenLoop] = {}
 
@@ -20,6 +23,17 @@ else:
     from selectors import PollSelector as _BaseSelector  # type: ignore[assignment]
 
 
+@contextmanager
+def hidden_loop() -> Iterator[None]:
+    """Wraps a call during which gevent runs other greenlets. Django refuses to work if they see a running loop."""
+    loop = asyncio.get_running_loop()
+    asyncio._set_running_loop(None)
+    try:
+        yield
+    finally:
+        asyncio._set_running_loop(loop)
+
+
 class _Selector(_BaseSelector):
     """Keeps the loop isolated under gevent, where its "thread" is a greenlet in the application's thread."""
 
@@ -28,14 +42,11 @@ class _Selector(_BaseSelector):
         self._pid = os.getpid()
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
-        # Other greenlets run during this call. Django, for example, refuses to work if they see a running loop.
-        loop = asyncio.get_running_loop()
-        asyncio._set_running_loop(None)
-        ready = super().select(timeout)
-        if os.getpid() != self._pid:
-            # Unlike a thread, a greenlet survives fork(). It must not read the parent's replies or renew its locks.
-            threading.Event().wait()
-        asyncio._set_running_loop(loop)
+        with hidden_loop():
+            ready = super().select(timeout)
+            if os.getpid() != self._pid:
+                # Unlike a thread, a greenlet survives fork(). It must not read the parent's replies or renew its locks.
+                threading.Event().wait()
         return ready
 
 
@@ -62,6 +73,14 @@ def background_loop() -> asyncio.AbstractEventLoop:
     return _loops[pid]
 
 
+def is_inside(loop: asyncio.AbstractEventLoop) -> bool:
+    """Whether `loop` is running the caller. Under gevent, greenlets share the running loop but not the thread id."""
+    if isinstance(loop, CallerDrivenLoop):
+        return loop.is_running()
+    return _thread_ids.get(loop) == threading.get_ident()
+
+
 def _run(loop: asyncio.AbstractEventLoop) -> None:
+    _thread_ids[loop] = threading.get_ident()
     loop.run_forever()
     loop.close()

@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine
 from contextvars import Context
 from typing import Any, Generic, TypeVar
 
-from ._background import CallerDrivenLoop, background_loop
+from ._background import CallerDrivenLoop, background_loop, is_inside
 from ._core.engine import CLEANUP_WAIT
 from ._errors import CancelledError, ClosedError, UncertainError
 
@@ -49,7 +49,7 @@ def run(work: Coroutine[Any, Any, T], cancel: Cancellation | None = None) -> T:
         if sys.is_finalizing():
             raise ClosedError("the interpreter is exiting")
         loop = background_loop()
-        if asyncio._get_running_loop() is loop:
+        if is_inside(loop):
             raise RuntimeError("a finalizer or log handler cannot make a blocking call on the client's own thread")
     except BaseException:
         work.close()
@@ -61,7 +61,7 @@ def run_cleanup(work: Coroutine[Any, Any, None], cancel: Cancellation | None = N
     """Like `run`, but also safe in finalizers, which can run on the background thread or after it has ended."""
     if sys.is_finalizing():
         work.close()
-    elif asyncio._get_running_loop() is (loop := background_loop()):
+    elif is_inside(loop := background_loop()):
         asyncio.run_coroutine_threadsafe(work, loop)
     else:
         _Job(loop, work).run(cancel)

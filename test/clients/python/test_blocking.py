@@ -16,6 +16,7 @@ from support import ADDRESS, LONG, eventually, interrupted_by, succeeds_in_child
 
 import sundial
 from sundial import Branch, Span, check, op
+from sundial._background import background_loop
 
 
 class BlockingClient(unittest.TestCase):
@@ -25,6 +26,20 @@ class BlockingClient(unittest.TestCase):
 
     def wait_for_queue(self, name: str, length: int) -> None:
         eventually(lambda: self.kv.count(Span.prefix(f"{name}/")) == length)
+
+    def test_a_call_works_while_the_background_loop_is_visible_as_under_gevent(self) -> None:
+        asyncio._set_running_loop(background_loop())
+        try:
+            self.assertIsNone(self.kv.get("greenlet"))
+        finally:
+            asyncio._set_running_loop(None)
+
+    def test_a_branch_keeps_the_checks_of_an_iterator(self) -> None:
+        checks: Any = iter([check.exists("iterated")])
+        branch = Branch(when=checks, then=[op.put("iterated", "")])
+        for _ in range(2):
+            with self.assertRaises(sundial.ConflictError):
+                self.kv.txn(branch)
 
     def test_a_forked_child_has_sessions_of_its_own(self) -> None:
         self.kv.add("forked", 1)

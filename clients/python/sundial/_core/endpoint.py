@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable
 
 from .. import _rpc_messages as messages
+from .._background import hidden_loop
 from .._sockets import Target, parse_address, resolve
 from ..gen.kv import KV_PROGRAM, KV_V1
 from .cluster import Cluster
@@ -42,7 +43,9 @@ class Endpoint:
         if self.address.startswith("unix:"):
             targets: list[Target] = [(socket.AF_UNIX, self.address.removeprefix("unix:"))]
         else:
-            targets = await asyncio.wrap_future(resolve(self._host, self._port))
+            with hidden_loop():
+                lookup = resolve(self._host, self._port)
+            targets = await asyncio.wrap_future(lookup)
         return await self._connect_to_any(targets)
 
     async def _connect_to_any(self, targets: list[Target]) -> tuple[socket.socket, Target]:

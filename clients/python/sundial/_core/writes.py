@@ -29,6 +29,12 @@ class Branch:
     when: Sequence[kv.KvCheck] = ()
     then: Sequence[kv.KvOp] = ()
 
+    def __post_init__(self) -> None:
+        # A generator would be empty on its second use, which would make a retry unconditional.
+        for name in ("when", "then"):
+            if not isinstance(items := getattr(self, name), Sequence):
+                object.__setattr__(self, name, tuple(items))
+
 
 async def put(operation: Operation, key: bytes, value: bytes, if_revision: int | None) -> int:
     args = kv.KvPutArgs(NO_SESSION, 0, key, value, _condition(if_revision))
