@@ -149,10 +149,24 @@ func (c *Client) beginRelease(ctx context.Context) (_ context.Context, end func(
 	return c.admitUntil(ctx, c.open, &c.releases)
 }
 
+type seriesKey struct{}
+
+// beginSeries admits a series of calls that each have their own timeout. Shutdown lets all of them run.
+func (c *Client) beginSeries(ctx context.Context) (_ context.Context, end func(), _ error) {
+	if err := c.admit(ctx, c.accepting, &c.operations); err != nil {
+		return nil, nil, err
+	}
+	return context.WithValue(ctx, seriesKey{}, true), c.operations.Done, nil
+}
+
 // beginUnqueued admits an operation that has Config.Timeout for all of its requests. Shutdown lets it finish, and
 // Close cancels its requests.
 func (c *Client) beginUnqueued(ctx context.Context) (_ context.Context, end func(), _ error) {
-	if err := c.admit(ctx, c.accepting, &c.operations); err != nil {
+	gate := c.accepting
+	if ctx.Value(seriesKey{}) != nil {
+		gate = c.open
+	}
+	if err := c.admit(ctx, gate, &c.operations); err != nil {
 		return nil, nil, err
 	}
 	return &operation{ctx, time.Now().Add(c.config.Timeout)}, c.operations.Done, nil

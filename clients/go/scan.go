@@ -77,6 +77,11 @@ func (c *Client) Keys(ctx context.Context, span Span, options ...ReadOption) ite
 
 // Count returns the number of keys in a range.
 func (c *Client) Count(ctx context.Context, span Span, options ...ReadOption) (count uint64, _ error) {
+	ctx, end, err := c.beginSeries(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer end()
 	for page, err := range c.pages(ctx, listArgs(span, wire.KV_LIST_COUNT, options), false) {
 		if err != nil {
 			return 0, err

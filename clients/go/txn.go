@@ -78,6 +78,11 @@ func sumOf(done Done, err error) (int64, error) {
 // DeleteSpan deletes a key range of any size in batches of 1000 keys. It returns the number of deleted keys, even if
 // it also returns an error.
 func (c *Client) DeleteSpan(ctx context.Context, span Span) (deleted int64, _ error) {
+	ctx, end, err := c.beginSeries(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer end()
 	for {
 		done, err := c.Txn(ctx, Do(DeleteSpan(span, wire.KV_OPS_MAX)))
 		if err != nil {

@@ -381,3 +381,29 @@ func TestCloseLeavesNoQueueEntryAndNoGoroutine(t *testing.T) {
 		time.Sleep(10 * time.Millisecond)
 	}
 }
+
+func TestShutdownLetsDeleteSpanFinish(t *testing.T) {
+	client := connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	for batch := range 4 {
+		var puts []kv.Op
+		for n := range 1000 {
+			puts = append(puts, kv.Put(fmt.Sprintf("series/%d/%d", batch, n), nil))
+		}
+		_, err := client.Txn(ctx, kv.Do(puts...))
+		is(t, err, nil)
+	}
+	result := make(chan error, 1)
+	go func() {
+		_, err := client.DeleteSpan(ctx, kv.Prefix("series/"))
+		result <- err
+	}()
+	for len(result) == 0 {
+		left, err := client.Count(ctx, kv.Prefix("series/"))
+		is(t, err, nil)
+		if left < 4000 {
+			break
+		}
+	}
+	is(t, client.Shutdown(ctx), nil)
+	is(t, <-result, nil)
+}
