@@ -71,6 +71,7 @@ export class KeepAlive {
     this.renew = renew;
     this.since = since;
     this.validMs = validMs;
+    checkBeforeReads(this.lost.signal, () => this.checkClock());
     this.look();
   }
 
@@ -160,6 +161,19 @@ export class KeepAlive {
     this.end();
     this.warned.abort();
     this.lost.abort(new KvLostError(`${this.what} is lost: ${why}`));
+  }
+}
+
+/** Runs `check` whenever the state of `signal` is read, because the application may keep the signal in a variable. */
+function checkBeforeReads(signal: AbortSignal, check: () => void): void {
+  for (const name of ["aborted", "reason", "throwIfAborted"]) {
+    Object.defineProperty(signal, name, {
+      configurable: true,
+      get: (): unknown => {
+        check();
+        return Reflect.get(AbortSignal.prototype, name, signal);
+      },
+    });
   }
 }
 

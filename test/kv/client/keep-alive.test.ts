@@ -65,11 +65,15 @@ test("a loss during synchronous work is reported before any timer runs", () => {
       async () => TTL_MS,
     );
   const observed = keep();
+  const saved = keep().signal;
+  const savedForThrow = keep().signal;
   const closed = keep();
   closed.close();
   closed.throwIfExpired();
   ms = TTL_MS;
   assert.ok(observed.signal.aborted);
+  assert.ok(saved.aborted);
+  assert.throws(() => savedForThrow.throwIfAborted(), /is lost/);
   assert.throws(() => closed.throwIfExpired(), /is lost/);
 });
 
