@@ -29,6 +29,8 @@ const WRITES_AFTER = 50;
 const UP = /: (cluster formed|joined the cluster|back in the cluster): /;
 /** From the moment that all servers are up to servers that are equal, and at rest. */
 const HEALING_LIMIT_MS = 30_000;
+/** That time includes the clients' last steps, and reading all keys page by page. */
+const HEALING_ROUND_TRIPS = 150;
 const BROKEN_SHOWN = 20;
 
 /** A fault that was done and put right again. */
@@ -120,7 +122,10 @@ export class Siege {
       ...(programs?.broken ?? []),
     ];
     // The large values must still reach a lagging follower, and then the client that reads everything.
-    if (healingMs > HEALING_LIMIT_MS + this.victims.transferMs(2 * this.load.floodedBytes))
+    if (
+      healingMs >
+      HEALING_LIMIT_MS + this.victims.networkMs(2 * this.load.floodedBytes, HEALING_ROUND_TRIPS)
+    )
       broken.push(`the servers were equal only ${Math.round(healingMs)} ms after they were healed`);
     if (broken.length > 0) throw new BrokenPromiseError(broken.slice(0, BROKEN_SHOWN).join("\n"));
     await cluster.voting(...cluster.servers);

@@ -78,10 +78,10 @@ export class Victims {
     return ground;
   }
 
-  /** How long a healthy link needs for this many bytes. It is 0 unless the bandwidth is limited. */
-  transferMs(bytes: number): number {
-    const mbit = this.equipment.network?.shape.mbit || Number.POSITIVE_INFINITY;
-    return (8 * bytes) / (1_000 * mbit);
+  /** How long a healthy link needs for this traffic. It is 0 on the default links. */
+  networkMs(bytes: number, roundTrips: number): number {
+    const { mbit = 0, rttMs = 0 } = this.equipment.network?.shape ?? {};
+    return roundTrips * rttMs + (mbit === 0 ? 0 : (8 * bytes) / (1_000 * mbit));
   }
 
   get network(): VirtualNetwork {
