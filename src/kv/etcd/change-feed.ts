@@ -2,8 +2,7 @@ import type { KeySpan } from "../arguments.ts";
 import { bytesOf } from "../model/pairs.ts";
 import { SpanIndex } from "../model/span-index.ts";
 import { EtcdError } from "./errors.ts";
-import type { EtcdParts } from "./reader.ts";
-import { type EtcdRevision, revisionsFrom } from "./revisions.ts";
+import { type EtcdRevision, revisionsFrom, type WatchParts } from "./revisions.ts";
 
 /** Recent changes are kept for watchers that are between two calls. Older ones are asked of etcd again. */
 const KEPT_BYTES = 32 << 20;
@@ -26,7 +25,7 @@ export class ChangeFeed {
   through: number;
   /** Why it has ended. */
   failure: unknown;
-  private readonly parts: EtcdParts;
+  private readonly parts: WatchParts;
   private readonly kept: EtcdRevision[] = [];
   private keptBytes = 0;
   private readonly index = new SpanIndex<FeedListener>();
@@ -39,7 +38,7 @@ export class ChangeFeed {
     | undefined;
 
   /** @param present  etcd's revision */
-  constructor(parts: EtcdParts, present: number, withPrevious: boolean) {
+  constructor(parts: WatchParts, present: number, withPrevious: boolean) {
     this.parts = parts;
     this.after = present;
     this.through = present;
@@ -101,7 +100,7 @@ export class ChangeFeed {
   }
 
   private async follow(withPrevious: boolean): Promise<void> {
-    const { etcd, rights } = this.parts;
+    const { etcd } = this.parts;
     while (this.failure === undefined) {
       // The call is to get a stream. When one that has worked breaks, the time begins again.
       await etcd.persist(etcd.newCall(), "watch", async (connection, envelope) => {
@@ -110,7 +109,7 @@ export class ChangeFeed {
         const query = { after: this.through, withPrevious, signal: this.stream.signal };
         let hasWorked = false;
         try {
-          for await (const revisions of revisionsFrom(connection, envelope, rights, query)) {
+          for await (const revisions of revisionsFrom(connection, envelope, this.parts, query)) {
             hasWorked = true;
             this.take(revisions);
           }

@@ -47,6 +47,8 @@ export class EtcdEndpoint {
   readonly control: EtcdConnection;
   /** The shortest duration of the last three probes. A single pause of the member does not affect it. */
   roundTripMs = 0;
+  /** Whether the last probe reached a gRPC proxy. */
+  isProxy = false;
   private readonly options: EndpointOptions;
   private readonly probes = new Map<
     EtcdConnection,
@@ -68,6 +70,10 @@ export class EtcdEndpoint {
 
   get isLoggedIn(): boolean {
     return this.token !== undefined;
+  }
+
+  get hasToken(): boolean {
+    return this.isLoggedIn && this.token !== "";
   }
 
   /** Runs `work` with a token. If etcd rejects the token, the next call logs in again. */
@@ -135,6 +141,7 @@ export class EtcdEndpoint {
     this.latestDurationsMs = [clock.nowMs() - startMs, ...this.latestDurationsMs.slice(0, 2)];
     this.roundTripMs = Math.min(...this.latestDurationsMs);
     // A gRPC proxy lists itself, without an id.
+    this.isProxy = list?.members.some(({ id }) => id === "0") ?? false;
     const voters = list?.members.filter(({ id, isLearner }) => id !== "0" && !isLearner).map(({ id }) => id);
     const cluster = {
       id: status.header!.clusterId,

@@ -58,7 +58,7 @@ export class EtcdEngine implements KnownRights {
     const basics = partsFor(etcd);
     const forRenewals = { ...basics, reads: new GatheredReads(etcd, basics.rights, "renewal") };
     const waits = new Waits(options.watchersLimit);
-    const watchers = new EtcdWatchers(basics, waits, limits.rangeBytes);
+    const watchers = new EtcdWatchers({ ...basics, random }, waits, limits.rangeBytes);
     const parts = {
       ...basics,
       waits,

@@ -108,7 +108,7 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
     /(etcdserver|auth): permission denied/,
     "DENIED",
     KV_INVALID,
-    "etcd denied permission to the gateway's user. That user needs access to these keys and to the prefix __sundial/, read access to all keys for watches, and the root role for compaction",
+    "etcd denied permission to the gateway's user. That user needs access to these keys and to the prefix __sundial/, read access to all keys for watches and lease lists, and the root role for compaction",
   ],
   [/corrupt cluster/, "CORRUPT", KV_UNAVAILABLE, ETCD_CORRUPT],
   [/database space exceeded/, "NO_SPACE", KvStatus.KV_NO_SPACE, ETCD_FULL],

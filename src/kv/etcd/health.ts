@@ -15,6 +15,9 @@ export type EtcdEvent =
   /** The gateway cannot go on; the process must end. */
   | { readonly kind: "failed"; readonly error: unknown };
 
+const PROXY_WITH_PASSWORD =
+  "with password authentication, recent versions of etcd grpc-proxy do not renew leases or locks, and can stall watches; list etcd's members in --etcd instead of the proxy";
+
 const LOOK_MS = 1_000;
 /** To count keys etcd walks over all of them. That may take this share of its time. */
 const COUNTING_SHARE = 0.01;
@@ -25,7 +28,7 @@ export class EtcdHealth {
   private readonly onEvent: (event: EtcdEvent) => void;
   private told: string | undefined;
   private revision = 0;
-  private readonly warnedVersions = new Set<string>();
+  private readonly warnings = new Set<string>();
   private counted = { keys: 0, againMs: 0 };
   private cancel: () => void = () => {};
   private isStopped = false;
@@ -112,9 +115,15 @@ export class EtcdHealth {
   }
 
   private warnIfUntested(version: string): void {
-    if (traitsOf(version).isTested || this.warnedVersions.has(version)) return;
-    this.warnedVersions.add(version);
-    const message = `etcd ${version} has not been tested with this gateway, which supports etcd ${TESTED_VERSIONS}`;
+    if (traitsOf(version).isTested) return;
+    this.warnOnce(
+      `etcd ${version} has not been tested with this gateway, which supports etcd ${TESTED_VERSIONS}`,
+    );
+  }
+
+  private warnOnce(message: string): void {
+    if (this.warnings.has(message)) return;
+    this.warnings.add(message);
     this.onEvent({ kind: "etcdProblem", message });
   }
 
@@ -138,6 +147,8 @@ export class EtcdHealth {
     const cluster = await this.parts.members.look();
     if (this.isStopped) return;
     for (const version of cluster.versions) this.warnIfUntested(version);
+    if (this.parts.etcd.endpoints.some(({ isProxy, hasToken }) => isProxy && hasToken))
+      this.warnOnce(PROXY_WITH_PASSWORD);
     const version = cluster.versions.join(" and ");
     const strays = this.parts.etcd.pin.id === undefined ? [] : cluster.strays;
     const away = cluster.members

@@ -1,8 +1,7 @@
 import { KvStatus } from "../gen/kv.ts";
 import type { ChangeFeed } from "./change-feed.ts";
 import { hasCode, Refused } from "./errors.ts";
-import type { EtcdParts } from "./reader.ts";
-import { type EtcdRevision, revisionsFrom } from "./revisions.ts";
+import { type EtcdRevision, revisionsFrom, type WatchParts } from "./revisions.ts";
 import type { WatchAnswer } from "./watch-answer.ts";
 
 /** For each watch that is behind, etcd reads all later revisions into its memory. */
@@ -37,10 +36,10 @@ interface Pass {
 
 /** Changes that are older than a feed has. Calls share a pass that has not come to their revision yet. */
 export class EtcdHistory {
-  private readonly parts: EtcdParts;
+  private readonly parts: WatchParts;
   private readonly passes = new Set<Pass>();
 
-  constructor(parts: EtcdParts) {
+  constructor(parts: WatchParts) {
     this.parts = parts;
   }
 
@@ -128,10 +127,10 @@ export class EtcdHistory {
   }
 
   private run(pass: Pass): Promise<void> {
-    const { etcd, rights } = this.parts;
+    const { etcd } = this.parts;
     return etcd.persist(etcd.newCall(), "watch", async (connection, envelope) => {
       const query = { after: pass.through, withPrevious: pass.withPrevious, signal: pass.end.signal };
-      for await (const revisions of revisionsFrom(connection, envelope, rights, query)) {
+      for await (const revisions of revisionsFrom(connection, envelope, this.parts, query)) {
         if (revisions.length === 0) continue;
         pass.latest = revisions;
         pass.after = pass.through;

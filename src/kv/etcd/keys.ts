@@ -1,8 +1,9 @@
 import { crc32 } from "node:zlib";
 import type { KeySpan } from "../arguments.ts";
-import { KvStatus } from "../gen/kv.ts";
+import { KV_KEY_MAX, KvStatus } from "../gen/kv.ts";
 import { endOfPrefix } from "../key-prefix.ts";
 import { toLatin1 } from "../model/latin1.ts";
+import type { Random } from "../ports.ts";
 import { Refused } from "./errors.ts";
 
 /*
@@ -17,6 +18,7 @@ const ZERO = Buffer.of(0);
 
 export const NO_KEY: Uint8Array = new Uint8Array(0);
 export const ACCESS_KEY: Buffer = Buffer.from(`${PREFIX}access`);
+export const PROGRESS_KEY: Buffer = Buffer.from(`${PREFIX}progress`);
 
 /** Keys as etcd names them. */
 export interface EtcdRange {
@@ -24,7 +26,13 @@ export interface EtcdRange {
   readonly rangeEnd: Uint8Array;
 }
 
-export const ALL_KEYS: EtcdRange = { key: ZERO, rangeEnd: ZERO };
+/**
+ * Returns a range that contains every valid key, and differs from all other ranges. etcd's gRPC proxy merges watches
+ * of equal ranges even if one is still catching up, and that watch then loses the rest of its history.
+ */
+export function uniqueRangeOfAllKeys(random: Random): EtcdRange {
+  return { key: ZERO, rangeEnd: Buffer.concat([Buffer.alloc(KV_KEY_MAX, 0xff), random.bytes(16)]) };
+}
 
 export function sessionKey(session: Uint8Array): Buffer {
   return Buffer.from(`${PREFIX}session/${Buffer.from(session).toString("hex")}`);

@@ -85,7 +85,8 @@ export function etcdLeaseAnswers(
       // etcd ends the late ones by itself.
       const ids = new Set(onlyLate ? [] : leases.map(leaseIdOf));
       // A large call may not finish in time. When it comes again, it goes on with the leases that are left.
-      const left = ids.size <= AT_ONCE ? [...ids] : (await allIds(etcd, call)).filter((id) => ids.has(id));
+      const existing = ids.size <= AT_ONCE ? undefined : await allIds(etcd, call).catch(unless("DENIED"));
+      const left = existing?.filter((id) => ids.has(id)) ?? [...ids];
       await someAtOnce(left, async (id) => {
         const { keys } = await stateOf(etcd, call, id);
         if (

@@ -9,7 +9,7 @@ import {
   KvStanding,
 } from "../gen/kv.ts";
 import type { EtcdClient } from "./client.ts";
-import { type EtcdEndpoint, UNKNOWN_LEADER } from "./endpoint.ts";
+import { type EtcdEndpoint, type MemberReport, UNKNOWN_LEADER } from "./endpoint.ts";
 import { ETCD_CORRUPT, ETCD_FULL } from "./errors.ts";
 
 /** A member of etcd, and what it has said of itself; undefined: it did not answer. */
@@ -68,7 +68,11 @@ export class EtcdMembers {
       .sort(([, a], [, b]) => Number(b.status.header!.raftTerm) - Number(a.status.header!.raftTerm));
     // Any other member would hand each write on to this one.
     if (leading !== undefined) this.etcd.prefer(leading[0]);
-    const list = (leading ?? named.find(([, { members }]) => members !== undefined))?.[1].members;
+    const listing = [...(leading === undefined ? [] : [leading]), ...named].filter(
+      ([, { members }]) => members !== undefined,
+    );
+    const source = listing.find(([{ isProxy }]) => !isProxy) ?? listing[0];
+    const list = source && membersAt(...source);
     this.known = [...(list ?? this.known)]
       .sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }))
       .slice(0, KV_MEMBERS_MAX);
@@ -86,8 +90,8 @@ export class EtcdMembers {
       .flatMap(({ status }) => status ?? [])
       .sort((a, b) => Number(b.raftIndex) - Number(a.raftIndex));
     const leader = statuses.find((status) => status.leader !== "0")?.leader;
-    const number =
-      leader === UNKNOWN_LEADER ? KV_LEADER_UNTOLD : this.known.findIndex(({ id }) => id === leader) + 1;
+    const isLeaderHidden = leader === UNKNOWN_LEADER || (leader !== undefined && source?.[0].isProxy);
+    const number = isLeaderHidden ? KV_LEADER_UNTOLD : this.known.findIndex(({ id }) => id === leader) + 1;
     const versions = [...new Set(all.map(({ version }) => version))]
       .filter((version) => version !== "")
       .sort();
@@ -113,6 +117,15 @@ export class EtcdMembers {
     for (const url of urls) if (!this.others.has(url)) this.others.set(url, this.etcd.unlistedEndpoint(url));
     return [...this.others.values()];
   }
+}
+
+/** A gRPC proxy hides the member list, so it stands in for the member that responded through it. */
+function membersAt(
+  { isProxy, url }: EtcdEndpoint,
+  { members, status }: MemberReport,
+): MemberReport["members"] {
+  if (!isProxy) return members;
+  return [{ id: status.header!.memberId, name: "", clientUrls: [url], peerUrls: [], isLearner: false }];
 }
 
 function seen(

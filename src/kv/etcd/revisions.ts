@@ -1,10 +1,17 @@
 import { type KvEvent, KvEventKind, type KvPair } from "../gen/kv.ts";
+import type { Random } from "../ports.ts";
 import type { Envelope, EtcdConnection } from "./connection.ts";
 import { compactedAt, etcdErrorOf, hasCode } from "./errors.ts";
-import { ACCESS_KEY, ALL_KEYS, isReserved } from "./keys.ts";
+import { ACCESS_KEY, isReserved, uniqueRangeOfAllKeys } from "./keys.ts";
 import { pairOf } from "./pair.ts";
-import { WATCH } from "./protocol.ts";
-import type { StoredRights } from "./stored-rights.ts";
+import { RANGE, WATCH } from "./protocol.ts";
+import type { EtcdParts } from "./reader.ts";
+
+const TOKEN_CHECK_TIMEOUT_MS = 2_000;
+
+export interface WatchParts extends EtcdParts {
+  readonly random: Random;
+}
 
 /** All changes of one revision, without those of reserved keys. */
 export interface EtcdRevision {
@@ -30,7 +37,7 @@ export interface RevisionsQuery {
 export async function* revisionsFrom(
   connection: EtcdConnection,
   envelope: Envelope,
-  rights: StoredRights,
+  parts: WatchParts,
   query: RevisionsQuery,
 ): AsyncGenerator<EtcdRevision[], void> {
   let { after } = query;
@@ -40,7 +47,7 @@ export async function* revisionsFrom(
       for await (const [revisions, isWhole] of watchAll(
         connection,
         envelope,
-        rights,
+        parts,
         { ...query, after },
         fragment,
       )) {
@@ -58,16 +65,27 @@ export async function* revisionsFrom(
 async function* watchAll(
   connection: EtcdConnection,
   envelope: Envelope,
-  rights: StoredRights,
+  { rights, random }: WatchParts,
   { after, withPrevious, signal }: RevisionsQuery,
   fragment: boolean,
 ): AsyncGenerator<[EtcdRevision[], boolean], void> {
   // It begins one early: etcd lets a watch begin at the compacted revision, whose deletions it may have lost.
-  const create = { ...ALL_KEYS, startRevision: Math.max(1, after), prevKv: withPrevious, fragment };
+  const create = {
+    ...uniqueRangeOfAllKeys(random),
+    startRevision: Math.max(1, after),
+    prevKv: withPrevious,
+    fragment,
+  };
   const revisions: EtcdRevision[] = [];
   for await (const response of connection.stream(WATCH, [{ create }], envelope, signal)) {
     if (response.compactRevision !== "0") throw compactedAt(Number(response.compactRevision));
-    if (response.canceled) throw etcdErrorOf(connection.url, response.cancelReason);
+    if (response.canceled) {
+      const error = etcdErrorOf(connection.url, response.cancelReason);
+      // Older versions of etcd also deny a watch whose token has expired. A read then fails with TOKEN_OLD.
+      if (error.code === "DENIED")
+        await connection.ask(RANGE, { key: ACCESS_KEY, countOnly: true }, envelope, TOKEN_CHECK_TIMEOUT_MS);
+      throw error;
+    }
     for (const { type, kv, prevKv } of response.events) {
       const pair = owned(kv);
       const revision = pair.modRevision;

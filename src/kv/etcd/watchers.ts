@@ -7,19 +7,23 @@ import { ChangeFeed } from "./change-feed.ts";
 import { hasCode, Refused } from "./errors.ts";
 import { type EtcdCall, within } from "./etcd-call.ts";
 import { EtcdHistory } from "./history.ts";
-import { type EtcdParts, EtcdReader } from "./reader.ts";
-import type { EtcdRevision } from "./revisions.ts";
+import { PROGRESS_KEY } from "./keys.ts";
+import { TXN } from "./protocol.ts";
+import { EtcdReader } from "./reader.ts";
+import type { EtcdRevision, WatchParts } from "./revisions.ts";
 import type { Waits } from "./waits.ts";
 import { WatchAnswer } from "./watch-answer.ts";
 
 /** A feed that nobody has asked for in this time is ended. No call waits that long. */
 const IDLE_MS = 2 * KV_WAIT_MAX_MS;
+/** How long a call waits for an existing revision before it suspects that a proxy hides it. */
+const HIDDEN_AFTER_MS = 500;
 const RESTORED = "etcd was restored or replaced, and its revision has decreased; read the keys again";
 const BEHIND = "timed out waiting for changes from etcd; retry, or try another gateway";
 
 /** KV_WATCH: recent and coming changes from a shared feed, older ones from etcd's history. */
 export class EtcdWatchers {
-  private readonly parts: EtcdParts;
+  private readonly parts: WatchParts;
   private readonly history: EtcdHistory;
   private readonly waits: Waits;
   private readonly limitBytes: number;
@@ -28,8 +32,10 @@ export class EtcdWatchers {
 
   /** The highest revision that etcd has had, until it is there again; -1: it has not gone back. */
   private lostUntil = -1;
+  /** The revision that the pending or completed write of `PROGRESS_KEY` is known to follow. */
+  private markedAfter = 0;
 
-  constructor(parts: EtcdParts, waits: Waits, limitBytes: number) {
+  constructor(parts: WatchParts, waits: Waits, limitBytes: number) {
     this.parts = parts;
     this.history = new EtcdHistory(parts);
     this.waits = waits;
@@ -53,7 +59,7 @@ export class EtcdWatchers {
       if (answer.next <= feed.after) {
         const { next: first } = answer;
         const read = (late: AbortSignal): Promise<void> =>
-          this.history.read(answer, feed, withPrevious, late);
+          this.ensureProgress(feed.after, this.history.read(answer, feed, withPrevious, late));
         await call.aside(() => within(clock, call.leftMs + endMs - clock.nowMs(), read, signal));
         if (answer.next === first && !answer.isFull) throw new Refused(KvStatus.KV_UNAVAILABLE, BEHIND);
         if (answer.next <= feed.after) return;
@@ -85,6 +91,7 @@ export class EtcdWatchers {
   /** etcd has gone back from this revision. Whoever has watched it until then would miss changes. */
   restored(revision: number): void {
     this.lostUntil = Math.max(this.lostUntil, revision);
+    this.markedAfter = 0;
     this.end(new Refused(KvStatus.KV_OTHER_CLUSTER, RESTORED));
   }
 
@@ -147,10 +154,28 @@ export class EtcdWatchers {
     }
   }
 
+  /**
+   * A gRPC proxy with a namespace hides the revisions of other namespaces, and does not report progress on request.
+   * If the wait for `revision` is slow, this writes a reserved key, so that the watch receives a later revision.
+   */
+  private ensureProgress(revision: number, waiting: Promise<void>): Promise<void> {
+    const { etcd } = this.parts;
+    if (!etcd.endpoints.some(({ isProxy }) => isProxy)) return waiting;
+    const cancel = etcd.clock.after(HIDDEN_AFTER_MS, () => {
+      if (revision <= this.markedAfter) return;
+      this.markedAfter = revision;
+      etcd.ask(etcd.newCall(), "repeatable", TXN, { success: [{ put: { key: PROGRESS_KEY } }] }).catch(() => {
+        // The waiting call times out, and its retry writes the key again.
+        this.markedAfter = 0;
+      });
+    });
+    return waiting.finally(cancel);
+  }
+
   /** An answer without changes means that there were none. */
   private async confirmSilence(call: EtcdCall, feed: ChangeFeed): Promise<void> {
     const present = feed.failure === undefined ? await this.present(call) : 0;
-    await feed.reach(present, call.leftMs);
+    await this.ensureProgress(present, feed.reach(present, call.leftMs));
     // That the feed has fallen behind a compaction says nothing of this caller, who asks again.
     if (hasCode(feed.failure, "COMPACTED")) return;
     if (feed.failure !== undefined) throw feed.failure;

@@ -7,25 +7,110 @@ import { connect, createServer, type IncomingHttpHeaders } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvStatus } from "../../../src/kv/gen/kv.ts";
-import { start } from "../../support/child-programs.ts";
+import { EtcdMembers } from "../../../src/kv/etcd/members.ts";
+import { revisionsFrom } from "../../../src/kv/etcd/revisions.ts";
+import { KV_LEADER_UNTOLD, KvStatus } from "../../../src/kv/gen/kv.ts";
+import { type RunningProgram, start } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
-import { ETCD, testWithEtcd } from "../../support/real-etcd.ts";
+import { ETCD, type RealEtcd, testWithEtcd } from "../../support/real-etcd.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { inProcess } from "./support.ts";
+
+async function startProxy(
+  etcd: RealEtcd,
+  ...flags: string[]
+): Promise<{ url: string; proxy: RunningProgram }> {
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const proxy = start([
+    ETCD,
+    "grpc-proxy",
+    "start",
+    `--endpoints=127.0.0.1:${etcd.ports[0]}`,
+    `--listen-addr=${address}`,
+    `--advertise-client-url=${address}`,
+    `--data-dir=${scratchDirectory()}`,
+    ...flags,
+  ]);
+  return { url: `http://${address}`, proxy };
+}
+
+testWithEtcd(
+  "a proxy counts as a reachable member, and cannot merge the gateway's watches",
+  {},
+  async (real) => {
+    const { url, proxy } = await startProxy(real);
+    await inProcess([url], async (parts) => {
+      const { etcd, reader } = parts;
+      await reader().read();
+      const members = new EtcdMembers(etcd);
+      await eventually("the proxy is reachable and has a leader", async () => {
+        const cluster = await members.look();
+        return (cluster.members[0]?.seat.reachable && cluster.leader === KV_LEADER_UNTOLD) || undefined;
+      });
+      // The proxy merges only watches of equal ranges.
+      const { watches } = etcd.endpoints[0]!;
+      const stream = watches.stream.bind(watches);
+      const sent = new Set<string>();
+      watches.stream = (method, requests, ...rest) => {
+        sent.add(JSON.stringify(requests));
+        return stream(method, requests, ...rest);
+      };
+      const end = new AbortController();
+      const query = { after: 1, withPrevious: false, signal: end.signal };
+      for (let count = 0; count < 2; count++)
+        await revisionsFrom(watches, { token: "", needsLeader: false }, parts, query).next();
+      end.abort();
+      assert.is(sent.size, 2);
+    }).finally(() => proxy.process.kill("SIGKILL"));
+  },
+);
+
+testWithEtcd("a watch passes the revisions that a proxy's namespace hides", {}, async (etcd) => {
+  const { url, proxy } = await startProxy(etcd, "--namespace=inside/");
+  const { kv, stub } = await etcd.gateway([`--etcd=${url}`]);
+  let from = (await kv.put("ready", "")).revision + 1;
+  const spans = [{ start: Buffer.from("a"), end: Buffer.from("b") }];
+  for (const source of ["history", "feed"]) {
+    await etcd.ctl("put", "outside", source);
+    from = await eventually(`the ${source} passes the hidden revision`, async () => {
+      const { result } = await stub.watch({
+        spans,
+        from,
+        cluster: 0,
+        flags: 0,
+        waitMs: 0,
+        gatherMs: 0,
+      });
+      return "ok" in result && result.ok.next > from ? result.ok.next : undefined;
+    });
+  }
+  proxy.process.kill("SIGKILL");
+});
+
+testWithEtcd("a watch with an expired token asks for a new login", {}, async (real) => {
+  await real.ctl("user", "add", "root:secret");
+  await real.ctl("auth", "enable");
+  await inProcess(real.urls, async (parts) => {
+    const query = { after: 1, withPrevious: false, signal: new AbortController().signal };
+    const envelope = { token: "expired.1", needsLeader: false };
+    await eventually("the watch fails with TOKEN_OLD", () =>
+      revisionsFrom(parts.etcd.endpoints[0]!.watches, envelope, parts, query)
+        .next()
+        .then(
+          () => undefined,
+          ({ code }) => code === "TOKEN_OLD" || undefined,
+        ),
+    );
+  });
+});
 
 testWithEtcd(
   "through etcd's proxy, which answers in any order, each lease gets its own time",
   {},
   async (etcd) => {
-    const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-    const flags = [
-      `--endpoints=127.0.0.1:${etcd.ports[0]}`,
-      `--listen-addr=${address}`,
-      `--data-dir=${scratchDirectory()}`,
-    ];
-    const proxy = start([ETCD, "grpc-proxy", "start", ...flags, `--advertise-client-url=${address}`]);
-    const { stub, kv } = await etcd.gateway([`--etcd=http://${address}`]);
+    const { url, proxy } = await startProxy(etcd);
+    const { stub, kv } = await etcd.gateway([`--etcd=${url}`]);
     await kv.put("ready", "");
     const [ended, living] = ["ended---", "living--"].map((name) => Buffer.from(name)) as [Buffer, Buffer];
     await stub.leaseGrant({ lease: living, ttlMs: 600_000, endsWithKeys: false });

@@ -1,11 +1,12 @@
 import { EtcdClient } from "../../../src/kv/etcd/client.ts";
 import { TXN } from "../../../src/kv/etcd/protocol.ts";
-import { type EtcdParts, EtcdReader, partsFor } from "../../../src/kv/etcd/reader.ts";
-import { realClock } from "../../../src/kv/front/real-ports.ts";
+import { EtcdReader, partsFor } from "../../../src/kv/etcd/reader.ts";
+import type { WatchParts } from "../../../src/kv/etcd/revisions.ts";
+import { realClock, realRandom } from "../../../src/kv/front/real-ports.ts";
 import { B } from "../../behaviour/caller.ts";
 
 /** The gateway's access to etcd, in the test's own process. */
-export interface InProcess extends EtcdParts {
+export interface InProcess extends WatchParts {
   reader(revision?: number): EtcdReader;
   /** Writes the keys as another etcd client would, 125 per revision. */
   fill(keys: readonly string[], value?: string): Promise<void>;
@@ -25,7 +26,7 @@ export async function inProcess(
     }
   };
   const reader = (revision = 0): EtcdReader => new EtcdReader(parts, etcd.newCall(), revision);
-  await body({ ...parts, reader, fill }).finally(() => etcd.close());
+  await body({ ...parts, random: realRandom, reader, fill }).finally(() => etcd.close());
 }
 
 export function numbered(prefix: string, count: number): string[] {
