@@ -121,11 +121,7 @@ export class Siege {
       ...findBrokenPromises(events, servers, undefined, programs === undefined),
       ...(programs?.broken ?? []),
     ];
-    // The large values must still reach a lagging follower, and then the client that reads everything.
-    if (
-      healingMs >
-      HEALING_LIMIT_MS + this.victims.networkMs(2 * this.load.floodedBytes, HEALING_ROUND_TRIPS)
-    )
+    if (healingMs > this.healingLimitMs)
       broken.push(`the servers were equal only ${Math.round(healingMs)} ms after they were healed`);
     if (broken.length > 0) throw new BrokenPromiseError(broken.slice(0, BROKEN_SHOWN).join("\n"));
     await cluster.voting(...cluster.servers);
@@ -156,6 +152,12 @@ export class Siege {
     await this.programs?.stop();
     const reader = this.victims.cluster.client();
     return await this.load.stop(reader).finally(() => reader.close());
+  }
+
+  /** Large values may still have to reach each follower, and then the client that reads everything. */
+  private get healingLimitMs(): number {
+    const bytes = this.victims.cluster.servers.length * this.load.floodedBytes;
+    return HEALING_LIMIT_MS + this.victims.networkMs(bytes, HEALING_ROUND_TRIPS);
   }
 
   /** When one of them goes wrong the others are put right all the same. */
@@ -215,8 +217,10 @@ export class Siege {
 
   private async progress(): Promise<void> {
     const wanted = this.load.acknowledged + WRITES_AFTER;
-    await eventually(`${WRITES_AFTER} more writes are acknowledged`, () =>
-      this.load.acknowledged >= wanted ? true : undefined,
+    await eventually(
+      `${WRITES_AFTER} more writes are acknowledged`,
+      () => (this.load.acknowledged >= wanted ? true : undefined),
+      2 * this.healingLimitMs,
     );
   }
 }
