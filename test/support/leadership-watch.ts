@@ -1,4 +1,4 @@
-import { RAFT_HELLO } from "../../src/kv/gen/raft.ts";
+import { RAFT_HELLO, RAFT_VERSION } from "../../src/kv/gen/raft.ts";
 import { TICK_MS } from "../../src/kv/node/ticker.ts";
 import type { MemberNode } from "../../src/kv/server/member.ts";
 import { majorityOf } from "../../src/raft/quorum.ts";
@@ -168,6 +168,9 @@ export class LeadershipWatch {
   private answers(server: SimulatedServer, other: SimulatedServer): boolean {
     const { network } = this.cluster;
     if (network.isImpaired(server.address, other.address)) return false;
+    // The handshake ends with RAFT_VERSION, which can have been lost too.
+    const isMet = server.node["peers"].isReachable(other.id);
+    if (!isMet && network.awaits(server.address, other.address, RAFT_VERSION)) return false;
     return isWell(other) && !network.awaits(server.address, other.address, RAFT_HELLO);
   }
 
