@@ -1,4 +1,10 @@
-import { KV_ALARM_DISK_FULL, KV_ALARM_DISK_HUNG, KvStanding } from "../gen/kv.ts";
+import {
+  KV_ALARM_DISK_FULL,
+  KV_ALARM_DISK_HUNG,
+  KV_ALARM_SNAPSHOT,
+  KV_ALARM_VOTER_LAGS,
+  KvStanding,
+} from "../gen/kv.ts";
 import { alarmProblems } from "./alarm-problems.ts";
 import {
   clusterOf,
@@ -42,7 +48,12 @@ export function diagnose(views: readonly MemberView[], cluster?: number): Diagno
     ...alarmProblems(up),
     ...(members.length === 0
       ? []
-      : [...cutOff(views, members), ...differing(members), ...strangers(views, id)]),
+      : [
+          ...cutOff(views, members),
+          ...lagging(views, members),
+          ...differing(members),
+          ...strangers(views, id),
+        ]),
   ];
   return concluded(problems, () => healthy(views, members));
 }
@@ -194,6 +205,24 @@ function cutOff(views: readonly MemberView[], members: readonly UpReport[]): Pro
       ? [...problems, minor(self, `server ${self} knows no leader`, "check again in a few seconds")]
       : problems;
   });
+}
+
+/** Names the voter that is furthest behind when the leader reports a lag, unless its own alarm gives the cause. */
+function lagging(views: readonly MemberView[], members: readonly UpReport[]): Problem[] {
+  const leader = members.find(({ status }) => status.alarms & KV_ALARM_VOTER_LAGS);
+  if (leader === undefined) return [];
+  const isVoter = (server: number): boolean =>
+    views.every(({ seat }) => seat?.server !== server || seat.standing === KvStanding.KV_VOTER);
+  const [slowest] = leader.status.members
+    .filter(({ server, reachable }) => reachable && isVoter(server))
+    .sort((a, b) => a.matchIndex - b.matchIndex);
+  if (slowest === undefined) return [];
+  const { server } = slowest;
+  const causes = KV_ALARM_DISK_FULL | KV_ALARM_DISK_HUNG | KV_ALARM_SNAPSHOT;
+  if (members.some(({ header, status }) => header.server === server && status.alarms & causes)) return [];
+  const advice =
+    "check its disk and the bandwidth and MTU of the network to it, and do not stop any other server";
+  return [minor(server, `server ${server} responds, but does not keep up with the log`, advice)];
 }
 
 function differing(members: readonly UpReport[]): Problem[] {

@@ -2416,6 +2416,8 @@ export const KV_ALARM_DIFFERS = 1024;
 export const KV_ALARM_FAULT = 2048;
 /** a write or sync has been pending for seconds; KV_ALARM_STALLED is set too */
 export const KV_ALARM_DISK_HUNG = 4096;
+/** on the leader: a voter responds, but lacks entries committed 10 s ago */
+export const KV_ALARM_VOTER_LAGS = 8192;
 
 /** struct kv_server_status */
 export interface KvServerStatus {

@@ -12,6 +12,7 @@ import {
   KV_ALARM_SESSIONS_FULL,
   KV_ALARM_SNAPSHOT,
   KV_ALARM_STALLED,
+  KV_ALARM_VOTER_LAGS,
   KV_HISTORY_BYTES,
   KV_QUOTA_BYTES,
   KvRole,
@@ -72,6 +73,7 @@ const ALARMS: readonly (readonly [alarm: number, name: string])[] = [
   [KV_ALARM_DIFFERS, "store_differs"],
   [KV_ALARM_FAULT, "fault"],
   [KV_ALARM_DISK_HUNG, "disk_hung"],
+  [KV_ALARM_VOTER_LAGS, "voter_lags"],
 ];
 
 /** A write that came to this was wanted, and the cluster could not do it. */

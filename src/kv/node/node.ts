@@ -39,6 +39,8 @@ export interface NodeEvents {
   onRoleChange(role: Role, leader: ServerId, term: Term): void;
   /** This server has asked another one to lead. */
   onHandOver(to: ServerId, cause?: "blockedPort"): void;
+  /** A voter does not keep up with this leader. */
+  onLag(message: string): void;
   /**
    * The disk failed or returns what was not written, or the program has a fault: the process must end at
    * once, without another word to anyone.
@@ -65,8 +67,8 @@ export interface NodeParts {
   readonly checkpointer: Checkpointer;
   readonly snapshots: SnapshotsWanted;
   readonly housekeeper: Pick<Housekeeper, "look">;
-  /** Each may hand the leadership to a server that is better suited. */
-  readonly handOverRules: readonly { check(): void }[];
+  /** They watch the followers, and may hand the leadership to one that is better suited. */
+  readonly leaderChecks: readonly { check(): void }[];
   readonly logTime: LogTime;
   readonly levels: Pick<FeatureLevels, "requireKnown">;
   /** What comes of each request is reported by `receive` or `lost`. */
@@ -432,7 +434,7 @@ export class Node {
     log.retry();
     membership.retry();
     housekeeper.look();
-    for (const rule of this.parts.handOverRules) rule.check();
+    for (const part of this.parts.leaderChecks) part.check();
   }
 
   private adaptToNetwork(): void {

@@ -1,4 +1,4 @@
-import type { LogIndex, Raft, ServerId } from "../../raft/index.ts";
+import type { Raft, ServerId } from "../../raft/index.ts";
 import type { Clock } from "../ports.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
@@ -13,7 +13,7 @@ export interface PreferredLeadersParts {
   readonly raft: Pick<Raft, "role" | "status" | "isTransferring" | "transferLeadership">;
   readonly machine: Pick<StateMachine, "settings">;
   readonly clock: Clock;
-  /** Whether a server is reachable and has room on its disk. */
+  /** Whether a server is a healthy voter. */
   readonly canLead: (server: ServerId) => boolean;
   readonly onHandOver: (to: ServerId) => void;
 }
@@ -23,8 +23,6 @@ export class PreferredLeaders {
   private readonly parts: PreferredLeadersParts;
   private healthySinceMs = new Map<ServerId, number>();
   private nextCheckMs = 0;
-  /** A healthy server has stored what was committed at the previous check. */
-  private previousCommitIndex: LogIndex = 0;
   private lastHandOver = { atMs: 0, setting: "", nextWaitMs: FIRST_WAIT_MS };
 
   constructor(parts: PreferredLeadersParts) {
@@ -41,11 +39,8 @@ export class PreferredLeaders {
     }
     if (nowMs < this.nextCheckMs) return;
     this.nextCheckMs = nowMs + CHECK_MS;
-    const { id, voters, matchIndex, commitIndex } = raft.status();
-    const isHealthy = (server: ServerId): boolean =>
-      voters.includes(server) && canLead(server) && (matchIndex.get(server) ?? 0) >= this.previousCommitIndex;
-    const candidates = preferred.includes(id) ? [] : preferred.filter(isHealthy);
-    this.previousCommitIndex = commitIndex;
+    const { id } = raft.status();
+    const candidates = preferred.includes(id) ? [] : preferred.filter(canLead);
     this.healthySinceMs = new Map(
       candidates.map((server) => [server, this.healthySinceMs.get(server) ?? nowMs]),
     );

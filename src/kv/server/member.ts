@@ -15,6 +15,7 @@ import { BlockedPort } from "../node/blocked-port.ts";
 import { ChangeWaiters } from "../node/change-waiters.ts";
 import { Checkpointer } from "../node/checkpointer.ts";
 import { FeatureLevels } from "../node/feature-levels.ts";
+import { FollowerHealth } from "../node/follower-health.ts";
 import { Housekeeper, type HousekeeperParts } from "../node/housekeeper.ts";
 import { ImageKeeper, type ImageKeeperParts } from "../node/image-keeper.ts";
 import { KeyMemory } from "../node/key-memory.ts";
@@ -100,6 +101,7 @@ export class MemberNode implements KnownRights {
   private readonly options: MemberNodeOptions;
   private readonly core: Raft;
   private readonly peers: Peers;
+  private readonly followers: FollowerHealth;
   private readonly line: LeaderLine;
   private readonly logTime: LogTime;
   private readonly writes: WriteQueue;
@@ -179,6 +181,7 @@ export class MemberNode implements KnownRights {
       return isInstalled;
     };
     this.fetcher = new SnapshotFetcher({ raft, store, peers, clock, install, events, onFailure });
+    this.followers = this.makeFollowerHealth();
     this.node = this.makeNode();
     this.installer = this.makeInstaller();
     this.checks = this.makeChecks();
@@ -343,13 +346,20 @@ export class MemberNode implements KnownRights {
     return new Checkpointer({ raft, log, machine, clock, membership, ...keeping, onFailure });
   }
 
+  private makeFollowerHealth(): FollowerHealth {
+    const { core: raft, peers } = this;
+    const { clock, events } = this.options;
+    const isFull = (server: number): boolean => this.fullMembers.has(server);
+    return new FollowerHealth({ raft, peers, clock, isFull, warn: (message) => events.onLag(message) });
+  }
+
   private makeNode(): Node {
     const { core: raft, peers } = this;
     const { machine, clock, events } = this.options;
-    const canLead = (server: number): boolean =>
-      peers.isReachable(server) && !peers.isOneWay(server) && !this.fullMembers.has(server);
+    const canLead = (server: number): boolean => this.followers.canLead(server);
     return new Node({
-      handOverRules: [
+      leaderChecks: [
+        this.followers,
         new BlockedPort({ raft, peers, clock, onHandOver: (to) => events.onHandOver(to, "blockedPort") }),
         new PreferredLeaders({ raft, machine, clock, canLead, onHandOver: (to) => events.onHandOver(to) }),
       ],
@@ -401,6 +411,7 @@ export class MemberNode implements KnownRights {
       reports: this.options.reports,
       searches: this.searches,
       checks: this.checks,
+      followers: this.followers,
       snapshots: this.snapshots,
       isDiskFull: this.isDiskFull,
       isDiskHung: this.options.isDiskHung,
@@ -422,6 +433,7 @@ export class MemberNode implements KnownRights {
       peers: this.peers,
       isDiskHung: this.options.isDiskHung,
       hasRoomFor: (bytes, entries) => this.hasRoomFor(bytes, entries),
+      log: this.options.log,
       snapshots: this.source,
       machine: this.options.machine,
       hashCheck: this.checks.hashCheck,

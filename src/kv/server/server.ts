@@ -323,6 +323,7 @@ export class KvServer {
         },
         onHandOver: (to, cause) => onEvent({ kind: "handingOver", to, cause }),
         onFailure: (error) => onEvent({ kind: "failed", error }),
+        onLag: (message) => onEvent({ kind: "finding", message }),
         onFinding: (message) => onEvent({ kind: "finding", message }),
         onFault: (error, procedure, index) =>
           onEvent({ kind: "callFailed", procedure, peer: `entry ${index} of the log`, error }),

@@ -15,6 +15,7 @@ import {
   RaftStatus,
 } from "../gen/raft.ts";
 import type { AnyHandler, KvContext, KvHandlers } from "../handlers.ts";
+import type { Log } from "../log/log.ts";
 import type { MemberChanges } from "../members/changes.ts";
 import { memberOf } from "../members/cluster.ts";
 import type { Membership } from "../members/membership.ts";
@@ -40,6 +41,7 @@ export interface RaftServiceParts {
   readonly kv: KvHandlers;
   /** False: entries of this size would not fit on the disk. */
   readonly hasRoomFor: (bytes: number, entries: number) => boolean;
+  readonly log: Pick<Log, "shortage">;
   readonly snapshots: Pick<SnapshotSource, "openFor" | "read" | "history">;
   readonly machine: Pick<StateMachine, "store" | "states">;
   readonly hashCheck: Pick<HashCheck, "confirm">;
@@ -126,7 +128,12 @@ function consensusHandlers(
   const { membership, raft, node, reads, hasRoomFor, level } = parts;
   const { server } = membership.self;
   const diskFull = (): Refused<typeof RAFT_NO_SPACE> =>
-    refused(RAFT_NO_SPACE, `the disk of server ${server} is full`);
+    refused(
+      RAFT_NO_SPACE,
+      parts.log.shortage === "files"
+        ? `server ${server} has run out of file descriptors`
+        : `the disk of server ${server} is full`,
+    );
   const readIndexFor = async (requester: ReadRequester | undefined): Promise<RaftReadIndexRes> => {
     const index = await reads.readIndexForPeer(requester);
     return { status: RAFT_OK, ok: { confirmed: index !== null, term: raft.term, index: index ?? 0 } };

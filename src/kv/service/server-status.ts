@@ -12,12 +12,14 @@ import {
   KV_ALARM_SESSIONS_FULL,
   KV_ALARM_SNAPSHOT,
   KV_ALARM_STALLED,
+  KV_ALARM_VOTER_LAGS,
   KvRole,
   type KvSeat,
   type KvServerStatus,
 } from "../gen/kv.ts";
 import type { Membership } from "../members/membership.ts";
 import type { FeatureLevels } from "../node/feature-levels.ts";
+import type { FollowerHealth } from "../node/follower-health.ts";
 import type { Housekeeper } from "../node/housekeeper.ts";
 import type { KeyMemory } from "../node/key-memory.ts";
 import type { Peers } from "../node/peers.ts";
@@ -36,6 +38,7 @@ export interface ServerStatusParts {
   readonly quota: Pick<Quota, "isFull">;
   readonly housekeeper: Pick<Housekeeper, "isHeldUp">;
   readonly checks: Pick<SelfChecks, "alarms">;
+  readonly followers: Pick<FollowerHealth, "isAnyLagging">;
   readonly isDiskFull: () => boolean;
   /** Default: the disk is not watched. */
   readonly isDiskHung?: (() => boolean) | undefined;
@@ -74,6 +77,7 @@ function alarms(parts: ServerStatusParts): number {
   const { machine, levels, memory, quota, housekeeper, isDiskFull, isFetchingSnapshot } = parts;
   return (
     parts.checks.alarms |
+    (parts.followers.isAnyLagging ? KV_ALARM_VOTER_LAGS : 0) |
     (parts.certificatesEndSoon?.() === true ? KV_ALARM_CERTIFICATE : 0) |
     (isDiskFull() ? KV_ALARM_DISK_FULL : 0) |
     // Released clients and alert rules know only the second alarm.

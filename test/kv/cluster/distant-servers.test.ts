@@ -3,6 +3,7 @@
 
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { diagnose } from "../../../src/kv/client/diagnosis.ts";
 import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
 import type { WatchedLink } from "../../../src/kv/liveness/watched-link.ts";
 import { SimulatedCluster, type SimulatedClusterOptions } from "../../support/simulated/cluster.ts";
@@ -150,6 +151,30 @@ test("a leader whose heartbeats arrive, but whose entries do not, is replaced", 
     .catch(() => {});
   await cluster.until(() => (cluster.leader ?? leader) !== leader, "another server leads", 30_000);
 });
+
+for (const [cause, limit] of Object.entries({
+  "drops large packets": { largestMessageBytes: 1_400 },
+  "is slower than the writes": { megabitsPerSecond: 0.6 },
+}))
+  test(`status names a voter whose link ${cause}, until it has caught up`, async () => {
+    const { cluster, leader, follower } = await start(30, 1_000);
+    const kv = clientAt(cluster, leader);
+    const sentence = async () => {
+      const reports = await cluster.complete(kv.status(), "the status arrives");
+      return diagnose(reports.map((report) => ({ seat: undefined, report }))).sentence;
+    };
+    const shape = { roundTripMs: 30, megabitsPerSecond: 1_000, ...limit };
+    cluster.network.shapeOf = (_from, to) => (to === follower.address ? shape : undefined);
+    for (let round = 0; round < 20; round++) {
+      await durationOf(cluster, kv.put("key", new Uint8Array(200_000)));
+      await cluster.advance(1_000);
+    }
+    assert.match(await sentence(), `Server ${follower.id} responds, but does not keep up`);
+    cluster.network.shapeOf = () => undefined;
+    for (let seconds = 0; seconds < 60 && !/^Healthy/.test(await sentence()); seconds++)
+      await cluster.advance(1_000);
+    assert.match(await sentence(), /^Healthy/);
+  });
 
 test("a leader that nobody can connect to hands over once, even if it is preferred", async () => {
   const { cluster, leader, follower } = await start(30, 1_000);

@@ -239,6 +239,11 @@ test("a server whose disk is full refuses entries and takes heartbeats, so that 
     status: RaftStatus.RAFT_NO_SPACE,
     refusal: { message: `the disk of server ${follower.id} is full` },
   });
+  follower.log["spare"]["lack"] = "files";
+  assert.equal(await raft.append({ ...place, entries }, CONTEXT), {
+    status: RaftStatus.RAFT_NO_SPACE,
+    refusal: { message: `server ${follower.id} has run out of file descriptors` },
+  });
   const heartbeat = Promise.resolve(
     raft.append({ ...place, prevIndex: 0, prevTerm: 0, entries: EntryRun.NONE }, CONTEXT),
   );

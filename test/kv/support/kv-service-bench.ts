@@ -123,6 +123,7 @@ export class KvServiceBench {
       memory: new KeyMemory({ store: this.machine.store, limitBytes: () => this.keyMemoryBytes }),
       quota: new Quota(this.machine),
       checks: { alarms: 0 },
+      followers: { isAnyLagging: false },
       housekeeper: { isHeldUp: false },
       searches: new Searches(new ProcessClock(this.clock, 0), 100),
       requestTimeoutMs: 100,

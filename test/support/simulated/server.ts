@@ -327,6 +327,7 @@ export class SimulatedServer {
       events: {
         onRoleChange: (role) => this.roles.push(role),
         onHandOver: () => {},
+        onLag: () => {},
         onFinding: (message) => this.onFinding(message),
         onFault: (error) => this.onFinding(`a fault in deciding a write: ${error}`),
         onFailure: (error) => this.failed(error),

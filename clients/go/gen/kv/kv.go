@@ -2387,6 +2387,9 @@ const KV_ALARM_FAULT = 2048
 // a write or sync has been pending for seconds; KV_ALARM_STALLED is set too
 const KV_ALARM_DISK_HUNG = 4096
 
+// on the leader: a voter responds, but lacks entries committed 10 s ago
+const KV_ALARM_VOTER_LAGS = 8192
+
 type KvServerStatus struct {
 	// name and version
 	Software string

@@ -2068,6 +2068,8 @@ KV_ALARM_DIFFERS: Final = 1024
 KV_ALARM_FAULT: Final = 2048
 # a write or sync has been pending for seconds; KV_ALARM_STALLED is set too
 KV_ALARM_DISK_HUNG: Final = 4096
+# on the leader: a voter responds, but lacks entries committed 10 s ago
+KV_ALARM_VOTER_LAGS: Final = 8192
 
 
 @dataclass(slots=True)

@@ -2,6 +2,7 @@ import { rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvSnapshot } from "../../../kv/client/kv-snapshot.ts";
+import { KV_ALARM_DISK_FULL } from "../../../kv/gen/kv.ts";
 import { snapshotFileAt } from "../../../kv/server/file-on-disk.ts";
 import { withoutHistory } from "../../../kv/snapshot-file/without-history.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
@@ -31,7 +32,7 @@ export async function snapshotSave(
   else if (options.withoutHistory) throw new CommandFailure(ExitCode.USAGE, NEEDS_FILE);
   const kv = context.connect();
   const snapshot = await kv.snapshot(options);
-  if (options.serializable) await noteLeftOut(context, kv);
+  if (options.serializable) await noteLeftOut(context, kv, snapshot);
   const copyTo = (write: Write): Promise<SnapshotSummary> => copy(snapshot, write, io.stderr);
   if (file === "-") {
     io.stdout.requireReader();
@@ -52,9 +53,19 @@ export async function snapshotSave(
   await io.stdout.write(await summaryText(global.output, "saved", file, summary));
 }
 
-/** Without a majority, a server cannot know whether the last entries of its log were acknowledged. */
-async function noteLeftOut(context: CommandContext, kv: KvClient): Promise<void> {
+/**
+ * A server with a full disk serves its last checkpoint. Without a majority, a server cannot know whether the last entries
+ * of its log were acknowledged.
+ */
+async function noteLeftOut(context: CommandContext, kv: KvClient, { revision }: KvSnapshot): Promise<void> {
   const up = (await kv.status()).filter((report) => report.up);
+  const full = up.find(
+    ({ header, status }) => status.alarms & KV_ALARM_DISK_FULL && header.revision > revision,
+  );
+  if (full !== undefined)
+    await context.note(
+      `the snapshot ends at revision ${revision}, but server ${full.header.server} has revision ${full.header.revision} and a full disk; for a current backup, free some space or use another server`,
+    );
   if (up.some(({ status }) => status.leader !== 0)) return;
   for (const { header, status } of up) {
     const entries = status.lastIndex - status.appliedIndex;
