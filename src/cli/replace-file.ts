@@ -33,10 +33,7 @@ export async function replaceFile<T>(
       `${path} is redirected to a file that was already written to; give the name of a file instead`,
     );
   const place = await placeOf(path);
-  await removeLeftovers(place);
-  const unfinished = `${place}${PART}${process.pid}`;
-  const forget = removeOnSignal(unfinished);
-  try {
+  return withTemporaryName(path, place, async (unfinished) => {
     const file = await open(unfinished, "w", mode === "keep" ? OWNER_ONLY : mode);
     try {
       if (mode === "keep" && old !== undefined) await copyPermissions(old, file);
@@ -48,6 +45,40 @@ export async function replaceFile<T>(
     } finally {
       await file.close();
     }
+  });
+}
+
+/** Fills a temporary file beside `path`, passes its name to `use`, and removes it. `path` itself is not touched. */
+export function withScratchFile<T>(
+  path: string,
+  fill: Fill<unknown>,
+  use: (scratch: string) => Promise<T>,
+): Promise<T> {
+  return withTemporaryName(path, `${path}.scratch`, async (scratch) => {
+    const file = await open(scratch, "w", OWNER_ONLY);
+    await fill((bytes) => writeAll(file, bytes)).finally(() => file.close());
+    const result = await use(scratch);
+    await rm(scratch);
+    return result;
+  });
+}
+
+/**
+ * Provides a file name that starts with `prefix` and belongs to this process. The file is removed after a failure
+ * or a signal. After SIGKILL, the next process removes it.
+ *
+ * @param path  the file that error messages name
+ */
+async function withTemporaryName<T>(
+  path: string,
+  prefix: string,
+  use: (name: string) => Promise<T>,
+): Promise<T> {
+  await removeLeftovers(prefix);
+  const unfinished = `${prefix}${PART}${process.pid}`;
+  const forget = removeOnSignal(unfinished);
+  try {
+    return await use(unfinished);
   } catch (error) {
     await rm(unfinished, { force: true });
     throw isOfFile(error) ? unwritable(path, error) : error;

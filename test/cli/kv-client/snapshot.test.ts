@@ -88,6 +88,19 @@ test("save keeps a backup that is newer, of another cluster or unreadable, and r
     }
 });
 
+test("save changes no existing file other than the one that it was given", async () => {
+  const { stdoutBytes } = await runKvClient(clusterWithStore(), ["snapshot", "save", "-"]);
+  const about = decodeHeader(stdoutBytes.subarray(0, HEADER_BYTES));
+  const cluster = about.cluster + 1;
+  const path = join(scratchDirectory(), "backup");
+  writeFileSync(path, encodeHeader({ ...about, cluster }));
+  const others = [`${path}.whole`, `${path}.scratch`, `${path}.cluster-${cluster}-${about.revision}`];
+  for (const other of others) writeFileSync(other, "precious");
+  const saved = await runKvClient(clusterWithStore(), ["snapshot", "save", path, "--without-history"]);
+  assert.is(saved.exitCode, 0, saved.stderr);
+  for (const other of others) assert.is(readFileSync(other, "utf8"), "precious");
+});
+
 test("save - writes to standard output and nothing else there", async () => {
   const cluster = clusterWithStore();
   const path = join(scratchDirectory(), "backup");

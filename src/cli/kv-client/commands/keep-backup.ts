@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { realpath, rename } from "node:fs/promises";
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 import { snapshotFileAt } from "../../../kv/server/file-on-disk.ts";
@@ -41,17 +42,24 @@ async function readHeader(file: string): Promise<SnapshotAbout | undefined> {
 }
 
 async function keepCopy(file: string, suffix: string, reason: string): Promise<string> {
-  const kept = `${file}.${suffix}`;
+  const kept = unusedName(`${file}.${suffix}`);
   await replaceFile(kept, async (write) => {
     for await (const chunk of snapshotFileAt(file).read()) await write(chunk);
   });
   return `${file} was ${reason}, so it is kept as ${kept}`;
 }
 
+/** Two backups of the same revision can differ, for example in their history. */
+function unusedName(wanted: string): string {
+  let name = wanted;
+  for (let count = 2; existsSync(name); count++) name = `${wanted}.${count}`;
+  return name;
+}
+
 /** Renames the file, because copying would have to read it. */
 async function keepUnreadable(file: string, error: unknown): Promise<string> {
   const target = await realpath(file);
-  const kept = `${target}.unreadable-${Date.now()}`;
+  const kept = unusedName(`${target}.unreadable-${Date.now()}`);
   await rename(target, kept);
   const problem = error instanceof SnapshotPartError ? error.message : describeSystemError(error);
   return `${file} could not be read: ${problem}; it is kept as ${kept}`;

@@ -1,4 +1,4 @@
-import { rm, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvSnapshot } from "../../../kv/client/kv-snapshot.ts";
@@ -6,7 +6,7 @@ import { KV_ALARM_DISK_FULL } from "../../../kv/gen/kv.ts";
 import { snapshotFileAt } from "../../../kv/server/file-on-disk.ts";
 import { withoutHistory } from "../../../kv/snapshot-file/without-history.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { type Fill, replaceFile, type Write } from "../../replace-file.ts";
+import { replaceFile, type Write, withScratchFile } from "../../replace-file.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { Output } from "../command-io.ts";
 import { Progress } from "../output/progress.ts";
@@ -40,16 +40,16 @@ export async function snapshotSave(
     await io.stderr.write(await summaryText(global.output, "saved", "standard output", summary));
     return;
   }
-  const download: Fill<SnapshotSummary> = async (write) => {
-    const summary = await copyTo(write);
+  const summary = await replaceFile(file, async (write) => {
+    // Which values were replaced is known only when the whole snapshot has arrived.
+    const written = await (options.withoutHistory
+      ? withScratchFile(file, copyTo, (whole) => copyLatest(whole, write))
+      : copyTo(write));
     // This comes last, so that a failed download leaves the existing file in place.
     const note = await keepBackup(file, snapshot.about);
     if (note !== undefined) await context.note(note);
-    return summary;
-  };
-  const summary = await (options.withoutHistory
-    ? replaceByLatest(file, download)
-    : replaceFile(file, download));
+    return written;
+  });
   await io.stdout.write(await summaryText(global.output, "saved", file, summary));
 }
 
@@ -76,28 +76,16 @@ async function noteLeftOut(context: CommandContext, kv: KvClient, { revision }: 
   }
 }
 
-/**
- * Which values were replaced is known only when the whole snapshot has arrived. So it goes to a second file
- * first.
- */
-async function replaceByLatest(file: string, fill: Fill<SnapshotSummary>): Promise<SnapshotSummary> {
-  const whole = `${file}.whole`;
-  try {
-    await replaceFile(whole, fill);
-    const { revision, keys, pieces } = await withoutHistory(snapshotFileAt(whole));
-    return await replaceFile(file, async (write) => {
-      let bytes = 0;
-      let last: Uint8Array = new Uint8Array(0);
-      for await (const piece of pieces) {
-        await write(piece);
-        bytes += piece.length;
-        last = piece;
-      }
-      return { revision, keys, bytes, hash: Buffer.from(last).toString("hex") };
-    });
-  } finally {
-    await rm(whole, { force: true });
+async function copyLatest(whole: string, write: Write): Promise<SnapshotSummary> {
+  const { revision, keys, pieces } = await withoutHistory(snapshotFileAt(whole));
+  let bytes = 0;
+  let last: Uint8Array = new Uint8Array(0);
+  for await (const piece of pieces) {
+    await write(piece);
+    bytes += piece.length;
+    last = piece;
   }
+  return { revision, keys, bytes, hash: Buffer.from(last).toString("hex") };
 }
 
 async function copy(snapshot: KvSnapshot, write: Write, stderr: Output): Promise<SnapshotSummary> {
