@@ -180,7 +180,7 @@ export class Raft {
   /** Proposes entries for the log. Only a leader takes them, all or none. */
   propose(
     payloads: readonly Uint8Array[],
-    kind: typeof EntryKind.COMMAND | typeof EntryKind.LEVEL = EntryKind.COMMAND,
+    kind: Exclude<EntryKind, typeof EntryKind.CONFIGURATION> = EntryKind.COMMAND,
   ): ProposeResult {
     if (this.leadership === null) return { outcome: "notLeader", leader: this.state.leader };
     if (this.isLeaving) return { outcome: "transferring" };

@@ -1,10 +1,11 @@
-import type {
-  ConfigurationResult,
-  LogIndex,
-  PlacedConfiguration,
-  Raft,
-  ServerId,
-  Term,
+import {
+  type ConfigurationResult,
+  EntryKind,
+  type LogIndex,
+  type PlacedConfiguration,
+  type Raft,
+  type ServerId,
+  type Term,
 } from "../../raft/index.ts";
 import { type KvChange, KvStatus } from "../gen/kv.ts";
 import {
@@ -40,6 +41,7 @@ export interface MemberChangesParts {
     | "leader"
     | "configuration"
     | "committedConfiguration"
+    | "propose"
     | "changeConfiguration"
     | "transferLeadership"
     | "isTransferring"
@@ -55,7 +57,7 @@ export interface MemberChangesParts {
 
 /** How long a promotion waits for the learner to catch up. After that the learner becomes a voter later. */
 const PROMOTION_WAIT_MS = 1_000;
-/** How long a change waits for the voters that it depends on to store the entries from before the request. */
+/** How long a change waits for the voters that it depends on to store an entry that is newer than the request. */
 const LAG_WAIT_MS = 2_000;
 /** After this time a server that wants to be readmitted gets an answer, and asks again. */
 const READMISSION_WAIT_MS = 2_000;
@@ -90,16 +92,18 @@ export class MemberChanges {
    * goes on with it.
    */
   async change(change: KvChange, deadlineMs: number): Promise<ChangeOutcome | null> {
-    const { raft, clock } = this.parts;
+    const { raft, clock, electionTimeoutMs } = this.parts;
     const startedMs = clock.nowMs();
-    const { lastIndex } = raft.status();
+    const freshIndex = raft.status().lastIndex + 1;
     while (raft.role === "leader" && !this.isStopped) {
       const configuration = decodeConfiguration(raft.configuration.data);
-      const plan = planChange(change, this.situationIn(configuration, lastIndex));
+      const plan = planChange(change, this.situationIn(configuration, freshIndex));
       if (plan.kind === "refuse") {
         const isOnlyLag = planChange(change, this.situationIn(configuration, 0)).kind !== "refuse";
-        if (!isOnlyLag || clock.nowMs() >= Math.min(deadlineMs, startedMs + LAG_WAIT_MS)) return plan;
-        await this.pause();
+        if (!isOnlyLag) return plan;
+        if (clock.nowMs() >= Math.min(deadlineMs, startedMs + LAG_WAIT_MS))
+          return deadlineMs - startedMs < Math.min(electionTimeoutMs, LAG_WAIT_MS) ? outOfTime(plan) : plan;
+        await this.probeDisks(freshIndex);
         continue;
       }
       const isCommitted = raft.configuration === raft.committedConfiguration;
@@ -160,7 +164,10 @@ export class MemberChanges {
     wake();
     while (raft.role === "leader" || raft.leader === 0) {
       const isOver = raft.role === "leader" && !raft.isTransferring;
-      if (isOver) return unsafe(`${nameOf(to)} did not take over in time; server ${self} remains the leader`);
+      if (isOver)
+        return unsafe(
+          `${nameOf(to)} did not take over in time; server ${self} is still the leader, but a delayed transfer may yet complete`,
+        );
       if (clock.nowMs() >= deadlineMs || this.isStopped) return null;
       await this.pause();
     }
@@ -190,7 +197,7 @@ export class MemberChanges {
     { server, incarnation, former }: RaftReadmitArgs,
     configuration: RaftConfiguration,
   ): Promise<Refusal | null> {
-    const { raft, membership, peers } = this.parts;
+    const { raft, membership, peers, clock } = this.parts;
     const refusal = membership.refusalToReadmit(server, former);
     if (refusal !== null) return refusal;
     if ((await peers.incarnationNow(server)) !== incarnation) {
@@ -199,19 +206,41 @@ export class MemberChanges {
         `the cluster expects server ${server} at ${address}, but a server with another data directory responds there. If this server is a copy, stop it. If it has moved, see "A server that moves" in docs/operations.md`,
       );
     }
-    const danger = dangerOfReadmitting(server, this.situationIn(configuration, raft.status().commitIndex));
-    return danger === null ? null : notNow(danger);
+    const freshIndex = raft.status().lastIndex + 1;
+    const deadlineMs = clock.nowMs() + LAG_WAIT_MS;
+    for (;;) {
+      const danger = dangerOfReadmitting(server, this.situationIn(configuration, freshIndex));
+      if (danger === null) return null;
+      const isOnlyLag = dangerOfReadmitting(server, this.situationIn(configuration, 0)) === null;
+      if (!isOnlyLag || raft.role !== "leader" || this.isStopped || clock.nowMs() >= deadlineMs)
+        return notNow(danger);
+      await this.probeDisks(freshIndex);
+    }
   }
 
-  /** @param storedIndex  another server counts only if it has stored this entry, which a hung or full disk prevents */
+  /**
+   * Appends an empty entry unless the log has reached `index`, and then pauses. In an idle cluster, a server with a
+   * failed disk looks healthy until it has to store an entry.
+   */
+  private probeDisks(index: LogIndex): Promise<void> {
+    const { raft, wake } = this.parts;
+    if (raft.status().lastIndex < index) {
+      raft.propose([new Uint8Array(0)], EntryKind.NOOP);
+      wake();
+    }
+    return this.pause();
+  }
+
+  /** @param storedIndex  a server counts only if it has stored this entry, which a hung or full disk prevents */
   private situationIn(configuration: RaftConfiguration, storedIndex: LogIndex): Situation {
     const { matchIndex } = this.parts.raft.status();
     const { self } = this.parts.membership;
     const leader = self.server;
     const isReachable = (server: ServerId): boolean =>
-      server === leader
+      (matchIndex.get(server) ?? 0) >= storedIndex &&
+      (server === leader
         ? memberOf(configuration, leader)?.address === self.address
-        : this.parts.peers.isReachable(server) && (matchIndex.get(server) ?? 0) >= storedIndex;
+        : this.parts.peers.isReachable(server));
     return { configuration, leader, isReachable };
   }
 
@@ -292,6 +321,8 @@ function outOfTime(plan: Plan): ChangeOutcome {
     };
   if (plan.kind === "propose")
     return { status: KvStatus.KV_BUSY, message: "another membership change is in progress" };
+  if (plan.kind === "refuse")
+    return { status: KvStatus.KV_BUSY, message: "too little time was left to check the other servers" };
   // The entry is in the log, and may still be committed.
   return { status: KvStatus.KV_UNCERTAIN, message: "a quorum has not confirmed the change yet" };
 }

@@ -240,4 +240,17 @@ test("a voter whose disk hangs does not count towards the quorum that a removal 
   assert.is((await cluster.complete(client.put("k", "w", { at }), "put")).kind, "ok");
 });
 
+for (const role of ["follower", "leader"])
+  test(`a removal does not rely on a ${role} whose disk began to hang while the cluster was idle`, async () => {
+    const cluster = await start();
+    const leader = cluster.leader!;
+    const [follower, healthy] = cluster.servers.filter((server) => !server.isLeader);
+    (role === "leader" ? leader : follower!).diskDelayMs = Number.POSITIVE_INFINITY;
+    const removal = cluster
+      .client()
+      .changeMembers({ kind: KvChangeKind.KV_REMOVE_MEMBER, remove: healthy!.id }, leader.id);
+    assert.is(await cluster.complete(removal, "remove").catch((error) => error.status), KvStatus.KV_UNSAFE);
+    assert.equal(votersOf(leader), [1, 2, 3]);
+  });
+
 test.run();
