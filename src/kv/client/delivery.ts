@@ -44,6 +44,9 @@ const ROUND_BACKOFF = { minMs: 25, maxMs: 400 };
 const FIRST_TRY_SHARE = 0.7;
 /** A try gets one more second for each of these on its connection. This also allows for slow replication. */
 const BYTES_PER_EXTRA_SECOND = 16 << 10;
+/** A read's default timeout grows by one second for each of these that arrives, up to the limit below. */
+const DOWNLOAD_BYTES_PER_SECOND = 64 << 10;
+const DOWNLOAD_LIMIT_MS = 30_000;
 /** The timeout for the request that checks the cluster id. Calls with different deadlines share it. */
 const MEET_TIMEOUT_MS = 60_000;
 
@@ -77,6 +80,8 @@ export class Delivery implements TimeoutExtender {
   /** When the current try was sent: the bytes of all calls in flight, and the bytes that its link had received. */
   private uploadBytes = 0;
   private receivedBytes = 0;
+  /** The time that was added to the default timeout because a large response was arriving. */
+  private downloadMs = 0;
   private wasMayBeApplied = false;
   /** Created on first use, because most calls succeed immediately. */
   private recordedFailures: CallFailures | undefined;
@@ -172,6 +177,11 @@ export class Delivery implements TimeoutExtender {
     const marginMs = tryMs / 2;
     const isOvertaken = lastCompleted.sentMs > this.tryBeganMs + marginMs;
     const bytes = isOvertaken ? this.bytes : this.uploadBytes + rpc.receivedBytes - this.receivedBytes;
+    if (world.extendsTimeouts === true && !this.limits.isWrite && !isOvertaken) {
+      const neededMs =
+        Math.floor((rpc.receivedBytes - this.receivedBytes) / DOWNLOAD_BYTES_PER_SECOND) * 1_000;
+      this.downloadMs = Math.max(this.downloadMs, Math.min(neededMs, DOWNLOAD_LIMIT_MS));
+    }
     const dataMs = Math.floor(bytes / BYTES_PER_EXTRA_SECOND) * 1_000;
     const distanceMs = this.limits.usesQueue === true && !isOvertaken ? this.endpoint.slowStartMs : 0;
     const transferMs = world.isInProcess === true ? 0 : dataMs + distanceMs;
@@ -327,7 +337,8 @@ export class Delivery implements TimeoutExtender {
     const { world } = this.servers;
     const distanceMs =
       world.extendsTimeouts === true && this.limits.usesQueue === true ? this.endpoint.slowStartMs : 0;
-    return this.startedMs + timeoutMs + distanceMs + Math.min(this.waitedMs, waitedLimitMs) - world.nowMs();
+    const extraMs = distanceMs + this.downloadMs + Math.min(this.waitedMs, waitedLimitMs);
+    return this.startedMs + timeoutMs + extraMs - world.nowMs();
   }
 
   private failed(failure: TryFailure): void {

@@ -5,7 +5,9 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { diagnose } from "../../../src/kv/client/diagnosis.ts";
 import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
+import { KvClient } from "../../../src/kv/index.ts";
 import type { WatchedLink } from "../../../src/kv/liveness/watched-link.ts";
+import { SimulatedClientWorld } from "../../support/simulated/client-world.ts";
 import { SimulatedCluster, type SimulatedClusterOptions } from "../../support/simulated/cluster.ts";
 import type { SimulatedLink } from "../../support/simulated/link.ts";
 import type { SimulatedServer } from "../../support/simulated/server.ts";
@@ -202,6 +204,22 @@ test("a large value does not hide that its connections were already dead", async
     (link["raw"] as SimulatedLink).traffic!.isDropped = true;
   }
   assert.ok((await durationOf(cluster, clientAt(cluster, leader).put("key", MEGABYTE))) < 4_000);
+});
+
+test("a slow download extends the default timeout, but not a timeout that the user chose", async () => {
+  const { cluster, leader } = await start(0, 1, { servers: 1 });
+  await cluster.complete(clientAt(cluster, leader).put("large", MEGABYTE), "put");
+  cluster.network.shapeOf = () => ({ roundTripMs: 2, megabitsPerSecond: 1 });
+  for (const extendsTimeouts of [true, false]) {
+    const world = new SimulatedClientWorld(cluster.network, `reader-${extendsTimeouts}`, cluster.random);
+    const kv = new KvClient({
+      servers: [leader.address],
+      timeoutMs: 5_000,
+      world: Object.assign(world, { extendsTimeouts }),
+    });
+    const [read] = await cluster.complete(Promise.allSettled([kv.get("large")]), "get", 60_000);
+    assert.is(read.status, extendsTimeouts ? "fulfilled" : "rejected");
+  }
 });
 
 test.run();
