@@ -159,7 +159,7 @@ async function refusesPlainText({ port }: RealServer): Promise<void> {
   assert.is(await denial(new RpcClient(tcpTransport(at))), AuthStat.AUTH_TOOWEAK);
   const { code, stderr } = await run([process.execPath, KV_CLIENT, `--server=localhost:${port}`, "get", "a"]);
   assert.is(code, 3);
-  assert.match(stderr, /requires TLS.*--certs/);
+  assert.match(stderr, /requires TLS.*--certs.*relay.*permission/);
 }
 
 /** What servers ask of each other would tell a user all, and let one vote. */

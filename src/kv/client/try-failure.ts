@@ -130,7 +130,8 @@ function reasonOf(error: RpcError): string {
   if (error instanceof RpcTransportError && error.cause instanceof CertificateError)
     return error.cause.message;
   if (isOfRevoked(error)) return REVOKED;
-  if (isDenial(error)) return "the server requires TLS and a client certificate (--certs)";
+  if (isDenial(error))
+    return "the server requires TLS and a client certificate (--certs), or this address is a relay whose user lacks a permission";
   switch (error.code) {
     case "CONNECT_FAILED":
       return describeSystemError(error.cause);
