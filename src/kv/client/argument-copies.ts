@@ -3,7 +3,6 @@ import { isUint8Array } from "../../xdr/typed-array.ts";
 import { ownBytes } from "./results.ts";
 
 const SHARED_COPY_MIN_BYTES = 4_096;
-const BYTE_OPTIONS = ["prefix", "start", "end", "separator", "from"];
 
 /** The latest copy of each large buffer, so that writing one value to many keys needs only one copy. */
 const copies = new WeakMap<Uint8Array, WeakRef<Buffer>>();
@@ -21,14 +20,4 @@ export function copyBytes(bytes: Uint8Array): Uint8Array {
 /** Copies a key that is validated later. */
 export function copyKey<Key>(key: Key): Key {
   return isUint8Array(key) ? (copyBytes(key as Key & Uint8Array) as Key) : key;
-}
-
-/** Copies the bounds of a key range that is validated later, or read again for each page. */
-export function copyRange<Options extends object>(options: Options): Options {
-  let copy = options;
-  for (const name of BYTE_OPTIONS) {
-    const bound = options?.[name as keyof Options];
-    if (isUint8Array(bound)) copy = { ...copy, [name]: copyKey(bound) };
-  }
-  return copy;
 }

@@ -1,3 +1,4 @@
+import { copyKey } from "./argument-copies.ts";
 import { kindOf } from "./key-value-bytes.ts";
 
 /*
@@ -9,6 +10,7 @@ import { kindOf } from "./key-value-bytes.ts";
 const CALL_OPTION_NAMES = ["timeoutMs", "signal"];
 const READ_OPTION_NAMES = [...CALL_OPTION_NAMES, "revision", "serializable"];
 const SPAN_OPTION_NAMES = ["prefix", "start", "end"];
+const EXTENDED_PUT_OPTION_NAMES = ["ifAbsent", "ifExists", "lease", "ttlMs", "keepLease"];
 const FLAGS: ReadonlySet<string> = new Set([
   "serializable",
   "reverse",
@@ -70,7 +72,7 @@ export class KnownOptions {
 
   /** @throws TypeError */
   check<Options extends object>(options: Options): Options {
-    if (typeof options !== "object" || options === null || Symbol.iterator in options || "then" in options)
+    if (!isOptionsObject(options))
       throw new TypeError(
         `options must be an object, such as { ${this.names[0]}: … }; got ${kindOf(options)}`,
       );
@@ -80,6 +82,16 @@ export class KnownOptions {
       if (problem !== undefined) throw new TypeError(`${name}: ${problem}`);
     }
     return options;
+  }
+
+  /** Copies options that are read later, including buffers and the values of inherited getters. It does not check them. */
+  copy<Options extends object>(options: Options): Options {
+    if (!isOptionsObject(options)) return options;
+    const copy = {} as Options;
+    for (const name in options) copy[name] = options[name];
+    for (const name of this.names as readonly (keyof Options)[])
+      if (name in options) copy[name] = copyKey(options[name]);
+    return copy;
   }
 
   private problemOf(name: string, value: unknown, options: object): string | undefined {
@@ -96,6 +108,12 @@ export class KnownOptions {
       ? undefined
       : Object.entries(this.refused).find(([known]) => isMeant(known, name))?.[1];
   }
+}
+
+function isOptionsObject(options: unknown): boolean {
+  return (
+    typeof options === "object" && options !== null && !("then" in options || Symbol.iterator in options)
+  );
 }
 
 function isMeant(known: string, given: string): boolean {
@@ -126,11 +144,7 @@ export const CLIENT_OPTIONS: KnownOptions = new KnownOptions([
 export const CALL_OPTIONS: KnownOptions = new KnownOptions(CALL_OPTION_NAMES);
 export const PUT_OPTIONS: KnownOptions = new KnownOptions([
   "ifRevision",
-  "ifAbsent",
-  "ifExists",
-  "lease",
-  "ttlMs",
-  "keepLease",
+  ...EXTENDED_PUT_OPTION_NAMES,
   ...CALL_OPTION_NAMES,
 ]);
 export const DELETE_OPTIONS: KnownOptions = new KnownOptions(["ifRevision", ...CALL_OPTION_NAMES], {
@@ -212,7 +226,6 @@ export const SETTINGS_OPTIONS: KnownOptions = new KnownOptions([
 export function isPlainPut(options: object): boolean {
   for (const name in options)
     if (name !== "ifRevision" && name !== "timeoutMs" && name !== "signal") return false;
-  return (
-    typeof options === "object" && options !== null && !("then" in options || Symbol.iterator in options)
-  );
+  // The loop does not see the getters of a class.
+  return isOptionsObject(options) && !EXTENDED_PUT_OPTION_NAMES.some((name) => name in options);
 }

@@ -10,7 +10,7 @@ import {
   type KvWhoamiOk,
 } from "../gen/kv.ts";
 import type { KvCall } from "../procedures.ts";
-import { copyRange } from "./argument-copies.ts";
+import { copyKey } from "./argument-copies.ts";
 import type { KvCallOptions } from "./call-options.ts";
 import type { Delivery } from "./delivery.ts";
 
@@ -53,9 +53,13 @@ export class KvAccess {
   async change({ granted = [], revoked = [] }: KvAccessChange, options: KvCallOptions = {}): Promise<void> {
     const delivery = this.deliver({ ...KV_CHANGE_ACCESS, since: ACCESS_LEVEL }, options);
     const { result } = await delivery.carryOut(KV_CHANGE_ACCESS, {
-      granted: granted.map(copyRange),
-      revoked: revoked.map(copyRange),
+      granted: granted.map(copyRight),
+      revoked: revoked.map(copyRight),
     });
     if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
   }
+}
+
+function copyRight({ who, denied, may, start, end }: KvRight): KvRight {
+  return { who, denied, may, start: copyKey(start), end: copyKey(end) };
 }

@@ -20,7 +20,7 @@ import {
   type KvTxnOk,
 } from "../gen/kv.ts";
 import type { KvCall } from "../procedures.ts";
-import { copyKey, copyRange } from "./argument-copies.ts";
+import { copyKey } from "./argument-copies.ts";
 import { ArgumentError } from "./argument-error.ts";
 import type {
   KvAddOptions,
@@ -54,7 +54,10 @@ import {
   ADD_OPTIONS,
   CALL_OPTIONS,
   DELETE_OPTIONS,
+  DELETED_SPAN_OPTIONS,
+  ENTRIES_OPTIONS,
   GET_OPTIONS,
+  HISTORY_OPTIONS,
   isPlainPut,
   LOCK_OPTIONS,
   RANGE_OPTIONS,
@@ -207,8 +210,8 @@ export class KvClient {
 
   /** @internal Like `deleteRange`, but yields after each thousand keys. */
   deletions(range: KvSpanOptions, options: KvCallOptions = NO_OPTIONS): AsyncGenerator<KvKeysDeleted, void> {
-    TRANSACTION_OPTIONS.check(options);
-    return deleteKeys((branches) => this.transact(branches, options), copyRange(range));
+    const limits = TRANSACTION_OPTIONS.check(TRANSACTION_OPTIONS.copy(options));
+    return deleteKeys((branches) => this.transact(branches, limits), DELETED_SPAN_OPTIONS.copy(range));
   }
 
   /**
@@ -218,7 +221,10 @@ export class KvClient {
   txn(options: KvCallOptions = NO_OPTIONS): KvTransaction {
     TRANSACTION_OPTIONS.check(options);
     return new KvTransaction((branches, limits) =>
-      this.transact(branches, limits === undefined ? options : { ...limitsOf(options), ...limits }),
+      this.transact(
+        branches,
+        limits === undefined ? options : { ...limitsOf(options), ...CALL_OPTIONS.copy(limits) },
+      ),
     );
   }
 
@@ -258,7 +264,7 @@ export class KvClient {
 
   /** Reads a key range page by page. All pages are read at the revision of the first page. */
   pages(options: KvRangeOptions = NO_OPTIONS): AsyncGenerator<KvRange, void> {
-    return this.readPages(copyRange(options));
+    return this.readPages(RANGE_OPTIONS.copy(options));
   }
 
   private async *readPages(options: KvRangeOptions): AsyncGenerator<KvRange, void> {
@@ -269,7 +275,8 @@ export class KvClient {
 
   /** Reads pairs one by one, all at the same revision. */
   scan(options: KvRangeOptions = NO_OPTIONS): AsyncGenerator<KvPair, void> {
-    return pairsOf(this.pages(options), options);
+    const copy = RANGE_OPTIONS.copy(options);
+    return pairsOf(this.pages(copy), copy);
   }
 
   /**
@@ -282,7 +289,8 @@ export class KvClient {
    * ```
    */
   list(options: KvListOptions = NO_OPTIONS): AsyncGenerator<KvKeyList, void> {
-    return listKeys(() => this.delivery(KV_LIST, options), copyRange(options));
+    const copy = RANGE_OPTIONS.copy(options);
+    return listKeys(() => this.delivery(KV_LIST, copy), copy);
   }
 
   /**
@@ -295,12 +303,14 @@ export class KvClient {
 
   /** Lists keys like {@link list}, and includes the metadata that {@link entry} returns. */
   entries(options: KvEntriesOptions = NO_OPTIONS): AsyncGenerator<KvEntryList, void> {
-    return listEntries(() => this.delivery(KV_ENTRIES, options), copyRange(options));
+    const copy = ENTRIES_OPTIONS.copy(options);
+    return listEntries(() => this.delivery(KV_ENTRIES, copy), copy);
   }
 
   /** Reads the changes of `key` up to `revision`, page by page and newest first. Deletions are included. */
   history(key: KvBytes, options: KvHistoryOptions = NO_OPTIONS): AsyncGenerator<KvHistoryPage, void> {
-    return listHistory(() => this.delivery(KV_HISTORY, options), copyKey(key), options);
+    const copy = HISTORY_OPTIONS.copy(options);
+    return listHistory(() => this.delivery(KV_HISTORY, copy), copyKey(key), copy);
   }
 
   /**
@@ -322,7 +332,7 @@ export class KvClient {
    * ```
    */
   watch(options: KvWatchOptions = NO_OPTIONS): AsyncGenerator<KvChange, void> {
-    return watchChanges(this.parts, WATCH_OPTIONS.check(options));
+    return watchChanges(this.parts, WATCH_OPTIONS.check(WATCH_OPTIONS.copy(options)));
   }
 
   /**
@@ -334,7 +344,7 @@ export class KvClient {
    * ```
    */
   watchBatches(options: KvWatchOptions = NO_OPTIONS): AsyncGenerator<KvBatch, void> {
-    return watchBatches(this.parts, WATCH_OPTIONS.check(options));
+    return watchBatches(this.parts, WATCH_OPTIONS.check(WATCH_OPTIONS.copy(options)));
   }
 
   /**
@@ -470,7 +480,7 @@ export class KvClient {
 
   /** @internal A watch that its caller reads page by page. */
   pagedWatch(options: KvWatchOptions): Watch {
-    return new Watch(this.parts, WATCH_OPTIONS.check(options));
+    return new Watch(this.parts, WATCH_OPTIONS.check(WATCH_OPTIONS.copy(options)));
   }
 
   /** @internal The connections for long polls. */

@@ -45,6 +45,45 @@ test("calls with several steps and iterators copy their arguments immediately", 
     assert.ok((await reusing("jobs", (name) => kv.holders(name)).next()).value);
   }));
 
+test("iterators are not affected when the caller reuses the options object", () =>
+  withLocalServer(async ({ kv }) => {
+    await kv.put("a", "1");
+    const options = { prefix: "a", signal: new AbortController().signal };
+    const scan = kv.scan(options);
+    const lists = [kv.list(options), kv.entries(options)];
+    const history = kv.history("a", options);
+    const deletions = kv.deletions(options, options);
+    Object.assign(options, { prefix: "b", signal: AbortSignal.abort() });
+    assert.is((await scan.next()).value?.key.toString(), "a");
+    for (const list of lists) assert.is((await list.next()).value?.entries.length, 1);
+    assert.is((await history.next()).value?.changes.length, 1);
+    assert.is((await deletions.next()).value?.keys, 1);
+  }));
+
+test("options may be the getters of a class", () =>
+  withLocalServer(async ({ kv }) => {
+    class Options {
+      readonly withState = true;
+      get prefix(): string {
+        return "b";
+      }
+      get ttlMs(): number {
+        return 600_000;
+      }
+    }
+    await kv.put("a", "1");
+    await kv.put("b", "2", Object.create(Options.prototype));
+    assert.is((await kv.entry("b"))?.lease?.ttlMs, 600_000);
+    assert.is((await kv.watch(new Options()).next()).value?.key.toString(), "b");
+  }));
+
+test("the error for a lease of null names the option", async () => {
+  const { kv } = clusterWithClient(1);
+  const error = await failureOfClass(TypeError, kv.put("k", "v", { lease: null as never }));
+  assert.match(error.message, /^lease .*null/);
+  kv.close();
+});
+
 test("after an abort, scans and watches yield nothing more and leave no listener", async () => {
   const { kv } = clusterWithClient(1);
   await kv.txn().put("a", "1").put("b", "2").commit();
