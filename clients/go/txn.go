@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	wire "sundial.example/kv/gen/kv"
 )
@@ -83,12 +84,22 @@ func (c *Client) DeleteSpan(ctx context.Context, span Span) (deleted int64, _ er
 		return 0, err
 	}
 	defer end()
+	ops := []Op{DeleteSpan(span, wire.KV_OPS_MAX)}
+	// A deletion needs an end, but no key sorts after a prefix that consists of 0xff bytes.
+	lastKey := strings.Repeat("\xff", wire.KV_KEY_MAX)
+	if span.Start != "" && span.End == "" && strings.HasPrefix(lastKey, span.Start) {
+		ops[0].End = []byte(lastKey)
+		ops = append(ops, Delete(lastKey))
+	}
 	for {
-		done, err := c.Txn(ctx, Do(DeleteSpan(span, wire.KV_OPS_MAX)))
+		done, err := c.Txn(ctx, Do(ops...))
 		if err != nil {
 			return deleted, err
 		}
-		if deleted += done.Results[0].Number; !done.Results[0].More {
+		for _, result := range done.Results {
+			deleted += result.Number
+		}
+		if !done.Results[0].More {
 			return deleted, nil
 		}
 	}

@@ -169,6 +169,17 @@ func TestAWildcardNamesNoServer(t *testing.T) {
 	}
 }
 
+func TestTheLastPrefixCanBeDeleted(t *testing.T) {
+	client := connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	for _, key := range []string{"\xfe", "\xff", strings.Repeat("\xff", 4096)} {
+		_, err := client.Put(ctx, key, nil)
+		is(t, err, nil)
+	}
+	if deleted, err := client.DeleteSpan(ctx, kv.Prefix("\xff")); deleted != 2 || err != nil {
+		t.Fatalf("got %d, %v; want 2 deleted keys", deleted, err)
+	}
+}
+
 func TestMistakesAreRefused(t *testing.T) {
 	client := connect(t, os.Getenv("SUNDIAL_SERVERS"))
 	_, err := client.Put(ctx, strings.Repeat("k", 4097), nil)

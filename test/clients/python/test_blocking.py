@@ -260,7 +260,18 @@ class BlockingClient(unittest.TestCase):
         ops = [op.put_numbered("q/", "a"), op.put_numbered("q/", "b"), op.delete("q"), op.get_span(Span.prefix("q/"))]
         self.assertEqual([pair.value for pair in self.kv.txn(Branch(then=ops)).results[3].pairs], [b"a", b"b"])
 
+    def test_a_block_fails_if_its_lease_was_revoked(self) -> None:
+        with self.assertRaises(sundial.LostError), self.kv.lease(LONG) as lease:
+            self.kv.revoke_lease(lease.id)
+
+    def test_the_last_prefix_can_be_deleted(self) -> None:
+        for key in (b"\xfe", b"\xff", b"\xff" * 4096):
+            self.kv.put(key, "")
+        self.assertEqual(self.kv.delete_span(Span.prefix(b"\xff")), 2)
+
     def test_mistakes_are_refused(self) -> None:
+        self.assertRaises(sundial.LimitError, self.kv.put, "k", "", ttl=float("inf"))
+        self.assertRaises(sundial.LimitError, self.kv.lock, "k", ttl=float("nan"))
         self.assertRaises(TypeError, self.kv.put, "k", 5)
         self.assertRaises(TypeError, self.kv.delete_span, "k")
         self.assertRaises(sundial.RefusedError, self.kv.delete_span, Span.prefix(""))

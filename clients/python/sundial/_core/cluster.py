@@ -1,8 +1,10 @@
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from .._errors import LimitError
 from .._rpc_messages import RpcError
 from .._sockets import parse_address
 from .certificates import Certificates
@@ -45,6 +47,14 @@ def seconds(name: str, value: float) -> float:
     if not hasattr(value, "__float__"):
         raise TypeError(f"{name} must be a number of seconds; got {value!r}")
     return float(value)
+
+
+def ttl_milliseconds(ttl: float) -> int:
+    """Converts a TTL for a request. The servers check its exact limits."""
+    milliseconds = seconds("ttl", ttl) * 1000
+    if not math.isfinite(milliseconds):
+        raise LimitError(f"ttl must be between 2 seconds and 30 days; got {ttl}")
+    return round(milliseconds)
 
 
 def checked_timeout(timeout: float, name: str = "timeout", limit: float = TIMEOUT_MAX) -> float:

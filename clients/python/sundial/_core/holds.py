@@ -120,8 +120,11 @@ class Hold(ABC):
         for wake in self._waiters:
             wake()
 
-    def note_deleted(self) -> None:
+    def note_missing(self, release: Operation) -> None:
         """Records that the release found nothing to delete, so the hold had been lost earlier."""
+        # A repeated or late request proves nothing: the first one may have ended the hold, or it may have expired.
+        if release.requests_sent != 1 or lease_clock() >= self.valid_until:
+            return
         with self._guard:
             self.is_given_up = False
             self._end_reason = "it was deleted or revoked"

@@ -7,7 +7,7 @@ from .._errors import ClosedError, LostError, UnavailableError, refusal
 from .._lease_ids import new_lease_id
 from ..gen import kv
 from . import procedures
-from .cluster import seconds
+from .cluster import ttl_milliseconds
 from .delivery import call
 from .engine import CLEANUP_WAIT, Engine, Operation
 from .holds import Hold, is_fresh, lease_clock
@@ -22,11 +22,12 @@ class LeaseHold(Hold):
         return await renew(operation, self.id, try_timeout)
 
     async def send_release(self, operation: Operation) -> None:
-        await revoke(operation, self.id)
+        if not await revoke(operation, self.id):
+            self.note_missing(operation)
 
 
 async def grant(operation: Operation, ttl: float, *, ends_with_keys: bool = False) -> bytes:
-    args = kv.KvLeaseGrantArgs(new_lease_id(), round(seconds("ttl", ttl) * 1000), ends_with_keys)
+    args = kv.KvLeaseGrantArgs(new_lease_id(), ttl_milliseconds(ttl), ends_with_keys)
     try:
         result = (await call(operation, procedures.LEASE_GRANT, args)).result
     except (asyncio.CancelledError, ClosedError, UnavailableError):
@@ -47,10 +48,12 @@ async def renew(operation: Operation, lease: bytes, try_timeout: float = math.in
     return result.ok.ttl_ms[0] / 1000
 
 
-async def revoke(operation: Operation, lease: bytes) -> None:
+async def revoke(operation: Operation, lease: bytes) -> bool:
+    """Returns False if the lease did not exist."""
     result = (await call(operation, procedures.LEASE_REVOKE, kv.KvLeaseRevokeArgs([lease], False))).result
     if result.ok is None:
         raise refusal(result)
+    return result.ok.ended > 0
 
 
 def revoke_unused(engine: Engine, lease: bytes) -> asyncio.Task[None]:

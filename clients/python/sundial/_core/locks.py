@@ -10,7 +10,7 @@ from .._errors import Error, TakenError, UnavailableError, UncertainError, refus
 from ..gen import kv
 from ..gen.kv import KvStatus
 from . import procedures
-from .cluster import checked_timeout, seconds
+from .cluster import checked_timeout, seconds, ttl_milliseconds
 from .delivery import call
 from .engine import Engine, Operation
 from .holds import ATTEMPT_SHARE, Hold, cleanup_for, is_fresh, lease_clock
@@ -34,10 +34,8 @@ class LockHold(Hold):
         return 0 if entry is None else entry.valid_ms / 1000
 
     async def send_release(self, operation: Operation) -> None:
-        status = await _unlock(operation, self.place)
-        # A repeated or late request proves nothing: the first one may have deleted the entry, or it may have expired.
-        if status == KvStatus.KV_NOT_FOUND and operation.requests_sent == 1 and lease_clock() < self.valid_until:
-            self.note_deleted()
+        if await _unlock(operation, self.place) == KvStatus.KV_NOT_FOUND:
+            self.note_missing(operation)
 
 
 class LockWaiter:
@@ -50,7 +48,7 @@ class LockWaiter:
         self._ttl = seconds("ttl", ttl)
         self._wait = wait
         self._wait_ends = time.monotonic() + wait
-        self._args = kv.KvLockArgs(procedures.NO_SESSION, 0, name, value, round(ttl * 1000), wait == 0)
+        self._args = kv.KvLockArgs(procedures.NO_SESSION, 0, name, value, ttl_milliseconds(ttl), wait == 0)
         self._entry: kv.KvLockOk | None = None
         #: The KV_LOCK call. It runs in its own task, because only its response names the entry to delete.
         self._joining: tuple[Operation, asyncio.Task[None]] | None = None

@@ -17,6 +17,7 @@ from .procedures import NO_SESSION
 
 _ALWAYS = kv.KvCondition(kv.KvWhen.KV_ALWAYS)
 _IMPOSSIBLE_REVISION = 2**53 - 1
+_LAST_KEY = b"\xff" * kv.KV_KEY_MAX
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -120,11 +121,15 @@ async def put_expiring(
 
 
 async def delete_span(operation: Operation, span: Span) -> int:
-    batch = Branch(then=[op.delete_span(span, limit=kv.KV_OPS_MAX)])
+    ops = [op.delete_span(span, limit=kv.KV_OPS_MAX)]
+    # A deletion needs an end, but no key sorts after a prefix that consists of 0xff bytes.
+    if span.start and not span.end and _LAST_KEY.startswith(span.start):
+        ops = [replace(ops[0], end=_LAST_KEY), op.delete(_LAST_KEY)]
+    batch = Branch(then=ops)
     deleted = 0
     while True:
-        [result] = (await transact(operation, batch)).results
-        deleted += result.number
-        if not result.more:
+        results = (await transact(operation, batch)).results
+        deleted += sum(result.number for result in results)
+        if not results[0].more:
             return deleted
         operation.restart_timeout()
