@@ -13,8 +13,8 @@ import { KeyView } from "./key-view.js";
 
 /** Times to live run down without a change of any key. */
 const REFRESH_MS = 5_000;
-/** Between two drawings there is at least this, and some times what the last one took. */
-const PAUSE = { leastMs: 300, times: 5 };
+/** The pause between two drawings is a multiple of the time that the last one took, within these limits. */
+const PAUSE = { leastMs: 300, mostMs: REFRESH_MS, times: 5 };
 
 const searchInput = /** @type {HTMLInputElement} */ (byId("search"));
 const prefixInput = /** @type {HTMLInputElement} */ (byId("prefix"));
@@ -97,7 +97,8 @@ async function follow() {
     try {
       const nextChange = await draw(signal);
       byId("trouble").replaceChildren();
-      const restMs = Math.max(PAUSE.leastMs, PAUSE.times * (performance.now() - startedMs));
+      const wantedMs = PAUSE.times * (performance.now() - startedMs);
+      const restMs = Math.min(PAUSE.mostMs, Math.max(PAUSE.leastMs, wantedMs));
       const drawnMs = performance.now();
       await nextChange();
       pauseMs = drawnMs + restMs - performance.now();

@@ -1,6 +1,8 @@
 // test-budget-s: 25
 // test-limit-ms: 300000
 /** The API, event streams and the key browser through `ops/nginx.conf`, while servers are killed. */
+import { once } from "node:events";
+import { Agent, get } from "node:https";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { BROWSER_LACK, launchBrowser } from "../support/browser.ts";
@@ -22,6 +24,16 @@ async function checkIdentityAndLimits({ http, credentials: { ca } }: NginxCluste
   const { url } = (await http.ask(lock, { body: { ttlMs: 600_000 } })).json;
   assert.is(await http.outcome(lock, { body: { waitMs: 10 } }), "409 CONFLICT");
   assert.is(await http.outcome(`DELETE ${url.slice(4)}`), "200");
+}
+
+/** A resumed session would skip the check of the client certificate's expiry. */
+async function checkNoResumption({ http: { port }, credentials }: NginxCluster): Promise<void> {
+  const agent = new Agent({ ...credentials, family: 4 });
+  for (let connection = 0; connection < 2; connection++) {
+    const [response] = await once(get({ host: "localhost", port, path: "/v1/whoami", agent }), "response");
+    assert.is(response.socket.isSessionReused(), false);
+    await once(response.resume(), "end");
+  }
 }
 
 /** Creates keys without an Idempotency-Key while the leader is killed. Returns the values that were stored. */
@@ -61,6 +73,7 @@ testThatNeeds(
         credentials: { cert, key },
       } = running;
       await checkIdentityAndLimits(running);
+      await checkNoResumption(running);
       const origin = `https://localhost:${http.port}`;
       const browser = await launchBrowser();
       try {

@@ -31,7 +31,8 @@ export class Quota implements CapacityLimit {
   obstacleTo({ adds }: SpaceEffect): string | undefined {
     if (!adds || !this.isFull) return undefined;
     const taken = `keys and values use ${sizeText(this.machine.store.liveBytes)} of ${sizeText(this.limitBytes)}`;
-    const advice = `delete keys, or raise the quota: kv_client settings quota=${sizeText(2 * this.limitBytes, "")}`;
+    const factor = Math.floor(this.machine.store.liveBytes / this.limitBytes) + 1;
+    const advice = `delete keys, or raise the quota: kv_client settings quota=${sizeText(factor * this.limitBytes, "")}`;
     return `the cluster's quota is used up: ${taken}; nothing was written, but reads and deletes still work; ${advice}`;
   }
 
