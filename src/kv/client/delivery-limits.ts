@@ -19,3 +19,18 @@ export interface DeliveryLimits {
   /** The call counts towards the limits of the `CallQueue`, and may have to wait there. Default: false. */
   readonly usesQueue?: boolean;
 }
+
+/** A try gets one more second for each of these on its connection. This also allows for slow replication. */
+const BYTES_PER_EXTRA_SECOND = 16 << 10;
+const DOWNLOAD_BYTES_PER_SECOND = 64 << 10;
+const DOWNLOAD_LIMIT_MS = 30_000;
+
+/** The time that a try gains for the data on its connection. */
+export function extraTryMs(bytes: number): number {
+  return Math.floor(bytes / BYTES_PER_EXTRA_SECOND) * 1_000;
+}
+
+/** The time that a read's default timeout gains for the data that has arrived. */
+export function extraReadMs(bytes: number): number {
+  return Math.min(Math.floor(bytes / DOWNLOAD_BYTES_PER_SECOND) * 1_000, DOWNLOAD_LIMIT_MS);
+}

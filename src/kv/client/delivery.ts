@@ -9,7 +9,7 @@ import { HISTORY_COMPACTED } from "../refusal.ts";
 import { CallFailures } from "./call-failures.ts";
 import { payloadBytes } from "./call-payload.ts";
 import { QUEUE_SHARE } from "./call-queue.ts";
-import type { DeliveryLimits } from "./delivery-limits.ts";
+import { type DeliveryLimits, extraReadMs, extraTryMs } from "./delivery-limits.ts";
 import type { Endpoint } from "./endpoint.ts";
 import {
   KvCancelledError,
@@ -42,11 +42,6 @@ const ROUND_BACKOFF = { minMs: 25, maxMs: 400 };
 
 /** The first try leaves time for another at the next server, however short the time for all is. */
 const FIRST_TRY_SHARE = 0.7;
-/** A try gets one more second for each of these on its connection. This also allows for slow replication. */
-const BYTES_PER_EXTRA_SECOND = 16 << 10;
-/** A read's default timeout grows by one second for each of these that arrives, up to the limit below. */
-const DOWNLOAD_BYTES_PER_SECOND = 64 << 10;
-const DOWNLOAD_LIMIT_MS = 30_000;
 /** The timeout for the request that checks the cluster id. Calls with different deadlines share it. */
 const MEET_TIMEOUT_MS = 60_000;
 
@@ -177,14 +172,10 @@ export class Delivery implements TimeoutExtender {
     const marginMs = tryMs / 2;
     const isOvertaken = lastCompleted.sentMs > this.tryBeganMs + marginMs;
     const bytes = isOvertaken ? this.bytes : this.uploadBytes + rpc.receivedBytes - this.receivedBytes;
-    if (world.extendsTimeouts === true && !this.limits.isWrite && !isOvertaken) {
-      const neededMs =
-        Math.floor((rpc.receivedBytes - this.receivedBytes) / DOWNLOAD_BYTES_PER_SECOND) * 1_000;
-      this.downloadMs = Math.max(this.downloadMs, Math.min(neededMs, DOWNLOAD_LIMIT_MS));
-    }
-    const dataMs = Math.floor(bytes / BYTES_PER_EXTRA_SECOND) * 1_000;
+    if (world.extendsTimeouts === true && !this.limits.isWrite && !isOvertaken)
+      this.downloadMs = Math.max(this.downloadMs, extraReadMs(rpc.receivedBytes - this.receivedBytes));
     const distanceMs = this.limits.usesQueue === true && !isOvertaken ? this.endpoint.slowStartMs : 0;
-    const transferMs = world.isInProcess === true ? 0 : dataMs + distanceMs;
+    const transferMs = world.isInProcess === true ? 0 : extraTryMs(bytes) + distanceMs;
     let untilMs = transferMs > 0 ? this.tryBeganMs + tryMs + transferMs : Number.NEGATIVE_INFINITY;
     if (this.limits.usesQueue === true && !isOvertaken)
       untilMs = Math.max(untilMs, lastCompleted.answeredMs + marginMs);
