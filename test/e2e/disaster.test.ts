@@ -2,7 +2,7 @@
 // test-budget-s: 30
 /** What is left after a disaster, and what becomes of the numbers that programs have kept. */
 
-import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -197,7 +197,7 @@ test("--inspect and --salvage show the log position that status showed, and over
     assert.match((await examine("--inspect")).stderr, "end of the log");
   }));
 
-test("--salvage with --accept-loss saves the store when the log is damaged or missing", () =>
+test("--salvage needs only a complete log, or only the store with --accept-loss", () =>
   withCluster({ size: 1 }, async (cluster) => {
     const server = cluster.server(1);
     await cluster.client().put("key", "MARKER");
@@ -210,6 +210,10 @@ test("--salvage with --accept-loss saves the store when the log is damaged or mi
     bytes[bytes.indexOf("MARKER")]! ^= 1;
     const file = join(cluster.directory, "salvaged");
     const command = [process.execPath, KV_SERVER, `--data-dir=${server.dataDir}`, `--salvage=${file}`];
+    const store = join(server.dataDir, "store.mdb");
+    renameSync(store, `${store}.away`);
+    assert.match((await run(command)).stdout, "keys: 2");
+    renameSync(`${store}.away`, store);
     for (const damage of [() => writeFileSync(segment, bytes), () => rmSync(log, { recursive: true })]) {
       damage();
       rmSync(file, { force: true });

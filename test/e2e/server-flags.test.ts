@@ -2,12 +2,14 @@
  * Each wrong flag of kv_server: one line that says what is wrong and what can be given, and exit code 2. Nothing is
  * made on the disk, and nothing listens.
  */
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_SERVER, type Outcome, run } from "../support/child-programs.ts";
+import { scratchDirectory } from "../support/scratch-directory.ts";
 
 const EXIT_USAGE = 2;
 const HELP = "(see kv_server --help)";
@@ -241,6 +243,12 @@ test("--help names every flag and exit code; --version says which program this i
   const version = await kvServer(["--version"], tmpdir());
   assert.is(version.code, 0);
   assert.match(version.stdout, /^sundial \d+\.\d+\.\d+\n$/);
+});
+
+test("--restore rejects a pipe", async () => {
+  const pipe = join(scratchDirectory(), "backup");
+  execFileSync("mkfifo", [pipe]);
+  assert.match(await refused([...VALID, `--restore=${pipe}`]), /^--restore=.* is a pipe/);
 });
 
 test.run();

@@ -155,7 +155,12 @@ function restoreSource(path: string, dataDir: string): NonNullable<KvServerOptio
 }
 
 function readable(path: string): StoredSnapshotFile | { readonly directory: string } {
-  if (existsSync(path) && statSync(path).isDirectory()) {
+  const found = existsSync(path) ? statSync(path) : undefined;
+  if (found?.isFIFO() || found?.isSocket())
+    throw usage(
+      `--restore=${path} is a pipe or a socket; save the backup to a file, and give that file's path`,
+    );
+  if (found?.isDirectory()) {
     if (existsSync(join(path, "identity.json"))) return { directory: path };
     throw usage(
       `--restore=${path} is a directory, but not a data directory; give the path of the backup file`,

@@ -1,3 +1,4 @@
+import { statSync } from "node:fs";
 import { copyFile, cp, mkdir, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { stepByStep } from "../../base/steps.ts";
@@ -104,7 +105,7 @@ export async function salvage(
     if (machine.appliedIndex === 0 || identity.cluster === null)
       throw new KvServerError(
         "USAGE",
-        `${directory} has no data: its server has never been part of a cluster`,
+        `${directory} has no data: its server ${identity.cluster === null ? "has never been part of a cluster" : "has not received its cluster's data yet"}`,
       );
     const { store } = machine;
     // After cleaning, all copies of one directory produce the same file.
@@ -178,15 +179,17 @@ function requireKnownLevel({ featureLevel }: StateMachine): void {
 /** A server without a majority writes next to nothing. */
 async function copyAtRest(directory: string, scratch: string): Promise<void> {
   const store = join(directory, STORE_FILE);
-  const changedAt = async (): Promise<bigint> => (await stat(store, { bigint: true })).mtimeNs;
+  const changedAt = (): bigint | undefined =>
+    statSync(store, { bigint: true, throwIfNoEntry: false })?.mtimeNs;
   for (let tries = 0; tries < COPY_TRIES; tries++) {
     await rm(scratch, { recursive: true, force: true });
     await mkdir(scratch, { mode: 0o700 });
-    const before = await changedAt();
-    for (const name of [STORE_FILE, "identity.json"])
-      await copyFile(join(directory, name), join(scratch, name));
+    const before = changedAt();
+    // A missing store is rebuilt from the log. `openState` checks that the log is complete.
+    if (before !== undefined) await copyFile(store, join(scratch, STORE_FILE));
+    await copyFile(join(directory, "identity.json"), join(scratch, "identity.json"));
     await copyLog(join(directory, LOG_DIRECTORY), join(scratch, LOG_DIRECTORY));
-    if ((await changedAt()) === before) return;
+    if (changedAt() === before) return;
   }
   throw new KvServerError(
     "USAGE",
