@@ -1,3 +1,4 @@
+import { stat } from "node:fs/promises";
 import { type GssContext, GssError, type GssStep } from "../oncrpc/index.ts";
 import {
   type Koffi,
@@ -143,7 +144,7 @@ export class Gssapi {
   /** @param own  gets the credential; it stays empty for the default one */
   private async acquire({ cache, keytab }: GssInitiateOptions, own: Buffer): Promise<void> {
     if (cache === undefined && keytab === undefined) return;
-    const ccache = cache ?? `MEMORY:${keytab}`;
+    const ccache = cache ?? (await memoryCacheFor(keytab!));
     const store = this.memory.keyValueSet(
       keytab === undefined ? { ccache } : { ccache, client_keytab: keytab },
     );
@@ -262,6 +263,13 @@ export class Gssapi {
     });
     return Buffer.from(text).toString();
   }
+}
+
+/** Each version of a keytab gets its own ticket cache, because a new version may hold another principal. */
+async function memoryCacheFor(keytab: string): Promise<string> {
+  // The library reports a missing file, and also supports keytabs that are not files.
+  const file = await stat(keytab.replace(/^(WR)?FILE:/, "")).catch(() => undefined);
+  return file === undefined ? `MEMORY:${keytab}` : `MEMORY:${keytab}:${file.ino}:${file.ctimeMs}`;
 }
 
 function expiryOf(lifetime: Buffer): number | undefined {

@@ -1,6 +1,8 @@
 // test-alone
 // test-limit-ms: 240000
 /** RPCSEC_GSS with Kerberos: MIT's key distribution centre and library, and programs on libtirpc, in both roles. */
+import { execFileSync } from "node:child_process";
+import { renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";
@@ -186,6 +188,14 @@ testThatNeeds(
     };
     assert.is(await principalWith({ cache: `FILE:${directory}/tickets` }), USER);
     assert.is(await principalWith({ keytab: `${directory}/keytab` }), `nfs/localhost@${REALM}`);
+    const keytab = `${directory}/replaced`;
+    for (const name of ["nfs/localhost", "alice"]) {
+      execFileSync("/usr/sbin/kadmin.local", ["-q", `ktadd -k ${keytab}.new -norandkey ${name}`], {
+        stdio: "ignore",
+      });
+      renameSync(`${keytab}.new`, keytab);
+      assert.is(await principalWith({ keytab }), `${name}@${REALM}`);
+    }
     const none = await failureOfClass(GssError, principalWith({ cache: `FILE:${directory}/none` }));
     assert.equal([none.code, none.message.includes(`${directory}/none`)], ["GSS_S_NO_CRED", true]);
     assert.match(
