@@ -47,6 +47,7 @@ export class TlsOffer {
   private readonly options: TlsServerOptions;
   private readonly onError: OnConnectionError;
   private acceptor: TlsAcceptor;
+  private ca: TlsIdentity["ca"];
   private readonly semaphore: Semaphore;
   private handshakesDone = 0;
   private handshakesFailed = 0;
@@ -58,6 +59,7 @@ export class TlsOffer {
   constructor(options: TlsServerOptions, onError: OnConnectionError) {
     this.onError = onError;
     this.options = options;
+    this.ca = options.ca;
     const { handshakesLimit = DEFAULT_HANDSHAKES_LIMIT } = options;
     if (!Number.isSafeInteger(handshakesLimit) || handshakesLimit < 1)
       throw new RpcTlsOptionsError(
@@ -83,12 +85,14 @@ export class TlsOffer {
   }
 
   /**
-   * Later handshakes use another certificate, and trust other authorities.
+   * Later handshakes use another certificate. The trusted CAs change only if `identity` has the property `ca`.
    * @throws RpcTlsOptionsError  everything stays as it was
    */
   renew(identity: TlsIdentity): void {
     const { clientCertificates = "optional", alpn = "required" } = this.options;
-    this.acceptor = new TlsAcceptor({ ...identity, clientCertificates, alpn }, this.semaphore);
+    const renewed = { ca: this.ca, ...identity, clientCertificates, alpn };
+    this.acceptor = new TlsAcceptor(renewed, this.semaphore);
+    this.ca = renewed.ca;
   }
 
   /**
