@@ -149,4 +149,24 @@ test("authSys names this machine, and the user and groups of this process", () =
   assert.equal(authSys({ uid: 0, gids: [] }).gids, []);
 });
 
+test("a call that is sent again after AUTH_SHORT was rejected has its original arguments", async () => {
+  const verifier = { flavor: 2, body: new Uint8Array(4) } as const;
+  const server = new RpcServer({
+    services: [echoService()],
+    authenticate: ({ credential }) =>
+      credential.flavor === "sys" ? { credential, verifier } : AuthStat.AUTH_REJECTEDCRED,
+  });
+  const client = new RpcClient(tcpTransport(await server.listen()), { credential: ALICE });
+  try {
+    await client.call(ECHO, A);
+    const buffer = Uint8Array.of(1);
+    const reply = client.call(ECHO, buffer);
+    buffer.fill(2);
+    assert.equal([...(await reply)], [1]);
+  } finally {
+    client.close();
+    await server.close();
+  }
+});
+
 test.run();

@@ -13,6 +13,7 @@ import { decodeReply, isRejectedCredential, replyXid } from "../message/reply.ts
 import type { Procedure, RpcCaller, SendOptions } from "../procedure.ts";
 import { onAbort } from "./abort-watch.ts";
 import { Batches } from "./batches.ts";
+import { withCapturedArgs } from "./captured-args.ts";
 import { ClientCredential } from "./client-credential.ts";
 import { DeadlineTimer } from "./deadline-timer.ts";
 import { type ExtendableCallOptions, type PendingCall, PendingCalls } from "./pending-calls.ts";
@@ -172,7 +173,7 @@ export class CallTable {
     const promise = new Promise<unknown>(captureSettlers);
     const call: PendingCall = {
       xid,
-      procedure,
+      procedure: credential.isShort ? withCapturedArgs(procedure, args) : procedure,
       timeoutMs,
       deadlineMs: nowMs + timeoutMs,
       extender: options?.extender,

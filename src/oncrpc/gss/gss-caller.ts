@@ -1,3 +1,4 @@
+import { withCapturedArgs } from "../client/captured-args.ts";
 import type { GssContext, GssProtection } from "../gss-context.ts";
 import type { CallOptions, Procedure, RpcCaller, RpcSender } from "../procedure.ts";
 import { CallTime } from "./call-time.ts";
@@ -29,6 +30,10 @@ export class GssCaller implements RpcCaller, RpcSender {
   private readonly rpc: RpcCaller & RpcSender;
   private readonly options: GssCallerOptions;
   private session: Promise<GssSession> | undefined;
+  /** Resolves when the previous context is destroyed. libtirpc's server allows only one context per connection. */
+  private destroyed: Promise<void> = Promise.resolve();
+  /** The calls that are still waiting for a context. */
+  private readonly starting = new Set<Promise<unknown>>();
 
   constructor(rpc: RpcCaller & RpcSender, options: GssCallerOptions) {
     this.rpc = rpc;
@@ -41,25 +46,22 @@ export class GssCaller implements RpcCaller, RpcSender {
     options?: CallOptions,
   ): Promise<Result> {
     const time = new CallTime(procedure.name, options, this.rpc.timeoutMs);
-    const established = this.established();
-    const session = await within(time, established);
-    try {
-      if (session.isFresh) return await session.call(procedure, args, time);
-    } catch (error) {
-      // RFC 2203 §5.3.3.3: the call was not carried out.
-      if (!isForgotten(error)) throw error;
-    }
-    this.discard(established, session);
-    return (await within(time, this.established())).call(procedure, args, time);
+    const captured = withCapturedArgs(procedure, args);
+    return this.inSession(time, async (session) => {
+      try {
+        return await session.call(captured, args, time);
+      } catch (error) {
+        // RFC 2203 §5.3.3.3: the call was not carried out.
+        if (!isForgotten(error)) throw error;
+        return this.inSession(time, (next) => next.call(captured, args, time));
+      }
+    });
   }
 
   async send<Args>(procedure: Procedure<Args, unknown>, args: Args): Promise<void> {
     const time = new CallTime(procedure.name, {}, this.rpc.timeoutMs);
-    const established = this.established();
-    const session = await within(time, established);
-    if (session.isFresh) return session.send(procedure, args, time);
-    this.discard(established, session);
-    await (await within(time, this.established())).send(procedure, args, time);
+    const captured = withCapturedArgs(procedure, args);
+    await this.inSession(time, (session) => session.send(captured, args, time));
   }
 
   /** Returns the authenticated name of the server, such as `nfs@server`. Establishes a context if there is none. */
@@ -69,26 +71,45 @@ export class GssCaller implements RpcCaller, RpcSender {
 
   /** Destroys the context on both sides. The underlying client stays open. */
   async close(): Promise<void> {
-    const { session } = this;
-    this.session = undefined;
-    // The calls that needed the context fail with the reason.
-    await session?.then(
-      (last) => last.close(),
-      () => {},
-    );
+    if (this.starting.size > 0) await Promise.allSettled(this.starting);
+    this.discard();
+    await this.destroyed;
   }
 
-  private discard(established: Promise<GssSession>, session: GssSession): void {
-    if (this.session !== established) return;
+  /** Makes a call in a usable context. `close` waits until the call is queued in that context. */
+  private async inSession<T>(time: CallTime, use: (session: GssSession) => Promise<T>): Promise<T> {
+    const started = this.start(time, use);
+    this.starting.add(started);
+    const { outcome } = await started.finally(() => this.starting.delete(started));
+    return outcome;
+  }
+
+  private async start<T>(
+    time: CallTime,
+    use: (session: GssSession) => Promise<T>,
+  ): Promise<{ outcome: Promise<T> }> {
+    const established = this.established();
+    let session = await within(time, established);
+    if (this.session === established && !session.isFresh) this.discard();
+    if (this.session !== established) session = await within(time, this.established());
+    return { outcome: use(session) };
+  }
+
+  private discard(): void {
+    const { session } = this;
+    if (session === undefined) return;
     this.session = undefined;
-    session.retire();
+    // If the context could not be established, the calls that needed it report the reason.
+    this.destroyed = session.then((last) => last.close()).catch(() => {});
   }
 
   /** Calls that need a context at the same time share it. */
   private established(): Promise<GssSession> {
     if (this.session !== undefined) return this.session;
     const { prog, vers, initiate, protection = "privacy" } = this.options;
-    const session = GssSession.establish(this.rpc, { prog, vers }, initiate(), protection);
+    const session = this.destroyed.then(() =>
+      GssSession.establish(this.rpc, { prog, vers }, initiate(), protection),
+    );
     this.session = session;
     session.catch(() => {
       if (this.session === session) this.session = undefined;

@@ -122,7 +122,7 @@ export class GssSession {
   private callsUnderWay = 0;
   private isRetired = false;
   private isDropped = false;
-  private readonly onRejected = (error: Error): void => {
+  private readonly onRejected = (error: unknown): void => {
     if (isForgotten(error)) this.isDropped = true;
   };
 
@@ -218,7 +218,7 @@ export class GssSession {
   }
 
   /** Frees the context as soon as no call needs it any more. */
-  retire(): void {
+  private retire(): void {
     this.isRetired = true;
     if (this.callsUnderWay === 0) this.context.close();
   }
@@ -228,9 +228,10 @@ export class GssSession {
     const last = { ...firstProcedure(this.program), args: voidCodec, result: voidCodec };
     const time = new CallTime(last.name, {}, this.rpc.timeoutMs);
     try {
-      await this.inTurn(RpcGssProc.RPCSEC_GSS_DESTROY, last, time, (sealed, options) =>
-        this.rpc.call(sealed, undefined, options),
-      );
+      if (!this.isDropped)
+        await this.inTurn(RpcGssProc.RPCSEC_GSS_DESTROY, last, time, (sealed, options) =>
+          this.rpc.call(sealed, undefined, options),
+        );
     } catch {
       // The server forgets it by itself, sooner or later.
     }
@@ -259,6 +260,9 @@ export class GssSession {
         this.onRejected,
       );
       return await time.spend((options) => send(this.sealed(procedure, seqNum), { ...options, secured }));
+    } catch (error) {
+      this.onRejected(error);
+      throw error;
     } finally {
       window.end(seqNum);
       this.callsUnderWay -= 1;
