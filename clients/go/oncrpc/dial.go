@@ -12,12 +12,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"sundial.example/kv/internal/tcp"
 	"sundial.example/kv/xdr"
 )
 
 const rpcbind, rpcbindPort, alpn = 100000, "111", "sunrpc"
+
+// otherAddressesTimeout limits the search at a host's other addresses, which may be unreachable.
+const otherAddressesTimeout = 5 * time.Second
 
 var (
 	hostAndPort = regexp.MustCompile(`^(?:\[(.+)\]|([^:\s\[\],]+))(?::(\d+))?$`)
@@ -78,12 +82,13 @@ func Dial(ctx context.Context, address string, prog, vers uint32, options Option
 	network := "unix"
 	target, isUnix := strings.CutPrefix(address, "unix:")
 	if !isUnix {
+		serviceHost := host
 		if port == "" {
-			if port, err = findPort(ctx, host, prog, vers, options.Dialer); err != nil {
+			if serviceHost, port, err = findService(ctx, host, prog, vers, options, options.resolve); err != nil {
 				return nil, failure(ErrConnectFailed, false, err)
 			}
 		}
-		network, target = "tcp", net.JoinHostPort(host, port)
+		network, target = "tcp", net.JoinHostPort(serviceHost, port)
 	}
 	socket, err := options.dial(ctx, network, target)
 	if err == nil && options.TLS != nil {
@@ -152,9 +157,42 @@ func startTLS(
 	return secured, err
 }
 
+// resolve returns the addresses of a host, or none if the lookup fails or a custom Dialer resolves names itself.
+func (o Options) resolve(ctx context.Context, host string) (addresses []string) {
+	switch dialer := o.Dialer.(type) {
+	case nil:
+		addresses, _ = net.DefaultResolver.LookupHost(ctx, host)
+	case *net.Dialer:
+		addresses, _ = dialer.Resolver.LookupHost(ctx, host)
+	}
+	return addresses
+}
+
+// findService returns the host and port of a service. If the service is not found, each address of the host is tried,
+// because rpcbind answers only for the address family in which it is called.
+func findService(
+	ctx context.Context, host string, prog, vers uint32, options Options, resolve func(context.Context, string) []string,
+) (string, string, error) {
+	port, err := findPort(ctx, host, prog, vers, options)
+	if !errors.Is(err, ErrNotRegistered) {
+		return host, port, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, otherAddressesTimeout)
+	defer cancel()
+	if addresses := resolve(ctx, host); len(addresses) > 1 {
+		for _, address := range addresses {
+			if port, err := findPort(ctx, address, prog, vers, options); err == nil {
+				return address, port, nil
+			}
+		}
+	}
+	return "", "", err
+}
+
 // findPort asks by GETPORT over IPv4, which every port mapper has, and by GETADDR over IPv6 (RFC 1833).
-func findPort(ctx context.Context, host string, prog, vers uint32, dialer Dialer) (string, error) {
-	conn, err := Dial(ctx, net.JoinHostPort(host, rpcbindPort), rpcbind, 2, Options{Dialer: dialer})
+func findPort(ctx context.Context, host string, prog, vers uint32, options Options) (string, error) {
+	options = Options{Dialer: options.Dialer, Decoding: options.Decoding}
+	conn, err := Dial(ctx, net.JoinHostPort(host, rpcbindPort), rpcbind, 2, options)
 	if err != nil {
 		return "", err
 	}

@@ -37,6 +37,22 @@ func TestADialerAlsoConnectsToRpcbind(t *testing.T) {
 	conn.Close()
 }
 
+func TestAServiceIsFoundAtAnotherAddressDespiteTrailingBytes(t *testing.T) {
+	var dialer tcp.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		result := make([]byte, 8)
+		if address == "127.0.0.1:111" {
+			result[3] = 42
+		}
+		return replying(result, new([]string))(ctx, network, address)
+	}
+	resolve := func(context.Context, string) []string { return []string{"::1", "127.0.0.1"} }
+	options := Options{Dialer: dialer, Decoding: xdr.Options{AllowTrailingBytes: true}}
+	host, port, err := findService(context.Background(), "db.invalid", 1, 1, options, resolve)
+	if err != nil || host != "127.0.0.1" || port != "42" {
+		t.Fatal(host, port, err)
+	}
+}
+
 func TestDecodingOptionsApplyToReplies(t *testing.T) {
 	result := []byte{0, 0, 0, 1, 'a', 9, 9, 9, 0, 0, 0, 0}
 	read := func(r *xdr.Reader) string {

@@ -15,13 +15,14 @@ import ssl
 import threading
 import time
 from collections.abc import Callable, Sequence
+from concurrent import futures
 from dataclasses import dataclass
 from typing import TypeVar
 
 from . import _rpc_messages as messages
 from . import xdr
 from ._rpc_messages import RpcError
-from ._sockets import connect_tcp, is_interruption, parse_address, time_left
+from ._sockets import connect_tcp, is_interruption, parse_address, resolve, time_left
 
 __all__ = ["AuthSys", "Connection", "Dialer", "RpcError", "connect", "parse_address"]
 
@@ -31,6 +32,8 @@ T = TypeVar("T")
 Dialer = Callable[[str, int, float], socket.socket]
 
 _RPCBIND, _RPCBIND_PORT = 100000, 111
+# In seconds. A host's second address family may be unreachable.
+_OTHER_FAMILY_TIMEOUT = 5
 
 
 @dataclass(frozen=True)
@@ -223,9 +226,11 @@ def connect(
                 sock.settimeout(timeout)
                 sock.connect(address.removeprefix("unix:"))
             else:
-                port = port or _find_port(dialer or connect_tcp, host, prog, vers, deadline)
+                target = host
+                if not port:
+                    target, port = _find_service(dialer, host, prog, vers, deadline, decoding)
                 dial = dialer or functools.partial(connect_tcp, reserved_port=reserved_port)
-                sock = dial(host, port, time_left(deadline))
+                sock = dial(target, port, time_left(deadline))
             connection = failed.enter_context(Connection(sock, auth, timeout, record_limit, decoding))
             if tls is not None:
                 connection._start_tls(prog, vers, tls, host, deadline)
@@ -237,10 +242,32 @@ def connect(
         return connection
 
 
-def _find_port(dial: Dialer, host: str, prog: int, vers: int, deadline: float) -> int:
-    """Over IPv4 by GETPORT, which every port mapper has; over IPv6 by GETADDR (RFC 1833)."""
-    sock = dial(host, _RPCBIND_PORT, time_left(deadline))
-    with Connection(sock, messages.AUTH_NONE, time_left(deadline), 4096) as rpcbind:
+def _find_service(
+    dialer: Dialer | None, host: str, prog: int, vers: int, deadline: float, decoding: xdr.DecodeOptions
+) -> tuple[str, int]:
+    """Returns the host and port of a service. rpcbind answers only for the address family in which it is called."""
+    sock = (dialer or connect_tcp)(host, _RPCBIND_PORT, time_left(deadline))
+    if port := _find_port(sock, prog, vers, deadline, decoding):
+        return host, port
+    # A dialer resolves names itself.
+    if dialer is None:
+        deadline = min(deadline, time.monotonic() + _OTHER_FAMILY_TIMEOUT)
+        try:
+            for family, (other, *_) in resolve(host, _RPCBIND_PORT).result(time_left(deadline)):
+                if family != sock.family:
+                    sock = connect_tcp(other, _RPCBIND_PORT, time_left(deadline))
+                    if port := _find_port(sock, prog, vers, deadline, decoding):
+                        return other, port
+                    break
+        except (OSError, RpcError, futures.TimeoutError) as error:
+            if isinstance(error, OSError) and is_interruption(error, deadline):
+                raise
+    raise RpcError("NOT_REGISTERED", f"rpcbind on {host} has no program {prog} with version {vers}")
+
+
+def _find_port(sock: socket.socket, prog: int, vers: int, deadline: float, decoding: xdr.DecodeOptions) -> int:
+    """Uses GETPORT over IPv4 and GETADDR over IPv6 (RFC 1833). Returns 0 if the program is not registered."""
+    with Connection(sock, messages.AUTH_NONE, time_left(deadline), 4096, decoding) as rpcbind:
         w = xdr.Writer()
         w.uint32(prog)
         w.uint32(vers)
@@ -254,6 +281,4 @@ def _find_port(dial: Dialer, host: str, prog: int, vers: int, deadline: float) -
             address = rpcbind.call(_RPCBIND, 3, 3, w, lambda r: r.string(128, "address"))
             match = re.search(r"\.([0-9]+)\.([0-9]+)$", address)
             port = int(match[1]) * 256 + int(match[2]) if match else 0
-    if not 0 < port < 65536:
-        raise RpcError("NOT_REGISTERED", f"rpcbind on {host} has no program {prog} with version {vers}")
-    return port
+    return port if port < 65536 else 0

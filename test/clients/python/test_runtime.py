@@ -49,6 +49,22 @@ class Connecting(unittest.TestCase):
             self.assertRaises(sundial.UnavailableError, kv.get, "k", timeout=0.1)
             self.assertRaisesRegex(oncrpc.RpcError, "TIMEOUT", oncrpc.connect, "db.test:1", 1, 1, timeout=0.1)
 
+    def test_a_service_is_found_in_the_other_address_family(self) -> None:
+        found = [(socket.AF_INET6, 0, 0, "", ("::1", 111)), (socket.AF_INET, 0, 0, "", ("127.0.0.1", 111))]
+        decoding = xdr.DecodeOptions(allow_trailing_bytes=True)
+        sockets = [mock.Mock(family=family) for family in (socket.AF_INET6, socket.AF_INET, socket.AF_INET)]
+        with (
+            mock.patch("socket.getaddrinfo", return_value=found),
+            mock.patch("sundial.oncrpc._OTHER_FAMILY_TIMEOUT", 600),
+            mock.patch("sundial.oncrpc.connect_tcp", side_effect=sockets) as dial,
+            mock.patch("sundial.oncrpc.Connection") as connection,
+        ):
+            connection.return_value.__enter__.return_value.call.side_effect = ["", 42]
+            oncrpc.connect("db.test", 1, 1, decoding=decoding, timeout=600)
+        dialed = [call.args[:2] for call in dial.call_args_list]
+        self.assertEqual(dialed, [("db.test", 111), ("127.0.0.1", 111), ("127.0.0.1", 42)])
+        self.assertEqual([call.args[-1] for call in connection.call_args_list], [decoding] * 3)
+
     def test_a_dialer_opens_the_connection(self) -> None:
         dialer = mock.Mock(return_value=socket.create_connection(SERVER))
         with oncrpc.connect("db.test:7", KV_PROGRAM, KV_V1, dialer=dialer) as rpc:
