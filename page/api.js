@@ -37,8 +37,11 @@ export async function ask(path, query = {}, request = {}) {
     const reason = error instanceof SyntaxError ? "the response is not JSON" : "the server is not responding";
     const refusal = error instanceof Refusal ? error : new Refusal("UNAVAILABLE", reason);
     // Even if this server changed nothing, a proxy may have tried another server first.
-    if (isWrite && ["UNAVAILABLE", "BUSY"].includes(refusal.code))
-      throw new Refusal("UNCERTAIN", `${refusal.message}; the change may or may not have been made`);
+    if (isWrite && ["UNAVAILABLE", "BUSY"].includes(refusal.code)) {
+      const cause =
+        refusal.message.replace(/(^|; )nothing was (changed|written)/i, "") || "the request failed";
+      throw new Refusal("UNCERTAIN", `${cause}; the change may or may not have been made`);
+    }
     throw refusal;
   }
 }

@@ -39,7 +39,8 @@ export function valueField(value) {
     if (isHex) return parseHex(text.value);
     return bytesOfText(isCrLf ? text.value.replaceAll("\n", "\r\n") : text.value);
   };
-  return { nodes: [textLabel, element("label", {}, "Upload a file", upload), remove], read };
+  const notes = isCrLf && !isHex ? [element("p", {}, "This text is saved with CRLF line endings.")] : [];
+  return { nodes: [textLabel, ...notes, element("label", {}, "Upload a file", upload), remove], read };
 }
 
 /** @param {File} file */

@@ -84,6 +84,7 @@ const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promis
     await kv.put("config", '\ufeff{"port": 1}\r\n');
     await openKey(user, page, "config");
     await user.press("Edit");
+    await user.sees("saved with CRLF line endings");
     await user.fill("Value", '{"port": 2,}');
     await user.press("Save");
     await user.sees("the current value is valid JSON, but the new value is not");
@@ -183,6 +184,11 @@ const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promis
     await route.fetch();
     await route.fulfill({ status: 504, contentType: "text/html", body: "<h1>Gateway Time-out</h1>" });
     await user.sees("HTTP 504; the change may or may not have been made");
+    const json = { code: "UNAVAILABLE", detail: "the servers are busy; nothing was changed" };
+    const busy = { status: 503, contentType: "application/problem+json", json };
+    await page.route(/key=proxied/, (retry) => retry.fulfill(busy), { times: 1 });
+    await user.press("Save");
+    await user.sees("are busy; the change may or may not have been made");
     await user.press("Save");
     await user.sees("once", "#value");
     assert.is((await kv.get("proxied"))?.keyVersion, 1);
@@ -228,7 +234,7 @@ const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promis
 
 async function runTasks(port: number, kv: KvClient, device: "mouse" | "keyboard"): Promise<void> {
   const url = `http://localhost:${port}/keys`;
-  await withPage(url, { expectedStatuses: [409, 504] }, async (page) => {
+  await withPage(url, { expectedStatuses: [409, 503, 504] }, async (page) => {
     for (const [name, task] of Object.entries(TASKS)) {
       await task(new PageUser(page, device), page, kv).catch(async (error: Error) => {
         error.message += `\nTask: ${name}\nThe page ends with: ${(await page.textContent("body"))?.slice(-600)}`;
