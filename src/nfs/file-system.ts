@@ -38,6 +38,7 @@ export interface DirectoryEntry<File extends FileInfo = FileInfo> {
    * the directory has changed.
    */
   readonly cookie: bigint;
+  /** If its handle is empty, the attributes are unavailable, and clients get only the name and `id`. */
   readonly file: File;
 }
 

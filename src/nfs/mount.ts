@@ -54,7 +54,8 @@ const activeMounts = new Set<{ close(): Promise<unknown>; unmountAtExit(): void 
  * reused. SIGINT, SIGTERM and SIGHUP unmount the directory, and then exit the process unless it has its own
  * signal listeners. Under `nohup`, SIGHUP is ignored. `process.exit()` and uncaught exceptions also unmount it.
  *
- * This process must not access the mount with synchronous calls, because that would deadlock.
+ * Use the mount from other processes. In this process, synchronous calls, concurrent asynchronous calls and
+ * starting a child whose `cwd` or program is in the mount can all deadlock.
  * @throws Error if the directory does not exist
  * @throws RpcTransportError `LISTEN_FAILED` if the port is in use, for example because the mount is already
  *   being served

@@ -100,13 +100,13 @@ export function readingHandlers(files: FileSystem, userOf: UserMapping): Partial
  */
 async function accessOf(files: FileSystem, user: User, file: FileInfo): Promise<number> {
   let allowed = 0;
-  for (const permission of [READ, WRITE, EXECUTE]) {
+  // Writes to pipes, sockets and devices never reach the server.
+  const isReadOnly = files.writer === undefined && (file.type === "file" || file.type === "directory");
+  for (const permission of isReadOnly ? [READ, EXECUTE] : [READ, WRITE, EXECUTE]) {
     // To change a directory, a single ACL entry must grant both permissions.
     const rights = permission === WRITE && file.type === "directory" ? WRITE | EXECUTE : permission;
     if (await may(files, user, file, rights)) allowed |= permission;
   }
-  // Writes to pipes, sockets and devices never reach the server.
-  if (files.writer === undefined && (file.type === "file" || file.type === "directory")) allowed &= ~WRITE;
   allowed &= (await files.allowedAccess?.(file, allowed)) ?? allowed;
   const granted = (needed: number, bits: number): number => ((allowed & needed) === needed ? bits : 0);
   const changes = nfs.ACCESS3_MODIFY | nfs.ACCESS3_EXTEND;

@@ -1,4 +1,5 @@
 import { LruCache } from "../../base/lru-cache.ts";
+import { EXECUTE } from "../checks.ts";
 import { ReadWriteLock } from "../read-write-lock.ts";
 import type { User } from "../users.ts";
 import { probeWithAccess, probeWithOpen } from "./access-probe.ts";
@@ -25,6 +26,8 @@ export class Acls {
     // The kernel checks the server's own user in each operation.
     if (file.type === "symlink" || user.uid === serverUid) return true;
     if (serverUid === 0) {
+      // There is no fast probe for this right, and detecting an ACL is much cheaper than starting Node.js.
+      if (file.type === "file" && rights === EXECUTE && !(await this.mayHaveAcl(file))) return true;
       const question = [rights, user.uid, user.gid, ...user.gids].join();
       const decision =
         (await probeWithOpen(file, user, rights)) ??

@@ -26,6 +26,12 @@ interface Inode extends Identity {
   owner?: Owner | undefined;
 }
 
+interface SearchResult {
+  readonly isComplete: boolean;
+  /** The first error. If there is one, a file that was not found may still exist. */
+  readonly failure: unknown;
+}
+
 export type Owner = Pick<FileInfo, "uid" | "gid">;
 
 export interface PathFile extends FileInfo, IdentifiedFile {
@@ -217,9 +223,11 @@ export class Inodes {
     const parent = parentOf(inode);
     const isGone = (): boolean => inode.seenAt < this.lastCompleteSearch;
     if (file !== undefined || parent === undefined || isGone()) return file;
+    let failure: unknown;
     for (const start of new Set([parent, this.top])) {
       if ((await this.locateOrSearch(start)) === undefined) continue;
-      await this.search(start, (count) => count >= QUICK_SEARCH_ENTRIES);
+      const result = await this.search(start, (count) => count >= QUICK_SEARCH_ENTRIES);
+      failure ??= result.failure;
       file = await this.atKnownPlace(inode);
       if (file !== undefined) return file;
     }
@@ -228,6 +236,7 @@ export class Inodes {
       await this.searchExport(() => isGone() || inode.seenAt > searchesStarted);
       file = await this.atKnownPlace(inode);
     }
+    if (file === undefined && failure !== undefined) throw failure;
     if (file === undefined) inode.seenAt = LOST;
     return file;
   }
@@ -260,29 +269,36 @@ export class Inodes {
       if (isSettled()) return;
       await this.root();
       this.searchesStarted += 1;
-      const isComplete = await this.search(this.top, (count) => count >= INODES_KEPT && isSettled());
+      const { isComplete, failure } = await this.search(
+        this.top,
+        (count) => count >= INODES_KEPT && isSettled(),
+      );
       if (isComplete) this.lastCompleteSearch = this.searchesStarted;
+      if (failure !== undefined && !isSettled()) throw failure;
     });
   }
 
-  /**
-   * Records the places of the files in and below a directory, breadth first.
-   * @returns false if `shouldStop` ended the search early
-   */
-  private async search(start: Inode, shouldStop: (count: number) => boolean): Promise<boolean> {
+  /** Records the places of the files in and below a directory, breadth first. It continues after an error. */
+  private async search(start: Inode, shouldStop: (count: number) => boolean): Promise<SearchResult> {
     const directories = new Set([start]);
     let count = 0;
+    let failure: unknown;
+    const attempt = <Result>(step: Promise<Result>): Promise<Result | undefined> =>
+      step.catch(ifUnreachable).catch((error) => {
+        failure ??= error;
+        return undefined;
+      });
     for (const inode of directories) {
-      const directory = await this.atKnownPlace(inode).catch(ifUnreachable);
+      const directory = await attempt(this.atKnownPlace(inode));
       if (directory === undefined) continue;
-      const names = await namesIn(this.fs, nativeOf(directory.path)).catch(ifUnreachable);
+      const names = await attempt(namesIn(this.fs, nativeOf(directory.path)));
       for (const name of names ?? []) {
-        if (shouldStop(count++)) return false;
-        const file = await this.lookup(directory, name).catch(ifUnreachable);
+        if (shouldStop(count++)) return { isComplete: false, failure };
+        const file = await attempt(this.lookup(directory, name));
         if (file?.type === "directory") directories.add(file.inode);
       }
     }
-    return true;
+    return { isComplete: failure === undefined, failure };
   }
 
   private pathOf({ parent, name }: Place): string {

@@ -1,7 +1,9 @@
 import { hash } from "node:crypto";
 import { LruCache } from "../../base/lru-cache.ts";
 import { type DirectoryEntry, fileError } from "../file-system.ts";
-import type { Inodes, PathFile } from "./inodes.ts";
+import { Nfsstat3 } from "../gen/nfs.ts";
+import { statusOf } from "../status.ts";
+import { type Inodes, type PathFile, pathIn } from "./inodes.ts";
 import { ifGone, namesIn, nativeOf, type PromisesFs } from "./promises-fs.ts";
 
 /** A cookie is the hash of its name, and names come in that order: so it needs no memory, and outlasts any change. */
@@ -41,14 +43,22 @@ export class Listings {
     for (let last = Number(after), count = expected; ; count = Math.ceil(expected / 8)) {
       const names = await this.after(directory, last, count);
       if (names.length === 0) return;
-      const files = await Promise.all(
-        names.map(({ name }) => this.inodes.lookup(directory, name).catch(ifGone)),
-      );
+      const files = await Promise.all(names.map((name) => this.fileOf(directory, name)));
       if (files.includes(undefined)) await this.requireUnmoved(directory);
       for (const [at, { name, cookie }] of names.entries()) {
         if (files[at] !== undefined) yield { name, cookie: BigInt(cookie), file: files[at] };
         last = cookie;
       }
+    }
+  }
+
+  /** An entry that cannot be examined, such as a dead mount, is listed without a handle. LOOKUP reports its error. */
+  private async fileOf(directory: PathFile, { name, cookie }: Name): Promise<PathFile | undefined> {
+    try {
+      return await this.inodes.lookup(directory, name).catch(ifGone);
+    } catch (error) {
+      if (statusOf(error) === Nfsstat3.NFS3ERR_JUKEBOX) throw error;
+      return { ...directory, path: pathIn(directory, name), id: BigInt(cookie), handle: new Uint8Array() };
     }
   }
 

@@ -223,8 +223,18 @@ async function syncMetadata(volume: Volume, ...files: readonly PathFile[]): Prom
 /** Falls back to the parent directory for a file that cannot be opened, such as a symbolic link. */
 async function syncFileOrParent(volume: Volume, file: PathFile): Promise<void> {
   if (file.type === "file" || file.type === "directory") {
-    const syncing = volume.opener.using(file, "read", async (open) => open.sync?.()).catch(ifUnsupported);
-    if (await syncing.then(() => true, ignoring("EACCES", "ESTALE"))) return;
+    let isOpened = false;
+    const syncing = volume.opener.using(file, "read", async (open) => {
+      isOpened = true;
+      await open.sync?.();
+    });
+    try {
+      return await syncing.catch(ifUnsupported);
+    } catch (error) {
+      const code = errnoOf(error);
+      const isLeased = code === "EAGAIN" && !isOpened;
+      if (!isLeased && code !== "EACCES" && code !== "ESTALE") throw error;
+    }
   }
   const parent = await volume.inodes.parent(file);
   if (parent.id !== file.id) await syncFileOrParent(volume, parent);
