@@ -3,7 +3,7 @@ import { FEATURE_LEVEL } from "../feature-level.ts";
 import type { Reports } from "../front/reports.ts";
 import type { KnownRights } from "../front/rights-guard.ts";
 import type { KvHeader } from "../gen/kv.ts";
-import type { RaftCluster } from "../gen/raft.ts";
+import type { RaftCluster, RaftMember } from "../gen/raft.ts";
 import type { KvHandlers } from "../handlers.ts";
 import type { Log } from "../log/log.ts";
 import { MemberChanges } from "../members/changes.ts";
@@ -216,9 +216,10 @@ export class MemberNode implements KnownRights {
     return this.fetcher.receivedPercent;
   }
 
-  /** Where a member is; undefined: it is none. */
-  addressOf(server: ServerId): string | undefined {
-    return this.options.membership.addressOf(server);
+  /** This server and all others that it accepts, including those whose removal is not committed yet. */
+  get acceptedMembers(): readonly RaftMember[] {
+    const { self, peers } = this.options.membership;
+    return [self, ...peers];
   }
 
   /** Resolves when it has applied all that was acknowledged before; with false when that cannot be confirmed. */

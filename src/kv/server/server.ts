@@ -102,7 +102,7 @@ export class KvServer {
         forServers: [
           forServers(
             raft,
-            (server) => this.member?.addressOf(server),
+            () => this.member?.acceptedMembers ?? [],
             (shown) => this.port.certificates?.isRevoked(shown) === true,
           ),
         ],
