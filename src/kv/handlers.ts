@@ -35,12 +35,15 @@ export function kvService(handlers: KvHandlers): RpcService {
   return { name: "KV_V1", prog: KV_PROGRAM, vers: KV_V1, procedures };
 }
 
+/** The `peer` of the calls that a server makes to itself. */
+export const THIS_SERVER = "this server";
+
 /** @param caller  on whose behalf. Default: the server's own; no rights are checked either way. */
 export async function callHandler<N extends KvName>(
   handlers: Pick<KvHandlers, N>,
   name: N,
   args: ArgsOf<N>,
-  caller: Omit<KvContext, "argBytes"> = { peer: "this server", onGone: () => () => {} },
+  caller: Omit<KvContext, "argBytes"> = { peer: THIS_SERVER, onGone: () => () => {} },
 ): Promise<ResOf<N>> {
   const { call } = PROCEDURES[name];
   const context = { ...caller, argBytes: encodeXdr(call.args, args) };

@@ -1,3 +1,4 @@
+import { THIS_SERVER } from "../handlers.ts";
 import { RoundRobinQueue } from "../model/round-robin-queue.ts";
 import type { Clock } from "../ports.ts";
 
@@ -24,6 +25,8 @@ export class WatchPace {
 
   /** Resolves when an answer may leave: at once, as a rule. Callers that have to wait take turns. */
   turn(caller: string): Promise<void> {
+    // The audit log looks up the keys of writes, and must keep up with them.
+    if (caller === THIS_SERVER) return Promise.resolve();
     return new Promise((resolve) => {
       this.waiting.add(caller, resolve);
       this.goOn();

@@ -1,6 +1,7 @@
 /** Those who watch leave most of a server's time to others. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { THIS_SERVER } from "../../../src/kv/handlers.ts";
 import type { Clock } from "../../../src/kv/ports.ts";
 import { WatchPace } from "../../../src/kv/service/watch-pace.ts";
 import { turns } from "../../support/until.ts";
@@ -32,6 +33,9 @@ test("some answers leave at once; the others when nine times as long has passed 
   timer.callback();
   await turns();
   assert.is(left, 20);
+  void pace.turn(THIS_SERVER).then(() => left++);
+  await turns();
+  assert.is(left, 21, "lookups for the audit log must not wait");
 });
 
 test.run();
