@@ -99,6 +99,19 @@ test("a second authority does not replace the first; the same name again renews 
   new CertificateDirectory(join(home, "alice"), "client").read();
 });
 
+test("an expired CA issues no certificates", async () => {
+  const home = join(scratchDirectory(), "certs");
+  await made(home, "ca", "--days=1");
+  const { now } = Date;
+  Date.now = () => now() + 2 * 86_400_000;
+  try {
+    assert.match(await refused(2, home, "client", "alice"), /expired.*cert ca/);
+  } finally {
+    Date.now = now;
+  }
+  assert.not(existsSync(join(home, "alice", "client.crt")));
+});
+
 test("what cannot be made is said, with what to do", async () => {
   const home = join(scratchDirectory(), "certs");
   assert.match(await refused(2, home, "client", "alice"), /ca.crt cannot be read.*kv_client cert ca/);

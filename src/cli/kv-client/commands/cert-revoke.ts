@@ -99,7 +99,9 @@ async function browserCertificateIn(directory: string, context: CommandContext):
 /** Gives the serial number with its leading zeros, as OpenSSL and the audit log print it. */
 function describe(certificate: X509Certificate): string {
   const owner = `serial number ${certificate.serialNumber} belongs to ${nameOf(certificate)}`;
-  return certificate.ca ? `${owner}, a CA: the change applies to every certificate below it` : owner;
+  return certificate.ca
+    ? `${owner}, a CA: the change applies to every certificate below it, but servers of release 0.3.0 do not fully enforce this, so upgrade them`
+    : owner;
 }
 
 /**

@@ -12,7 +12,7 @@ import {
   keyFile,
 } from "../../../kv/certs/directory.ts";
 import { certificatesIn, privateKeyIn } from "../../../kv/certs/pem.ts";
-import { lastDay } from "../../../kv/certs/validity.ts";
+import { hasExpired, lastDay } from "../../../kv/certs/validity.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
 import { type MadeCertificate, makeCertificate, NAME_MAX, type Subject } from "../certs/make-certificate.ts";
@@ -163,11 +163,17 @@ function authorityIn(directory: string): MadeCertificate {
       `${keyPath} was not created by kv_client cert ca: issue certificates with the tool that created it; docs/security.md lists the requirements`,
     );
   const all = certificatesIn(certificate, join(directory, AUTHORITY_FILE));
-  const own = all.find((one) => one.checkPrivateKey(privateKey));
+  const matching = all.filter((one) => one.checkPrivateKey(privateKey));
+  const own = matching.find((one) => !hasExpired(one)) ?? matching[0];
   if (own === undefined)
     throw new CommandFailure(
       ExitCode.USAGE,
       `${keyPath} is not the private key of ${join(directory, AUTHORITY_FILE)}`,
+    );
+  if (hasExpired(own))
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      `the CA in ${directory} expired on ${lastDay(own)}; create a new one in another directory with kv_client cert ca --certs=DIR`,
     );
   const ownFirst = [own, ...all.filter((one) => one !== own)].join("");
   return { certificate: ownFirst, key: privateKey.export({ type: "pkcs8", format: "pem" }).toString() };
