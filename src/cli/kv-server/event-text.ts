@@ -62,6 +62,7 @@ export function describeEvent(
     case "handingOver":
       return describeOtherServer(event);
     case "certificateEnds":
+    case "certificatesMissing":
     case "certificatesRenewed":
     case "certificatesUnfit":
     case "callerNotTrusted":
@@ -208,6 +209,8 @@ function describeCertificateEvent(event: CertificateEvent): string {
       return event.daysLeft < 0
         ? `${event.file} expired on ${event.day} and is no longer accepted; create a new certificate with kv_client cert`
         : `${event.file} expires on ${event.day}, in ${event.daysLeft} days; create a new certificate with kv_client cert and replace the file`;
+    case "certificatesMissing":
+      return "this cluster has permissions, so all reads and writes without TLS are denied; restart this server with --certs";
     case "certificatesRenewed":
       return `new certificates in ${event.directory}, valid until ${event.until}`;
     case "certificatesUnfit":
@@ -263,6 +266,7 @@ const STANDING_NOTES: Readonly<Record<RaftStanding, string>> = {
 /** What an operator should look at, or see to at once; anything else is for the record. */
 const SEVERITIES: Partial<Readonly<Record<(ServerEvent | EtcdEvent)["kind"], KvSeverity>>> = {
   callFailed: KvSeverity.KV_ERROR,
+  certificatesMissing: KvSeverity.KV_ERROR,
   certificatesUnfit: KvSeverity.KV_ERROR,
   connectionFailed: KvSeverity.KV_ERROR,
   diskHung: KvSeverity.KV_ERROR,

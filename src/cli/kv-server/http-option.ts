@@ -2,7 +2,7 @@ import { hostname } from "node:os";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { CertificateDirectory } from "../../kv/certs/directory.ts";
 import { KvServerError } from "../../kv/errors.ts";
-import type { PortOptions } from "../../kv/front/client-port.ts";
+import type { ClientPort, PortOptions } from "../../kv/front/client-port.ts";
 import { openFilesLimit } from "../../kv/front/open-files.ts";
 import { realClock } from "../../kv/front/real-ports.ts";
 import type { HttpApi } from "../../kv/http/api.ts";
@@ -80,16 +80,21 @@ function placeOf(text: string): HostPort {
   }
 }
 
-/** @throws KvServerError `CANNOT_LISTEN` (the promise) */
+/**
+ * @param rpcPort  undefined until the engine has started; HTTPS then uses the certificates that this port accepted
+ * @throws KvServerError `CANNOT_LISTEN` (the promise)
+ */
 export async function openSite(
   { address, names: given, origins }: HttpSettings,
   { certs, advertise }: Pick<PortOptions, "certs" | "advertise">,
   api: HttpApi | undefined,
   onEvent: (event: ServerEvent) => void,
   onDenied: (denial: HttpDenial) => void,
+  rpcPort: () => ClientPort | undefined,
 ): Promise<Site> {
   const { Site } = await import("../../kv/http/site.ts");
-  const certificates = certs === undefined ? undefined : new CertificateDirectory(certs.directory, "server");
+  const directory = certs && new CertificateDirectory(certs.directory, "server");
+  const certificates = directory && { read: () => rpcPort()?.certificates?.current() ?? directory.read() };
   const own = isLoopbackHost(address.host) ? [] : [address.host, parseAddress(advertise).host, hostname()];
   const names = [...own, ...given].map((name) => name.toLowerCase());
   return Site.open(

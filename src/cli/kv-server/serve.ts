@@ -60,8 +60,9 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   const listing = new RpcbindListing(say);
   const api = http?.hasApi ? await newApi(options.connectionsLimit, onEvent) : undefined;
   const onDenied = (denial: HttpDenial): void => audit?.deniedOverHttp(denial);
-  const site = http && (await openSite(http, options, api, onEvent, onDenied).catch(fail));
   let server: KvServer | EtcdGateway | undefined;
+  const site =
+    http && (await openSite(http, options, api, onEvent, onDenied, () => server?.port).catch(fail));
   let news: PeerNews | undefined;
   let isStopping = false;
   const close = async (): Promise<void> => {

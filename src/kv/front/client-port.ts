@@ -94,6 +94,7 @@ export class ClientPort {
   private readonly rpc: RpcServer;
   private engine: KvEngine = { kv: handlersFrom(() => notServed), rights: null };
   private service: RpcService = kvService(this.engine.kv);
+  private hasReportedMissingTls = false;
 
   /** @throws CertificateError */
   constructor(options: PortOptions, { dataFiles, forServers }: EngineNeeds) {
@@ -123,7 +124,7 @@ export class ClientPort {
     if (connections < options.connectionsLimit) onEvent({ kind: "fewerConnections", connections, openFiles });
     this.watchersLimit = Math.max(1, Math.floor(connections * WATCHERS_SHARE));
     const current = following(() => this.service);
-    const checked = withRights(current, () => this.engine.rights, this.certificates);
+    const checked = withRights(current, () => this.rightsInForce(), this.certificates);
     this.fairness = new Fairness({
       clock: realClock,
       meters: observation.meters,
@@ -162,6 +163,16 @@ export class ClientPort {
   serve(engine: KvEngine): void {
     this.engine = engine;
     this.service = kvService(engine.kv);
+  }
+
+  /** Returns the permissions that apply to a call. Reports once if no client can have any, because TLS is off. */
+  private rightsInForce(): KvEngine["rights"] {
+    const { rights } = this.engine;
+    if (this.certificates === undefined && rights?.access.isOpen === false && !this.hasReportedMissingTls) {
+      this.hasReportedMissingTls = true;
+      this.options.onEvent({ kind: "certificatesMissing" });
+    }
+    return rights;
   }
 
   /** @throws CertificateError, RpcTransportError `LISTEN_FAILED` (the promise) */

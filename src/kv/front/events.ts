@@ -13,6 +13,8 @@ export type CertificateEvent =
   | { readonly kind: "certificatesRenewed"; readonly directory: string; readonly until: string }
   /** The new certificates are unusable, so the previous ones remain in use. */
   | { readonly kind: "certificatesUnfit"; readonly message: string }
+  /** The cluster has permissions, but this server has no TLS, so it cannot identify any client. */
+  | { readonly kind: "certificatesMissing" }
   /** Somebody wants to call this server whose certificate is not accepted. */
   | { readonly kind: "callerNotTrusted"; readonly address: string; readonly message: string }
   /** A connection was closed, since the certificate of the other side is no longer valid. */

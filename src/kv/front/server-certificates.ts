@@ -242,7 +242,7 @@ export class ServerCertificates implements CertificateChecks {
   }
 
   /** The directory's certificates, or the last usable ones if those cannot be used. */
-  private current(): Identity {
+  current(): Identity {
     const { version } = this.directory;
     if (version === this.version && this.clock.nowMs() < this.retryAtMs) return this.identity;
     this.version = version;

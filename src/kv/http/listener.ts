@@ -2,7 +2,7 @@ import { constants } from "node:crypto";
 import { createServer, type Server, type ServerOptions } from "node:http";
 import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
 import type { SecureContextOptions } from "node:tls";
-import type { CertificateDirectory } from "../certs/directory.ts";
+import type { Identity } from "../certs/directory.ts";
 import { CertificateError } from "../certs/errors.ts";
 import type { Socket } from "./connection.ts";
 import { invalid, Problem } from "./problem.ts";
@@ -22,12 +22,17 @@ const API_OPTIONS: ServerOptions = { ...SITE_OPTIONS, requestTimeout: 30_000, ma
 /** Longer than any request may wait: a client that reads nothing for this long is cut off. */
 const STALLED_MS = 90_000;
 
+/** Supplies the server's certificates. `read` returns the same object until they change. */
+export interface IdentitySource {
+  read(): Identity;
+}
+
 type Report = (error: unknown, socket: Socket) => void;
 
 /** Configures Node's HTTP or HTTPS server. */
 export function createListener(
   hasApi: boolean,
-  certificates: CertificateDirectory | undefined,
+  certificates: IdentitySource | undefined,
   report: Report,
 ): Server {
   const options = hasApi ? API_OPTIONS : SITE_OPTIONS;
@@ -52,25 +57,20 @@ export function parserProblem({ code, message }: NodeJS.ErrnoException): Problem
 }
 
 /** Clients without a certificate may connect too, since liveness probes rarely have one. */
-function secureServer(
-  limits: ServerOptions,
-  certificates: CertificateDirectory,
-  report: Report,
-): SecureServer {
-  let { version } = certificates;
+function secureServer(limits: ServerOptions, certificates: IdentitySource, report: Report): SecureServer {
+  let served = certificates.read();
   const asking = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: REQUEST_TIMEOUT_MS };
-  const server = createSecureServer({ ...limits, ...asking, ...contextOf(certificates) });
+  const server = createSecureServer({ ...limits, ...asking, ...contextOf(served) });
   // Only after the handshake, so that an abandoned handshake closes at once.
   server.on("secureConnection", (socket) => {
     socket.allowHalfOpen = true;
   });
   // Runs before Node's own listener, so that replaced files already serve this connection.
   server.prependListener("connection", (socket: Socket) => {
-    const found = certificates.version;
-    if (found === version) return;
     try {
-      server.setSecureContext(contextOf(certificates));
-      version = found;
+      const current = certificates.read();
+      if (current !== served) server.setSecureContext(contextOf(current));
+      served = current;
     } catch (error) {
       // The files may be only partly replaced so far. The KV server reports such problems itself.
       if (!(error instanceof CertificateError)) report(error, socket);
@@ -80,6 +80,6 @@ function secureServer(
 }
 
 /** Without session tickets, since a resumed session skips the check of the certificate. */
-function contextOf(certificates: CertificateDirectory): SecureContextOptions {
-  return { ...certificates.read().tls, secureOptions: constants.SSL_OP_NO_TICKET };
+function contextOf({ tls }: Identity): SecureContextOptions {
+  return { ...tls, secureOptions: constants.SSL_OP_NO_TICKET };
 }

@@ -4,12 +4,11 @@ import { describeSystemError } from "../../base/system-error.ts";
 import type { HostPort } from "../../oncrpc/address.ts";
 import type { OnConnectionError } from "../../oncrpc/contain.ts";
 import type { TlsSession } from "../../oncrpc/tls-session.ts";
-import type { CertificateDirectory } from "../certs/directory.ts";
 import { KvServerError } from "../errors.ts";
 import type { Monitor } from "../monitor/monitor.ts";
 import { BrowserPolicy, preflightReply } from "./browser-policy.ts";
 import { HttpConnection, peerOf, requireTrusted, type Socket } from "./connection.ts";
-import { createListener, parserProblem } from "./listener.ts";
+import { createListener, type IdentitySource, parserProblem } from "./listener.ts";
 import { NewestConnections } from "./newest-connections.ts";
 import { DISCONNECTED, invalid, Problem, problemOf } from "./problem.ts";
 import { closingResponse, type Reply } from "./reply.ts";
@@ -42,7 +41,7 @@ export interface HttpOptions {
   readonly api?: (HttpService & { readonly connectionsLimit: number }) | undefined;
   readonly address: HostPort;
   /** The server's certificates for HTTPS. Default: plain HTTP. */
-  readonly certificates?: CertificateDirectory | undefined;
+  readonly certificates?: IdentitySource | undefined;
   /** See `BrowserPolicyOptions`. Default: none. */
   readonly names?: readonly string[];
   readonly origins?: readonly string[];

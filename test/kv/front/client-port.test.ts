@@ -1,10 +1,16 @@
 /** A front end in the server's process: a `KvClient` on the port's own transport. */
 import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
+import { connect } from "node:tls";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { openSite } from "../../../src/cli/kv-server/http-option.ts";
+import { ClientPort, type PortOptions } from "../../../src/kv/front/client-port.ts";
 import type { Guard } from "../../../src/kv/front/guard.ts";
+import type { KvHeader } from "../../../src/kv/gen/kv.ts";
+import { handlersFrom } from "../../../src/kv/handlers.ts";
 import {
   KV_MAY_ADMINISTER,
   KV_MAY_READ,
@@ -12,8 +18,9 @@ import {
   KvClient,
   KvDeniedError,
 } from "../../../src/kv/index.ts";
+import { Access } from "../../../src/kv/model/access.ts";
 import { KvServer } from "../../../src/kv/server/server.ts";
-import { Authority, CERTIFICATE_TOOLS_MISSING } from "../../support/certificates.ts";
+import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../../support/certificates.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
@@ -95,6 +102,63 @@ testThatNeeds(
     } finally {
       for (const client of clients) client.close();
       await Promise.all(servers.map((server) => server.stop()));
+    }
+  },
+);
+
+function portWithoutEngine(options: Partial<PortOptions>): ClientPort {
+  const defaults = { advertise: "127.0.0.1:1", connectionsLimit: 10, requestTimeoutMs: 30_000, onEvent() {} };
+  return new ClientPort({ ...defaults, ...options } as PortOptions, { dataFiles: 0, forServers: [] });
+}
+
+test("a server without TLS reports once that its cluster has permissions", async () => {
+  const events: string[] = [];
+  const port = portWithoutEngine({ onEvent: ({ kind }) => events.push(kind) });
+  const access = new Access([
+    { who: "user:alice", denied: false, may: KV_MAY_ADMINISTER, start: EMPTY, end: EMPTY },
+  ]);
+  const rights = { access, catchUp: async () => true, header: {} as KvHeader };
+  port.serve({ kv: handlersFrom(() => () => assert.unreachable()), rights });
+  const transport = () => port.transportFor({ peer: "client.test:1", tls: undefined });
+  const client = new KvClient({ servers: ["localhost:1"], transport, timeoutMs: 30_000 });
+  try {
+    for (const key of ["a", "b"])
+      assert.instance(await client.get(key).catch((error: unknown) => error), KvDeniedError);
+    assert.is(events.filter((kind) => kind === "certificatesMissing").length, 1);
+  } finally {
+    await client.close();
+    await port.close();
+  }
+});
+
+testThatNeeds(
+  lackOf(CERTIFICATE_TOOLS_MISSING),
+  "HTTPS ignores a renewal that the RPC port rejects",
+  async () => {
+    const authority = new Authority();
+    const directory = scratchDirectory();
+    const install = (altNames: string): string =>
+      certificateFolder(
+        "server",
+        authority.issue({ altNames, keyUsages: "serverAuth,clientAuth" }),
+        authority.cert,
+        directory,
+      );
+    install("IP:127.0.0.1");
+    const port = portWithoutEngine({ certs: { directory, takesPlain: false } });
+    const address = { host: "127.0.0.1", port: (await freePorts(1))[0]! };
+    const settings = { address, hasApi: false, names: [], origins: [] };
+    const ignore = (): void => {};
+    const site = await openSite(settings, port.options, undefined, ignore, ignore, () => port);
+    install("DNS:other.test");
+    const socket = connect({ ...address, ca: authority.cert });
+    try {
+      await once(socket, "secureConnect");
+      assert.is(socket.getPeerCertificate().subjectaltname, "IP Address:127.0.0.1");
+    } finally {
+      socket.destroy();
+      await site.close();
+      await port.close();
     }
   },
 );
