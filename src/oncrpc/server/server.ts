@@ -190,7 +190,7 @@ export class RpcServer {
 
   /**
    * Replaces the certificate and the trusted CAs for future TLS handshakes, for example after a renewal. Existing
-   * TLS connections are not affected. If `identity` has no property `ca`, the current CAs are kept.
+   * TLS connections are not affected.
    *
    * @throws RpcTlsOptionsError if the identity is invalid; the previous identity stays in use
    * @throws TypeError if the server was created without the `tls` option

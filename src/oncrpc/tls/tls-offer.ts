@@ -47,7 +47,6 @@ export class TlsOffer {
   private readonly options: TlsServerOptions;
   private readonly onError: OnConnectionError;
   private acceptor: TlsAcceptor;
-  private ca: TlsIdentity["ca"];
   private readonly semaphore: Semaphore;
   private handshakesDone = 0;
   private handshakesFailed = 0;
@@ -59,7 +58,6 @@ export class TlsOffer {
   constructor(options: TlsServerOptions, onError: OnConnectionError) {
     this.onError = onError;
     this.options = options;
-    this.ca = options.ca;
     const { handshakesLimit = DEFAULT_HANDSHAKES_LIMIT } = options;
     if (!Number.isSafeInteger(handshakesLimit) || handshakesLimit < 1)
       throw new RpcTlsOptionsError(
@@ -85,14 +83,12 @@ export class TlsOffer {
   }
 
   /**
-   * Later handshakes use another certificate. The trusted CAs change only if `identity` has the property `ca`.
+   * Later handshakes use another certificate, and trust other authorities.
    * @throws RpcTlsOptionsError  everything stays as it was
    */
   renew(identity: TlsIdentity): void {
     const { clientCertificates = "optional", alpn = "required" } = this.options;
-    const renewed = { ca: this.ca, ...identity, clientCertificates, alpn };
-    this.acceptor = new TlsAcceptor(renewed, this.semaphore);
-    this.ca = renewed.ca;
+    this.acceptor = new TlsAcceptor({ ...identity, clientCertificates, alpn }, this.semaphore);
   }
 
   /**

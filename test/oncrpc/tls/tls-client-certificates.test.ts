@@ -316,15 +316,4 @@ testThatNeeds(LACK, "no session is resumed, so each connection has its certifica
   }),
 );
 
-for (const clientCertificates of ["optional", "required"] as const)
-  testThatNeeds(LACK, `setTls without ca keeps the latest CAs, with ${clientCertificates} certificates`, () =>
-    serve({ clientCertificates }, async (echo) => {
-      const next = new Authority("Next");
-      const { cert, key } = next.issue({ altNames: "IP:127.0.0.1" });
-      echo.server.setTls({ cert, key, ca: next.cert });
-      echo.server.setTls({ cert, key });
-      assert.equal(await echo.client({ ca: next.cert, ...next.issue() }).call(ECHO, A), A);
-    }),
-  );
-
 test.run();
