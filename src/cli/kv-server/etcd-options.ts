@@ -1,6 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
+import { isDeepStrictEqual } from "node:util";
 import { type Command, Option } from "commander";
 import { describeSystemError } from "../../base/system-error.ts";
 import { KvServerError } from "../../kv/errors.ts";
@@ -76,12 +77,11 @@ export function requireFlagsOf(engine: EtcdFlags["engine"], program: Command): v
  */
 export function etcdOptions(flags: EtcdFlags, env: NodeJS.ProcessEnv): EtcdOptions {
   const variable = (name: string): string | undefined => env[`ETCDCTL_${name}`] || undefined;
-  const tls = {
+  const tls = renewable(() => ({
     ca: pemFile("--etcd-cacert", flags.etcdCacert ?? variable("CACERT")),
     cert: pemFile("--etcd-cert", flags.etcdCert ?? variable("CERT")),
     key: pemFile("--etcd-key", flags.etcdKey ?? variable("KEY")),
-  };
-  requireUsable(tls);
+  }));
   const urls = urlsOf(
     flags.etcd ?? variable("ENDPOINTS") ?? "",
     tls.ca !== undefined || tls.cert !== undefined,
@@ -91,6 +91,22 @@ export function etcdOptions(flags: EtcdFlags, env: NodeJS.ProcessEnv): EtcdOptio
     tls,
     user: userOf(flags.etcdUser ?? variable("USER"), flags.etcdPassword ?? variable("PASSWORD")),
   };
+}
+
+/** @throws KvServerError `USAGE` if the files that `read` returns cannot be used */
+function renewable(read: () => EtcdTls, files: EtcdTls = read()): EtcdTls {
+  requireUsable(files);
+  const renewed = (): EtcdTls | undefined => {
+    try {
+      const current = read();
+      return isDeepStrictEqual(current, files) ? undefined : renewable(read, current);
+    } catch (error) {
+      // The files are replaced one at a time, so they may not match yet.
+      if (error instanceof KvServerError) return undefined;
+      throw error;
+    }
+  };
+  return { ...files, renewed };
 }
 
 function urlsOf(list: string, hasTls: boolean): string[] {

@@ -13,6 +13,8 @@ export interface EtcdTls {
   readonly ca?: Buffer | undefined;
   readonly cert?: Buffer | undefined;
   readonly key?: Buffer | undefined;
+  /** Reads the files again. Returns undefined if they are unchanged or unusable. */
+  readonly renewed?: () => EtcdTls | undefined;
 }
 
 /** What goes with a request. */
@@ -57,6 +59,7 @@ export class EtcdConnection {
   traits: VersionTraits = traitsOf("");
   private readonly createClient: () => Client;
   private readonly clock: Clock;
+  private tls: EtcdTls;
   private client: Client;
   private responses = 0;
   private isClosed = false;
@@ -64,7 +67,8 @@ export class EtcdConnection {
   constructor(url: string, tls: EtcdTls, clock: Clock, messageBytes: number) {
     this.url = url;
     this.clock = clock;
-    this.createClient = () => clientOf(url, tls, messageBytes);
+    this.tls = tls;
+    this.createClient = () => clientOf(url, this.tls, messageBytes);
     this.client = this.createClient();
     this.observe(this.client);
   }
@@ -111,6 +115,7 @@ export class EtcdConnection {
           // A firewall may have dropped a connection that has been silent for the whole request.
           else if (timeoutMs >= DEAD_AFTER_MS && responses === this.responses && client === this.client)
             this.reconnect();
+          if (error?.code === grpc.status.UNAVAILABLE && !this.isVerified) this.useRenewedCertificates();
           const failure =
             error === null ? this.wrongCluster(response!, envelope) : etcdErrorOf(this.url, error.details);
           if (failure === undefined) resolve(response!);
@@ -163,6 +168,14 @@ export class EtcdConnection {
   close(): void {
     this.isClosed = true;
     this.client.close();
+  }
+
+  /** A connection may have failed because of a certificate that has been replaced on disk. */
+  private useRenewedCertificates(): void {
+    const renewed = this.tls.renewed?.();
+    if (renewed === undefined) return;
+    this.tls = renewed;
+    this.reconnect();
   }
 
   private observe(client: Client): void {

@@ -1,6 +1,6 @@
 // test-budget-s: 30
 
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -198,12 +198,11 @@ testWithEtcd("TLS and etcd's users, as etcdctl has them", withTls, async (etcd) 
     "--request-timeout-ms=1000",
   ]);
   await misnamed.says(/does not match certificate/);
-  const distrusting = await etcd.gateway([
-    ...tls,
-    `--etcd-cacert=${new Authority("Other").certFile}`,
-    "--request-timeout-ms=1000",
-  ]);
+  const caFile = new Authority("Other").certFile;
+  const distrusting = await etcd.gateway([...tls, `--etcd-cacert=${caFile}`, "--request-timeout-ms=1000"]);
   await distrusting.says(/certificate.*--etcd-cacert/);
+  writeFileSync(caFile, authority.cert);
+  await distrusting.says(/serving/);
 });
 
 testWithEtcd(
