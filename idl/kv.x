@@ -801,6 +801,7 @@ const KV_ALARM_DIFFERS = 1024;      /* this server's data differs from another s
 const KV_ALARM_FAULT = 2048;        /* an internal error made a write fail within the last hour */
 const KV_ALARM_DISK_HUNG = 4096;    /* a write or sync has been pending for seconds; KV_ALARM_STALLED is set too */
 const KV_ALARM_VOTER_LAGS = 8192;   /* on the leader: a voter responds, but lacks entries committed 10 s ago */
+const KV_ALARM_TLS_OFF = 16384;     /* the cluster has permissions, but this server has no certificates */
 
 struct kv_server_status {
     string software<KV_TEXT_MAX>;   /* name and version */

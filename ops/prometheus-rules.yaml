@@ -56,7 +56,7 @@ groups:
           summary: "Calls of {{ $labels.procedure }} fail with an internal error on {{ $labels.instance }}"
           action: "Find the error in the server log and report it as a bug."
       - alert: SundialAlarm
-        expr: sundial_alarm{alarm=~"disk_full|memory_full|quota_full|sessions_full"} == 1
+        expr: sundial_alarm{alarm=~"disk_full|memory_full|quota_full|sessions_full|tls_off"} == 1
         for: 1m
         labels: { severity: page }
         annotations:
@@ -74,6 +74,13 @@ groups:
         annotations:
           summary: "Background work on {{ $labels.instance }} makes no progress"
           action: 'The server log names the task; see "makes no progress" in docs/troubleshooting.md.'
+      - alert: SundialVoterLags
+        expr: sundial_alarm{alarm="voter_lags"} == 1
+        for: 5m
+        labels: { severity: look }
+        annotations:
+          summary: "A voter does not keep up with the leader {{ $labels.instance }}"
+          action: "Run kv_client status to find the voter. Do not stop any other server."
       - alert: SundialWriteUndecided
         expr: sundial_alarm{alarm="fault"} == 1
         labels: { severity: look }

@@ -60,6 +60,19 @@ tests:
             exp_annotations:
               summary: No server of s can be scraped
               action: "Start the servers. If they are running, check the network path from Prometheus to their --http ports."
+  - name: a voter that lags for minutes raises an alert, and a short lag does not
+    interval: 1m
+    input_series:
+      - { series: 'sundial_alarm{instance="a",alarm="voter_lags"}', values: "1x6" }
+      - { series: 'sundial_alarm{instance="b",alarm="voter_lags"}', values: "0x4 1 1" }
+    alert_rule_test:
+      - alertname: SundialVoterLags
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: look, instance: a, alarm: voter_lags }
+            exp_annotations:
+              summary: A voter does not keep up with the leader a
+              action: Run kv_client status to find the voter. Do not stop any other server.
   - name: what a server finds in checking itself is told at once, each alarm by its own alert
     interval: 30s
     input_series:

@@ -10,6 +10,7 @@ import {
   KV_ALARM_SESSIONS_FULL,
   KV_ALARM_SNAPSHOT,
   KV_ALARM_STALLED,
+  KV_ALARM_TLS_OFF,
 } from "../gen/kv.ts";
 import { alarmsOf, type UpReport } from "./cluster-view.ts";
 import type { Problem } from "./problems.ts";
@@ -34,6 +35,12 @@ const ALARMS: readonly Alarm[] = [
     alarm: KV_ALARM_DISK_HUNG,
     text: "cannot store writes, because its disk does not respond",
     advice: "check the disk or replace the server, and do not stop any other server",
+    isSerious: true,
+  },
+  {
+    alarm: KV_ALARM_TLS_OFF,
+    text: "denies all clients, because the cluster has permissions and TLS is off",
+    advice: "restart it with --certs",
     isSerious: true,
   },
   {

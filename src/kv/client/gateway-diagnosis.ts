@@ -3,6 +3,7 @@ import {
   KV_ALARM_DIFFERS,
   KV_ALARM_FAULT,
   KV_ALARM_QUOTA_FULL,
+  KV_ALARM_TLS_OFF,
   KV_LEADER_UNTOLD,
   KV_MEMBERS_MAX,
 } from "../gen/kv.ts";
@@ -72,6 +73,9 @@ function ofGateway({ address, status }: UpReport): Problem[] {
         ]
       : []),
     ...(alarms & KV_ALARM_FAULT ? [minor(0, "etcd reports an error", "see the gateway's log")] : []),
+    ...(alarms & KV_ALARM_TLS_OFF
+      ? [serious(0, `${address} denies all clients, because TLS is off`, "restart it with --certs")]
+      : []),
     ...ofStrays,
     ...away
       .filter((member) => !strays.includes(member.address))

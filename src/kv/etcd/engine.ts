@@ -1,7 +1,7 @@
 import type { KvLimits } from "../arguments.ts";
 import { type Reports, reportAnswers } from "../front/reports.ts";
 import type { KnownRights } from "../front/rights-guard.ts";
-import { KV_ALARM_CERTIFICATE, type KvHeader, KvStatus } from "../gen/kv.ts";
+import { type KvHeader, KvStatus } from "../gen/kv.ts";
 import { handlersFrom, type KvContext, type KvHandlers } from "../handlers.ts";
 import type { Access } from "../model/access.ts";
 import type { Clock, Random } from "../ports.ts";
@@ -37,7 +37,7 @@ export interface EtcdEngineOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly reports: Reports;
-  readonly certificatesEndSoon: () => boolean;
+  readonly certificateAlarms: () => number;
   readonly onEvent: (event: EtcdEvent) => void;
 }
 
@@ -90,7 +90,7 @@ export class EtcdEngine implements KnownRights {
       null: () => {},
       status: async () => {
         const status = await this.health.status();
-        const alarms = status.alarms | (options.certificatesEndSoon() ? KV_ALARM_CERTIFICATE : 0);
+        const alarms = status.alarms | options.certificateAlarms();
         return { header: this.header, status: { ...status, alarms } };
       },
     };

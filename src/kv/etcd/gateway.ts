@@ -36,7 +36,7 @@ export class EtcdGateway {
       random: realRandom,
       reports: port.monitor,
       watchersLimit: port.watchersLimit,
-      certificatesEndSoon: () => port.certificates?.endSoon === true,
+      certificateAlarms: () => port.certificateAlarms,
     });
     const gateway = { address: options.advertise, read: async () => (await engine.health.read())?.message };
     port.serve({ kv: engine.kv, rights: engine, gateway });

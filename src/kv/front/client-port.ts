@@ -6,7 +6,14 @@ import type { ByteStream, ClientTransport } from "../../oncrpc/stream/byte-strea
 import { memoryTransport } from "../../oncrpc/stream/memory-stream.ts";
 import type { KvLimits } from "../arguments.ts";
 import { Fairness } from "../fairness/fairness.ts";
-import { KV_WATCH_NO_VALUES, type KvEvent, type KvHeader, KvStatus } from "../gen/kv.ts";
+import {
+  KV_ALARM_CERTIFICATE,
+  KV_ALARM_TLS_OFF,
+  KV_WATCH_NO_VALUES,
+  type KvEvent,
+  type KvHeader,
+  KvStatus,
+} from "../gen/kv.ts";
 import { callHandler, handlersFrom, kvService } from "../handlers.ts";
 import type { ProcessHoldings } from "../monitor/families.ts";
 import { Journal } from "../monitor/journal.ts";
@@ -167,12 +174,21 @@ export class ClientPort {
 
   /** Returns the permissions that apply to a call. Reports once if no client can have any, because TLS is off. */
   private rightsInForce(): KvEngine["rights"] {
-    const { rights } = this.engine;
-    if (this.certificates === undefined && rights?.access.isOpen === false && !this.hasReportedMissingTls) {
+    if (this.lacksTls && !this.hasReportedMissingTls) {
       this.hasReportedMissingTls = true;
       this.options.onEvent({ kind: "certificatesMissing" });
     }
-    return rights;
+    return this.engine.rights;
+  }
+
+  private get lacksTls(): boolean {
+    return this.certificates === undefined && this.engine.rights?.access.isOpen === false;
+  }
+
+  /** The KV_ALARM_ flags that concern certificates. */
+  get certificateAlarms(): number {
+    if (this.lacksTls) return KV_ALARM_TLS_OFF;
+    return this.certificates?.endSoon === true ? KV_ALARM_CERTIFICATE : 0;
   }
 
   /** @throws CertificateError, RpcTransportError `LISTEN_FAILED` (the promise) */

@@ -2418,6 +2418,8 @@ export const KV_ALARM_FAULT = 2048;
 export const KV_ALARM_DISK_HUNG = 4096;
 /** on the leader: a voter responds, but lacks entries committed 10 s ago */
 export const KV_ALARM_VOTER_LAGS = 8192;
+/** the cluster has permissions, but this server has no certificates */
+export const KV_ALARM_TLS_OFF = 16384;
 
 /** struct kv_server_status */
 export interface KvServerStatus {

@@ -44,7 +44,7 @@ export function requireTrusted(tls: TlsSession | undefined, trust: Pick<Monitor,
   if (tls.peerCertificate === undefined)
     throw new Problem(
       "DENIED",
-      "a client certificate signed by the servers' ca.crt is required; create one with kv_client cert client",
+      "a client certificate signed by the servers' ca.crt is required, and it must not have expired; create one with kv_client cert client",
     );
   const lapse = trust.lapseOf(tls.peerCertificate);
   if (lapse !== undefined) throw new Problem("DENIED", `this client is no longer accepted: ${lapse}`);

@@ -12,6 +12,7 @@ import {
   KV_ALARM_SESSIONS_FULL,
   KV_ALARM_SNAPSHOT,
   KV_ALARM_STALLED,
+  KV_ALARM_TLS_OFF,
   KV_ALARM_VOTER_LAGS,
   KV_HISTORY_BYTES,
   KV_QUOTA_BYTES,
@@ -74,6 +75,7 @@ const ALARMS: readonly (readonly [alarm: number, name: string])[] = [
   [KV_ALARM_FAULT, "fault"],
   [KV_ALARM_DISK_HUNG, "disk_hung"],
   [KV_ALARM_VOTER_LAGS, "voter_lags"],
+  [KV_ALARM_TLS_OFF, "tls_off"],
 ];
 
 /** A write that came to this was wanted, and the cluster could not do it. */

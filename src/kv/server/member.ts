@@ -68,8 +68,8 @@ export interface MemberNodeOptions {
   readonly searchPace?: SearchPace;
   /** How many connections may be there for nothing but waiting for changes. Default: any number. */
   readonly watchersLimit?: number;
-  /** Whether the server's certificates have to be replaced. Default: there are none. */
-  readonly certificatesEndSoon?: () => boolean;
+  /** The KV_ALARM_ flags that concern the server's certificates. Default: none. */
+  readonly certificateAlarms?: () => number;
   /** Whether a disk operation has been pending for too long. Default: the disk is not watched. */
   readonly isDiskHung?: () => boolean;
   /** What the server tells of itself. Default: nothing. */
@@ -417,7 +417,7 @@ export class MemberNode implements KnownRights {
       isDiskFull: this.isDiskFull,
       isDiskHung: this.options.isDiskHung,
       isFetchingSnapshot: () => this.fetcher.isRunning,
-      certificatesEndSoon: this.options.certificatesEndSoon,
+      certificateAlarms: this.options.certificateAlarms,
       clock,
       limits,
       requestTimeoutMs,

@@ -315,7 +315,7 @@ export class KvServer {
       onCheckpoint: port.observation.meters.checkpoints.observe,
       onExpired: (expired) => onEvent({ kind: "leasesExpired", ...expired }),
       watchersLimit: port.watchersLimit,
-      certificatesEndSoon: () => port.certificates?.endSoon === true,
+      certificateAlarms: () => port.certificateAlarms,
       events: {
         onRoleChange: (role, leader, term) => {
           port.observation.meters.follows(leader);

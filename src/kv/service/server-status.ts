@@ -1,7 +1,6 @@
 import { SOFTWARE } from "../../base/version.ts";
 import type { Raft, Role } from "../../raft/index.ts";
 import {
-  KV_ALARM_CERTIFICATE,
   KV_ALARM_DISK_FULL,
   KV_ALARM_DISK_HUNG,
   KV_ALARM_HISTORY_KEPT,
@@ -44,7 +43,7 @@ export interface ServerStatusParts {
   readonly isDiskHung?: (() => boolean) | undefined;
   readonly isFetchingSnapshot: () => boolean;
   /** Default: there are no certificates. */
-  readonly certificatesEndSoon?: (() => boolean) | undefined;
+  readonly certificateAlarms?: (() => number) | undefined;
 }
 
 const KV_ROLES: Readonly<Record<Role, KvRole>> = {
@@ -78,7 +77,7 @@ function alarms(parts: ServerStatusParts): number {
   return (
     parts.checks.alarms |
     (parts.followers.isAnyLagging ? KV_ALARM_VOTER_LAGS : 0) |
-    (parts.certificatesEndSoon?.() === true ? KV_ALARM_CERTIFICATE : 0) |
+    (parts.certificateAlarms?.() ?? 0) |
     (isDiskFull() ? KV_ALARM_DISK_FULL : 0) |
     // Released clients and alert rules know only the second alarm.
     (parts.isDiskHung?.() === true ? KV_ALARM_DISK_HUNG | KV_ALARM_STALLED : 0) |

@@ -9,7 +9,7 @@ import * as assert from "uvu/assert";
 import { openSite } from "../../../src/cli/kv-server/http-option.ts";
 import { ClientPort, type PortOptions } from "../../../src/kv/front/client-port.ts";
 import type { Guard } from "../../../src/kv/front/guard.ts";
-import type { KvHeader } from "../../../src/kv/gen/kv.ts";
+import { KV_ALARM_TLS_OFF, type KvHeader } from "../../../src/kv/gen/kv.ts";
 import { handlersFrom } from "../../../src/kv/handlers.ts";
 import {
   KV_MAY_ADMINISTER,
@@ -117,6 +117,7 @@ test("a server without TLS reports once that its cluster has permissions", async
   const access = new Access([
     { who: "user:alice", denied: false, may: KV_MAY_ADMINISTER, start: EMPTY, end: EMPTY },
   ]);
+  assert.is(port.certificateAlarms, 0);
   const rights = { access, catchUp: async () => true, header: {} as KvHeader };
   port.serve({ kv: handlersFrom(() => () => assert.unreachable()), rights });
   const transport = () => port.transportFor({ peer: "client.test:1", tls: undefined });
@@ -125,6 +126,7 @@ test("a server without TLS reports once that its cluster has permissions", async
     for (const key of ["a", "b"])
       assert.instance(await client.get(key).catch((error: unknown) => error), KvDeniedError);
     assert.is(events.filter((kind) => kind === "certificatesMissing").length, 1);
+    assert.is(port.certificateAlarms, KV_ALARM_TLS_OFF);
   } finally {
     await client.close();
     await port.close();

@@ -2390,6 +2390,9 @@ const KV_ALARM_DISK_HUNG = 4096
 // on the leader: a voter responds, but lacks entries committed 10 s ago
 const KV_ALARM_VOTER_LAGS = 8192
 
+// the cluster has permissions, but this server has no certificates
+const KV_ALARM_TLS_OFF = 16384
+
 type KvServerStatus struct {
 	// name and version
 	Software string

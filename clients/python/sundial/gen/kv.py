@@ -2070,6 +2070,8 @@ KV_ALARM_FAULT: Final = 2048
 KV_ALARM_DISK_HUNG: Final = 4096
 # on the leader: a voter responds, but lacks entries committed 10 s ago
 KV_ALARM_VOTER_LAGS: Final = 8192
+# the cluster has permissions, but this server has no certificates
+KV_ALARM_TLS_OFF: Final = 16384
 
 
 @dataclass(slots=True)

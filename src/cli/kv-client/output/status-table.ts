@@ -20,6 +20,7 @@ import {
   KV_ALARM_SESSIONS_FULL,
   KV_ALARM_SNAPSHOT,
   KV_ALARM_STALLED,
+  KV_ALARM_TLS_OFF,
   type KvMember,
   KvRole,
 } from "../../../kv/gen/kv.ts";
@@ -70,6 +71,7 @@ const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
   [KV_ALARM_STALLED, "background work makes no progress: see its log"],
   [KV_ALARM_FAULT, "could not decide a write: see the internal error in its log"],
   [KV_ALARM_HISTORY_WAITS, "too much history: not compacted until all servers are upgraded"],
+  [KV_ALARM_TLS_OFF, "denies all clients: restart it with --certs"],
   [KV_ALARM_CERTIFICATE, "its certificate expires soon or has expired: see its log"],
   [KV_ALARM_HISTORY_KEPT, "keeps all history: kv_client settings history-size=1GiB limits it"],
 ];
