@@ -20,6 +20,12 @@ const DUE_BYTES = 16 << 20;
 const DUE_BESIDE_CLEANING_BYTES = 128 << 20;
 /** … or when anything at all was written, and the last checkpoint was this long ago. */
 const DUE_MS = 10_000;
+/**
+ * A steady load gets small, frequent checkpoints. One with thousands of records would delay calls by tens of
+ * milliseconds.
+ */
+const STEADY_BYTES = 64 << 10;
+const STEADY_MS = 1_000;
 /** After the disk was full. */
 const RETRY_MS = 1_000;
 /** How much is kept in memory when checkpoints cannot be written. Beyond that, writes are refused. */
@@ -182,7 +188,8 @@ export class Checkpointer {
     const elapsedMs = clock.nowMs() - this.lastMs;
     if (this.outOfSpace) return elapsedMs >= RETRY_MS;
     if (this.awaited.length > 0) return true;
-    const dueBytes = machine.store.reclaimer.isToBeCleaned ? DUE_BESIDE_CLEANING_BYTES : DUE_BYTES;
+    const usualBytes = elapsedMs >= STEADY_MS ? STEADY_BYTES : DUE_BYTES;
+    const dueBytes = machine.store.reclaimer.isToBeCleaned ? DUE_BESIDE_CLEANING_BYTES : usualBytes;
     if (machine.store.uncheckpointedBytes >= dueBytes || elapsedMs >= DUE_MS) return true;
     return this.excessIndex() > this.checkpointIndex;
   }

@@ -168,6 +168,15 @@ test("nothing new, no checkpoint", async () => {
   assert.is(bench.records.meta(), undefined);
 });
 
+test("a steady load is checkpointed every second", async () => {
+  const bench = await Bench.start();
+  await bench.write(64, 1 << 10);
+  await bench.pass(800);
+  assert.is(bench.checkpointIndex, 0);
+  await bench.pass(300);
+  assert.is(bench.checkpointIndex, 64);
+});
+
 test("much that is new does not wait for the time", async () => {
   const bench = await Bench.start();
   await bench.write(16, 1 << 20);
@@ -246,7 +255,7 @@ test("the log is cut only up to what is in a durable checkpoint, and on the disk
   await bench.write(CUT_STEP + 10);
   await bench.pass(200, CUT_STEP + 10);
   assert.equal(bench.discarded, [], "no checkpoint");
-  await bench.pass(DUE_MS, 100);
+  await bench.pass(1_000, 100);
   assert.is(bench.checkpointIndex, CUT_STEP + 10);
   assert.equal(bench.discarded, [], "a member has only 100");
   await bench.pass(200, CUT_STEP + 5);
