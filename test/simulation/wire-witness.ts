@@ -181,7 +181,9 @@ function appendArgsOf({ argBytes }: SeenCall): RaftAppendArgs {
 }
 
 function textOf(value: unknown): string {
-  return JSON.stringify(value, (_key, part) =>
-    part !== null && typeof part === "object" && part.type === "Buffer" ? `${part.data.length} bytes` : part,
-  );
+  // The replacer's second argument has already been through `toJSON`, so the original is read from its parent.
+  return JSON.stringify(value, function (this: Record<string, unknown>, key, part) {
+    const original = this[key];
+    return original instanceof Uint8Array ? `${original.length} bytes` : part;
+  });
 }
