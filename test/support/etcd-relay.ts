@@ -6,6 +6,8 @@ export class EtcdRelay {
   url = "";
   /** The version to report in place of etcd's own. */
   version: string | undefined;
+  /** The error to return instead of forwarding a request. */
+  failure: Error | undefined;
   /** Called with each request before it is forwarded. */
   onRequest: (method: string, request: Buffer) => unknown = () => {};
   private readonly server = new grpc.Server();
@@ -49,6 +51,7 @@ export class EtcdRelay {
       respond: (error: Error | null, response?: Buffer) => void,
     ): Promise<void> => {
       await this.onRequest(path.split("/").at(-1)!, request);
+      if (this.failure !== undefined) return respond(this.failure);
       this.target?.makeUnaryRequest(path, unchanged, edit, request, respond);
     };
     this.server.register(path, handle, unchanged, unchanged, "unary");

@@ -28,12 +28,13 @@ export class TcpProxy {
   bytesPerSecond: number = Number.POSITIVE_INFINITY;
   /** If true, connections are accepted, but all bytes are discarded. */
   isHung = false;
+  /** The port that new connections go to. */
+  targetPort: number | undefined;
   private readonly dropped = new WeakSet<Socket>();
   private heldReplies: (() => void)[] | undefined;
   private readonly server: Server;
   private readonly sockets = new Set<Socket>();
   private losesReply = false;
-  private targetPort: number | undefined;
 
   private constructor(server: Server, targetPort: number, options: TcpProxyOptions) {
     const { host = "127.0.0.1", delayMs = 0 } = options;

@@ -85,12 +85,17 @@ export class EtcdClient {
     manner: Manner,
     attempt: Attempt<Response>,
   ): Promise<Response> {
+    const { timeline } = this.pin;
+    const before = timeline.progress;
     const response = await this.persist(call, manner, attempt);
     const { header } = response;
     if (header !== null && header.revision !== "0") {
       this.header = header;
       this.pin.noteRevision(header.revision);
       call.revision = Number(header.revision);
+      // Only reads and transactions are linearizable. A lagging member can respond to a request about leases.
+      if (manner !== "local" && "responses" in response) timeline.checkRevision(before, call.revision);
+      timeline.advance(before, call.revision);
     }
     return response;
   }
@@ -105,7 +110,11 @@ export class EtcdClient {
       const mayAbandon = manner !== "once" && telling?.code !== "NO_ANSWER";
       try {
         const connection = connectionFor(endpoint, manner);
-        if (!connection.isVerified || !endpoint.isLoggedIn) await this.prepare(call, endpoint, connection);
+        if (!connection.isVerified || !endpoint.isLoggedIn)
+          await this.prepare(call, endpoint, this.pin.verify(endpoint, connection));
+        if (manner !== "local" && this.pin.timeline.isSuspect(connection))
+          await this.prepare(call, endpoint, this.examine(endpoint, connection));
+        if (!endpoint.isLoggedIn) throw notSent(timedOut(endpoint.url));
         const response = endpoint.withToken((token) => {
           this.latestToken = token;
           return attempt(
@@ -147,15 +156,25 @@ export class EtcdClient {
     return this.timeoutMs * PATIENCE_SHARE + 4 * roundTripMs;
   }
 
-  /** Connects, logs in and verifies the member. This continues after a timeout, so a later attempt can use the result. */
-  private async prepare(call: EtcdCall, endpoint: EtcdEndpoint, connection: EtcdConnection): Promise<void> {
+  private examine(endpoint: EtcdEndpoint, connection: EtcdConnection): Promise<void> {
+    const { timeline, id: cluster } = this.pin;
+    return endpoint.withToken((token) =>
+      timeline.examine(connection, { token, needsLeader: true, cluster }, this.timeoutMs),
+    );
+  }
+
+  /** Waits for a check of the member. The check continues after a timeout, so a later attempt can use the result. */
+  private async prepare(call: EtcdCall, endpoint: EtcdEndpoint, check: Promise<void>): Promise<void> {
     const timeoutMs = Math.min(call.leftMs, 2 * this.patienceMs(endpoint));
     try {
-      await orTimeout(this.clock, timeoutMs, this.pin.verify(endpoint, connection));
-      if (!connection.isVerified || !endpoint.isLoggedIn) throw timedOut(endpoint.url);
+      const isDone = await orTimeout(
+        this.clock,
+        timeoutMs,
+        check.then(() => true),
+      );
+      if (!isDone) throw timedOut(endpoint.url);
     } catch (error) {
-      // The request itself was not sent.
-      throw hasCode(error, "NO_ANSWER") ? new EtcdError("UNREACHABLE", error.status, error.message) : error;
+      throw hasCode(error, "NO_ANSWER") ? notSent(error) : error;
     }
   }
 
@@ -195,6 +214,11 @@ export class EtcdClient {
       });
     });
   }
+}
+
+/** Marks a failure that happened before the request itself was sent. */
+function notSent({ status, message }: EtcdError): EtcdError {
+  return new EtcdError("UNREACHABLE", status, message);
 }
 
 function connectionFor({ requests, watches, control }: EtcdEndpoint, manner: Manner): EtcdConnection {

@@ -5,6 +5,7 @@ import type { EtcdConnection } from "./connection.ts";
 import type { EtcdEndpoint, MemberReport } from "./endpoint.ts";
 import { EtcdError, strayText, timedOut } from "./errors.ts";
 import { orTimeout } from "./etcd-call.ts";
+import { EtcdTimeline } from "./timeline.ts";
 
 /** The result of probing all endpoints. */
 export interface Survey {
@@ -20,8 +21,7 @@ const SURVEY_MS = 500;
 
 /** Ties the gateway to one etcd cluster. A connection carries requests only after its member has been verified. */
 export class ClusterPin {
-  /** Called when the gateway moves to a restored cluster, before any request is sent there. */
-  onReplaced: () => void = () => {};
+  readonly timeline: EtcdTimeline = new EtcdTimeline();
   private readonly endpoints: readonly EtcdEndpoint[];
   private readonly clock: Clock;
   private cluster: ClusterIdentity | undefined;
@@ -48,8 +48,9 @@ export class ClusterPin {
       const survey = await this.survey();
       if (this.cluster === undefined) throw reasonForNoCluster(survey);
     }
-    if (!this.admit(connection, await endpoint.probe(connection)))
-      throw new EtcdError("UNREACHABLE", KvStatus.KV_UNAVAILABLE, strayText(endpoint.url));
+    if (this.admit(connection, await endpoint.probe(connection))) return;
+    connection.seekOtherMember();
+    throw new EtcdError("UNREACHABLE", KvStatus.KV_UNAVAILABLE, strayText(endpoint.url));
   }
 
   /**
@@ -57,6 +58,7 @@ export class ClusterPin {
    * @param unlisted  members of the cluster that are not among the configured endpoints
    */
   async survey(unlisted: readonly EtcdEndpoint[] = []): Promise<Survey> {
+    const before = this.timeline.progress;
     const responses = new Map<EtcdEndpoint, MemberReport>();
     const failures: EtcdError[] = [];
     await Promise.all(
@@ -75,6 +77,11 @@ export class ClusterPin {
     if (![...responses].some(([{ control }, report]) => this.admit(control, report))) this.choose(responses);
     const reports = new Map([...responses].filter(([{ control }, report]) => this.admit(control, report)));
     for (const { status } of reports.values()) this.noteRevision(status.header!.revision);
+    for (const [endpoint, { cluster, status }] of responses) {
+      if (reports.has(endpoint) && cluster.hasLeader)
+        this.timeline.advance(before, Number(status.header!.revision), Number(status.raftIndex));
+      else endpoint.control.seekOtherMember();
+    }
     this.followMembership([...reports.values()]);
     return { reports, strays: [...responses.keys()].filter((endpoint) => !reports.has(endpoint)), failures };
   }
@@ -94,7 +101,7 @@ export class ClusterPin {
     this.hasData = false;
     for (const { requests, watches, control } of endpoints)
       for (const connection of [requests, watches, control]) connection.distrust();
-    this.onReplaced();
+    this.timeline.restart("another cluster has taken over its endpoints");
   }
 
   private admit(connection: EtcdConnection, { cluster, status, generation }: MemberReport): boolean {
@@ -105,6 +112,7 @@ export class ClusterPin {
     const isOwn = connection.isVerified
       ? cluster.id === this.cluster.id
       : belongsTo(this.cluster, cluster) && !hasLostData;
+    if (isOwn && !connection.isVerified) this.timeline.noteNewConnection(connection, status);
     if (isOwn) connection.trust(generation, status.version);
     else connection.distrust();
     return isOwn;

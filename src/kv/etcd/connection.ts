@@ -3,7 +3,7 @@ import type { Client, ClientDuplexStream, Metadata, ServiceError } from "@grpc/g
 import type { Done__Output } from "../gen/etcd.ts";
 import { KvStatus } from "../gen/kv.ts";
 import type { Clock } from "../ports.ts";
-import { EtcdError, etcdErrorOf, strayText } from "./errors.ts";
+import { EtcdError, etcdErrorOf, isFromLearner, strayText } from "./errors.ts";
 import { grpc, type Method } from "./protocol.ts";
 import { traitsOf, type VersionTraits } from "./versions.ts";
 
@@ -47,6 +47,8 @@ const CHANNEL = {
 
 /** A request that times out sooner than this is no evidence that its connection is dead. */
 const DEAD_AFTER_MS = 2_000;
+/** The shortest time between two attempts to reach another member at the same address. */
+const SEEK_INTERVAL_MS = 2_000;
 
 /** A connection to one member of etcd, which reconnects automatically. All methods fail with an `EtcdError`. */
 export class EtcdConnection {
@@ -62,6 +64,7 @@ export class EtcdConnection {
   private tls: EtcdTls;
   private client: Client;
   private responses = 0;
+  private nextSeekMs = 0;
   private isClosed = false;
 
   constructor(url: string, tls: EtcdTls, clock: Clock, messageBytes: number) {
@@ -92,6 +95,14 @@ export class EtcdConnection {
     this.observe(this.client);
   }
 
+  /** Leaves a member that cannot serve. If the address is a load balancer, a new connection may reach another member. */
+  seekOtherMember(): void {
+    const nowMs = this.clock.nowMs();
+    if (nowMs < this.nextSeekMs) return;
+    this.nextSeekMs = nowMs + SEEK_INTERVAL_MS;
+    this.reconnect();
+  }
+
   ask<Request, Response extends Done__Output>(
     method: Method<Request, Response>,
     request: Request,
@@ -117,7 +128,9 @@ export class EtcdConnection {
             this.reconnect();
           if (error?.code === grpc.status.UNAVAILABLE && !this.isVerified) this.useRenewedCertificates();
           const failure =
-            error === null ? this.wrongCluster(response!, envelope) : etcdErrorOf(this.url, error.details);
+            error === null
+              ? this.wrongCluster(response!, envelope)
+              : this.noteFailure(error.details, envelope);
           if (failure === undefined) resolve(response!);
           else reject(failure);
         },
@@ -162,12 +175,20 @@ export class EtcdConnection {
       signal.removeEventListener("abort", cancel);
       cancel();
     }
-    if (!signal.aborted) throw etcdErrorOf(this.url, details);
+    if (!signal.aborted) throw this.noteFailure(details, envelope);
   }
 
   close(): void {
     this.isClosed = true;
     this.client.close();
+  }
+
+  private noteFailure(details: string, { cluster }: Envelope): EtcdError {
+    const error = etcdErrorOf(this.url, details);
+    // A probe must finish on the connection on which it started.
+    const isProbe = cluster === undefined;
+    if (!isProbe && (error.code === "NO_LEADER" || isFromLearner(error))) this.seekOtherMember();
+    return error;
   }
 
   /** A connection may have failed because of a certificate that has been replaced on disk. */

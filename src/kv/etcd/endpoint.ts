@@ -1,8 +1,8 @@
-import type { Header__Output, Member__Output, StatusResponse__Output } from "../gen/etcd.ts";
+import type { Header__Output, Member__Output, RangeRequest, StatusResponse__Output } from "../gen/etcd.ts";
 import type { Clock } from "../ports.ts";
 import type { ReportedCluster } from "./cluster-choice.ts";
 import { type Envelope, EtcdConnection, type EtcdTls } from "./connection.ts";
-import { ETCD_LEARNER, EtcdError, hasCode, unless } from "./errors.ts";
+import { hasCode, isFromLearner, unless } from "./errors.ts";
 import { ACCESS_KEY } from "./keys.ts";
 import { AUTHENTICATE, MEMBER_LIST, MEMBER_STATUS, RANGE } from "./protocol.ts";
 
@@ -34,7 +34,7 @@ export const UNKNOWN_LEADER = "unknown";
 
 /** Callers stop waiting earlier, but a late response still completes the login and measures the round trip. */
 const PROBE_TIMEOUT_MS = 10_000;
-const SMALLEST_READ = { key: ACCESS_KEY, countOnly: true };
+export const SMALLEST_READ: RangeRequest = { key: ACCESS_KEY, countOnly: true };
 
 /** One address of etcd, with its connections and its login. All methods fail with an `EtcdError`. */
 export class EtcdEndpoint {
@@ -56,8 +56,11 @@ export class EtcdEndpoint {
   >();
   private latestDurationsMs: readonly number[] = [];
   private pinging: Promise<Header__Output> | undefined;
-  private loggingIn: Promise<string> | undefined;
+  private loggingIn: Promise<void> | undefined;
   private token: string | undefined;
+  /** The value of `disruptions` when the token was requested. */
+  private disruptionsAtLogin = 0;
+  private unansweredRequests = 0;
 
   constructor(url: string, options: EndpointOptions) {
     const { tls, clock } = options;
@@ -78,17 +81,13 @@ export class EtcdEndpoint {
 
   /** Runs `work` with a token. If etcd rejects the token, the next call logs in again. */
   async withToken<T>(work: (token: string) => Promise<T>): Promise<T> {
-    if (this.token === undefined) {
-      this.loggingIn ??= this.logIn().finally(() => {
-        this.loggingIn = undefined;
-      });
-      this.token = await this.loggingIn;
-    }
-    const { token } = this;
+    if (this.token === undefined) await this.renewToken();
+    const token = this.token!;
     try {
       return await work(token);
     } catch (error) {
       if (hasCode(error, "TOKEN_OLD") && this.token === token) this.token = undefined;
+      if (hasCode(error, "NO_ANSWER")) this.unansweredRequests += 1;
       throw error;
     }
   }
@@ -99,7 +98,8 @@ export class EtcdEndpoint {
     const pending = this.probes.get(connection);
     if (pending?.generation === generation) return pending.report;
     const send = (): Promise<MemberReport> => this.withToken((token) => this.reportOn(connection, token));
-    const report = send()
+    const report = this.renewDoubtfulToken()
+      .then(send)
       .catch((error: unknown) => (hasCode(error, "TOKEN_OLD") ? send() : Promise.reject(error)))
       .finally(() => this.probes.delete(connection));
     this.probes.set(connection, { generation, report });
@@ -124,6 +124,35 @@ export class EtcdEndpoint {
 
   close(): void {
     for (const connection of [this.requests, this.watches, this.control]) connection.close();
+  }
+
+  /** Counts the events after which the address may lead to a restored cluster. */
+  private get disruptions(): number {
+    return (
+      this.requests.generation + this.watches.generation + this.control.generation + this.unansweredRequests
+    );
+  }
+
+  /** A restored etcd does not reject an earlier token. It hangs until it reaches the Raft index in that token. */
+  private async renewDoubtfulToken(): Promise<void> {
+    if (!this.hasToken) return;
+    const isBorrowed = this.options.user === undefined;
+    // Logging in needs a leader. Until there is one, the old token still allows serializable reads.
+    if (isBorrowed || this.disruptions !== this.disruptionsAtLogin)
+      await this.renewToken().catch(unless("NO_LEADER"));
+  }
+
+  private renewToken(): Promise<void> {
+    const { disruptions } = this;
+    this.loggingIn ??= this.logIn()
+      .then((token) => {
+        this.token = token;
+        this.disruptionsAtLogin = disruptions;
+      })
+      .finally(() => {
+        this.loggingIn = undefined;
+      });
+    return this.loggingIn;
   }
 
   private async reportOn(connection: EtcdConnection, token: string): Promise<MemberReport> {
@@ -161,6 +190,7 @@ export class EtcdEndpoint {
     } catch (error) {
       if (hasCode(error, "NO_AUTHENTICATION")) return "";
       if (isFromLearner(error)) return borrowToken();
+      if (hasCode(error, "NO_LEADER") && !this.isLoggedIn) this.control.seekOtherMember();
       throw error;
     }
   }
@@ -177,8 +207,4 @@ async function statusOn(connection: EtcdConnection, envelope: Envelope): Promise
   const { header } = withLeader ?? (await connection.ask(RANGE, read, envelope, PROBE_TIMEOUT_MS));
   const leader = withLeader === undefined ? "0" : UNKNOWN_LEADER;
   return { header, version: "", leader, raftIndex: "0", raftAppliedIndex: "0", errors: [] };
-}
-
-function isFromLearner(error: unknown): boolean {
-  return error instanceof EtcdError && error.message === ETCD_LEARNER;
 }

@@ -69,7 +69,11 @@ export const ETCD_FULL =
 export const ETCD_CORRUPT =
   "etcd rejects writes because its members have different data (alarm CORRUPT); replace the member that etcdctl alarm list shows, then run etcdctl alarm disarm";
 
-export const ETCD_LEARNER = "this etcd member is a learner; list only voting members in --etcd";
+const ETCD_LEARNER = "this etcd member is a learner; list only voting members in --etcd";
+
+export function isFromLearner(error: unknown): boolean {
+  return error instanceof EtcdError && error.message === ETCD_LEARNER;
+}
 
 export function strayText(url: string): string {
   return `etcd at ${url} belongs to another cluster, and is not used; check which cluster has your data, then either restart the gateway with all its members in --etcd or rejoin this member`;

@@ -27,7 +27,6 @@ export class EtcdHealth {
   private readonly parts: ClusterParts;
   private readonly onEvent: (event: EtcdEvent) => void;
   private told: string | undefined;
-  private revision = 0;
   private readonly warnings = new Set<string>();
   private counted = { keys: 0, againMs: 0 };
   private cancel: () => void = () => {};
@@ -36,7 +35,7 @@ export class EtcdHealth {
   constructor(parts: ClusterParts, onEvent: (event: EtcdEvent) => void) {
     this.parts = parts;
     this.onEvent = onEvent;
-    parts.etcd.pin.onReplaced = () => this.restored("another cluster has taken over its endpoints");
+    parts.etcd.pin.timeline.onRestored = (lostRevision, evidence) => this.restored(lostRevision, evidence);
   }
 
   /**
@@ -57,8 +56,7 @@ export class EtcdHealth {
 
   /** Makes a linearizable read. Resolves with what is in its way; undefined: nothing. */
   async read(): Promise<EtcdError | undefined> {
-    const { etcd, rights, watchers, lockWaiters } = this.parts;
-    const before = Math.max(this.revision, rights.asOf);
+    const { etcd, watchers, lockWaiters } = this.parts;
     const reader = new EtcdReader(this.parts, etcd.newCall());
     try {
       await reader.read();
@@ -66,12 +64,6 @@ export class EtcdHealth {
       if (error instanceof EtcdError) return error;
       throw error;
     }
-    // A concurrent read may have handled the restore already.
-    if (reader.revision < Math.min(before, Math.max(this.revision, rights.asOf))) {
-      this.restored(`its revision has gone from ${before} to ${reader.revision}`);
-      return this.read();
-    }
-    this.revision = reader.revision;
     watchers.check(reader.revision);
     lockWaiters.sweep();
     return undefined;
@@ -105,11 +97,10 @@ export class EtcdHealth {
     };
   }
 
-  private restored(evidence: string): void {
+  private restored(lostRevision: number, evidence: string): void {
     const { rights, watchers, lockWaiters } = this.parts;
-    watchers.restored(Math.max(this.revision, rights.asOf));
+    watchers.restored(lostRevision);
     lockWaiters.clear();
-    this.revision = 0;
     rights.asOf = 0;
     this.onEvent({ kind: "etcdProblem", message: `etcd was restored or replaced: ${evidence}` });
   }

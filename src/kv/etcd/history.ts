@@ -31,6 +31,8 @@ interface Pass {
   after: number;
   through: number;
   usedMs: number;
+  /** When the pass started to wait for its next message. */
+  waitingSinceMs: number;
   resume: () => void;
 }
 
@@ -38,6 +40,8 @@ interface Pass {
 export class EtcdHistory {
   private readonly parts: WatchParts;
   private readonly passes = new Set<Pass>();
+  /** How long a pass may wait for a message, even if its calls time out. */
+  private patienceMs = 0;
 
   constructor(parts: WatchParts) {
     this.parts = parts;
@@ -90,8 +94,12 @@ export class EtcdHistory {
       };
       const giveUp = (): void => {
         leave();
-        // The member may hang, so the next call must not wait for the same stream.
-        if (pass.riders.size === 0) this.drop(pass);
+        pass.usedMs = this.parts.etcd.clock.nowMs();
+        const waitedMs = pass.usedMs - pass.waitingSinceMs;
+        if (pass.riders.size > 0 || waitedMs < this.patienceMs) return;
+        // The member may hang, so the next call gets a new stream. That stream gets longer, in case the link is slow.
+        this.patienceMs = 2 * waitedMs;
+        this.drop(pass);
       };
       const rider = { answer, feed, leave };
       pass.riders.add(rider);
@@ -119,6 +127,7 @@ export class EtcdHistory {
       after: next - 1,
       through: next - 1,
       usedMs: 0,
+      waitingSinceMs: this.parts.etcd.clock.nowMs(),
       resume: () => {},
     };
     this.passes.add(pass);
@@ -136,16 +145,18 @@ export class EtcdHistory {
         pass.after = pass.through;
         pass.through = revisions.at(-1)!.revision;
         pass.usedMs = etcd.clock.nowMs();
+        this.patienceMs = 2 * (pass.usedMs - pass.waitingSinceMs);
         const hasReachedFeed = [...pass.riders].every(({ feed }) => pass.through >= feed.after);
         for (const { answer, feed, leave } of pass.riders) {
           for (const revision of revisions) answer.add(revision);
           if (answer.hasNews || answer.next > feed.after) leave();
         }
         if (hasReachedFeed) return pass.end.abort();
-        if (pass.riders.size > 0) continue;
-        await new Promise<void>((resolve) => {
-          pass.resume = resolve;
-        });
+        if (pass.riders.size === 0)
+          await new Promise<void>((resolve) => {
+            pass.resume = resolve;
+          });
+        pass.waitingSinceMs = etcd.clock.nowMs();
       }
     });
   }

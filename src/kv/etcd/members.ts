@@ -89,7 +89,9 @@ export class EtcdMembers {
     const statuses = members
       .flatMap(({ status }) => status ?? [])
       .sort((a, b) => Number(b.raftIndex) - Number(a.raftIndex));
-    const leader = statuses.find((status) => status.leader !== "0")?.leader;
+    // Requests go only to the configured endpoints, so a leader that none of them follows cannot serve the gateway.
+    const reachesLeader = named.some(([, { cluster }]) => cluster.hasLeader);
+    const leader = reachesLeader ? statuses.find((status) => status.leader !== "0")?.leader : undefined;
     const isLeaderHidden = leader === UNKNOWN_LEADER || (leader !== undefined && source?.[0].isProxy);
     const number = isLeaderHidden ? KV_LEADER_UNTOLD : this.known.findIndex(({ id }) => id === leader) + 1;
     const versions = [...new Set(all.map(({ version }) => version))]

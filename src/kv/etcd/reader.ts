@@ -1,6 +1,6 @@
 import type { KeySpan } from "../arguments.ts";
 import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
-import { KvConsistency, KvStatus } from "../gen/kv.ts";
+import { KV_VALUE_MAX, KvConsistency, KvStatus } from "../gen/kv.ts";
 import { keyAfter } from "../key-prefix.ts";
 import { bytesOf } from "../model/pairs.ts";
 import type { EtcdClient } from "./client.ts";
@@ -18,11 +18,19 @@ export interface EtcdParts {
   readonly rights: StoredRights;
   readonly reads: GatheredReads;
   readonly splitPoints: SplitPoints;
+  /** The average size of the pairs in the latest page. It determines how many pairs the next page starts with. */
+  readonly latestPage: { pairBytes: number };
 }
 
 export function partsFor(etcd: EtcdClient): EtcdParts {
   const rights = new StoredRights();
-  return { etcd, rights, reads: new GatheredReads(etcd, rights), splitPoints: new SplitPoints(etcd.clock) };
+  return {
+    etcd,
+    rights,
+    reads: new GatheredReads(etcd, rights),
+    splitPoints: new SplitPoints(etcd.clock),
+    latestPage: { pairBytes: KV_VALUE_MAX },
+  };
 }
 
 export interface PageQuery {
@@ -112,7 +120,9 @@ export class EtcdReader {
     if (query.keysOnly === true) return this.page(span, query);
     const pairs: EtcdPair[] = [];
     let bytes = 0;
-    for (let left = span, step = CAUTIOUS_PAIRS, stepMax = query.limit; ; ) {
+    const { latestPage } = this.parts;
+    const firstStep = Math.min(CAUTIOUS_PAIRS, Math.floor(limitBytes / latestPage.pairBytes) + 1);
+    for (let left = span, step = firstStep, stepMax = query.limit; ; ) {
       const limit = Math.min(step, stepMax, query.limit - pairs.length);
       const reading = this.page(left, { ...query, limit });
       const page = await (limit === 1 ? reading : reading.catch(unless("RESPONSE_TOO_LARGE")));
@@ -122,6 +132,7 @@ export class EtcdReader {
       }
       pairs.push(...page.pairs);
       for (const pair of page.pairs) bytes += bytesOf(pair);
+      if (pairs.length > 0) latestPage.pairBytes = bytes / pairs.length;
       if (!page.more || pairs.length === query.limit || bytes > limitBytes) return { pairs, more: page.more };
       const { key } = pairs.at(-1)!;
       left =

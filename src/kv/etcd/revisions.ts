@@ -41,6 +41,8 @@ export async function* revisionsFrom(
   query: RevisionsQuery,
 ): AsyncGenerator<EtcdRevision[], void> {
   let { after } = query;
+  const { timeline } = parts.etcd.pin;
+  const before = timeline.progress;
   // Fragments are the last resort: to cut a message of many small events takes etcd minutes of a processor.
   for (let fragment = false; !query.signal.aborted; fragment = !fragment) {
     try {
@@ -52,6 +54,7 @@ export async function* revisionsFrom(
         fragment,
       )) {
         after = revisions.at(-1)?.revision ?? after;
+        if (revisions.length > 0) timeline.advance(before, after);
         yield revisions;
         if (fragment && isWhole && revisions.length > 0) break;
       }

@@ -7,6 +7,7 @@ import { ChangeFeed } from "./change-feed.ts";
 import { hasCode, Refused } from "./errors.ts";
 import { type EtcdCall, within } from "./etcd-call.ts";
 import { EtcdHistory } from "./history.ts";
+import { InterruptedWatches } from "./interrupted-watches.ts";
 import { PROGRESS_KEY } from "./keys.ts";
 import { TXN } from "./protocol.ts";
 import { EtcdReader } from "./reader.ts";
@@ -18,13 +19,14 @@ import { WatchAnswer } from "./watch-answer.ts";
 const IDLE_MS = 2 * KV_WAIT_MAX_MS;
 /** How long a call waits for an existing revision before it suspects that a proxy hides it. */
 const HIDDEN_AFTER_MS = 500;
-const RESTORED = "etcd was restored or replaced, and its revision has decreased; read the keys again";
+const RESTORED = "etcd was restored or replaced; read the keys again";
 const BEHIND = "timed out waiting for changes from etcd; retry, or try another gateway";
 
 /** KV_WATCH: recent and coming changes from a shared feed, older ones from etcd's history. */
 export class EtcdWatchers {
   private readonly parts: WatchParts;
   private readonly history: EtcdHistory;
+  private readonly interrupted = new InterruptedWatches();
   private readonly waits: Waits;
   private readonly limitBytes: number;
   /** By whether they have previous values, for each of which etcd has to read its store. */
@@ -43,8 +45,26 @@ export class EtcdWatchers {
   }
 
   async watch(args: KvWatchArgs, call: EtcdCall, context: KvContext): Promise<ResultOf<"watch">> {
-    const withPrevious = (args.flags & KV_WATCH_PREVIOUS) !== 0;
-    const feed = await this.feed(call, withPrevious);
+    const { timeline } = this.parts.etcd.pin;
+    const epoch = this.interrupted.take(context.peer, args) ?? timeline.progress.epoch;
+    try {
+      const feed = await this.feed(call, wantsPrevious(args));
+      if (args.from !== 0 && epoch !== timeline.progress.epoch)
+        return refusal(KvStatus.KV_OTHER_CLUSTER, RESTORED);
+      return await this.watchFeed(feed, args, call, context);
+    } catch (error) {
+      if (error instanceof Refused && error.status === KvStatus.KV_UNAVAILABLE)
+        this.interrupted.add(context.peer, args, epoch);
+      throw error;
+    }
+  }
+
+  private async watchFeed(
+    feed: ChangeFeed,
+    args: KvWatchArgs,
+    call: EtcdCall,
+    context: KvContext,
+  ): Promise<ResultOf<"watch">> {
     if (args.cluster !== 0 && args.cluster !== clusterOf(this.parts.etcd.header))
       return refusal(KvStatus.KV_OTHER_CLUSTER);
     if (args.from === 0) return okWith({ events: [], next: (await this.present(call)) + 1 });
@@ -59,7 +79,7 @@ export class EtcdWatchers {
       if (answer.next <= feed.after) {
         const { next: first } = answer;
         const read = (late: AbortSignal): Promise<void> =>
-          this.ensureProgress(feed.after, this.history.read(answer, feed, withPrevious, late));
+          this.ensureProgress(feed.after, this.history.read(answer, feed, wantsPrevious(args), late));
         await call.aside(() => within(clock, call.leftMs + endMs - clock.nowMs(), read, signal));
         if (answer.next === first && !answer.isFull) throw new Refused(KvStatus.KV_UNAVAILABLE, BEHIND);
         if (answer.next <= feed.after) return;
@@ -181,4 +201,8 @@ export class EtcdWatchers {
     if (feed.failure !== undefined) throw feed.failure;
     if (feed.through < present) throw new Refused(KvStatus.KV_UNAVAILABLE, BEHIND);
   }
+}
+
+function wantsPrevious({ flags }: KvWatchArgs): boolean {
+  return (flags & KV_WATCH_PREVIOUS) !== 0;
 }

@@ -1,8 +1,10 @@
 // test-mostly-waits
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { EtcdHistory } from "../../../src/kv/etcd/history.ts";
 import { EtcdMembers } from "../../../src/kv/etcd/members.ts";
-import { B } from "../../behaviour/caller.ts";
+import { WatchAnswer } from "../../../src/kv/etcd/watch-answer.ts";
+import { B, under } from "../../behaviour/caller.ts";
 import { EtcdRelay } from "../../support/etcd-relay.ts";
 import { eventually } from "../../support/eventually.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
@@ -38,5 +40,38 @@ testWithEtcd("a slow read is not repeated while its member responds to pings", {
     18_000,
   ).finally(() => relay.close());
 });
+
+testWithEtcd("behind a load balancer, requests leave a member that has no leader", {}, async ({ ports }) => {
+  const isolated = await EtcdRelay.listen(ports[0]!);
+  const balancer = await TcpProxy.listen(Number(new URL(isolated.url).port));
+  await inProcess([`http://127.0.0.1:${balancer.port}`], async ({ fill, reader }) => {
+    await fill(["k"]);
+    isolated.failure = new Error("etcdserver: no leader");
+    balancer.targetPort = ports[0];
+    assert.ok(await reader().get(B("k")));
+  }).finally(() => {
+    isolated.close();
+    return balancer.close();
+  });
+});
+
+testWithEtcd(
+  "a watch catches up although etcd's message takes longer than each call",
+  {},
+  async ({ ports }) => {
+    const proxy = await TcpProxy.listen(ports[0]!);
+    await inProcess([`http://127.0.0.1:${proxy.port}`], async (parts) => {
+      await parts.fill(["k"]);
+      proxy.delayMs = 100;
+      const history = new EtcdHistory(parts);
+      const args = { cluster: 0, from: 2, spans: [under("k")], flags: 0, limit: 0, waitMs: 0, gatherMs: 0 };
+      const answer = new WatchAnswer(args, 1 << 20);
+      await eventually("the change arrives", async () => {
+        await history.read(answer, { after: 2 }, false, AbortSignal.timeout(50));
+        return answer.hasNews || undefined;
+      });
+    }).finally(() => proxy.close());
+  },
+);
 
 test.run();

@@ -67,7 +67,7 @@ testWithEtcd(
     await inProcess([relay.url], async (parts) => {
       const { etcd, reader } = parts;
       let isReplaced = false;
-      etcd.pin.onReplaced = () => {
+      etcd.pin.timeline.onRestored = () => {
         isReplaced = true;
       };
       await second.ctl("put", "k", "restored");
@@ -99,7 +99,7 @@ testWithEtcd(
     await inProcess(cluster.urls, async (parts) => {
       const { etcd, reader } = parts;
       let replacements = 0;
-      etcd.pin.onReplaced = () => {
+      etcd.pin.timeline.onRestored = () => {
         replacements++;
       };
       assert.ok(await reader().get(B("k")));
@@ -126,7 +126,7 @@ testWithEtcd(
 test("a new gateway does not use empty members while a member with the same ids has data", async () => {
   const endpoints = ["1", "1", "7"].map((revision) => ({
     roundTripMs: 0,
-    control: { isVerified: false, trust() {}, distrust() {} },
+    control: { isVerified: false, trust() {}, distrust() {}, seekOtherMember() {} },
     probe: async () => ({
       status: { header: { revision } },
       cluster: { id: "1", voters: ["a", "b", "c"], hasLeader: revision === "1", isEmpty: revision === "1" },

@@ -148,4 +148,12 @@ testWithEtcd(
     }),
 );
 
+testWithEtcd("a page of large values downloads only one pair more than fits", {}, ({ urls }) =>
+  inProcess(urls, async ({ fill, reader }) => {
+    for (const key of numbered("k/", 4)) await fill([key], "v".repeat(600_000));
+    for (const page of ["first", "later"])
+      assert.is((await reader().fill(under("k/"), { limit: 1_000 }, 1 << 20)).pairs.length, 2, page);
+  }),
+);
+
 test.run();

@@ -12,6 +12,7 @@ import { assertStatus, B, Caller, firstTurn, granted } from "../../behaviour/cal
 import { eventually } from "../../support/eventually.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { type Gateway, testWithEtcd } from "../../support/real-etcd.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { TcpProxy } from "../../support/tcp-proxy.ts";
 
 const NO_SESSION = { session: Buffer.alloc(8), sequence: 0 };
@@ -217,5 +218,64 @@ testWithEtcd("etcd is put back under a watcher, which is told so", {}, async (et
   await gateway.says(/etcd was restored or replaced/);
   assert.is((await kv.watch({ key: "config", withState: true }).next()).value?.value.toString(), "saved");
 });
+
+testWithEtcd(
+  "a gateway with a password detects a restore whose revision has caught up, and ends a retried watch",
+  {},
+  async (etcd) => {
+    for (const command of ["user add root:pw", "user grant-role root root", "auth enable"])
+      await etcd.ctl(...command.split(" "));
+    const asRoot = (...args: string[]): Promise<string> => etcd.ctl("--user=root:pw", ...args);
+    // Leases raise the Raft index, which becomes part of the next gateway's token, but not the revision.
+    const first = await etcd.gateway(["--etcd-user=root:pw", "--request-timeout-ms=60000"]);
+    await Promise.all(
+      Array.from({ length: 300 }, (_, at) =>
+        first.stub.leaseGrant({ lease: B(`lease${100 + at}`), ttlMs: 600_000, endsWithKeys: false }),
+      ),
+    );
+    first.program.process.kill("SIGKILL");
+    const proxy = await TcpProxy.listen(etcd.ports[0]!);
+    try {
+      const gateway = await etcd.gateway([`--etcd=127.0.0.1:${proxy.port}`, "--etcd-user=root:pw"]);
+      const caller = new Caller(gateway.stub);
+      const snapshot = join(scratchDirectory(), "snapshot");
+      await asRoot("snapshot", "save", snapshot);
+      const { revision } = await gateway.kv.put("k", "lost");
+      await eventually(
+        "the gateway knows the Raft index",
+        async () => (await gateway.stub.status()).status.leader || undefined,
+      );
+      proxy.redirect(undefined);
+      const interrupted = caller.watch("k", revision + 1);
+
+      await etcd.kill(0);
+      const dataFlag = `--data-dir=${join(scratchDirectory(), "restored")}`;
+      await etcd.ctl(
+        "snapshot",
+        "restore",
+        snapshot,
+        dataFlag,
+        "--name=m0",
+        `--initial-cluster=m0=${etcd.peers[0]}`,
+        `--initial-advertise-peer-urls=${etcd.peers[0]}`,
+      );
+      etcd.startMember(0, [dataFlag]);
+      for (const value of ["1", "2"])
+        await eventually("etcd accepts a write", () => asRoot("put", "k", value));
+      assertStatus(await interrupted, "KV_UNAVAILABLE");
+      proxy.redirect(etcd.ports[0]);
+
+      assert.is((await gateway.kv.get("k"))?.value.toString(), "2");
+      await gateway.says(/restored or replaced: its Raft index/);
+      const retried = await eventually("the retry gets a final response", async () => {
+        const result = await caller.watch("k", revision + 1);
+        return result.status === KvStatus.KV_UNAVAILABLE ? undefined : result;
+      });
+      assertStatus(retried, "KV_OTHER_CLUSTER");
+    } finally {
+      await proxy.close();
+    }
+  },
+);
 
 test.run();
