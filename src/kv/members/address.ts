@@ -24,6 +24,12 @@ export function memberAddress(text: string): string {
   return formatAddress(host, port);
 }
 
+/** Whether two results of `memberAddress` name one endpoint, as far as that is known without a DNS lookup. */
+export function isSameEndpoint(first: string, second: string): boolean {
+  const normalized = (address: string): string => address.toLowerCase().replace(/^localhost:/, "127.0.0.1:");
+  return normalized(first) === normalized(second);
+}
+
 /** URLs have the same syntax for IPv6 addresses, except that they allow no zone such as `%eth0`. */
 function isIPv6(host: string): boolean {
   const address = host.replace(/%[\w.-]+$/, "");

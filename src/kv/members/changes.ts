@@ -97,10 +97,11 @@ export class MemberChanges {
     const freshIndex = raft.status().lastIndex + 1;
     while (raft.role === "leader" && !this.isStopped) {
       const configuration = decodeConfiguration(raft.configuration.data);
+      // No server has the fresh entry at first, so a refusal based on it would name healthy servers too.
+      const planIgnoringLag = planChange(change, this.situationIn(configuration, 0));
+      if (planIgnoringLag.kind === "refuse") return planIgnoringLag;
       const plan = planChange(change, this.situationIn(configuration, freshIndex));
       if (plan.kind === "refuse") {
-        const isOnlyLag = planChange(change, this.situationIn(configuration, 0)).kind !== "refuse";
-        if (!isOnlyLag) return plan;
         if (clock.nowMs() >= Math.min(deadlineMs, startedMs + LAG_WAIT_MS))
           return deadlineMs - startedMs < Math.min(electionTimeoutMs, LAG_WAIT_MS) ? outOfTime(plan) : plan;
         await this.probeDisks(freshIndex);
@@ -211,9 +212,9 @@ export class MemberChanges {
     for (;;) {
       const danger = dangerOfReadmitting(server, this.situationIn(configuration, freshIndex));
       if (danger === null) return null;
-      const isOnlyLag = dangerOfReadmitting(server, this.situationIn(configuration, 0)) === null;
-      if (!isOnlyLag || raft.role !== "leader" || this.isStopped || clock.nowMs() >= deadlineMs)
-        return notNow(danger);
+      const dangerIgnoringLag = dangerOfReadmitting(server, this.situationIn(configuration, 0));
+      if (dangerIgnoringLag !== null) return notNow(dangerIgnoringLag);
+      if (raft.role !== "leader" || this.isStopped || clock.nowMs() >= deadlineMs) return notNow(danger);
       await this.probeDisks(freshIndex);
     }
   }

@@ -2,7 +2,7 @@ import { RpcAddressError } from "../../oncrpc/index.ts";
 import type { ServerId } from "../../raft/index.ts";
 import { type KvAddMember, type KvChange, KvChangeKind, KvStatus, type KvUpdateMember } from "../gen/kv.ts";
 import { RAFT_MEMBERS_MAX, type RaftConfiguration, type RaftSeat, RaftStanding } from "../gen/raft.ts";
-import { memberAddress } from "./address.ts";
+import { isSameEndpoint, memberAddress } from "./address.ts";
 import { hasLeft, memberOf, votersOf, withChangedMember, withNewMember, withoutMember } from "./cluster.ts";
 
 /** What the leader knows when it is asked to change the members. */
@@ -43,7 +43,8 @@ export function planChange(change: KvChange, situation: Situation): Plan {
   }
 }
 
-function planAddition({ address: text, learner }: KvAddMember, { configuration }: Situation): Plan {
+function planAddition({ address: text, learner }: KvAddMember, situation: Situation): Plan {
+  const { configuration } = situation;
   const address = checkedAddress(text);
   if (typeof address !== "string") return address;
   const member = configuration.members.find((one) => one.address === address);
@@ -55,6 +56,8 @@ function planAddition({ address: text, learner }: KvAddMember, { configuration }
       `${address} is the address of server ${member.server}, which is already a member; if that server is permanently lost, remove it first: kv_client member remove ${member.server}`,
     );
   if (member !== undefined) return planRepeatedAddition(member, learner);
+  const other = reachableMemberAt(address, situation);
+  if (other !== undefined) return addressTaken(address, other);
   if (configuration.members.length >= RAFT_MEMBERS_MAX)
     return refuse(KvStatus.KV_INVALID, `a cluster can have at most ${RAFT_MEMBERS_MAX} members`);
   const standing = learner ? RaftStanding.RAFT_LEARNER : RaftStanding.RAFT_JOINING;
@@ -97,9 +100,9 @@ function planMove({ server, address: text }: KvUpdateMember, situation: Situatio
   const member = memberOf(configuration, server);
   if (member === undefined) return noMember(server, configuration);
   if (member.address === address) return { kind: "done", server };
-  const other = configuration.members.find((one) => one.address === address);
-  if (other !== undefined)
-    return refuse(KvStatus.KV_INVALID, `${address} is the address of server ${other.server}`);
+  const other =
+    configuration.members.find((one) => one.address === address) ?? reachableMemberAt(address, situation);
+  if (other !== undefined && other !== member) return addressTaken(address, other);
   const danger = member.standing === RaftStanding.RAFT_VOTER ? dangerOfMoving(server, situation) : null;
   if (danger !== null) return refuse(KvStatus.KV_UNSAFE, danger);
   // The others look for the server at an address where it does not run yet, so they have to agree without it.
@@ -142,6 +145,17 @@ function dangerOfMoving(server: ServerId, { configuration, isReachable }: Situat
   const gone = others.filter((voter) => !isReachable(voter.server));
   if (gone.length === 0 || (others.length - gone.length) * 2 > voters.length) return null;
   return `moving server ${server} would leave no quorum, because ${namesOf(gone)} cannot be reached or has not stored the latest entries; repair the failed servers first`;
+}
+
+/** Ignores unreachable members, because another server may have taken over their port. */
+function reachableMemberAt(address: string, { configuration, isReachable }: Situation): RaftSeat | undefined {
+  return configuration.members.find(
+    (member) => isSameEndpoint(member.address, address) && isReachable(member.server),
+  );
+}
+
+function addressTaken(address: string, { server }: RaftSeat): Plan {
+  return refuse(KvStatus.KV_INVALID, `${address} is the address of server ${server}`);
 }
 
 function namesOf(members: readonly RaftSeat[]): string {

@@ -253,4 +253,23 @@ for (const role of ["follower", "leader"])
     assert.equal(votersOf(leader), [1, 2, 3]);
   });
 
+test("a refused removal names only the server that has failed", async () => {
+  const cluster = await start();
+  const [failed, healthy] = cluster.servers.filter((server) => !server.isLeader);
+  failed!.crash();
+  await cluster.complete(
+    new Promise<void>((resolve) => {
+      cluster.clock.after(3000, resolve);
+    }),
+    "failure detection",
+  );
+  const removal = cluster
+    .client()
+    .changeMembers({ kind: KvChangeKind.KV_REMOVE_MEMBER, remove: healthy!.id }, cluster.leader!.id);
+  assert.match(
+    String(await cluster.complete(removal, "remove").catch(String)),
+    `because ${failed!.id} cannot`,
+  );
+});
+
 test.run();

@@ -150,6 +150,16 @@ test("a server that moves keeps its id and all else; two cannot be at one addres
   assert.equal(refusal(plan(update(2, "s3:9"))), [KvStatus.KV_INVALID, "s3:9 is the address of server 3"]);
 });
 
+test("another spelling of a running member's address is refused, except for that member", () => {
+  const local = proposal(plan(update(3, "localhost:9")));
+  for (const alias of ["127.0.0.1:9", "LocalHost:9"]) {
+    for (const change of [add(alias), update(2, alias)])
+      assert.is(refusal(plan(change, local))[0], KvStatus.KV_INVALID);
+    assert.is(plan(update(3, alias), local).kind, "propose");
+    assert.is(plan(add(alias), local, [3]).kind, "propose");
+  }
+});
+
 test("a leader that is to move hands over first: the others would look for it where it is not yet", () => {
   assert.equal(plan(update(1, "elsewhere:9")), { kind: "handOver", server: 1 });
   assert.is(plan(update(1, "elsewhere:9"), withoutMember(withoutMember(THREE, 2), 3)).kind, "propose");
