@@ -81,6 +81,7 @@ const MAY_TOUCH_THE_WORLD: readonly string[] = [
   "src/kv/server/real-disk.ts",
   "src/kv/server/file-on-disk.ts",
   "src/kv/server/salvage.ts",
+  "src/kv/server/directory-copy.ts",
   "src/kv/front/real-ports.ts",
   "src/kv/server/directory-lock.ts",
   "src/kv/server/file-system.ts",

@@ -3,7 +3,7 @@
 /** What is left after a disaster, and what becomes of the numbers that programs have kept. */
 
 import { readdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type KvClient, KvRefusedError } from "../../src/kv/index.ts";
@@ -193,7 +193,10 @@ test("--inspect and --salvage show the log position that status showed, and over
     assert.is((await examine(salvage)).code, 2);
     assert.equal(readdirSync(cluster.directory).sort(), ["file", "server-1"]);
     const [segment] = readdirSync(join(server.dataDir, "log")).sort();
-    truncateSync(join(server.dataDir, "log", segment!), 100_000);
+    const path = join(server.dataDir, "log", segment!);
+    writeFileSync(path, readFileSync(path).fill(1, 200_000, 200_001));
+    assert.match((await examine("--inspect")).stderr, "incomplete or damaged record");
+    truncateSync(path, 100_000);
     assert.match((await examine("--inspect")).stderr, "end of the log");
   }));
 
@@ -209,17 +212,34 @@ test("--salvage needs only a complete log, or only the store with --accept-loss"
     const bytes = readFileSync(segment);
     bytes[bytes.indexOf("MARKER")]! ^= 1;
     const file = join(cluster.directory, "salvaged");
-    const command = [process.execPath, KV_SERVER, `--data-dir=${server.dataDir}`, `--salvage=${file}`];
+    const command = [
+      process.execPath,
+      KV_SERVER,
+      `--data-dir=${server.dataDir}`,
+      `--salvage=${relative(".", file)}`,
+    ];
     const store = join(server.dataDir, "store.mdb");
     renameSync(store, `${store}.away`);
     assert.match((await run(command)).stdout, "keys: 2");
+    rmSync(file);
+    writeFileSync(store, readFileSync(`${store}.away`).subarray(0, 8192));
+    const rebuilt = await run(command);
+    assert.match(rebuilt.stdout, "keys: 2");
+    assert.match(rebuilt.stderr, "rebuilt from the log");
     renameSync(`${store}.away`, store);
-    for (const damage of [() => writeFileSync(segment, bytes), () => rmSync(log, { recursive: true })]) {
+    const identity = join(server.dataDir, "identity.json");
+    for (const damage of [
+      () => writeFileSync(segment, bytes),
+      () => rmSync(log, { recursive: true }),
+      () => writeFileSync(identity, ""),
+      () => rmSync(identity),
+    ]) {
       damage();
       rmSync(file, { force: true });
       const refused = await run(command);
       assert.is(refused.code, 6);
       assert.match(refused.stderr, "--accept-loss");
+      assert.match(refused.stderr, `kv_server: ${server.dataDir}`);
       const { code, stdout, stderr } = await run([...command, "--accept-loss"]);
       assert.is(code, 0, stderr);
       assert.match(stdout, "keys: 2");

@@ -1,11 +1,13 @@
 /** `kv_server --inspect` and `--salvage`, which read a data directory and start no server. */
 import { existsSync, mkdtempSync, rmSync, statSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { describeSystemError } from "../../base/system-error.ts";
 import { DAMAGE_ADVICE, KvServerError } from "../../kv/errors.ts";
-import { lostEndWarning, type SurvivorSummary, salvage } from "../../kv/server/salvage.ts";
+import { IDENTITY_FILE, STORE_FILE } from "../../kv/server/directory-copy.ts";
+import { type SurvivorSummary, salvage } from "../../kv/server/salvage.ts";
 import { toServerError } from "../../kv/server/to-server-error.ts";
+import { StoreDamagedError } from "../../kv/store/format/errors.ts";
 import { CommandFailure } from "../exit-codes.ts";
 import { sayLine } from "../operator-output.ts";
 import { replaceFile } from "../replace-file.ts";
@@ -13,8 +15,8 @@ import { onStop } from "../signals.ts";
 import { exitWith } from "./exit.ts";
 import type { ServerFlags } from "./server-options.ts";
 
-const SURVIVOR_ADVICE =
-  "use another survivor or a backup. If only the log is affected, add --accept-loss to use the store's last checkpoint";
+const SURVIVOR_ADVICE = "use another survivor or a backup";
+const LOG_ADVICE = `${SURVIVOR_ADVICE}. If only the log is affected, add --accept-loss to use the store's last checkpoint`;
 
 /**
  * Prints how new the data directory is. With `--salvage`, also writes its content to a backup file.
@@ -28,22 +30,19 @@ export async function examine({ dataDir, salvage: file, acceptLoss }: ServerFlag
   const scratch = makeScratch(file === undefined ? tmpdir() : dirname(file));
   process.once("exit", () => rmSync(scratch, { recursive: true, force: true }));
   onStop(async (signal) => exitWith(new KvServerError("INTERNAL", `interrupted by ${signal}`)));
-  const copy = join(scratch, "copy");
+  const copy = resolve(scratch, "copy");
   try {
     const save = async (chunks: Iterable<Uint8Array>): Promise<void> => {
       if (file !== undefined) await writeBackup(file, chunks);
     };
     const summary = await salvage(dataDir, copy, save, acceptLoss);
-    if (summary.isStoreOnly)
-      sayLine(
-        `kv_server: the log in ${dataDir} is unusable, so only the store was read; any writes after entry ${summary.lastIndex} are missing`,
-      );
-    if (summary.hasLostEnd) sayLine(`kv_server: ${lostEndWarning(dataDir)}`);
+    for (const warning of summary.warnings) sayLine(`kv_server: ${warning}`);
     writeSync(process.stdout.fd, summaryText(summary));
   } catch (error) {
     if (error instanceof CommandFailure) throw new KvServerError("DISK_FAILED", error.message, error);
     const { code, message } = toServerError(error, `examining ${dataDir} in ${dirname(scratch)}`);
-    const text = message.split(copy).join(dataDir).replace(DAMAGE_ADVICE, SURVIVOR_ADVICE);
+    const advice = acceptLoss || error instanceof StoreDamagedError ? SURVIVOR_ADVICE : LOG_ADVICE;
+    const text = message.split(copy).join(dataDir).replace(DAMAGE_ADVICE, advice);
     throw new KvServerError(code, text, error);
   }
   if (file !== undefined)
@@ -52,10 +51,11 @@ export async function examine({ dataDir, salvage: file, acceptLoss }: ServerFlag
 
 function requireDataDirectory(dataDir: string | undefined): asserts dataDir is string {
   if (dataDir === undefined) throw new KvServerError("USAGE", "--inspect and --salvage need --data-dir");
+  if (existsSync(join(dataDir, STORE_FILE))) return;
   try {
-    statSync(join(dataDir, "identity.json"));
+    statSync(join(dataDir, IDENTITY_FILE));
   } catch (error) {
-    const problem = `identity.json: ${describeSystemError(error)}`;
+    const problem = `${IDENTITY_FILE}: ${describeSystemError(error)}`;
     throw new KvServerError(
       "USAGE",
       `--data-dir=${dataDir} is not a readable data directory (${problem})`,

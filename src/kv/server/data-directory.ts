@@ -22,6 +22,7 @@ import type { KeyImage } from "../store/index/key-image.ts";
 import { ARENA_LIMIT_BYTES } from "../store/index/ref.ts";
 import { LmdbRecordStore } from "../store/lmdb/lmdb-record-store.ts";
 import { RECORD_CACHE_BYTES } from "../store/record-cache.ts";
+import { LOG_DIRECTORY, STORE_FILE } from "./directory-copy.ts";
 import { DirectoryLock } from "./directory-lock.ts";
 import type { DiskWatchdog } from "./disk-watchdog.ts";
 import type { ServerEvent } from "./events.ts";
@@ -30,7 +31,7 @@ import { proposalOf } from "./leaping.ts";
 import { type OpenState, openState } from "./open-state.ts";
 import { RealDisk, type RequireHeld } from "./real-disk.ts";
 import { type RestoreSource, restoreIfAsked, startAfresh, type UnreadableSource } from "./restore.ts";
-import { LOG_DIRECTORY, STORE_FILE, survivorAt } from "./salvage.ts";
+import { survivorAt } from "./salvage.ts";
 import { toServerError } from "./to-server-error.ts";
 
 const MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);

@@ -1,31 +1,36 @@
-import { statSync } from "node:fs";
-import { copyFile, cp, mkdir, rm, stat, writeFile } from "node:fs/promises";
+import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { stepByStep } from "../../base/steps.ts";
-import { errnoOf } from "../../base/system-error.ts";
 import { KvServerError } from "../errors.ts";
 import { FEATURE_LEVEL } from "../feature-level.ts";
 import { nextTurn, realRandom } from "../front/real-ports.ts";
 import { LogDamagedError } from "../log/errors.ts";
 import { Log } from "../log/log.ts";
+import { foundingCluster } from "../members/cluster.ts";
 import { type Identity, readIdentity } from "../members/identity.ts";
 import { SnapshotFileWriter } from "../snapshot-file/writer.ts";
 import { openingStateMachine } from "../state/open-state-machine.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import { StoreDamagedError } from "../store/format/errors.ts";
 import { LmdbRecordStore } from "../store/lmdb/lmdb-record-store.ts";
 import type { OutgoingSnapshot } from "../store/outgoing-snapshot.ts";
+import { copyDataDirectory, IDENTITY_FILE, LOG_DIRECTORY, STORE_FILE } from "./directory-copy.ts";
 import { snapshotFileAt } from "./file-on-disk.ts";
 import { type OpenState, openState } from "./open-state.ts";
 import { RealDisk } from "./real-disk.ts";
 import type { Survivor } from "./restore.ts";
 
-export const LOG_DIRECTORY = "log";
-export const STORE_FILE = "store.mdb";
-
-const COPY_TRIES = 5;
 const PIECE_ITEMS = 1000;
 const PIECE_BYTES = 1 << 20;
 const CHECKPOINT_BYTES = 16 << 20;
+
+/** Replaces a lost identity file. No real server or cluster has the id 0. */
+const UNKNOWN_IDENTITY: Identity = {
+  server: 0,
+  incarnation: 0,
+  address: "",
+  cluster: foundingCluster(0, []),
+};
 
 /** What a data directory holds once its whole log is applied. */
 export interface SurvivorSummary {
@@ -36,22 +41,31 @@ export interface SurvivorSummary {
   readonly lastIndex: number;
   readonly revision: number;
   readonly keys: number;
-  /** The disk has lost entries that it had synced. */
-  readonly hasLostEnd: boolean;
-  /** The log was unusable, so the data ends at the store's last checkpoint. */
-  readonly isStoreOnly: boolean;
+  /** Messages about damage that was found, and about writes that may be missing. */
+  readonly warnings: readonly string[];
 }
 
 /** The state that was recovered from a copy of a data directory. */
-interface Recovered extends Pick<SurvivorSummary, "hasLostEnd" | "isStoreOnly"> {
+interface Recovered extends Pick<SurvivorSummary, "warnings"> {
   readonly machine: StateMachine;
 }
 
 /** Cleanup steps, which run in reverse order. */
 type Undo = (() => Promise<void>)[];
 
-export function lostEndWarning(directory: string): string {
+/** Receives the content of a snapshot file, which is produced as it is read. */
+type Save = (chunks: Iterable<Uint8Array>) => Promise<void>;
+
+function lostEndWarning(directory: string): string {
   return `the end of the log in ${directory} is lost, so acknowledged writes may be missing; check whether another server or a backup has a newer log`;
+}
+
+function tornEndWarning(directory: string, bytes: number): string {
+  return `ignored an incomplete or damaged record (${bytes} bytes) at the end of the log in ${directory}; this is normal after a crash, but if the disk damaged the record, acknowledged writes may be missing`;
+}
+
+function unknownIdentityWarning(directory: string): string {
+  return `${join(directory, IDENTITY_FILE)} is damaged or missing, so the server and cluster ids are shown as 0; check that the directory belongs to the right cluster`;
 }
 
 /** @param dataDir  of the new server, where there is room for the copies */
@@ -66,8 +80,8 @@ export function survivorAt(path: string, dataDir: string, warn: (message: string
     },
     salvage: (use) =>
       salvage(path, join(dataDir, "salvaging.tmp"), (chunks) => writeFile(file, chunks, { mode: 0o600 }))
-        .then(({ hasLostEnd }) => {
-          if (hasLostEnd) warn(lostEndWarning(path));
+        .then(({ warnings }) => {
+          for (const warning of warnings) warn(warning);
           return use({ ...snapshotFileAt(file), path });
         })
         .finally(() => rm(file, { force: true })),
@@ -80,23 +94,45 @@ export function survivorAt(path: string, dataDir: string, warn: (message: string
  * read, and its server may run.
  *
  * @param scratch  a directory for a copy, which is removed again
- * @param save  receives the content of the file, which is produced as it is read
- * @param acceptLoss  use the store alone if the log is damaged or missing
+ * @param save  is called a second time if the store turns out to be damaged while it is read
+ * @param acceptLoss  use the store alone if the log is damaged or missing, and continue without a valid identity file
  * @throws KvServerError, and as `openState`
  */
 export async function salvage(
   directory: string,
   scratch: string,
-  save: (chunks: Iterable<Uint8Array>) => Promise<void>,
+  save: Save,
   acceptLoss: boolean = false,
 ): Promise<SurvivorSummary> {
-  const undo: Undo = [() => rm(scratch, { recursive: true, force: true })];
   try {
-    await copyAtRest(directory, scratch);
-    const disk = await RealDisk.open(scratch);
-    undo.push(() => disk.close());
-    const identity = (await readIdentity(disk))!;
-    const { machine, hasLostEnd, isStoreOnly } = await recoverAll(directory, scratch, identity, undo).catch(
+    await copyDataDirectory(directory, scratch);
+    return await salvageCopy(directory, scratch, save, acceptLoss);
+  } catch (error) {
+    if (!(error instanceof StoreDamagedError)) throw error;
+    // The first attempt may have changed its copy of the log.
+    await copyDataDirectory(directory, scratch);
+    await rm(join(scratch, STORE_FILE), { force: true });
+    const summary = await salvageCopy(directory, scratch, save, acceptLoss).catch((retryError: unknown) => {
+      throw retryError instanceof KvServerError || isLogUnusable(retryError) ? error : retryError;
+    });
+    const warning = `the store in ${directory} is damaged, so the data was rebuilt from the log`;
+    return { ...summary, warnings: [warning, ...summary.warnings] };
+  } finally {
+    await rm(scratch, { recursive: true, force: true });
+  }
+}
+
+/** A missing store is rebuilt from the log. `openState` checks that the log is complete. */
+async function salvageCopy(
+  directory: string,
+  scratch: string,
+  save: Save,
+  acceptLoss: boolean,
+): Promise<SurvivorSummary> {
+  const undo: Undo = [];
+  try {
+    const identity = await recoverIdentity(directory, scratch, acceptLoss);
+    const { machine, warnings } = await recoverAll(directory, scratch, identity, undo).catch(
       (error: unknown) => {
         if (acceptLoss && isLogUnusable(error)) return recoverStore(directory, scratch, undo);
         throw error;
@@ -118,12 +154,28 @@ export async function salvage(
       lastIndex: machine.appliedIndex,
       revision: machine.revision,
       keys: store.keyCount,
-      hasLostEnd: hasLostEnd || identity.former !== undefined,
-      isStoreOnly,
+      warnings: identity === UNKNOWN_IDENTITY ? [unknownIdentityWarning(directory), ...warnings] : warnings,
     };
   } finally {
     for (const step of undo.reverse()) await step();
   }
+}
+
+async function recoverIdentity(directory: string, scratch: string, acceptLoss: boolean): Promise<Identity> {
+  const disk = await RealDisk.open(scratch);
+  try {
+    const identity = await readIdentity(disk);
+    if (identity !== undefined) return identity;
+  } catch (error) {
+    if (!(error instanceof KvServerError && error.code === "DAMAGED")) throw error;
+  } finally {
+    await disk.close();
+  }
+  if (acceptLoss) return UNKNOWN_IDENTITY;
+  throw new KvServerError(
+    "DAMAGED",
+    `${join(directory, IDENTITY_FILE)} is damaged or missing, so the cluster is unknown; add --accept-loss to read the log and the store without that file`,
+  );
 }
 
 /** Whether `openState` failed because the log is damaged, is missing or does not match the store. */
@@ -152,7 +204,10 @@ async function recoverAll(
     () => state.records.close(),
   );
   await applyAll(state);
-  return { machine: state.machine, hasLostEnd: state.hasLostEnd, isStoreOnly: false };
+  const { machine, hasLostEnd, log } = state;
+  if (hasLostEnd || identity.former !== undefined) return { machine, warnings: [lostEndWarning(directory)] };
+  const { tornBytes } = log.recovered;
+  return { machine, warnings: tornBytes > 0 ? [tornEndWarning(directory, tornBytes)] : [] };
 }
 
 async function recoverStore(directory: string, scratch: string, undo: Undo): Promise<Recovered> {
@@ -165,7 +220,8 @@ async function recoverStore(directory: string, scratch: string, undo: Undo): Pro
       "DAMAGED",
       `the log in ${directory} is unusable, and the store has no checkpoint; use another survivor or a backup`,
     );
-  return { machine, hasLostEnd: false, isStoreOnly: true };
+  const warning = `the log in ${directory} is unusable, so only the store was read; any writes after entry ${machine.appliedIndex} are missing`;
+  return { machine, warnings: [warning] };
 }
 
 function requireKnownLevel({ featureLevel }: StateMachine): void {
@@ -174,38 +230,6 @@ function requireKnownLevel({ featureLevel }: StateMachine): void {
       "USAGE",
       "the directory was written by a later version; use that version to restore it",
     );
-}
-
-/** A server without a majority writes next to nothing. */
-async function copyAtRest(directory: string, scratch: string): Promise<void> {
-  const store = join(directory, STORE_FILE);
-  const changedAt = (): bigint | undefined =>
-    statSync(store, { bigint: true, throwIfNoEntry: false })?.mtimeNs;
-  for (let tries = 0; tries < COPY_TRIES; tries++) {
-    await rm(scratch, { recursive: true, force: true });
-    await mkdir(scratch, { mode: 0o700 });
-    const before = changedAt();
-    // A missing store is rebuilt from the log. `openState` checks that the log is complete.
-    if (before !== undefined) await copyFile(store, join(scratch, STORE_FILE));
-    await copyFile(join(directory, "identity.json"), join(scratch, "identity.json"));
-    await copyLog(join(directory, LOG_DIRECTORY), join(scratch, LOG_DIRECTORY));
-    if (changedAt() === before) return;
-  }
-  throw new KvServerError(
-    "USAGE",
-    `a running server is still writing to ${directory}; stop it, or use kv_client snapshot save`,
-  );
-}
-
-/** A missing directory is copied as an empty one, which `openState` reports as a missing log. */
-async function copyLog(from: string, to: string): Promise<void> {
-  try {
-    await stat(from);
-  } catch (error) {
-    if (errnoOf(error) === "ENOENT") return mkdir(to);
-    throw error;
-  }
-  await cp(from, to, { recursive: true, dereference: true });
 }
 
 async function applyAll({ log, machine }: OpenState): Promise<void> {
