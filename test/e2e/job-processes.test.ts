@@ -112,6 +112,13 @@ test("a job inherits files and pipes, also through two locks, but no connection 
     assert.is((await run(["bash", "-c", line])).stdout, "file\npipe\n0\n");
   }));
 
+test("a job inherits both ends of a pipe, as the jobserver of make requires", () =>
+  withLocalServer(async (server) => {
+    const job = script("echo token >&4 && head -n 1 <&3");
+    const line = `exec 3< <(:); exec 4>/proc/self/fd/3; ${client(server)} lock a -- bash ${job}; exit`;
+    assert.is((await run(["bash", "-c", line])).stdout, "token\n");
+  }));
+
 test("Ctrl-C reaches only the command, and its background processes end when it exits", () =>
   withLocalServer(async (server) => {
     const job = script("sleep 600 & trap 'echo caught' INT; echo ready; until read line; do :; done; exit 7");

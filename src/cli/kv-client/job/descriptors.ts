@@ -65,13 +65,18 @@ function describe(number: number): Descriptor {
   return { number, target: descriptorTarget("self", number), flags: Number.parseInt(octalFlags, 8) };
 }
 
-/** Node's own descriptors are event queues, non-blocking sockets, and pipes of which it holds both ends. */
-function belongsToNode({ target, flags }: Descriptor, open: readonly Descriptor[]): boolean {
+/**
+ * Node's own descriptors are event queues, non-blocking sockets, and pipes of which it holds both ends. An inherited
+ * descriptor can look the same, like the jobserver pipe of make, but then the parent process has it too.
+ */
+function belongsToNode({ number, target, flags }: Descriptor, open: readonly Descriptor[]): boolean {
+  if (target.startsWith("anon_inode:")) return true;
+  if (descriptorTarget(process.ppid, number) === target) return false;
   if (target.startsWith("socket:")) return (flags & constants.O_NONBLOCK) !== 0;
   if (target.startsWith("pipe:"))
     return open.some(
       (other) =>
         other.target === target && (other.flags & constants.O_WRONLY) !== (flags & constants.O_WRONLY),
     );
-  return target.startsWith("anon_inode:");
+  return false;
 }
