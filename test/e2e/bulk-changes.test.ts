@@ -3,11 +3,19 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { certificates, KvClient } from "../../src/kv/index.ts";
-import { contents, EXPIRING, file, fill, numbered } from "../behaviour/commands/support.ts";
+import {
+  beforeEachTransaction,
+  contents,
+  EXPIRING,
+  file,
+  fill,
+  numbered,
+} from "../behaviour/commands/support.ts";
 import { Release } from "../released/release.ts";
 import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../support/certificates.ts";
 import { KV_SERVER } from "../support/child-programs.ts";
 import { freePorts } from "../support/free-ports.ts";
+import { withLocalServer } from "../support/local-server.ts";
 import { lackOf, testThatNeeds } from "../support/needs.ts";
 import { RealServer } from "../support/real-server.ts";
 import { runKvClient } from "../support/run-kv-client.ts";
@@ -137,5 +145,34 @@ testThatNeeds(
     }
   },
 );
+
+test("rollback --to 0 reverses the first writes to a new store", () =>
+  withLocalServer(async (server) => {
+    await fill(server.kv, "", { "a/1": "1", b: "2" });
+    const { exitCode, stderr } = await runKvClient(server, [
+      "--timeout=60s",
+      "rollback",
+      "--prefix=a/",
+      "--to=0",
+    ]);
+    assert.is(exitCode, 0, stderr);
+    assert.equal(await contents(server.kv, ""), ["b=2"]);
+  }));
+
+test("a rollback that a compaction interrupts names the revision that reverses it", () =>
+  withLocalServer(async (server) => {
+    const old = await fill(server.kv, "compacted/", { a: "1" });
+    const start = await fill(server.kv, "compacted/", numbered(1_001));
+    const { stderr } = await beforeEachTransaction(
+      async () => {
+        if ((await server.kv.count({ prefix: "compacted/n" })) === 1_001) return;
+        await server.kv.compact(start);
+        // This read fails as the rollback's next page would, which saves filling several pages.
+        await server.kv.count({ prefix: "compacted/", revision: old });
+      },
+      () => runKvClient(server, ["--timeout=60s", "rollback", "--prefix=compacted/", `--to=${old}`]),
+    );
+    assert.ok(Number(/cannot be finished.*--to (\d+)/.exec(stderr)?.[1]) >= start, stderr);
+  }));
 
 test.run();

@@ -113,10 +113,7 @@ export async function runCommand(
   const plain = isRelay ? await relayTransport(options.server[0]!) : tcpTransport;
   let world: ClientWorld | undefined;
   const clients: (KvClient | ServerLink)[] = [];
-  const note = (text: string): Promise<void> =>
-    io.stderr.write(
-      options.output === "json" ? `${JSON.stringify({ note: text })}\n` : `kv_client: ${text}\n`,
-    );
+  const note = (text: string): Promise<void> => io.stderr.write(noteLine(text, options));
   const silence = new SilenceNote((why) => {
     void note(`${why}; retrying for up to ${durationText(options.timeout)}`);
   });
@@ -167,4 +164,9 @@ async function relayTransport(place: string): Promise<TransportFactory> {
   const { unixTransport } = await import("../../oncrpc/stream/unix-stream.ts");
   const toRelay = unixTransport(place.replace(UNIX_PLACE, ""));
   return (server) => (server.host === "relay" ? toRelay : tcpTransport(server));
+}
+
+/** Formats a note for standard error. */
+export function noteLine(text: string, options: Partial<GlobalOptions>): string {
+  return options.output === "json" ? `${JSON.stringify({ note: text })}\n` : `kv_client: ${text}\n`;
 }

@@ -4,11 +4,13 @@ import { parseCommandLine } from "../command-line.ts";
 import { CommandEnd, ExitCode } from "../exit-codes.ts";
 import { rejectJoinedVersionFlag, rejectLostOptions } from "./arguments/dashes.ts";
 import { addGlobalOptions, completeOptions, globalOptionsOf } from "./arguments/global-options.ts";
+import { skippedCommandWarning, warnOfRepeatedOptions } from "./arguments/ignored-words.ts";
 import type { Command as TypedCommand } from "./arguments/typed-commander.ts";
 import { UsageError } from "./arguments/usage-error.ts";
 import {
   type ClientEnvironment,
   type GlobalOptions,
+  noteLine,
   type RunAgain,
   type Runner,
   runCommand,
@@ -81,6 +83,7 @@ export function buildProgram(
   help: HelpText = { stdout: "", stderr: "" },
 ): Command {
   const { session } = environment;
+  const warnings = new Set<string>();
   const run: Runner =
     (load, name) =>
     async (...args) => {
@@ -94,7 +97,10 @@ export function buildProgram(
           ...others,
           io: { ...environment.io, ...others.io },
         });
-      return runCommand(environment, globalOptionsOf(command), again, (context) => action(context, ...args));
+      return runCommand(environment, globalOptionsOf(command), again, async (context) => {
+        for (const warning of warnings) await context.note(warning);
+        await action(context, ...args);
+      });
     };
   const program = new Command("kv_client")
     .description("Reads and writes a Sundial cluster, a replicated key-value store.")
@@ -126,7 +132,10 @@ export function buildProgram(
     help.stdout += `${SOFTWARE}\n`;
   });
   for (const command of withSubcommands(program)) {
+    warnOfRepeatedOptions(command, warnings);
     command.exitOverride((error) => {
+      const warning = skippedCommandWarning(command, error.code);
+      if (warning !== undefined) help.stderr += noteLine(warning, program.opts());
       throw error.exitCode === 0 ? error : new UsageError(command, error);
     });
   }
@@ -150,6 +159,7 @@ export async function runClient(
   try {
     await parseCommandLine(program, argv.slice(2));
     if (help.stdout !== "") await stdout.write(help.stdout);
+    if (help.stderr !== "") await stderr.write(help.stderr);
     return ExitCode.DONE;
   } catch (error) {
     if (error instanceof CommandEnd) return error.exitCode;

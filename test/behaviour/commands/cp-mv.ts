@@ -11,6 +11,12 @@ import {
 } from "./support.ts";
 
 export const CP_AND_MV: CommandTests = {
+  async "mv --prefix warns of an empty target"(site) {
+    await site.client().put("nested/lifted/a", "1");
+    assert.match((await exitsWith(0, site, "mv --prefix nested/ ")).stderr, /warning: .*empty/);
+    assert.equal(await contents(site.client(), "lifted/"), ["a=1"]);
+  },
+
   async "mv --prefix keeps leases, even if the prefixes overlap"(site) {
     const kv = site.client();
     await fill(kv, "m1/", { b: "2", "x/b": "3" });

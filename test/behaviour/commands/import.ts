@@ -94,6 +94,17 @@ export const IMPORT: CommandTests = {
     assert.match((await exitsWith(6, site, `import ${large}`)).stderr, '"i7/b"');
   },
 
+  async "import --delete-others guards against a missing separator and unsupported wildcards"(site) {
+    const kv = site.client();
+    await kv.put("slash/st-dev/a", "1");
+    const line = `import ${file('{"key":"v/a","value":"2"}')} --delete-others --add-prefix slash/st`;
+    for (const flag of ["--strip-prefix v/", "--exclude [a-z]", "--exclude {a,b}"])
+      assert.match((await exitsWith(2, site, `${line} ${flag}`)).stderr, flag.split(" ")[0]!);
+    assert.equal(await contents(kv, "slash/"), ["st-dev/a=1"]);
+    assert.match((await exitsWith(0, site, line)).stderr, /warning: .*separator/);
+    assert.equal(await contents(kv, "slash/"), ["stv/a=2"]);
+  },
+
   async "import accepts the longest key, and deletes others under --add-prefix"(site) {
     await fill(site.client(), "i8/", { a: "", b: "" });
     const longest = file(`{"key":"${"k".repeat(4_093)}","value":""}`);

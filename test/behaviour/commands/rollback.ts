@@ -96,7 +96,7 @@ export const ROLLBACK: CommandTests = {
     const old = await fill(kv, "r6/", { a: "1" });
     const latest = await fill(kv, "r6/", { a: "2", b: "2" });
     await kv.compact(latest);
-    for (const flag of [`--to ${old}`, `--undo ${old}`, `--undo ${latest}`])
+    for (const flag of ["--to 0", `--to ${old}`, `--undo ${old}`, `--undo ${latest}`])
       assert.match((await exitsWith(4, site, `rollback --prefix r6/ ${flag}`)).stderr, "compacted");
     await exitsWith(4, site, `rollback --undo ${latest + 1_000}`);
     for (const args of [

@@ -19,6 +19,27 @@ test("options may stand before the command, behind it, and behind its arguments"
   }
 });
 
+test("a repeated option keeps its last value with a warning, unless it collects values", async () => {
+  const cluster = new FakeCluster(2);
+  for (const key of ["a", "b"]) await runKvClient(cluster, ["put", key, "v"]);
+  const range = ["range", "--server=s1:1", "--server=s2:1", "--prefix=b"];
+  const same = await runKvClient(cluster, [...range, "--prefix=b"]);
+  assert.not.match(same.stderr, "warning");
+  const { exitCode, stdout, stderr } = await runKvClient(cluster, [...range, "--prefix=a", "--prefix=b"]);
+  assert.equal([exitCode, stdout], [0, same.stdout]);
+  assert.match(stderr, "warning: --prefix");
+});
+
+test("a help or version flag in the place of a value warns that the command was not run", async () => {
+  for (const flag of ["-h", "--help", "-V", "--version"]) {
+    const { exitCode, stderr } = await runKvClient(new FakeCluster(1), ["put", "k", flag]);
+    assert.is(exitCode, 0);
+    assert.match(stderr, "not run");
+  }
+  for (const args of [["put", "-h"], ["member", "add", "-h"], ["help", "put"], ["-V"]])
+    assert.is((await runKvClient(new FakeCluster(1), args)).stderr, "");
+});
+
 test("servers are given with commas between them, or one by one", async () => {
   const cluster = new FakeCluster(3);
   cluster.servers[0]!.isDown = true;

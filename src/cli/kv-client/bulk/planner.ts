@@ -10,7 +10,7 @@ import type { CommandContext } from "../command-context.ts";
 import { Progress } from "../output/progress.ts";
 import { CHANGED, type ExpiryPolicy, Plan, type Step, UNKNOWN_EXPIRY } from "./plan.ts";
 import { bytesOf, isConflict, isTooLarge, StepWriter } from "./step-writer.ts";
-import type { StoreReader } from "./store-reader.ts";
+import { hasCode, type StoreReader } from "./store-reader.ts";
 import { type BulkResult, printSteps } from "./summary.ts";
 
 export interface BulkChange {
@@ -22,6 +22,8 @@ export interface BulkChange {
   readonly total?: number;
   /** Set if the change must fit in one transaction. The text is the advice for a change that does not. */
   readonly tooLargeAdvice?: string | undefined;
+  /** The advice after a compaction has interrupted the change, if a second run would need the same history. */
+  readonly compactedAdvice?: string;
   /** See `StepWriter.writeAtomically`. */
   readonly unchanged?: KvSpanOptions | undefined;
   /** How often to plan the change if its single transaction meets a conflict. Default: 10. */
@@ -94,9 +96,10 @@ class Attempt {
       await writer.settle();
       if (!isConflict(error)) await plan.skipped.print(context);
       const { written, deleted, transactions } = writer.counts;
+      const advice = hasCode(error, "COMPACTED") ? change.compactedAdvice : undefined;
       if (transactions > 0)
         await context.note(
-          `at least ${written} written and ${deleted} deleted before the failure; run the same command again to finish`,
+          `at least ${written} written and ${deleted} deleted before the failure; ${advice ?? "run the same command again to finish"}`,
         );
       throw error;
     }

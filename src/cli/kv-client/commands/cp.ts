@@ -45,6 +45,10 @@ export async function cp(
   const to = isIntoLevel ? Buffer.concat([target, from.subarray(from.lastIndexOf(SLASH) + 1)]) : target;
   if (from.length === 0) throw new CommandFailure(ExitCode.USAGE, "the source must not be empty");
   if (from.equals(to)) throw new CommandFailure(ExitCode.USAGE, "the source and the target are the same");
+  if (prefix && to.length === 0)
+    await context.note(
+      "warning: the target prefix is empty, so the targets are at the top level of the store",
+    );
   const result = await new Copy(context, { from, to }, options, command.name() === "mv").run();
   if (result.written + result.unchanged + result.skipped.failures === 0) {
     if (result.skipped.count === 0) throw keyNotFound([from], hex);

@@ -37,6 +37,7 @@ const WRITTEN_SINCE_START: SkipReason = {
 };
 const CUT_SHORT =
   "the export was cut short, or its first or last line was removed; export again, or add --assume-complete";
+const ENDS_IN_NAME = /[\p{L}\p{N}]$/u;
 const CONCURRENT_LOOKUPS = 4;
 
 export async function importPairs(
@@ -58,6 +59,7 @@ export async function importPairs(
         "--delete-others needs a file or a directory, because a broken pipe looks like a shorter list",
       );
     if (source.tree !== undefined && !context.options.hex) requireSeparator(options);
+    if (options.deleteOthers && !context.options.hex) await checkDeletionPrefix(context, options);
     await importInput(context, new ImportInput(source, selection), selection, options);
   } catch (error) {
     if (error instanceof LineError) throw usage(`${name}:${error.line}: ${error.message}`);
@@ -96,9 +98,26 @@ function selectionOf(options: ImportOptions, isHex: boolean): Selection {
 /** With the prefix `cfg`, the file `port` would become `cfgport`, and `--delete-others` would reach `cfg-dev/`. */
 function requireSeparator({ prefix, addPrefix, deleteOthers }: ImportOptions): void {
   const text = prefix ?? (deleteOthers ? addPrefix : undefined) ?? "";
-  if (!/[\p{L}\p{N}]$/u.test(text)) return;
+  if (!ENDS_IN_NAME.test(text)) return;
   throw usage(
     `the prefix of a directory must end with a separator, as in ${quoteData(Buffer.from(`${text}/`), false)}; to join it to the file names, use --add-prefix without --delete-others`,
+  );
+}
+
+/** A file may be imported under any prefix, so a missing separator is only an error if a rename drops it. */
+async function checkDeletionPrefix(
+  { note }: CommandContext,
+  { prefix, addPrefix = "", stripPrefix }: ImportOptions,
+): Promise<void> {
+  const quote = (text: string): string => quoteData(Buffer.from(text), false);
+  const scope = prefix ?? addPrefix;
+  if (!ENDS_IN_NAME.test(scope)) return;
+  if (prefix === undefined && stripPrefix && !ENDS_IN_NAME.test(stripPrefix))
+    throw usage(
+      `--strip-prefix ends with a separator, but --add-prefix ${quote(scope)} does not; add the separator, or confirm the range of --delete-others with --prefix ${quote(scope)}`,
+    );
+  await note(
+    `warning: the prefix ${quote(scope)} does not end with a separator, so --delete-others can also reach keys such as ${quote(`${scope}-old/a`)}`,
   );
 }
 

@@ -8,7 +8,7 @@ import { KeySet } from "../bulk/key-set.ts";
 import type { Plan } from "../bulk/plan.ts";
 import { applyChange, conflict } from "../bulk/planner.ts";
 import { keysText, type SkipReason } from "../bulk/skipped-keys.ts";
-import { hasCode, hasValue, StoreReader, spanAround } from "../bulk/store-reader.ts";
+import { type EntryPage, hasCode, hasValue, StoreReader, spanAround } from "../bulk/store-reader.ts";
 import { readAhead } from "../bulk/streams.ts";
 import { type BulkResult, countViews, printSummary, statusOf } from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -62,7 +62,7 @@ export async function rollback(
     undo === undefined
       ? () =>
           joinByKey(
-            readAhead(reader.pages({ ...span, revision: named, values: true })),
+            readAhead(pagesAt(reader, span, named)),
             readAhead(reader.pages({ ...span, revision: before, values: true })),
           )
       : await versionsToUndo(context, reader, span, { undo, before, resumes: options.batches === true });
@@ -76,6 +76,7 @@ export async function rollback(
     },
     tooLargeAdvice:
       undo !== undefined && !options.batches ? "add --batches to use several transactions" : undefined,
+    compactedAdvice: `the rollback cannot be finished; to reverse its writes, roll the same keys back with --to ${before}, unless that revision was compacted too`,
     attempts: 1,
     needsKnownExpiry: !options.assumePermanent,
     revision: async () => before,
@@ -95,6 +96,17 @@ export async function rollback(
   if (transactions > 0) await context.note(reversalAdvice(result, before, options));
   const fields = { revision, startRevision: before, atomic: isAtomic };
   await printSummary(context, result, countViews(result, statusOf(result), fields));
+}
+
+/** Revision 0 is the empty store. It cannot be read, and counts as compacted when revision 1 is. */
+async function* pagesAt(
+  reader: StoreReader,
+  span: KvSpanOptions,
+  revision: number,
+): AsyncGenerator<EntryPage, void> {
+  if (revision > 0) return yield* reader.pages({ ...span, revision, values: true });
+  await reader.kv.count({ ...span, revision: 1, limit: 1 });
+  yield { entries: [], more: false, revision };
 }
 
 function reversalAdvice(

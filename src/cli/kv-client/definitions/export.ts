@@ -1,8 +1,14 @@
+import { InvalidArgumentError } from "commander";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { revisionOption, serializableOption } from "./shared-options.ts";
 
 export function collectPatterns(pattern: string, earlier: readonly string[] = []): readonly string[] {
+  // Taken literally, these shell patterns would not protect the keys that the user meant.
+  if (/\[.+\]|\{.*,.*\}/.test(pattern))
+    throw new InvalidArgumentError(
+      "The only wildcards are * and ?. Repeat --exclude for alternatives, or write ? to match a bracket or a brace.",
+    );
   return [...earlier, pattern];
 }
 

@@ -12,7 +12,7 @@ export function addRollback(program: Command, run: Runner): void {
     .option(
       "--to <revision>",
       "restore changed and deleted keys, and delete keys created since",
-      integerParser(1),
+      integerParser(0),
     )
     .option(
       "--undo <revision>",
