@@ -1,3 +1,5 @@
+import { constants } from "node:os";
+
 /** What the errno codes that a network program meets mean, its output included, in words for people. */
 const MEANINGS: Readonly<Record<string, string>> = {
   EACCES: "permission denied",
@@ -8,6 +10,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   ECONNABORTED: "connection aborted",
   ECONNREFUSED: "connection refused",
   ECONNRESET: "connection reset by peer",
+  EDQUOT: "disk quota exceeded",
   EHOSTUNREACH: "host unreachable",
   EMFILE: "too many open files",
   ENETDOWN: "network down",
@@ -23,6 +26,8 @@ const MEANINGS: Readonly<Record<string, string>> = {
 /** The errno code of an error from Node, e.g. `ECONNREFUSED`; undefined when it carries none. */
 export function errnoOf(error: unknown): string | undefined {
   if (!isError(error)) return undefined;
+  // Node.js 20 has no name for this errno, and reports it as unknown.
+  if ("errno" in error && error.errno === -constants.errno.EDQUOT) return "EDQUOT";
   const code: unknown = "code" in error ? error.code : undefined;
   if (typeof code === "string") return code;
   // Trying several addresses of one name fails with an AggregateError, whose parts carry the codes.

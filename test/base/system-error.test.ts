@@ -1,5 +1,7 @@
+import { constants } from "node:os";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { shortageOf } from "../../src/base/shortage.ts";
 import { describeSystemError, errnoOf } from "../../src/base/system-error.ts";
 
 const withCode = (message: string, code: string): Error => Object.assign(new Error(message), { code });
@@ -31,6 +33,15 @@ test("any other error is described by its message, and anything else as it is", 
   assert.is(describeSystemError("text"), "text");
   assert.is(errnoOf("text"), undefined);
   assert.is(errnoOf(new AggregateError([])), undefined);
+});
+
+test("a shortage is recognized by its number if the error does not name it", () => {
+  const { EDQUOT, EMFILE, EIO } = constants.errno;
+  const unnamed = Object.assign(withCode("write", "UNKNOWN"), { errno: -EDQUOT });
+  assert.is(errnoOf(unnamed), "EDQUOT");
+  assert.is(shortageOf(unnamed), "space");
+  assert.is(shortageOf(Object.assign(new Error("LMDB"), { code: EMFILE })), "files");
+  assert.is(shortageOf(Object.assign(new Error("LMDB"), { code: EIO })), undefined);
 });
 
 test.run();

@@ -1,9 +1,9 @@
 import { inspect } from "node:util";
+import type { Shortage } from "../../base/shortage.ts";
 import type { EtcdEvent } from "../../kv/etcd/health.ts";
 import type { CertificateEvent } from "../../kv/front/events.ts";
 import { KvSeverity } from "../../kv/gen/kv.ts";
 import { type RaftSeat, RaftStanding } from "../../kv/gen/raft.ts";
-import type { Shortage } from "../../kv/log/errors.ts";
 import type { Awaited } from "../../kv/members/formation.ts";
 import type { ThrottleReason } from "../../kv/monitor/meters.ts";
 import type { ServerEvent } from "../../kv/server/events.ts";

@@ -1,4 +1,3 @@
-import { errnoOf } from "../../base/system-error.ts";
 import { DAMAGE_ADVICE } from "../errors.ts";
 
 /**
@@ -33,19 +32,4 @@ export class LogGoneError extends Error {
 /** The entries were cut off while they were read, and no longer belong to this log. */
 export class EntriesGoneError extends Error {
   override readonly name: string = "EntriesGoneError";
-}
-
-/** A resource that the system has temporarily run out of. */
-export type Shortage = "space" | "files";
-
-const SHORTAGES: Readonly<Record<string, Shortage>> = {
-  ENOSPC: "space",
-  EDQUOT: "space",
-  EMFILE: "files",
-  ENFILE: "files",
-};
-
-/** The shortage that made an operation fail, so that a retry may work; undefined: a real fault. */
-export function shortageOf(error: unknown): Shortage | undefined {
-  return SHORTAGES[errnoOf(error) ?? ""];
 }

@@ -5,6 +5,7 @@
  * meanwhile is the next one. The order of the stream is the order of the appends; an entry never is on the disk
  * before the term it belongs to.
  */
+import { type Shortage, shortageOf } from "../../base/shortage.ts";
 import { ENTRY_FIXED_BYTES, type EntryRun } from "../../raft/entry-run.ts";
 import type { LogIndex, LogPosition, ServerId, Term } from "../../raft/types.ts";
 import { LOG_ENTRY_MAX } from "../gen/log.ts";
@@ -12,7 +13,7 @@ import type { Disk } from "../ports.ts";
 import { changesTermOrVote, type LogBatch, requireForward, requirePlace, requireRun } from "./batch.ts";
 import type { EntryTable } from "./entry-table.ts";
 import type { EntryTail } from "./entry-tail.ts";
-import { EntriesGoneError, LogGoneError, type Shortage, shortageOf } from "./errors.ts";
+import { EntriesGoneError, LogGoneError } from "./errors.ts";
 import { checksumSeed, HEADER_BYTES, RECORD_OVERHEAD_BYTES, segmentNumber } from "./format.ts";
 import { GroupCommit, type GroupCommitEvents } from "./group-commit.ts";
 import type { LogOptions, RecoveredLog } from "./log-options.ts";

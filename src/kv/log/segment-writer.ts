@@ -84,7 +84,7 @@ export class SegmentWriter {
     await this.spare.writeWhenPossible(() => file.write(0, encodeHeader(header)));
     await this.spare.writeWhenPossible(() => file.write(HEADER_BYTES, bytes));
     await file.sync();
-    await this.disk.rename(SPARE_NAME, segmentName(number));
+    await this.spare.writeWhenPossible(() => this.disk.rename(SPARE_NAME, segmentName(number)));
     await this.disk.syncDirectory();
     await markFollowed(this.segments.current, (write) => this.spare.writeWhenPossible(write));
     if (record.beginsAnew) this.segments.noteEntriesFrom(record.firstIndex);

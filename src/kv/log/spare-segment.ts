@@ -1,5 +1,5 @@
+import { type Shortage, shortageOf } from "../../base/shortage.ts";
 import type { Disk, DiskFile } from "../ports.ts";
-import { type Shortage, shortageOf } from "./errors.ts";
 
 /** The file name of the next segment until it is used. */
 export const SPARE_NAME = "next.tmp";
@@ -85,6 +85,8 @@ export class SpareSegment {
   /** Starts preparing a spare in the background, unless one is ready or being prepared. */
   prepare(): void {
     this.tryAgain?.();
+    // The waiting write may belong to a new segment that still has the name of the spare.
+    if (this.blocked) return;
     if (this.file !== undefined || this.preparing !== undefined || this.closed) return;
     this.preparing = this.make().then(
       (file) => this.done(file),

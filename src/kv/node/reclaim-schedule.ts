@@ -1,4 +1,5 @@
 import { logFor } from "../../base/debug-log.ts";
+import { shortageOf } from "../../base/shortage.ts";
 import type { Clock } from "../ports.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { CleaningPace } from "./cleaning-pace.ts";
@@ -124,8 +125,7 @@ export class ReclaimSchedule {
     try {
       if (await this.parts.machine.store.reclaimer.shrink(pause)) debug("the store's file was made smaller");
     } catch (error) {
-      const isHarmless =
-        error instanceof ShrinkingEndedError || (error as NodeJS.ErrnoException).code === "ENOSPC";
+      const isHarmless = error instanceof ShrinkingEndedError || shortageOf(error) !== undefined;
       if (!isHarmless) this.parts.onFailure(error);
     }
   }
@@ -139,7 +139,7 @@ export class ReclaimSchedule {
           : reclaimer.purge(this.knownRevision));
       this.mayBeLoose = true;
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "ENOSPC") this.parts.onFailure(error);
+      if (shortageOf(error) === undefined) this.parts.onFailure(error);
       else this.cleanFromMs = this.parts.clock.nowMs() + CLEAN_RETRY_MS;
     }
   }

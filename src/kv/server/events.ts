@@ -1,7 +1,7 @@
+import type { Shortage } from "../../base/shortage.ts";
 import type { ServerId } from "../../raft/index.ts";
 import type { PortEvent } from "../front/events.ts";
 import type { RaftCluster } from "../gen/raft.ts";
-import type { Shortage } from "../log/errors.ts";
 import type { Awaited } from "../members/formation.ts";
 import type { ExpiredLeases } from "../node/lease-keeper.ts";
 import type { FileSystemKind } from "./file-system.ts";

@@ -1,3 +1,4 @@
+import { shortageOf } from "../../base/shortage.ts";
 import { errnoOf } from "../../base/system-error.ts";
 import { RpcBindingError, RpcTransportError } from "../../oncrpc/errors.ts";
 import { LostCommitError } from "../../raft/index.ts";
@@ -45,7 +46,8 @@ export function toServerError(error: unknown, dataDir: string): KvServerError {
       error,
     );
   }
-  if (errno !== undefined && error instanceof Error && placeOf(error) !== undefined) {
+  const isAboutFile = errno !== undefined && placeOf(error) !== undefined;
+  if (error instanceof Error && (isAboutFile || shortageOf(error) !== undefined)) {
     return new KvServerError("DISK_FAILED", `${dataDir}: ${error.message}`, error);
   }
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error);

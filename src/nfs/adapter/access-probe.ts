@@ -42,7 +42,7 @@ function tryOpen(path, flags) {
     fs.closeSync(fs.openSync(path, flags, 0));
     return "OK";
   } catch (error) {
-    return error.code;
+    return error.errno === -require("node:os").constants.errno.EDQUOT ? "EDQUOT" : error.code;
   }
 }
 process.on("message", ({ path, uid, gid, gids, flags, suffix = "" }) => {

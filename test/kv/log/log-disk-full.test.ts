@@ -189,6 +189,22 @@ test("where the file system takes new blocks for each write, a full disk makes w
   assert.equal(await contentOf(await openLog(disk)), expected);
 });
 
+test("a new segment waits if the directory has no room for its name", async () => {
+  const disk = simulatedDisk();
+  const driver = await openDriver(disk);
+  const large = "x".repeat(SEGMENT_BYTES / 2);
+  await driver.append([entry(1, 1, large)]);
+  await turns();
+  disk.failNext("ENOSPC", "rename", "next.tmp");
+  const waiting = driver.append([entry(2, 1, large)]);
+  await turns();
+  assert.is(driver.log.shortage, "space");
+  driver.log.retry();
+  await waiting;
+  disk.losePower();
+  assert.is((await openLog(disk)).lastIndex, 2);
+});
+
 test("closing does not wait for a write that has no room", async () => {
   const disk = simulatedDisk();
   const driver = await openDriver(disk);

@@ -1,0 +1,19 @@
+import { constants } from "node:os";
+import { errnoOf, isError } from "./system-error.ts";
+
+/** A resource that the system has temporarily run out of. */
+export type Shortage = "space" | "files";
+
+const SHORTAGES = [
+  ["ENOSPC", "space"],
+  ["EDQUOT", "space"],
+  ["EMFILE", "files"],
+  ["ENFILE", "files"],
+] as const;
+
+/** Returns the shortage that made a file operation fail, or undefined if a retry would not help. */
+export function shortageOf(error: unknown): Shortage | undefined {
+  // Node.js reports an errno by its name, and LMDB by its number.
+  const code = errnoOf(error) ?? (isError(error) && "code" in error ? error.code : null);
+  return SHORTAGES.find(([name]) => code === name || code === constants.errno[name])?.[1];
+}
