@@ -1,4 +1,5 @@
 import { logFor } from "../../base/debug-log.ts";
+import { shortageOf } from "../../base/shortage.ts";
 import type { LogIndex, Raft } from "../../raft/index.ts";
 import type { Log } from "../log/log.ts";
 import type { Membership } from "../members/membership.ts";
@@ -225,7 +226,7 @@ export class Checkpointer {
       this.isForeign = false;
       this.outOfSpace = false;
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === "ENOSPC") this.outOfSpace = true;
+      if (shortageOf(error) !== undefined) this.outOfSpace = true;
       else if (!(error instanceof WaitEndedError)) this.parts.onFailure(error);
     }
   }

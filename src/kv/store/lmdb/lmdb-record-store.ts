@@ -1,8 +1,7 @@
 import { open as openFile, rename } from "node:fs/promises";
-import { constants } from "node:os";
+import { dirname } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import type { Database } from "lmdb";
-import { KvServerError } from "../../errors.ts";
 import { fromLatin1, toLatin1 } from "../../model/latin1.ts";
 import { viewOfPart } from "../format/byte-views.ts";
 import { CheckpointError } from "../format/errors.ts";
@@ -18,7 +17,8 @@ import { environmentOptions, type LmdbEnvironment, openEnvironment, sizesOf } fr
 import { requireLmdbFile, requireLockFile } from "./lmdb-file.ts";
 import { type LmdbLibrary, loadLmdb } from "./lmdb-library.ts";
 import { makeLmdbFile } from "./make-lmdb-file.ts";
-import { copyOf, freeBytesAt, removeCopy, syncDirectoryOf } from "./store-directory.ts";
+import { copyOf, exceedsQuota, freeBytesAt, removeCopy, syncDirectoryOf } from "./store-directory.ts";
+import { explainWriteFailure, SPARE_BYTES } from "./write-failure.ts";
 
 /** How much a transaction holds at most. Handing it over blocks the event loop for 1 to 3 ms. */
 const SLICE_ITEMS = 1000;
@@ -26,17 +26,10 @@ const SLICE_BYTES = 1 << 20;
 /** Records take less time each, and each transaction leaves pages of the file in the process's memory. */
 const SLICE_RECORDS = 4000;
 
-/** What a checkpoint needs besides its data: copied pages, the free list, and some for others on the disk. */
-const SPARE_BYTES = 8 << 20;
-
 /** Smaller files are not worth the work of making them smaller. */
 const LOOSE_MIN_BYTES = 64 << 20;
 /** How much room is left for others on the disk while there are two files. */
 const COPY_SPARE_BYTES = 512 << 20;
-
-/** LMDB passes on the errno of the system: these mean a temporary lack of space or file descriptors. */
-const { ENOSPC, EDQUOT, EMFILE, ENFILE } = constants.errno;
-const PASSING: ReadonlySet<unknown> = new Set([ENOSPC, EDQUOT, EMFILE, ENFILE]);
 
 const META_KEY = Buffer.from([1]);
 /** Present while the staged sessions are part of the checkpoint and not yet among the others. */
@@ -219,10 +212,9 @@ export class LmdbRecordStore implements RecordStore {
   async beginCopy(): Promise<RecordCopy> {
     const { usedBytes } = sizesOf(this.file);
     await this.requireRoomFor(usedBytes + COPY_SPARE_BYTES);
-    const path = copyOf(this.path);
-    await removeCopy(this.path);
-    await makeLmdbFile(this.lmdb, path, environmentOptions(path));
-    const copy = new LmdbRecordStore(this.lmdb, path, this.freeBytes, this.requireHeld, this.onTransaction);
+    const copy = await this.createCopy().catch(async (error: unknown) => {
+      throw await this.explain(error);
+    });
     return {
       add: (records) => copy.stage(records),
       replace: async () => {
@@ -247,6 +239,16 @@ export class LmdbRecordStore implements RecordStore {
     await this.file.root.close();
   }
 
+  private async createCopy(): Promise<LmdbRecordStore> {
+    const path = copyOf(this.path);
+    await removeCopy(this.path);
+    // LMDB writes its lock file through a memory map, where a lack of space raises SIGBUS.
+    if (await exceedsQuota(this.path, SPARE_BYTES))
+      throw new CheckpointError("ENOSPC", `${path}: the disk quota is exceeded`);
+    await makeLmdbFile(this.lmdb, path, environmentOptions(path));
+    return new LmdbRecordStore(this.lmdb, path, this.freeBytes, this.requireHeld, this.onTransaction);
+  }
+
   /** The file gets the name of this one while it is open, which the system allows. */
   private async replaceBy(copy: LmdbRecordStore): Promise<void> {
     if (this.hasStagedSessions()) await this.applyStagedSessions();
@@ -266,9 +268,15 @@ export class LmdbRecordStore implements RecordStore {
     // The system frees a large file's space on the last close; keep that off this thread.
     const last = await openFile(this.path, "r");
     try {
-      await rename(copy.path, this.path);
-      this.file = copy.file;
-      await syncDirectoryOf(this.path);
+      // Open the directory first, because a lack of file descriptors after the rename would be fatal.
+      const directory = await openFile(dirname(this.path), "r");
+      try {
+        await rename(copy.path, this.path);
+        this.file = copy.file;
+        await directory.sync();
+      } finally {
+        await directory.close();
+      }
       await before.root.close();
     } finally {
       void last.close().catch(() => {});
@@ -359,7 +367,11 @@ export class LmdbRecordStore implements RecordStore {
     this.requireHeld();
     const committed = this.file.root.batch(write);
     this.onTransaction(committed);
-    await committed;
+    try {
+      await committed;
+    } catch (error) {
+      throw await this.explain(error);
+    }
     // Reads that follow must not see the state before it.
     this.file.root.resetReadTxn();
   }
@@ -374,18 +386,7 @@ export class LmdbRecordStore implements RecordStore {
     );
   }
 
-  /**
-   * LMDB reports a full disk as an I/O error when the system wrote a part; the room that is left tells them
-   * apart.
-   */
-  private async explain(error: unknown): Promise<CheckpointError | KvServerError> {
-    if (error instanceof KvServerError) return error;
-    const cause: unknown = await Promise.resolve((error as { commitError?: unknown }).commitError).then(
-      () => error,
-      (reason: unknown) => reason,
-    );
-    const problem = `${this.path}: the checkpoint could not be written: ${(cause as Error).message}`;
-    const isFull = PASSING.has((cause as { code?: unknown }).code) || (await this.freeBytes()) < SPARE_BYTES;
-    return new CheckpointError(isFull ? "ENOSPC" : "EIO", problem, cause);
+  private explain(error: unknown): Promise<Error> {
+    return explainWriteFailure(error, this.path, this.freeBytes);
   }
 }

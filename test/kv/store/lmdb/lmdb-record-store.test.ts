@@ -1,5 +1,5 @@
 import { chmod, mkdtemp, open, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { constants, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -154,6 +154,45 @@ test("a checkpoint is not begun when the disk has no room for it; it works when 
     }
     await withStore(path, async (store) => assert.is(store.revision, 100));
   }));
+
+/** Returns a function that throws an error with these fields. */
+function failing(fields: object): () => never {
+  return () => {
+    throw Object.assign(new Error("injected"), fields);
+  };
+}
+
+test("shrinking can be retried if LMDB lacks inodes or file descriptors for the copy", () =>
+  withPath((path) =>
+    withStore(path, async (_store, records) => {
+      for (const code of [constants.errno.ENOSPC, constants.errno.EMFILE]) {
+        Object.assign(records, { lmdb: { open: failing({ code }) } });
+        assert.is((await failureOfClass(CheckpointError, records.beginCopy())).code, "ENOSPC");
+      }
+    }),
+  ));
+
+test("an I/O error from LMDB counts as a full disk only if a quota is exhausted", () =>
+  withPath((path) =>
+    withStore(path, async (store, records) => {
+      const failureCode = async (): Promise<string> =>
+        (await failureOfClass(CheckpointError, store.checkpoint(POSITION, []))).code;
+      Object.assign(records, { transaction: failing({ code: constants.errno.EIO }) });
+      fill(store, 1);
+      const handle = await open(dirname(path));
+      await handle.close();
+      const prototype = Object.getPrototypeOf(handle);
+      const { appendFile } = prototype;
+      try {
+        prototype.appendFile = failing({ errno: -constants.errno.EDQUOT });
+        assert.is(await failureCode(), "ENOSPC");
+      } finally {
+        prototype.appendFile = appendFile;
+      }
+      assert.is(await failureCode(), "EIO");
+      assert.equal((await readdir(dirname(path))).sort(), ["store.mdb", "store.mdb-lock"]);
+    }),
+  ));
 
 /** Flips one bit of the file at the last place where `pattern` lies. */
 async function damageFile(path: string, pattern: string): Promise<void> {
