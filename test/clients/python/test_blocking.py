@@ -17,6 +17,7 @@ from support import ADDRESS, LONG, eventually, interrupted_by, succeeds_in_child
 import sundial
 from sundial import Branch, Span, check, op
 from sundial._background import background_loop
+from sundial._core import locks
 
 
 class BlockingClient(unittest.TestCase):
@@ -263,6 +264,16 @@ class BlockingClient(unittest.TestCase):
     def test_a_block_fails_if_its_lease_was_revoked(self) -> None:
         with self.assertRaises(sundial.LostError), self.kv.lease(LONG) as lease:
             self.kv.revoke_lease(lease.id)
+
+    def test_checking_a_lock_takes_no_mutex_that_a_signal_handler_could_deadlock_on(self) -> None:
+        with self.kv.lock("checked", ttl=LONG) as lock, ThreadPoolExecutor(1) as pool, lock._hold._guard:
+            self.assertTrue(pool.submit(lambda: lock.held).result(timeout=60))
+
+    def test_a_late_grant_is_confirmed_with_all_the_time_that_keeps_it_fresh(self) -> None:
+        late_once = mock.patch.object(locks, "is_fresh", side_effect=[False, True])
+        with late_once, mock.patch.object(locks, "_poll", wraps=locks._poll) as poll:
+            self.kv.lock("distant", ttl=LONG).release()
+        self.assertEqual(poll.call_args_list[0].args[-1], LONG / 2)
 
     def test_the_last_prefix_can_be_deleted(self) -> None:
         for key in (b"\xfe", b"\xff", b"\xff" * 4096):

@@ -83,8 +83,12 @@ class Hold(ABC):
         return self._since + self._ttl * _VALID_SHARE
 
     def time_left(self) -> float:
-        if self.is_inherited:
+        if self.is_inherited or self._end_reason:
             return 0
+        # Avoid the guard while the hold is valid. A signal handler that interrupts this call may wait for the event
+        # loop, which needs the guard too.
+        if (left := self.valid_until - lease_clock()) > 0:
+            return left
         with self._guard:
             left = self.valid_until - lease_clock()
             if left <= 0:
@@ -159,8 +163,9 @@ class Hold(ABC):
             if ttl == 0:
                 self.end("it has expired or was revoked")
             elif self.time_left() > 0:
-                self._since = since
+                # In this order, `time_left` never combines the new start with the old TTL.
                 self._ttl = ttl
+                self._since = since
                 self._renewed_at = renewed_at
 
 

@@ -120,8 +120,10 @@ class LockWaiter:
     async def _poll_once(self, operation: Operation, entry: kv.KvLockOk) -> None:
         began = time.monotonic()
         wait = 0 if entry.held else max(0, min(_POLL_MAX, self._ttl * _POLL_SHARE, self._wait_ends - began))
+        # A response for a held lock is useful for as long as it is fresh, so a distant server gets all of that time.
+        try_timeout = self._ttl / 2 if entry.held else self._ttl * ATTEMPT_SHARE
         try:
-            self._entry = await _poll(operation, entry.place, wait, self._ttl * ATTEMPT_SHARE)
+            self._entry = await _poll(operation, entry.place, wait, try_timeout)
         except UnavailableError as error:
             if not entry.held and operation.time_left <= 0 and operation.deadline <= self._wait_ends:
                 raise self._taken() from error
