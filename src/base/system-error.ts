@@ -1,4 +1,5 @@
-import { constants } from "node:os";
+/** The errno on Linux, and on macOS and the BSDs. Reading it from `node:os` would slow down every `kv_client` start. */
+const EDQUOT = process.platform === "linux" ? 122 : 69;
 
 /** What the errno codes that a network program meets mean, its output included, in words for people. */
 const MEANINGS: Readonly<Record<string, string>> = {
@@ -27,7 +28,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
 export function errnoOf(error: unknown): string | undefined {
   if (!isError(error)) return undefined;
   // Node.js 20 has no name for this errno, and reports it as unknown.
-  if ("errno" in error && error.errno === -constants.errno.EDQUOT) return "EDQUOT";
+  if ("errno" in error && error.errno === -EDQUOT) return "EDQUOT";
   const code: unknown = "code" in error ? error.code : undefined;
   if (typeof code === "string") return code;
   // Trying several addresses of one name fails with an AggregateError, whose parts carry the codes.
