@@ -144,4 +144,42 @@ test("a comment does not become a TypeScript directive", () => {
   assert.equal(code.match(/.@ts-/g), ["\\@ts-", "\\@ts-"]);
 });
 
+const EIGHT_OR_FOUR = "\n%#define N 8\n%#else\n%#define N 4\n%#endif";
+
+test("%#if selects the definition that the C compiler reads", () => {
+  for (const [head, value] of [
+    [`%#ifndef __APPLE__${EIGHT_OR_FOUR}`, 8n],
+    [`%#ifdef BIG${EIGHT_OR_FOUR}`, 4n],
+    [`%#ifndef BIG${EIGHT_OR_FOUR}`, 8n],
+    [`%#if __WORDSIZE == 64 /* wide */${EIGHT_OR_FOUR}`, 8n],
+    [`const V = 2;\n%#if V == 1\n%#define N 1\n%#elif V == 2${EIGHT_OR_FOUR}`, 8n],
+    [`%#define A\n%#undef A\n%#if !defined(A)${EIGHT_OR_FOUR}`, 8n],
+    [`%#include "a.h"\n%#ifndef GUARD\n%#if 1${EIGHT_OR_FOUR}\n%#endif`, 8n],
+    [`%#define N 2\n%#if 0\n%#if 1${EIGHT_OR_FOUR}\n%#endif`, 2n],
+    ["%#define N 8\n%#ifndef N\n%#define N 4\n%#endif", 8n],
+    ["%#define N 8\n%#undef N\n%#define N 4", 4n],
+    ["%#ifdef FEATURE\n%#define N 8\n%#endif", 8n],
+  ] as const) {
+    assert.is(constantsOf(`${head}\nconst R = N;`)["R"], value, head);
+  }
+  assert.equal(fieldTypes("%#if 1\n%typedef int64_t t;\n%#else\n%typedef int t;\n%#endif", "t a;"), [
+    "bigint",
+  ]);
+});
+
+test("a value that depends on a macro of a C header needs -D", () => {
+  const text = `%#include "config.h"\n%#ifdef BIG${EIGHT_OR_FOUR}\nenum e { R = N };`;
+  assert.match(errorsOf(text), "depends on a %#if");
+  assert.match(codeOf(text, { defines: { BIG: "1" } }), "{ R: 8 }");
+  assert.match(codeOf(text, { defines: { N: "4" } }), "{ R: 4 }");
+});
+
+test("%#define xdr_T decides the encoding of a type that is already known", () => {
+  assert.equal(fieldTypes("%typedef long t;\n%#define xdr_t xdr_hyper", "t a;"), ["bigint"]);
+  assert.equal(fieldTypes("%typedef bool_t t;\n%#define xdr_t xdr_u_int", "t a;"), ["boolean"]);
+  const wide = "%#define xdr_u_long xdr_uint64_t";
+  assert.equal(fieldTypes(wide, "u_long a; unsigned long b; u_int c;"), ["bigint", "bigint", "number"]);
+  assert.equal(fieldTypes(`%#ifdef WIDE\n${wide}\n%#endif`, "u_long a;"), ["number"]);
+});
+
 test.run();

@@ -167,6 +167,8 @@ export abstract class DeclarationParser {
     const range = short && C_RANGES[`${isUnsigned ? "unsigned " : ""}${short}`];
     const span = cursor.spanFrom(first);
     if (words.join(" ") !== name) cursor.beyondRfc(noType(words.join(" "), name), span);
+    if (!isWide && words.includes("long"))
+      return { kind: "builtin", name, range, span, cName: isUnsigned ? "u_long" : "long" };
     return { kind: "builtin", name, range, span };
   }
 

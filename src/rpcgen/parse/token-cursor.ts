@@ -171,9 +171,9 @@ export class TokenCursor {
   takeDefines(): CDefinition[] {
     const defines: CDefinition[] = [];
     for (; this.definesTaken <= this.index; this.definesTaken++) {
-      for (const { isType, name, body, comments } of this.tokens[this.definesTaken]?.defines ?? []) {
+      for (const { isType, branch, name, body, comments } of this.tokens[this.definesTaken]?.defines ?? []) {
         const identifier = { text: name.text, span: name.span, namespace: "" };
-        defines.push({ kind: "define", isType, name: identifier, body, doc: commentText(comments) });
+        defines.push({ kind: "define", isType, branch, name: identifier, body, doc: commentText(comments) });
       }
     }
     return defines;

@@ -1,7 +1,8 @@
 import { Report } from "../report.ts";
 import type { Span } from "../source.ts";
 import { Lexer } from "../syntax/lexer.ts";
-import { type CDefine, isWord } from "../syntax/token.ts";
+import { CBranch, type CDefine, isWord } from "../syntax/token.ts";
+import { CConditionals } from "./c-conditionals.ts";
 import type { Macros } from "./macros.ts";
 
 const DEFINE = /^%\s*#\s*define\s/;
@@ -15,12 +16,16 @@ const OPAQUE = /"(?:\\[\s\S]|[^"\\])*"|'(?:\\[\s\S]|[^'\\])*'|\/\/.*|\/\*(?:[\s\
 export class CLines {
   /** Those that include a header. */
   readonly headers: Span[] = [];
+  readonly conditionals: CConditionals;
+  private readonly macros: Macros;
   private readonly report: Report;
   private last: Span | undefined;
   /** The line with the comment that has no end yet. */
   private openComment: Span | undefined;
 
-  constructor(report: Report) {
+  constructor(macros: Macros, report: Report) {
+    this.conditionals = new CConditionals(macros);
+    this.macros = macros;
     this.report = report;
   }
 
@@ -37,13 +42,16 @@ export class CLines {
   }
 
   /** @returns what it defines, if it is `%#define NAME …` or `%typedef … NAME;` */
-  read(line: Span, macros: Macros): CDefine | undefined {
+  read(line: Span): CDefine | undefined {
     const text = line.source.text.slice(line.start, line.end);
     this.tellOfRfc(line);
     const isComment = this.isInComment;
     this.followComments(line, text);
     if (isComment) return undefined;
     if (INCLUDE.test(text)) this.headers.push(line);
+    this.conditionals.read(line, text);
+    const { branch } = this.conditionals;
+    if (branch === CBranch.SKIPPED) return undefined;
     const isType = TYPEDEF.test(text);
     if (!isType && !DEFINE.test(text)) return undefined;
     // The C compiler reports errors in it.
@@ -51,7 +59,7 @@ export class CLines {
     if (isType) {
       const body = lexer.rest().slice(1, -1);
       const name = body.pop();
-      return name && { isType, name, body, comments: [] };
+      return name && { isType, branch, name, body, comments: [] };
     }
     const [, , name, ...body] = lexer.rest();
     if (name === undefined || !isWord(name)) return undefined;
@@ -59,7 +67,7 @@ export class CLines {
     if (hasParameters) return undefined;
     const comments = [...body.flatMap((token) => token.comments), ...lexer.takeComments()];
     // The preprocessor of rpcgen reads these lines too.
-    return { isType, name, body: macros.expandAll(body), comments };
+    return { isType, branch, name, body: this.macros.expandAll(body), comments };
   }
 
   private followComments(line: Span, text: string): void {

@@ -56,7 +56,7 @@ class Preprocessor {
   constructor(defines: Readonly<Record<string, string>>, host: IncludeHost, limits: Limits, report: Report) {
     this.report = report;
     this.macros = new Macros(limits, report);
-    this.cLines = new CLines(report);
+    this.cLines = new CLines(this.macros, report);
     for (const macro of macrosOfPlace()) this.macros.define(macro);
     for (const [name, value] of Object.entries(PREDEFINED)) {
       defineByOption(name, value, this.macros, report, "<built-in>");
@@ -110,7 +110,7 @@ class Preprocessor {
   private lineForC(lexer: Lexer, conditionals: Conditionals): void {
     const line = lexer.takeLine(false);
     if (!conditionals.isActive) return;
-    const define = this.cLines.read(line, this.macros);
+    const define = this.cLines.read(line);
     if (define !== undefined) this.defines.push(define);
   }
 
@@ -153,6 +153,9 @@ class Preprocessor {
   }
 
   private deliver(token: Token): void {
+    // In C, `const NAME = VALUE;` is a macro, which `%#if` can test.
+    if (this.tokens.at(-3)?.kind === "const")
+      this.cLines.conditionals.define(this.tokens.at(-2)!.text, token.text);
     const { comments, defines } = this;
     this.headComments ??= [...comments, ...token.comments];
     if (comments.length === 0 && defines.length === 0) {

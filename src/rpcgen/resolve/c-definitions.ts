@@ -1,7 +1,7 @@
 import { integerTypeNamed } from "../preprocess/integer-types.ts";
 import type { CDefinition, ConstantDefinition, Definition, Specification } from "../syntax/ast.ts";
 import { cNumberValue, unquoted } from "../syntax/literals.ts";
-import { isKeyword } from "../syntax/token.ts";
+import { CBranch, isKeyword } from "../syntax/token.ts";
 import { CConstants } from "./c-constants.ts";
 
 /** A tree without lines for C. */
@@ -26,10 +26,11 @@ export function adoptCDefinitions(
   const values = new CConstants();
   for (const definition of own) remember(definition, values);
   const declared = new Set(own.flatMap(declaredNames));
-  const texts = textsByName(specification.definitions);
+  const chosen = chooseBranches(specification.definitions);
+  const texts = textsByName(chosen);
   const onlyForC = new Map<string, CDefinition>();
   const definitions: Definition[] = [];
-  for (const definition of specification.definitions) {
+  for (const definition of chosen) {
     if (definition.kind !== "define") {
       definitions.push(definition);
       continue;
@@ -47,13 +48,39 @@ export function adoptCDefinitions(
   return { ...specification, definitions, onlyForC };
 }
 
+/** Keeps the lines of the most likely `%#if` branch for each name, and marks names for which that would be a guess. */
+function chooseBranches(definitions: Specification["definitions"]): Specification["definitions"] {
+  const branchOf = (line: CDefinition): CBranch => line.branch ?? CBranch.TAKEN;
+  const lines = definitions.filter((definition) => definition.kind === "define");
+  const best = new Map<string, CDefinition>();
+  for (const line of lines) {
+    if (branchOf(line) <= branchOf(best.get(line.name.text) ?? line)) best.set(line.name.text, line);
+  }
+  const ambiguous = new Set<string>();
+  for (const line of lines) {
+    const chosen = best.get(line.name.text)!;
+    const competes = branchOf(line) === CBranch.POSSIBLE || branchOf(chosen) === CBranch.UNLIKELY;
+    if (competes && textOf(line) !== textOf(chosen)) ambiguous.add(line.name.text);
+  }
+  return definitions.flatMap((definition): Specification["definitions"] => {
+    if (definition.kind !== "define") return [definition];
+    const { text } = definition.name;
+    if (ambiguous.has(text)) return [{ ...definition, body: [], isAmbiguous: true }];
+    return definition.branch === best.get(text)!.branch ? [definition] : [];
+  });
+}
+
+function textOf({ body }: CDefinition): string {
+  return body.map((token) => token.text).join(" ");
+}
+
 /** What the lines for C say that a name stands for: one text, unless they disagree. */
 function textsByName(definitions: Specification["definitions"]): Map<string, Set<string>> {
   const texts = new Map<string, Set<string>>();
   for (const definition of definitions) {
     if (definition.kind !== "define") continue;
     const known = texts.get(definition.name.text) ?? new Set();
-    texts.set(definition.name.text, known.add(definition.body.map((token) => token.text).join(" ")));
+    texts.set(definition.name.text, known.add(textOf(definition)));
   }
   return texts;
 }

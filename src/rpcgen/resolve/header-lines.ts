@@ -4,7 +4,7 @@ import { Report } from "../report.ts";
 import { Source } from "../source.ts";
 import type { CDefinition } from "../syntax/ast.ts";
 import { Lexer } from "../syntax/lexer.ts";
-import type { Token } from "../syntax/token.ts";
+import { CBranch, type Token } from "../syntax/token.ts";
 import { CConstants } from "./c-constants.ts";
 import type { Entry } from "./scope.ts";
 import { scalar } from "./type-resolver.ts";
@@ -32,13 +32,19 @@ export class HeaderLines {
     this.look = look;
   }
 
-  find(name: string): Entry | undefined {
-    if (this.underWay.has(name)) return undefined;
+  /** @param builtIn  the meaning that the name has in C without these lines */
+  find(name: string, builtIn?: Entry): Entry | undefined {
+    if (this.underWay.has(name)) return builtIn;
     this.underWay.add(name);
     try {
       const line = this.lines.get(name);
-      const found = line && (this.number(line) ?? this.type(line));
-      return found ?? this.typeOfRoutine(this.lines.get(`xdr_${name}`));
+      const found = builtIn ?? (line && (this.number(line) ?? this.type(line)));
+      const routine = this.lines.get(`xdr_${name}`);
+      if (routine?.isAmbiguous === true) return builtIn;
+      const encoded = this.typeOfRoutine(routine);
+      if (found === undefined || encoded === undefined) return found ?? encoded;
+      // In C, the routine alone decides the encoding.
+      return routine?.branch === CBranch.TAKEN && encodingOf(found) !== encodingOf(encoded) ? encoded : found;
     } finally {
       this.underWay.delete(name);
     }
@@ -77,8 +83,16 @@ export class HeaderLines {
   private typeOfRoutine(line: CDefinition | undefined): Entry | undefined {
     const [only, ...others] = line?.body ?? [];
     const type = others.length === 0 ? ROUTINE.exec(only?.text ?? "")?.[1] : undefined;
-    return type === undefined ? undefined : this.look(type);
+    if (line === undefined || only === undefined || type === undefined) return undefined;
+    return this.look(type) ?? this.type({ ...line, body: [{ ...only, text: type }] });
   }
+}
+
+/** Returns a value that is equal for integer types of the same size on the wire. */
+function encodingOf({ declared }: Entry): unknown {
+  const { kind } = declared.kind === "scalar" ? declared.type : declared;
+  if (["int", "uint", "bool", "enum"].includes(kind)) return "int";
+  return kind === "hyper" || kind === "uhyper" ? "hyper" : declared;
 }
 
 /** Drops casts to types of unknown size: `(my_type) 3` is 3. */

@@ -63,8 +63,13 @@ export class Outside implements OutsideNames {
     return this.sources.inFiles(keys);
   }
 
+  builtIn(name: string): Entry | undefined {
+    const entry = builtIntoC(name);
+    return entry && this.headerLines.find(name, entry);
+  }
+
   elsewhere(name: string): Entry | undefined {
-    if (!this.found.has(name)) this.found.set(name, this.external(name) ?? builtIntoC(name));
+    if (!this.found.has(name)) this.found.set(name, this.external(name) ?? this.builtIn(name));
     return this.found.get(name);
   }
 
@@ -87,6 +92,13 @@ export class Outside implements OutsideNames {
     const place = this.sources.placeOf(name);
     if (place !== undefined) return place;
     const line = this.sources.onlyForC.get(name);
+    const ambiguous = [line, this.sources.onlyForC.get(`xdr_${name}`)].find((each) => each?.isAmbiguous);
+    if (ambiguous !== undefined) {
+      return {
+        message: "its C definition depends on a %#if that cannot be evaluated",
+        span: ambiguous.name.span,
+      };
+    }
     if (line !== undefined) {
       return { message: "this C definition cannot be evaluated", span: line.name.span };
     }

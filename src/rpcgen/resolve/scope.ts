@@ -59,6 +59,8 @@ export interface Entry {
 
 /** The names that a file may use without declaring them. */
 export interface OutsideNames {
+  /** Names that are built into C. */
+  builtIn(name: string): Entry | undefined;
   /** Names for which the namespace does not count. */
   elsewhere(name: string): Entry | undefined;
   /**
@@ -149,6 +151,12 @@ export class Scope {
   /** What `name` stands for, if anything. */
   look(name: Reference): Declared | undefined {
     return this.entry(name)?.declared;
+  }
+
+  /** Looks up a built-in type of C, ignoring the file's own declarations. */
+  scalarOfC(name: string): ScalarType | undefined {
+    const declared = this.outside.builtIn(name)?.declared;
+    return declared?.kind === "scalar" ? declared.type : undefined;
   }
 
   /** Looks up `name` as a value; programs, versions and procedures yield their numbers. */

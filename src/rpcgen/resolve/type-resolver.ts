@@ -41,7 +41,7 @@ export class TypeResolver {
   type(node: NamedDeclaration["type"]): Type {
     switch (node.kind) {
       case "builtin":
-        return scalar(node);
+        return (node.cName && this.scope.scalarOfC(node.cName)) ?? scalar(node);
       case "reference":
         return this.reference(node);
       default:

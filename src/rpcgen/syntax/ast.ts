@@ -3,7 +3,7 @@
  * Nodes are named for the productions of RFC 4506 §6.3 and RFC 5531 §12.2.
  */
 import type { MacroOrigin, Span } from "../source.ts";
-import type { Token } from "./token.ts";
+import type { CBranch, Token } from "./token.ts";
 
 /** The comments that belong to a node, as clean text, one string a line; empty when there are none. */
 export type Doc = readonly string[];
@@ -58,6 +58,8 @@ export type IntRange = readonly [low: number, high: number];
 
 export interface BuiltinType {
   readonly kind: "builtin";
+  /** Set for `long int` and `unsigned long`, whose C routines a file may replace. */
+  readonly cName?: "long" | "u_long";
   readonly name: BuiltinName;
   /** Of `char` and `short`, which are an `int` here. */
   readonly range?: IntRange | undefined;
@@ -154,6 +156,9 @@ export interface CDefinition {
   readonly kind: "define";
   /** It is `%typedef … NAME;`. */
   readonly isType?: boolean;
+  readonly branch?: CBranch;
+  /** Branches of a `%#if` define the name differently, and it is unknown which of them applies. */
+  readonly isAmbiguous?: boolean;
   readonly name: Identifier;
   readonly body: readonly Token[];
   readonly doc: Doc;

@@ -60,6 +60,7 @@ export interface Comment {
  */
 export interface CDefine {
   readonly isType: boolean;
+  readonly branch: CBranch;
   readonly name: Token;
   readonly body: readonly Token[];
   /** The comments in the line. */
@@ -112,3 +113,14 @@ export function isSameText(one: { readonly span: Span }, other: { readonly span:
 export function reservedBy(keyword: Keyword): string {
   return keyword === "program" || keyword === "version" ? "RFC 5531 §12.3" : "RFC 4506 §6.4";
 }
+
+/** Whether the C compiler reads a line, given the `%#if` lines around it. Ordered from most to least likely. */
+export const CBranch = {
+  TAKEN: 0,
+  /** It depends on a macro that an included C header may define. */
+  POSSIBLE: 1,
+  /** It is read only if the C compiler gets a `-D` flag. */
+  UNLIKELY: 2,
+  SKIPPED: 3,
+} as const;
+export type CBranch = (typeof CBranch)[keyof typeof CBranch];
