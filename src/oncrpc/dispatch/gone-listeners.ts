@@ -10,6 +10,10 @@ export class GoneListeners {
     this.origin = origin;
   }
 
+  get isEmpty(): boolean {
+    return (this.listeners?.size ?? 0) === 0;
+  }
+
   /**
    * Calls `listener` at the next {@link tell}; in a moment, when the caller has gone already.
    * @returns a function that removes the listener

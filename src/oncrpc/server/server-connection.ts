@@ -27,7 +27,7 @@ const FLUSH_BYTES = 128 * 1024;
 const LINGER_MS = 2000;
 /** What a call in flight takes in memory besides its arguments, about. */
 const CALL_BYTES = 1024;
-/** How far a connection with a budget reads past its waiting calls, to find calls that may overtake them. */
+/** How far a connection reads past its waiting calls, to find its end or calls that may overtake them. */
 const READ_AHEAD_BYTES = 512 * 1024;
 /** Calls that overtake may exceed the connection's limits by this factor. */
 const OVERTAKING_FACTOR = 4;
@@ -285,6 +285,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   onGone(listener: () => void): () => void {
+    if (this.isPaused) this.scheduleTurn();
     return this.goneListeners.add(listener, this.hasPeerEnded || this.state === "closed");
   }
 
@@ -438,7 +439,10 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private pauseOrResume(): void {
     // Replies are looked for behind calls that have to wait, as far as the memory for one record goes.
     const seeksReplies = this.dependsOnReading && this.held.bytes < this.limits.recordLimitBytes;
-    const readsAhead = seeksReplies || (this.budget !== undefined && this.held.bytes < READ_AHEAD_BYTES);
+    // A paused stream does not report its end, which may be the only event that frees the calls in flight.
+    const seeksEnd = this.hasRoom && !this.goneListeners.isEmpty;
+    const readsAhead =
+      seeksReplies || ((seeksEnd || this.budget !== undefined) && this.held.bytes < READ_AHEAD_BYTES);
     const mustPause = (this.held.length > 0 || this.isFull()) && !readsAhead;
     if (mustPause === this.isPaused) return;
     this.isPaused = mustPause;

@@ -431,4 +431,27 @@ test("a server listens on any number of ports; one that is taken is refused, and
   await Promise.all([server.close(), other.close()]);
 });
 
+test("callsInFlightLimit: onGone reports a client that disconnects behind waiting calls", async () => {
+  let started = 0;
+  let gone = 0;
+  await withServer(
+    { callsInFlightLimit: 1 },
+    async (connect) => {
+      const peer = await connect();
+      peer.send(record(echoCall(1, A)));
+      await until(() => started === 1, "the first call is in flight");
+      peer.send(record(echoCall(2, A)));
+      peer.endSide();
+      await until(() => gone === 2, "both handlers have seen the end");
+    },
+    async (args, context) => {
+      await Promise.resolve();
+      started += 1;
+      await new Promise<void>((resolve) => context.onGone(resolve));
+      gone += 1;
+      return args;
+    },
+  );
+});
+
 test.run();
