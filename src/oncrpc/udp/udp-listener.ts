@@ -70,7 +70,12 @@ export async function listenUdp(
   owner: UdpListenerOwner,
 ): Promise<UdpListener> {
   const sockets = isInherited(address) ? [adopt(address)] : await bind(address, settings);
-  return new UdpListener(sockets, settings, owner);
+  try {
+    return new UdpListener(sockets, settings, owner);
+  } catch (error) {
+    for (const socket of sockets) socket.close();
+    throw error;
+  }
 }
 
 async function bind(address: ListenAddress, { oneSocket }: UdpSettings): Promise<Socket[]> {

@@ -23,6 +23,7 @@ import { bytes, concat, hex, words } from "../../support/bytes.ts";
 import { echoCall, echoReply, xidOf } from "../../support/echo-messages.ts";
 import { type EchoHandler, echoService } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
+import { freePorts } from "../../support/free-ports.ts";
 import { lackOfIpv6, testThatNeeds } from "../../support/needs.ts";
 import { RawDatagrams } from "../../support/raw-datagrams.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
@@ -441,5 +442,13 @@ test("closeTimeoutMs: calls that take longer are given up, and their handlers to
     assert.is(caller.messages.length, 0);
   });
 });
+
+test("a listenUdp that fails after binding releases its port", () =>
+  withServer({}, async (_caller, server) => {
+    const port = (await freePorts(1))[0]!;
+    const duplicateCache = { entriesLimit: Number.POSITIVE_INFINITY };
+    await failureOfClass(RangeError, server.listenUdp({ port }, { duplicateCache }));
+    assert.is((await server.listenUdp({ port })).port, port);
+  }));
 
 test.run();
