@@ -84,7 +84,7 @@ async function connectOverTcp(
   const found = await ask(rpcbind, target, isIPv6(address) ? "tcp6" : "tcp", signal);
   if (!("port" in found)) throw notThere(target, rpcbind.peer);
   const service = tcpTransport({ host: address, port: found.port }, target);
-  return connect(service, `at ${service.target}, the address registered with rpcbind`, target, signal);
+  return connect(service, `at ${service.target}, the port registered with rpcbind`, target, signal);
 }
 
 async function connectLocally(target: BoundTarget, signal: AbortSignal): Promise<ByteStream> {

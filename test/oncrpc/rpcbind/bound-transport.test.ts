@@ -210,12 +210,12 @@ test("a program that is not where rpcbind has it is said to be looked for there"
     const { port: rpcbindPort } = await rpcbind.listen();
     await rpcbind.listenUnix(rpcbindSocket);
     for (const [target, where] of [
-      [{ host: "127.0.0.1", rpcbindPort }, `on 127.0.0.1: at 127.0.0.1:${port}`],
-      [{ rpcbindSocket }, `on this machine: at ${path}`],
+      [{ host: "127.0.0.1", rpcbindPort }, `on 127.0.0.1: at 127.0.0.1:${port}, the port`],
+      [{ rpcbindSocket }, `on this machine: at ${path}, the address`],
     ] as const) {
       const rpc = new RpcClient(boundTransport({ ...PROGRAM, ...target }));
       const { message } = await failureOfClass(RpcTransportError, rpc.connect());
-      assert.match(message, `${where}, the address registered with rpcbind: `);
+      assert.match(message, `${where} registered with rpcbind: `);
       rpc.close();
     }
   });
