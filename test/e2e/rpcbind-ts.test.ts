@@ -158,6 +158,12 @@ testThatNeeds(LACK, "-s: it gives up the superuser's rights, and still knows who
   }),
 );
 
+testThatNeeds(LACK, "-w with -s: registrations are saved in a directory that did not exist", async () => {
+  const flags = ["-w", "-s", "--user", "nobody", "--state-file", "/run/fresh/state.xdr"];
+  await withRpcbindProgram("ours", flags, () => register());
+  assert.is(readFileSync("/run/fresh/state.xdr").readUInt32BE(4), ECHO_PROG);
+});
+
 const rpcbindTs = (args: readonly string[], uid?: number): Promise<Outcome> => {
   const command = [process.execPath, RPCBIND_TS, ...args];
   return run(uid === undefined ? command : asUser(uid, command));

@@ -1,7 +1,9 @@
-import { readFileSync } from "node:fs";
+import { accessSync, chownSync, constants, readFileSync } from "node:fs";
 import { isIP } from "node:net";
+import { dirname } from "node:path";
 import { Command, CommanderError, InvalidArgumentError } from "commander";
 import { sendLogTo } from "../../base/debug-log.ts";
+import { makeDirectory } from "../../base/make-directory.ts";
 import { SOFTWARE } from "../../base/version.ts";
 import { RPCBIND_SOCKET } from "../../oncrpc/rpcbind/well-known.ts";
 import type { RpcbindServer, RpcbindServerOptions } from "../../rpcbind/index.ts";
@@ -56,7 +58,7 @@ Access control:
   to forge; rpcinfo -p works because it uses TCP. Their calls are forwarded only with -r.
 
 Exit codes:
-  0  stopped by SIGTERM or SIGINT
+  0  stopped by SIGTERM, SIGINT, SIGQUIT or SIGHUP
   1  internal error
   2  usage error
   3  cannot listen`;
@@ -141,7 +143,14 @@ async function serve({ server: options, user, debug }: RpcbindRun): Promise<void
   let server: RpcbindServer;
   try {
     server = await module.RpcbindServer.start({ ...options, onWarning: say });
-    if (ids !== undefined) become(ids);
+    if (ids !== undefined) {
+      withStateDirectory(options, (path) => {
+        // An existing directory may be shared, so it keeps its owner.
+        if (makeDirectory(path, 0o755) !== undefined) chownSync(path, ids.uid, ids.gid);
+      });
+      become(ids);
+      withStateDirectory(options, (path) => accessSync(path, constants.W_OK));
+    }
   } catch (error) {
     exitWith(...describeFailure(error, options.port));
   }
@@ -157,6 +166,17 @@ async function serve({ server: options, user, debug }: RpcbindRun): Promise<void
     process.exit(Exit.STOPPED);
   };
   onStop(stop);
+}
+
+/** Runs a step on the directory of the state file, if there is one. A failure is only a warning. */
+function withStateDirectory({ stateFile }: RpcbindServerOptions, step: (path: string) => void): void {
+  try {
+    if (stateFile !== undefined) step(dirname(stateFile));
+  } catch (error) {
+    say(
+      `registrations will be lost on exit: ${(error as Error).message}; choose another --state-file or --user`,
+    );
+  }
 }
 
 function say(text: string): void {
