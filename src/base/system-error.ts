@@ -35,6 +35,12 @@ export function errnoOf(error: unknown): string | undefined {
   return "errors" in error && Array.isArray(error.errors) ? errnoOf(error.errors[0]) : undefined;
 }
 
+/** Whether a write failed because the reader closed its end. A parent such as Node.js uses a socket instead of a pipe. */
+export function isReaderGone(error: unknown): boolean {
+  const errno = errnoOf(error);
+  return errno === "EPIPE" || errno === "ECONNRESET";
+}
+
 /** One line about an error from Node: its meaning and its code, e.g. `connection refused (ECONNREFUSED)`. */
 export function describeSystemError(error: unknown): string {
   const errno = errnoOf(error);

@@ -1,7 +1,7 @@
 import { fstatSync, writeFileSync } from "node:fs";
 import { Socket } from "node:net";
 import { isUnderNohup } from "../../base/nohup.ts";
-import { describeSystemError, errnoOf } from "../../base/system-error.ts";
+import { describeSystemError, isReaderGone } from "../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../exit-codes.ts";
 
 /** Standard output or standard error. */
@@ -75,7 +75,7 @@ export class ResultOutput implements Output {
     try {
       await this.output.write(data);
     } catch (error) {
-      if (errnoOf(error) !== "EPIPE" || this.needsReader)
+      if (!isReaderGone(error) || this.needsReader)
         throw new CommandFailure(ExitCode.OUTPUT_FAILED, `${this.problem}: ${describeSystemError(error)}`);
       this.isClosed = true;
     }

@@ -3,7 +3,7 @@ import { basename, dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { Command, CommanderError, Option } from "commander";
 import { makeDirectory } from "../../base/make-directory.ts";
-import { describeSystemError } from "../../base/system-error.ts";
+import { describeSystemError, isReaderGone } from "../../base/system-error.ts";
 import {
   type Compilation,
   compileModules,
@@ -227,7 +227,7 @@ function usageError(message: string): string {
 function endOnOutputErrors(): void {
   process.stderr.on("error", () => {});
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-    if (error.code === "EPIPE") process.exit();
+    if (isReaderGone(error)) process.exit();
     try {
       writeSync(STDERR, `rpcgen-ts: cannot write to standard output: ${describeSystemError(error)}\n`);
     } catch {

@@ -1,5 +1,5 @@
 import { Command, CommanderError } from "commander";
-import { describeSystemError } from "../../base/system-error.ts";
+import { describeSystemError, isReaderGone } from "../../base/system-error.ts";
 import { SOFTWARE } from "../../base/version.ts";
 import { RPCBIND_SOCKET, RpcAcceptedError, RpcDeniedError, RpcError } from "../../oncrpc/index.ts";
 import { integerParser, parseCommandLine } from "../command-line.ts";
@@ -111,7 +111,7 @@ export async function runRpcinfo(
 function endOnOutputErrors(): void {
   process.stderr.on("error", () => {});
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-    if (error.code === "EPIPE") process.exit();
+    if (isReaderGone(error)) process.exit();
     process.stderr.write(`${NAME}: cannot write to standard output: ${describeSystemError(error)}\n`);
     process.exit(EXIT_FAILED);
   });

@@ -1,6 +1,6 @@
 import { writeSync } from "node:fs";
 import { Command, CommanderError, Option } from "commander";
-import { describeSystemError } from "../../base/system-error.ts";
+import { describeSystemError, isReaderGone } from "../../base/system-error.ts";
 import { SOFTWARE } from "../../base/version.ts";
 import { DEPTH_MAX } from "../../json/containers.ts";
 import { SchemaError } from "../../json/index.ts";
@@ -169,7 +169,7 @@ function failureOf(error: unknown): Failure {
 /** @returns the exit status */
 export async function runRpcjson(args: readonly string[]): Promise<number> {
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-    if (error.code === "EPIPE") process.exit();
+    if (isReaderGone(error)) process.exit();
     writeSync(STDERR, `${NAME}: cannot write to standard output: ${describeSystemError(error)}\n`);
     process.exit(Exit.USAGE);
   });

@@ -117,6 +117,7 @@ interface Situation {
 const SITUATIONS: Readonly<Record<string, Situation>> = {
   "nothing broken": {},
   "closed stdout": { stdout: "EPIPE", code: ({ output }) => (output === "required" ? 74 : undefined) },
+  "reset stdout": { stdout: "ECONNRESET", code: ({ output }) => (output === "required" ? 74 : undefined) },
   "closed stderr": { stderr: "EPIPE" },
   "a full disk": {
     stdout: "ENOSPC",

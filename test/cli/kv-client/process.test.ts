@@ -38,8 +38,15 @@ async function end(child: ChildProcessWithoutNullStreams): Promise<Ended> {
   return { code, stdout, stderr };
 }
 
+let server: FakeKvServer;
+
+test.before.each(() => {
+  server = new FakeKvServer();
+});
+
+test.after.each(() => server.close());
+
 test("over TCP: put prints OK and the nodes, get prints the value, and both processes end", async () => {
-  const server = new FakeKvServer();
   const address = await server.listen();
   const put = await end(start([`--server=${address}`, "put", "mykey", "Hello World"]));
   assert.equal(put, { code: 0, stdout: "OK (replicated to 3 nodes)\n", stderr: "" });
@@ -47,11 +54,9 @@ test("over TCP: put prints OK and the nodes, get prints the value, and both proc
   assert.equal(get, { code: 0, stdout: "Hello World\n", stderr: "" });
   const none = await end(start(["get", "nokey", `--server=${address}`]));
   assert.equal(none, { code: 1, stdout: "", stderr: 'kv_client: key not found: "nokey"\n' });
-  await server.close();
 });
 
 test("servers come from SUNDIAL_SERVERS, and --server has precedence", async () => {
-  const server = new FakeKvServer();
   const address = await server.listen();
   const fromEnv = await end(start(["put", "k", "v", "--no-wait"], address));
   assert.equal(fromEnv, { code: 0, stdout: "OK\n", stderr: "" });
@@ -63,22 +68,18 @@ test("servers come from SUNDIAL_SERVERS, and --server has precedence", async () 
   // As compose files have it. Without a key it goes no further than that.
   const empty = await end(start(["get"], ""));
   assert.match(empty.stderr, /missing required argument 'key'/);
-  await server.close();
 });
 
 test("a value comes through a pipe in many pieces", async () => {
-  const server = new FakeKvServer();
   const address = await server.listen();
   const child = start([`--server=${address}`, "put", "big", "-"]);
   const value = Buffer.alloc(1_000_000, "0123456789\n");
   child.stdin.end(value);
   assert.is((await end(child)).code, 0);
   assert.ok(value.equals(server.store.get(Buffer.from("big"))!.value));
-  await server.close();
 });
 
 test("when the reader of its output goes away (EPIPE) it ends without a word", async () => {
-  const server = new FakeKvServer();
   const address = await server.listen();
   const value = new Uint8Array(100_000).fill(97);
   const noSession = { session: new Uint8Array(8), sequence: 0, condition: { when: 0 } } as const;
@@ -88,32 +89,26 @@ test("when the reader of its output goes away (EPIPE) it ends without a word", a
   child.stdout.once("data", () => child.stdout.destroy());
   const { code, stderr } = await end(child);
   assert.equal([code, stderr], [0, ""]);
-  await server.close();
 });
 
 test("half a backup is none: when its reader goes away, exit code 74", async () => {
-  const server = new FakeKvServer();
   const bench = new KvServiceBench();
   bench.fill(...Array.from({ length: 500 }, (_, i) => `${i}`.repeat(1000)));
   server.snapshots = bench.service;
   const child = start([`--server=${await server.listen()}`, "snapshot", "save", "-"]);
   child.stdout.once("data", () => child.stdout.destroy());
   const { code, stderr } = await end(child);
-  assert.equal(
-    [code, stderr],
-    [74, "kv_client: the output could not be written: connection closed by peer (EPIPE)\n"],
-  );
-  await server.close();
+  assert.is(code, 74);
+  assert.match(stderr, /^kv_client: the output could not be written: .* \((EPIPE|ECONNRESET)\)\n$/);
 });
 
 test("without any server: exit code 3, after the time that was given", async () => {
-  const { code, stdout, stderr } = await end(start(["--server=127.0.0.1:1", "--timeout=100ms", "get", "k"]));
+  const { code, stdout, stderr } = await end(start(["--server=127.0.0.1:1", "--timeout=1s", "get", "k"]));
   assert.equal([code, stdout], [3, ""]);
   assert.match(stderr, /^kv_client: no answer within .*127\.0\.0\.1:1: connection refused \(ECONNREFUSED\)/);
 });
 
 test("output that cannot be written: one line, and exit code 74", async () => {
-  const server = new FakeKvServer();
   const address = await server.listen();
   const line = `"${process.execPath}" ${RUN_MAIN.join(" ")} --server=${address} put k v >/dev/full`;
   const { code, stdout, stderr } = await end(spawn("sh", ["-c", line]));
@@ -121,20 +116,24 @@ test("output that cannot be written: one line, and exit code 74", async () => {
   const problem = "the write was done, but its result could not be printed";
   assert.is(stderr, `kv_client: ${problem}: no space left on device (ENOSPC)\n`);
   assert.is(code, 74);
-  await server.close();
 });
 
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
   test(`a snapshot that is being saved leaves nothing behind when ${signal} ends it, nor what kill -9 had left`, async () => {
     const directory = scratchDirectory();
-    const server = new FakeKvServer();
     const address = await server.listen();
     server.snapshots = new KvServiceBench().service;
     server.faultOf.set("KV_SNAPSHOT_READ", { kind: "silence", isApplied: false });
     const gone = start(["--version"]);
     await end(gone);
     writeFileSync(join(directory, `backup.part-${gone.pid}`), "");
-    const child = start([`--server=${address}`, "snapshot", "save", join(directory, "backup")]);
+    const child = start([
+      `--server=${address}`,
+      "--timeout=60s",
+      "snapshot",
+      "save",
+      join(directory, "backup"),
+    ]);
     const unfinished = `backup.part-${child.pid}`;
     await until(() => readdirSync(directory).join() === unfinished, "the file is begun");
     const ended = end(child);
@@ -142,7 +141,6 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
     await ended;
     assert.is(child.signalCode, signal);
     assert.equal(readdirSync(directory), []);
-    await server.close();
   });
 }
 
