@@ -88,6 +88,10 @@ async function main(args: readonly string[]): Promise<void> {
     outcomes.reduce((all, one) => all + pick(one), 0);
   const [passed, failed] = [sum((outcome) => outcome.passed), sum((outcome) => outcome.failed)];
   if (outcomes.length > 0) console.log(`\n${describeTimes(outcomes)}\n`);
+  // A long log is often cut to its end.
+  if (outcomes.length > 1) {
+    for (const outcome of outcomes) if (outcome.failed > 0) console.log(`${describe(outcome)}\n`);
+  }
   console.log(`${passed} passed, ${failed} failed, ${sum((outcome) => outcome.skipped)} skipped`);
   // No test at all is a mistake, unless nothing has changed.
   const mayBeNone = args.some((arg) => CHANGED.test(arg));

@@ -87,7 +87,12 @@ test("standard output takes the lines where it is a socket, as here and under sy
   const { server, kv } = await alone("/dev/stdout");
   await kv.put("key", "").finally(() => kv.close());
   server.process.kill("SIGTERM");
-  assert.equal(changesOf(JSON.parse((await server.ended).stdout)), ["put key"]);
+  // A try that reaches the server while it starts is refused, and has a line of its own.
+  const lines = (await server.ended).stdout
+    .trimEnd()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+  assert.equal(changesOf(lines.find(({ outcome }) => outcome === "OK")), ["put key"]);
 });
 
 test("a pipe that nobody reads holds up neither writes nor the shutdown", async () => {
