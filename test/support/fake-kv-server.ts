@@ -1,3 +1,4 @@
+import { conditionOf, withoutCondition } from "../../src/kv/access-condition.ts";
 import {
   KV_RANGE_MAX,
   type KvAccessRes,
@@ -303,7 +304,13 @@ export class FakeKvServer implements Omit<KvV1Handlers, "entries" | "history" | 
 
   changeAccess(args: KvChangeAccessArgs): Promise<KvChangeAccessRes> {
     this.saw("KV_CHANGE_ACCESS");
-    const run = (): KvChangeAccessRes => ({ header: this.header, result: this.rights.change(args) });
+    const run = (): KvChangeAccessRes => ({
+      header: this.header,
+      result:
+        (conditionOf(args) ?? this.rights.version) === this.rights.version
+          ? this.rights.change(withoutCondition(args))
+          : { status: KvStatus.KV_CONFLICT, message: "the permissions have changed" },
+    });
     return this.carryOut(run, (result) => ({ header: this.header, result }));
   }
 

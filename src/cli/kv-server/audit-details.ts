@@ -1,4 +1,5 @@
 import { isUtf8 } from "node:buffer";
+import { withoutCondition } from "../../kv/access-condition.ts";
 import {
   KV_HISTORY_BYTES,
   KV_HISTORY_CHANGES,
@@ -43,7 +44,10 @@ const SETTING_NAMES: Readonly<Record<number, string>> = {
 
 /** What the caller asked for, whatever came of it. */
 export const ASKED: { readonly [N in KvName]?: (args: ArgsOf<N>) => Fields } = {
-  changeAccess: ({ granted, revoked }) => ({ granted: rightsOf(granted), revoked: rightsOf(revoked) }),
+  changeAccess: (change) => ({
+    granted: rightsOf(change.granted),
+    revoked: rightsOf(withoutCondition(change).revoked),
+  }),
   changeSettings: ({ changes }) => ({
     settings: Object.fromEntries(
       changes.map(({ name, limit }) => [SETTING_NAMES[name] ?? name, limit || null]),

@@ -323,7 +323,7 @@ export class Delivery implements TimeoutExtender {
     return Math.min(leftMs, Math.max(Math.min(roundMs, shareMs), latencyMs));
   }
 
-  private remainingMs(): number {
+  remainingMs(): number {
     const { timeoutMs, waitedLimitMs = this.waitedMs } = this.limits;
     const { world } = this.servers;
     const distanceMs =

@@ -1,9 +1,11 @@
+import { CONDITION_PREFIX, withCondition } from "../access-condition.ts";
 import { ACCESS_LEVEL } from "../feature-level.ts";
 import {
   KV_ACCESS,
   KV_CHANGE_ACCESS,
   KV_WHOAMI,
   type KvAccessOk,
+  type KvChangeAccessArgs,
   KvConsistency,
   type KvRight,
   KvStatus,
@@ -13,6 +15,7 @@ import type { KvCall } from "../procedures.ts";
 import { copyKey } from "./argument-copies.ts";
 import type { KvCallOptions } from "./call-options.ts";
 import type { Delivery } from "./delivery.ts";
+import { KvDeniedError, KvUnavailableError } from "./errors.ts";
 
 /** The permissions (rights) to grant and to revoke. See KV_CHANGE_ACCESS in `idl/kv.x`. */
 export interface KvAccessChange {
@@ -49,15 +52,61 @@ export class KvAccess {
     throw delivery.refusal(result);
   }
 
-  /** Grants and revokes permissions atomically. The call is idempotent. */
+  /** Grants and revokes permissions atomically. A retry or a delayed request does not undo a later change. */
   async change({ granted = [], revoked = [] }: KvAccessChange, options: KvCallOptions = {}): Promise<void> {
+    const change = { granted: granted.map(copyRight), revoked: revoked.map(copyRight) };
+    let args = withCondition(change, await this.version(options));
     const delivery = this.deliver({ ...KV_CHANGE_ACCESS, since: ACCESS_LEVEL }, options);
-    const { result } = await delivery.carryOut(KV_CHANGE_ACCESS, {
-      granted: granted.map(copyRight),
-      revoked: revoked.map(copyRight),
-    });
-    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+    for (;;) {
+      const { result } = await delivery.carryOut(KV_CHANGE_ACCESS, args);
+      if (result.status === KvStatus.KV_OK) return;
+      if (
+        result.status === KvStatus.KV_INVALID &&
+        args !== change &&
+        result.message.includes(`"${CONDITION_PREFIX}`)
+      ) {
+        // This server is too old for conditions.
+        args = change;
+      } else if (result.status !== KvStatus.KV_CONFLICT) {
+        throw delivery.refusal(result);
+      } else if (delivery.mayBeApplied) {
+        // An earlier try may be what changed the version, so the change must not be sent again.
+        const current = await this.list(options).catch(() => undefined);
+        if (current !== undefined && isInEffect(change, current.rights)) return;
+        throw delivery.noAnswer();
+      } else if (delivery.remainingMs() <= 0) {
+        throw new KvUnavailableError("other calls kept changing the permissions; try again", []);
+      } else {
+        args = withCondition(change, await this.version(options));
+      }
+    }
   }
+
+  private async version(options: KvCallOptions): Promise<number> {
+    try {
+      return (await this.list(options)).rightsVersion;
+    } catch (error) {
+      // The change is sent anyway, so that the audit log shows what was attempted.
+      if (error instanceof KvDeniedError) return 0;
+      throw error;
+    }
+  }
+}
+
+/** Whether applying the change to `rights` would leave them as they are. */
+function isInEffect({ granted, revoked }: KvChangeAccessArgs, rights: readonly KvRight[]): boolean {
+  return [...granted, ...revoked].every((right) => {
+    const flags = flagsOf(right, rights);
+    return flags === ((flags & ~flagsOf(right, revoked)) | flagsOf(right, granted));
+  });
+}
+
+/** Combines the flags of all `rights` that have the same holder, kind and key range as the first argument. */
+function flagsOf({ who, denied, start, end }: KvRight, rights: readonly KvRight[]): number {
+  return rights
+    .filter((right) => right.who === who && right.denied === denied)
+    .filter((right) => Buffer.compare(right.start, start) === 0 && Buffer.compare(right.end, end) === 0)
+    .reduce((flags, { may }) => flags | may, 0);
 }
 
 function copyRight({ who, denied, may, start, end }: KvRight): KvRight {

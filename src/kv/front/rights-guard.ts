@@ -3,6 +3,8 @@ import { CallRefusal } from "../../oncrpc/dispatch/call-refusal.ts";
 import { AuthStat } from "../../oncrpc/gen/rpc.ts";
 import { isPromise, seeResult } from "../../oncrpc/late-result.ts";
 import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
+import { encodeXdr } from "../../xdr/index.ts";
+import { conditionOf, withoutCondition } from "../access-condition.ts";
 import { holderOf } from "../certs/certificate.ts";
 import {
   KV_MAY_READ,
@@ -13,8 +15,10 @@ import {
   type KvHeader,
   KvStatus,
   type KvWhoamiRes,
+  kvChangeAccessArgsCodec,
 } from "../gen/kv.ts";
-import type { Access, Names } from "../model/access.ts";
+import type { AnyHandler } from "../handlers.ts";
+import { type Access, type Names, RIGHTS_CHANGED } from "../model/access.ts";
 import { isWrite, type KvName, nameOf, PROCEDURES, type Touched } from "../procedures.ts";
 import { refusal, statusOfAnswer } from "../refusal.ts";
 import { withHandlers } from "./guard.ts";
@@ -66,12 +70,13 @@ export function withRights(
 ): RpcService {
   return withHandlers(service, (proc, row) => {
     const name = nameOf(proc)!;
-    const handler = forCaller(name, row.handler, known);
-    const { route } = PROCEDURES[name];
+    const isChange = name === "changeAccess";
+    const handler = isChange
+      ? conditional(row.handler as AnyHandler, known)
+      : forCaller(name, row.handler, known);
     const touches = (name === "txn" ? rightsForTransaction : PROCEDURES[name].touches) as (
       args: unknown,
     ) => Touched;
-    const isChange = name === "changeAccess";
     const isWritten = isWrite(name);
     const problem = (member: KnownRights, args: unknown, context: CallContext): string | undefined => {
       const { access } = member;
@@ -105,7 +110,7 @@ export function withRights(
     const answer = (member: KnownRights, args: unknown, context: CallContext): unknown => {
       if (!isWritten) return read(member, args, context);
       if (!isChange) return handler(args, context);
-      const change = args as KvChangeAccessArgs;
+      const change = withoutCondition(args as KvChangeAccessArgs);
       if (member.access.locksOutLastAdministrator(change, namesOf(context)))
         return { header: member.header, result: refusal(KvStatus.KV_INVALID, LAST_ADMINISTRATOR) };
       const revokes = change.granted.some(({ who }) => who.startsWith("cert:"));
@@ -120,16 +125,43 @@ export function withRights(
     return (args, context) => {
       const member = known();
       if (member === null) return handler(args, context);
-      // The leader does not check forwarded calls again.
-      const isDoneElsewhere = route === "leader" && touches(args).cluster === true;
-      const mayBeBehind = isDoneElsewhere && (!member.access.isOpen || context.tls !== undefined);
-      const isAllowed = !mayBeBehind && problem(member, args, context) === undefined;
+      const isAllowed =
+        !mustCatchUp(name, args, context, member) && problem(member, args, context) === undefined;
       return isAllowed ? answer(member, args, context) : answerWhenCurrent(member, args, context);
     };
   });
 }
 
+/** Whether the call must be checked against the latest rights, even if those that this server knows allow it. */
+function mustCatchUp(name: KvName, args: unknown, context: CallContext, { access }: KnownRights): boolean {
+  if (name === "changeAccess") return (conditionOf(args as KvChangeAccessArgs) ?? 0) > access.version;
+  // The leader does not check forwarded calls again.
+  const { route, touches } = PROCEDURES[name];
+  const isDoneElsewhere = route === "leader" && touches(args as never).cluster === true;
+  return isDoneElsewhere && (!access.isOpen || context.tls !== undefined);
+}
+
 type Handler = (args: unknown, context: CallContext) => unknown;
+
+/**
+ * Checks the condition of a change of rights, and removes it. The engine does not need it, because it applies no
+ * write after the rights have changed again.
+ */
+function conditional(handler: AnyHandler, known: () => KnownRights | null): Handler {
+  return (args, context) => {
+    const member = known();
+    const version = conditionOf(args as KvChangeAccessArgs);
+    if (version === undefined) return handler(args, context);
+    if (member !== null && version !== member.access.version)
+      return { header: member.header, result: refusal(KvStatus.KV_CONFLICT, RIGHTS_CHANGED) };
+    const change = withoutCondition(args as KvChangeAccessArgs);
+    return handler(change, {
+      peer: context.peer,
+      onGone: (listener) => context.onGone(listener),
+      argBytes: encodeXdr(kvChangeAccessArgsCodec, change),
+    });
+  };
+}
 
 /** Engines do not know who calls, and two answers depend on that. */
 function forCaller(name: KvName, handler: Handler, known: () => KnownRights | null): Handler {

@@ -39,6 +39,7 @@ for (const command of ["get", "put"]) {
           "src/cli/kv-client/program.ts",
           "src/cli/command-line.ts",
           "src/cli/exit-codes.ts",
+          "src/kv/access-condition.ts",
           "src/kv/arguments.ts",
           "src/kv/certs/errors.ts",
           "src/kv/gen/kv.ts",

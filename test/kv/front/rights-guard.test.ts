@@ -3,6 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { makeCertificate } from "../../../src/cli/kv-client/certs/make-certificate.ts";
+import { withCondition } from "../../../src/kv/access-condition.ts";
 import { missingRight } from "../../../src/kv/client/missing-right.ts";
 import { withRights } from "../../../src/kv/front/rights-guard.ts";
 import {
@@ -159,6 +160,16 @@ test("an administrator may call every procedure, and without any rights everybod
     for (const name of ANSWERED_AS_THEY_ARE) assert.is(await bench.call(name, ANN), "answered", name);
   assert.is(await new Bench().call("put", NOBODY), "answered");
   assert.is(await new Bench().call("changeAccess", NOBODY), undefined);
+});
+
+test("a conditional change reaches the engine only at its version, even if the server was behind", async () => {
+  const bench = new Bench(granted("user:ann", KV_MAY_ADMINISTER));
+  const change = { granted: [granted("user:bob", KV_MAY_READ)], revoked: [] };
+  bench.news = (access) => access.change({ granted: [OPERATION_MEMBERS], revoked: [] });
+  assert.is(await bench.call("changeAccess", ANN, withCondition(change, 1)), "answered");
+  assert.equal(bench.args, change);
+  const late = (await bench.call("changeAccess", ANN, withCondition(change, 0))) as KvGetRes;
+  assert.is(late.result.status, KvStatus.KV_CONFLICT);
 });
 
 test("a right to some keys is one to these alone: in transactions, watches, lists and ranges with open ends too", async () => {

@@ -3389,8 +3389,12 @@ def write_kv_access_args(w: xdr.Writer, v: KvAccessArgs) -> None:
 @dataclass(slots=True)
 class KvChangeAccessArgs:
     """KV_CHANGE_ACCESS grants and revokes permissions. If an existing kv_right has the same who, start, end and denied,
-    the flags in may are added to it or removed from it. The call is safe to resend. A change that would leave no
-    administrator is rejected, so access control cannot be switched off again.
+    the flags in may are added to it or removed from it. A change that would leave no administrator is rejected, so
+    access control cannot be switched off again.
+
+    If the first entry of revoked has the who "version:N", it is a condition: the call fails with KV_CONFLICT unless
+    rights_version is N (decimal). Without it, a resent or delayed copy of the call can undo a later change. Servers
+    before 0.4.0 reject the condition with KV_INVALID.
     """
     granted: list[KvRight]
     revoked: list[KvRight]
