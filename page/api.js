@@ -31,7 +31,7 @@ export async function ask(path, query = {}, request = {}) {
   // A proxy may send a write again to another server.
   const headers = { ...(isWrite && { "idempotency-key": newIdempotencyKey() }), ...request.headers };
   try {
-    return await resultOf(await fetch(url, { ...request, headers, signal }));
+    return await resultOf(await fetch(absoluteUrl(url), { ...request, headers, signal }));
   } catch (error) {
     request.signal?.throwIfAborted();
     const reason = error instanceof SyntaxError ? "the response is not JSON" : "the server is not responding";
@@ -46,8 +46,13 @@ export async function ask(path, query = {}, request = {}) {
   }
 }
 
+/** `fetch` rejects a URL with a password, which a relative URL inherits from the page. @param {string} relative */
+export function absoluteUrl(relative) {
+  return new URL(relative, location.origin + location.pathname);
+}
+
 /** @param {Response} response */
-async function resultOf(response) {
+export async function resultOf(response) {
   if (response.ok) return response.json();
   const { status } = response;
   const type = response.headers.get("content-type") ?? "";

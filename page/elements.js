@@ -21,6 +21,23 @@ export function byId(id) {
 
 /** @type {Map<string, string>} */
 const shown = new Map();
+/** The node on which the pointer is held down. Replacing it would lose the click. @type {Node | null} */
+let pressed = null;
+/** The redraws that wait for the pointer's release. @type {Map<string, () => void>} */
+const postponed = new Map();
+
+addEventListener("pointerdown", ({ target }) => {
+  pressed = target instanceof Node ? target : null;
+});
+for (const type of ["pointerup", "pointercancel", "contextmenu", "blur"]) {
+  addEventListener(type, () => {
+    pressed = null;
+    // The click event follows pointerup, and must be delivered first.
+    setTimeout(() => {
+      for (const redraw of [...postponed.values()]) redraw();
+    });
+  });
+}
 
 /**
  * Redraws an element only if its data changed, so that selections and screen readers are not disturbed.
@@ -31,11 +48,22 @@ const shown = new Map();
  */
 export function show(id, data, make) {
   const text = JSON.stringify(data);
+  postponed.delete(id);
   if (shown.get(id) === text) return;
-  shown.set(id, text);
   const parent = byId(id);
+  if (parent.contains(pressed)) {
+    postponed.set(id, () => show(id, data, make));
+    return;
+  }
+  shown.set(id, text);
   const focused = parent.querySelector(":focus");
+  const positions = [...parent.querySelectorAll("[id]")].map((child) => ({
+    childId: child.id,
+    left: child.scrollLeft,
+    top: child.scrollTop,
+  }));
   parent.replaceChildren(...make());
+  for (const { childId, left, top } of positions) document.getElementById(childId)?.scrollTo(left, top);
   if (focused !== null) restoreFocus(parent, focused);
 }
 
@@ -84,4 +112,5 @@ export function button(label, onClick, attributes = {}) {
 /** The next `show` of it draws. @param {string} id */
 export function forget(id) {
   shown.delete(id);
+  postponed.delete(id);
 }

@@ -2,15 +2,22 @@ import { ask, newIdempotencyKey, Refusal, sentenceOf, unless } from "./api.js";
 import { arrayOf, field, shown, typed } from "./bytes.js";
 import { parseTtl, valueField } from "./editor-fields.js";
 import { button, element } from "./elements.js";
+import { isLockKey } from "./lock-keys.js";
 import { breaksJson, differences } from "./values.js";
 
-/** @typedef {{ key: string, value: string | undefined, modRevision: number, expires: boolean }} KeyState */
+/** @typedef {{ key: string, value: string | undefined, modRevision: number, expires: boolean, isLock: boolean }} KeyState */
 /** @typedef {{ value: string, revision: number }} OldVersion */
 
 /** @param {string} key @param {any} entry  undefined if the key does not exist @returns {KeyState} */
 export function stateOf(key, entry = undefined) {
   const value = entry && field(entry, "value");
-  return { key, value, modRevision: entry?.modRevision ?? 0, expires: entry?.lease !== undefined };
+  return {
+    key,
+    value,
+    modRevision: entry?.modRevision ?? 0,
+    expires: entry?.lease !== undefined,
+    isLock: isLockKey(key, entry?.lease),
+  };
 }
 
 /** A form that writes a key with a compare-and-swap. It keeps the user's input until the write succeeds. */
@@ -92,7 +99,12 @@ export class KeyEditor {
     }
     if (await this.put(value, ttlMs).catch(unless("CONFLICT"))) return this.done(key);
     const before = this.seen;
-    this.seen = stateOf(key, await ask("keys/", { key, metadata: true }).catch(unless("NOT_FOUND")));
+    const current = stateOf(key, await ask("keys/", { key, metadata: true }).catch(unless("NOT_FOUND")));
+    if (before.isLock && current.modRevision === 0)
+      throw new Error(
+        "not saved: this lock key was released or has expired. Creating it again would block the lock",
+      );
+    this.seen = current;
     this.conflict.replaceChildren(
       element("h3", {}, before.modRevision === 0 ? "The existing value" : "The other change"),
       differences(before.value, this.seen.value),

@@ -11,6 +11,11 @@ export function levelOf(key) {
   return key.slice(0, key.lastIndexOf("/") + 1);
 }
 
+/** Omits the fields that change without changing a row. @param {any} entry */
+function visibleFields({ createRevision, modRevision, keyVersion, lease, ...visible }) {
+  return { ...visible, lease: lease !== undefined };
+}
+
 /** One level of keys, a page at a time. */
 export class KeyList {
   /** Where each page after the first begins, up to the one that is shown. @type {string[]} */
@@ -30,11 +35,13 @@ export class KeyList {
     const { prefix, cursors } = this;
     const page = await this.fetchPage(signal);
     signal.throwIfAborted();
+    if (page.entries.length === 0 && cursors.length > 0) {
+      // The keys of this page have been deleted, but earlier pages may still have keys.
+      this.cursors = cursors.slice(0, -1);
+      return this.draw(chosen, signal);
+    }
     const isPartial = page.revision === undefined;
-    const rows = page.entries.map((/** @type {any} */ entry) => ({
-      ...entry,
-      lease: entry.lease !== undefined,
-    }));
+    const rows = page.entries.map(visibleFields);
     let note = rows.length === 0 && "No keys have this prefix.";
     if (isPartial) note = "Only the keys that you may read are listed.";
     if (isPartial && rows.length === 0) {

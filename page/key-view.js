@@ -3,7 +3,7 @@ import { arrayOf, shown } from "./bytes.js";
 import { button, byId, element, forget, show } from "./elements.js";
 import { KeyEditor, stateOf } from "./key-editor.js";
 import { KeyHistory } from "./key-history.js";
-import { isLockKey, lockNameOf } from "./lock-keys.js";
+import { lockNameOf } from "./lock-keys.js";
 import { formsOf, inForm } from "./values.js";
 import { count, size, span } from "./words.js";
 
@@ -53,7 +53,7 @@ export class KeyView {
     if (this.isEditing) return;
     const mayWrite = this.rights.mayWrite(key);
     // A restored lock key would block the lock's queue.
-    const mayBeLock = entry === undefined ? lockNameOf(key) !== undefined : isLockKey(key, entry.lease);
+    const mayBeLock = entry === undefined ? lockNameOf(key) !== undefined : state.isLock;
     const restore = (/** @type {OldVersion} */ version) => this.edit(state, version);
     show("key", [state.modRevision, history.changes, history.wanted, this.form, mayWrite], () => [
       ...this.value(state, entry),
@@ -61,8 +61,7 @@ export class KeyView {
       ...history.nodes(mayWrite && !mayBeLock ? restore : undefined),
     ]);
     const left = document.getElementById("left");
-    if (left !== null)
-      left.textContent = entry?.lease === undefined ? "never" : `in ${span(entry.lease.leftMs)}`;
+    if (left !== null) left.textContent = expiryText(entry?.lease);
   }
 
   /** Fetches the key's metadata, and its value only if it has changed. @param {string} key @param {AbortSignal} signal */
@@ -106,7 +105,7 @@ export class KeyView {
     if (this.rights.mayWrite(key))
       head.append(
         button("Edit", () => this.edit(state)),
-        button("Delete", () => void this.remove(key, modRevision, failure), { class: "danger" }),
+        button("Delete", () => void this.remove(state, failure), { class: "danger" }),
       );
     const fact = (/** @type {string} */ name, /** @type {string} */ text, attributes = {}) =>
       element("div", {}, element("dt", {}, name), element("dd", attributes, text));
@@ -115,7 +114,7 @@ export class KeyView {
       fact("Revision", String(modRevision)),
       fact("Created in revision", String(createRevision)),
       fact("Version", count(keyVersion)),
-      fact("Expires", "", { id: "left" }),
+      fact("Expires", expiryText(lease), { id: "left" }),
     ];
     if (lease?.id !== undefined) facts.push(fact("Lease", lease.id));
     const forms = formsOf(value);
@@ -137,11 +136,14 @@ export class KeyView {
     ];
   }
 
-  /** @param {string} key @param {number} revision @param {HTMLElement} failure */
-  async remove(key, revision, failure) {
-    if (!confirm(`Delete ${shown(key)}?`)) return;
+  /** @param {KeyState} state @param {HTMLElement} failure */
+  async remove({ key, modRevision, isLock }, failure) {
+    const warning = isLock
+      ? " This key belongs to a lock. Another client could acquire the lock while its holder is still working."
+      : "";
+    if (!confirm(`Delete ${shown(key)}?${warning}`)) return;
     try {
-      const request = { method: "DELETE", headers: { "if-match": `"${revision}"` } };
+      const request = { method: "DELETE", headers: { "if-match": `"${modRevision}"` } };
       if (!(await ask("keys/", { key }, request).catch(unless("CONFLICT"))))
         alert("Not deleted: another client has changed the key since you opened it.");
       this.redraw();
@@ -149,6 +151,11 @@ export class KeyView {
       failure.replaceChildren(sentenceOf(error));
     }
   }
+}
+
+/** @param {{ leftMs: number } | undefined} lease */
+function expiryText(lease) {
+  return lease === undefined ? "never" : `in ${span(lease.leftMs)}`;
 }
 
 /** Saves a value as a file that is named after the last part of its key. @param {string} key @param {string} value */

@@ -1,3 +1,4 @@
+import { absoluteUrl, resultOf } from "./api.js";
 import { drawAnew, drawCharts, knownMs, resizeCharts } from "./charts.js";
 import { bar, byId, element, show } from "./elements.js";
 import { clock, count, memory, nameOf, size, span, time } from "./words.js";
@@ -151,9 +152,8 @@ function capital(text) {
 async function look() {
   try {
     const signal = AbortSignal.timeout(ANSWER_MS);
-    const response = await fetch(`cluster.json?since=${knownMs()}`, { signal });
-    if (!response.ok) throw new Error(await response.text());
-    draw(await response.json());
+    const response = await fetch(absoluteUrl(`cluster.json?since=${knownMs()}`), { signal });
+    draw(await resultOf(response));
     document.body.classList.remove("lost");
   } catch (error) {
     const isSilent = error instanceof TypeError || error instanceof DOMException;

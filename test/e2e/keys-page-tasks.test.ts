@@ -232,10 +232,68 @@ const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promis
   },
 };
 
+/** These tasks need no second run with the keyboard. */
+const MOUSE_TASKS: typeof TASKS = {
+  async "a lock key is not deleted without a warning, or created again after its release"(user, page, kv) {
+    const lock = await kv.lock("edited", { ttlMs: 600_000 });
+    await openKey(user, page, lock.place.toString());
+    const question = page
+      .waitForEvent("dialog")
+      .then((dialog) => dialog.dismiss().then(() => dialog.message()));
+    await user.press("Delete");
+    assert.match(await question, "belongs to a lock");
+    await user.press("Edit");
+    await lock.release();
+    await user.press("Save");
+    await user.sees("would block the lock");
+    await user.press("Cancel");
+    assert.is(await kv.get(lock.place), undefined);
+  },
+
+  async "a change loses neither a click in progress nor the scroll position"(user, page, kv) {
+    const lines = "line\n".repeat(200);
+    await kv.txn().put("hot", lines).put("hot2", "clicked").commit();
+    await openKey(user, page, "hot");
+    await page.locator("#value").evaluate((value) => value.scrollTo(0, 500));
+    await page.getByRole("link", { name: "hot2" }).hover();
+    await page.mouse.down();
+    await kv.put("hot", `${lines}${lines}changed`);
+    await user.sees("changed", "#value");
+    assert.is(await page.locator("#value").evaluate((value) => value.scrollTop), 500);
+    await page.mouse.up();
+    await user.sees("clicked", "#value");
+  },
+
+  async "the list returns to the previous page when a page's keys are deleted"(user, _page, kv) {
+    await putMany(kv, "paged/", 2);
+    await kv.put("paged/last", "");
+    await user.fill("Prefix", "paged/");
+    await user.press("Next");
+    await user.sees("last", "#entries");
+    await kv.delete("paged/last");
+    await user.sees("1199", "#entries");
+  },
+
+  async "both pages work with a password in the URL, and a proxy's error is shown as text"(_user, page) {
+    const other = await page.context().browser()!.newPage();
+    other.setDefaultTimeout(60_000);
+    const root = `http://ann:secret@${new URL(page.url()).host}/`;
+    await other.goto(`${root}keys`);
+    await other.getByText("Choose a key").waitFor();
+    const json = { code: "UNAVAILABLE", detail: "all are down" };
+    await other.route(/cluster\.json/, (route) =>
+      route.fulfill({ status: 503, contentType: "application/problem+json", json }),
+    );
+    await other.goto(root);
+    await other.getByText("this page: all are down.").waitFor();
+    await other.close();
+  },
+};
+
 async function runTasks(port: number, kv: KvClient, device: "mouse" | "keyboard"): Promise<void> {
   const url = `http://localhost:${port}/keys`;
   await withPage(url, { expectedStatuses: [409, 503, 504] }, async (page) => {
-    for (const [name, task] of Object.entries(TASKS)) {
+    for (const [name, task] of Object.entries({ ...TASKS, ...(device === "mouse" && MOUSE_TASKS) })) {
       await task(new PageUser(page, device), page, kv).catch(async (error: Error) => {
         error.message += `\nTask: ${name}\nThe page ends with: ${(await page.textContent("body"))?.slice(-600)}`;
         throw error;
