@@ -1,6 +1,6 @@
 import { encodingOf } from "../../base/text-encoding.ts";
 import { KV_OPS_MAX } from "../gen/kv.ts";
-import { exceededJsonLimit } from "./json-limits.ts";
+import { conflictingField, exceededJsonLimit } from "./json-limits.ts";
 import { invalid, Problem } from "./problem.ts";
 
 /** An object in the body of a request. Each method throws a `Problem` that names the field. */
@@ -14,11 +14,13 @@ export class JsonFields {
     let parsed: unknown;
     try {
       const decoder = new TextDecoder(encodingOf(body), { fatal: true });
-      const problem = exceededJsonLimit(
-        decoder.encoding === "utf-8" ? body : Buffer.from(decoder.decode(body)),
-      );
+      const utf8 = decoder.encoding === "utf-8" ? body : Buffer.from(decoder.decode(body));
+      const problem = exceededJsonLimit(utf8);
       if (problem !== undefined) throw problem;
       parsed = JSON.parse(decoder.decode(body).trim() || "{}");
+      const repeated = conflictingField(utf8);
+      if (repeated !== undefined)
+        throw invalid(`the field "${repeated.slice(0, 100)}" is given more than once`);
     } catch (error) {
       if (error instanceof Problem) throw error;
       throw invalid(`the body is not valid UTF-8 JSON: ${(error as Error).message}`);

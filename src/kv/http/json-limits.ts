@@ -6,7 +6,8 @@ const DEPTH_MAX = 16;
 /** The largest valid transaction has about 10,000 items. */
 const ITEMS_MAX = 20_000;
 
-const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,[]{}');
+const [QUOTE, BACKSLASH, COLON, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] =
+  Buffer.from('"\\:,[]{}');
 
 /**
  * Returns a problem for JSON that would be expensive to parse. `JSON.parse` cannot be interrupted, and a few megabytes of brackets
@@ -38,6 +39,37 @@ export function exceededJsonLimit(utf8: Buffer): Problem | undefined {
 /** Checks the start of a body. Other encodings than UTF-8 are only checked when the body is complete. */
 export function exceededJsonLimitAtStart(start: Buffer): Problem | undefined {
   return encodingOf(start) === "utf-8" ? exceededJsonLimit(start) : undefined;
+}
+
+/** An object or array that is being scanned. */
+interface Container {
+  readonly values: Map<string, Buffer>;
+  field?: { readonly name: string; readonly valueStart: number };
+}
+
+/** Finds a field that one object of valid JSON has twice with different values. `JSON.parse` drops the first value. */
+export function conflictingField(utf8: Buffer): string | undefined {
+  const open: Container[] = [];
+  let stringStart = 0;
+  for (let at = 0; at < utf8.length; at++) {
+    const code = utf8[at];
+    if (code === QUOTE) {
+      stringStart = at;
+      at = closingQuote(utf8, at);
+    } else if (code === OPEN_ARRAY || code === OPEN_OBJECT) {
+      open.push({ values: new Map() });
+    } else if (code === COLON) {
+      open.at(-1)!.field = { name: JSON.parse(utf8.toString("utf8", stringStart, at)), valueStart: at + 1 };
+    } else if (code === COMMA || code === CLOSE_ARRAY || code === CLOSE_OBJECT) {
+      const { values, field } = code === COMMA ? open.at(-1)! : open.pop()!;
+      if (field === undefined) continue;
+      const value = utf8.subarray(field.valueStart, at);
+      const earlier = values.get(field.name);
+      if (earlier !== undefined && earlier.toString().trim() !== value.toString().trim()) return field.name;
+      values.set(field.name, value);
+    }
+  }
+  return undefined;
 }
 
 function closingQuote(utf8: Buffer, opening: number): number {

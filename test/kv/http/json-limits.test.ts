@@ -14,6 +14,12 @@ for (const encoding of ["utf8", "utf16le"] as const) {
     assert.throws(() => parse('{"unfinished'), /not valid/);
   });
 
+  test(`${encoding}: a field cannot have two different values in one object`, () => {
+    assert.throws(() => parse('{"if": [{"key": "a"}], "else": [], "if": []}'), /"if" is given more/);
+    assert.throws(() => parse('{"if": [{}, {"key": "a", "k\\u0065y" : "b"}]}'), /"key" is given more/);
+    assert.is(parse('{"a": 1, "b": [{"a": 2}, {"a": "\\"a\\":"}], "a":1 }').integer("a"), 1);
+  });
+
   test(`${encoding}: the largest transaction is accepted, whatever its strings contain`, () => {
     const value = `"${"[{,".repeat(20)}\\`;
     const puts = Array(KV_OPS_MAX).fill({ op: "put", key: "[,", value, lease: "", keepTtl: false });
