@@ -95,7 +95,9 @@ function ofTransaction(args: KvTxnArgs, { branch, revision, results }: KvTxnOk):
   const { writes = [] } = PROCEDURES.txn.touches({ ...args, branches: [ran] });
   const fields = { branch, writes: writes.length > 0 ? writes.map(spanText) : undefined };
   const last = new Map<string, Fields>();
-  for (const [at, { kind, key }] of ran.ops.entries()) {
+  for (const [at, { kind, key, number: operand }] of ran.ops.entries()) {
+    // Adding 0 only reads the key.
+    if (kind === KvOpKind.KV_OP_ADD && operand === 0) continue;
     // A transaction that was sent again may come without results.
     const number = results[at]?.number;
     const isNumbered = kind === KvOpKind.KV_OP_PUT_NUMBERED;

@@ -38,6 +38,8 @@ export class AuditFile {
   private writtenBytes = 0;
   /** Lines queued after the current write. */
   private waiting = "";
+  /** How many lines were dropped after those in `waiting`. */
+  private dropped = 0;
   private isWriting = false;
   /** The name leads elsewhere, and no file can be opened there. */
   private isAstray = false;
@@ -60,8 +62,12 @@ export class AuditFile {
   }
 
   add(line: string): void {
-    if (this.waiting.length > WAITING_MAX) this.tell("writing is too slow, so audit lines are being dropped");
-    else this.waiting += `${line}\n`;
+    if (this.waiting.length > WAITING_MAX) {
+      this.dropped += 1;
+      this.tell("writing is too slow, so audit lines are being dropped");
+    } else {
+      this.waiting += `${line}\n`;
+    }
     if (!this.isWriting) this.write();
   }
 
@@ -70,9 +76,8 @@ export class AuditFile {
     if (!this.isWriting && !this.isFlushed) this.followName();
     const rest = Buffer.concat([
       this.isWriting ? NOTHING : this.begun.subarray(this.writtenBytes),
-      Buffer.from(this.waiting),
+      this.takeWaiting(),
     ]);
-    this.waiting = "";
     try {
       for (let at = 0; at < rest.length; ) at += writeSync(this.fd, rest, at);
     } catch (error) {
@@ -86,8 +91,7 @@ export class AuditFile {
     clearTimeout(this.retry);
     if (this.begun.length === 0) {
       if (this.waiting === "") return;
-      this.begun = Buffer.from(this.waiting);
-      this.waiting = "";
+      this.begun = this.takeWaiting();
     }
     this.followName();
     this.isWriting = true;
@@ -101,6 +105,15 @@ export class AuditFile {
       if (this.isFlushed && !this.isAstray) this.problem = "";
       this.write();
     });
+  }
+
+  /** Empties the queue. If lines were dropped, a line with their count marks the gap. */
+  private takeWaiting(): Buffer {
+    const { waiting, dropped } = this;
+    this.waiting = "";
+    this.dropped = 0;
+    const gap = dropped === 0 ? "" : `${JSON.stringify({ time: new Date(), dropped, changes: null })}\n`;
+    return Buffer.from(waiting + gap);
   }
 
   private failed(error: Error): void {

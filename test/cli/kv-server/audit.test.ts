@@ -5,8 +5,10 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Audit } from "../../../src/cli/kv-server/audit.ts";
+import { DONE } from "../../../src/cli/kv-server/audit-details.ts";
 import { AuditFile } from "../../../src/cli/kv-server/audit-file.ts";
-import { KV_MAY_READ, KV_MAY_WRITE, KvStatus } from "../../../src/kv/gen/kv.ts";
+import { opOf } from "../../../src/kv/client/transaction.ts";
+import { KV_MAY_READ, KV_MAY_WRITE, KvOpKind, KvStatus } from "../../../src/kv/gen/kv.ts";
 import { callContext } from "../../support/call-context.ts";
 import { eventually } from "../../support/eventually.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
@@ -101,6 +103,31 @@ test("the changes of a write are null if it may have been applied", async () => 
     lines.map((line) => JSON.parse(line).changes),
     [null, null, undefined],
   );
+});
+
+test("dropped lines are counted where they are missing", async () => {
+  const path = join(scratchDirectory(), "audit.log");
+  const file = new AuditFile(path, () => {});
+  for (const lines of [["first", "x".repeat(16 << 20), "lost", "lost"], ["next"]]) {
+    for (const line of lines) file.add(line);
+    await eventually("the lines are written", () => file.isFlushed || undefined);
+  }
+  assert.match(
+    readFileSync(path, "utf8").slice(-100),
+    /x\n{"time":"[^"]+","dropped":2,"changes":null}\nnext\n$/,
+  );
+});
+
+test("adding 0 is not a change, and does not hide a deletion", () => {
+  const key = Buffer.from("n");
+  const changesAfterAdding = (number: number): unknown => {
+    const ops = [opOf(KvOpKind.KV_OP_DELETE, key), { ...opOf(KvOpKind.KV_OP_ADD, key), number }];
+    const args = { session: Buffer.alloc(8), sequence: 0, branches: [{ checks: [], ops }] };
+    const ok = { branch: 0, revision: 2, results: [{ number: 1 }, { number }] };
+    return DONE.txn!(args, ok as never, {} as never)["changes"];
+  };
+  assert.equal(changesAfterAdding(0), [{ kind: "delete", key: "n" }]);
+  assert.equal(changesAfterAdding(1), [{ kind: "put", key: "n" }]);
 });
 
 test.run();
