@@ -198,4 +198,18 @@ test("while a CA is being replaced, new directories trust both CAs", async () =>
   );
 });
 
+test("a renewal keeps each file's permissions, and warns if all users can read the key", async () => {
+  const home = scratchDirectory();
+  await made(home, "ca");
+  await made(home, "client", "bob", "--p12");
+  const files = ["ca.crt", "client.crt", "client.key", "client.p12"].map((name) => join(home, "bob", name));
+  const permissions = () => files.map((file) => statSync(file)).map(({ uid, gid, mode }) => [uid, gid, mode]);
+  for (const file of files) chmodSync(file, 0o640);
+  const before = permissions();
+  await made(home, "client", "bob", "--p12");
+  assert.equal(permissions(), before);
+  chmodSync(join(home, "bob", "client.key"), 0o644);
+  assert.match((await cert(home, "client", "bob")).stderr, "chmod 600");
+});
+
 test.run();

@@ -28,10 +28,10 @@ export async function certRevoke(
   which: string,
   options: CertRevokeOptions,
 ): Promise<void> {
-  const current = options.serial ? [] : filesAt(which).flatMap(revocableIn);
+  const current = options.serial ? [] : (await Promise.all(filesAt(which).map(revocableIn))).flat();
   const others = options.serial
     ? []
-    : [...replacedIn(which), ...(await browserCertificateIn(which, context))];
+    : [...(await replacedIn(which)), ...(await browserCertificateIn(which, context))];
   const replaced = others.filter(
     (one) => !hasExpired(one) && !current.some(({ raw }) => raw.equals(one.raw)),
   );
@@ -76,7 +76,7 @@ function filesAt(path: string): string[] {
 }
 
 /** Returns the certificates that renewals have replaced in a directory. */
-function replacedIn(directory: string): X509Certificate[] {
+async function replacedIn(directory: string): Promise<X509Certificate[]> {
   const file = join(directory, REPLACED_FILE);
   return existsSync(file) ? revocableIn(file) : [];
 }
@@ -85,9 +85,8 @@ function replacedIn(directory: string): X509Certificate[] {
 async function browserCertificateIn(directory: string, context: CommandContext): Promise<X509Certificate[]> {
   const file = join(directory, BROWSER_FILE);
   if (!existsSync(file)) return [];
-  const { certificateInPkcs12 } = await import("../certs/pkcs12.ts");
   try {
-    return [certificateInPkcs12(readFileSync(file))];
+    return await revocableIn(file);
   } catch {
     await context.note(
       `warning: ${file} is encrypted or unreadable; if it holds a different certificate, name that one with --serial`,
@@ -107,7 +106,7 @@ function describe(certificate: X509Certificate): string {
 /**
  * Returns the certificates in a file that have issued none of the others: it may hold an old one and its renewal.
  */
-function revocableIn(file: string): X509Certificate[] {
+async function revocableIn(file: string): Promise<X509Certificate[]> {
   let content: Buffer;
   try {
     content = readFileSync(file);
@@ -117,11 +116,29 @@ function revocableIn(file: string): X509Certificate[] {
       `${file} cannot be read: ${describeSystemError(error)}; give the certificate's file or directory, or its serial number with --serial`,
     );
   }
-  const all = certificatesIn(content, file);
+  const all = await parseCertificates(content, file);
   const own = all.filter((one) => !isRoot(one) && !all.some((other) => other.checkIssued(one)));
   if (own.length > 0) return own;
   throw new CommandFailure(
     ExitCode.USAGE,
     `${file} is a root CA: remove it from ca.crt on the servers instead`,
   );
+}
+
+/** Reads a certificate file, or a PKCS #12 file from `cert client --p12`. */
+async function parseCertificates(content: Buffer, file: string): Promise<readonly X509Certificate[]> {
+  try {
+    return certificatesIn(content, file);
+  } catch (error) {
+    if (!/\.(p12|pfx)$/i.test(file)) throw error;
+  }
+  const { certificateInPkcs12 } = await import("../certs/pkcs12.ts");
+  try {
+    return [certificateInPkcs12(content)];
+  } catch {
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      `${file} is encrypted or damaged; give the certificate's serial number with --serial`,
+    );
+  }
 }

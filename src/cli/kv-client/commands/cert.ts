@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { existsSync, readFileSync, statSync } from "node:fs";
+import { constants, existsSync, readFileSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { makeDirectory } from "../../../base/make-directory.ts";
@@ -121,13 +121,18 @@ async function certify(
   await write(directory, AUTHORITY_FILE, authority.certificate);
   await write(directory, keyFile(role), made.key);
   await write(directory, certificateFile(role), made.certificate);
+  const keyPath = join(directory, keyFile(role));
+  if (statSync(keyPath).mode & constants.S_IROTH)
+    warnings.push(
+      `${keyPath} keeps the previous key's mode, which lets all users read it; restrict it with chmod 600`,
+    );
   for (const warning of warnings) await context.note(`warning: ${warning}`);
   const files = [AUTHORITY_FILE, certificateFile(role), keyFile(role)];
   if (!p12) return tell(context, directory, files, made, adviceFor(directory));
   const { pkcs12 } = await import("../certs/pkcs12.ts");
   const password = randomBytes(12).toString("hex");
   const bytes = await pkcs12(name, certificate, made.key, password);
-  await replaceFile(join(directory, BROWSER_FILE), (put) => put(bytes));
+  await replaceFile(join(directory, BROWSER_FILE), (put) => put(bytes), "keep");
   const advice = `${adviceFor(directory)}\na browser imports ${BROWSER_FILE} with the password ${password}, and ${AUTHORITY_FILE} as an authority`;
   // The password is stored nowhere else.
   context.io.stdout.requireReader();
@@ -190,9 +195,11 @@ function makeFolder(path: string): void {
   }
 }
 
+/** A renewed file keeps its owner and mode, so that the program that uses it can still read it. */
 function write(directory: string, name: string, text: string): Promise<void> {
   const mode = name.endsWith(".key") ? undefined : PUBLIC_MODE;
-  return replaceFile(join(directory, name), (put) => put(Buffer.from(text)), mode);
+  const path = join(directory, name);
+  return replaceFile(path, (put) => put(Buffer.from(text)), existsSync(path) ? "keep" : mode);
 }
 
 async function tell(
