@@ -61,6 +61,11 @@ export function queueOf(name: Uint8Array): KeySpan {
   return { start, end: endOfPrefix(start) };
 }
 
+/** A key just below the lowest possible place of a lock. The places of locks such as `NAME/00` sort before it. */
+export function startOfPlaces(name: Uint8Array): Buffer {
+  return placeOf(name, 0).subarray(0, -1);
+}
+
 /** The key that stands for a place. */
 export function placeOf(name: Uint8Array, ticket: number): Buffer {
   return Buffer.concat([name, Buffer.from(`/${ticket.toString(16).padStart(TICKET_DIGITS, "0")}`)]);

@@ -93,6 +93,29 @@ export const EDGE_CASES: Record<string, HttpBehaviour> = {
     assert.is((await a.ask("GET locks/left")).json.queue.length, 1);
   },
 
+  async "a lock with a longer name is not part of a lock's queue"(a, b) {
+    const body = { ttlMs: 600_000 };
+    const { url, ticket } = (await a.ask("POST locks/hour", keyed("hour", body))).json;
+    const tickets = async () => (await a.ask("GET locks/hour")).json.queue.map((entry: Json) => entry.ticket);
+    const nested = [];
+    for (const name of ["hour/00", "hour/001"])
+      nested.push((await a.ask(`POST locks/${name}`, { body })).json.url);
+    assert.is((await b.ask(`POST ${url.slice(4)}`)).json.held, true);
+    assert.is(await b.outcome("POST locks/hour", keyed("hour", body)), "201");
+    assert.equal(await tickets(), [ticket]);
+    await a.ask(`DELETE ${url.slice(4)}`);
+    assert.equal(await tickets(), []);
+    for (const other of nested) await a.ask(`DELETE ${other.slice(4)}`);
+  },
+
+  async "a held lock suggests a retry only if the same request can succeed"(a) {
+    const body = { ttlMs: 600_000 };
+    await a.ask("POST locks/retry", { body });
+    assert.is((await a.ask("POST locks/retry", { body })).headers["retry-after"], "1");
+    const { status, headers } = await a.ask("POST locks/retry", keyed("retry", body));
+    assert.equal([status, headers["retry-after"]], [409, undefined]);
+  },
+
   async "validMs excludes the time that a renewal took"(a) {
     const { url } = (await a.ask("POST locks/valid", { body: { ttlMs: 600_000 } })).json;
     assert.ok((await a.ask(`POST ${url.slice(4)}`)).json.validMs < 600_000);

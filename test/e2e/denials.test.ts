@@ -45,12 +45,13 @@ test("a write-only HTTP waiter with an Idempotency-Key leaves the queue when its
 test("leaving a queue does not let a write-only user count other keys", async () => {
   const kv = secure.cluster.client({ transport: certificates(join(secure.home, "ann")) });
   const place = "drop/m/0000000000000009";
+  const lowest = place.slice(0, -1);
   const leave = (start: string, end: string, count: number): Promise<unknown> =>
     kv.txn().if({ start, end }).hasAtLeast(count).delete(place).else().commit();
-  await leave("drop/m/00", place, 1);
+  await leave(lowest, place, 1);
   await failureOfClass(KvDeniedError, leave("b", place, 1));
-  await failureOfClass(KvDeniedError, leave("drop/m/00", "z", 1));
-  await failureOfClass(KvDeniedError, leave("drop/m/00", place, 2));
+  await failureOfClass(KvDeniedError, leave(lowest, "z", 1));
+  await failureOfClass(KvDeniedError, leave(lowest, place, 2));
 });
 
 test("a write-only range deletion warns about lock keys only if it deleted something", async () => {
@@ -123,6 +124,9 @@ test("revoking a directory covers a stale client.p12 that no renewal recorded", 
   await runAs(".", "cert", "client", "erin");
   rmSync(join(directory, "replaced.pem"));
   assert.match((await runAs("root", "cert", "revoke", directory)).stdout, serialNumber.replace(/^0+/, ""));
+  const file = join(directory, "client.p12");
+  for (const args of [[file, "--undo"], [file]])
+    assert.match((await runAs("root", "cert", "revoke", ...args)).stdout, serialNumber.replace(/^0+/, ""));
 });
 
 test("access test rejects a name without user: or group:", async () => {

@@ -7,7 +7,7 @@ import {
   KvStatus,
   kvLockResultCodec,
 } from "../gen/kv.ts";
-import { lockOf, looksLikePlace, placeOf, queueOf } from "../lease.ts";
+import { lockOf, looksLikePlace, placeOf, queueOf, startOfPlaces } from "../lease.ts";
 import { toLatin1 } from "../model/latin1.ts";
 import { PLACE_LOST, patienceOf, refusalOfPlace } from "../model/locks.ts";
 import { refusal } from "../refusal.ts";
@@ -127,7 +127,7 @@ function placeFor(
 
 function placeBefore(place: Uint8Array): RangeRequest {
   return {
-    key: queueOf(lockOf(place)).start,
+    key: startOfPlaces(lockOf(place)),
     rangeEnd: place,
     sortOrder: "DESCEND",
     limit: 1,

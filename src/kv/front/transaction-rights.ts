@@ -1,5 +1,5 @@
 import { type KvBranch, type KvCheck, KvField, KvOpKind, KvRelation, type KvTxnArgs } from "../gen/kv.ts";
-import { lockOf, looksLikePlace, queueOf } from "../lease.ts";
+import { lockOf, looksLikePlace, queueOf, startOfPlaces } from "../lease.ts";
 import type { Touched } from "../procedures.ts";
 import { touchedByTransaction } from "../transaction.ts";
 
@@ -40,7 +40,7 @@ function leavesQueueUnlessFirst({ checks, ops }: KvBranch): boolean {
     check.field === KvField.KV_SPAN_COUNT &&
     check.relation === KvRelation.KV_AT_LEAST &&
     check.number === 1 &&
-    Buffer.compare(check.key, queueOf(lockOf(place)).start) === 0 &&
+    Buffer.compare(check.key, startOfPlaces(lockOf(place))) === 0 &&
     Buffer.compare(check.end, place) === 0
   );
 }

@@ -7,7 +7,7 @@ import type { LockWait } from "../client/lock-queue.ts";
 import { realClock } from "../front/real-ports.ts";
 import { KV_WAIT_MAX_MS } from "../gen/kv.ts";
 import { endOfPrefix } from "../key-prefix.ts";
-import { lockOf, looksLikePlace, queueOf } from "../lease.ts";
+import { lockOf, looksLikePlace, queueOf, startOfPlaces } from "../lease.ts";
 import { toLatin1 } from "../model/latin1.ts";
 import { JsonFields } from "./json-fields.ts";
 import { cursorOf, cursorText, deleteKey } from "./keys.ts";
@@ -74,11 +74,11 @@ async function take(request: ApiRequest): Promise<Reply> {
       `an entry in the queue at ${queue} may remain until it expires: ${problem.message}`,
     );
   });
-  if (entry === "taken") throw taken();
+  if (entry === "taken") throw taken(request);
   // With a timeout of its own, a wait that fails does not end the caller's other waits.
   const wait = { ttlMs, signal, timeoutMs, endMs: startMs + waitMs };
   const held = entry === "lost" ? undefined : await holdOrLeave(request, entry, wait);
-  if (held === undefined) throw (await idempotency?.isMarked(TIMED_OUT)) ? taken() : lost();
+  if (held === undefined) throw (await idempotency?.isMarked(TIMED_OUT)) ? taken(request) : lost();
   return { status: 201, headers: { location: urlOf(held) }, json: entryJson(kv, held, startMs) };
 }
 
@@ -95,7 +95,7 @@ async function holdOrLeave(
   } catch (error) {
     if (idempotency === undefined) {
       await undo(request, leftover, () => kv.leaveQueue(entry.place));
-      throw error instanceof KvTakenError ? taken() : error;
+      throw error instanceof KvTakenError ? taken(request) : error;
     }
     // An interrupted request keeps its entry, because a retry with the same Idempotency-Key will use it.
     if (!(error instanceof KvTakenError)) throw uncertainWith(leftover, error);
@@ -107,7 +107,7 @@ async function holdOrLeave(
     throw uncertainWith(leftover, error);
   }
   await idempotency.mark(TIMED_OUT);
-  throw taken();
+  throw taken(request);
 }
 
 /** Renews once more after a long wait, so that the holder starts with most of its TTL. */
@@ -118,12 +118,14 @@ async function waitAndRenew(kv: Store, entry: QueueEntry, wait: LockWait): Promi
 
 /** A copy of the request has the same place, and may have been told that it holds the lock. */
 async function leaveUnlessFirst(kv: Store, place: Uint8Array): Promise<boolean> {
-  const ahead = { start: queueOf(lockOf(place)).start, end: place };
+  const ahead = { start: startOfPlaces(lockOf(place)), end: place };
   return (await kv.txn().if(ahead).hasAtLeast(1).delete(place).else().commit()).branch === 0;
 }
 
-function taken(): Problem {
-  return new Problem("CONFLICT", "somebody else holds the lock", { headers: { "retry-after": "1" } });
+function taken({ idempotency }: ApiRequest): Problem {
+  // A retry with the same Idempotency-Key would only get this response again.
+  const headers = idempotency === undefined ? { "retry-after": "1" } : {};
+  return new Problem("CONFLICT", "somebody else holds the lock", { headers });
 }
 
 function lost(): Problem {
@@ -193,9 +195,9 @@ async function queueJson(
   name: Buffer,
   shownBytes = Number.POSITIVE_INFINITY,
 ): Promise<{ queue: object[]; more: boolean }> {
-  const { entries, next } = (await kv.entries({ ...queueOf(name), values: true, limit: PLACES_SHOWN }).next())
-    .value!;
-  const places = entries.filter(isPlace);
+  const range = { start: startOfPlaces(name), end: queueOf(name).end };
+  const { entries, next } = (await kv.entries({ ...range, values: true, limit: PLACES_SHOWN }).next()).value!;
+  const places = entries.filter((entry) => isPlace(entry) && name.equals(lockOf(entry.key)));
   const queue = places.map(({ createRevision: ticket, value, lease }) => ({
     ticket,
     ...(value.length <= shownBytes && jsonData("value", value)),

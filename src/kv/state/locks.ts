@@ -3,7 +3,7 @@ import type { Problem } from "../arguments.ts";
 import type { KvTxnArgs } from "../gen/kv.ts";
 import { type KvLockArgs, type KvLockOk, type KvLockRes, type KvLockWaitArgs, KvStatus } from "../gen/kv.ts";
 import { StoreLeaseKind, storeTxnCodec } from "../gen/store.ts";
-import { amongPlaces, lockOf, placeOf, queueOf, queuesMetBy } from "../lease.ts";
+import { amongPlaces, lockOf, placeOf, queueOf, queuesMetBy, startOfPlaces } from "../lease.ts";
 import { type Decision, Effect } from "../model/decision.ts";
 import { PLACE_LOST, refusalOfPlace } from "../model/locks.ts";
 import { OTHER_CALL, refusal } from "../refusal.ts";
@@ -102,7 +102,7 @@ function standing(store: MvccStore, place: Uint8Array): Pick<KvLockOk, "place" |
 }
 
 function placeBefore(store: MvccStore, place: Uint8Array): Uint8Array | undefined {
-  return nearest(store, queueOf(lockOf(place)).start, place, true);
+  return nearest(store, startOfPlaces(lockOf(place)), place, true);
 }
 
 /** The first or the last key from `start` to `end`; undefined: there is none. */
