@@ -17,14 +17,22 @@ export const loyalFollower: Strike = (follower, { cluster }) => {
     minority,
     servers.map(({ address }) => address).filter((address) => !minority.includes(address)),
   );
+  // Otherwise the old leader nearly always steps down before the others have elected a new one.
+  const paused = [old, follower];
+  for (const server of paused) server.pause();
+  const resume = (): void => {
+    for (const server of paused.splice(0)) server.resume();
+  };
   const giveUp = lurk(cluster, () => {
     const { leader } = cluster;
     if (leader === undefined || leader === old || leader.raft.commitIndex <= lastIndex) return false;
+    resume();
     void cluster.client().get("nothing", { at: follower.id });
     return true;
   });
   return () => {
     giveUp();
+    resume();
     network.heal();
   };
 };
