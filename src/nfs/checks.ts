@@ -2,6 +2,7 @@
 import { sep } from "node:path";
 import { stringToBytes } from "../xdr/index.ts";
 import { type FileChanges, type FileInfo, type FileSystem, fileError } from "./file-system.ts";
+import { protectsHardLinks } from "./kernel-state.ts";
 import type { User } from "./users.ts";
 
 export const NAME_MAX_BYTES = 255;
@@ -69,6 +70,14 @@ export function requireName(name: string, ofDots: string): void {
 
 export function requireRemovable(user: User, directory: FileInfo, file: FileInfo): void {
   if (directory.mode & STICKY && !owns(user, directory) && !owns(user, file)) throw fileError("EPERM");
+}
+
+/** Applies `protected_hardlinks` (see proc(5)) to the caller. The kernel applies it only to the server's user. */
+export async function requireLinkable(files: FileSystem, user: User, file: FileInfo): Promise<void> {
+  if (owns(user, file) || !protectsHardLinks()) return;
+  const isPrivileged = modeAfterWrite(user, file) !== undefined;
+  if (file.type !== "file" || isPrivileged || !(await may(files, user, file, READ | WRITE)))
+    throw fileError("EPERM");
 }
 
 /** @param choosesTime  a time is not simply now, which whoever may write can have */

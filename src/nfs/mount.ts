@@ -1,11 +1,12 @@
 import { execFile, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync } from "node:fs";
 import { opendir, readlink, realpath } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { isUnderNohup } from "../base/nohup.ts";
 import { errnoOf } from "../base/system-error.ts";
+import { enableFileThreads } from "./adapter/file-threads.ts";
 import type { FileSystem } from "./file-system.ts";
+import { escapeMountPoint, mountsStartingWith } from "./kernel-state.ts";
 import { type NfsServer, type NfsServerOptions, requireBooleans, serveNfs } from "./server.ts";
 import { ignoring } from "./status.ts";
 
@@ -45,7 +46,6 @@ const LINKS_MAX = 40;
 const PATIENCE = { timeout: 120_000, killSignal: "SIGKILL" } as const;
 /** The server cannot respond while the process exits, so `umount` must not wait for it indefinitely. */
 const AT_EXIT = { timeout: 10_000, killSignal: "SIGKILL", stdio: "ignore" } as const;
-const MOUNT_TABLE = "/proc/self/mounts";
 
 const activeMounts = new Set<{ close(): Promise<unknown>; unmountAtExit(): void }>();
 
@@ -54,8 +54,8 @@ const activeMounts = new Set<{ close(): Promise<unknown>; unmountAtExit(): void 
  * reused. SIGINT, SIGTERM and SIGHUP unmount the directory, and then exit the process unless it has its own
  * signal listeners. Under `nohup`, SIGHUP is ignored. `process.exit()` and uncaught exceptions also unmount it.
  *
- * Use the mount from other processes. In this process, synchronous calls, concurrent asynchronous calls and
- * starting a child whose `cwd` or program is in the mount can all deadlock.
+ * In this process, a synchronous call on the mount deadlocks it, and so does starting a child whose `cwd` or program
+ * is in the mount. Asynchronous calls are safe unless a custom file system needs the thread pool of Node.js.
  * @throws Error if the directory does not exist
  * @throws RpcTransportError `LISTEN_FAILED` if the port is in use, for example because the mount is already
  *   being served
@@ -68,6 +68,7 @@ export async function mountNfs(
   const { cacheLookups = true, ...serverOptions } = options;
   requireBooleans({ cacheLookups });
   const directory = await mountPointOf(path);
+  enableFileThreads();
   const oldPort = portMountedAt(directory);
   const given = oldPort ?? options.port;
   // The same port each time revives what is still open of an earlier mount, and lets fstab name it.
@@ -185,12 +186,8 @@ function portMountedAt(directory: string): number | undefined {
 }
 
 function flagsMountedAt(directory: string): string[] {
-  const table = existsSync(MOUNT_TABLE) ? readFileSync(MOUNT_TABLE, "utf8") : "";
-  const escaped = directory.replace(
-    /[ \t\n\\]/g,
-    (blank) => `\\${blank.charCodeAt(0).toString(8).padStart(3, "0")}`,
-  );
-  const line = table.split("\n").findLast((one) => one.startsWith(`${HOST}:/ ${escaped} nfs `));
+  const escaped = escapeMountPoint(directory);
+  const line = mountsStartingWith(directory).findLast((one) => one.startsWith(`${HOST}:/ ${escaped} nfs `));
   return line?.split(" ")[3]?.split(",") ?? [];
 }
 

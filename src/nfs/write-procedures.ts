@@ -9,6 +9,7 @@ import {
   requireChangeable,
   requireData,
   requireDirectory,
+  requireLinkable,
   requireName,
   requireRemovable,
   SET_GID,
@@ -165,9 +166,10 @@ export class WriteProcedures {
   }
 
   async link({ file: handle, where }: nfs.Link3args, context: CallContext): Promise<nfs.Link3res> {
-    const [, directory] = await this.directoryAt(where, context, "EEXIST");
+    const [user, directory] = await this.directoryAt(where, context, "EEXIST");
     const file = await this.files.find(handle);
     if (file.type === "directory" || this.writer.link === undefined) throw fileError("EPERM");
+    await requireLinkable(this.files, user, file);
     await this.checkSync(this.writer.link(file, directory, where.name));
     return { status, attributes: (await this.changed(file)).after, wcc: await this.changed(directory) };
   }

@@ -1,4 +1,4 @@
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
@@ -67,6 +67,18 @@ testThatNeeds(LACK, "a change never reaches only another hard link of a file fro
   }
   await files.writer!.change(await files.lookup(root, "new"), { mode: 0o640 });
   assert.is(statSync(join(TOP, "both/a2")).mode & 0o7777, 0o640);
+});
+
+testThatNeeds(LACK, "a handle becomes valid when a submount returns after a restart", async () => {
+  const shell = (script: string): unknown => execFileSync("sh", ["-ec", script], { cwd: TOP });
+  shell("mkdir -p export/point source; touch source/file; mount --bind source export/point");
+  const earlier = await fromPromises(blockingFs, join(TOP, "export"));
+  const { handle } = await earlier.lookup(await earlier.lookup(await earlier.root(), "point"), "file");
+  shell("umount export/point");
+  const files = await fromPromises(blockingFs, join(TOP, "export"));
+  assert.is(await files.find(handle).catch(errnoOf), "ESTALE");
+  shell("mount --bind source export/point");
+  assert.equal((await files.find(handle)).handle, handle);
 });
 
 test.after(() => void spawnSync("umount", ["-Rl", TOP]));

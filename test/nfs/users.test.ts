@@ -6,6 +6,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ACCESS3_MODIFY, ACCESS3_READ, Createmode3, TimeHow } from "../../src/nfs/gen/nfs.ts";
 import { type FileSystem, type FileWriter, fileError, fromPromises, serveNfs } from "../../src/nfs/index.ts";
+import { protectsHardLinks } from "../../src/nfs/kernel-state.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { lackOfOtherUser } from "../support/other-user.ts";
 import { SERVER_UID, startExport, startServer } from "./exports.ts";
@@ -203,5 +204,31 @@ testThatNeeds(
       assert.equal([uid, gid], [0, SERVER_UID]);
     }),
 );
+
+testThatNeeds(
+  lackOfOtherUser(),
+  "a directory inherits the set-group-ID bit of a group that the server is not in",
+  () =>
+    withoutRoot(SERVER_UID, async (nfs, directory) => {
+      chownSync(directory, 0, 50);
+      chmodSync(directory, 0o2777);
+      await nfs.directory(await nfs.root(), "a $b", 0o775);
+      assert.is(statSync(join(directory, "a $b")).mode & 0o7777, 0o2775);
+    }),
+);
+
+test("linking another user's file follows the kernel's protected_hardlinks setting", async () => {
+  await withNfs(await inMemory(), {}, async (as) => {
+    const [owner, other] = [as(1234), as(54_321)];
+    const dir = await owner.root();
+    for (const mode of [0o600, 0o644, 0o4666, 0o2676, 0o666]) {
+      const file = await as(0).file(dir, `file-${mode}`, "", mode);
+      const expected = protectsHardLinks() && mode !== 0o666 ? "PERM" : "OK";
+      assert.is(await statusOf(other.link({ file, where: { dir, name: `link-${mode}` } })), expected);
+    }
+    const file = await owner.file(dir, "own", "", 0o400);
+    assert.is(await statusOf(owner.link({ file, where: { dir, name: "link" } })), "OK");
+  });
+});
 
 test.run();

@@ -10,6 +10,7 @@ import { Opener } from "./opener.ts";
 import { OwnerAccess } from "./owner-access.ts";
 import { BIGINT, nativeOf, type PromisesFs, textOf } from "./promises-fs.ts";
 import { typeOf } from "./stats.ts";
+import { withFileThreads } from "./threaded-fs.ts";
 import { writerOf } from "./writer.ts";
 
 export interface FromPromisesOptions {
@@ -45,9 +46,10 @@ export async function fromPromises(
   const device = BigInt(stats.dev);
   const isInMemory = device === 0n;
   const isOverlay = Number((await fs.statfs?.(top).catch(() => undefined))?.type) === OVERLAYFS_MAGIC;
-  const ownerAccess = new OwnerAccess(isInMemory ? correctMemfs(fs) : fs, top, readOnly);
-  const posixFs = ownerAccess.fs;
   const isLocal = !isInMemory && (await isLocalFile(top, stats));
+  const baseFs = isLocal ? withFileThreads(fs) : fs;
+  const ownerAccess = new OwnerAccess(isInMemory ? correctMemfs(fs) : baseFs, top, readOnly);
+  const posixFs = ownerAccess.fs;
   const acls = isLocal ? new Acls(ownerAccess) : undefined;
   const identities = new Identities(posixFs, device, isOverlay);
   const inodes = new Inodes(posixFs, identities, { path: top, stats }, isInMemory ? volumeNumberOf(fs) : 0n);
@@ -72,7 +74,7 @@ export async function fromPromises(
         return data;
       }),
     readlink: async (link) => textOf(await posixFs.readlink(nativeOf(link.path), { encoding: "buffer" })),
-    ...(fs.statfs && { space: () => spaceOf(fs, top) }),
+    ...(fs.statfs && { space: () => spaceOf(baseFs, top) }),
     writer: readOnly
       ? undefined
       : writerOf({

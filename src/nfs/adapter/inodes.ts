@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { LruCache } from "../../base/lru-cache.ts";
 import { type FileInfo, fileError } from "../file-system.ts";
+import { mountsStartingWith } from "../kernel-state.ts";
 import { ReadWriteLock } from "../read-write-lock.ts";
 import { ignoring } from "../status.ts";
 import { type IdentifiedFile, type Identities, type Identity, stampOf } from "./identities.ts";
@@ -64,8 +65,11 @@ export class Inodes {
   private readonly known = new LruCache<bigint, Inode>(INODES_KEPT);
   /** The files that have an `owner`. They are never evicted, because a search could not recover the owner. */
   private readonly owned = new Map<bigint, Inode>();
-  /** The files that the server has removed. Null stands for an inode number that a full search did not find. */
-  private readonly removed = new LruCache<bigint, Inode | null>(REMOVED_KEPT);
+  /** The files that the server has removed. */
+  private readonly removed = new LruCache<bigint, Inode>(REMOVED_KEPT);
+  /** The inode numbers that a full search did not find while the export contained `mounts`. */
+  private missing = new LruCache<bigint, true>(REMOVED_KEPT);
+  private mounts = "";
   private readonly searchLock = new ReadWriteLock();
   /** The number of files in `known`, including those that it has evicted. */
   private fileCount = 0;
@@ -190,6 +194,7 @@ export class Inodes {
     const inode = this.newInode(stats, place);
     this.forget(inode.id);
     this.removed.delete(inode.id);
+    this.missing.delete(inode.id);
     this.known.set(inode.id, inode);
     this.fileCount += 1;
     return inode;
@@ -203,13 +208,27 @@ export class Inodes {
 
   /** Searches for a file that was last seen before a restart, or that was evicted from the cache. */
   private async recall(id: bigint): Promise<Inode | undefined> {
+    if (this.removed.get(id) !== undefined) return undefined;
+    await this.checkMounts();
     const knowsAllFiles = (): boolean => this.lastCompleteSearch > 0 && this.fileCount < INODES_KEPT;
     await this.searchExport(
-      () => knowsAllFiles() || this.inodeOf(id) !== undefined || this.removed.get(id) !== undefined,
+      () => knowsAllFiles() || this.inodeOf(id) !== undefined || this.missing.get(id) !== undefined,
     );
     const inode = this.inodeOf(id);
-    if (inode === undefined && this.removed.get(id) === undefined) this.removed.set(id, null);
+    if (inode === undefined) this.missing.set(id, true);
     return inode;
+  }
+
+  /** Mounting or unmounting within the export can reveal files that earlier searches did not find. */
+  private async checkMounts(): Promise<void> {
+    const mounts = mountsStartingWith(this.top.places[0]!.name).join("\n");
+    if (mounts === this.mounts) return;
+    await this.searchLock.exclusive(async () => {
+      if (mounts === this.mounts) return;
+      this.mounts = mounts;
+      this.missing = new LruCache(REMOVED_KEPT);
+      this.lastCompleteSearch = 0;
+    });
   }
 
   private async locate(inode: Inode): Promise<PathFile> {

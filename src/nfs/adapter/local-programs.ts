@@ -1,7 +1,7 @@
 /** Runs programs on local files, for the system calls that Node.js lacks. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { constants, promises } from "node:fs";
+import { closeSync, constants, openSync, promises } from "node:fs";
 import { text } from "node:stream/consumers";
 import { O_PATH } from "./identities.ts";
 import { BIGINT, nativeOf, type PromisesStats } from "./promises-fs.ts";
@@ -25,18 +25,19 @@ export async function runOnFile(
   program: string,
   args: readonly string[],
 ): Promise<string | undefined> {
-  const file = await promises.open(nativeOf(path), O_PATH | constants.O_NOFOLLOW);
+  // This call is synchronous, because the thread pool may be full of calls that wait for the server.
+  const fd = openSync(nativeOf(path), O_PATH | constants.O_NOFOLLOW);
   try {
     const child = spawn(program, [...args, "/proc/self/fd/3"], {
       cwd: "/",
       env,
-      stdio: ["ignore", "pipe", "ignore", file.fd],
+      stdio: ["ignore", "pipe", "ignore", fd],
     });
     const [[code], output] = await Promise.all([once(child, "close"), text(child.stdout!)]);
     return code === 0 ? output : undefined;
   } catch {
     return undefined;
   } finally {
-    await file.close();
+    closeSync(fd);
   }
 }

@@ -9,7 +9,7 @@ import type { Identities } from "./identities.ts";
 import { type Inodes, type Owner, type PathFile, pathIn } from "./inodes.ts";
 import { runOnFile } from "./local-programs.ts";
 import type { Opener } from "./opener.ts";
-import type { OwnerAccess } from "./owner-access.ts";
+import { canRestoreMode, type OwnerAccess } from "./owner-access.ts";
 import { BIGINT, ifGone, nativeOf, type PromisesFs } from "./promises-fs.ts";
 import { secondsOf } from "./stats.ts";
 
@@ -100,7 +100,7 @@ async function create(
   const { fs, identities, inodes } = volume;
   const path = nativeOf(pathIn(directory, name));
   if (what.type === "symlink") await fs.symlink(nativeOf(what.target), path);
-  else if (what.type === "directory") await fs.mkdir(path, what.mode);
+  else if (what.type === "directory") await makeDirectory(volume, directory, name, what.mode);
   else await (await fs.open(path, O_WRONLY | O_CREAT | O_EXCL, what.mode | 0o200)).close();
   const file = await inodes.lookup(directory, name, true);
   const { uid = file.uid, gid = file.gid, mode: wantedMode, ...others } = attributes;
@@ -121,6 +121,28 @@ async function create(
   });
   await syncMetadata(volume, file, directory);
   return { ...(await inodes.find(file.handle)), withheldMode };
+}
+
+/**
+ * Outside the parent's group, the chmod that undoes the server's umask would clear an inherited set-group-ID bit.
+ * In that case, a child process creates the directory again, because all threads of this process share one umask.
+ */
+async function makeDirectory(
+  { fs, acls }: Volume,
+  parent: PathFile,
+  name: string,
+  mode: number,
+): Promise<void> {
+  const path = nativeOf(pathIn(parent, name));
+  await fs.mkdir(path, mode);
+  if (acls === undefined || process.geteuid!() === 0 || canRestoreMode(parent.mode, parent.gid)) return;
+  const isNarrowed = (mode & ~Number((await fs.lstat(path, BIGINT)).mode)) !== 0;
+  // The arguments of a program must be UTF-8.
+  if (!isNarrowed || nativeOf(name) !== name || (await acls.mayHaveAcl(parent))) return;
+  await fs.rmdir(path);
+  const args = ["-c", 'umask "$1" && exec mkdir "$3/$2"', "sh", (~mode & 0o777).toString(8), name];
+  const output = await runOnFile(parent.path, "sh", args).catch(ignoring("EACCES"));
+  if (output === undefined) await fs.mkdir(path, mode);
 }
 
 async function rename(
