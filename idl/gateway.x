@@ -3,6 +3,7 @@
  *
  *     session/HEX     a gateway_write, bound to a lease that ends it
  *     number/XX       in decimal, the last number given to a numbered key or lock whose name has this hash
+ *     priority/HEX    empty, bound to a short lease; a starved write has claimed the keys with this CRC-32
  *     access          the rights, a kv_access_ok of kv.x; its version is the key's mod_revision
  *     progress        empty; written so that a watch passes the revisions that a gRPC proxy's namespace hides
  */

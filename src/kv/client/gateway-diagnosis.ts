@@ -80,7 +80,11 @@ function ofGateway({ address, status }: UpReport): Problem[] {
     ...away
       .filter((member) => !strays.includes(member.address))
       .map((member) =>
-        minor(0, `member ${member.server} of etcd (${member.address}) does not answer`, "start it again"),
+        minor(
+          0,
+          `member ${member.server} of etcd (${member.address}) does not answer`,
+          "start it again, unless it is being defragmented",
+        ),
       ),
     ...(alarms & KV_ALARM_CERTIFICATE
       ? [

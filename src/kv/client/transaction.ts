@@ -307,7 +307,7 @@ async function carryOut(
     kind === KvOpKind.KV_OP_PUT || kind === KvOpKind.KV_OP_PUT_KEEP_LEASE;
   if (ok.results.length === ops.length || ops.every(isPut)) return ok;
   throw new KvUncertainError(
-    `the transaction was applied at revision ${ok.revision}, but its results are unavailable: the first response was lost, and history was compacted or has grown too much since then`,
+    `the transaction was applied at revision ${ok.revision}, but its results are unavailable: history was compacted or has grown too much since then`,
     [],
   );
 }

@@ -21,10 +21,11 @@ export interface EtcdOptions {
  *     repeatable   needs a leader; twice is as good as once
  *     renewal      like repeatable, but on a connection without bulk data
  *     watch        like repeatable, but a stream without a timeout
+ *     lockWatch    like watch, but on the connection for locks
  *     conditional  a write that its own checks keep from being applied twice
  *     once         a write that must not be sent again after it may have arrived
  */
-export type Manner = "local" | "repeatable" | "renewal" | "watch" | "conditional" | "once";
+export type Manner = "local" | "repeatable" | "renewal" | "watch" | "lockWatch" | "conditional" | "once";
 
 export type Attempt<T> = (connection: EtcdConnection, envelope: Envelope, timeoutMs: number) => Promise<T>;
 
@@ -55,6 +56,11 @@ export class EtcdClient {
   /** The round-trip time to the member that receives the requests. */
   get roundTripMs(): number {
     return this.endpoints[this.preferred]!.roundTripMs;
+  }
+
+  get usesProxyWithPassword(): boolean {
+    const { isProxy, hasToken } = this.endpoints[this.preferred]!;
+    return isProxy && hasToken;
   }
 
   /** Creates an endpoint for a member that is not configured. It never receives the password. */
@@ -103,6 +109,7 @@ export class EtcdClient {
   /** Tries one member after the other, until one answers or the call's time is over. */
   async persist<T>(call: EtcdCall, manner: Manner, attempt: Attempt<T>): Promise<T> {
     const isWrite = manner === "conditional" || manner === "once";
+    const isWatch = manner === "watch" || manner === "lockWatch";
     let telling: EtcdError | undefined;
     for (let tries = 1; ; tries++) {
       const endpoint = this.endpoints[this.preferred]!;
@@ -123,7 +130,7 @@ export class EtcdClient {
             call.leftMs,
           );
         });
-        return await (manner === "watch" ? response : this.supervise(call, endpoint, response, mayAbandon));
+        return await (isWatch ? response : this.supervise(call, endpoint, response, mayAbandon));
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
         call.mayBeApplied ||= isWrite && error.code === "NO_ANSWER";
@@ -221,7 +228,11 @@ function notSent({ status, message }: EtcdError): EtcdError {
   return new EtcdError("UNREACHABLE", status, message);
 }
 
-function connectionFor({ requests, watches, control }: EtcdEndpoint, manner: Manner): EtcdConnection {
+function connectionFor(
+  { requests, watches, lockWatches, control }: EtcdEndpoint,
+  manner: Manner,
+): EtcdConnection {
   if (manner === "watch") return watches;
+  if (manner === "lockWatch") return lockWatches;
   return manner === "renewal" ? control : requests;
 }

@@ -99,8 +99,7 @@ export class ClusterPin {
     if (replacement === undefined) return;
     this.cluster = replacement;
     this.hasData = false;
-    for (const { requests, watches, control } of endpoints)
-      for (const connection of [requests, watches, control]) connection.distrust();
+    for (const { connections } of endpoints) for (const connection of connections) connection.distrust();
     this.timeline.restart("another cluster has taken over its endpoints");
   }
 

@@ -43,6 +43,8 @@ export class EtcdEndpoint {
   readonly requests: EtcdConnection;
   /** Watches have their own connection, because one message can hold a thousand revisions. */
   readonly watches: EtcdConnection;
+  /** Each contended lock takes a stream, so locks can use up etcd's --max-concurrent-streams. */
+  readonly lockWatches: EtcdConnection;
   /** Carries probes and lease renewals, which must not queue behind bulk data. */
   readonly control: EtcdConnection;
   /** The shortest duration of the last three probes. A single pause of the member does not affect it. */
@@ -68,7 +70,12 @@ export class EtcdEndpoint {
     this.options = options;
     this.requests = new EtcdConnection(url, tls, clock, 64 << 20);
     this.watches = new EtcdConnection(url, tls, clock, 256 << 20);
+    this.lockWatches = new EtcdConnection(url, tls, clock, 256 << 20);
     this.control = new EtcdConnection(url, tls, clock, 64 << 20);
+  }
+
+  get connections(): EtcdConnection[] {
+    return [this.requests, this.watches, this.lockWatches, this.control];
   }
 
   get isLoggedIn(): boolean {
@@ -123,14 +130,12 @@ export class EtcdEndpoint {
   }
 
   close(): void {
-    for (const connection of [this.requests, this.watches, this.control]) connection.close();
+    for (const connection of this.connections) connection.close();
   }
 
   /** Counts the events after which the address may lead to a restored cluster. */
   private get disruptions(): number {
-    return (
-      this.requests.generation + this.watches.generation + this.control.generation + this.unansweredRequests
-    );
+    return this.connections.reduce((sum, { generation }) => sum + generation, this.unansweredRequests);
   }
 
   /** A restored etcd does not reject an earlier token. It hangs until it reaches the Raft index in that token. */

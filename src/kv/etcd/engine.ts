@@ -76,7 +76,7 @@ export class EtcdEngine implements KnownRights {
       ...readAnswers(parts, limits),
       ...pairWriteAnswers(parts),
       ...transactionAnswers(parts),
-      ...etcdLeaseAnswers(forRenewals),
+      ...etcdLeaseAnswers({ ...forRenewals, leases: parts.leases }),
       ...lockAnswers(parts, parts.lockWaiters),
       ...lockWaitAnswers(forRenewals, parts.lockWaiters, waits),
       ...etcdAccessAnswers(parts),

@@ -43,6 +43,11 @@ export function counterKey(name: Uint8Array): Buffer {
   return Buffer.from(`${PREFIX}number/${Buffer.of(crc32(name) & 0xff).toString("hex")}`);
 }
 
+/** Exists while a write has priority on `key`, see `WritePriority`. */
+export function priorityKey(key: Uint8Array): Buffer {
+  return Buffer.from(`${PREFIX}priority/${crc32(key).toString(16)}`);
+}
+
 export function isReserved(key: Uint8Array): boolean {
   return key[0] === RESERVED.start[0] && RESERVED.start.equals(key.subarray(0, PREFIX.length));
 }

@@ -2,7 +2,7 @@ import type { KvLockOk } from "../gen/kv.ts";
 import { lockOf, queueOf } from "../lease.ts";
 import { toLatin1 } from "../model/latin1.ts";
 import { requireRights } from "./access.ts";
-import { sleep } from "./etcd-call.ts";
+import { orTimeout, sleep } from "./etcd-call.ts";
 import { keepAlive } from "./leases.ts";
 import { pairOf } from "./pair.ts";
 import { WATCH } from "./protocol.ts";
@@ -25,7 +25,7 @@ interface WatchedQueue {
   readonly byPredecessor: Map<string, LockWaiter>;
   readonly end: AbortController;
   /** Resolves when etcd has created the watch. */
-  readonly created: Promise<void>;
+  readonly created: Promise<true>;
   /** All deletions after this revision are still to come from the watch. */
   revision: number;
 }
@@ -35,6 +35,8 @@ const RENEWAL_BATCH_MS = 20;
 /** With this many waiters, their calls end at multiples of `ALIGNMENT_MS`, so that their requests form batches. */
 const MANY_WAITERS = 32;
 const ALIGNMENT_MS = 250;
+/** The interval between reads while etcd has no stream left for a watch. */
+const POLL_MS = 250;
 /** A new lease is not renewed until it has reached this age, or this share of its TTL. */
 const FRESH_MS = 100;
 const FRESH_SHARE = 1 / 50;
@@ -71,12 +73,7 @@ export class LockWaiters {
     queue.byPlace.set(toLatin1(place), waiter);
     queue.byPredecessor.set(toLatin1(behind), waiter);
     this.count += 1;
-    if (queue.revision <= standing.revision) return waiter;
-    // The watch misses earlier deletions. Starting it at a past revision would take up to 100 ms, unlike this read.
-    void queue.created
-      .then(() => new EtcdReader(this.parts, etcd.newCall()).head(standing.behind))
-      .catch(() => undefined)
-      .then((predecessor) => predecessor ?? this.remove(queue, waiter));
+    if (queue.revision > standing.revision) void this.pollUntilWatched(queue, waiter);
     return waiter;
   }
 
@@ -131,6 +128,23 @@ export class LockWaiters {
     for (const { end } of this.queues.values()) end.abort();
   }
 
+  /** The watch misses earlier deletions. Starting it at a past revision would take up to 100 ms, unlike a read. */
+  private async pollUntilWatched(queue: WatchedQueue, waiter: LockWaiter): Promise<void> {
+    const { etcd } = this.parts;
+    let isWatched = await orTimeout(etcd.clock, POLL_MS, queue.created);
+    void queue.created.then(() => {
+      isWatched = true;
+    });
+    while (!waiter.outdated.signal.aborted) {
+      const isLastRead = isWatched;
+      const reader = new EtcdReader(this.parts, etcd.newCall());
+      const predecessor = await reader.head(waiter.standing.behind).catch(() => undefined);
+      if (predecessor === undefined) return this.remove(queue, waiter);
+      if (isLastRead) return;
+      await sleep(etcd.clock, POLL_MS);
+    }
+  }
+
   private async renewSoon(leases: readonly string[]): Promise<number[]> {
     const { etcd, rights } = this.parts;
     const { version } = rights.access;
@@ -145,8 +159,8 @@ export class LockWaiters {
   private watch(name: Uint8Array): WatchedQueue {
     const { etcd } = this.parts;
     let onCreated = (): void => {};
-    const created = new Promise<void>((resolve) => {
-      onCreated = resolve;
+    const created = new Promise<true>((resolve) => {
+      onCreated = () => resolve(true);
     });
     const end = new AbortController();
     const queue: WatchedQueue = {
@@ -164,7 +178,7 @@ export class LockWaiters {
     const span = queueOf(name);
     const create = { key: span.start, rangeEnd: span.end, filters: ["NOPUT" as const] };
     etcd
-      .persist(etcd.newCall(), "watch", async (connection, envelope) => {
+      .persist(etcd.newCall(), "lockWatch", async (connection, envelope) => {
         try {
           for await (const response of connection.stream(WATCH, [{ create }], envelope, end.signal)) {
             if (response.canceled) return;

@@ -17,7 +17,7 @@ import { Counters } from "./counters.ts";
 import { unless } from "./errors.ts";
 import { type EtcdCall, within } from "./etcd-call.ts";
 import { counterKey, NO_KEY, requireOrdinary } from "./keys.ts";
-import { keepAlive } from "./leases.ts";
+import { keepAlive, requireRenewals } from "./leases.ts";
 import type { LockWaiter, LockWaiters } from "./lock-waiters.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { pairsIn } from "./pair.ts";
@@ -96,10 +96,11 @@ function placeFor(
         { key: queue.start, rangeEnd: queue.end, limit: 1 },
       ]);
       const [stored, first] = found.map((response) => pairsIn(response)[0]);
-      const counters = new Counters([counter], [stored], reader.revision);
+      const counters = new Counters([counter], [stored], reader);
       const head = first && { key: first.key, isPlace: isOwnLease(first.lease, "place") };
       const refused = refusalOfPlace({ name, onlyIfFree }, head);
       if (refused !== undefined) return refused;
+      if (lease === undefined) await requireRenewals(parts, call);
       grantedMs ??= parts.etcd.clock.nowMs();
       lease ??= await parts.leases.grant(call, "place", ttlMs);
       const place = placeOf(name, counters.last + 1);

@@ -56,7 +56,7 @@ export class OwnLeases {
     }
   }
 
-  /** Ends a lease that has no key any more. If that fails, it ends when its time is over. */
+  /** Ends a lease that is not needed any more. If that fails, it ends when its time is over. */
   discard(id: string): void {
     this.etcd.ask(this.etcd.newCall(), "repeatable", LEASE_REVOKE, { id }).catch(() => {});
   }

@@ -3,10 +3,11 @@ import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import { KV_VALUE_MAX, KvConsistency, KvStatus } from "../gen/kv.ts";
 import { keyAfter } from "../key-prefix.ts";
 import { bytesOf } from "../model/pairs.ts";
+import type { Clock } from "../ports.ts";
 import type { EtcdClient } from "./client.ts";
-import { Refused, unless } from "./errors.ts";
+import { hasCode, Refused, unless } from "./errors.ts";
 import { type EtcdCall, orTimeout } from "./etcd-call.ts";
-import { GatheredReads, READS_AT_ONCE } from "./gathered-reads.ts";
+import { GatheredReads, READS_AT_ONCE, type ReadAnswer } from "./gathered-reads.ts";
 import { ACCESS_KEY, rangesOf } from "./keys.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
 import { SplitPoints, WINDOW_KEYS_MAX } from "./split-points.ts";
@@ -62,22 +63,37 @@ export class EtcdReader {
     this.serializable = consistency === KvConsistency.KV_SERIALIZABLE;
   }
 
+  get clock(): Clock {
+    return this.parts.etcd.clock;
+  }
+
   /** The same store at another revision. */
   at(revision: number): EtcdReader {
     return new EtcdReader(this.parts, this.call, revision);
   }
 
   /** Without any request it still finds out the revision, and brings the rights up to date. */
-  async read(requests: readonly RangeRequest[] = []): Promise<ResponseOp__Output[]> {
+  async read(
+    requests: readonly RangeRequest[] = [],
+    batchSize: number = READS_AT_ONCE,
+  ): Promise<ResponseOp__Output[]> {
     const { parts, call, revision, serializable } = this;
-    const batch = requests.slice(0, READS_AT_ONCE);
+    const batch = requests.slice(0, batchSize);
     const ranges = revision === 0 ? batch : batch.map((request) => ({ revision, ...request }));
-    const { responses, revision: present } = await parts.reads.read(call, ranges, serializable);
+    let answer: ReadAnswer;
+    try {
+      answer = await parts.reads.read(call, ranges, serializable);
+    } catch (error) {
+      if (!hasCode(error, "REQUEST_TOO_LARGE") || batch.length <= 1) throw error;
+      // etcd's limits can be lower than their defaults.
+      return this.read(requests, Math.ceil(batch.length / 2));
+    }
+    const { responses, revision: present } = answer;
     if (revision > present) throw new Refused(KvStatus.KV_FUTURE_REVISION);
     this.revision ||= present;
-    return requests.length <= READS_AT_ONCE
+    return requests.length <= batchSize
       ? responses
-      : [...responses, ...(await this.read(requests.slice(READS_AT_ONCE)))];
+      : [...responses, ...(await this.read(requests.slice(batchSize), batchSize))];
   }
 
   async get(key: Uint8Array): Promise<EtcdPair | undefined> {

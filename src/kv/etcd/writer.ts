@@ -17,6 +17,7 @@ import type { OwnLeases } from "./own-leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
 import { TXN } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
+import { WritePriority } from "./write-priority.ts";
 
 /** What a session's record says of a write besides its revision, see `idl/gateway.x`. */
 export type WriteNotes = Pick<GatewayWrite, "branch" | "number" | "readRevision">;
@@ -79,6 +80,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
   /** Against which the caller was checked. */
   private readonly rightsVersion: number;
   private readonly lastMs: number;
+  private readonly priority: WritePriority;
 
   constructor(
     parts: WriterParts,
@@ -95,6 +97,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     this.checksum = crc32(argBytes, write.proc);
     this.rightsVersion = parts.rights.access.version;
     this.lastMs = call.leftMs * LAST_SHARE;
+    this.priority = new WritePriority(parts.etcd, parts.leases, call);
   }
 
   /** @throws Refused (the promise) */
@@ -120,6 +123,8 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
       const result = await this.recorded(record);
       if (result === undefined) throw error;
       return result;
+    } finally {
+      this.priority.release();
     }
   }
 
@@ -129,6 +134,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
       const planned = await this.write.plan(this.reader(), tries === 0).catch(unless("COMPACTED"));
       const result = planned && (await ("ops" in planned ? this.commit(planned) : this.refuse(planned)));
       if (result !== undefined) return result;
+      if (planned !== undefined && "ops" in planned) await this.priority.noteConflict(planned.compares);
       if (tries > 0) await sleep(etcd.clock, random.identifier() % Math.min(2 ** tries, PAUSE_MAX_MS));
     }
     throw new Refused(KvStatus.KV_BUSY, CONTENDED);
@@ -153,7 +159,11 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
       requireRights(this.parts, this.rightsVersion);
       return plan.result(call.revision, []);
     }
-    const compare = [isAt(ACCESS_KEY, this.rightsVersion), ...plan.compares];
+    const compare = [
+      isAt(ACCESS_KEY, this.rightsVersion),
+      ...plan.compares,
+      ...this.priority.guards(plan.compares, plan.ops),
+    ];
     const success = [...plan.ops];
     const failure = rights.questions.map((range) => ({ range }));
     const lease = key && leases.forSession(sequence === 1);

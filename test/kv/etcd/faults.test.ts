@@ -195,7 +195,7 @@ testWithEtcd(
   },
 );
 
-testWithEtcd("etcd is put back under a watcher, which is told so", {}, async (etcd) => {
+testWithEtcd("a restore ends a watch, and does not reuse the place of a lost lock", {}, async (etcd) => {
   const gateway = await etcd.gateway();
   const { kv } = gateway;
   const [data, backup] = [join(etcd["directory"], "m0"), join(etcd["directory"], "backup")];
@@ -206,6 +206,14 @@ testWithEtcd("etcd is put back under a watcher, which is told so", {}, async (et
   };
   await kv.put("config", "saved");
   await whileDown(() => cpSync(data, backup, { recursive: true }));
+  const caller = new Caller(gateway.stub);
+  const lock = (name: string) =>
+    eventually("the lock is granted", async () => {
+      const result = await caller.lock(name);
+      return "ok" in result ? result.ok : undefined;
+    });
+  const lost = await lock("job");
+  const lockedMs = Date.now();
   for (let i = 0; i < 10; i++) await kv.put("other", "");
   const changes = kv.watch({ key: "config", withState: true });
   await changes.next();
@@ -216,6 +224,9 @@ testWithEtcd("etcd is put back under a watcher, which is told so", {}, async (et
   });
   assert.is((await ending).code, "OTHER_CLUSTER");
   await gateway.says(/etcd was restored or replaced/);
+  await eventually("the clock has reached its next step", () => Date.now() > lockedMs + 250 || undefined);
+  assert.ok(Buffer.compare((await lock("job")).place, lost.place) > 0);
+  assertStatus(await caller.lockWait(lost.place, 0), "KV_GONE");
   assert.is((await kv.watch({ key: "config", withState: true }).next()).value?.value.toString(), "saved");
 });
 

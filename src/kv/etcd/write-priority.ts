@@ -1,0 +1,83 @@
+import type { Compare, RequestOp } from "../gen/etcd.ts";
+import { toLatin1 } from "../model/latin1.ts";
+import type { EtcdClient } from "./client.ts";
+import { isAt } from "./compares.ts";
+import { unless } from "./errors.ts";
+import type { EtcdCall } from "./etcd-call.ts";
+import { priorityKey } from "./keys.ts";
+import type { OwnLeases } from "./own-leases.ts";
+import { TXN } from "./protocol.ts";
+
+/** A write claims priority after this many conflicts, and gives it up after as many more. */
+const CONFLICTS = 2;
+/** It must also have used this share of its time, because a quick retry is cheaper than a claim. */
+const PATIENCE_SHARE = 0.05;
+/** How long the claim of a crashed gateway delays other writes. */
+const CLAIM_TTL_MS = 2_000;
+/** Far below etcd's --max-txn-ops, so that priority never makes a transaction too large. */
+const COMPARES_MAX = 16;
+
+/**
+ * Keeps one write from being starved by writers that are closer to etcd. After repeated conflicts, it claims the keys
+ * that it depends on, and other writes to them retry until it has finished. Correctness never depends on a claim.
+ */
+export class WritePriority {
+  private readonly etcd: EtcdClient;
+  private readonly leases: OwnLeases;
+  private readonly call: EtcdCall;
+  private readonly claimBelowMs: number;
+  private conflicts = 0;
+  private lease: string | undefined;
+  private isHeld = false;
+
+  constructor(etcd: EtcdClient, leases: OwnLeases, call: EtcdCall) {
+    this.etcd = etcd;
+    this.leases = leases;
+    this.call = call;
+    this.claimBelowMs = call.leftMs * (1 - PATIENCE_SHARE);
+  }
+
+  /** Returns further comparisons, which fail while another write has claimed a key that `ops` change. */
+  guards(compares: readonly Compare[], ops: readonly RequestOp[]): Compare[] {
+    if (this.isHeld) return [];
+    return ops
+      .flatMap(({ put, deleteRange }) => put ?? deleteRange ?? [])
+      .slice(0, Math.max(0, COMPARES_MAX - compares.length))
+      .map(({ key }) => isAt(priorityKey(key as Uint8Array), 0));
+  }
+
+  async noteConflict(compares: readonly Compare[]): Promise<void> {
+    this.conflicts += 1;
+    if (this.conflicts < CONFLICTS) return;
+    // If the claim has not helped, the rival ignores it, and it only delays the others.
+    if (this.isHeld) this.release();
+    else if (this.call.leftMs < this.claimBelowMs) await this.claim(compares);
+  }
+
+  release(): void {
+    if (this.lease !== undefined) this.leases.discard(this.lease);
+    this.lease = undefined;
+    this.isHeld = false;
+    this.conflicts = 0;
+  }
+
+  private async claim(compares: readonly Compare[]): Promise<void> {
+    const wanted = compares
+      .filter(({ rangeEnd }) => rangeEnd === undefined)
+      .slice(0, COMPARES_MAX)
+      .map(({ key }) => priorityKey(key as Uint8Array));
+    const keys = [...new Map(wanted.map((key) => [toLatin1(key), key])).values()];
+    if (keys.length === 0) return;
+    // Gateways of every version hide this kind of lease from their clients.
+    this.lease ??= await this.leases.grant(this.call, "sessions", CLAIM_TTL_MS);
+    const { lease } = this;
+    const request = {
+      compare: keys.map((key) => isAt(key, 0)),
+      success: keys.map((key) => ({ put: { key, lease } })),
+    };
+    const response = await this.etcd.ask(this.call, "repeatable", TXN, request).catch(unless("NO_LEASE"));
+    if (response === undefined) this.lease = undefined;
+    this.isHeld = response?.succeeded === true;
+    if (this.isHeld) this.conflicts = 0;
+  }
+}

@@ -1,0 +1,102 @@
+// test-mostly-waits
+/** Writes and locks that compete for keys, or for etcd's resources. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { Refused, timedOut } from "../../../src/kv/etcd/errors.ts";
+import { EtcdCall } from "../../../src/kv/etcd/etcd-call.ts";
+import { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
+import { requireRenewals } from "../../../src/kv/etcd/leases.ts";
+import { LockWaiters } from "../../../src/kv/etcd/lock-waiters.ts";
+import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
+import { TXN } from "../../../src/kv/etcd/protocol.ts";
+import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
+import { KvStatus } from "../../../src/kv/gen/kv.ts";
+import { placeOf } from "../../../src/kv/lease.ts";
+import type { CallContext } from "../../../src/oncrpc/procedure.ts";
+import { B, firstTurn, granted, T } from "../../behaviour/caller.ts";
+import { eventually } from "../../support/eventually.ts";
+import { failureOfClass } from "../../support/failure.ts";
+import { testWithEtcd } from "../../support/real-etcd.ts";
+import { txnArgs } from "../../support/transactions.ts";
+import { inProcess, numbered } from "./support.ts";
+
+testWithEtcd("a write finishes although another gateway tries to overtake every commit", {}, ({ urls }) =>
+  inProcess(urls, async (parts) => {
+    const { etcd, random, reader } = parts;
+    const leases = new OwnLeases(etcd, random);
+    const grant = leases.grant.bind(leases);
+    // A claim must end by its release, however slow the machine is.
+    leases.grant = (call, kind) => grant(call, kind, 600_000);
+    const add = async (call: EtcdCall): Promise<void> => {
+      const { txn } = transactionAnswers({ ...parts, leases, mutex: new KeyedMutex() });
+      const args = { ...txnArgs([{ ops: [{ kind: "KV_OP_ADD", key: "n", number: 1 }] }]), ...firstTurn() };
+      granted(await txn(args, call, { argBytes: B("") } as unknown as CallContext));
+    };
+    const rivals: Promise<void>[] = [];
+    const distant = new EtcdCall({ ...etcd.clock, nowMs: () => rivals.length * 60_000 }, 600_000);
+    let onRivalAttempt = (): void => {};
+    const ask = etcd.ask.bind(etcd);
+    etcd.ask = async (call, manner, method, request) => {
+      if (call === distant && manner === "conditional")
+        await new Promise<void>((resolve) => {
+          onRivalAttempt = resolve;
+          rivals.push(add(etcd.newCall()));
+        });
+      const response = await ask(call, manner, method, request);
+      if (manner === "conditional") onRivalAttempt();
+      return response;
+    };
+    await add(distant);
+    await Promise.all(rivals);
+    assert.is(T((await reader().get(B("n")))!.value), String(rivals.length + 1));
+  }),
+);
+
+testWithEtcd("reads adapt to a low --max-txn-ops", { flags: ["--max-txn-ops=20"] }, ({ urls }) =>
+  inProcess(urls, async ({ fill, reader }) => {
+    const keys = numbered("k/", 110);
+    await fill([keys[70]!]);
+    const responses = await reader().read(keys.map((key) => ({ key: B(key) })));
+    assert.equal([responses.length, responses.findIndex(({ range }) => range!.count === "1")], [110, 70]);
+  }),
+);
+
+testWithEtcd("a waiter notices its turn while its watch is waiting for a stream", {}, ({ urls }) =>
+  inProcess(urls, async (parts) => {
+    const { etcd, fill } = parts;
+    const persist = etcd.persist.bind(etcd);
+    etcd.persist = (call, manner, attempt) =>
+      manner === "lockWatch" ? new Promise(() => {}) : persist(call, manner, attempt);
+    const behind = placeOf(B("job"), 1);
+    await fill([T(behind)]);
+    const standing = {
+      place: placeOf(B("job"), 2),
+      behind,
+      ticket: 2,
+      held: false,
+      validMs: 600_000,
+      revision: 2,
+    };
+    const { outdated } = new LockWaiters(parts).add(standing, "1");
+    await etcd.ask(etcd.newCall(), "once", TXN, { success: [{ deleteRange: { key: behind } }] });
+    await eventually("the waiter wakes", () => outdated.signal.aborted || undefined);
+  }),
+);
+
+testWithEtcd("a proxy with a password is refused only if it does not renew leases", {}, ({ urls }) =>
+  inProcess(urls, async (parts) => {
+    const { etcd, random } = parts;
+    Object.defineProperty(etcd, "usesProxyWithPassword", { value: true });
+    const check = (): Promise<void> =>
+      requireRenewals({ ...parts, leases: new OwnLeases(etcd, random) }, etcd.newCall());
+    await check();
+    const persist = etcd.persist.bind(etcd);
+    etcd.persist = (call, manner, attempt) =>
+      manner === "renewal" ? Promise.reject(timedOut(urls[0]!)) : persist(call, manner, attempt);
+    const { status, message } = await failureOfClass(Refused, check());
+    assert.is(status, KvStatus.KV_INVALID);
+    assert.match(message, "--etcd");
+  }),
+);
+
+test.run();
