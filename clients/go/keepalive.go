@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -111,7 +112,7 @@ func (k *kept) release(ctx context.Context, cause *lostError) error {
 		return err
 	}
 	defer end()
-	ctx, cancel := withCleanupGrace(ctx)
+	ctx, cancel := withGrace(ctx, cleanupGrace)
 	defer cancel()
 	if wasLost {
 		// The servers are probably unreachable, so the caller should not wait for the full timeout.
@@ -137,6 +138,9 @@ func (k *kept) shutDown(ctx context.Context) error {
 	case <-k.workDone:
 	case <-expired:
 	case <-k.client.open.Done():
+		if !k.isReleased.Load() {
+			return cmp.Or[error](ctx.Err(), ErrClosed)
+		}
 	}
 	return ctx.Err()
 }

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,10 @@ type lifecycle struct {
 	releases   sync.WaitGroup
 	// slots holds one element for each ordinary call in flight.
 	slots chan struct{}
+
+	// Overlapping calls of Shutdown share one drain and its result.
+	drainOnce sync.Once
+	drainErr  error
 }
 
 func newLifecycle() *lifecycle {
@@ -62,12 +67,24 @@ func (c *Client) Shutdown(ctx context.Context) error {
 	defer c.Close()
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	defer stop()
+	if c.open.Err() != nil {
+		return ctx.Err()
+	}
+	c.drainOnce.Do(func() { c.drainErr = c.drain(ctx) })
+	if c.drainErr != nil {
+		return withContextError(ctx, c.drainErr)
+	}
+	return nil
+}
+
+// drain waits for the calls in flight, and then releases the client's locks and leases.
+func (c *Client) drain(ctx context.Context) error {
 	c.admission.Lock()
 	c.stopAccepting()
 	c.admission.Unlock()
 	c.operations.Wait()
 	if ctx.Err() != nil || c.open.Err() != nil {
-		return ctx.Err()
+		return cmp.Or[error](ctx.Err(), ErrClosed)
 	}
 
 	c.mu.Lock()
@@ -219,15 +236,45 @@ func (c *Client) takeSlot(ctx context.Context) error {
 	return errQueueTimeout
 }
 
-// withCleanupGrace returns a context that ends cleanupGrace later than ctx.
-func withCleanupGrace(ctx context.Context) (context.Context, func()) {
+// withGrace returns a context that ends the grace period later than ctx.
+func withGrace(ctx context.Context, grace time.Duration) (context.Context, func()) {
 	late, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
-		sleep(late, cleanupGrace)
+		sleep(late, grace)
 		cancel(context.Cause(ctx))
 	})
 	return late, func() {
 		stop()
 		cancel(nil)
+	}
+}
+
+// finishInBackground runs a write until ttl after ctx has ended, but waits for it only until cleanupGrace after ctx has
+// ended. If the write succeeds later than that, its result goes to undo.
+func finishInBackground[T any](
+	ctx context.Context, ttl time.Duration, send func(context.Context) (T, error), undo func(T),
+) (T, error) {
+	waiting, stopWaiting := withGrace(ctx, cleanupGrace)
+	defer stopWaiting()
+	var result, none T
+	done := make(chan error)
+	go func() {
+		late, cancel := withGrace(ctx, ttl)
+		defer cancel()
+		var err error
+		result, err = send(late)
+		select {
+		case done <- err:
+		case <-waiting.Done():
+			if err == nil {
+				undo(result)
+			}
+		}
+	}()
+	select {
+	case err := <-done:
+		return result, err
+	case <-waiting.Done():
+		return none, fmt.Errorf("%w: no server has responded yet", ErrUncertain)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"regexp"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -59,7 +60,10 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 	}
 	defer end()
 	ttl := cmp.Or(options.TTL, 10*time.Second)
-	args := wire.KvLockArgs{Name: []byte(name), Value: options.Value, TtlMs: milliseconds(ttl), OnlyIfFree: options.NoWait}
+	// The request may still be retried after this function has returned.
+	value := slices.Clone(options.Value)
+	args := wire.KvLockArgs{Name: []byte(name), Value: value, TtlMs: milliseconds(ttl), OnlyIfFree: options.NoWait}
+	joining := callOptions{giveUp: ctx.Done(), mustSettle: !options.NoWait}
 	var place []byte
 	var since time.Duration
 	// It asks for the turn; or joins the queue, also after being away for so long that the place is lost.
@@ -69,10 +73,10 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 			return c.askTurn(ctx, place, callOptions{traffic: lockWaitTraffic, wait: wait, failOverAfter: ttl / 5})
 		}
 		// Only the response names the queue entry. Without it, the entry would block the lock until it expires.
-		late, cancel := withCleanupGrace(ctx)
-		defer cancel()
-		joining := callOptions{giveUp: ctx.Done(), mustSettle: !options.NoWait}
-		return write(late, c, wire.KvV1Client.Lock, &args, &args.Session, &args.Sequence, joining)
+		join := func(ctx context.Context) (wire.KvLockRes, error) {
+			return write(ctx, c, wire.KvV1Client.Lock, &args, &args.Session, &args.Sequence, joining)
+		}
+		return finishInBackground(ctx, ttl, join, func(res wire.KvLockRes) { c.abandon(ctx, res.Result.Ok.Place, ttl) })
 	}
 	for err == nil && ctx.Err() == nil {
 		var res wire.KvLockRes
@@ -98,10 +102,7 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 		}
 	}
 	if place != nil {
-		late, cancel := withCleanupGrace(ctx)
-		defer cancel()
-		// If this fails, the place ends with its time.
-		_ = c.leaveQueue(late, place)
+		c.abandon(ctx, place, ttl)
 	}
 	return nil, withContextError(ctx, err)
 }
@@ -138,6 +139,16 @@ func (c *Client) WithLock(
 		return errors.Join(err, &lostError{what: lock.what, why: "it was deleted or revoked"})
 	}
 	return err
+}
+
+// abandon deletes the queue entry of a waiter that has given up. It keeps trying until the entry would expire anyway.
+func (c *Client) abandon(ctx context.Context, place []byte, ttl time.Duration) {
+	ended, cancel := context.WithCancel(ctx)
+	cancel()
+	leave := func(ctx context.Context) (any, error) {
+		return outlast(ctx, c, func() (any, error) { return nil, c.leaveQueue(ctx, place) })
+	}
+	_, _ = finishInBackground(ended, ttl, leave, func(any) {})
 }
 
 // leaveQueue deletes the queue entry of a holder or waiter.

@@ -8,11 +8,15 @@ import unittest
 import weakref
 from collections.abc import Coroutine, Generator
 from typing import Any
+from unittest import mock
 
 from support import ADDRESS, LONG
 
 import sundial
 from sundial import Span, oncrpc
+from sundial._core.cluster import Cluster
+from sundial._core.endpoint import Endpoint
+from sundial._core.engine import Operation
 from sundial.gen import kv
 
 
@@ -162,3 +166,29 @@ class AsyncioClient(unittest.IsolatedAsyncioTestCase):
         await self.kv.add("loops", 1)
         await asyncio.to_thread(asyncio.run, self.kv.add("loops", 1))
         self.assertEqual(await self.kv.add("loops", 1), 3)
+
+
+class SlowLinks(unittest.IsolatedAsyncioTestCase):
+    async def test_a_fast_tcp_handshake_does_not_lower_the_round_trip_time(self) -> None:
+        endpoint = Endpoint(ADDRESS, mock.Mock(Cluster))
+        endpoint.record_rtt(0.6)
+        sock, _ = await endpoint.connect()
+        sock.close()
+        self.assertEqual(endpoint.rtt, 0.6)
+
+    async def test_cancelling_all_tasks_during_a_lock_request_leaves_no_entry(self) -> None:
+        own_tasks = asyncio.all_tasks()
+
+        def cancel_all(operation: Operation) -> None:
+            patch.stop()
+            operation.note_sent()
+            for task in asyncio.all_tasks() - own_tasks:
+                task.cancel()
+
+        patch = mock.patch.object(Operation, "note_sent", cancel_all)
+        async with sundial.aio.Client([ADDRESS], timeout=60, try_timeout=60) as client:
+            await client.get("connect")
+            patch.start()
+            with mock.patch("sundial._core.engine.CLEANUP_WAIT", 60), self.assertRaises(asyncio.CancelledError):
+                await asyncio.create_task(client.lock("all-cancelled", ttl=LONG))
+            await client.lock("all-cancelled", ttl=LONG, wait=60)

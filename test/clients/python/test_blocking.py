@@ -1,14 +1,17 @@
 """The blocking client with threads, signals, fork() and garbage collection."""
 
 import asyncio
+import contextlib
 import functools
 import gc
+import itertools
 import os
 import pickle
 import sys
 import threading
 import unittest
 from concurrent.futures import Future, ThreadPoolExecutor
+from types import FrameType
 from typing import Any
 from unittest import mock
 
@@ -18,6 +21,7 @@ import sundial
 from sundial import Branch, Span, check, op
 from sundial._background import background_loop
 from sundial._core import locks
+from sundial._rpc_messages import RpcError
 
 
 class BlockingClient(unittest.TestCase):
@@ -265,9 +269,43 @@ class BlockingClient(unittest.TestCase):
         with self.assertRaises(sundial.LostError), self.kv.lease(LONG) as lease:
             self.kv.revoke_lease(lease.id)
 
-    def test_checking_a_lock_takes_no_mutex_that_a_signal_handler_could_deadlock_on(self) -> None:
-        with self.kv.lock("checked", ttl=LONG) as lock, ThreadPoolExecutor(1) as pool, lock._hold._guard:
-            self.assertTrue(pool.submit(lambda: lock.held).result(timeout=60))
+    def test_a_signal_handler_can_shut_down_at_any_line_of_entering_or_detaching(self) -> None:
+        def is_interrupted_at(step: int) -> bool:
+            lines = itertools.count()
+
+            def trace(frame: FrameType, *_: object) -> Any:  # noqa: ANN401
+                if frame.f_code.co_filename.endswith("holds.py") and next(lines) == step:
+                    client.shutdown()
+                return trace
+
+            with sundial.Client([ADDRESS], timeout=60, try_timeout=60) as client:
+                lease = client.lease(LONG)
+                previous = sys.gettrace()
+                sys.settrace(trace)
+                try:
+                    with contextlib.suppress(sundial.LostError), lease:
+                        lease.detach()
+                finally:
+                    sys.settrace(previous)
+                self.assertFalse(lease.held)
+            return next(lines) > step
+
+        step = 0
+        while is_interrupted_at(step):
+            step += 1
+        self.assertGreater(step, 0)
+
+    def test_a_second_shutdown_does_not_abort_the_first(self) -> None:
+        client = sundial.Client([ADDRESS], timeout=60, try_timeout=60)
+        with ThreadPoolExecutor(1) as pool, self.assertRaises(sundial.LostError), client.lock("two", ttl=LONG) as lock:
+            pool.submit(client.shutdown)
+            lock.wait_lost()
+            client.shutdown()
+        self.assertIsNone(self.kv.get(lock.place))
+
+    def test_a_revocation_without_a_valid_response_is_uncertain(self) -> None:
+        with mock.patch("sundial._core.delivery.read_result", side_effect=RpcError("BAD_REPLY", "", True)):
+            self.assertRaises(sundial.UncertainError, self.kv.revoke_lease, b"12345678")
 
     def test_a_late_grant_is_confirmed_with_all_the_time_that_keeps_it_fresh(self) -> None:
         late_once = mock.patch.object(locks, "is_fresh", side_effect=[False, True])

@@ -67,14 +67,39 @@ func load(directory string) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	roots, err := loadRoots(filepath.Join(directory, "ca.crt"))
+	authorities, err := loadAuthorities(filepath.Join(directory, "ca.crt"))
 	if err != nil {
 		return nil, err
 	}
-	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{identity}}, nil
+	roots := x509.NewCertPool()
+	for _, authority := range authorities {
+		roots.AddCert(authority)
+	}
+	identity.Certificate = completeChain(identity.Certificate, authorities)
+	// With Config.Certificates, crypto/tls would silently send nothing if the server does not list the issuer.
+	present := func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &identity, nil }
+	return &tls.Config{RootCAs: roots, GetClientCertificate: present}, nil
 }
 
-// loadIdentity finds the certificate that matches the key, and moves it to the front of the chain.
+// completeChain appends the intermediate CAs that the chain lacks, because the server may know only the root.
+func completeChain(chain [][]byte, authorities []*x509.Certificate) [][]byte {
+	for index := 0; index < len(chain); index++ {
+		certificate, err := x509.ParseCertificate(chain[index])
+		if err != nil {
+			continue
+		}
+		for _, authority := range authorities {
+			isRoot := bytes.Equal(authority.RawSubject, authority.RawIssuer)
+			isPresent := slices.ContainsFunc(chain, func(der []byte) bool { return bytes.Equal(der, authority.Raw) })
+			if !isRoot && !isPresent && certificate.CheckSignatureFrom(authority) == nil {
+				chain = append(chain, authority.Raw)
+			}
+		}
+	}
+	return chain
+}
+
+// loadIdentity finds the key's certificate that expires last, and moves it to the front of the chain.
 func loadIdentity(certificateFile, keyFile string) (tls.Certificate, error) {
 	chain, err := readBlocks(certificateFile, "CERTIFICATE")
 	if err != nil {
@@ -85,27 +110,40 @@ func loadIdentity(certificateFile, keyFile string) (tls.Certificate, error) {
 		return tls.Certificate{}, err
 	}
 	var firstErr error
+	var latest tls.Certificate
 	for index := range chain {
 		ordered := slices.Concat(chain[index:], chain[:index])
 		identity, err := tls.X509KeyPair(slices.Concat(ordered...), keys[0])
 		if err == nil {
-			return identity, nil
+			identity.Leaf, err = x509.ParseCertificate(identity.Certificate[0])
+		}
+		if err == nil && (latest.Leaf == nil || identity.Leaf.NotAfter.After(latest.Leaf.NotAfter)) {
+			latest = identity
 		}
 		firstErr = cmp.Or(firstErr, err)
+	}
+	if latest.Leaf != nil {
+		return latest, nil
 	}
 	return tls.Certificate{}, fmt.Errorf("cannot use %s with %s: %w", certificateFile, keyFile, firstErr)
 }
 
-func loadRoots(file string) (*x509.CertPool, error) {
+func loadAuthorities(file string) ([]*x509.Certificate, error) {
 	blocks, err := readBlocks(file, "CERTIFICATE")
 	if err != nil {
 		return nil, err
 	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(slices.Concat(blocks...)) {
+	var authorities []*x509.Certificate
+	for _, text := range blocks {
+		block, _ := pem.Decode(text)
+		if authority, err := x509.ParseCertificate(block.Bytes); err == nil {
+			authorities = append(authorities, authority)
+		}
+	}
+	if authorities == nil {
 		return nil, fmt.Errorf("%s has no valid certificate", file)
 	}
-	return roots, nil
+	return authorities, nil
 }
 
 // readBlocks reads a DER file, or the blocks of a PEM file whose label ends with label. It returns at least one block,

@@ -5,12 +5,14 @@ import (
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/pem"
 	"math/big"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 func must[T any](value T, err error) T {
@@ -64,11 +66,39 @@ func TestARelativePathIsReloadedAfterChdirUnlessAFileIsTruncated(t *testing.T) {
 	directory := must(Open("."))
 	must(0, os.Chdir(original))
 	renewed := issue(t, path, strings.Clone)
-	if !bytes.Equal(directory.Config().Certificates[0].Certificate[0], renewed) {
+	if !bytes.Equal(must(directory.Config().GetClientCertificate(nil)).Certificate[0], renewed) {
 		t.Error("the renewed certificate is not used")
 	}
 	issue(t, path, func(text string) string { return text + text[:60] })
-	if !bytes.Equal(directory.Config().Certificates[0].Certificate[0], renewed) {
+	if !bytes.Equal(must(directory.Config().GetClientCertificate(nil)).Certificate[0], renewed) {
 		t.Error("the last valid certificate is not used")
+	}
+}
+
+func TestTheLatestCertificateIsSentWithAnIntermediateFromTheCAFile(t *testing.T) {
+	path := t.TempDir()
+	save := func(name, label string, blocks ...[]byte) {
+		var text []byte
+		for _, der := range blocks {
+			text = append(text, pem.EncodeToMemory(&pem.Block{Type: label, Bytes: der})...)
+		}
+		must(0, os.WriteFile(filepath.Join(path, name), text, 0o600))
+	}
+	public, key, _ := ed25519.GenerateKey(nil)
+	sign := func(name, issuer string, left time.Duration) []byte {
+		template := &x509.Certificate{
+			SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(left),
+			BasicConstraintsValid: true, IsCA: name != "user",
+		}
+		parent := &x509.Certificate{Subject: pkix.Name{CommonName: issuer}}
+		return must(x509.CreateCertificate(rand.Reader, template, parent, public, key))
+	}
+	intermediate, renewed := sign("team", "root", time.Hour), sign("user", "team", time.Hour)
+	save("ca.crt", "CERTIFICATE", intermediate, sign("root", "root", time.Hour))
+	save("client.crt", "CERTIFICATE", sign("user", "team", -time.Hour), renewed)
+	save("client.key", "PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(key)))
+	chain := must(must(Open(path)).Config().GetClientCertificate(nil)).Certificate
+	if !bytes.Equal(chain[0], renewed) || !bytes.Equal(chain[len(chain)-1], intermediate) {
+		t.Error("the chain must start with the renewed certificate and end with the intermediate CA")
 	}
 }

@@ -22,6 +22,9 @@ const (
 	backlogCalls   = 64
 	backlogTimeout = 3 * time.Second
 
+	// On a narrow link, each round trip of a probe waits in the same network queue as the client's own upload.
+	maxQueueDelay = 3 * time.Second
+
 	slowestBytesPerSecond = 64 << 10
 	largestCallBytes      = 2 << 20
 	// An upload of this size delays the calls behind it.
@@ -139,7 +142,7 @@ func (c *Conn) awaitData() error {
 		pingAfter := checkInterval + 2*roundTrip
 		probeAfter := 2 * pingAfter
 		switch {
-		case hasReached(serverSilence, probeAfter+probeTimeout+8*roundTrip):
+		case hasReached(serverSilence, probeAfter+probeTimeout+8*roundTrip+min(c.uploadTime(), maxQueueDelay)):
 			c.peer.OnHang()
 			return errServerHangs
 		case serverSilence < connectionSilence && hasReached(connectionSilence, c.deadAfter()):
@@ -153,10 +156,14 @@ func (c *Conn) awaitData() error {
 	}
 }
 
+// uploadTime returns how long the unconfirmed bytes need on the slowest supported link.
+func (c *Conn) uploadTime() time.Duration {
+	return time.Duration(min(c.unconfirmedBytes(), largestCallBytes)) * time.Second / slowestBytesPerSecond
+}
+
 // deadAfter returns how long a connection to a live server may be silent. Nothing arrives during an upload.
 func (c *Conn) deadAfter() time.Duration {
-	upload := time.Duration(min(c.unconfirmedBytes(), largestCallBytes)) * time.Second / slowestBytesPerSecond
-	limit := deadConnectionTimeout + 4*c.peer.RoundTrip() + upload
+	limit := deadConnectionTimeout + 4*c.peer.RoundTrip() + c.uploadTime()
 	if c.callsInFlight.Load() >= backlogCalls {
 		limit += backlogTimeout
 	}

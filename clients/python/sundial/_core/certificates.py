@@ -10,12 +10,15 @@ import os
 import re
 import ssl
 import tempfile
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
 _PEM_BLOCK = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \1-----", re.DOTALL)
 # A DER file has no label that names its format.
 _KEY_LABELS = ("PRIVATE KEY", "EC PRIVATE KEY", "RSA PRIVATE KEY")
+# The two times of a certificate's validity in DER (RFC 5280 §4.1.2.5). The ssl module cannot parse a certificate file.
+_VALIDITY = re.compile(rb"(?:\x17\x0d|\x18\x0f)\d+Z(?:\x17\x0d|\x18\x0f)(\d+)Z")
 
 
 class Certificates:
@@ -41,10 +44,31 @@ def _load(directory: Path) -> ssl.SSLContext:
     paths = (directory / "ca.crt", directory / f"{name}.crt", directory / f"{name}.key")
     try:
         with contextlib.suppress(ssl.SSLError):
-            return _context(*paths)
+            if not _is_misread_by_openssl(*paths[:2]):
+                return _context(*paths)
         return _converted_context(*paths)
     except (OSError, ValueError) as error:
         raise ValueError(f"{directory} must have ca.crt, {name}.crt and {name}.key: {error}") from error
+
+
+def _is_misread_by_openssl(authorities: Path, chain: Path) -> bool:
+    """OpenSSL silently skips an indented block, and uses the first certificate even if its renewal follows."""
+    try:
+        _pem_blocks(authorities, "CERTIFICATE")
+        first, *others = _pem_blocks(chain, "CERTIFICATE")
+    except ValueError:
+        return False
+    is_indented = any(re.search(rb"(?m)^[^#\n]+-----BEGIN ", path.read_bytes()) for path in (authorities, chain))
+    return is_indented or (bool(others) and _has_expired(first))
+
+
+def _has_expired(certificate: str) -> bool:
+    if (validity := _VALIDITY.search(ssl.PEM_cert_to_DER_cert(certificate))) is None:
+        return False
+    end = validity[1].decode()
+    if len(end) == len("YYMMDDhhmmss"):
+        end = ("19" if end >= "50" else "20") + end
+    return end < time.strftime("%Y%m%d%H%M%S", time.gmtime())
 
 
 def _context(authorities: Path, chain: Path, key: Path) -> ssl.SSLContext:
@@ -62,7 +86,7 @@ def _reject_passphrase() -> str:
 
 def _converted_context(authorities: Path, chain: Path, key: Path) -> ssl.SSLContext:
     """The ssl module reads only PEM files, and needs the key's own certificate first in the chain."""
-    certificates = _pem_blocks(chain, "CERTIFICATE")
+    certificates = sorted(_pem_blocks(chain, "CERTIFICATE"), key=_has_expired)
     reason = ""
     with _private_file(_pem_blocks(authorities, "CERTIFICATE")) as trusted:
         for own, key_block in itertools.product(certificates, _pem_blocks(key, *_KEY_LABELS)):

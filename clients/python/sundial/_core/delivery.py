@@ -177,7 +177,7 @@ class _Delivery(Generic[Args, Res]):
             while attempt.outcome is None and (left := self._attempt_time_left(endpoint, connection, due_at)) > 0:
                 await operation.pause(left)
         except (asyncio.CancelledError, ClosedError):
-            self.is_uncertain |= self._procedure.uses_session and attempt.xid is not None
+            self.is_uncertain |= self._procedure.is_write and attempt.xid is not None
             raise
         finally:
             if attempt.outcome is None:
@@ -201,7 +201,7 @@ class _Delivery(Generic[Args, Res]):
         return self._args
 
     def _record_failure(self, endpoint: Endpoint, failure: RpcError) -> None:
-        self.is_uncertain |= self._procedure.uses_session and failure.may_have_run
+        self.is_uncertain |= self._procedure.is_write and failure.may_have_run
         if failure.code == "TIMEOUT" and time.monotonic() >= self._deadline:
             # An attempt that the deadline cut short reveals less about the server than an earlier failure.
             self._failures.setdefault(endpoint.address, failure)
@@ -215,7 +215,7 @@ class _Delivery(Generic[Args, Res]):
             self._stall_timeout *= 2
         await self._operation.pause(min(duration, self._deadline - time.monotonic()))
         # Without time for another "no quorum" response, a write that was not applied would become uncertain.
-        needed = self._no_quorum_delay if self._procedure.uses_session and not self.is_uncertain else 0
+        needed = self._no_quorum_delay if self._procedure.is_write and not self.is_uncertain else 0
         if self._deadline - time.monotonic() <= needed:
             raise self._error()
 

@@ -79,7 +79,9 @@ class Endpoint:
                 sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             began = time.monotonic()
             await asyncio.get_running_loop().sock_connect(sock, address)
-            self.record_rtt(time.monotonic() - began)
+            # The TCP handshake may end at a nearby proxy, so it serves only as the first estimate.
+            if self.rtt == 0:
+                self.record_rtt(time.monotonic() - began)
             return sock
         except BaseException:
             sock.close()

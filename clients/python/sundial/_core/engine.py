@@ -81,7 +81,9 @@ class Operation:
     All waiting goes through `pause`, so the client can end an operation without cancelling the application's task.
     """
 
-    def __init__(self, engine: Engine, kind: Kind, timeout: float | None = None) -> None:
+    def __init__(
+        self, engine: Engine, kind: Kind, timeout: float | None = None, *, outlives_cancel: bool = False
+    ) -> None:
         self.engine = engine
         self.kind = kind
         self.timeout = engine.cluster.timeout if timeout is None else timeout
@@ -89,6 +91,8 @@ class Operation:
         self.requests_sent = 0
         #: Added to the deadline when the first request is sent.
         self.extension = 0.0
+        #: Whether the operation gets `CLEANUP_WAIT` to finish if the application cancels all tasks.
+        self._outlives_cancel = outlives_cancel
         self._is_stopped = False
         self._paused: asyncio.Future[None] | None = None
 
@@ -106,7 +110,7 @@ class Operation:
     @property
     def is_ending(self) -> bool:
         """Whether the operation is overdue, stopped or cancelled, even if its task has not noticed that yet."""
-        is_cancelled = self._paused is not None and self._paused.cancelled()
+        is_cancelled = self._paused is not None and self._paused.cancelled() and not self._outlives_cancel
         return is_cancelled or self._is_stopped or self.kind in self.engine.stopped_kinds or self.time_left <= 0
 
     @property
@@ -133,6 +137,12 @@ class Operation:
         if self._paused is not None and not self._paused.done():
             self._paused.set_result(None)
 
+    async def wait_for(self, task: asyncio.Task[None]) -> None:
+        """Waits until the task is done or the deadline is reached."""
+        task.add_done_callback(lambda _: self.wake())
+        while not task.done() and self.time_left > 0:
+            await self.pause()
+
     async def pause(self, duration: float = math.inf) -> None:
         """Waits until `duration` has passed, the deadline is reached, or `wake` is called."""
         self.require_running()
@@ -141,6 +151,12 @@ class Operation:
         timer = None if duration == math.inf else call_later(duration, self.wake)
         try:
             await self._paused
+        except asyncio.CancelledError:
+            if not self._outlives_cancel:
+                raise
+            self.timeout = min(self.time_left, CLEANUP_WAIT)
+            self.extension = 0
+            self.restart_timeout()
         finally:
             if timer is not None:
                 timer.cancel()

@@ -9,7 +9,7 @@ import threading
 import time
 import weakref
 from abc import ABC, abstractmethod
-from collections.abc import Callable
+from collections.abc import Callable, Container
 
 from .._errors import LostError
 from .engine import Engine, Operation, wait_until
@@ -41,6 +41,7 @@ class Hold(ABC):
     """A lease or lock that this client holds. Its validity follows from the clock, even if the event loop is blocked.
 
     `time_left`, `check`, `enter` and `detach` are thread-safe. Everything else runs on the engine's event loop.
+    No method waits for a mutex, because a signal handler that interrupts its owner may wait for the event loop.
     """
 
     #: False if a graceful shutdown must not revoke it.
@@ -61,7 +62,7 @@ class Hold(ABC):
         self._since = since
         self._ttl = ttl
         self._renewed_at = time.time()
-        self._guard = threading.RLock()
+        self._first_entry = threading.Lock()
         self._end_reason = ""
         self._waiters: set[Callable[[], None]] = set()
         self._renewing: asyncio.Task[None] | None = None
@@ -85,40 +86,38 @@ class Hold(ABC):
     def time_left(self) -> float:
         if self.is_inherited or self._end_reason:
             return 0
-        # Avoid the guard while the hold is valid. A signal handler that interrupts this call may wait for the event
-        # loop, which needs the guard too.
-        if (left := self.valid_until - lease_clock()) > 0:
-            return left
-        with self._guard:
-            left = self.valid_until - lease_clock()
-            if left <= 0:
-                self._end_reason = self._end_reason or "it could not be renewed in time"
-            return 0 if self._end_reason else left
+        # The clock is read first, so that a pause here cannot make a renewed hold appear expired.
+        now = lease_clock()
+        left = self.valid_until - now
+        if left <= 0:
+            self._end_reason = self._end_reason or "it could not be renewed in time"
+        return 0 if self._end_reason else left
 
     def check(self) -> None:
         if self.time_left() == 0:
             raise LostError(f"{self.description} is lost: {self._end_reason or 'it belongs to the parent process'}")
 
     def enter(self, caller: object) -> None:
-        # This check comes first, because a forked child may have inherited the guard in its locked state.
         self.check()
-        with self._guard:
-            self.check()
-            if self.entered_by is not None:
-                raise RuntimeError(f"{self.description} is already in use; acquire a new one for each `with` block")
+        if not self._first_entry.acquire(blocking=False):
+            raise RuntimeError(f"{self.description} is already in use; acquire a new one for each `with` block")
+        try:
+            # A shutdown ends the hold before it reads `entered_by`, so it either sees this block or fails this check.
             self.entered_by = caller
+            self.check()
+        except BaseException:
+            self.entered_by = None
+            raise
 
     def detach(self) -> None:
         if self.is_inherited:
             return
-        with self._guard:
-            self.is_given_up |= self.time_left() > 0
-            self.is_detached = True
-            self._end_reason = self._end_reason or "it was detached"
+        self.is_given_up |= self.time_left() > 0
+        self.is_detached = True
+        self._end_reason = self._end_reason or "it was detached"
 
     def end(self, reason: str) -> None:
-        with self._guard:
-            self._end_reason = self._end_reason or reason
+        self._end_reason = self._end_reason or reason
         if self._renewing is not None:
             self._renewing.cancel()
         for wake in self._waiters:
@@ -129,9 +128,8 @@ class Hold(ABC):
         # A repeated or late request proves nothing: the first one may have ended the hold, or it may have expired.
         if release.requests_sent != 1 or lease_clock() >= self.valid_until:
             return
-        with self._guard:
-            self.is_given_up = False
-            self._end_reason = "it was deleted or revoked"
+        self.is_given_up = False
+        self._end_reason = "it was deleted or revoked"
 
     def release(self) -> asyncio.Task[None]:
         self.end("it was released")
@@ -159,19 +157,18 @@ class Hold(ABC):
         since = lease_clock()
         renewed_at = time.time()
         ttl = await self.send_renewal(operation, self._ttl * ATTEMPT_SHARE + 2 * self.engine.servers.preferred.rtt)
-        with self._guard:
-            if ttl == 0:
-                self.end("it has expired or was revoked")
-            elif self.time_left() > 0:
-                # In this order, `time_left` never combines the new start with the old TTL.
-                self._ttl = ttl
-                self._since = since
-                self._renewed_at = renewed_at
+        if ttl == 0:
+            self.end("it has expired or was revoked")
+        elif self.time_left() > 0:
+            # In this order, `time_left` never combines the new start with the old TTL.
+            self._ttl = ttl
+            self._since = since
+            self._renewed_at = renewed_at
 
 
 def cleanup_for(engine: Engine, ttl: float) -> Operation:
     """Returns an operation that keeps trying to release a lease or lock until that would expire anyway."""
-    return Operation(engine, "cleanup", max(ttl, engine.cluster.timeout))
+    return Operation(engine, "cleanup", max(ttl, engine.cluster.timeout), outlives_cancel=True)
 
 
 class Keeper:
@@ -180,6 +177,10 @@ class Keeper:
     def __init__(self, engine: Engine) -> None:
         self.engine = engine
         self._holds: set[Hold] = set()
+        #: The holds that a shutdown has ended. Overlapping shutdowns all wait for them.
+        self._draining: set[Hold] = set()
+        #: The holds whose own `with` block has called a shutdown.
+        self._calling: set[Hold] = set()
         self._timer: asyncio.TimerHandle | None = None
         self._closing: asyncio.Task[None] | None = None
 
@@ -208,34 +209,43 @@ class Keeper:
         """Closes the engine, and leaves the holds to expire (rule 8.3)."""
         for hold in self._holds:
             hold.end("the client is closed")
+        self._draining.clear()
         await self.engine.close()
 
     async def shut_down(self, timeout: float, callers: list[object]) -> None:
         """Lets calls finish, releases the holds and closes the engine (rule 8.4)."""
         deadline = time.monotonic() + timeout
         self.engine.stop("wait")
+        closes_later = False
         try:
             await wait_until(lambda: all(other.kind != "call" for other in self.engine.operations), deadline)
-            holds = [hold for hold in self._holds if hold.time_left() > 0]
-            for hold in holds:
-                hold.end("the client was shut down")
-                # A block that is still running releases its lock when it ends.
-                if hold.is_owned and hold.entered_by is None:
-                    hold.release()
-            await self._wait_for_blocks([hold for hold in holds if hold.entered_by not in callers], deadline)
-            if any(hold.entered_by is not None for hold in holds) and time.monotonic() < deadline:
+            for hold in self._holds:
+                if hold.time_left() > 0:
+                    hold.end("the client was shut down")
+                    self._draining.add(hold)
+            own = {hold for hold in self._draining if hold.entered_by is not None and hold.entered_by in callers}
+            self._calling |= own
+            # Two blocks that both shut down the client must not wait for each other.
+            await wait_until(lambda: self._drain(excluded=self._calling if own else ()), deadline)
+            if own and time.monotonic() < deadline:
                 # The caller's own blocks can end only after this call, and need a connection for their releases.
                 self.engine.stop("call")
-                self._closing = spawn(self._close_after_blocks(holds, deadline))
+                self._closing = self._closing or spawn(self._close_after_blocks(deadline))
+                closes_later = True
         finally:
-            if self._closing is None:
+            if not closes_later:
                 await self.close()
 
-    async def _wait_for_blocks(self, holds: list[Hold], deadline: float) -> None:
-        await wait_until(lambda: self.engine.is_idle and all(hold.entered_by is None for hold in holds), deadline)
+    def _drain(self, excluded: Container[Hold] = ()) -> bool:
+        """Releases the holds that no block is using. Returns True if there is nothing left to wait for."""
+        for hold in [hold for hold in self._draining if hold.entered_by is None or hold.has_exited]:
+            self._draining.remove(hold)
+            if hold.is_owned and not hold.is_detached:
+                hold.release()
+        return self.engine.is_idle and all(hold in excluded for hold in self._draining)
 
-    async def _close_after_blocks(self, holds: list[Hold], deadline: float) -> None:
+    async def _close_after_blocks(self, deadline: float) -> None:
         try:
-            await self._wait_for_blocks(holds, deadline)
+            await wait_until(self._drain, deadline)
         finally:
             await self.close()

@@ -15,6 +15,8 @@ from .tasks import call_later, spawn
 _SLOWEST_BYTES_PER_SECOND = 64 << 10
 _UNCONFIRMED_BYTES_MAX = 2 << 20
 _PROBE_INTERVAL = 1
+# On a narrow link, each round trip of a probe waits in the same network queue as the client's own upload.
+_QUEUE_DELAY_MAX = 3
 # A busy server may stop reading a connection with this many calls, until some of them time out.
 _BACKLOG_CALLS = 64
 _BACKLOG_TIME = 3
@@ -73,6 +75,10 @@ class Liveness:
     def _interval(self) -> float:
         return 0.25 + 2 * self._endpoint.rtt
 
+    @property
+    def _upload_time(self) -> float:
+        return min(self._connection.unconfirmed_bytes, _UNCONFIRMED_BYTES_MAX) / _SLOWEST_BYTES_PER_SECOND
+
     def _check(self) -> None:
         if not self._is_waiting:
             self._timer = None
@@ -89,9 +95,8 @@ class Liveness:
 
     async def _probe_until_dead(self) -> None:
         while not await self._server_hangs():
-            transfer = min(self._connection.unconfirmed_bytes, _UNCONFIRMED_BYTES_MAX) / _SLOWEST_BYTES_PER_SECOND
             backlog = _BACKLOG_TIME if self._connection.load >= _BACKLOG_CALLS else 0
-            left = self._silent_since + 2 + 4 * self._endpoint.rtt + transfer + backlog - time.monotonic()
+            left = self._silent_since + 2 + 4 * self._endpoint.rtt + self._upload_time + backlog - time.monotonic()
             await asyncio.sleep(min(left, _PROBE_INTERVAL))
             if left <= _PROBE_INTERVAL:
                 self._connection.close(RpcError("CONNECTION_LOST", "the connection has stopped delivering data"))
@@ -103,7 +108,7 @@ class Liveness:
         # Before Python 3.12, wait_for can swallow a cancellation, which would close a healthy connection.
         probe = spawn(self._probe())
         try:
-            await asyncio.wait([probe], timeout=1 + 8 * self._endpoint.rtt)
+            await asyncio.wait([probe], timeout=1 + 8 * self._endpoint.rtt + min(self._upload_time, _QUEUE_DELAY_MAX))
             return not probe.done() and self._endpoint.received_at < began
         finally:
             probe.cancel()

@@ -88,13 +88,11 @@ class LockWaiter:
                 raise self._taken()
 
     async def _join(self, operation: Operation) -> None:
-        request = Operation(self._engine, "cleanup", operation.time_left)
+        request = Operation(self._engine, "cleanup", operation.time_left, outlives_cancel=True)
         request.extension = self._ttl
         task = self._engine.start(request, self._send_join)
-        task.add_done_callback(lambda _: operation.wake())
         self._joining = (request, task)
-        while not task.done() and operation.time_left > 0:
-            await operation.pause()
+        await operation.wait_for(task)
         if not task.done():
             if request.has_sent:
                 raise UnavailableError("no server is available (the request for the lock did not complete in time)")
@@ -142,7 +140,7 @@ class LockWaiter:
 
     async def _leave(self, cleanup: Operation) -> None:
         if self._joining is not None:
-            await asyncio.wait([self._joining[1]])
+            await cleanup.wait_for(self._joining[1])
         if self._entry is not None:
             cleanup.restart_timeout()
             await _unlock(cleanup, self._entry.place)

@@ -34,6 +34,11 @@ class Procedure(Generic[Args, Res]):
     #: The arguments start with a session and a sequence number, which are filled in when the call is first sent.
     uses_session: bool = False
 
+    @property
+    def is_write(self) -> bool:
+        """Whether an attempt without a response may have changed the application's keys."""
+        return self.uses_session or self.number == LEASE_REVOKE.number
+
 
 NO_SESSION = bytes(kv.KV_SESSION_SIZE)
 

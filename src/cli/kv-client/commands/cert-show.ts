@@ -7,7 +7,7 @@ import { AUTHORITY_FILE, CertificateDirectory } from "../../../kv/certs/director
 import { CertificateError } from "../../../kv/certs/errors.ts";
 import { certificatesIn } from "../../../kv/certs/pem.ts";
 import { refusalInTrial } from "../../../kv/certs/trial.ts";
-import { daysLeft, endsSoon, hasExpired, lastDay } from "../../../kv/certs/validity.ts";
+import { daysLeft, endMs, endsSoon, hasExpired, lastDay } from "../../../kv/certs/validity.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { render } from "../output/output-format.ts";
@@ -71,7 +71,9 @@ async function certificatesOfFile(directory: string, name: string): Promise<Show
   const file = join(directory, name);
   try {
     const certificates = certificatesIn(readFileSync(file), file);
-    const own = certificates.find(({ ca }) => !ca) ?? certificates[0]!;
+    const first = certificates.find(({ ca }) => !ca) ?? certificates[0]!;
+    const renewals = certificates.filter((one) => one === first || one.publicKey.equals(first.publicKey));
+    const own = renewals.sort((a, b) => endMs(b) - endMs(a))[0]!;
     const problems = await problemsOf(directory, name, own);
     if (name === AUTHORITY_FILE) return certificates.map((one) => described(file, one, problems));
     return [described(file, own, problems)];
