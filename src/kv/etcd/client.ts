@@ -58,11 +58,6 @@ export class EtcdClient {
     return this.endpoints[this.preferred]!.roundTripMs;
   }
 
-  get usesProxyWithPassword(): boolean {
-    const { isProxy, hasToken } = this.endpoints[this.preferred]!;
-    return isProxy && hasToken;
-  }
-
   /** Creates an endpoint for a member that is not configured. It never receives the password. */
   unlistedEndpoint(url: string): EtcdEndpoint {
     return new EtcdEndpoint(url, { ...this.endpointOptions, user: undefined });

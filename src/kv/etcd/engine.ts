@@ -76,7 +76,7 @@ export class EtcdEngine implements KnownRights {
       ...readAnswers(parts, limits),
       ...pairWriteAnswers(parts),
       ...transactionAnswers(parts),
-      ...etcdLeaseAnswers({ ...forRenewals, leases: parts.leases }),
+      ...etcdLeaseAnswers(forRenewals),
       ...lockAnswers(parts, parts.lockWaiters),
       ...lockWaitAnswers(forRenewals, parts.lockWaiters, waits),
       ...etcdAccessAnswers(parts),

@@ -6,21 +6,13 @@ import { type EtcdAnswers, okWith } from "./answer.ts";
 import type { EtcdClient } from "./client.ts";
 import { Refused, timedOut, unless } from "./errors.ts";
 import { type EtcdCall, within } from "./etcd-call.ts";
-import { isOwnLease, type OwnLeases, ttlSeconds } from "./own-leases.ts";
+import { isOwnLease, ttlSeconds } from "./own-leases.ts";
 import { LEASE_GRANT, LEASE_KEEP_ALIVE, LEASE_LEASES, LEASE_REVOKE, LEASE_TIME_TO_LIVE } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
 /** etcd is asked about each lease by itself, so an answer to KV_LEASES has fewer than it could carry. */
 const LISTED_MAX = 500;
 const AT_ONCE = 100;
-const TRIAL_RENEWAL_MS = 1_000;
-const TRIAL_TTL_MS = 60_000;
-const NOT_RENEWABLE =
-  "this etcd grpc-proxy does not renew leases or locks with password authentication; list etcd's members in the gateway's --etcd instead of the proxy";
-
-interface LeaseParts extends EtcdParts {
-  readonly leases: OwnLeases;
-}
 
 /**
  * etcd's id for the name of a lease. The first bit does not count: etcd 3.4 forgets leases with negative ids
@@ -62,32 +54,15 @@ export function keepAlive(etcd: EtcdClient, call: EtcdCall, ids: readonly string
   );
 }
 
-/**
- * With password authentication, recent gRPC proxies never respond to a renewal. A proxy does not report its own
- * version, so the gateway tries a renewal.
- * @throws Refused (the promise)
- */
-export async function requireRenewals({ etcd, leases }: LeaseParts, call: EtcdCall): Promise<void> {
-  if (!etcd.usesProxyWithPassword) return;
-  const id = await leases.grant(call, "sessions", TRIAL_TTL_MS);
-  const trial = etcd.newCall(Math.min(call.leftMs, Math.max(call.leftMs / 4, TRIAL_RENEWAL_MS)));
-  const times = await keepAlive(etcd, trial, [id]).catch(unless("NO_ANSWER"));
-  // If the cause is an outage, this request fails too, with an error that clients retry.
-  await etcd.ask(call, "repeatable", LEASE_REVOKE, { id }).catch(unless("NO_LEASE"));
-  if (!times?.[0]) throw new Refused(KvStatus.KV_INVALID, NOT_RENEWABLE);
-}
-
 /** Clients' leases are etcd's leases. */
 export function etcdLeaseAnswers(
-  parts: LeaseParts,
+  parts: EtcdParts,
 ): EtcdAnswers<"leaseGrant" | "leaseRenew" | "leaseRevoke" | "leases"> {
   const { etcd } = parts;
   return {
-    async leaseGrant({ lease, ttlMs, endsWithKeys }, call) {
+    async leaseGrant({ lease, ttlMs }, call) {
       const id = leaseIdOf(lease);
       await confirmRights(parts, call);
-      // The lease of a key with a TTL is meant to expire.
-      if (!endsWithKeys) await requireRenewals(parts, call);
       for (;;) {
         const granting = etcd.ask(call, "repeatable", LEASE_GRANT, { id, ttl: ttlSeconds(ttlMs) });
         if ((await granting.catch(unless("LEASE_EXISTS"))) !== undefined) return { status: KvStatus.KV_OK };

@@ -17,7 +17,7 @@ import { Counters } from "./counters.ts";
 import { unless } from "./errors.ts";
 import { type EtcdCall, within } from "./etcd-call.ts";
 import { counterKey, NO_KEY, requireOrdinary } from "./keys.ts";
-import { keepAlive, requireRenewals } from "./leases.ts";
+import { keepAlive } from "./leases.ts";
 import type { LockWaiter, LockWaiters } from "./lock-waiters.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { pairsIn } from "./pair.ts";
@@ -100,7 +100,6 @@ function placeFor(
       const head = first && { key: first.key, isPlace: isOwnLease(first.lease, "place") };
       const refused = refusalOfPlace({ name, onlyIfFree }, head);
       if (refused !== undefined) return refused;
-      if (lease === undefined) await requireRenewals(parts, call);
       grantedMs ??= parts.etcd.clock.nowMs();
       lease ??= await parts.leases.grant(call, "place", ttlMs);
       const place = placeOf(name, counters.last + 1);

@@ -2,20 +2,16 @@
 /** Writes and locks that compete for keys, or for etcd's resources. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { Refused, timedOut } from "../../../src/kv/etcd/errors.ts";
 import { EtcdCall } from "../../../src/kv/etcd/etcd-call.ts";
 import { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
-import { requireRenewals } from "../../../src/kv/etcd/leases.ts";
 import { LockWaiters } from "../../../src/kv/etcd/lock-waiters.ts";
 import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
 import { TXN } from "../../../src/kv/etcd/protocol.ts";
 import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
-import { KvStatus } from "../../../src/kv/gen/kv.ts";
 import { placeOf } from "../../../src/kv/lease.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { B, firstTurn, granted, T } from "../../behaviour/caller.ts";
 import { eventually } from "../../support/eventually.ts";
-import { failureOfClass } from "../../support/failure.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
 import { txnArgs } from "../../support/transactions.ts";
 import { inProcess, numbered } from "./support.ts";
@@ -80,22 +76,6 @@ testWithEtcd("a waiter notices its turn while its watch is waiting for a stream"
     const { outdated } = new LockWaiters(parts).add(standing, "1");
     await etcd.ask(etcd.newCall(), "once", TXN, { success: [{ deleteRange: { key: behind } }] });
     await eventually("the waiter wakes", () => outdated.signal.aborted || undefined);
-  }),
-);
-
-testWithEtcd("a proxy with a password is refused only if it does not renew leases", {}, ({ urls }) =>
-  inProcess(urls, async (parts) => {
-    const { etcd, random } = parts;
-    Object.defineProperty(etcd, "usesProxyWithPassword", { value: true });
-    const check = (): Promise<void> =>
-      requireRenewals({ ...parts, leases: new OwnLeases(etcd, random) }, etcd.newCall());
-    await check();
-    const persist = etcd.persist.bind(etcd);
-    etcd.persist = (call, manner, attempt) =>
-      manner === "renewal" ? Promise.reject(timedOut(urls[0]!)) : persist(call, manner, attempt);
-    const { status, message } = await failureOfClass(Refused, check());
-    assert.is(status, KvStatus.KV_INVALID);
-    assert.match(message, "--etcd");
   }),
 );
 
