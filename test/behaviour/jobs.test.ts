@@ -62,6 +62,18 @@ onBothEngines({
     assert.is((await site.command("lock", "left", "--wait=0", "-E", "75", "--", "false").ended).code, 1);
   },
 
+  async "lock exits with 5 if its lock was deleted after the last renewal"(site) {
+    const deletion = [
+      process.execPath,
+      KV_CLIENT,
+      "del",
+      "--prefix=deleted/",
+      "--with-locks",
+      "--timeout=60s",
+    ];
+    assert.is((await site.command("lock", "deleted", "--ttl=10m", "--", ...deletion).ended).code, 5);
+  },
+
   async "one Ctrl-C lets a job under two locks clean up"(site) {
     const script = "trap 'trap : TERM; sleep 1; echo cleaned; exit' TERM; echo pid $PPID; sleep 600 & wait";
     const inner = [process.execPath, KV_CLIENT, "lock", "inner", "--", "sh", "-c", script];

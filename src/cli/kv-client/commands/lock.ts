@@ -72,13 +72,13 @@ export async function runHeld(
     SUNDIAL_TICKET: String(held.ticket),
     SUNDIAL_PLACE: formatData(held.place, context.options.hex),
   };
-  try {
+  // The guard also fails if the lock was deleted after its last renewal.
+  const exitCode = await held.guard(async () => {
     const { code } = await runJob(context, toRun, { env, lock: held });
     const why = (held.signal.reason as Error | undefined)?.message ?? `the lock ${held.renewalProblem}`;
     if (held.warning.aborted || !held.isHeld)
       throw new CommandFailure(ExitCode.LOCK_LOST, `${why}; ${toRun[0]} was terminated`);
-    if (code !== 0) throw new CommandEnd(code);
-  } finally {
-    await held.release();
-  }
+    return code;
+  });
+  if (exitCode !== 0) throw new CommandEnd(exitCode);
 }
