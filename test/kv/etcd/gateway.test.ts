@@ -85,8 +85,12 @@ testWithEtcd(
     assert.is((await gateway.kvClient("del", "--prefix", "long/", "--with-locks")).code, 0);
     assert.is((await etcd.ctl("get", "--prefix", "long/")).trim(), "");
     const filled = await caller.fill(...Array.from({ length: 1_001 }, (_, i) => `m/${i}`));
-    await etcd.ctl("del", "--prefix", "m/");
+    const around = await caller.fill("l", "n");
+    const { header: deletion } = JSON.parse(await etcd.ctl("del", "--prefix", "m/", "-wjson"));
     assertStatus(await caller.watch("m/", filled + 1), "KV_TOO_LARGE", /changes 1001 /);
+    const undo = (revision: number) => gateway.kvClient("rollback", `--undo=${revision}`, "--batches");
+    assert.match((await undo(around)).stdout, "2 deleted");
+    assert.match((await undo(deletion.revision)).stdout, "1001 written");
     assert.match((await gateway.kvClient("member", "remove", "1")).stderr, /etcdctl member/);
     assert.match(
       (await gateway.kvClient("snapshot", "save", join(scratchDirectory(), "backup"))).stderr,

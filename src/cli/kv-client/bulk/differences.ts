@@ -4,7 +4,7 @@ import { boundsOf } from "../../../kv/client/read-arguments.ts";
 import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { KV_WATCH, KV_WATCH_NO_VALUES, KvStatus } from "../../../kv/gen/kv.ts";
 import type { RevisionCheck } from "./plan.ts";
-import type { EntryPage } from "./store-reader.ts";
+import { type EntryPage, hasCode, type StoreReader, spanAround } from "./store-reader.ts";
 
 /** A key at an earlier revision and now. An entry is undefined if the key does not exist at that time. */
 export interface KeyVersions {
@@ -70,8 +70,46 @@ function compareKeys(a: Buffer | undefined, b: Buffer | undefined): number {
   return b === undefined ? -1 : Buffer.compare(a, b);
 }
 
+/** Returns the keys in `span` that one revision changed, in sorted order. */
+export async function keysChangedAt(
+  reader: StoreReader,
+  span: KvSpanOptions,
+  revision: number,
+): Promise<Buffer[]> {
+  const keys: Buffer[] = [];
+  try {
+    for await (const { key } of changesBetween(reader.kv, span, revision, revision)) keys.push(key);
+  } catch (error) {
+    // A revision of etcd can be too large to watch. Its first revision is always empty.
+    if (!hasCode(error, "TOO_LARGE")) throw error;
+    if (revision === 1) return [];
+    const before = reader.pages({ ...span, revision: revision - 1 });
+    for await (const page of joinByKey(before, reader.pages({ ...span, revision })))
+      for (const { past, current } of page)
+        if (past?.modRevision !== current?.modRevision) keys.push((past ?? current)!.key);
+  }
+  return keys.sort(Buffer.compare);
+}
+
+/** Yields each change of the sorted keys at least once. It may also yield changes of the keys between them. */
+export async function* changesAround(
+  kv: KvClient,
+  keys: readonly Buffer[],
+  first: number,
+  last: number,
+): AsyncGenerator<RevisionCheck, void> {
+  try {
+    yield* changesBetween(kv, spanAround(keys), first, last);
+  } catch (error) {
+    if (!hasCode(error, "TOO_LARGE") || keys.length === 1) throw error;
+    const half = Math.floor(keys.length / 2);
+    yield* changesAround(kv, keys.slice(0, half), first, last);
+    yield* changesAround(kv, keys.slice(half), first, last);
+  }
+}
+
 /** Yields the key and revision of each change in `span`, from revision `first` through `last`, which must exist. */
-export async function* changesBetween(
+async function* changesBetween(
   kv: KvClient,
   span: KvSpanOptions,
   first: number,

@@ -2,7 +2,7 @@ import type { KvEntry } from "../../../kv/client/entries.ts";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { changesBetween, joinByKey, type KeyVersions } from "../bulk/differences.ts";
+import { changesAround, joinByKey, type KeyVersions, keysChangedAt } from "../bulk/differences.ts";
 import { expiryOf } from "../bulk/expiry.ts";
 import { KeySet } from "../bulk/key-set.ts";
 import type { Plan } from "../bulk/plan.ts";
@@ -47,7 +47,7 @@ export async function rollback(
   const span = spanOf(keyText, options, context.options.hex);
   const reader = new StoreReader(context, false);
   const before = await reader.revision(span).catch(async (error: unknown) => {
-    if (hasCode(error, "DENIED"))
+    if (hasCode(error, "DENIED") && (keyText ?? options.prefix) === undefined)
       await context.note("use --prefix to limit the rollback to keys that you may read");
     throw error;
   });
@@ -166,15 +166,12 @@ async function vanishedExpiringValues(versions: Versions): Promise<KeySet> {
 
 async function warnOfPartialUndo(
   { note }: CommandContext,
-  { kv }: StoreReader,
+  reader: StoreReader,
   span: KvSpanOptions,
   revision: number,
 ): Promise<void> {
-  const countIn = async (keys: KvSpanOptions): Promise<number> => {
-    let count = 0;
-    for await (const _ of changesBetween(kv, keys, revision, revision)) count += 1;
-    return count;
-  };
+  const countIn = async (keys: KvSpanOptions): Promise<number> =>
+    (await keysChangedAt(reader, keys, revision)).length;
   try {
     const others = (await countIn({})) - (await countIn(span));
     if (others > 0)
@@ -203,15 +200,13 @@ async function versionsToUndo(
   span: KvSpanOptions,
   { undo, before, resumes }: Undo,
 ): Promise<Versions> {
-  const keys: Buffer[] = [];
-  for await (const { key } of changesBetween(reader.kv, span, undo, undo)) keys.push(key);
+  const keys = await keysChangedAt(reader, span, undo);
   if (keys.length === 0)
     throw new CommandFailure(
       ExitCode.NO,
       `nothing to undo: revision ${undo} changed none of the selected keys; kv_client history KEY lists the revisions of a key`,
       "NOT_FOUND",
     );
-  keys.sort(Buffer.compare);
   const read = async (some: readonly Buffer[]): Promise<KeyVersions[]> => {
     const past = undo === 1 ? [] : await reader.lookUp(some, { revision: undo - 1, values: true });
     const current = await reader.lookUp(some, { revision: before, values: true });
@@ -219,7 +214,7 @@ async function versionsToUndo(
   };
   // Only the history shows that a key was created and deleted again.
   const unchanged = new Set(keys.map((key) => key.toString("latin1")));
-  for await (const { key, modRevision } of changesBetween(reader.kv, spanAround(keys), undo + 1, before)) {
+  for await (const { key, modRevision } of changesAround(reader.kv, keys, undo + 1, before)) {
     if (!unchanged.delete(key.toString("latin1"))) continue;
     if (resumes && (await read([key])).every(isRestored)) continue;
     throw conflict(
