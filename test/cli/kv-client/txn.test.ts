@@ -229,7 +229,7 @@ test("more than a thousand keys go in several transactions, which del says; also
   assert.equal(outcome(failed), [
     4,
     "",
-    "kv_client: 1000 deleted before the failure; run the same command again to finish\nkv_client: s1:1 refused: full\n",
+    "kv_client: 1000 deleted before the failure; correct the following error before you run the command again\nkv_client: s1:1 refused: full\n",
   ]);
 });
 

@@ -3,6 +3,7 @@
  * what happens to each key, and `StepWriter` applies the result with revision checks. A plan that fits in one
  * transaction is atomic. A larger plan is streamed in batches.
  */
+import { KvRefusedError } from "../../../kv/client/errors.ts";
 import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { KV_ITEM_MAX, KV_OPS_MAX } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
@@ -68,6 +69,15 @@ export function conflict(problem: string): CommandFailure {
   return new CommandFailure(ExitCode.NO, `nothing written: ${problem}`, "CONFLICT");
 }
 
+/** Returns the advice for a change that failed after some of its batches were written. */
+export function adviceToFinish(error: unknown): string {
+  const isLasting =
+    hasCode(error, "DENIED") || (error instanceof KvRefusedError && error.code !== "COMPACTED");
+  return isLasting
+    ? "correct the following error before you run the command again"
+    : "run the same command again to finish";
+}
+
 /** Holds steps back while they fit in one transaction, and switches to batches when they do not. */
 class Attempt {
   private readonly context: CommandContext;
@@ -99,7 +109,7 @@ class Attempt {
       const advice = hasCode(error, "COMPACTED") ? change.compactedAdvice : undefined;
       if (transactions > 0)
         await context.note(
-          `at least ${written} written and ${deleted} deleted before the failure; ${advice ?? "run the same command again to finish"}`,
+          `at least ${written} written and ${deleted} deleted before the failure; ${advice ?? adviceToFinish(error)}`,
         );
       throw error;
     }

@@ -2,6 +2,7 @@ import type { KvKeyEntry } from "../../../kv/client/results.ts";
 import type { KvKeysDeleted, KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { deleteOversized } from "../bulk/oversized-keys.ts";
+import { adviceToFinish } from "../bulk/planner.ts";
 import { dataKeys, deleteListed } from "../bulk/range-deletion.ts";
 import { SkippedKeys } from "../bulk/skipped-keys.ts";
 import { hasCode, StoreReader } from "../bulk/store-reader.ts";
@@ -108,8 +109,7 @@ export async function delSpan(
       }
     });
   } catch (error) {
-    if (deleted > 0)
-      await context.note(`${deleted} deleted before the failure; run the same command again to finish`);
+    if (deleted > 0) await context.note(`${deleted} deleted before the failure; ${adviceToFinish(error)}`);
     throw error;
   }
   await requireKeys(context, deleted, skipped);

@@ -86,7 +86,8 @@ function parseLine(program: Command, line: string): ParsedLine {
     return {
       words,
       name,
-      problem: "the line ends with a backslash; write the whole command on one line, or quote the backslash",
+      problem:
+        "the line ends with a backslash; write the whole command on one line, or use quotes for a final backslash or space",
     };
   if (words[0] === "shell") return { words, name, problem: "cannot start a shell inside a shell" };
   const argumentsBefore = (at: number): number => completionState(program, words.slice(0, at)).position;
