@@ -80,7 +80,8 @@ async function withTemporaryName<T>(
   try {
     return await use(unfinished);
   } catch (error) {
-    await rm(unfinished, { force: true });
+    // A path that cannot be written may not be removable either, and the first error explains why.
+    await rm(unfinished, { force: true }).catch(() => {});
     throw isOfFile(error) ? unwritable(path, error) : error;
   } finally {
     forget();

@@ -18,7 +18,7 @@ export interface CommandResult {
 }
 
 export interface RunOptions {
-  readonly stdin?: string | Uint8Array;
+  readonly stdin?: string | Uint8Array | Promise<string>;
   /** Stdout and stderr are a terminal. */
   readonly isTerminal?: boolean;
   /** It is not told of any server. */
@@ -44,7 +44,7 @@ export async function runKvClient(
   const io: ProcessIo = {
     stdout: options.stdout ?? stdout,
     stderr: options.stderr ?? stderr,
-    stdin: () => oneChunk(Buffer.from(options.stdin ?? "")),
+    stdin: () => oneChunk(options.stdin),
     orInterrupted: (wait) => Promise.race([wait, interrupt.then(() => undefined)]),
   };
   const isTold = options.isAlone !== true && !args.some((arg) => arg.startsWith("--server"));
@@ -78,6 +78,6 @@ class CapturedOutput implements Output {
   }
 }
 
-async function* oneChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  yield bytes;
+async function* oneChunk(input: RunOptions["stdin"] = ""): AsyncGenerator<Uint8Array> {
+  yield Buffer.from(await input);
 }

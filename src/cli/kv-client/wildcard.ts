@@ -1,3 +1,6 @@
+/** A pattern element that consumes no character, and matches only after a slash. */
+export const AFTER_SLASH = "after slash";
+
 /**
  * Matches characters against a pattern with `*` and `?`. It backtracks only to the last star, whereas a regular
  * expression could take exponential time.
@@ -9,6 +12,8 @@ export function matches(pattern: readonly string[], text: readonly string[]): bo
     if (pattern[at] === "*") {
       at += 1;
       star = { at, inText };
+    } else if (pattern[at] === AFTER_SLASH && text[inText - 1] === "/") {
+      at += 1;
     } else if (pattern[at] === "?" || pattern[at] === text[inText]) {
       at += 1;
       inText += 1;

@@ -71,6 +71,16 @@ export const DIRECTORIES: CommandTests = {
     assert.equal(await contents(site.client(), "d4/"), ["port=80"]);
   },
 
+  async "an --exclude pattern may start with the path of the imported directory"(site) {
+    const kv = site.client();
+    await fill(kv, "tar/secret/", { a: "kept", b: "kept" });
+    const tree = join(directory({ "conf/secret/a": "local", "conf/sub/secret": "1" }), "conf");
+    for (const pattern of ["conf/secret", `${tree}/secret/*`]) {
+      await output(site, `import ${tree} --prefix tar/ --exclude ${pattern} --delete-others`);
+      assert.equal(await contents(kv, "tar/"), ["secret/a=kept", "secret/b=kept", "sub/secret=1"]);
+    }
+  },
+
   async "import deletes no key that an interrupted or filtered export --dir left out"(site) {
     const kv = site.client();
     await fill(kv, "d5/", { "sub/a": "", "sub/b": "" });

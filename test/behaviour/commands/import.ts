@@ -1,4 +1,6 @@
 import * as assert from "uvu/assert";
+import { StoreReader } from "../../../src/cli/kv-client/bulk/store-reader.ts";
+import { runKvClient } from "../../support/run-kv-client.ts";
 import {
   beforeFirstTransaction,
   type CommandTests,
@@ -147,6 +149,33 @@ export const IMPORT: CommandTests = {
       () => exitsWith(1, site, `import ${file('{"key":"i12","value":"new"}')}`),
     );
     assert.not.ok(await kv.get("i12"));
+  },
+
+  async "import does not overwrite a key that changes while it waits for a pipe"(site) {
+    const kv = site.client();
+    const { revisionWithoutKey } = StoreReader.prototype;
+    const started = new Promise((resolve) => {
+      StoreReader.prototype.revisionWithoutKey = function () {
+        StoreReader.prototype.revisionWithoutKey = revisionWithoutKey;
+        const revision = this.revisionWithoutKey();
+        resolve(revision);
+        return revision;
+      };
+    });
+    const stdin = started.then(() => kv.put("i14/a", "fresh")).then(() => '{"key":"i14/a","value":"old"}');
+    assert.is((await runKvClient(site.engine, ["--timeout=60s", "import"], { stdin })).exitCode, 1);
+    assert.equal(await contents(kv, "i14/"), ["a=fresh"]);
+  },
+
+  async "--exclude matches zero or more levels with **, and warns of a pattern without a match"(site) {
+    const kv = site.client();
+    await fill(kv, "i15/", { pw: "", "a/b/pw": "", "not-pw": "", "top/a": "" });
+    const flags = "--prefix i15/ --exclude i15/**/pw --exclude **/i15/top/** --exclude ^a";
+    for (const command of ["export", `import ${file('{"key":"i15/k","value":""}')} --delete-others`]) {
+      const { stderr } = await exitsWith(0, site, `${command} ${flags}`);
+      assert.equal(stderr.match(/(?<=warning: --exclude )\S+/g), ['"^a"']);
+    }
+    assert.equal(await contents(kv, "i15/"), ["a/b/pw=", "k=", "pw=", "top/a="]);
   },
 
   async "import --with-expiring makes an unchanged key permanent"(site) {

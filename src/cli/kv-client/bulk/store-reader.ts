@@ -5,7 +5,7 @@ import { keyAfter } from "../../../kv/client/key-value-bytes.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { areTooOld } from "../../../kv/client/try-failure.ts";
-import { KV_WHOAMI, KvConsistency } from "../../../kv/gen/kv.ts";
+import { KV_WHOAMI, KvConsistency, type KvHeader } from "../../../kv/gen/kv.ts";
 import type { CommandContext } from "../command-context.ts";
 import { type BulkEntry, leaseIdInName } from "./expiry.ts";
 
@@ -63,6 +63,11 @@ export class StoreReader {
   /** Returns the store's current revision. The user needs permission to read `span`. */
   async revision(span: KvSpanOptions): Promise<number> {
     return (await this.firstPage({ ...span, limit: 1 })).revision;
+  }
+
+  /** Returns the store's current revision to any user, or undefined if the servers are too old for that. */
+  async revisionWithoutKey(): Promise<number | undefined> {
+    return (await this.header(KvConsistency.KV_LINEARIZABLE))?.revision;
   }
 
   /** Reads a key range at one revision. */
@@ -161,14 +166,17 @@ export class StoreReader {
 
   /** Returns true if the server is a gateway to etcd. */
   isGateway(): Promise<boolean> {
-    this.gateway ??= this.kv
-      .delivery(KV_WHOAMI, {})
-      .carryOut(KV_WHOAMI, { consistency: KvConsistency.KV_SERIALIZABLE })
-      .then(
-        ({ header }) => header.server === 0,
-        (error: unknown) => (areTooOld(error) ? false : Promise.reject(error)),
-      );
+    this.gateway ??= this.header(KvConsistency.KV_SERIALIZABLE).then((header) => header?.server === 0);
     return this.gateway;
+  }
+
+  private async header(consistency: KvConsistency): Promise<KvHeader | undefined> {
+    try {
+      return (await this.kv.delivery(KV_WHOAMI, {}).carryOut(KV_WHOAMI, { consistency })).header;
+    } catch (error) {
+      if (areTooOld(error)) return undefined;
+      throw error;
+    }
   }
 
   private async markEtcdLocks(entries: readonly KvEntry[]): Promise<readonly BulkEntry[]> {

@@ -1,4 +1,5 @@
-import { stat } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { open, stat } from "node:fs/promises";
 import { describeSystemError } from "../../../base/system-error.ts";
 import type { KvEntry } from "../../../kv/client/entries.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
@@ -44,9 +45,28 @@ export async function exportPairs(
         ExitCode.USAGE,
         `${file} is not a regular file; use --dir for a directory, or redirect the output with >`,
       );
+    await rejectExpandedPattern(file, options.exclude);
     await writeOutputFile(file, (write) => run.writeLines((text) => write(Buffer.from(text)), true));
   }
-  await run.report();
+  await run.report(file === "-" ? undefined : file);
+}
+
+/** If the shell expands `--exclude *.bak` to two names, the second name becomes the output file. */
+async function rejectExpandedPattern(file: string, patterns: readonly string[] = []): Promise<void> {
+  const localName = patterns.find((pattern) => existsSync(pattern));
+  if (localName === undefined || !(await hasOtherContent(file))) return;
+  throw new CommandFailure(
+    ExitCode.USAGE,
+    `${file} is not an export, and the shell may have expanded an --exclude pattern to ${localName} and ${file}; quote the pattern, or choose another output file`,
+  );
+}
+
+/** Returns true if the file is readable, and is neither empty nor an export. */
+async function hasOtherContent(path: string): Promise<boolean> {
+  const file = await open(path).catch(() => undefined);
+  if (file === undefined) return false;
+  const { buffer, bytesRead } = await file.read().finally(() => file.close());
+  return bytesRead > 0 && !buffer.includes('{"key');
 }
 
 class Export {
@@ -95,10 +115,12 @@ class Export {
     }
   }
 
-  async report(): Promise<void> {
+  async report(file: string | undefined): Promise<void> {
     const { context, skipped } = this;
     await skipped.print(context);
-    await context.note(`exported ${keysText(this.keys)} of revision ${this.revision}`);
+    await this.exclusions.warnOfUnmatched(context);
+    const destination = file === undefined ? "" : ` to the file ${file}`;
+    await context.note(`exported ${keysText(this.keys)} of revision ${this.revision}${destination}`);
     skipped.requireComplete();
     if (this.unknown > 0) {
       const problem = `the expiry of ${keysText(this.unknown)} is unknown, because older servers did not record it`;

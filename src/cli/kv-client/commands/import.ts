@@ -48,6 +48,10 @@ export async function importPairs(
   const path = file === "-" ? undefined : file;
   const name = path ?? "standard input";
   const selection = selectionOf(options, context.options.hex);
+  const reader = new StoreReader(context, !options.deleteOthers);
+  // A pipe can take long to end, and changes by other clients during that time are conflicts too.
+  const revision = reader.revisionWithoutKey();
+  revision.catch(() => {});
   let source: ImportSource | undefined;
   try {
     source = await openSource(context.io, path, {
@@ -60,7 +64,7 @@ export async function importPairs(
       );
     if (source.tree !== undefined && !context.options.hex) requireSeparator(options);
     if (options.deleteOthers && !context.options.hex) await checkDeletionPrefix(context, options);
-    await importInput(context, new ImportInput(source, selection), selection, options);
+    await importInput(context, { reader, revision }, new ImportInput(source, selection), selection, options);
   } catch (error) {
     if (error instanceof LineError) throw usage(`${name}:${error.line}: ${error.message}`);
     if (!(error instanceof Error && "syscall" in error)) throw error;
@@ -121,19 +125,25 @@ async function checkDeletionPrefix(
   );
 }
 
+interface Destination {
+  readonly reader: StoreReader;
+  /** The revision at which the command started, unless the servers are too old to report it. */
+  readonly revision: Promise<number | undefined>;
+}
+
 async function importInput(
   context: CommandContext,
+  { reader, revision }: Destination,
   input: ImportInput,
   selection: Selection,
   options: ImportOptions,
 ): Promise<void> {
   const { deleteOthers, assumeComplete, dryRun = false } = options;
-  const reader = new StoreReader(context, !deleteOthers);
-  // Validation can take long, so the start revision is read as soon as there is a key that the user may read.
+  // On older servers, the start revision is read as soon as there is a key that the user may read.
   let startRevision = Promise.resolve(0);
   await Progress.of(context.io.stderr, "keys checked", (progress) =>
     input.validate(progress, (key) => {
-      startRevision = reader.revision(spanAround([key]));
+      startRevision = revision.then((known) => known ?? reader.revision(spanAround([key])));
       startRevision.catch(() => {});
     }),
   );
@@ -155,6 +165,7 @@ async function importInput(
     },
   });
   await input.warnings.print(context);
+  await selection.exclusions.warnOfUnmatched(context);
   const isCutShort = input.isCutShort && !assumeComplete;
   const leftOut = result.skipped.count + input.warnings.countOf(CONSUL_FLAGS);
   await printSummary(
@@ -194,6 +205,8 @@ async function prefixesToClean(
     throw usage(
       "--delete-others would delete keys anywhere in the store; limit it with --prefix, or add --whole-store",
     );
+  if (isWholeStore && !wholeStore)
+    await note("--delete-others applies to the whole store, which is the range of the export");
   if (coverage.isRecorded && !prefixes[0]!.equals(prefix))
     await note(
       `--delete-others is limited to the range of the export: ${prefixes.map((covered) => quoteData(covered, hex)).join(", ")}`,

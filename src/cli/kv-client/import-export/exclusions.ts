@@ -1,20 +1,33 @@
+import { resolve } from "node:path";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { SkipReason } from "../bulk/skipped-keys.ts";
-import { matches } from "../wildcard.ts";
+import type { CommandContext } from "../command-context.ts";
+import { quoteData } from "../data-text.ts";
+import { AFTER_SLASH, matches } from "../wildcard.ts";
 
 export const EXCLUDED: SkipReason = { message: "skipped keys that match --exclude", isFailure: false };
+
+interface Pattern {
+  /** The pattern as the user wrote it. */
+  readonly text: string;
+  readonly elements: readonly string[];
+}
+
+const ANY_LEVELS = /(?<=^|\/)\*\*\//;
 
 /**
  * The patterns of `--exclude`. A pattern matches whole segments of a key, at any depth, and everything below them. So
  * `tmp` matches `tmp`, `a/tmp` and `a/tmp/b`, but not `a/tmp2`.
  */
 export class Exclusions {
-  private readonly patterns: readonly (readonly string[])[];
+  private readonly patterns: readonly Pattern[];
+  private readonly unmatched: Set<string>;
 
   constructor(patterns: readonly string[] = []) {
     if (patterns.includes(""))
       throw new CommandFailure(ExitCode.USAGE, "--exclude needs a pattern that is not empty");
-    this.patterns = patterns.map((pattern) => [...`*/${pattern.replace(/^\.?\/|\/$/g, "")}/*`]);
+    this.patterns = patterns.map((text) => ({ text, elements: ["*", ...elementsOf(text)] }));
+    this.unmatched = new Set(patterns);
   }
 
   get isEmpty(): boolean {
@@ -22,8 +35,39 @@ export class Exclusions {
   }
 
   has(key: Buffer): boolean {
-    if (this.isEmpty) return false;
-    const text = [...`/${key}/`];
-    return this.patterns.some((pattern) => matches(pattern, text));
+    return this.matchesAny(this.patterns, key);
   }
+
+  /** Returns a test for paths relative to `directory`. As in tar, a pattern may start with the directory's own path. */
+  inDirectory(directory: string): (path: Buffer) => boolean {
+    const root = resolve(directory);
+    const patterns = [...this.patterns];
+    for (const { text } of this.patterns)
+      for (const { index } of text.matchAll(/(?<=.)\/(?=.)/g)) {
+        const start = text.slice(0, index).replace(/^\*+\//, "");
+        if (resolve(start) === root || root.endsWith(`/${start}`))
+          patterns.push({ text, elements: elementsOf(text.slice(index + 1)) });
+      }
+    return (path) => this.matchesAny(patterns, path);
+  }
+
+  async warnOfUnmatched({ note }: CommandContext): Promise<void> {
+    for (const text of this.unmatched)
+      await note(`warning: --exclude ${quoteData(Buffer.from(text), false)} did not exclude any key`);
+  }
+
+  private matchesAny(patterns: readonly Pattern[], key: Buffer): boolean {
+    if (this.isEmpty) return false;
+    const characters = [...`/${key}/`];
+    const matching = patterns.filter(({ elements }) => matches(elements, characters));
+    for (const { text } of matching) this.unmatched.delete(text);
+    return matching.length > 0;
+  }
+}
+
+/** Converts a pattern for `matches`, anchored at the first segment of a key that is enclosed in slashes. */
+function elementsOf(pattern: string): string[] {
+  const parts = pattern.replace(/^\.?\/|\/$/g, "").split(ANY_LEVELS);
+  const elements = parts.flatMap((part, at) => (at === 0 ? [...part] : ["*", AFTER_SLASH, ...part]));
+  return ["/", ...elements, "/", "*"];
 }

@@ -34,14 +34,14 @@ export class TreeReader {
   isCutShort = false;
   private readonly root: string;
   private readonly prefix: Buffer;
-  private readonly exclusions: Exclusions;
+  private readonly isPathExcluded: (path: Buffer) => boolean;
   /** The finished exports that had exclusions, by the real path of their directory. */
   private readonly exports = new Map<string, { readonly prefix: Buffer; readonly exclusions: Exclusions }>();
 
   constructor(directory: string, prefix: Buffer, exclusions: Exclusions) {
     this.root = contentOf(realpathSync(directory));
     this.prefix = prefix;
-    this.exclusions = exclusions;
+    this.isPathExcluded = exclusions.inDirectory(directory);
     for (let path = this.root; path !== dirname(path); path = dirname(path)) this.readMarker(dirname(path));
   }
 
@@ -104,7 +104,7 @@ export class TreeReader {
   }
 
   private isExcluded(key: Buffer): boolean {
-    return this.exclusions.has(key.subarray(this.prefix.length));
+    return this.isPathExcluded(key.subarray(this.prefix.length));
   }
 
   private readMarker(directory: string): void {

@@ -40,4 +40,27 @@ test("export keeps the permissions of the file that it replaces", () =>
     assert.is(statSync(path).mode & 0o777, 0o664);
   }));
 
+test("export does not replace a file that an unquoted --exclude pattern may have named", () =>
+  withLocalServer(async (server) => {
+    await server.kv.put("k", "v");
+    const first = join(scratchDirectory(), "a.bak");
+    const second = `${first}.bak`;
+    for (const path of [first, second]) writeFileSync(path, "precious");
+    const args = ["export", "--exclude", first, second];
+    assert.is((await runKvClient(server, args)).exitCode, 2);
+    assert.is(readFileSync(second, "utf8"), "precious");
+    assert.match((await runKvClient(server, ["export", second])).stderr, second);
+    assert.is((await runKvClient(server, args)).exitCode, 0);
+    assert.match((await runKvClient(server, ["import", second, "--delete-others"])).stderr, "whole store");
+  }));
+
+test("export and snapshot save report an unusable path as an output error", () =>
+  withLocalServer(async (server) => {
+    const file = join(scratchDirectory(), "file");
+    writeFileSync(file, "");
+    for (const command of [["export"], ["snapshot", "save"]])
+      for (const path of [join(file, "x"), file + "x".repeat(300)])
+        assert.is((await runKvClient(server, [...command, path])).exitCode, 74);
+  }));
+
 test.run();
