@@ -1,5 +1,5 @@
 import type { EnumModel, ScalarType } from "../rpcgen/resolve/model.ts";
-import { intWithin, XdrError, type XdrReader, type XdrWriter } from "../xdr/index.ts";
+import { intWithin, narrowInt, XdrError, type XdrReader, type XdrWriter } from "../xdr/index.ts";
 import { fromHex, opaquePart, toHex } from "./bytes.ts";
 import { expected, listed } from "./misfit.ts";
 import type { Json, Part } from "./part.ts";
@@ -19,7 +19,9 @@ export function scalarPart({ kind, range }: ScalarType): Part {
         if (!Number.isInteger(value)) throw expected("a whole number", value);
         writer.int32(intWithin(value as number, low, high) | 0);
       };
-      return { encode, decode: kind === "int" ? (reader) => reader.int32() : (reader) => reader.uint32() };
+      const read: (reader: XdrReader) => number =
+        kind === "int" ? (reader) => reader.int32() : (reader) => reader.uint32();
+      return { encode, decode: range === undefined ? read : (reader) => narrowInt(read(reader), low, high) };
     }
     case "hyper":
     case "uhyper":

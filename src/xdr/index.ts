@@ -4,7 +4,7 @@
  */
 export * from "./codec.ts";
 export * from "./errors.ts";
-export { intWithin } from "./int-within.ts";
+export { intWithin, narrowInt } from "./int-within.ts";
 export * from "./quadruple.ts";
 export { XdrReader, type XdrReaderOptions } from "./reader.ts";
 export { stringFromBytes, stringToBytes } from "./string-bytes.ts";

@@ -9,7 +9,7 @@ import type {
   RpcCaller,
   RpcService,
 } from "../../src/oncrpc/index.ts";
-import { type Codec, intWithin, XdrError, type XdrReader } from "../../src/xdr/index.ts";
+import { type Codec, intWithin, narrowInt, XdrError, type XdrReader } from "../../src/xdr/index.ts";
 import { type Two, twoCodec } from "./circle-two.ts";
 
 /** enum colour */
@@ -86,7 +86,7 @@ export const SHORTER: Procedure<Two, number> = {
   },
   result: {
     encode: (writer, value) => writer.int32(intWithin(value, -32768, 32767)),
-    decode: (reader) => reader.int32(),
+    decode: (reader) => narrowInt(reader.int32(), -32768, 32767),
   },
 };
 

@@ -14,6 +14,7 @@ import {
   type Codec,
   int32Codec,
   intWithin,
+  narrowInt,
   UNBOUNDED,
   voidCodec,
   XdrError,
@@ -181,18 +182,18 @@ export const wordsCodec: Codec<Words> = {
       a: reader.uint32("words.a"),
       b: reader.hyper("words.b"),
       c: reader.int32("words.c"),
-      d: reader.int32("words.d"),
-      e: reader.int32("words.e"),
+      d: narrowInt(reader.int32("words.d"), -32768, 32767),
+      e: narrowInt(reader.int32("words.e"), -128, 255),
       f: reader.bool("words.f"),
       g: reader.uint32("words.g"),
-      h: reader.uint32("words.h"),
+      h: narrowInt(reader.uint32("words.h"), 0, 255),
       i: reader.uhyper("words.i"),
       j: reader.hyper("words.j"),
-      k: reader.int32("words.k"),
+      k: narrowInt(reader.int32("words.k"), -32768, 32767),
       l: reader.uint32("words.l"),
       m: reader.uint32("words.m"),
-      n: reader.uint32("words.n"),
-      o: reader.uint32("words.o"),
+      n: narrowInt(reader.uint32("words.n"), 0, 255),
+      o: narrowInt(reader.uint32("words.o"), 0, 65535),
       p: reader.hyper("words.p"),
       q: reader.uhyper("words.q"),
       r: reader.int32("words.r"),
@@ -397,7 +398,7 @@ export const letterCodec: Codec<Letter> = {
     }
   },
   decode(reader) {
-    const which = reader.int32("letter.which");
+    const which = narrowInt(reader.int32("letter.which"), -128, 255);
     switch (which) {
       case 97:
         return { which, a: reader.int32("letter.a") };
@@ -680,7 +681,7 @@ export const truthArgsCodec: Codec<TruthArgs> = {
     writer.uhyper(value.arg2, "TRUTH.arg2");
   },
   decode(reader) {
-    return { arg1: reader.int32("TRUTH.arg1"), arg2: reader.uhyper("TRUTH.arg2") };
+    return { arg1: narrowInt(reader.int32("TRUTH.arg1"), -128, 255), arg2: reader.uhyper("TRUTH.arg2") };
   },
 };
 
@@ -700,11 +701,11 @@ export const SHORTER: Procedure<number, number> = {
   proc: 11,
   args: {
     encode: (writer, value) => writer.int32(intWithin(value, -128, 255)),
-    decode: (reader) => reader.int32(),
+    decode: (reader) => narrowInt(reader.int32(), -128, 255),
   },
   result: {
     encode: (writer, value) => writer.uint32(intWithin(value, 0, 65535)),
-    decode: (reader) => reader.uint32(),
+    decode: (reader) => narrowInt(reader.uint32(), 0, 65535),
   },
 };
 

@@ -12,6 +12,7 @@ import type {
 import {
   type Codec,
   intWithin,
+  narrowInt,
   UNBOUNDED,
   voidCodec,
   XdrError,
@@ -206,25 +207,25 @@ export const wordsCodec: Codec<Words> = {
       a: reader.uint32("words.a"),
       b: reader.hyper("words.b"),
       c: reader.int32("words.c"),
-      d: reader.int32("words.d"),
-      e: reader.int32("words.e"),
+      d: narrowInt(reader.int32("words.d"), -32768, 32767),
+      e: narrowInt(reader.int32("words.e"), -128, 255),
       f: reader.uint32("words.f"),
-      g: reader.uint32("words.g"),
+      g: narrowInt(reader.uint32("words.g"), 0, 255),
       h: reader.uhyper("words.h"),
-      i: reader.int32("words.i"),
-      j: reader.uint32("words.j"),
+      i: narrowInt(reader.int32("words.i"), -32768, 32767),
+      j: narrowInt(reader.uint32("words.j"), 0, 65535),
       k: reader.uint32("words.k"),
       l: reader.uint32("words.l"),
-      m: reader.uint32("words.m"),
-      n: reader.uint32("words.n"),
+      m: narrowInt(reader.uint32("words.m"), 0, 255),
+      n: narrowInt(reader.uint32("words.n"), 0, 65535),
       o: reader.hyper("words.o"),
       p: reader.uhyper("words.p"),
       q: reader.hyper("words.q"),
       r: reader.uhyper("words.r"),
-      s: reader.int32("words.s"),
-      t: reader.uint32("words.t"),
-      u: reader.int32("words.u"),
-      v: reader.uint32("words.v"),
+      s: narrowInt(reader.int32("words.s"), -128, 127),
+      t: narrowInt(reader.uint32("words.t"), 0, 255),
+      u: narrowInt(reader.int32("words.u"), -32768, 32767),
+      v: narrowInt(reader.uint32("words.v"), 0, 65535),
       w: reader.int32("words.w"),
       x: reader.uint32("words.x"),
       y: reader.hyper("words.y"),
@@ -257,7 +258,7 @@ export const letterCodec: Codec<Letter> = {
     }
   },
   decode(reader) {
-    const which = reader.int32("letter.which");
+    const which = narrowInt(reader.int32("letter.which"), -128, 255);
     switch (which) {
       case 97:
         return { which, all: wordsCodec.decode(reader) };
@@ -342,12 +343,12 @@ export const nodeCodec: Codec<Node> = {
 
 /** One node without those behind it. */
 function decodeNode(reader: XdrReader): Writable<Node> {
-  return {
-    name: reader.string(MAXNAME, "node.name"),
-    bytes: reader.fixedOpaque(OCTAL, "node.bytes"),
-    letters: reader.int32Array(reader.arrayLength(3, 4, "node.letters"), "node.letters"),
-    next: null,
-  };
+  const name = reader.string(MAXNAME, "node.name");
+  const bytes = reader.fixedOpaque(OCTAL, "node.bytes");
+  const letters: number[] = [];
+  for (let left = reader.arrayLength(3, 4, "node.letters"); left > 0; left--)
+    letters.push(narrowInt(reader.int32("node.letters"), -128, 255));
+  return { name, bytes, letters, next: null };
 }
 
 /** struct from_c */

@@ -7,7 +7,7 @@ import { codeOf, constantsOf, errorsOf, lines, modelOf, partOf } from "./support
 function fieldsOf(text: string): string[] {
   const code = partOf(`struct s { ${text} };`, "export interface S");
   const types = [...code.matchAll(/readonly \w+: (.*);/g)].map(([, type]) => type);
-  const methods = [...code.matchAll(/ reader\.(\w+)\("/g)].map(([, method]) => method);
+  const methods = [...code.matchAll(/[ (]reader\.(\w+)\("/g)].map(([, method]) => method);
   return types.map((type, index) => `${type} ${methods[index]}`);
 }
 

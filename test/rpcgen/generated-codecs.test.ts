@@ -289,4 +289,14 @@ test("a linked list can have any length even if the link is not its last field",
   assert.ok(insideBytes.equals(encodeXdr(linkInsideCodec, inside)));
 });
 
+test("narrow integers that were extended with the wrong signedness are read as in C", () => {
+  assert.is(decodeXdr(SHORTER.result, bytes("ffff9c40")), 40_000);
+  const words = { ...decodeXdr(wordsCodec, new Uint8Array(4 * 27)), d: -2, h: 200 };
+  const sent = Buffer.from(encodeXdr(wordsCodec, words))
+    .toString("hex")
+    .replace("fffffffe", "0000fffe")
+    .replace("000000c8", "ffffffc8");
+  assert.equal(decodeXdr(wordsCodec, bytes(sent)), words);
+});
+
 test.run();

@@ -4,7 +4,9 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { run } from "../../src/cli/rpcgen-ts/program.ts";
+import { Schema } from "../../src/json/index.ts";
 import { compileModules, RpcgenError, Source } from "../../src/rpcgen/index.ts";
+import { decodeXdr } from "../../src/xdr/index.ts";
 import {
   GO_CLIENT,
   goCommand,
@@ -38,6 +40,13 @@ async function generate(files: Files, flags: string): Promise<string> {
   return directory;
 }
 
+async function runGo(cwd: string, program: string): Promise<string> {
+  const runtime = `require sundial.example/kv v0.0.0\nreplace sundial.example/kv => ${GO_CLIENT}\n`;
+  writeFileSync(join(cwd, "go.mod"), `module app\ngo 1.23\n${runtime}`);
+  writeFileSync(join(cwd, "main.go"), program);
+  return succeed(await goCommand(".", cwd));
+}
+
 function runPython(directory: string, program: string): Promise<string> {
   writeFileSync(join(directory, "main.py"), program);
   return succeed(pythonCommand(join(directory, "main.py")));
@@ -67,8 +76,6 @@ except xdr.XdrError as error:
 
 testThatNeeds(lackOfGo(), "Go packages share their types", async () => {
   const cwd = await generate(BANK, "--target go --share-types --package app/gen");
-  const runtime = `require sundial.example/kv v0.0.0\nreplace sundial.example/kv => ${GO_CLIENT}\n`;
-  writeFileSync(join(cwd, "go.mod"), `module app\ngo 1.23\n${runtime}`);
   const program = `package main
     import ("app/gen/bank-base"; "app/gen/pay"; "fmt"; "sundial.example/kv/xdr")
     func main() {
@@ -77,8 +84,7 @@ testThatNeeds(lackOfGo(), "Go packages share their types", async () => {
       payment, err := xdr.Unmarshal(pay.ReadPayment, data)
       fmt.Println(*payment.To == ann, err)
     }`;
-  writeFileSync(join(cwd, "main.go"), program);
-  assert.is(await succeed(await goCommand(".", cwd)), "true <nil>\n");
+  assert.is(await runGo(cwd, program), "true <nil>\n");
   assert.is(await succeed(["gofmt", "-d", "gen"], { cwd }), "");
 });
 
@@ -152,5 +158,32 @@ testThatNeeds(
     assert.is(await succeed(["gofmt", "-d", "gen"], { cwd }), "");
   },
 );
+
+const NARROW = "struct narrow { u_short a; u_short b[2]; u_char c; short d; char e; };";
+const NARROW_HEX = "ffff9c40ffff800000011170ffffffc80000ffff000000c8";
+
+test("JSON corrects narrow integers that were extended with the wrong signedness", () => {
+  const decoded = decodeXdr(new Schema(NARROW).type("narrow"), Buffer.from(NARROW_HEX, "hex"));
+  assert.is(JSON.stringify(decoded), '{"a":40000,"b":[32768,70000],"c":200,"d":-1,"e":200}');
+});
+
+testThatNeeds(lackOfPython(), "Python corrects the same narrow integers", async () => {
+  const directory = await generate({ "n.x": NARROW }, "--target python");
+  const program = `from gen import n
+from sundial import xdr
+print(xdr.decode(n.read_narrow, bytes.fromhex("${NARROW_HEX}")))`;
+  assert.is(await runPython(directory, program), "Narrow(a=40000, b=[32768, 70000], c=200, d=-1, e=200)\n");
+});
+
+testThatNeeds(lackOfGo(), "Go corrects the same narrow integers", async () => {
+  const cwd = await generate({ "n.x": NARROW }, "--target go --share-types --package app/gen");
+  const program = `package main
+    import ("app/gen/n"; "encoding/hex"; "fmt"; "sundial.example/kv/xdr")
+    func main() {
+      data, _ := hex.DecodeString("${NARROW_HEX}")
+      fmt.Println(xdr.Unmarshal(n.ReadNarrow, data))
+    }`;
+  assert.is(await runGo(cwd, program), "{40000 [32768 70000] 200 -1 200} <nil>\n");
+});
 
 test.run();

@@ -166,3 +166,19 @@ func ReadLast[T any](r *Reader, read func(*Reader) T) (T, error) {
 	}
 	return value, nil
 }
+
+// Narrow returns a reader for an integer which C stores in a narrower type. It corrects a value that the peer
+// extended to 32 bits with the wrong signedness, and returns any other value unchanged.
+func Narrow[T int32 | uint32](low, high T) func(*Reader) T {
+	size := high - low + 1
+	return func(r *Reader) T {
+		value := T(r.Uint32())
+		if low == 0 && int64(value) >= 1<<32-int64(size)/2 {
+			return value & high
+		}
+		if low == -high-1 && high < value && value < size {
+			return value - size
+		}
+		return value
+	}
+}

@@ -264,6 +264,16 @@ def within(value: int, low: int, high: int, field: str) -> int:
     return value
 
 
+def narrow(value: int, low: int, high: int) -> int:
+    """Corrects a narrow integer that a peer extended to 32 bits with the wrong signedness."""
+    size = high - low + 1
+    if low == 0 and value >= 2**32 - size // 2:
+        return value & high
+    if low == -high - 1 and high < value < size:
+        return value - size
+    return value
+
+
 def encode(write: Callable[[Writer, T], None], value: T) -> bytes:
     w = Writer()
     write(w, value)

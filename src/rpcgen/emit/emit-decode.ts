@@ -1,4 +1,4 @@
-import type { ArrayType, FieldModel, OptionalType, Type } from "../resolve/model.ts";
+import type { ArrayType, FieldModel, OptionalType, ScalarType, Type } from "../resolve/model.ts";
 import { isBoxed } from "../resolve/recursion.ts";
 import type { EmitContext } from "./emit-context.ts";
 import { arrayMethod, governed, inPlace, scalarMethod, stringMethod } from "./emit-encode.ts";
@@ -43,8 +43,19 @@ export function decodeExpression(type: Type, field: string, context: EmitContext
     case "external":
       return call(`${context.names.codec(inner)}.decode`, ["reader"]);
     default:
-      return call(`reader.${scalarMethod(inner.kind, context)}`, [field]);
+      return decodeScalar(inner, field, context);
   }
+}
+
+/** @param field  undefined if the value is not in a field */
+export function decodeScalar(
+  { kind, range }: ScalarType,
+  field: string | undefined,
+  context: EmitContext,
+): Printable {
+  const method = `reader.${scalarMethod(kind, context)}`;
+  const read = field === undefined ? `${method}()` : call(method, [field]);
+  return range === undefined ? read : call(context.imports.xdr("narrowInt"), [read, ...range.map(String)]);
 }
 
 function decodeOptional(type: OptionalType, field: string, context: EmitContext): Printable {

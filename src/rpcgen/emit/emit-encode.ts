@@ -44,7 +44,7 @@ export function arrayMethod(type: ArrayType, context: EmitContext): string | und
     case "uhyper":
     case "float":
     case "double":
-      return `${scalarMethod(element.kind, context)}Array`;
+      return element.range === undefined ? `${scalarMethod(element.kind, context)}Array` : undefined;
     default:
       return undefined;
   }
@@ -132,8 +132,7 @@ export function encodeScalar(
 function encodeArray(type: ArrayType, value: string, field: string, context: EmitContext): Printable[] {
   const method = type.kind === "fixed array" ? "writer.fixedArrayLength" : "writer.arrayLength";
   const length = call(method, [value, context.bound(type.bound), field]);
-  const element = inPlace(type.element);
-  const atOnce = "range" in element ? undefined : arrayMethod(type, context);
+  const atOnce = arrayMethod(type, context);
   if (atOnce !== undefined)
     return [
       [length, ";"],

@@ -2,7 +2,7 @@ import type { ProcedureModel, ProgramModel, Type, VersionModel } from "../resolv
 import { emitClient } from "./emit-client.ts";
 import { numberLiteral } from "./emit-constant.ts";
 import type { EmitContext } from "./emit-context.ts";
-import { decodeExpression } from "./emit-decode.ts";
+import { decodeExpression, decodeScalar } from "./emit-decode.ts";
 import { docComment } from "./emit-doc.ts";
 import { encodeScalar, encodeStatements, scalarMethod } from "./emit-encode.ts";
 import { emitServer } from "./emit-server.ts";
@@ -144,7 +144,7 @@ function codecOf(type: Type, context: EmitContext): Printable {
         ? context.imports.xdr(SCALAR_CODECS[scalarMethod(type.kind, context)]!)
         : object([
             ["encode: (writer, value) => ", encodeScalar(type, "value", undefined, context)],
-            `decode: (reader) => reader.${scalarMethod(type.kind, context)}()`,
+            ["decode: (reader) => ", decodeScalar(type, undefined, context)],
           ]);
   }
 }

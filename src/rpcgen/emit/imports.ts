@@ -13,6 +13,7 @@ export const XDR_VALUES = [
   "hyperNumberCodec",
   "int32Codec",
   "intWithin",
+  "narrowInt",
   "quadrupleCodec",
   "uhyperCodec",
   "uhyperNumberCodec",

@@ -312,15 +312,16 @@ class GoEmitter {
     if ("name" in type) return this.module.codec(verb, type);
     if ("element" in type || "bound" in type) throw new Error(`a ${type.kind} has no name`);
     const [method, scalar] = SCALARS[type.kind];
-    if (verb === "write" && "range" in type && type.range !== undefined)
-      return `xdr.Within[${scalar}](${type.range.join(", ")})`;
+    if ("range" in type && type.range !== undefined)
+      return `xdr.${verb === "read" ? "Narrow" : "Within"}[${scalar}](${type.range.join(", ")})`;
     return `(*xdr.${verb === "read" ? "Reader" : "Writer"}).${method}`;
   }
 
   /** The statement that reads a value into `target`. */
   private read(type: Type, target: string, label: string): string {
     const { module } = this;
-    if ("name" in type) return `${target} = ${this.function("read", type)}(r)`;
+    if ("name" in type || ("range" in type && type.range !== undefined))
+      return `${target} = ${this.function("read", type)}(r)`;
     if (type.kind === "fixed opaque") return `r.FixedOpaque(${target.replace("*", "")}[:], "${label}")`;
     if ("element" in type) {
       const rest = `${module.sizes.bytesMin(type.element)}, ${this.function("read", type.element)}, "${label}"`;

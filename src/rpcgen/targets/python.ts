@@ -335,7 +335,10 @@ class PythonEmitter {
     if ("name" in type) return `${module.codec("read", type)}(r)`;
     if (!("element" in type)) {
       if ("bound" in type) return `r.${bytesMethod(type)}(${module.bound(type.bound)}, "${label}")`;
-      return `r.${SCALARS[type.kind][0]}()`;
+      const value = `r.${SCALARS[type.kind][0]}()`;
+      return "range" in type && type.range !== undefined
+        ? `xdr.narrow(${value}, ${type.range.join(", ")})`
+        : value;
     }
     const element = this.read(type.element, label);
     if (type.kind === "optional")
