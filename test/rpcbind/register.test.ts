@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { pmapV2Service } from "../../src/oncrpc/gen/rpcbind.ts";
+import { type Pmaplist, pmapV2Service } from "../../src/oncrpc/gen/rpcbind.ts";
 import {
   RpcAddressError,
   RpcBindingError,
@@ -222,5 +222,42 @@ test("a dual-stack listener is registered for IPv4 clients as 0.0.0.0", () =>
     await registration.unregister();
     assert.equal(await registered(rpcbind), []);
   }));
+
+test("with version 2, replacing or rolling back one transport keeps the other", async () => {
+  const ports = new Map<number, number>();
+  const program = { prog: ECHO_PROG, vers: ECHO_VERS };
+  const service = pmapV2Service({
+    set: ({ vers, prot, port }) => {
+      if (vers !== ECHO_VERS || ports.has(prot)) return false;
+      ports.set(prot, port);
+      return true;
+    },
+    unset: () => {
+      const hadEntries = ports.size > 0;
+      ports.clear();
+      return hadEntries;
+    },
+    dump: () =>
+      [...ports].reduce<Pmaplist | null>(
+        (next, [prot, port]) => ({ map: { ...program, prot, port }, next }),
+        null,
+      ),
+  });
+  const server = new RpcServer({ services: [service] });
+  const { port } = await server.listen();
+  const place = { port, socketPath: join(scratchDirectory(), "rpcbind.sock") };
+  const udp = { ...at(9002), netid: "udp" };
+  await registerWithRpcbind([at(9001)], place);
+  await failureOfClass(
+    RpcBindingError,
+    registerWithRpcbind([udp, { ...at(9001), vers: ECHO_VERS + 1 }], place),
+  );
+  assert.equal([...ports.values()], [9001]);
+  const registration = await registerWithRpcbind([at(9001), udp], place);
+  assert.equal([...ports.values()].sort(), [9001, 9002]);
+  await registration.unregister();
+  assert.is(ports.size, 0);
+  await server.close();
+});
 
 test.run();

@@ -9,6 +9,7 @@ import {
 } from "../gen/rpcbind.ts";
 import type { Procedure } from "../procedure.ts";
 import { type BroadcastOptions, type BroadcastReply, broadcastCall } from "../udp/broadcast-call.ts";
+import { AS_DEVICES_ANSWER } from "./find-port.ts";
 
 /**
  * Calls a procedure on every machine of the local networks, like `clnt_broadcast` in C. Each machine's
@@ -58,7 +59,8 @@ export async function* discover(
   const { prog, vers, netid } = program;
   const prot = netid === "tcp" ? PMAP_IPPROTO_TCP : PMAP_IPPROTO_UDP;
   const question = { prog, vers, prot, port: 0 };
+  const lenient = { ...options, xdr: options.xdr ?? AS_DEVICES_ANSWER };
   // A machine without the program says 0.
-  for await (const { from, result } of broadcastCall(PMAPPROC_GETPORT, question, RPCB_PORT, options))
+  for await (const { from, result } of broadcastCall(PMAPPROC_GETPORT, question, RPCB_PORT, lenient))
     if (result !== 0) yield { host: from.host, port: result };
 }

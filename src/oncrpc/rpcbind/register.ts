@@ -68,7 +68,9 @@ export async function registerWithRpcbind(
           (program) => isNewest(program) && entries.some((entry) => isEntryOf(program, entry)),
         );
         const results = await Promise.all(own.map((program) => client.unset(program)));
-        const refused = own[results.indexOf(false)];
+        // In version 2, the first UNSET removes all transports, and the others then return false.
+        const left = results.includes(false) ? await client.dump() : [];
+        const refused = own.find((program) => left.some((entry) => isEntryOf(program, entry)));
         if (refused !== undefined)
           throw refusal(refused, "its registration belongs to another user", "unregister");
         for (const program of programs.filter(isNewest)) newest.delete(keyOf(program));
@@ -115,9 +117,20 @@ async function registerAll(programs: readonly ServedProgram[], rpcbind: RpcbindC
     }
   } catch (error) {
     // Report the original error even if the rollback fails too.
-    await Promise.allSettled(done.map((program) => rpcbind.unset(program)));
+    for (const program of done) await unsetTransport(program, rpcbind).catch(() => {});
     throw error;
   }
+}
+
+/** Removes one entry. A version 2 port mapper removes the other transport too (RFC 1833 §3.2), so that is restored. */
+async function unsetTransport(program: BoundProgram, rpcbind: RpcbindClient): Promise<boolean> {
+  const isSibling = ({ prog, vers, netid, owner }: Registration): boolean =>
+    prog === program.prog && vers === program.vers && netid !== program.netid && owner === "unknown";
+  const siblings = (await rpcbind.dump().catch(() => [])).filter(isSibling);
+  if (!(await rpcbind.unset(program))) return false;
+  if (siblings.length > 0 && !(await rpcbind.dump()).some(isSibling))
+    for (const sibling of siblings) await rpcbind.set(sibling);
+  return true;
 }
 
 async function withRpcbind<T>(
@@ -144,7 +157,7 @@ async function register(program: ServedProgram, rpcbind: RpcbindClient): Promise
   if (present === undefined) throw refusal(program, "rpcbind rejected the request");
   if (!overlaps(program.at, present.at) && (await isServed({ ...program, at: present.at })))
     throw refusal(program, `another server is registered at ${present.address} and is still running`);
-  if (!(await rpcbind.unset(program)) || !(await rpcbind.set(registration)))
+  if (!(await unsetTransport(program, rpcbind)) || !(await rpcbind.set(registration)))
     throw refusal(
       program,
       `another user owns a stale registration at ${present.address}; remove it as root with rpcinfo -d`,
