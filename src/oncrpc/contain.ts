@@ -24,6 +24,16 @@ export function contain(work: () => unknown, onError: (error: unknown) => void):
   }
 }
 
+/**
+ * Returns the result of a hook that cannot be waited for.
+ * @throws TypeError if the result is a promise. This error replaces the promise's own outcome.
+ */
+export function synchronous<T>(hook: string, returned: T): T {
+  if (!isPromise(returned)) return returned;
+  returned.then(undefined, () => {});
+  throw new TypeError(`${hook} returned a promise; it must be synchronous`);
+}
+
 /** Formats a thrown value for a process warning. */
 export function errorDetail(error: unknown): string {
   if (typeof error === "string") return error;

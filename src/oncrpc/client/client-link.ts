@@ -3,6 +3,7 @@ import { describeSystemError } from "../../base/system-error.ts";
 import { timerDelay } from "../../base/timer-delay.ts";
 import { contain } from "../contain.ts";
 import { RpcTransportError } from "../errors.ts";
+import { isPromise } from "../late-result.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { type BackoffOptions, backoffDelayMs } from "./backoff.ts";
 import { ClientConnection, type ClientConnectionOptions } from "./client-connection.ts";
@@ -114,7 +115,9 @@ export class ClientLink {
     return () => {
       if (onConnectStep === undefined || attempt !== this.attempt) return;
       this.timer?.refresh();
-      onConnectStep(steps++, performance.now() - startedMs);
+      const returned: unknown = onConnectStep(steps++, performance.now() - startedMs);
+      // A throw fails the attempt; a rejection may come too late for that.
+      if (isPromise(returned)) returned.then(undefined, (error) => this.owner.onError(error));
       startedMs = performance.now();
     };
   }

@@ -1,7 +1,9 @@
 import type { XdrWriter } from "../../xdr/index.ts";
 import type { CallReservation, ConnectionBudget } from "../connection-budget.ts";
+import { synchronous } from "../contain.ts";
 import type { OpaqueAuth } from "../gen/rpc.ts";
 import type { GssIdentity, SecuredCall } from "../gss-context.ts";
+import { isPromise } from "../late-result.ts";
 import type { CredentialReader } from "../message/credential.ts";
 import type {
   CallContext,
@@ -171,7 +173,7 @@ export class ServedCall implements CallContext {
 
   observe(observer: CallObserver): void {
     this.observer = observer;
-    this.began = observer.began();
+    this.began = synchronous("observer.began", observer.began());
   }
 
   /**
@@ -183,6 +185,7 @@ export class ServedCall implements CallContext {
     this.observer = undefined;
     this.reservation = undefined;
     reservation?.release(replyBytes);
-    observer?.ended(this.began, result, this);
+    const returned: unknown = observer?.ended(this.began, result, this);
+    if (isPromise(returned)) returned.then(undefined, (error) => this.origin.fail(error));
   }
 }

@@ -1,7 +1,7 @@
 import { logFor } from "../../base/debug-log.ts";
 import { XdrError, XdrReader, type XdrReaderOptions } from "../../xdr/index.ts";
 import { contain, errorDetail, type OnConnectionError } from "../contain.ts";
-import { RpcProtocolError } from "../errors.ts";
+import { RpcCancelledError, RpcProtocolError } from "../errors.ts";
 import {
   type AcceptedReplyData,
   AcceptStat,
@@ -233,6 +233,8 @@ export class Dispatcher {
     try {
       result = await returned;
     } catch (error) {
+      if (!call.origin.isOpen && !isDeliberate(error))
+        this.report(error, { procedure: procedure.name, peer: call.peer, xid: call.xid });
       this.finish(procedure, call, error, this.handlerFailed);
       return;
     }
@@ -332,6 +334,15 @@ export class Dispatcher {
         return false;
     }
   }
+}
+
+/** A handler has not failed if it refuses the call, or aborts its work because the caller is gone. */
+function isDeliberate(error: unknown): boolean {
+  return (
+    error instanceof CallRefusal ||
+    error instanceof RpcCancelledError ||
+    (error instanceof Error && error.name === "AbortError")
+  );
 }
 
 function warnOfFailedCall(error: unknown, { procedure, peer }: FailedCall): void {

@@ -1,5 +1,6 @@
 import { logFor } from "../../base/debug-log.ts";
 import { decodeXdr, encodeXdr } from "../../xdr/index.ts";
+import { synchronous } from "../contain.ts";
 import {
   RPCSEC_GSS_MAXSEQ,
   type RpcGssCred,
@@ -97,7 +98,7 @@ export class GssGate {
   private unfinished(isFirst: boolean, handle: Uint8Array, origin: CallOrigin): ServedContext | undefined {
     if (!isFirst) return this.contexts.resume(handle);
     try {
-      return this.contexts.begin(this.options.accept());
+      return this.contexts.begin(synchronous("gss.accept", this.options.accept()));
     } catch (error) {
       log("%s: RPCSEC_GSS: cannot create a context: %O", origin.peer, error);
       return undefined;

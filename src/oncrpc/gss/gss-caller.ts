@@ -1,6 +1,7 @@
 import { withCapturedArgs } from "../client/captured-args.ts";
+import { synchronous } from "../contain.ts";
 import type { GssContext, GssProtection } from "../gss-context.ts";
-import type { CallOptions, Procedure, RpcCaller, RpcSender } from "../procedure.ts";
+import type { CallOptions, Procedure, RpcCaller, RpcSender, SendOptions } from "../procedure.ts";
 import { CallTime } from "./call-time.ts";
 import { type GssProgram, GssSession, isForgotten } from "./gss-session.ts";
 
@@ -45,6 +46,7 @@ export class GssCaller implements RpcCaller, RpcSender {
     args: Args,
     options?: CallOptions,
   ): Promise<Result> {
+    checkCredential(procedure.name, options);
     const time = new CallTime(procedure.name, options, this.rpc.timeoutMs);
     const captured = withCapturedArgs(procedure, args);
     return this.inSession(time, async (session) => {
@@ -58,7 +60,8 @@ export class GssCaller implements RpcCaller, RpcSender {
     });
   }
 
-  async send<Args>(procedure: Procedure<Args, unknown>, args: Args): Promise<void> {
+  async send<Args>(procedure: Procedure<Args, unknown>, args: Args, options?: SendOptions): Promise<void> {
+    checkCredential(procedure.name, options);
     const time = new CallTime(procedure.name, {}, this.rpc.timeoutMs);
     const captured = withCapturedArgs(procedure, args);
     await this.inSession(time, (session) => session.send(captured, args, time));
@@ -108,7 +111,7 @@ export class GssCaller implements RpcCaller, RpcSender {
     if (this.session !== undefined) return this.session;
     const { prog, vers, initiate, protection = "privacy" } = this.options;
     const session = this.destroyed.then(() =>
-      GssSession.establish(this.rpc, { prog, vers }, initiate(), protection),
+      GssSession.establish(this.rpc, { prog, vers }, synchronous("initiate", initiate()), protection),
     );
     this.session = session;
     session.catch(() => {
@@ -116,6 +119,15 @@ export class GssCaller implements RpcCaller, RpcSender {
     });
     return session;
   }
+}
+
+/** A call that is meant to run as another user must not run with the permissions of this process's principal. */
+function checkCredential(name: string, options: SendOptions | undefined): void {
+  const credential = options?.credential;
+  if (!credential || (credential.flavor === "sys" && credential.uid === process.geteuid?.())) return;
+  throw new TypeError(
+    `${name}: a GssCaller always calls as its own principal; omit the credential option, or use the underlying client`,
+  );
 }
 
 /** Other calls may wait for the same context, so it is established further. */

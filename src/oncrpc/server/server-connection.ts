@@ -1,6 +1,7 @@
 import { logFor } from "../../base/debug-log.ts";
 import type { XdrWriter } from "../../xdr/index.ts";
 import type { ConnectionBudget } from "../connection-budget.ts";
+import { synchronous } from "../contain.ts";
 import type { CallOrigin } from "../dispatch/call-origin.ts";
 import { GoneListeners } from "../dispatch/gone-listeners.ts";
 import { RpcProtocolError } from "../errors.ts";
@@ -112,7 +113,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.stream = new ContainedStream(stream, this.fail);
     this.owner = owner;
     this.limits = owner.limits;
-    this.budget = owner.budgetFor?.(this, this.turn);
+    this.budget = synchronous("budgetFor", owner.budgetFor?.(this, this.turn));
     this.reader = new CallInput(owner.limits, owner.unfinished, () =>
       this.close(
         "unfinishedLimitBytes was exceeded, and this connection held the most memory for the longest time",

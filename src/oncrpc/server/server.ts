@@ -3,7 +3,7 @@ import { timerDelay } from "../../base/timer-delay.ts";
 import { withDefaults } from "../../base/with-defaults.ts";
 import type { XdrReaderOptions } from "../../xdr/index.ts";
 import type { HostPort } from "../address.ts";
-import { contain, type OnConnectionError, reporter } from "../contain.ts";
+import { contain, type OnConnectionError, reporter, synchronous } from "../contain.ts";
 import type { Authenticate } from "../dispatch/authenticate.ts";
 import { DispatchTable } from "../dispatch/dispatch-table.ts";
 import { Dispatcher, type FailedCall } from "../dispatch/dispatcher.ts";
@@ -207,7 +207,7 @@ export class RpcServer {
    */
   closeConnections(reasonFor: (connection: RpcConnection) => string | undefined): void {
     for (const connection of this.connections) {
-      const reason = reasonFor(connection);
+      const reason = synchronous("reasonFor", reasonFor(connection));
       if (reason !== undefined) connection.close(reason);
     }
   }

@@ -1,4 +1,5 @@
 import { contain } from "../contain.ts";
+import { isPromise } from "../late-result.ts";
 import type { TransportKind } from "../procedure.ts";
 import type { TlsSession, TlsUpgrade } from "../tls-session.ts";
 import type { ByteStream, ByteStreamReceiver } from "./byte-stream.ts";
@@ -27,7 +28,7 @@ export class ContainedStream implements ByteStream {
 
   start(receiver: ByteStreamReceiver): void {
     const { fail } = this;
-    this.stream.start({
+    const returned: unknown = this.stream.start({
       // Here and in `write` a closure for `contain` would be made for each call.
       onData(chunk) {
         try {
@@ -41,11 +42,14 @@ export class ContainedStream implements ByteStream {
       onEnd: () => contain(() => receiver.onEnd(), fail),
       onClose: (error) => contain(() => receiver.onClose(error), fail),
     });
+    if (isPromise(returned)) returned.then(undefined, fail);
   }
 
   write(bytes: Uint8Array): boolean {
     try {
-      return this.stream.write(bytes);
+      const hasRoom = this.stream.write(bytes);
+      if (isPromise<unknown>(hasRoom)) hasRoom.then(undefined, this.fail);
+      return hasRoom;
     } catch (error) {
       this.fail(error);
       return true;

@@ -1,3 +1,5 @@
+import { warn } from "../contain.ts";
+import { isPromise } from "../late-result.ts";
 import type { ByteStream, ByteStreamReceiver, ClientTransport } from "./byte-stream.ts";
 
 export interface MemoryStreamOptions {
@@ -33,7 +35,12 @@ export function memoryTransport(
     connect: async (signal) => {
       signal.throwIfAborted();
       const [near, far] = memoryStreamPair(options);
-      accept(far);
+      const returned: unknown = accept(far);
+      if (isPromise(returned))
+        returned.then(undefined, (error) => {
+          warn(error, far.peer);
+          far.destroy();
+        });
       return near;
     },
   };

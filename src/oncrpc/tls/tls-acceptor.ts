@@ -18,9 +18,9 @@ import { type TlsIdentity, tlsContextOptions } from "./tls-identity.ts";
 
 export interface TlsAcceptorOptions extends TlsIdentity {
   /**
-   * Whether clients must present a certificate. The server always requests one (RFC 9289 §4.2). With `optional`, a
+   * Whether TLS clients must present a certificate. The server always requests one (RFC 9289 §4.2). With `optional`, a
    * client may stay anonymous, but a certificate that it presents must be valid and signed by a CA in `ca`.
-   * Default: `optional`.
+   * Plaintext calls are denied only by `require: true`. Default: `optional`.
    */
   readonly clientCertificates?: "optional" | "required" | undefined;
   /** Whether clients must negotiate the ALPN protocol `sunrpc`. Default: `required`. */

@@ -1,7 +1,8 @@
 import { logFor } from "../../base/debug-log.ts";
 import { errnoOf } from "../../base/system-error.ts";
-import type { OnConnectionError } from "../contain.ts";
+import { contain, type OnConnectionError } from "../contain.ts";
 import { RpcTlsOptionsError } from "../errors.ts";
+import { isPromise } from "../late-result.ts";
 import { TLS_HANDSHAKE_BYTE, type TlsOutcome, type TlsSession, type TlsUpgrade } from "../tls-session.ts";
 import { nameOf } from "./certificate-host.ts";
 import { Semaphore } from "./semaphore.ts";
@@ -28,7 +29,8 @@ export interface TlsServerOptions extends TlsAcceptorOptions {
   readonly probe?: "required" | "optional" | undefined;
   /**
    * Called before each handshake. Return an identity to apply it as `setTls` does, or undefined to keep the
-   * current one. An invalid identity is ignored, and is not reported to `onOutcome`.
+   * current one. An invalid identity is ignored with a process warning. A handshake does not wait for a promise:
+   * its identity applies to the handshakes that start after it resolves.
    */
   readonly renewal?: (() => TlsIdentity | undefined) | undefined;
   /** Reports for each connection whether it uses TLS, uses plaintext, or failed the handshake. */
@@ -50,6 +52,10 @@ export class TlsOffer {
   private readonly semaphore: Semaphore;
   private handshakesDone = 0;
   private handshakesFailed = 0;
+  /** Renewals are numbered, so that a slow one cannot replace the identity from a later one. */
+  private lastStarted = 0;
+  private lastApplied = 0;
+  private lastWarning: string | undefined;
 
   /**
    * @param onError  told of what `renewal` throws
@@ -65,6 +71,7 @@ export class TlsOffer {
       );
     this.semaphore = new Semaphore(handshakesLimit, STARTS_PER_PASS);
     this.acceptor = new TlsAcceptor(options, this.semaphore);
+    checkAccessOptions(options);
   }
 
   get stats(): { readonly done: number; readonly failed: number; readonly waiting: number } {
@@ -77,7 +84,10 @@ export class TlsOffer {
    */
   upgrade(peer: string, fail: (error: unknown) => void): TlsUpgrade {
     return (plain, events) => {
-      this.renewIfChanged(peer);
+      contain(
+        () => this.renewIfChanged(),
+        (error) => this.onError(error, peer),
+      );
       this.acceptor.accept(plain, events, fail);
     };
   }
@@ -86,9 +96,11 @@ export class TlsOffer {
    * Later handshakes use another certificate, and trust other authorities.
    * @throws RpcTlsOptionsError  everything stays as it was
    */
-  renew(identity: TlsIdentity): void {
+  renew(identity: TlsIdentity, sequence: number = ++this.lastStarted): void {
     const { clientCertificates = "optional", alpn = "required" } = this.options;
     this.acceptor = new TlsAcceptor({ ...identity, clientCertificates, alpn }, this.semaphore);
+    this.lastApplied = sequence;
+    this.lastWarning = undefined;
   }
 
   /**
@@ -123,14 +135,35 @@ export class TlsOffer {
     return this.options.onOutcome?.({ outcome: "plaintext", peer, reason });
   }
 
-  private renewIfChanged(peer: string): void {
+  /** The result of a synchronous hook is applied before this returns. */
+  private async renewIfChanged(): Promise<void> {
     try {
-      const identity = this.options.renewal?.();
-      if (identity !== undefined) this.renew(identity);
+      const returned = this.options.renewal?.();
+      const sequence = ++this.lastStarted;
+      const identity = isPromise(returned) ? await returned : returned;
+      if (identity && sequence > this.lastApplied) this.renew(identity, sequence);
     } catch (error) {
-      if (error instanceof RpcTlsOptionsError)
-        log("the renewed TLS identity was rejected: %s", error.message);
-      else this.onError(error, peer);
+      if (!(error instanceof RpcTlsOptionsError)) throw error;
+      const warning = `the renewed TLS identity was rejected: ${error.message}`;
+      if (warning !== this.lastWarning) process.emitWarning(warning);
+      this.lastWarning = warning;
     }
   }
+}
+
+/** A misspelled value must not turn a check off. Falsy values, which untyped callers use for "off", are accepted. */
+function checkAccessOptions(options: TlsServerOptions): void {
+  const invalid = (name: keyof TlsServerOptions, expected: string): Error =>
+    new RpcTlsOptionsError(`tls: ${name} must be ${expected}; got ${JSON.stringify(options[name])}`);
+  if (options.require && options.require !== true) throw invalid("require", "true or false");
+  for (const name of ["clientCertificates", "alpn"] as const) {
+    const value = options[name];
+    if (value && value !== "required" && value !== "optional")
+      throw invalid(name, '"required" or "optional"');
+  }
+  if (options.clientCertificates === "required" && options.require === undefined)
+    process.emitWarning(
+      'tls: clientCertificates is "required", but plaintext calls are still served without a certificate; ' +
+        "set require: true to deny them, or require: false to allow them",
+    );
 }

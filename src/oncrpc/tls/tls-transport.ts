@@ -228,7 +228,7 @@ class TlsAttempt {
     const text = `the server's certificate is not accepted: ${problem}`;
     if (error instanceof WrongNameError) return `${text}: ${error.message}`;
     return isUntrustedIssuer(code)
-      ? `${text}; if it is the right one, pass its issuer as the option ca`
+      ? `${text}; if it is the right one, pass its root CA as the option ca`
       : text;
   }
 

@@ -2,6 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
+  authSys,
   GssCaller,
   memoryStreamPair,
   RpcClient,
@@ -9,6 +10,7 @@ import {
   streamTransport,
 } from "../../../src/oncrpc/index.ts";
 import { ECHO, echoService } from "../../support/echo-service.ts";
+import { failureOfClass } from "../../support/failure.ts";
 import { FakeGss } from "../../support/fake-gss.ts";
 
 interface Fixture {
@@ -73,6 +75,16 @@ test("a call during close gets a new context", () =>
     await caller.peer();
     await Promise.all([caller.close(), caller.call(ECHO, Uint8Array.of(1))]);
     assert.equal(received, [1]);
+  }));
+
+test("a call with another user's credential is rejected before it is sent", () =>
+  withCaller(async ({ caller, received }) => {
+    const own = authSys();
+    const options = { credential: authSys({ uid: own.uid + 1 }) };
+    await failureOfClass(TypeError, caller.call(ECHO, Uint8Array.of(1), options));
+    await failureOfClass(TypeError, caller.send(ECHO, Uint8Array.of(2), options));
+    await caller.call(ECHO, Uint8Array.of(3), { credential: own });
+    assert.equal(received, [3]);
   }));
 
 test.run();

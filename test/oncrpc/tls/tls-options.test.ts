@@ -135,4 +135,27 @@ testThatNeeds(
     }),
 );
 
+testThatNeeds(LACK, "a misspelled value does not turn a check off", () => {
+  for (const name of ["clientCertificates", "alpn", "require"])
+    for (const value of ["require", "true", 1])
+      serverRefuses({ ...loopback(), [name]: value }, new RegExp(`${name} must be`));
+});
+
+testThatNeeds(LACK, "mutual TLS warns about plaintext calls unless `require` is set", async () => {
+  const warnings: string[] = [];
+  const record = ({ message }: Error): void => void warnings.push(message);
+  process.on("warning", record);
+  for (const require of [true, false, undefined]) {
+    await TlsEcho.serve(async (echo) => echo.client(loopback()).connect(), {
+      clientCertificates: "required",
+      require,
+    });
+    assert.is(
+      warnings.filter((text) => text.includes("require: true")).length,
+      require === undefined ? 1 : 0,
+    );
+  }
+  process.off("warning", record);
+});
+
 test.run();

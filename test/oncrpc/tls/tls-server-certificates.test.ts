@@ -73,7 +73,7 @@ testThatNeeds(
   async () => {
     const stranger = new Authority("Stranger");
     const shown = stranger.issue({ altNames: LOOPBACK });
-    await isRefused(shown, /no trusted authority has signed it .*pass its issuer as the option ca/);
+    await isRefused(shown, /no trusted authority has signed it .*pass its root CA as the option ca/);
     await isRefused(shown, /no trusted authority/, { ca: [] });
     await call(shown, { ca: [trusted().cert, stranger.cert] }, async (result) =>
       assert.equal(await result, A),
