@@ -89,6 +89,7 @@ const MAY_TOUCH_THE_WORLD: readonly string[] = [
   "src/kv/http/assets.ts",
   "src/kv/store/lmdb/lmdb-file.ts",
   "src/kv/store/lmdb/lmdb-record-store.ts",
+  "src/kv/store/lmdb/lmdb-writer.ts",
   "src/kv/store/lmdb/make-lmdb-file.ts",
   "src/kv/store/lmdb/store-directory.ts",
   "src/kv/client/client-world.ts",

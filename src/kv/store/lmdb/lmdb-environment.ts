@@ -1,4 +1,4 @@
-import type { Database, RootDatabase, RootDatabaseOptionsWithPath } from "lmdb";
+import type { Database, GetOptions, Key, RootDatabase, RootDatabaseOptionsWithPath, Transaction } from "lmdb";
 import type { LmdbLibrary } from "./lmdb-library.ts";
 
 /** The library leaves its files open to all. Its typings leave this option out. */
@@ -30,9 +30,8 @@ function readRevision(source: Uint8Array, start: number): number {
 /** Records come back as views of the library's own buffer, valid until the next read: most are not kept. */
 const recordViews = {
   encode: (record: Uint8Array): Uint8Array => record,
-  decode(buffer: Uint8Array, size: number): Uint8Array {
-    return new Uint8Array(buffer.buffer, buffer.byteOffset, size);
-  },
+  decode: (buffer: Uint8Array, size: number): Uint8Array =>
+    new Uint8Array(buffer.buffer, buffer.byteOffset, size),
 };
 
 /** What the library counts of a tree, or of the file. Its typings say nothing of it. */
@@ -44,16 +43,36 @@ interface TreeStats {
 }
 interface FileStats {
   readonly lastPageNumber: number;
+  readonly lastTxnId: number;
   readonly free: TreeStats;
+}
+
+interface FileSizes {
+  readonly fileBytes: number;
+  readonly usedBytes: number;
+}
+
+/** The state of the file before a write. */
+interface PinnedState {
+  readonly transaction: Transaction;
+  readonly sizes: FileSizes;
+}
+
+/** The library's typings leave out the options of these methods. */
+interface BinaryDatabase<K extends Key> extends Database<Uint8Array, K> {
+  getBinary(key: K, options?: GetOptions): Buffer | undefined;
+  getBinaryFast(key: K, options?: GetOptions): Buffer | undefined;
 }
 
 /** One file of LMDB with its four databases (`idl/store.x`). */
 export interface LmdbEnvironment {
   readonly root: RootDatabase<Buffer, Uint8Array>;
-  readonly records: Database<Uint8Array, number>;
+  readonly records: BinaryDatabase<number>;
   readonly sessions: Database<Uint8Array, Uint8Array>;
   readonly staged: Database<Uint8Array, Uint8Array>;
-  readonly meta: Database<Uint8Array, Uint8Array>;
+  readonly meta: BinaryDatabase<Uint8Array>;
+  /** The options that every read must pass. See `pinReads`. */
+  pinned: Partial<PinnedState>;
 }
 
 export function environmentOptions(path: string): RootDatabaseOptionsWithPath {
@@ -81,14 +100,17 @@ export function openEnvironment({ open }: LmdbLibrary, path: string): LmdbEnviro
     sessions: root.openDB("sessions", bytes),
     staged: root.openDB("staged", bytes),
     meta: root.openDB("meta", bytes),
+    pinned: {},
   };
 }
 
+export function lastCommitOf({ root }: LmdbEnvironment): number {
+  return (root.getStats() as FileStats).lastTxnId;
+}
+
 /** What the file takes, and how much of it is in use. */
-export function sizesOf({ root, records, sessions, staged, meta }: LmdbEnvironment): {
-  readonly fileBytes: number;
-  readonly usedBytes: number;
-} {
+export function sizesOf({ root, records, sessions, staged, meta, pinned }: LmdbEnvironment): FileSizes {
+  if (pinned.sizes !== undefined) return pinned.sizes;
   const file = root.getStats() as FileStats;
   const trees = [file.free, ...[root, records, sessions, staged, meta].map((tree) => tree.getStats())];
   const pages = (trees as TreeStats[]).map(

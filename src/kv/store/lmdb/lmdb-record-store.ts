@@ -16,6 +16,7 @@ import { orDamaged } from "./lmdb-damage.ts";
 import { environmentOptions, type LmdbEnvironment, openEnvironment, sizesOf } from "./lmdb-environment.ts";
 import { requireLmdbFile, requireLockFile } from "./lmdb-file.ts";
 import { type LmdbLibrary, loadLmdb } from "./lmdb-library.ts";
+import { LmdbWriter, type OnTransaction } from "./lmdb-writer.ts";
 import { makeLmdbFile } from "./make-lmdb-file.ts";
 import { copyOf, exceedsQuota, freeBytesAt, removeCopy, syncDirectoryOf } from "./store-directory.ts";
 import { explainWriteFailure, SPARE_BYTES } from "./write-failure.ts";
@@ -36,8 +37,6 @@ const META_KEY = Buffer.from([1]);
 const STAGED_KEY = Buffer.from([2]);
 const REMOVED = Buffer.alloc(0);
 
-type OnTransaction = (committed: Promise<unknown>) => void;
-
 /**
  * The store on disk: one LMDB environment (`idl/store.x`).
  *
@@ -53,6 +52,7 @@ export class LmdbRecordStore implements RecordStore {
   private readonly freeBytes: () => Promise<number>;
   private readonly requireHeld: () => void;
   private readonly onTransaction: OnTransaction;
+  private readonly writer: LmdbWriter;
 
   /**
    * Opens the file `path`, or makes it. One process at a time; the caller holds the lock of the data
@@ -97,18 +97,28 @@ export class LmdbRecordStore implements RecordStore {
     this.onTransaction = onTransaction;
     this.lmdb = lmdb;
     this.file = openEnvironment(lmdb, path);
+    this.writer = new LmdbWriter({
+      lmdb,
+      path,
+      file: () => this.file,
+      freeBytes,
+      requireHeld,
+      onTransaction,
+    });
   }
 
   meta(): Uint8Array | undefined {
-    return orDamaged(this.path, null, () => this.file.meta.getBinary(META_KEY));
+    return orDamaged(this.path, null, () => this.file.meta.getBinary(META_KEY, this.file.pinned));
   }
 
   record(revision: number): Uint8Array | undefined {
-    return orDamaged(this.path, revision, () => this.file.records.getBinary(revision));
+    return orDamaged(this.path, revision, () => this.file.records.getBinary(revision, this.file.pinned));
   }
 
   view(revision: number): Uint8Array | undefined {
-    const bytes = orDamaged(this.path, revision, () => this.file.records.getBinaryFast(revision));
+    const bytes = orDamaged(this.path, revision, () =>
+      this.file.records.getBinaryFast(revision, this.file.pinned),
+    );
     // The library's own buffer only claims to have that length.
     return bytes && viewOfPart(bytes, 0);
   }
@@ -120,6 +130,7 @@ export class LmdbRecordStore implements RecordStore {
   ): void {
     orDamaged(this.path, null, () => {
       for (const { key, value } of this.file.records.getRange({
+        ...this.file.pinned,
         start: firstRevision,
         end: lastRevision + 1,
       }))
@@ -130,7 +141,8 @@ export class LmdbRecordStore implements RecordStore {
   sessions(): ReadonlyMap<string, Uint8Array> {
     return orDamaged(this.path, null, () => {
       const sessions = new Map<string, Uint8Array>();
-      for (const { key, value } of this.file.sessions.getRange()) sessions.set(toLatin1(key), value);
+      for (const { key, value } of this.file.sessions.getRange({ ...this.file.pinned }))
+        sessions.set(toLatin1(key), value);
       return sessions;
     });
   }
@@ -236,6 +248,7 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   async close(): Promise<void> {
+    await this.writer.idle();
     await this.file.root.close();
   }
 
@@ -330,7 +343,7 @@ export class LmdbRecordStore implements RecordStore {
     return orDamaged(this.path, null, () => {
       const slice: { key: Uint8Array; value: Uint8Array }[] = [];
       let bytes = 0;
-      for (const session of sessions.getRange({ ...from, limit: SLICE_ITEMS })) {
+      for (const session of sessions.getRange({ ...this.file.pinned, ...from, limit: SLICE_ITEMS })) {
         slice.push(session);
         bytes += session.value.length;
         if (bytes >= SLICE_BYTES) break;
@@ -340,7 +353,11 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   private hasStagedSessions(): boolean {
-    return orDamaged(this.path, null, () => this.file.meta.doesExist(STAGED_KEY));
+    return orDamaged(
+      this.path,
+      null,
+      () => this.file.meta.getBinary(STAGED_KEY, this.file.pinned) !== undefined,
+    );
   }
 
   /** Moves the staged sessions among the others. Doing it twice, or from the start again, does no harm. */
@@ -363,17 +380,8 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   /** One durable transaction of what `write` puts and removes. */
-  private async transaction(write: () => void): Promise<void> {
-    this.requireHeld();
-    const committed = this.file.root.batch(write);
-    this.onTransaction(committed);
-    try {
-      await committed;
-    } catch (error) {
-      throw await this.explain(error);
-    }
-    // Reads that follow must not see the state before it.
-    this.file.root.resetReadTxn();
+  private transaction(write: () => void): Promise<void> {
+    return this.writer.transaction(write);
   }
 
   private async requireRoomFor(recordBytes: number): Promise<void> {
