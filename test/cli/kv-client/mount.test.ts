@@ -2,7 +2,7 @@
 // test-limit-ms: 300000
 /** `kv_client mount` call by call, where it cannot mount and only serves. Linux mounts it in nfs/kernel/kernel.test.ts. */
 import { hash } from "node:crypto";
-import { mkdirSync } from "node:fs";
+import { cpSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import fc from "fast-check";
 import { test } from "uvu";
@@ -13,6 +13,7 @@ import { nameOf, partOf } from "../../../src/cli/kv-client/mount/names.ts";
 import { KvClient } from "../../../src/kv/index.ts";
 import { Ftype3 } from "../../../src/nfs/gen/nfs.ts";
 import { stringToBytes } from "../../../src/xdr/index.ts";
+import { inProcess } from "../../kv/etcd/support.ts";
 import { cookieverf, NfsCaller, resok, statusOf } from "../../nfs/support.ts";
 import {
   Authority,
@@ -25,6 +26,7 @@ import { eventually, HopelessError } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { RealCluster, withCluster, withServers } from "../../support/real-cluster.ts";
+import { testWithEtcd } from "../../support/real-etcd.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 
@@ -328,6 +330,35 @@ test("the command exits with a reason when the cluster is restored", () =>
     assert.is(code, 4);
     assert.match(stderr, "OTHER_CLUSTER");
   }));
+
+test("a revision before the first change is empty", () =>
+  withCluster({ size: 1 }, async (own) => {
+    await own.client().txn().put("a", "").put("b", "").commit();
+    const nfs = await mount(`--server=${own.addresses}`, "--revision=1");
+    for (const dir of [await nfs.root(), await nfs.at(".at/1")]) {
+      assert.equal(await nfs.names(dir), []);
+      assert.is(await statusOf(nfs.lookup({ dir, name: "a" })), "NOENT");
+    }
+    assert.equal(await nfs.names(await nfs.at(".at/2")), ["a", "b"]);
+  }));
+
+testWithEtcd("a mount of etcd works next to oversized keys, and exits after a restore", {}, async (etcd) => {
+  const { address, kv } = await etcd.gateway();
+  await inProcess(etcd.urls, async ({ fill }) => {
+    for (const key of ["a", "a/huge"]) await fill([key], "x".repeat(1_100_000));
+    await fill(["a/small", "b/small", `b/small${"x".repeat(5_000)}`], "text");
+  });
+  const backup = join(scratchDirectory(), "backup");
+  await etcd.kill(0);
+  cpSync(join(etcd["directory"], "m0"), backup, { recursive: true });
+  etcd.startMember(0);
+  for (let count = 0; count < 10; count++) await eventually("etcd accepts a write", () => kv.put("lost", ""));
+  const nfs = await mount(`--server=${address}`);
+  for (const path of ["a/small", "b/small"]) assert.is(await nfs.text(await nfs.at(path)), "text");
+  await etcd.kill(0);
+  etcd.startMember(0, [`--data-dir=${backup}`]);
+  assert.is((await mounts[0]!.program.ended).code, 4);
+});
 
 test("while no server answers, readers are told to wait", async () => {
   const outages: unknown[] = [];

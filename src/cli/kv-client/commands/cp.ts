@@ -138,6 +138,8 @@ class Copy {
   }
 
   private async *pairings(revision: number): AsyncGenerator<Pairing[]> {
+    // The store was empty, and a read at revision 0 would return the latest keys.
+    if (revision === 0) return;
     const { reader, allowsBatches } = this;
     // A single transaction overwrites its targets without reading them, so write permission is enough for them.
     const mustRead = (key: Buffer): boolean => allowsBatches || this.options.ifAbsent || looksLikePlace(key);

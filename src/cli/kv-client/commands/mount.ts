@@ -2,12 +2,14 @@ import { isUtf8 } from "node:buffer";
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { parsePosition } from "../../../kv/client/watch-position.ts";
-import { mountNfs } from "../../../nfs/index.ts";
+import { mountNfs, type NfsMount } from "../../../nfs/index.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { StoreReader } from "../bulk/store-reader.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
 import { MountFailures } from "../mount/failures.ts";
-import { Keys } from "../mount/keys.ts";
+import { firstKeyWith, ifTooLarge, Keys } from "../mount/keys.ts";
+import { watchForRestore } from "../mount/restore-watch.ts";
 import { StoreFiles } from "../mount/store-files.ts";
 
 export interface MountOptions {
@@ -20,17 +22,21 @@ export interface MountOptions {
 
 /** Shows the keys as files, until the user stops the command or the mount fails permanently. */
 export async function mount(
-  { io, options, connect, note }: CommandContext,
+  context: CommandContext,
   path: string,
   { prefix: text = "", revision = 0, port, mode }: MountOptions,
 ): Promise<void> {
-  const kv = connect();
+  const { io, options, note } = context;
+  const reader = new StoreReader(context, false);
+  const { kv } = reader;
   const prefix = parseData(text, options.hex);
   // What would fail each read fails the command.
-  await kv.entries({ prefix, revision, limit: 1 }).next();
+  await kv.entries({ prefix, revision, limit: 1 }).next().catch(ifTooLarge);
+  const isGateway = await reader.isGateway();
+  const position = await currentPosition(kv, prefix, options.timeout);
   // Different binary prefixes can decode to the same text.
   const exactPrefix = isUtf8(prefix) ? prefix : JSON.stringify(prefix);
-  const identity = [await clusterOf(kv, prefix, options.timeout), revision, exactPrefix].join();
+  const identity = [parsePosition(position).cluster, revision, exactPrefix].join();
   const failures = new MountFailures(revision, note);
   const keys = new Keys(kv, prefix, (error, at) => failures.onClusterError(error, at));
   const owner = {
@@ -51,6 +57,25 @@ export async function mount(
     const advice = code === "LISTEN_FAILED" ? "; is another kv_client mount running?" : "";
     throw new CommandFailure(ExitCode.USAGE, `${path}: ${describeSystemError(error)}${advice}`);
   });
+  const watching = new AbortController();
+  if (isGateway)
+    void watchForRestore(kv, { key: firstKeyWith(prefix), position, signal: watching.signal }, failures);
+  await announce(context, mounted, port);
+  const fatal = await stopped;
+  watching.abort();
+  const unmount = await mounted.close();
+  if (unmount !== undefined)
+    await note(
+      `the directory is still mounted, so reads from it will block; start this command again, or run as root: ${unmount}`,
+    );
+  if (fatal !== undefined) throw fatal;
+}
+
+async function announce(
+  { io, options, note }: CommandContext,
+  mounted: NfsMount,
+  port: number | undefined,
+): Promise<void> {
   const { directory, command, failure } = mounted;
   if (port && port !== mounted.port)
     await note(
@@ -68,18 +93,11 @@ export async function mount(
   await io.stdout
     .write(`${options.output === "json" ? JSON.stringify(json) : line}\n`)
     .catch((error: Error) => note(error.message));
-  const fatal = await stopped;
-  const unmount = await mounted.close();
-  if (unmount !== undefined)
-    await note(
-      `the directory is still mounted, so reads from it will block; start this command again, or run as root: ${unmount}`,
-    );
-  if (fatal !== undefined) throw fatal;
 }
 
-async function clusterOf(kv: KvClient, prefix: Uint8Array, timeoutMs: number): Promise<number> {
+async function currentPosition(kv: KvClient, prefix: Uint8Array, timeoutMs: number): Promise<string> {
   const batches = kv.watchBatches({ prefix, timeoutMs });
   const { value } = await batches.next();
   await batches.return();
-  return parsePosition(value!.position).cluster;
+  return value!.position;
 }

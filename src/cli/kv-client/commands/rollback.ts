@@ -60,11 +60,7 @@ export async function rollback(
     );
   const versions: Versions =
     undo === undefined
-      ? () =>
-          joinByKey(
-            readAhead(pagesAt(reader, span, named)),
-            readAhead(reader.pages({ ...span, revision: before, values: true })),
-          )
+      ? () => joinByKey(readAhead(pagesAt(reader, span, named)), readAhead(pagesAt(reader, span, before)))
       : await versionsToUndo(context, reader, span, { undo, before, resumes: options.batches === true });
   const result = await applyChange(context, reader, {
     dryRun,

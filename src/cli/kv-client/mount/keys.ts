@@ -3,6 +3,7 @@ import { LruCache } from "../../../base/lru-cache.ts";
 import { errnoOf } from "../../../base/system-error.ts";
 import type { KvEntriesOptions, KvEntry, KvEntryList } from "../../../kv/client/entries.ts";
 import { KvError, type KvErrorCode } from "../../../kv/client/errors.ts";
+import { keyAfter } from "../../../kv/client/key-value-bytes.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { KV_KEY_MAX } from "../../../kv/gen/kv.ts";
 import { fileError } from "../../../nfs/index.ts";
@@ -57,15 +58,28 @@ export class Keys {
   }
 
   async hasLevel(path: string, revision: number): Promise<boolean> {
-    return (await this.page(path, { revision, limit: 1 })).entries.length > 0;
+    const page = await this.page(path, { revision, limit: 1 }).catch(ifTooLarge);
+    return page === undefined || page.entries.length > 0;
+  }
+
+  /** Reads the entry of one key together with the store's revision. Other keys cannot make this fail. */
+  async pageOfKey(path: string, revision: number): Promise<KvEntryList> {
+    const start = this.keyOf(path);
+    if (start.length === 0 || start.length > KV_KEY_MAX) return { entries: [], next: undefined, revision };
+    const pages = this.kv.entries({ start, end: keyAfter(start), revision });
+    return (await this.withFileErrors(pages.next(), revision)).value!;
+  }
+
+  /** Checks that `revision` is readable, and returns the revision to read at. It is 0 only if the store is still empty. */
+  async resolve(revision: number): Promise<number> {
+    const start = firstKeyWith(this.prefix);
+    const pages = this.kv.list({ start, end: keyAfter(start), revision });
+    // The response has 0 for a revision before the first change, but in a request 0 means the latest.
+    return (await this.withFileErrors(pages.next(), revision)).value!.revision || revision;
   }
 
   /** Calls `read` with `revision`, or with the oldest retained revision if `revision` has been compacted. */
-  async atOrAfter<Result>(
-    path: string,
-    revision: number,
-    read: (revision: number) => Promise<Result>,
-  ): Promise<Result> {
+  async atOrAfter<Result>(revision: number, read: (revision: number) => Promise<Result>): Promise<Result> {
     try {
       return await read(revision);
     } catch (error) {
@@ -73,10 +87,10 @@ export class Keys {
     }
     // Servers report the oldest revision only in the text of a message, so find it by bisection.
     let compacted = revision;
-    let retained = (await this.page(path, { limit: 1 })).revision;
+    let retained = await this.resolve(0);
     while (retained - compacted > 1) {
       const middle = compacted + Math.floor((retained - compacted) / 2);
-      if (await this.page(path, { revision: middle, limit: 1 }).catch(ifCompacted)) retained = middle;
+      if (await this.resolve(middle).catch(ifCompacted)) retained = middle;
       else compacted = middle;
     }
     return read(retained);
@@ -124,6 +138,17 @@ export class Keys {
       throw code === undefined ? error : fileError(code);
     }
   }
+}
+
+/** Returns the lowest possible key that starts with `prefix`. */
+export function firstKeyWith(prefix: Uint8Array): Uint8Array {
+  return prefix.length > 0 ? prefix : keyAfter(prefix);
+}
+
+/** For `catch`: ignores the error for an oversized key or value, which other etcd clients can write. */
+export function ifTooLarge(error: unknown): undefined {
+  if (errnoOf(error) !== "TOO_LARGE") throw error;
+  return undefined;
 }
 
 /** For `catch`: ignores the error for a revision that cannot be read, and throws any other. */

@@ -3,7 +3,7 @@ import { LruCache } from "../../../base/lru-cache.ts";
 import type { KvEntry, KvEntryList } from "../../../kv/client/entries.ts";
 import { type DirectoryEntry, type FileInfo, type FileSystem, fileError } from "../../../nfs/index.ts";
 import { type HandleTarget, handleOf, isRoot, Kind, ROOT, targetOf } from "./handles.ts";
-import { ENTRY_BYTES, ifCompacted, type Keys, MIB } from "./keys.ts";
+import { ENTRY_BYTES, ifCompacted, ifTooLarge, type Keys, MIB } from "./keys.ts";
 import { nameOf, PAST_NAME, partOf, VALUE_NAME } from "./names.ts";
 
 interface StoreFile extends FileInfo {
@@ -43,6 +43,8 @@ const EPOCH_US = Date.UTC(2000, 0) * 1000;
 const POSITIONS = 2n ** 28n;
 const REVISIONS = 2 ** 34;
 const SLASH = "/";
+/** The revision of a store without changes. Reading at it would return the latest keys. */
+const EMPTY_STORE = 0;
 
 /** The keys as files that can only be read (docs/nfs.md#mounting-the-store). */
 export class StoreFiles implements FileSystem<StoreFile> {
@@ -77,16 +79,13 @@ export class StoreFiles implements FileSystem<StoreFile> {
       // The key of a file that is open may be deleted.
       const path =
         (await recallAt(revision)) ??
-        (target.kind === Kind.VALUE
-          ? await this.keys.atOrAfter(target.path, target.modRevision, recallAt)
-          : undefined);
+        (target.kind === Kind.VALUE ? await this.keys.atOrAfter(target.modRevision, recallAt) : undefined);
       if (path === undefined) throw fileError("ESTALE");
       target.path = path;
     }
     if (target.kind !== Kind.VALUE) return this.directoryAt(target);
-    const page = await this.keys.page(target.path, { revision, limit: 1 });
-    const [first] = page.entries;
-    const isCurrent = first?.modRevision === target.modRevision && this.keys.pathOf(first) === target.path;
+    const page = await this.keys.pageOfKey(target.path, revision).catch(ifTooLarge);
+    const isCurrent = page?.entries[0]?.modRevision === target.modRevision;
     // Without links it is as a file that was replaced: who has it open reads on, and Linux looks up the name again.
     const file = this.fileOf(target, target.modRevision, Number(isCurrent));
     if (isCurrent) this.seenAt.set(file.id, page.revision);
@@ -115,6 +114,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     if (directory.target.kind === Kind.PAST) return;
     const age = after === 0n ? 0 : (directory.revision + REVISIONS - Number(after / POSITIONS)) % REVISIONS;
     if (age !== 0 && (age < 0 || age >= directory.revision)) throw fileError("EBADCOOKIE");
+    if (directory.revision === EMPTY_STORE) return;
     let start: ListingStart = {
       revision: directory.revision - age,
       after: after % POSITIONS,
@@ -138,10 +138,8 @@ export class StoreFiles implements FileSystem<StoreFile> {
   async read({ id, target }: StoreFile, offset: number, count: number): Promise<Uint8Array> {
     let value = this.values.get(id);
     if (value === undefined) {
-      const entry = await this.keys.atOrAfter(
-        target.path,
-        this.seenAt.get(id) ?? target.modRevision,
-        (revision) => this.keys.entry(target.path, revision, true),
+      const entry = await this.keys.atOrAfter(this.seenAt.get(id) ?? target.modRevision, (revision) =>
+        this.keys.entry(target.path, revision, true),
       );
       if (entry?.modRevision !== target.modRevision) throw fileError("ESTALE");
       // A copy, since small buffers share their memory with others.
@@ -153,6 +151,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
 
   private async named(level: HandleTarget, revision: number, name: string): Promise<StoreFile | undefined> {
     if (name === PAST_NAME && isRoot(level)) return this.fileOf({ ...ROOT, kind: Kind.PAST }, revision);
+    if (revision === EMPTY_STORE) return undefined;
     if (name === VALUE_NAME) return this.ownValueOf(level, revision);
     const { text, hash: digits } = partOf(name);
     const partsOf = (path: string): string[] => [path.slice(level.path.length).replace(/\/$/, "")];
@@ -163,13 +162,14 @@ export class StoreFiles implements FileSystem<StoreFile> {
     if (part === undefined || part.includes(SLASH) || nameOf(part, this.keys.hashOf) !== name)
       return undefined;
     const path = level.path + part;
-    const [isLevel, entry] = await Promise.all([
+    const reading = this.keys.entry(path, revision);
+    const [isLevel] = await Promise.all([
       this.keys.hasLevel(path + SLASH, revision),
-      this.keys.entry(path, revision),
+      reading.catch(ifTooLarge),
     ]);
-    return isLevel
-      ? this.fileOf({ ...level, path: path + SLASH }, revision)
-      : entry && this.childOf(level, entry, revision);
+    if (isLevel) return this.fileOf({ ...level, path: path + SLASH }, revision);
+    const entry = await reading;
+    return entry && this.childOf(level, entry, revision);
   }
 
   private async pastAt(name: string): Promise<StoreFile | undefined> {
@@ -274,11 +274,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
 
   /** Its time is the store's revision: what clients have cached of names lasts until any key changes. */
   private async directoryAt(target: HandleTarget): Promise<StoreFile> {
-    const { revision } = await this.keys.page(target.path, {
-      revision: target.at || this.view.revision,
-      limit: 1,
-    });
-    return this.fileOf(target, revision);
+    return this.fileOf(target, await this.keys.resolve(target.at || this.view.revision));
   }
 
   private childOf({ at }: HandleTarget, entry: KvEntry, revision: number): StoreFile {
