@@ -61,6 +61,8 @@ export type NewFile =
 export interface Space {
   readonly bytes: number;
   readonly freeBytes: number;
+  /** Unused space that only root can use, in addition to `freeBytes`. Default: 0. */
+  readonly reservedBytes?: number | undefined;
   readonly files: number;
   readonly freeFiles: number;
 }

@@ -4,8 +4,9 @@ import { opendir, readlink, realpath } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { isUnderNohup } from "../base/nohup.ts";
 import { errnoOf } from "../base/system-error.ts";
+import { localRootOf } from "./adapter/adapter.ts";
 import { enableFileThreads } from "./adapter/file-threads.ts";
-import type { FileSystem } from "./file-system.ts";
+import { type FileSystem, fileError } from "./file-system.ts";
 import { escapeMountPoint, mountsStartingWith } from "./kernel-state.ts";
 import { type NfsServer, type NfsServerOptions, requireBooleans, serveNfs } from "./server.ts";
 import { ignoring } from "./status.ts";
@@ -56,7 +57,7 @@ const activeMounts = new Set<{ close(): Promise<unknown>; unmountAtExit(): void 
  *
  * In this process, a synchronous call on the mount deadlocks it, and so does starting a child whose `cwd` or program
  * is in the mount. Asynchronous calls are safe unless a custom file system needs the thread pool of Node.js.
- * @throws Error if the directory does not exist
+ * @throws Error if the directory does not exist, or if the mount would hide the exported directory
  * @throws RpcTransportError `LISTEN_FAILED` if the port is in use, for example because the mount is already
  *   being served
  */
@@ -68,6 +69,7 @@ export async function mountNfs(
   const { cacheLookups = true, ...serverOptions } = options;
   requireBooleans({ cacheLookups });
   const directory = await mountPointOf(path);
+  requireVisibleExport(files, directory);
   enableFileThreads();
   const oldPort = portMountedAt(directory);
   const given = oldPort ?? options.port;
@@ -126,6 +128,14 @@ export async function mountNfs(
   return { directory, port, command, failure, close };
 }
 
+/** The server would deadlock if it reached its own files through the mount. */
+function requireVisibleExport(files: FileSystem, directory: string): void {
+  const root = localRootOf(files);
+  if (root === undefined || !join(root, "/").startsWith(join(directory, "/"))) return;
+  const message = `mounting on ${directory} would hide the exported directory ${root}; choose another mount point`;
+  throw Object.assign(fileError("EINVAL"), { message });
+}
+
 /** Returns the reason why the existing mount cannot be reused, if there is one. The server must be running. */
 async function findMismatch(
   directory: string,
@@ -161,9 +171,21 @@ function onExit(): void {
 
 async function onSignal(signal: NodeJS.Signals): Promise<void> {
   if (signal === "SIGHUP" && IGNORES_HANG_UP) return;
-  const wouldEnd = process.listenerCount(signal) === 1;
+  const wouldEnd = process.listenerCount(signal) === 1 + signalExitListeners();
   await Promise.allSettled([...activeMounts].map(({ close }) => close()));
   if (wouldEnd) process.kill(process.pid, signal);
+}
+
+/**
+ * Counts the listeners of the widely used signal-exit package, versions 3 and 4. Like `onSignal`, they end the process
+ * only if there is no other listener, so each would leave that to the other.
+ */
+function signalExitListeners(): number {
+  const emitters: ({ count?: number } | undefined)[] = [
+    Reflect.get(process, "__signal_exit_emitter__"),
+    Reflect.get(globalThis, Symbol.for("signal-exit emitter")),
+  ];
+  return emitters.reduce((sum, emitter) => sum + (emitter?.count ?? 0), 0);
 }
 
 /** As `realpath`, but without a look at a mount that nobody serves, which would never return. */

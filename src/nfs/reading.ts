@@ -18,7 +18,7 @@ import type { User, UserMapping } from "./users.ts";
 export const TRANSFER_BYTES: number = 1024 * 1024;
 /** The most bytes in a page of a listing. */
 export const LISTING_BYTES: number = 64 * 1024;
-const UNKNOWN_SPACE = { bytes: 0, freeBytes: 0, files: 0, freeFiles: 0 };
+const UNKNOWN_SPACE = { bytes: 0, freeBytes: 0, reservedBytes: 0, files: 0, freeFiles: 0 };
 
 export function ok<Resok>(resok: Resok): { status: typeof nfs.Nfsstat3.NFS3_OK; resok: Resok } {
   return { status: nfs.Nfsstat3.NFS3_OK, resok };
@@ -74,11 +74,12 @@ export function readingHandlers(files: FileSystem, userOf: UserMapping): Partial
     fsstat: async (handle) => {
       const attributes = attributesOf(await files.find(handle));
       const space = (await files.space?.()) ?? UNKNOWN_SPACE;
-      const fbytes = BigInt(space.freeBytes);
+      const abytes = BigInt(space.freeBytes);
+      const fbytes = abytes + BigInt(space.reservedBytes ?? 0);
       const ffiles = BigInt(space.freeFiles);
       const tbytes = BigInt(space.bytes);
       const tfiles = BigInt(space.files);
-      return ok({ attributes, tbytes, fbytes, abytes: fbytes, tfiles, ffiles, afiles: ffiles, invarsec: 0 });
+      return ok({ attributes, tbytes, fbytes, abytes, tfiles, ffiles, afiles: ffiles, invarsec: 0 });
     },
     fsinfo: async (handle) => ok(infoOf(files, await files.find(handle))),
     pathconf: async (handle) =>

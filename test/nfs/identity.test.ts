@@ -116,4 +116,25 @@ test("a listing does not skip the files of a directory that moves during the cal
   assert.is(await entries.next().catch(errnoOf), "EAGAIN");
 });
 
+test("two files in memory with the same inode number never share a handle", async () => {
+  const { fs } = memfs({ "/a": "A", "/b": "B" });
+  const first = await fs.promises.lstat("/a", { bigint: true });
+  const files = await fromPromises(
+    withStats(fs.promises, ({ size }) => (Number(size) === 1 ? first : {})),
+    "/",
+  );
+  const { handle } = await at(files, "a");
+  assert.match(await at(files, "b").then(String, String), "same inode number");
+  assert.is(String(await files.read(await files.find(handle), 0, 1)), "A");
+});
+
+test("the owner of a file on disk is stored even if the root is in memory", async () => {
+  const { fs } = memfs({ "/disk": "D" });
+  const owners: number[] = [];
+  const mixed = withStats(fs.promises, ({ size }) => (Number(size) === 1 ? { dev: 1n } : {}));
+  const files = await fromPromises({ ...mixed, lchown: async (_, uid) => void owners.push(uid) }, "/");
+  await files.writer!.change(await at(files, "disk"), { uid: 1234 });
+  assert.equal(owners, [1234]);
+});
+
 test.run();

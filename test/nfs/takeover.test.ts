@@ -2,12 +2,16 @@
 import childProcess from "node:child_process";
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
+import { join } from "node:path";
 import { mock } from "node:test";
 import { memfs } from "memfs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { errnoOf } from "../../src/base/system-error.ts";
 import { fromPromises, mountNfs, type NfsMount } from "../../src/nfs/index.ts";
+import { eventually } from "../support/eventually.ts";
 import { freePorts } from "../support/free-ports.ts";
+import { testThatNeeds } from "../support/needs.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
 const STALE = "stat: Stale file handle";
@@ -16,6 +20,7 @@ const STALE = "stat: Stale file handle";
 async function takeOver(
   flags: string,
   failures: Record<string, string> = {},
+  whileMounted?: () => Promise<unknown>,
 ): Promise<NfsMount & { programs: string[] }> {
   const directory = fs.realpathSync(scratchDirectory());
   const files = await fromPromises(memfs().fs.promises, "/");
@@ -36,6 +41,7 @@ async function takeOver(
   try {
     const mount = await mountNfs(files, directory);
     const result = { ...mount, programs: [...programs] };
+    await whileMounted?.();
     await mount.close();
     return result;
   } finally {
@@ -58,5 +64,33 @@ test("a mount that cannot be replaced is reported, with the commands that replac
   assert.match(failure!, /another export.*superuser/);
   assert.match(command, /^umount .* && mount /);
 });
+
+test("a signal is raised again after unmounting if the only other listener is that of signal-exit", async () => {
+  const emitter = Symbol.for("signal-exit emitter");
+  const listeners = process.listeners("SIGTERM");
+  process.removeAllListeners("SIGTERM").once("SIGTERM", () => {});
+  Reflect.set(globalThis, emitter, { count: 1 });
+  try {
+    await takeOver("rw", {}, () => {
+      const kill = mock.method(process, "kill", () => true);
+      process.emit("SIGTERM", "SIGTERM");
+      return eventually("the signal is raised", () => kill.mock.calls[0]);
+    });
+  } finally {
+    Reflect.deleteProperty(globalThis, emitter);
+    for (const listener of listeners) process.on("SIGTERM", listener);
+  }
+});
+
+testThatNeeds(
+  process.platform === "linux" ? undefined : "requires Linux",
+  "a mount cannot hide its own export",
+  async () => {
+    const parent = scratchDirectory();
+    const exported = fs.mkdtempSync(join(parent, "export"));
+    const files = await fromPromises(fs.promises, exported);
+    for (const path of [exported, parent]) assert.is(await mountNfs(files, path).catch(errnoOf), "EINVAL");
+  },
+);
 
 test.run();

@@ -5,7 +5,7 @@ import { Identities } from "./identities.ts";
 import { Inodes, type PathFile } from "./inodes.ts";
 import { Listings } from "./listings.ts";
 import { isLocalFile } from "./local-programs.ts";
-import { correctMemfs, volumeNumberOf } from "./memfs.ts";
+import { correctMemfs, isMemoryFile, volumeNumberOf } from "./memfs.ts";
 import { Opener } from "./opener.ts";
 import { OwnerAccess } from "./owner-access.ts";
 import { BIGINT, nativeOf, type PromisesFs, textOf } from "./promises-fs.ts";
@@ -26,6 +26,8 @@ export interface FromPromisesOptions {
 /** See statfs(2). */
 const OVERLAYFS_MAGIC = 0x794c_7630;
 
+const localRoots = new WeakMap<FileSystem, string>();
+
 /**
  * Adapts a directory of any `fs.promises`-compatible object to a file system for `serveNfs` and `mountNfs`.
  * Clients see symbolic links, but the server never follows them.
@@ -44,7 +46,7 @@ export async function fromPromises(
   if (typeOf(stats) !== "directory")
     throw Object.assign(fileError("ENOTDIR"), { message: `ENOTDIR: not a directory, '${path}'` });
   const device = BigInt(stats.dev);
-  const isInMemory = device === 0n;
+  const isInMemory = isMemoryFile(stats);
   const isOverlay = Number((await fs.statfs?.(top).catch(() => undefined))?.type) === OVERLAYFS_MAGIC;
   const isLocal = !isInMemory && (await isLocalFile(top, stats));
   const baseFs = isLocal ? withFileThreads(fs) : fs;
@@ -85,19 +87,25 @@ export async function fromPromises(
           ownerAccess,
           acls,
           isLocal,
-          isInMemory,
           shouldSync: sync,
         }),
   };
+  if (isLocal) localRoots.set(files, top);
   return files;
 }
 
+/** Returns the directory of this machine that `files` exports, if `fromPromises` created it from one. */
+export function localRootOf(files: FileSystem): string | undefined {
+  return localRoots.get(files);
+}
+
 async function spaceOf(fs: PromisesFs, path: string): Promise<Space> {
-  const { bsize, blocks, bavail, files, ffree } = await fs.statfs!(path);
+  const { bsize, blocks, bavail, bfree = bavail, files, ffree } = await fs.statfs!(path);
   const bytesOf = (count: number | bigint): number => Number(count) * Number(bsize);
   return {
     bytes: bytesOf(blocks),
     freeBytes: bytesOf(bavail),
+    reservedBytes: bytesOf(bfree) - bytesOf(bavail),
     files: Number(files),
     freeFiles: Number(ffree),
   };

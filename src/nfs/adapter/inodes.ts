@@ -5,6 +5,7 @@ import { mountsStartingWith } from "../kernel-state.ts";
 import { ReadWriteLock } from "../read-write-lock.ts";
 import { ignoring } from "../status.ts";
 import { type IdentifiedFile, type Identities, type Identity, stampOf } from "./identities.ts";
+import { isMemoryFile } from "./memfs.ts";
 import { BIGINT, ifGone, namesIn, nativeOf, type PromisesFs, type PromisesStats } from "./promises-fs.ts";
 import { deviceNumbersOf, nsOf, typeOf } from "./stats.ts";
 
@@ -37,6 +38,7 @@ export type Owner = Pick<FileInfo, "uid" | "gid">;
 
 export interface PathFile extends FileInfo, IdentifiedFile {
   readonly inode: Inode;
+  readonly isInMemory: boolean;
 }
 
 /** At least this many of the most recently used files are remembered. */
@@ -115,6 +117,7 @@ export class Inodes {
     const path = pathIn(directory, name);
     const place = { parent: directory.inode, name };
     let stats = await this.fs.lstat(nativeOf(path), BIGINT);
+    if (this.mayShareNumber(stats, path)) await this.requireUniqueNumber(stats, path);
     let inode = this.recognise(stats, place);
     if (
       inode === undefined &&
@@ -124,6 +127,7 @@ export class Inodes {
       // Until the clock ticks, another process could replace the file with one that has the same identity.
       await sleep(CLOCK_TICK_MS);
       stats = await this.fs.lstat(nativeOf(path), BIGINT);
+      if (this.mayShareNumber(stats, path)) await this.requireUniqueNumber(stats, path);
       inode = this.recognise(stats, place);
     }
     return this.fileOf(inode ?? this.remember(stats, place), path, stats);
@@ -145,6 +149,20 @@ export class Inodes {
     }
     this.forget(inode.id);
     this.removed.set(inode.id, inode);
+  }
+
+  /** Volumes in memory have no device numbers, so the files of combined volumes could get the same handle. */
+  private mayShareNumber(stats: PromisesStats, path: string): boolean {
+    if (!isMemoryFile(stats) || hasHardLinks(stats)) return false;
+    const known = this.inodeOf(this.identities.idOf(stats));
+    return known !== undefined && this.pathOf(known.places[0]!) !== path;
+  }
+
+  private async requireUniqueNumber(stats: PromisesStats, path: string): Promise<void> {
+    const known = this.inodeOf(this.identities.idOf(stats))!;
+    const other = await this.atKnownPlace(known).catch(ifUnreachable);
+    if (other !== undefined && other.path !== path && !known.hasHardLinks)
+      throw new Error(`${path} and ${other.path} have the same inode number; export each volume separately`);
   }
 
   private inodeOf(id: bigint): Inode | undefined {
@@ -351,6 +369,7 @@ export class Inodes {
       ctimeNs: nsOf(stats, "c"),
       inode,
       path,
+      isInMemory: isMemoryFile(stats),
       hasFixedStamp: this.identities.hasFixedStamp(stats),
     };
   }

@@ -14,6 +14,11 @@ export function volumeNumberOf(fs: PromisesFs): bigint {
   return volumeNumbers.get(fs)!;
 }
 
+/** One `fs` object can combine files in memory with files on disk, as unionfs does. */
+export function isMemoryFile({ dev }: PromisesStats): boolean {
+  return Number(dev) === 0;
+}
+
 export function correctMemfs(fs: PromisesFs): PromisesFs {
   return {
     realpath: (path) => fs.realpath(path),
@@ -33,7 +38,10 @@ export function correctMemfs(fs: PromisesFs): PromisesFs {
     },
     // memfs has no superuser, so the server would lose access to a file that it gave away. The adapter records
     // the owner instead.
-    lchown: async (path) => restoreTimes(fs, path, await fs.lstat(path, BIGINT)),
+    async lchown(path, uid, gid) {
+      const stats = await fs.lstat(path, BIGINT);
+      await (isMemoryFile(stats) ? restoreTimes(fs, path, stats) : fs.lchown(path, uid, gid));
+    },
     lutimes: (path, atime, mtime) => fs.lutimes(path, atime, mtime),
     ...(fs.access && { access: (path, mode) => fs.access!(path, mode) }),
     ...(fs.link && { link: async (from, to) => fs.link!(from, requireUtf8(to)) }),
@@ -47,27 +55,29 @@ function requireUtf8(path: Path): string {
   return path;
 }
 
-/** memfs reports one block for every file, and size 0 for every symbolic link. */
+/** memfs reports one block for every file, and size 0 and mode 0666 for every symbolic link. */
 async function lstat(fs: PromisesFs, path: Path): Promise<PromisesStats> {
   if (typeof path !== "string") throw fileError("ENOENT");
   const stats = await fs.lstat(path, BIGINT);
-  const size =
-    typeOf(stats) === "symlink"
-      ? Buffer.byteLength(await fs.readlink(path, { encoding: "buffer" }))
-      : stats.size;
+  if (!isMemoryFile(stats)) return stats;
+  const isLink = typeOf(stats) === "symlink";
+  const mode = isLink ? Number(stats.mode) | 0o777 : stats.mode;
+  const size = isLink ? Buffer.byteLength(await fs.readlink(path, { encoding: "buffer" })) : stats.size;
   // Inheriting from the original also keeps the fields that are getters.
-  return Object.create(stats, { size: { value: size }, blocks: { value: undefined } });
+  return Object.create(stats, { mode: { value: mode }, size: { value: size }, blocks: { value: undefined } });
 }
 
 /** Sets the access and modification times to those in `stats`, which also updates the change time. */
-function restoreTimes(fs: PromisesFs, path: Path, stats: PromisesStats): Promise<void> {
-  return fs.lutimes(path, secondsOf(nsOf(stats, "a")), secondsOf(nsOf(stats, "m")));
+async function restoreTimes(fs: PromisesFs, path: Path, stats: PromisesStats): Promise<void> {
+  // unionfs has no lutimes.
+  if (isMemoryFile(stats)) await fs.lutimes?.(path, secondsOf(nsOf(stats, "a")), secondsOf(nsOf(stats, "m")));
 }
 
 /** memfs does not unlink the file that a rename replaces, and moves a symbolic link's target instead of the link. */
 async function rename(fs: PromisesFs, from: string, to: string): Promise<void> {
   const moved = await fs.lstat(from, BIGINT);
   const replaced = await fs.lstat(to, BIGINT).catch(ifGone);
+  if (!isMemoryFile(moved)) return fs.rename(from, to);
   // The rename must not fail once the replaced file is gone.
   for (const path of [from, to]) await fs.access?.(posix.dirname(path), constants.W_OK);
   if (replaced?.ino === moved.ino) return;

@@ -47,7 +47,11 @@ export interface PromisesFs {
   link?(from: Path, to: Path): Promise<void>;
   statfs?(
     path: Path,
-  ): Promise<Readonly<Record<"type" | "bsize" | "blocks" | "bavail" | "files" | "ffree", Numeric>>>;
+  ): Promise<
+    Readonly<
+      Record<"type" | "bsize" | "blocks" | "bavail" | "files" | "ffree", Numeric> & { bfree?: Numeric }
+    >
+  >;
 }
 
 export const BIGINT = { bigint: true } as const;

@@ -22,7 +22,6 @@ export interface Volume {
   readonly acls: Acls | undefined;
   /** Whether other programs can reach the files by their paths. */
   readonly isLocal: boolean;
-  readonly isInMemory: boolean;
   readonly shouldSync: boolean;
 }
 
@@ -48,7 +47,7 @@ export function writerOf(volume: Volume): FileWriter<PathFile> {
     create: (directory, name, what, attributes = {}) => create(volume, directory, name, what, attributes),
     write: (file, offset, data, isDurable) =>
       opener.using(file, "write", async (open) => {
-        requireRoom(volume, file, offset);
+        requireRoom(file, offset);
         for (let done = 0; done < data.length; )
           done += (await open.write(data, done, data.length - done, offset + done)).bytesWritten;
         if (isDurable && shouldSync) await open.sync?.();
@@ -167,12 +166,12 @@ async function rename(
 }
 
 async function setAttributes(volume: Volume, file: PathFile, changes: FileChanges): Promise<void> {
-  const { fs, inodes, opener, isInMemory } = volume;
+  const { fs, inodes, opener } = volume;
   const { size, uid = file.uid, gid = file.gid, mode, atimeNs, mtimeNs } = changes;
   const path = nativeOf(file.path);
-  requireRoom(volume, file, size ?? 0);
+  requireRoom(file, size ?? 0);
   // On disk, such a file belongs to the server's user.
-  const isLent = file.inode.owner !== undefined && !isInMemory;
+  const isLent = file.inode.owner !== undefined && !file.isInMemory;
   const keepsOwner = uid === file.uid && gid === file.gid;
   if ((changes.uid ?? changes.gid) !== undefined && !(isLent && keepsOwner))
     await setOwner(volume, file, { uid, gid });
@@ -217,25 +216,25 @@ async function setTimesToNow(fs: PromisesFs, path: string): Promise<boolean> {
   }
 }
 
-async function setOwner({ fs, inodes, isInMemory }: Volume, file: PathFile, owner: Owner): Promise<void> {
+async function setOwner({ fs, inodes }: Volume, file: PathFile, owner: Owner): Promise<void> {
   const path = nativeOf(file.path);
   // An unchanged user or group that is recorded only in memory stays there, because the server may not store it.
-  const recorded = isInMemory ? undefined : file.inode.owner;
+  const recorded = file.isInMemory ? undefined : file.inode.owner;
   const stored = recorded === undefined ? owner : await fs.lstat(path, BIGINT);
   const uid = owner.uid === recorded?.uid ? Number(stored.uid) : owner.uid;
   const gid = owner.gid === recorded?.gid ? Number(stored.gid) : owner.gid;
   await fs.lchown(path, uid, gid);
-  inodes.setOwner(file, isInMemory || uid !== owner.uid || gid !== owner.gid ? owner : undefined);
+  inodes.setOwner(file, file.isInMemory || uid !== owner.uid || gid !== owner.gid ? owner : undefined);
 }
 
-function requireRoom({ isInMemory }: Volume, file: PathFile, offset: number): void {
-  if (isInMemory && offset - file.size > HOLE_MAX_BYTES) throw fileError("EFBIG");
+function requireRoom(file: PathFile, offset: number): void {
+  if (file.isInMemory && offset - file.size > HOLE_MAX_BYTES) throw fileError("EFBIG");
 }
 
 /** Makes the attributes of files and the entries of directories durable. */
 async function syncMetadata(volume: Volume, ...files: readonly PathFile[]): Promise<void> {
-  if (!volume.shouldSync || volume.isInMemory) return;
-  for (const file of files)
+  if (!volume.shouldSync) return;
+  for (const file of files.filter(({ isInMemory }) => !isInMemory))
     await syncFileOrParent(volume, file).catch((cause) => {
       // The client gets EIO. Other statuses would imply that nothing has changed, or make the client repeat the change.
       throw new Error(`cannot sync ${file.path}: ${cause.message}`, { cause });
