@@ -109,7 +109,7 @@ export async function* listEntries(
     const isLast = next === undefined || left <= 0;
     if (entries.length > 0 || isLast) yield { entries: entries.map(ownEntry), next, revision };
     if (isLast) return;
-    asked = { ...options, from: next, revision, ...(Number.isFinite(left) && { limit: left }) };
+    asked = { ...options, from, revision, ...(Number.isFinite(left) && { limit: left }) };
   }
 }
 

@@ -48,7 +48,8 @@ async function* holders(
     if (first !== undefined && !(await isPlace(first)))
       throw new KvRefusedError("the client", KvStatus.KV_INVALID, strangerIn(span.start, first.key));
     const holder = first && { ticket: first.createRevision, value: first.value };
-    if (last === null || !isSame(last, holder)) yield holder;
+    if (last === null || !isSame(last, holder))
+      yield holder && { ...holder, value: Buffer.from(holder.value) };
     last = holder;
     // Only the first place matters: the end of any other one changes nothing.
     const watched = first === undefined ? span : { ...limits, key: first.key };

@@ -117,7 +117,7 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
     this.sessions = sessions;
     const { id: _, ...position } = ok;
     this.about = { cluster, ...position, missing: beginning.missing };
-    this.file = new SnapshotFileWriter(this.about);
+    this.file = new SnapshotFileWriter(structuredClone(this.about));
     this.beginning = beginning;
   }
 

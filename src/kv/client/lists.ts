@@ -37,14 +37,15 @@ export async function* pagesForwards(
   let left = options.limit ?? Number.POSITIVE_INFINITY;
   let page = await range(rest);
   while (true) {
-    yield page;
+    // The caller may modify the page, so the position is read from it first.
+    const { more, revision } = page;
     const last = page.pairs.at(-1);
     left -= page.pairs.length;
-    if (!page.more || last === undefined || left <= 0) return;
-    const start = keyAfter(last.key);
-    if (start.length === 0) return;
+    const start = more && last !== undefined && left > 0 ? keyAfter(last.key) : undefined;
+    yield page;
+    if (start === undefined || start.length === 0) return;
     const limit = Number.isFinite(left) ? { limit: left } : {};
-    page = await range({ ...rest, ...limit, start, revision: page.revision });
+    page = await range({ ...rest, ...limit, start, revision });
   }
 }
 

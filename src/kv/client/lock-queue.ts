@@ -15,8 +15,9 @@ import { Delivery } from "./delivery.ts";
 import { KvTakenError, KvUnavailableError } from "./errors.ts";
 import { type Held, isFresh, now, renewalTryMs } from "./keep-alive.ts";
 import type { ServerList } from "./server-list.ts";
-import type { SessionPool } from "./session-pool.ts";
+import type { SessionSource } from "./session-pool.ts";
 import { conditionOf, deleteOutcome, NO_SESSION, REFUSED, writeInSession } from "./session-writes.ts";
+import { noteCancelled } from "./watch-lines.ts";
 
 export type LockRequest = Omit<KvLockArgs, "session" | "sequence">;
 
@@ -43,7 +44,7 @@ export async function joinQueue(
   core: ClientCore,
   request: LockRequest,
   options: KvCallOptions,
-  sessions: SessionPool = core.sessions,
+  sessions: SessionSource = core.sessions,
 ): Promise<Placing> {
   const isLarge = request.value.length > CONTROL_VALUE_MAX_BYTES;
   const delivery = isLarge ? core.delivery(KV_LOCK, options) : core.controlDelivery(KV_LOCK, options);
@@ -124,6 +125,7 @@ export async function waitForTurn(
       if (tookMs < PAUSE_MS) await line.servers.pauses.wait(PAUSE_MS, signal);
     }
   } finally {
+    if (signal?.aborted) noteCancelled(line, WAIT_MS);
     connections.lockWaits.giveBack(line);
   }
 }

@@ -16,6 +16,7 @@ import {
 } from "./lock-queue.ts";
 import { KvLock, type KvLockOptions } from "./locks.ts";
 import { checkedTtl, millisecondsOf, signalOf } from "./read-arguments.ts";
+import { ReservedSession } from "./session-pool.ts";
 
 const DEFAULT_TTL_MS = 10_000;
 /** How long a cancelled caller waits until it has left the queue. After that, it leaves in the background. */
@@ -87,13 +88,15 @@ export class LockWaiter {
   private async queueUntilHeld(): Promise<KvLock> {
     const { core, request, wait } = this;
     for (;;) {
-      let since = now(core.world);
+      // A retry may get the response to the first request, so the TTL counts from here.
+      const since = now(core.world);
+      // As a new write, a retry would queue behind the entry of a request whose response was lost.
+      const session = new ReservedSession(core.sessions);
       const entry = await outlast(core, wait, () => {
         this.stop.signal.throwIfAborted();
-        since = now(core.world);
         // This call is not cancelled, because only its response names the entry that would have to be deleted.
-        return joinQueue(core, request, { timeoutMs: wait.timeoutMs });
-      });
+        return joinQueue(core, request, { timeoutMs: wait.timeoutMs }, session);
+      }).finally(() => session.release());
       if (entry === "taken") throw taken(request.name);
       const lock = entry === "lost" ? undefined : await this.holdOrLeave(entry, since);
       if (lock !== undefined) return lock;

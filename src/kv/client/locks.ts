@@ -36,6 +36,8 @@ export class KvLock {
   readonly ticket: number;
   /** The key of this holder's entry in the lock's queue. It exists as long as the lock is held. */
   readonly place: Buffer;
+  /** A copy of `place` that the caller cannot modify. */
+  private readonly ownPlace: Buffer;
   private readonly core: ClientCore;
   private readonly alive: KeepAlive;
   private released: Promise<void> | undefined;
@@ -46,8 +48,9 @@ export class KvLock {
     this.core = core;
     this.name = Buffer.from(name);
     this.place = Buffer.from(place);
+    this.ownPlace = Buffer.from(place);
     this.ticket = ticket;
-    const renewal = { place: Buffer.from(place), waitMs: 0, ttlMs: held.validMs };
+    const renewal = { place: this.ownPlace, waitMs: 0, ttlMs: held.validMs };
     this.alive = new KeepAlive(core, `the lock ${this.name}`, held, async (timeoutMs, signal) => {
       const ok = await renewPlace(core, core.connections.control, renewal, { timeoutMs, signal });
       return ok?.validMs;
@@ -113,7 +116,7 @@ export class KvLock {
     const { core } = this;
     const waitMs = this.isHeld ? core.timeoutMs : CLEANUP_WAIT_MS;
     this.alive.end();
-    const leaving = leaveQueue(core, this.place).then((deleted) => {
+    const leaving = leaveQueue(core, this.ownPlace).then((deleted) => {
       // After a slow release, the entry may have expired when the work had already finished.
       this.wasDeleted = deleted === undefined && this.leftMs > 0;
     });

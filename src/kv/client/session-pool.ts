@@ -22,6 +22,11 @@ export class WriteSession {
     this.sequence += 1;
     return this.sequence;
   }
+
+  /** Makes `nextSequence` return the last sequence again, for a retry of the same write. */
+  rewind(): void {
+    this.sequence -= 1;
+  }
 }
 
 /**
@@ -56,5 +61,45 @@ export class SessionPool {
   giveBack(session: WriteSession, takenMs: number): void {
     session.lastUsedMs = takenMs;
     this.free.push(session);
+  }
+}
+
+/** Provides the session for a write. */
+export type SessionSource = Pick<SessionPool, "take" | "draw" | "giveBack">;
+
+/** Gives all calls that retry one write the same session and sequence, so that servers recognize the retries. */
+export class ReservedSession implements SessionSource {
+  private readonly pool: SessionPool;
+  private session: WriteSession | undefined;
+  private takenMs = 0;
+  private isReusable = false;
+
+  constructor(pool: SessionPool) {
+    this.pool = pool;
+  }
+
+  take(nowMs: number): WriteSession {
+    if (this.session === undefined) {
+      this.session = this.pool.take(nowMs);
+      this.takenMs = nowMs;
+    } else {
+      this.session.rewind();
+    }
+    this.isReusable = false;
+    return this.session;
+  }
+
+  draw(): WriteSession {
+    this.session = this.pool.draw();
+    return this.session;
+  }
+
+  giveBack(): void {
+    this.isReusable = true;
+  }
+
+  /** Returns the session to the pool after the last retry. */
+  release(): void {
+    if (this.session !== undefined && this.isReusable) this.pool.giveBack(this.session, this.takenMs);
   }
 }

@@ -15,7 +15,7 @@ import type { Delivery, StatusResult } from "./delivery.ts";
 import { KvConditionsError, KvConflictError } from "./errors.ts";
 import { checkedInteger } from "./read-arguments.ts";
 import { AGAIN, type Recipient } from "./recipient.ts";
-import type { SessionPool, WriteSession } from "./session-pool.ts";
+import type { SessionSource, WriteSession } from "./session-pool.ts";
 
 /** The part of a write's arguments that makes it happen exactly once. */
 export interface SessionArgs {
@@ -36,7 +36,7 @@ export const REFUSED: unique symbol = Symbol("refused");
  * @param outcomeOf  what a result means; REFUSED: it is none of those that this write is about
  */
 export function writeInSession<Args extends SessionArgs, Res extends StatusResult, Outcome>(
-  sessions: SessionPool,
+  sessions: SessionSource,
   delivery: Delivery,
   procedure: Procedure<Args, Res>,
   args: Args,
@@ -47,7 +47,7 @@ export function writeInSession<Args extends SessionArgs, Res extends StatusResul
 
 /** Holds a session for as long as its write is under way. */
 class SessionWrite<Res extends StatusResult, Outcome> implements Recipient<SessionArgs, Res, Outcome> {
-  private readonly sessions: SessionPool;
+  private readonly sessions: SessionSource;
   private readonly delivery: Delivery;
   private readonly outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED;
   /** `begin` sets these two, so a queued write holds no session. */
@@ -56,7 +56,7 @@ class SessionWrite<Res extends StatusResult, Outcome> implements Recipient<Sessi
   private hasOutcome = false;
 
   constructor(
-    sessions: SessionPool,
+    sessions: SessionSource,
     delivery: Delivery,
     outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED,
   ) {

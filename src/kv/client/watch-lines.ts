@@ -4,6 +4,8 @@ import { SharedCalls } from "./shared-calls.ts";
 
 /** A server takes no more than 1024 calls at a time over one connection. */
 const WATCHES_MAX = 500;
+/** A cancelled call counts towards that limit until its wait ends on the server. */
+const CANCELLED_MAX = 500;
 
 export interface KvWatched {
   readonly cluster: number;
@@ -15,6 +17,20 @@ export interface WatchLine {
   readonly servers: ServerList;
   readonly calls: SharedCalls<KvWatched>;
   watches: number;
+  /** When the server will have answered each cancelled call, in ascending order. */
+  readonly cancelledUntilMs: number[];
+}
+
+/** Records that a call was cancelled, and that the server may keep it for another `waitMs`. */
+export function noteCancelled({ servers, cancelledUntilMs }: WatchLine, waitMs: number): void {
+  cancelledUntilMs.push(servers.world.nowMs() + waitMs);
+  if (cancelledUntilMs.length > CANCELLED_MAX) cancelledUntilMs.shift();
+}
+
+function hasRoom({ servers, watches, cancelledUntilMs }: WatchLine): boolean {
+  if (watches === 0) return true;
+  if (watches >= WATCHES_MAX) return false;
+  return cancelledUntilMs.length < CANCELLED_MAX || cancelledUntilMs[0]! <= servers.world.nowMs();
 }
 
 /**
@@ -35,7 +51,7 @@ export class WatchLines {
   }
 
   take(): WatchLine {
-    const line = [...this.lines].find(({ watches }) => watches < WATCHES_MAX) ?? this.open();
+    const line = [...this.lines].find(hasRoom) ?? this.open();
     // Additional lines keep their random server, which spreads the load.
     const leading = this.leading?.() ?? (this.lines.size === 1 ? this.lastUsed : undefined);
     if (line.watches === 0 && leading !== undefined) line.servers.preferSameAs(leading);
@@ -66,7 +82,12 @@ export class WatchLines {
   }
 
   private open(): WatchLine {
-    const line = { servers: this.servers.patient(), calls: new SharedCalls<KvWatched>(), watches: 0 };
+    const line = {
+      servers: this.servers.patient(),
+      calls: new SharedCalls<KvWatched>(),
+      watches: 0,
+      cancelledUntilMs: [],
+    };
     if (this.isClosed) line.servers.close();
     this.lines.add(line);
     return line;

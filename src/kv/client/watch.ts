@@ -8,7 +8,7 @@ import { leavable } from "./leavable.ts";
 import type { Outages } from "./outages.ts";
 import { boundsOf, checkedInteger, limitsOf } from "./read-arguments.ts";
 import { type KvPair, type KvRange, ownBytes } from "./results.ts";
-import type { KvWatched, WatchLine, WatchLines } from "./watch-lines.ts";
+import { type KvWatched, noteCancelled, type WatchLine, type WatchLines } from "./watch-lines.ts";
 import { parsePosition, positionText, type WatchPosition } from "./watch-position.ts";
 
 /** Selects the changes to watch. By default, all keys are watched. */
@@ -133,6 +133,9 @@ export class Watch {
         // Not `yield*`, which would take further turns for each.
         for (const batch of this.advance(await this.read(line))) yield batch;
       }
+    } catch (error) {
+      if (this.limits.signal?.aborted) noteCancelled(line, WAIT_MS);
+      throw error;
     } finally {
       this.parts.lines.giveBack(line);
     }

@@ -130,4 +130,68 @@ simulated("an expiring put that is cancelled while it creates its lease is not u
   assert.is((await failureOfClass(KvCancelledError, put)).uncertain, false);
 });
 
+simulated("modifying pages does not change where a listing continues", async ({ kv }) => {
+  await Promise.all(Array.from({ length: 1_010 }, (_, at) => kv.put(`k${at}`, "v")));
+  const counts = { pages: 0, scan: 0, entries: 0 };
+  for await (const { pairs } of kv.pages()) counts.pages += (pairs as unknown[]).splice(0).length;
+  for await (const { key } of kv.scan()) {
+    counts.scan += 1;
+    key.fill("z");
+  }
+  for await (const { entries, next } of kv.entries()) {
+    counts.entries += entries.length;
+    next?.fill("z");
+  }
+  assert.equal(counts, { pages: 1_010, scan: 1_010, entries: 1_010 });
+});
+
+simulated("modifying a holder or a lock's place affects neither holders nor release", async ({ kv }) => {
+  const lock = await kv.lock("jobs", { value: "me" });
+  const holders = kv.holders("jobs");
+  (await holders.next()).value!.value.fill("z");
+  await kv.put(lock.place, "zz");
+  assert.is(String((await holders.next()).value?.value), "zz");
+  const next = holders.next();
+  lock.place.fill("z");
+  await lock.release();
+  assert.is(await kv.count(), 0);
+  assert.equal(await next, { done: false, value: undefined });
+});
+
+simulated("throw ends an iterator that is waiting for a change", async ({ kv, sleep }) => {
+  const watch = kv.watch({ key: "quiet" });
+  const next = watch.next();
+  await sleep(500);
+  await failureOfClass(SyntaxError, watch.throw(new SyntaxError("the stream was destroyed")));
+  assert.ok((await next).done);
+});
+
+simulated(
+  "a lock whose response was lost does not queue behind its own entry",
+  async ({ cluster, kv, other, sleep }) => {
+    await (await kv.lock("jobs")).release();
+    for (const { address } of cluster.servers) cluster.network.cut(address, "program1");
+    const locking = kv.lock("jobs", { ttlMs: 120_000, waitMs: 30_000 });
+    await sleep(13_000);
+    assert.is(await other.count(), 1);
+    cluster.network.heal();
+    assert.ok((await locking).isHeld);
+    assert.is(await other.count(), 1);
+  },
+);
+
+simulated("cancelled watches do not delay a live watch", async ({ cluster, kv, sleep }) => {
+  const live = kv.watchBatches({ key: "live" });
+  await live.next();
+  for (let round = 0; round < 3; round++) {
+    const watches = Array.from({ length: 400 }, (_, at) => kv.watch({ key: `${round}/${at}` }));
+    for (const watch of watches) void watch.next();
+    await sleep(200);
+    await Promise.all(watches.map((watch) => watch.return()));
+  }
+  const startMs = cluster.clock.nowMs;
+  await Promise.all([live.next(), kv.put("live", "v")]);
+  assert.ok(cluster.clock.nowMs - startMs < 200);
+});
+
 test.run();
