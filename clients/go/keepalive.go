@@ -22,7 +22,7 @@ type kept struct {
 	ctx      context.Context
 	end      context.CancelCauseFunc
 	giveBack func(context.Context) error
-	// isReleased is true once a server has confirmed the release.
+	// isReleased is true once a server has confirmed the release, or the lease was detached.
 	isReleased atomic.Bool
 	// workDone is closed when WithLock returns. It is nil for other locks and for leases.
 	workDone <-chan struct{}

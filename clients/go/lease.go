@@ -43,7 +43,11 @@ type Lease struct {
 }
 
 // Detach stops renewing the lease without revoking it, so that another process can take over with KeepLease.
-func (l *Lease) Detach() { l.lose("it was detached") }
+// A later Release does nothing.
+func (l *Lease) Detach() {
+	l.isReleased.Store(true)
+	l.lose("it was detached")
+}
 
 // Lease creates a lease and renews it automatically until it is released. The context applies only to the creation.
 // The lease expires if it is not renewed for ttl, which must be between 2 seconds and 30 days.

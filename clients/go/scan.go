@@ -3,6 +3,7 @@ package kv
 import (
 	"context"
 	"iter"
+	"slices"
 
 	wire "sundial.example/kv/gen/kv"
 )
@@ -121,10 +122,11 @@ func (c *Client) pages(ctx context.Context, first wire.KvListArgs, outlasts bool
 			}
 			page := *res.Result.Ok
 			left -= min(left, uint32(page.Count))
+			// The caller may modify the page.
+			args.From, args.Revision = slices.Clone(page.Next), page.Revision
 			if !yield(page, nil) || len(page.Next) == 0 || first.Limit > 0 && left == 0 {
 				return
 			}
-			args.From, args.Revision = page.Next, page.Revision
 		}
 	}
 }

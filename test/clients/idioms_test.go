@@ -292,6 +292,7 @@ func TestALeaseIsHandedOverByItsID(t *testing.T) {
 	lease, err := first.Lease(ctx, time.Hour)
 	is(t, err, nil)
 	lease.Detach()
+	is(t, lease.Release(ctx), nil)
 	is(t, first.Shutdown(ctx), nil)
 	id, err := kv.ParseLeaseID(kv.LeaseID(lease.ID).String())
 	is(t, err, nil)
@@ -315,6 +316,15 @@ func TestEntriesAndHistorySpanSeveralPages(t *testing.T) {
 		_, err := client.Txn(ctx, kv.Do(kv.Add("paged", 1), kv.Put(fmt.Sprintf("paged/%04d", index), nil)))
 		return err
 	})...), nil)
+	pairs := 0
+	for page, err := range client.Pages(ctx, kv.Prefix("paged/"), kv.Limit(2000)) {
+		is(t, err, nil)
+		pairs += len(page.Pairs)
+		clear(page.Next)
+	}
+	if pairs != 1100 {
+		t.Error("modifying a page changed the number of pairs to", pairs)
+	}
 	versions := collect(t, client.History(ctx, "paged", kv.Limit(1050)))
 	if len(versions) != 1050 || string(versions[1049].Value) != "51" {
 		t.Error(len(versions), versions[len(versions)-1])

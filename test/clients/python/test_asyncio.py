@@ -167,6 +167,14 @@ class AsyncioClient(unittest.IsolatedAsyncioTestCase):
         await asyncio.to_thread(asyncio.run, self.kv.add("loops", 1))
         self.assertEqual(await self.kv.add("loops", 1), 3)
 
+    async def test_shutdown_releases_the_lock_of_an_ended_event_loop(self) -> None:
+        client = sundial.aio.Client([ADDRESS], timeout=60, try_timeout=60)
+        lock = await asyncio.to_thread(asyncio.run, client.lock("ended-loop", ttl=LONG))
+        self.assertIsNotNone(await client.get(lock.place))
+        await client.shutdown()
+        self.assertFalse(lock.held)
+        self.assertIsNone(await self.kv.get(lock.place))
+
 
 class SlowLinks(unittest.IsolatedAsyncioTestCase):
     async def test_a_fast_tcp_handshake_does_not_lower_the_round_trip_time(self) -> None:

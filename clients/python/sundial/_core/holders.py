@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 import re
 
 from .. import check
@@ -47,7 +48,7 @@ class Holders(Source[kv.KvPair | None]):
             raise refused(kv.KvStatus.KV_INVALID, f"{holder.key!r} is not an entry in a lock's queue")
         is_new = not self._has_reported or holder != self._holder
         self._has_reported = True
-        self._holder = holder
+        self._holder = copy.copy(holder)
         self._watch = Watch(self._queue if holder is None else Span.key(holder.key), page.revision + 1)
         return [holder] if is_new else []
 

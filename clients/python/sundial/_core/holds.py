@@ -138,6 +138,14 @@ class Hold(ABC):
             self._releasing = self.engine.start(cleanup_for(self.engine, self._ttl), self.send_release)
         return self._releasing
 
+    def release_through(self, engine: Engine) -> None:
+        """Releases a hold whose own event loop has stopped, unless a block is still using it."""
+        if self.time_left() == 0:
+            return
+        self._end_reason = "the client was shut down"
+        if self.is_owned and self.entered_by is None:
+            engine.start(cleanup_for(engine, self._ttl), self.send_release)
+
     async def wait_lost(self, timeout: float) -> None:
         operation = Operation(self.engine, "cleanup", timeout)
         self._waiters.add(operation.wake)
@@ -181,6 +189,8 @@ class Keeper:
         self._draining: set[Hold] = set()
         #: The holds whose own `with` block has called a shutdown.
         self._calling: set[Hold] = set()
+        #: The holds of stopped event loops, which a shutdown releases on this loop.
+        self.stranded: list[Hold] = []
         self._timer: asyncio.TimerHandle | None = None
         self._closing: asyncio.Task[None] | None = None
 
@@ -190,6 +200,9 @@ class Keeper:
         self.engine.servers.connection(self.engine.servers.preferred, "renewals")
         if self._timer is None:
             self._timer = call_later(_TICK, self._tick)
+
+    def valid_holds(self) -> list[Hold]:
+        return [hold for hold in list(self._holds) if hold.time_left() > 0]
 
     def _tick(self) -> None:
         for hold in list(self._holds):
@@ -223,6 +236,8 @@ class Keeper:
                 if hold.time_left() > 0:
                     hold.end("the client was shut down")
                     self._draining.add(hold)
+            for hold in self.stranded:
+                hold.release_through(self.engine)
             own = {hold for hold in self._draining if hold.entered_by is not None and hold.entered_by in callers}
             self._calling |= own
             # Two blocks that both shut down the client must not wait for each other.

@@ -272,14 +272,17 @@ class Client:
             raise ClosedError("the client is closed")
         loop = asyncio.get_running_loop()
         if loop not in self._keepers:
-            for other in list(self._keepers):
-                if other.is_closed():
+            for other, keeper in list(self._keepers.items()):
+                if other.is_closed() and not keeper.valid_holds():
                     self._keepers.pop(other, None)
             self._keepers[loop] = Keeper(Engine(self._cluster))
         return self._keepers[loop]
 
     async def _shut_down(self, timeout: float | None, callers: list[object]) -> None:
         limit = self._cluster.timeout if timeout is None else checked_timeout(timeout)
+        for loop, keeper in list(self._keepers.items()):
+            if not self._is_closed and not loop.is_running():
+                self._keeper().stranded.extend(keeper.valid_holds())
         await self._close_with(lambda keeper: keeper.shut_down(limit, callers))
 
     async def _close_with(self, close: Callable[[Keeper], Coroutine[Any, Any, None]]) -> None:
