@@ -26,7 +26,13 @@ export function memberAddress(text: string): string {
 
 /** Whether two results of `memberAddress` name one endpoint, as far as that is known without a DNS lookup. */
 export function isSameEndpoint(first: string, second: string): boolean {
-  const normalized = (address: string): string => address.toLowerCase().replace(/^localhost:/, "127.0.0.1:");
+  const normalized = (address: string): string =>
+    address
+      .toLowerCase()
+      .replace(/^localhost:/, "127.0.0.1:")
+      .replace(/(?<=^\[)[^%\]]+/, (host) =>
+        isIPv6(host) ? new URL(`http://[${host}]`).hostname.slice(1, -1) : host,
+      );
   return normalized(first) === normalized(second);
 }
 

@@ -1,11 +1,14 @@
 import { crc32 } from "node:zlib";
 import { DAMAGE_ADVICE, KvServerError } from "../errors.ts";
-import type { RaftCluster } from "../gen/raft.ts";
+import type { RaftCluster, RaftVersionOk } from "../gen/raft.ts";
 import type { Disk, Random } from "../ports.ts";
 import { hasLeft, memberOf, votersOf } from "./cluster.ts";
 
 const FILE = "identity.json";
 const FORMAT = 2;
+
+/** The version that each other member last reported, by server id. */
+export type PeerVersions = Readonly<Record<number, RaftVersionOk>>;
 
 /** The server and cluster that a data directory belongs to. */
 export interface Identity {
@@ -28,6 +31,8 @@ export interface Identity {
    * committed: the log may be cut after its entry. Incarnation 0: not heard of yet.
    */
   readonly cluster: RaftCluster | null;
+  /** Lets the feature level rise while a member is down. Release 0.3.0 and earlier did not record it. */
+  readonly versions?: PeerVersions;
   /** The hash, in hex, of the snapshot file that its store began with; absent: it began with nothing. */
   readonly beganWith?: string;
   /** The absolute path that `--restore` named. Release 0.3.0 and earlier did not record it. */

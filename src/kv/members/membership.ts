@@ -8,9 +8,10 @@ import {
   type RaftMember,
   type RaftSeat,
   RaftStatus,
+  type RaftVersionOk,
 } from "../gen/raft.ts";
 import { decodeConfiguration, hasLeft, memberOf } from "./cluster.ts";
-import type { Identity } from "./identity.ts";
+import type { Identity, PeerVersions } from "./identity.ts";
 
 const debug = logFor("kv:membership");
 
@@ -39,7 +40,8 @@ export class Membership {
   private readonly beganWith: Uint8Array;
   /** Called when other servers than before are members, or at other addresses. */
   onChange: () => void = () => {};
-  private readonly write: (cluster: RaftCluster) => Promise<void>;
+  private readonly write: (cluster: RaftCluster, versions: PeerVersions) => Promise<void>;
+  private versions: PeerVersions;
   /** The latest configuration that is known to be committed. */
   private committed: RaftCluster;
   /** The latest configuration in the log, unless `committed` is later. */
@@ -54,7 +56,7 @@ export class Membership {
   private hasFailed = false;
 
   /** @param write  makes what is known of the cluster durable */
-  constructor(identity: Identity, cluster: RaftCluster, write: (cluster: RaftCluster) => Promise<void>) {
+  constructor(identity: Identity, cluster: RaftCluster, write: Membership["write"]) {
     this.self = { server: identity.server, incarnation: identity.incarnation, address: identity.address };
     this.clusterId = cluster.id;
     this.beganWith = Buffer.from(identity.beganWith ?? "", "hex");
@@ -62,6 +64,7 @@ export class Membership {
     this.current = cluster;
     this.savedIndex = cluster.index;
     this.write = write;
+    this.versions = identity.versions ?? {};
   }
 
   /** By the latest configuration, committed or not. */
@@ -95,6 +98,19 @@ export class Membership {
   /** Which data directory speaks for a server; 0: it was never heard of. */
   incarnationOf(server: number): number {
     return memberOf(this.current, server)?.incarnation || memberOf(this.committed, server)?.incarnation || 0;
+  }
+
+  /** The version that a member last reported, possibly before this server was restarted. */
+  versionOf(server: number): RaftVersionOk | undefined {
+    return this.versions[server];
+  }
+
+  recordVersion(server: number, version: RaftVersionOk): void {
+    const known = this.versionOf(server);
+    if (known?.level === version.level && known.software === version.software) return;
+    const kept = Object.entries(this.versions).filter(([id]) => !hasLeft(this.committed, Number(id)));
+    this.versions = { ...Object.fromEntries(kept), [server]: version };
+    this.save();
   }
 
   /** What goes in front of every call to `to`. */
@@ -257,7 +273,7 @@ export class Membership {
     const learned = new Map(this.learning);
     const cluster = withIncarnations(this.committed, learned);
     try {
-      await this.write(cluster);
+      await this.write(cluster, this.versions);
       this.savedIndex = cluster.index;
       const isLatest = this.current === this.committed;
       this.committed = withIncarnations(this.committed, learned);

@@ -1,8 +1,8 @@
 import { SOFTWARE } from "../../base/version.ts";
-import { EntryKind, type Raft, type ServerId } from "../../raft/index.ts";
+import { EntryKind, type Raft } from "../../raft/index.ts";
 import { encodeXdr, uint32Codec } from "../../xdr/index.ts";
 import { KvServerError } from "../errors.ts";
-import type { RaftVersionOk } from "../gen/raft.ts";
+import { RaftStanding } from "../gen/raft.ts";
 import type { Membership } from "../members/membership.ts";
 import type { Clock } from "../ports.ts";
 import type { StateMachine } from "../state/state-machine.ts";
@@ -10,8 +10,7 @@ import type { StateMachine } from "../state/state-machine.ts";
 export interface FeatureLevelsParts {
   readonly raft: Pick<Raft, "role" | "leader" | "term" | "propose">;
   readonly machine: Pick<StateMachine, "featureLevel">;
-  readonly membership: Pick<Membership, "members" | "self">;
-  readonly peers: { versionOf(server: ServerId): RaftVersionOk | undefined };
+  readonly membership: Pick<Membership, "members" | "self" | "incarnationOf" | "versionOf">;
   readonly clock: Clock;
   /** Asks for a turn in which what was proposed is written and sent. */
   readonly wake: () => void;
@@ -63,19 +62,25 @@ export class FeatureLevels {
    * Why the cluster cannot go to `level`, in one line for people; undefined: this server knows of no reason.
    */
   obstacleTo(level: number): string | undefined {
-    const { raft, membership, peers, level: own } = this.parts;
+    const { raft, membership, level: own } = this.parts;
     // The leader may have met members that this server has not.
     const asked =
       raft.role === "leader"
         ? membership.members
         : membership.members.filter(({ server }) => server === raft.leader);
-    const behind = asked.flatMap(({ server, address }) => {
+    const older: string[] = [];
+    const unknown: string[] = [];
+    for (const { server, address, standing } of asked) {
+      // A server that was added but has never started is like one that joins after the level has risen.
+      if (standing !== RaftStanding.RAFT_VOTER && membership.incarnationOf(server) === 0) continue;
       const isSelf = server === membership.self.server;
-      const version = isSelf ? { software: SOFTWARE, level: own } : peers.versionOf(server);
-      if (version === undefined) return [`server ${server} (${address}) has not reported its version`];
-      return version.level < level ? [`server ${server} (${address}) runs ${version.software}`] : [];
-    });
-    return behind.length === 0 ? undefined : `${behind.join(", ")}: upgrade all servers first`;
+      const version = isSelf ? { software: SOFTWARE, level: own } : membership.versionOf(server);
+      if (version === undefined) unknown.push(`server ${server} (${address}) has not reported its version`);
+      else if (version.level < level) older.push(`server ${server} (${address}) runs ${version.software}`);
+    }
+    if (older.length > 0) return `${[...older, ...unknown].join(", ")}: upgrade all servers first`;
+    if (unknown.length > 0) return `${unknown.join(", ")}: start or remove the servers that are down`;
+    return undefined;
   }
 
   /**

@@ -415,6 +415,7 @@ export class Peer {
     if (said === undefined) return;
     this.saidVersion = said;
     this.saidOn = connection;
+    if (!this.closed) this.membership.recordVersion(this.member.server, said);
   }
 
   /**

@@ -1,6 +1,5 @@
 import type { AppendRequest, Message, ServerId, VoteRequest } from "../../raft/index.ts";
 import type { KvRoundTrip } from "../gen/kv.ts";
-import type { RaftVersionOk } from "../gen/raft.ts";
 import type { Membership } from "../members/membership.ts";
 import type { Clock, Network } from "../ports.ts";
 import { Peer, type PeerEvents } from "./peer.ts";
@@ -76,11 +75,6 @@ export class Peers {
   /** Whether a large amount of entries is on its way to any of `servers`. */
   areReceivingBulk(servers: readonly ServerId[]): boolean {
     return servers.some((server) => this.peers.get(server)?.isReceivingBulk === true);
-  }
-
-  /** See `Peer.version`. */
-  versionOf(server: ServerId): RaftVersionOk | undefined {
-    return this.peers.get(server)?.version;
   }
 
   /** See `Peer.incarnationNow`. */

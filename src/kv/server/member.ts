@@ -143,7 +143,7 @@ export class MemberNode implements KnownRights {
     this.line = line;
     this.logTime = new LogTime(clock);
     const { level = FEATURE_LEVEL } = options;
-    this.levels = new FeatureLevels({ raft, machine, membership, peers, clock, wake, level });
+    this.levels = new FeatureLevels({ raft, machine, membership, clock, wake, level });
     this.searches = new Searches(clock, requestTimeoutMs, options.searchPace);
     this.writes = this.makeWriteQueue();
     const { writes, levels, logTime, memory } = this;

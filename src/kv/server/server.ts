@@ -294,7 +294,9 @@ export class KvServer {
     const { options, opened, port } = this;
     const { onEvent } = options;
     const { log, machine } = opened;
-    const membership = new Membership(this.identity, cluster, (changed) => this.save(changed));
+    const membership = new Membership(this.identity, cluster, (changed, versions) =>
+      this.save(changed, versions),
+    );
     log.onFullChange = (full) => {
       onEvent({ kind: "shortage", of: log.shortage });
       // The disks of the others may have room; there is still some left here until one of them leads.
@@ -341,8 +343,8 @@ export class KvServer {
     this.member.start();
   }
 
-  private save(cluster: RaftCluster): Promise<void> {
-    return saveIdentity(this.watchdog.watchDisk(this.opened.disk), { ...this.identity, cluster });
+  private save(cluster: RaftCluster, versions = this.identity.versions ?? {}): Promise<void> {
+    return saveIdentity(this.watchdog.watchDisk(this.opened.disk), { ...this.identity, cluster, versions });
   }
 
   private membersChanged(cluster: RaftCluster): void {

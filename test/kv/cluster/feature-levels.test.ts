@@ -39,6 +39,16 @@ test("a server that was added hears what all others understand, and can take wha
   assert.is(added.machine.featureLevel, 2);
 });
 
+test("the level rises while a member is down, even after the others have restarted", async () => {
+  const cluster = await SimulatedCluster.start({ level: 2 });
+  await cluster.advance(1_000);
+  for (const server of cluster.servers) server.crash("process");
+  for (const id of [1, 2]) await cluster.startServer(cluster.server(id));
+  await cluster.advance(10_000);
+  assert.is(await cluster.complete(cluster.leader!.node.levels.reach(2), "an answer"), undefined);
+  assert.is(cluster.leader!.machine.featureLevel, 2);
+});
+
 test("many sessions bring the cluster to level 2, as soon as all members understand it; then there can be more", async () => {
   const archive = { pages: 100, pageBytes: 100 };
   const cluster = await SimulatedCluster.start({

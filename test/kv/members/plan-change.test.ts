@@ -150,6 +150,11 @@ test("a server that moves keeps its id and all else; two cannot be at one addres
   assert.equal(refusal(plan(update(2, "s3:9"))), [KvStatus.KV_INVALID, "s3:9 is the address of server 3"]);
 });
 
+test("another spelling of a member's IPv6 address is refused", () => {
+  const members = proposal(plan(update(3, "[fd00::9]:9")));
+  assert.is(refusal(plan(add("[fd00:0::9]:9"), members))[0], KvStatus.KV_INVALID);
+});
+
 test("another spelling of a running member's address is refused, except for that member", () => {
   const local = proposal(plan(update(3, "localhost:9")));
   for (const alias of ["127.0.0.1:9", "LocalHost:9"]) {

@@ -2,7 +2,7 @@
 
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import type { RaftVersionOk } from "../../../src/kv/gen/raft.ts";
+import { RaftStanding, type RaftVersionOk } from "../../../src/kv/gen/raft.ts";
 import { foundingCluster } from "../../../src/kv/members/cluster.ts";
 import { FeatureLevels } from "../../../src/kv/node/feature-levels.ts";
 import { openStateMachine } from "../../../src/kv/state/open-state-machine.ts";
@@ -13,6 +13,8 @@ import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { ProcessClock, SimulatedClock } from "../../support/simulated/clock.ts";
 
 const MEMBERS = [1, 2, 3].map((server) => ({ server, incarnation: server, address: `s${server}:9` }));
+/** This member must not hold up any level. */
+const NEVER_STARTED = { server: 4, incarnation: 0, address: "s4:9", standing: RaftStanding.RAFT_JOINING };
 
 /** Server 1, which understands level 3, with what others say and what is committed in the hands of the test. */
 class Bench {
@@ -46,8 +48,12 @@ class Bench {
         },
       },
       machine: this.machine,
-      membership: { members: foundingCluster(5, MEMBERS).members, self: MEMBERS[0]! },
-      peers: { versionOf: (server) => this.versions.get(server) },
+      membership: {
+        members: [...foundingCluster(5, MEMBERS).members, NEVER_STARTED],
+        self: MEMBERS[0]!,
+        incarnationOf: (server) => (server === 4 ? 0 : server),
+        versionOf: (server) => this.versions.get(server),
+      },
       clock: new ProcessClock(this.clock, 0),
       wake: () => {},
       level: 3,

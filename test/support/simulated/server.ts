@@ -237,8 +237,8 @@ export class SimulatedServer {
     const cluster = identity.cluster ?? (await this.findCluster(identity, peers, host, process))!;
     options.onOpen(this, state);
     if (identity.cluster === null) await saveIdentity(directory, { ...identity, cluster });
-    const membership = new Membership(identity, cluster, (changed) =>
-      saveIdentity(directory, { ...identity, cluster: changed }),
+    const membership = new Membership(identity, cluster, (changed, versions) =>
+      saveIdentity(directory, { ...identity, cluster: changed, versions }),
     );
     host.onHandlerError = (error) => {
       // As `KvServer` does: what is damaged stays so.
