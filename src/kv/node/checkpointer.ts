@@ -31,7 +31,7 @@ const STEADY_MS = 1_000;
 const RETRY_MS = 1_000;
 /** How much is kept in memory when checkpoints cannot be written. Beyond that, writes are refused. */
 const UNCHECKPOINTED_LIMIT_BYTES = 256 << 20;
-/** The log is cut only if this much of it is not needed any more. */
+/** The log is cut only if this much of it is not needed any more, or if the disk is full. */
 const CUT_STEP_ENTRIES = 4_096;
 /**
  * How many times longer the log may be for a server that fetches a snapshot. Otherwise that server might need
@@ -236,7 +236,8 @@ export class Checkpointer {
     const limit = Math.min(this.checkpointIndex, membership.heldIndex);
     const unneeded = Math.min(discardIndex, limit);
     const excess = Math.min(this.excessIndex(), limit);
-    if (unneeded < this.cutIndex + CUT_STEP_ENTRIES && excess <= this.cutIndex) return;
+    const stepEntries = log.full || this.outOfSpace ? 1 : CUT_STEP_ENTRIES;
+    if (unneeded < this.cutIndex + stepEntries && excess <= this.cutIndex) return;
     this.cutIndex = Math.max(unneeded, excess);
     raft.discardThrough(this.cutIndex);
     void log.discardThrough(this.cutIndex);

@@ -19,7 +19,7 @@ import { type LmdbLibrary, loadLmdb } from "./lmdb-library.ts";
 import { LmdbWriter, type OnTransaction } from "./lmdb-writer.ts";
 import { makeLmdbFile } from "./make-lmdb-file.ts";
 import { copyOf, exceedsQuota, freeBytesAt, removeCopy, syncDirectoryOf } from "./store-directory.ts";
-import { explainWriteFailure, SPARE_BYTES } from "./write-failure.ts";
+import { explainWriteFailure, requireFreeSpace, SPARE_BYTES } from "./write-failure.ts";
 
 /** How much a transaction holds at most. Handing it over blocks the event loop for 1 to 3 ms. */
 const SLICE_ITEMS = 1000;
@@ -31,6 +31,8 @@ const SLICE_RECORDS = 4000;
 const LOOSE_MIN_BYTES = 64 << 20;
 /** How much room is left for others on the disk while there are two files. */
 const COPY_SPARE_BYTES = 512 << 20;
+/** An estimate of the tree pages that a small transaction copies. */
+const TREE_BYTES = 64 << 10;
 
 const META_KEY = Buffer.from([1]);
 /** Present while the staged sessions are part of the checkpoint and not yet among the others. */
@@ -180,13 +182,9 @@ export class LmdbRecordStore implements RecordStore {
       const staged: number[] = [];
       this.scan(revision + 1, Number.MAX_SAFE_INTEGER - 1, (one) => staged.push(one) < SLICE_ITEMS);
       if (staged.length === 0) return;
-      try {
-        await this.transaction(() => {
-          for (const one of staged) this.file.records.remove(one);
-        });
-      } catch (error) {
-        throw await this.explain(error);
-      }
+      await this.transaction(() => {
+        for (const one of staged) this.file.records.remove(one);
+      });
     }
   }
 
@@ -223,7 +221,7 @@ export class LmdbRecordStore implements RecordStore {
 
   async beginCopy(): Promise<RecordCopy> {
     const { usedBytes } = sizesOf(this.file);
-    await this.requireRoomFor(usedBytes + COPY_SPARE_BYTES);
+    requireFreeSpace(this.path, usedBytes + COPY_SPARE_BYTES, await this.freeBytes());
     const copy = await this.createCopy().catch(async (error: unknown) => {
       throw await this.explain(error);
     });
@@ -385,13 +383,15 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   private async requireRoomFor(recordBytes: number): Promise<void> {
-    const needed = recordBytes + SPARE_BYTES;
     const free = await this.freeBytes();
-    if (free >= needed) return;
-    throw new CheckpointError(
-      "ENOSPC",
-      `${this.path}: a checkpoint needs ${needed} bytes, but only ${free} are free`,
-    );
+    if (free >= recordBytes + SPARE_BYTES) return;
+    const { fileBytes, usedBytes } = sizesOf(this.file);
+    if (recordBytes + TREE_BYTES > fileBytes - usedBytes) requireFreeSpace(this.path, recordBytes, free);
+    // LMDB reuses the pages that a commit has freed only after one more commit.
+    await this.transaction(() => {
+      const meta = this.meta();
+      if (meta !== undefined) this.file.meta.put(META_KEY, meta);
+    });
   }
 
   private explain(error: unknown): Promise<Error> {

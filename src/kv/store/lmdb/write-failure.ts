@@ -8,6 +8,16 @@ export const SPARE_BYTES: number = 8 << 20;
 /** A quota this close explains a failed write, because the log may have freed a segment since then. */
 const QUOTA_MARGIN_BYTES = 64 << 20;
 
+/** @throws CheckpointError `ENOSPC` if growing the file by `bytes` would leave the disk nearly full */
+export function requireFreeSpace(path: string, bytes: number, freeBytes: number): void {
+  const needed = bytes + SPARE_BYTES;
+  if (freeBytes >= needed) return;
+  throw new CheckpointError(
+    "ENOSPC",
+    `${path}: a checkpoint needs ${needed} bytes, but only ${freeBytes} are free`,
+  );
+}
+
 /**
  * LMDB reports a full disk as an I/O error when the system wrote a part; the room that is left tells them
  * apart.

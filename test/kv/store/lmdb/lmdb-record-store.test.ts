@@ -155,6 +155,25 @@ test("a checkpoint is not begun when the disk has no room for it; it works when 
     await withStore(path, async (store) => assert.is(store.revision, 100));
   }));
 
+test("on a full disk, a checkpoint uses the pages of removed records", () =>
+  withPath(async (path) => {
+    let free = 1e9;
+    const records = await LmdbRecordStore.open(path, async () => free);
+    try {
+      const store = MvccStore.open(records);
+      await store.checkpoint(POSITION, []);
+      await records.stage([{ revision: 1, item: Buffer.alloc(4 << 20) }]);
+      await records.unstage(0);
+      free = 0;
+      const before = await stat(path);
+      store.put(bytes("key"), Buffer.alloc(1_000_000));
+      await store.checkpoint(POSITION, []);
+      assert.ok((await stat(path)).size < before.size + 1_000_000);
+    } finally {
+      await records.close();
+    }
+  }));
+
 /** Returns a function that throws an error with these fields. */
 function failing(fields: object): () => never {
   return () => {
