@@ -191,7 +191,20 @@ export class Log {
    */
   hasRoomFor(dataBytes: number, entryCount: number = 1): boolean {
     if (!this.full) return true;
-    if (this.spare.isBlocked) return false;
+    return !this.spare.isBlocked && this.fitsCurrentSegment(dataBytes, entryCount);
+  }
+
+  /**
+   * Returns a promise if the entries need a segment that is still being prepared. `hasRoomFor` is reliable only
+   * after it resolves, because the disk may turn out to be full.
+   */
+  pendingRoomFor(dataBytes: number, entryCount: number): Promise<void> | undefined {
+    const { preparation } = this.spare;
+    if (preparation === undefined || this.full) return undefined;
+    return this.fitsCurrentSegment(dataBytes, entryCount) ? undefined : preparation;
+  }
+
+  private fitsCurrentSegment(dataBytes: number, entryCount: number): boolean {
     const recordBytes =
       RECORD_OVERHEAD_BYTES + dataBytes + entryCount * (ENTRY_FIXED_BYTES + XDR_PADDING_MAX);
     const reserveBytes = this.segmentBytes / RESERVE_PART;

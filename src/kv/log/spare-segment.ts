@@ -55,6 +55,11 @@ export class SpareSegment {
     return this.blocked ? "space" : this.lack;
   }
 
+  /** Resolves when the current attempt to prepare a spare has ended; undefined if there is no attempt. */
+  get preparation(): Promise<void> | undefined {
+    return this.preparing;
+  }
+
   /** A write is waiting for space although its blocks were preallocated. */
   get isBlocked(): boolean {
     return this.blocked;

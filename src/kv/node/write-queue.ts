@@ -2,6 +2,7 @@ import { PendingResult } from "../../oncrpc/pending-result.ts";
 import type { LogIndex, Raft, ServerId, Term } from "../../raft/index.ts";
 import { KV_SESSION_MIN_MS, KvStatus } from "../gen/kv.ts";
 import { LOG_ENTRY_MAX } from "../gen/log.ts";
+import type { Log } from "../log/log.ts";
 import type { Clock } from "../ports.ts";
 import type { KvCall } from "../procedures.ts";
 import { refusal, statusOfReply } from "../refusal.ts";
@@ -52,6 +53,7 @@ export interface WriteQueueOptions {
   readonly replay: (argBytes: Uint8Array, unread: UnreadResult) => Promise<WriteResult>;
   /** False: entries of this total size do not fit on the disk. */
   readonly hasRoomFor: (bytes: number, entries: number) => boolean;
+  readonly log: Pick<Log, "pendingRoomFor" | "shortage">;
   /** A client gets an answer within this time, unless bulk data is being replicated. */
   readonly requestTimeoutMs: number;
   /**
@@ -64,6 +66,9 @@ export interface WriteQueueOptions {
 const WAITING_BYTES = 64 << 20;
 /** How much longer than the request timeout a write may wait while entries cross a slow link. */
 export const TRANSFER_WAIT_MS = 30_000;
+
+const OUT_OF_FILES =
+  "the leader has too many open files; nothing was written, but reads still work; raise its limit (ulimit -n)";
 
 const asItIs = (answered: WriteAnswer): WriteAnswer => answered;
 
@@ -100,6 +105,8 @@ export class WriteQueue {
   private readonly window: ProposalWindow;
   /** Until this time, writes may exceed their deadlines by `TRANSFER_WAIT_MS`. */
   private transferEndsMs = Number.NEGATIVE_INFINITY;
+  /** Writes are waiting for the next log segment. */
+  private awaitsRoom = false;
   private stopped = false;
 
   constructor(options: WriteQueueOptions) {
@@ -216,7 +223,8 @@ export class WriteQueue {
   private expireOwn(nowMs: number): void {
     if (this.waiting.some((write) => write.deadlineMs <= nowMs)) {
       const kept = this.waiting.filter((write) => write.deadlineMs > nowMs);
-      const refuse = this.overdueIndex === 0 || this.stopped ? giveUp : giveUpBusy;
+      const isBusy = this.overdueIndex !== 0 || (this.awaitsRoom && this.options.raft.role === "leader");
+      const refuse = isBusy && !this.stopped ? giveUpBusy : giveUp;
       for (const write of this.waiting) if (write.deadlineMs <= nowMs) refuse(write);
       this.waiting = kept;
       this.waitingBytes = kept.reduce((bytes, write) => bytes + write.command.length, 0);
@@ -333,16 +341,23 @@ export class WriteQueue {
   }
 
   private proposeWaiting(): void {
-    const { raft, hasRoomFor, logTime } = this.options;
+    const { raft, hasRoomFor, log, logTime } = this.options;
     if (!hasRoomFor(this.waitingBytes, this.waiting.length)) {
-      for (const write of this.takeWaiting())
-        answer(write, refusal(uncertainOr(write, KvStatus.KV_NO_SPACE)));
+      for (const write of this.takeWaiting()) {
+        const message = log.shortage === "files" && !write.uncertain ? OUT_OF_FILES : undefined;
+        answer(write, refusal(uncertainOr(write, KvStatus.KV_NO_SPACE), message));
+      }
       return;
     }
     const nowMs = logTime.nowMs();
     if (nowMs === undefined || this.overdueIndex !== 0) return;
     const { batch, batchBytes, rest } = this.nextBatch();
     if (batch.length === 0) return;
+    const pendingRoom = log.pendingRoomFor(batchBytes, batch.length);
+    if (pendingRoom !== undefined) {
+      if (!this.awaitsRoom) void this.awaitRoom(pendingRoom);
+      return;
+    }
     for (const write of batch) stampCommand(write.command, nowMs);
     const result = raft.propose(batch.map((write) => write.command));
     // While leadership is handed over, or too much is uncommitted, they go on waiting.
@@ -355,6 +370,13 @@ export class WriteQueue {
       this.proposed.set(index++, write);
     }
     this.window.proposed(index - 1, batchBytes);
+  }
+
+  private async awaitRoom(pendingRoom: Promise<void>): Promise<void> {
+    this.awaitsRoom = true;
+    await pendingRoom;
+    this.awaitsRoom = false;
+    this.options.wake();
   }
 
   /** Selects the oldest writes that fit the window, and all renewals. */

@@ -304,7 +304,7 @@ export class MemberNode implements KnownRights {
 
   private makeWriteQueue(): WriteQueue {
     const { core: raft, line, wake, logTime, levels } = this;
-    const { clock, requestTimeoutMs, machine } = this.options;
+    const { clock, requestTimeoutMs, machine, log } = this.options;
     const hasRoomFor = (bytes: number, entries: number): boolean =>
       this.hasMajorityRoom() && this.hasRoomFor(bytes, entries);
     // These are bounded, and come one at a time.
@@ -317,7 +317,18 @@ export class MemberNode implements KnownRights {
           return { status: repeated.status, ok: repeated.ok };
         },
       );
-    return new WriteQueue({ raft, line, clock, wake, logTime, levels, hasRoomFor, replay, requestTimeoutMs });
+    return new WriteQueue({
+      raft,
+      line,
+      clock,
+      wake,
+      logTime,
+      levels,
+      hasRoomFor,
+      log,
+      replay,
+      requestTimeoutMs,
+    });
   }
 
   private makeChecks(): SelfChecks {

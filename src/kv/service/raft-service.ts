@@ -3,10 +3,11 @@ import { AcceptStat, CallRefusal } from "../../oncrpc/index.ts";
 import { encodeResult } from "../../oncrpc/late-result.ts";
 import { madeOf } from "../../oncrpc/pending-result.ts";
 import type { CallContext, Procedure } from "../../oncrpc/procedure.ts";
-import type { Raft, VoteResponse } from "../../raft/index.ts";
+import type { AppendRequest, Raft, VoteResponse } from "../../raft/index.ts";
 import type { ReadRequester } from "../../raft/read-index.ts";
 import { decodeXdr } from "../../xdr/index.ts";
 import {
+  type RaftAppendRes,
   type RaftForwardRes,
   type RaftHashesRes,
   type RaftHeader,
@@ -29,6 +30,7 @@ import { isForwarded, nameOf, PROCEDURES } from "../procedures.ts";
 import { fitting } from "../refusal.ts";
 import type { SnapshotSource } from "../snapshots/source.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import { HeldAppends } from "./held-appends.ts";
 
 export interface RaftServiceParts {
   readonly membership: Membership;
@@ -41,7 +43,7 @@ export interface RaftServiceParts {
   readonly kv: KvHandlers;
   /** False: entries of this size would not fit on the disk. */
   readonly hasRoomFor: (bytes: number, entries: number) => boolean;
-  readonly log: Pick<Log, "shortage">;
+  readonly log: Pick<Log, "shortage" | "pendingRoomFor">;
   readonly snapshots: Pick<SnapshotSource, "openFor" | "read" | "history">;
   readonly machine: Pick<StateMachine, "store" | "states">;
   readonly hashCheck: Pick<HashCheck, "confirm">;
@@ -134,6 +136,19 @@ function consensusHandlers(
         ? `server ${server} has run out of file descriptors`
         : `the disk of server ${server} is full`,
     );
+  const diskHung = (): Refused<typeof RAFT_NO_SPACE> =>
+    refused(RAFT_NO_SPACE, `the disk of server ${server} does not respond`);
+  const held = new HeldAppends(parts.log);
+  const append = (request: AppendRequest): RaftAppendRes | Promise<RaftAppendRes> => {
+    const { dataBytes, length } = request.entries;
+    // A new leader's empty entry may use the reserve for votes, because reads wait until it is committed.
+    if (dataBytes > 0 && !hasRoomFor(dataBytes, length)) return diskFull();
+    return node.request(request).then((response) => {
+      if (response.kind !== "appendResponse")
+        throw new TypeError(`unexpected ${response.kind} in response to an append`);
+      return { status: RAFT_OK, ok: response };
+    });
+  };
   const readIndexFor = async (requester: ReadRequester | undefined): Promise<RaftReadIndexRes> => {
     const index = await reads.readIndexForPeer(requester);
     return { status: RAFT_OK, ok: { confirmed: index !== null, term: raft.term, index: index ?? 0 } };
@@ -146,13 +161,10 @@ function consensusHandlers(
     ),
 
     append: forMembers(parts, (args) => {
-      const { entries } = args;
-      if (entries.length > 0 && !hasRoomFor(entries.dataBytes, entries.length)) return diskFull();
-      return node.request(fromAppendArgs(args)).then((response) => {
-        if (response.kind !== "appendResponse")
-          throw new TypeError(`unexpected ${response.kind} in response to an append`);
-        return { status: RAFT_OK, ok: response };
-      });
+      const request = fromAppendArgs(args);
+      if (request.entries.length === 0) return append(request);
+      if (held.isOverfull) return diskHung();
+      return held.hold(request.entries)?.then(() => append(request)) ?? append(request);
     }),
 
     // Two servers that are stopped at once, or whose disks are full, would hand leadership to each other for
@@ -160,8 +172,7 @@ function consensusHandlers(
     timeoutNow: forMembers(parts, ({ header: { from, to }, term }) => {
       if (node.isLeaving) return refused(RAFT_LEAVING, `server ${server} is being stopped`);
       if (!hasRoomFor(0, 1)) return diskFull();
-      if (parts.isDiskHung?.())
-        return refused(RAFT_NO_SPACE, `the disk of server ${server} does not respond`);
+      if (parts.isDiskHung?.()) return diskHung();
       node.receive({ kind: "timeoutNow", from, to, term });
       return { status: RAFT_OK };
     }),

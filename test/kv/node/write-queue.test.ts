@@ -89,6 +89,19 @@ test("a full disk: KV_NO_SPACE, and nothing is proposed", async () => {
   assert.is(bench.raft.log.length, 0);
 });
 
+test("a leader that has run out of file descriptors reports that, and not a full disk", async () => {
+  const bench = new Bench();
+  bench.raft.lead(3);
+  bench.hasRoom = false;
+  bench.log.shortage = "files";
+  const write = bench.put("a");
+  bench.queue.flush();
+  await bench.settle();
+  assert.is(statusOf(write), KvStatus.KV_NO_SPACE);
+  assert.match(JSON.stringify(write.answer), "ulimit -n");
+  assert.not.match(JSON.stringify(write.answer), "disk");
+});
+
 test("no leader in time: KV_UNAVAILABLE, since nothing was written", async () => {
   const bench = new Bench();
   const write = bench.put("a");

@@ -49,6 +49,7 @@ export class WriteQueueBench {
   };
   wakes = 0;
   hasRoom = true;
+  readonly log = { shortage: null as "files" | null, pendingRoomFor: (): undefined => undefined };
   logTimeMs = 100;
   readonly queue: WriteQueue;
 
@@ -64,6 +65,7 @@ export class WriteQueueBench {
       logTime: { nowMs: () => this.logTimeMs },
       replay: async (_argBytes, repeated) => repeated,
       hasRoomFor: () => this.hasRoom,
+      log: this.log,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       waitingBytesLimit: WAITING_BYTES_LIMIT,
     });
