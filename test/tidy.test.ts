@@ -92,6 +92,7 @@ const MAY_TOUCH_THE_WORLD: readonly string[] = [
   "src/kv/store/lmdb/lmdb-writer.ts",
   "src/kv/store/lmdb/make-lmdb-file.ts",
   "src/kv/store/lmdb/store-directory.ts",
+  "src/kv/store/lmdb/process-limits.ts",
   "src/kv/client/client-world.ts",
   "src/kv/liveness/rpc-links.ts",
   "src/kv/certs/directory.ts",

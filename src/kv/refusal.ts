@@ -36,7 +36,7 @@ export function statusText(status: KvStatus): string {
     case KvStatus.KV_TOO_LARGE:
       return "the request exceeds this server's size limit";
     case KvStatus.KV_NO_SPACE:
-      return "the disk is full; nothing was written, but reads still work; free some space on the servers' disks, or raise ulimit -n if a server logs too many open files";
+      return "the disk is full; nothing was written, but reads still work; free some space on the servers' disks, or raise their process limits (ulimit -n, -f or -v)";
     case KvStatus.KV_BUSY:
       return "too many requests are in progress; retry later";
     case KvStatus.KV_UNAVAILABLE:

@@ -84,8 +84,8 @@ export const MEMBER_BUGS: readonly PlantedBug[] = [
   {
     name: "what is new is used though a member does not understand it",
     file: "src/kv/node/feature-levels.ts",
-    find: "return version.level < level ?",
-    replace: "return false ?",
+    find: "else if (version.level < level)",
+    replace: "else if (false)",
   },
   {
     name: "a restart forgets what the cluster uses",

@@ -18,6 +18,7 @@ import { requireLmdbFile, requireLockFile } from "./lmdb-file.ts";
 import { type LmdbLibrary, loadLmdb } from "./lmdb-library.ts";
 import { LmdbWriter, type OnTransaction } from "./lmdb-writer.ts";
 import { makeLmdbFile } from "./make-lmdb-file.ts";
+import { requireWithinLimits } from "./process-limits.ts";
 import { copyOf, exceedsQuota, freeBytesAt, removeCopy, syncDirectoryOf } from "./store-directory.ts";
 import { explainWriteFailure, requireFreeSpace, SPARE_BYTES } from "./write-failure.ts";
 
@@ -384,9 +385,11 @@ export class LmdbRecordStore implements RecordStore {
 
   private async requireRoomFor(recordBytes: number): Promise<void> {
     const free = await this.freeBytes();
-    if (free >= recordBytes + SPARE_BYTES) return;
     const { fileBytes, usedBytes } = sizesOf(this.file);
-    if (recordBytes + TREE_BYTES > fileBytes - usedBytes) requireFreeSpace(this.path, recordBytes, free);
+    const mustGrow = recordBytes + TREE_BYTES > fileBytes - usedBytes;
+    if (mustGrow) requireWithinLimits(this.path, recordBytes);
+    if (free >= recordBytes + SPARE_BYTES) return;
+    if (mustGrow) requireFreeSpace(this.path, recordBytes, free);
     // LMDB reuses the pages that a commit has freed only after one more commit.
     await this.transaction(() => {
       const meta = this.meta();
