@@ -193,7 +193,7 @@ testOnSmallDisks(
     });
     assert.match(
       put.stderr,
-      /^kv_client: localhost:\d+ refused: the disk is full; nothing was written, but reads still work; free some space on the servers' disks, or raise ulimit -n if a server logs too many open files\n$/,
+      /^kv_client: localhost:\d+ refused: the disk is full; nothing was written, but reads still work; free some space on the servers' disks, or raise their process limits \(ulimit -n, -f or -v\)\n$/,
     );
     await puts.check();
     // Who is full may lack what the other two committed, or hold an entry that nobody else has room for.
