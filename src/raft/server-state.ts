@@ -135,6 +135,8 @@ export class ServerState {
 
   /** A leader was heard of within the shortest election time-out: no other server may take its place yet. */
   get hasLiveLeader(): boolean {
+    // A leader's timer runs until its next quorum check, which takes longer than that on a slow network.
+    if (this.role === "leader") return true;
     return this.leader !== 0 && this.electionElapsed < this.config.electionTicks;
   }
 

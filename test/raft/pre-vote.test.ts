@@ -109,6 +109,17 @@ test("§6, checklist 14: a leader does not step down for a candidate", () => {
   assert.equal([leader.raft.role, leader.raft.term], ["leader", 1]);
 });
 
+test("§6: on a slow network, a leader refuses votes during the whole time between its quorum checks", () => {
+  const leader = new Solo();
+  leader.becomeLeader();
+  leader.raft.setRoundTrip(3);
+  leader.tick(ELECTION_TICKS + 1);
+  leader.work();
+  assert.is(answerTo(leader, { preVote: true }).granted, false);
+  assert.is(answerTo(leader, {}).granted, false);
+  assert.is(leader.raft.role, "leader");
+});
+
 test("a leader makes way for a server that is in a later term already, or that would never follow again", () => {
   const leader = new Solo();
   leader.becomeLeader();
