@@ -169,7 +169,8 @@ export class Model {
       const { pairs, revision } = this.state;
       const lease = pairs.get(text(place))?.lease;
       if (!lease?.startsWith("p")) return refused(KvStatus.KV_GONE);
-      const [behind = ""] = within(pairs, place.subarray(0, 2 - TICKET_DIGITS), place).at(-1) ?? [];
+      const lowest = bytes(text(place).slice(0, -TICKET_DIGITS) + "0".repeat(TICKET_DIGITS - 1));
+      const [behind = ""] = within(pairs, lowest, place).at(-1) ?? [];
       const ticket = Number(bytes(lease).readBigUInt64BE(1));
       return {
         status: KV_OK,
