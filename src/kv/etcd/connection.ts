@@ -5,6 +5,7 @@ import { KvStatus } from "../gen/kv.ts";
 import type { Clock } from "../ports.ts";
 import { EtcdError, etcdErrorOf, isFromLearner, strayText } from "./errors.ts";
 import { grpc, type Method } from "./protocol.ts";
+import { ROTATING_SCHEME, ROTATION_OPTION } from "./rotating-resolver.ts";
 import { traitsOf, type VersionTraits } from "./versions.ts";
 
 /** In PEM form. */
@@ -71,7 +72,8 @@ export class EtcdConnection {
     this.url = url;
     this.clock = clock;
     this.tls = tls;
-    this.createClient = () => clientOf(url, this.tls, messageBytes);
+    let rotation = 0;
+    this.createClient = () => clientOf(url, this.tls, messageBytes, rotation++);
     this.client = this.createClient();
     this.observe(this.client);
   }
@@ -95,7 +97,7 @@ export class EtcdConnection {
     this.observe(this.client);
   }
 
-  /** Leaves a member that cannot serve. If the address is a load balancer, a new connection may reach another member. */
+  /** Leaves a member that cannot serve. A load balancer or a DNS name may lead to another member next time. */
   seekOtherMember(): void {
     const nowMs = this.clock.nowMs();
     if (nowMs < this.nextSeekMs) return;
@@ -226,9 +228,13 @@ export class EtcdConnection {
   }
 }
 
-function clientOf(url: string, { ca, cert, key }: EtcdTls, messageBytes: number): Client {
-  const options = { ...CHANNEL, "grpc.max_receive_message_length": messageBytes };
-  const target = url.replace(/^https?:\/\//, "dns:");
+function clientOf(url: string, { ca, cert, key }: EtcdTls, messageBytes: number, rotation: number): Client {
+  const options = {
+    ...CHANNEL,
+    [ROTATION_OPTION]: rotation,
+    "grpc.max_receive_message_length": messageBytes,
+  };
+  const target = url.replace(/^https?:\/\//, `${ROTATING_SCHEME}:`);
   if (url.startsWith("http:")) return new grpc.Client(target, grpc.credentials.createInsecure(), options);
   const host = new URL(url).hostname.replace(/^\[|\]$/g, "");
   const credentials = grpc.credentials.createSsl(ca, key, cert, {

@@ -1,9 +1,15 @@
 // test-mostly-waits
+import dns from "node:dns";
+import { once } from "node:events";
+import { createServer } from "node:net";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { EtcdConnection } from "../../../src/kv/etcd/connection.ts";
 import { EtcdHistory } from "../../../src/kv/etcd/history.ts";
 import { EtcdMembers } from "../../../src/kv/etcd/members.ts";
+import { MEMBER_STATUS } from "../../../src/kv/etcd/protocol.ts";
 import { WatchAnswer } from "../../../src/kv/etcd/watch-answer.ts";
+import { realClock } from "../../../src/kv/front/real-ports.ts";
 import { B, under } from "../../behaviour/caller.ts";
 import { EtcdRelay } from "../../support/etcd-relay.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -71,6 +77,34 @@ testWithEtcd(
         return answer.hasNews || undefined;
       });
     }).finally(() => proxy.close());
+  },
+);
+
+testWithEtcd(
+  "reconnecting tries other addresses of a DNS name, although the first responds",
+  {},
+  async ({ ports }) => {
+    let isReached = false;
+    const second = createServer((socket) => {
+      isReached = true;
+      socket.destroy();
+    });
+    await once(second.listen(ports[0], "127.0.0.2"), "listening");
+    const { lookup } = dns.promises;
+    const addresses = ["127.0.0.1", "127.0.0.2"].map((address) => ({ address, family: 4 }));
+    Object.assign(dns.promises, { lookup: async () => addresses });
+    const connection = new EtcdConnection(`http://localhost:${ports[0]}`, {}, realClock, 1 << 20);
+    try {
+      await eventually("the second address is tried", async () => {
+        connection.reconnect();
+        await connection.ask(MEMBER_STATUS, {}, { token: "", needsLeader: false }, 60_000);
+        return isReached || undefined;
+      });
+    } finally {
+      dns.promises.lookup = lookup;
+      connection.close();
+      second.close();
+    }
   },
 );
 
