@@ -1,4 +1,4 @@
-import { KvStatus } from "../gen/kv.ts";
+import { type KvRight, KvStatus } from "../gen/kv.ts";
 import { Access, RIGHTS_CHANGED } from "../model/access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { isAt } from "./compares.ts";
@@ -14,14 +14,17 @@ import { type EtcdParts, EtcdReader } from "./reader.ts";
  * @throws Refused (the promise)
  */
 export async function confirmRights(parts: EtcdParts, call: EtcdCall): Promise<void> {
-  const { version } = parts.rights.access;
+  const checked = parts.rights.access.all;
   await new EtcdReader(parts, call).read();
-  requireRights(parts, version);
+  requireRights(parts, checked);
 }
 
-/** @throws Refused when the gateway has heard of other rights than those of `version` */
-export function requireRights({ rights }: EtcdParts, version: number): void {
-  if (rights.access.version !== version) throw new Refused(KvStatus.KV_UNAVAILABLE, RIGHTS_CHANGED);
+/**
+ * @param checked  `Access.all` when the caller was checked; unlike a version, it cannot recur after a restore
+ * @throws Refused if the gateway has replaced its copy of the rights since then
+ */
+export function requireRights({ rights }: EtcdParts, checked: readonly KvRight[]): void {
+  if (rights.access.all !== checked) throw new Refused(KvStatus.KV_UNAVAILABLE, RIGHTS_CHANGED);
 }
 
 export function etcdAccessAnswers(parts: EtcdParts): EtcdAnswers<"access" | "whoami" | "changeAccess"> {
@@ -42,12 +45,16 @@ export function etcdAccessAnswers(parts: EtcdParts): EtcdAnswers<"access" | "who
       const result = next.change(args);
       if (result.status !== KvStatus.KV_OK) return result;
       const look = { range: { key: ACCESS_KEY } };
-      const { succeeded, responses } = await etcd.ask(call, "conditional", TXN, {
+      const request = {
         compare: [isAt(ACCESS_KEY, version)],
         success: [{ put: { key: ACCESS_KEY, value: next.save() } }, look],
         failure: [look],
-      });
-      rights.answered(responses.slice(-1), call.revision);
+      };
+      const { epoch } = rights;
+      const { succeeded, responses } = await etcd.ask(call, "conditional", TXN, request, () =>
+        requireRights(parts, all),
+      );
+      rights.answered(responses.slice(-1), call.revision, epoch);
       if (!succeeded) throw new Refused(KvStatus.KV_UNAVAILABLE, RIGHTS_CHANGED);
       return { status: KvStatus.KV_OK, rightsVersion: call.revision };
     },

@@ -68,16 +68,21 @@ export class EtcdClient {
     return new EtcdCall(this.clock, timeoutMs);
   }
 
-  /** @throws EtcdError (the promise) */
+  /**
+   * @param beforeSend  runs before each attempt, once the member has been checked for a restore; throws to give up
+   * @throws EtcdError (the promise)
+   */
   ask<Request, Response extends Done__Output>(
     call: EtcdCall,
     manner: Manner,
     method: Method<Request, Response>,
     request: Request,
+    beforeSend?: () => void,
   ): Promise<Response> {
-    return this.exchange(call, manner, (connection, envelope, timeoutMs) =>
-      connection.ask(method, request, envelope, timeoutMs),
-    );
+    return this.exchange(call, manner, (connection, envelope, timeoutMs) => {
+      beforeSend?.();
+      return connection.ask(method, request, envelope, timeoutMs);
+    });
   }
 
   /** Like `persist`, and records the header of the response. */

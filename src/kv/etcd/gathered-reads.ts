@@ -98,10 +98,12 @@ export class GatheredReads {
     serializable: boolean,
   ): Promise<ReadAnswer> {
     const { etcd, rights } = this;
+    const { epoch } = rights;
     const reading = readingOf([...ranges, ...rights.questions], serializable);
     const { header, responses } = await etcd.exchange(call, serializable ? "local" : this.manner, reading);
+    if (epoch !== rights.epoch) return this.ask(call, ranges, serializable);
     const revision = Number(header!.revision);
-    rights.answered(responses.splice(ranges.length), revision);
+    rights.answered(responses.splice(ranges.length), revision, epoch);
     return { responses, revision };
   }
 }

@@ -101,7 +101,7 @@ export class EtcdHealth {
     const { rights, watchers, lockWaiters } = this.parts;
     watchers.restored(lostRevision);
     lockWaiters.clear();
-    rights.asOf = 0;
+    rights.restored();
     this.onEvent({ kind: "etcdProblem", message: `etcd was restored or replaced: ${evidence}` });
   }
 

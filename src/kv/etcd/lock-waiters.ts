@@ -147,12 +147,12 @@ export class LockWaiters {
 
   private async renewSoon(leases: readonly string[]): Promise<number[]> {
     const { etcd, rights } = this.parts;
-    const { version } = rights.access;
+    const checked = rights.access.all;
     const call = etcd.newCall();
     await sleep(etcd.clock, RENEWAL_BATCH_MS);
     this.batch = undefined;
     await new EtcdReader(this.parts, call).read();
-    requireRights(this.parts, version);
+    requireRights(this.parts, checked);
     return keepAlive(etcd, call, leases);
   }
 

@@ -4,6 +4,7 @@ import {
   type KvLockArgs,
   type KvLockResult,
   type KvPair,
+  type KvRight,
   KvStatus,
   kvLockResultCodec,
 } from "../gen/kv.ts";
@@ -43,11 +44,11 @@ export function lockWaitAnswers(
 ): EtcdAnswers<"lockWait"> {
   return {
     async lockWait(args, call, context) {
-      const { version } = parts.rights.access;
+      const checked = parts.rights.access.all;
       let waiter = args.waitMs === 0 ? undefined : waiters.find(args.place);
       let validMs: number;
       if (waiter === undefined) {
-        const { result, lease } = await keep(parts, call, args.place, version);
+        const { result, lease } = await keep(parts, call, args.place, checked);
         if (!("ok" in result) || result.ok.held || args.waitMs === 0) return result;
         waiter = waiters.add(result.ok, lease);
         validMs = result.ok.validMs;
@@ -68,7 +69,7 @@ export function lockWaitAnswers(
         // The watch has missed a deletion, so its member or its connection hangs.
         if (!outdated.aborted) waiters.reset(lockOf(args.place));
       }
-      requireRights(parts, version);
+      requireRights(parts, checked);
       return result;
     },
   };
@@ -82,21 +83,21 @@ function placeFor(
 ): EtcdWrite<KvLockResult> {
   const queue = queueOf(name);
   requireOrdinary(queue.start);
-  const { version } = parts.rights.access;
-  const counter = counterKey(name);
+  const checked = parts.rights.access.all;
+  const counterKeys = counterKeysOf(name);
   let lease: string | undefined;
   let grantedMs: number | undefined;
   return {
     proc: KV_LOCK.proc,
     codec: kvLockResultCodec,
-    contended: [counter],
+    contended: counterKeys,
     async plan(reader) {
       const found = await reader.read([
-        { key: counter },
         { key: queue.start, rangeEnd: queue.end, limit: 1 },
+        ...counterKeys.map((key) => ({ key })),
       ]);
-      const [stored, first] = found.map((response) => pairsIn(response)[0]);
-      const counters = new Counters([counter], [stored], reader);
+      const [first, ...stored] = found.map((response) => pairsIn(response)[0]);
+      const counters = new Counters(counterKeys, stored, reader);
       const head = first && { key: first.key, isPlace: isOwnLease(first.lease, "place") };
       const refused = refusalOfPlace({ name, onlyIfFree }, head);
       if (refused !== undefined) return refused;
@@ -121,8 +122,18 @@ function placeFor(
       };
     },
     again: async (_reader, _revision, { number }) =>
-      (await keep(parts, call, placeOf(name, number + 1), version)).result,
+      (await keep(parts, call, placeOf(name, number + 1), checked)).result,
   };
+}
+
+/**
+ * Numbered keys under `NAME/` have the same form as places. A lock advances their counter as well as its own, so a
+ * concurrent lock and numbered put conflict, and the second one sees the key of the first.
+ */
+function counterKeysOf(name: Uint8Array): Buffer[] {
+  const own = counterKey(name);
+  const numbered = counterKey(Buffer.concat([name, Buffer.from("/")]));
+  return own.equals(numbered) ? [own] : [own, numbered];
 }
 
 function placeBefore(place: Uint8Array): RangeRequest {
@@ -198,10 +209,10 @@ async function keep(
   parts: EtcdParts,
   call: EtcdCall,
   place: Uint8Array,
-  rightsVersion: number,
+  checked: readonly KvRight[],
 ): Promise<Standing> {
   const { result, lease } = await standing(new EtcdReader(parts, call), place, 0);
-  requireRights(parts, rightsVersion);
+  requireRights(parts, checked);
   if (!("ok" in result)) return { result, lease };
   const [validMs = 0] = await keepAlive(parts.etcd, call, [lease]);
   return { result: validMs === 0 ? LOST : okWith({ ...result.ok, validMs }), lease };

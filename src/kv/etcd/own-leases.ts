@@ -28,8 +28,8 @@ export function ttlSeconds(ttlMs: number): number {
 
 /** A lease takes the records of sessions for this long, … */
 const USE_MS = 60_000;
-/** … or this many new sessions: etcd deletes all keys of a lease in one go. */
-const SESSIONS_MAX = 10_000;
+/** … or this many sessions: for each put, etcd checks a non-root user's permission on every key of the lease. */
+const SESSIONS_MAX = 500;
 
 export class OwnLeases {
   private readonly etcd: EtcdClient;
@@ -39,7 +39,7 @@ export class OwnLeases {
         readonly id: Promise<string>;
         readonly sinceMs: number;
         readonly sinceDayMs: number;
-        sessions: number;
+        readonly sessions: Set<string>;
       }
     | undefined;
 
@@ -62,7 +62,7 @@ export class OwnLeases {
   }
 
   /** A lease that lasts well beyond KV_SESSION_MIN_MS from now. */
-  forSession(isNew: boolean): Promise<string> {
+  forSession(recordKey: Buffer): Promise<string> {
     const { clock } = this.etcd;
     const sinceMs = clock.nowMs();
     const sinceDayMs = clock.timeOfDayMs();
@@ -71,14 +71,14 @@ export class OwnLeases {
     if (
       current === undefined ||
       Math.max(sinceMs - current.sinceMs, sinceDayMs - current.sinceDayMs) > USE_MS ||
-      current.sessions >= SESSIONS_MAX
+      current.sessions.size >= SESSIONS_MAX
     ) {
       const id = this.grant(this.etcd.newCall(), "sessions", 2 * KV_SESSION_MIN_MS);
       id.catch(() => this.forget(id));
-      current = { id, sinceMs, sinceDayMs, sessions: 0 };
+      current = { id, sinceMs, sinceDayMs, sessions: new Set() };
       this.current = current;
     }
-    if (isNew) current.sessions += 1;
+    current.sessions.add(recordKey.toString());
     return current.id;
   }
 

@@ -80,6 +80,7 @@ async function* watchAll(
     fragment,
   };
   const revisions: EtcdRevision[] = [];
+  const { epoch } = rights;
   for await (const response of connection.stream(WATCH, [{ create }], envelope, signal)) {
     if (response.compactRevision !== "0") throw compactedAt(Number(response.compactRevision));
     if (response.canceled) {
@@ -97,7 +98,8 @@ async function* watchAll(
       const kind = type === "PUT" ? KvEventKind.KV_EVENT_PUT : KvEventKind.KV_EVENT_DELETE;
       if (!isReserved(pair.key))
         revisions.at(-1)!.events.push({ kind, pair, previous: prevKv.length === 0 ? null : owned(prevKv) });
-      else if (ACCESS_KEY.equals(pair.key)) rights.learn(type === "PUT" ? pair : undefined, revision);
+      else if (ACCESS_KEY.equals(pair.key))
+        rights.watched(type === "PUT" ? pair : undefined, revision, epoch);
     }
     yield [
       revisions.splice(0, response.fragment ? revisions.length - 1 : revisions.length),

@@ -5,6 +5,9 @@ import { Access } from "../model/access.ts";
 import { ACCESS_KEY, NO_KEY } from "./keys.ts";
 import { pairsIn } from "./pair.ts";
 
+/** No key has this revision, so the next read fetches the rights, and no write succeeds until then. */
+const UNKNOWN_VERSION = 2 ** 52;
+
 /**
  * The gateway's copy of the rights in etcd. Each read also asks whether they have changed, and each write is
  * conditional on their version, so a change holds at all gateways from its revision on.
@@ -12,7 +15,9 @@ import { pairsIn } from "./pair.ts";
 export class StoredRights {
   readonly access: Access = new Access();
   /** The revision of the store for which the copy is known to be right. Answers overtake each other. */
-  asOf = 0;
+  private asOf = 0;
+  /** Increases with each restore of etcd. Responses to the requests of an earlier epoch are ignored. */
+  epoch = 0;
 
   /** They bring the value only if it is newer than the copy, or older, as after a restore of etcd. */
   get questions(): RangeRequest[] {
@@ -21,14 +26,30 @@ export class StoredRights {
     return version === 0 ? [newer] : [newer, { key: ACCESS_KEY, maxModRevision: version - 1 }];
   }
 
-  /** Takes the answers to `questions`. */
-  answered(responses: readonly ResponseOp__Output[], revision: number): void {
+  /** After a restore of etcd, the same version can stand for different rights. */
+  restored(): void {
+    const { version, all: rights } = this.access;
+    this.epoch += 1;
+    this.asOf = 0;
+    if (version !== 0)
+      this.access.restore(encodeXdr(kvAccessOkCodec, { rightsVersion: UNKNOWN_VERSION, rights }));
+  }
+
+  /** Takes the answers to the `questions` that were asked in `epoch`. */
+  answered(responses: readonly ResponseOp__Output[], revision: number, epoch: number): void {
+    if (epoch !== this.epoch) return;
     const [pair] = responses.flatMap(pairsIn);
     if (pair !== undefined || responses[0]!.range?.count === "0") this.learn(pair, revision);
+    else this.asOf = Math.max(this.asOf, revision);
+  }
+
+  /** Takes a change from a watch that started in `epoch`. Only a read can tell whether the change is an old one. */
+  watched(pair: KvPair | undefined, revision: number, epoch: number): void {
+    if (epoch === this.epoch && this.asOf !== 0) this.learn(pair, revision);
   }
 
   /** @param pair  undefined: there are no rights at that revision */
-  learn(pair: KvPair | undefined, revision: number): void {
+  private learn(pair: KvPair | undefined, revision: number): void {
     if (revision < this.asOf) return;
     this.asOf = revision;
     const rightsVersion = pair?.modRevision ?? 0;

@@ -3,7 +3,7 @@ import { type Codec, decodeXdr, encodeXdr, XdrError } from "../../xdr/index.ts";
 import { hasSession } from "../arguments.ts";
 import type { Compare, RequestOp, ResponseOp__Output, TxnResponse__Output } from "../gen/etcd.ts";
 import { type GatewayWrite, gatewayWriteCodec } from "../gen/gateway.ts";
-import { KvStatus } from "../gen/kv.ts";
+import { type KvRight, KvStatus } from "../gen/kv.ts";
 import type { KvContext } from "../handlers.ts";
 import type { Random } from "../ports.ts";
 import { OTHER_CALL, refusal } from "../refusal.ts";
@@ -78,6 +78,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
   private readonly sequence: number;
   private readonly checksum: number;
   /** Against which the caller was checked. */
+  private readonly checkedRights: readonly KvRight[];
   private readonly rightsVersion: number;
   private readonly lastMs: number;
   private readonly priority: WritePriority;
@@ -95,6 +96,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     this.key = hasSession(args) ? sessionKey(args.session) : undefined;
     this.sequence = args.sequence;
     this.checksum = crc32(argBytes, write.proc);
+    this.checkedRights = parts.rights.access.all;
     this.rightsVersion = parts.rights.access.version;
     this.lastMs = call.leftMs * LAST_SHARE;
     this.priority = new WritePriority(parts.etcd, parts.leases, call);
@@ -156,7 +158,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     if (key === undefined && plan.ops.length === 0) {
       // There is nothing to write, and read-only transactions are not safe on every version.
       await this.reader().read();
-      requireRights(this.parts, this.rightsVersion);
+      requireRights(this.parts, this.checkedRights);
       return plan.result(call.revision, []);
     }
     const compare = [
@@ -165,8 +167,9 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
       ...this.priority.guards(plan.compares, plan.ops),
     ];
     const success = [...plan.ops];
+    const { epoch } = rights;
     const failure = rights.questions.map((range) => ({ range }));
-    const lease = key && leases.forSession(sequence === 1);
+    const lease = key && leases.forSession(key);
     if (key !== undefined) {
       const value = encodeXdr(gatewayWriteCodec, {
         sequence,
@@ -184,7 +187,9 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     let response: TxnResponse__Output;
     try {
       const manner = key === undefined ? "once" : "conditional";
-      response = await etcd.ask(call, manner, TXN, { compare, success, failure });
+      response = await etcd.ask(call, manner, TXN, { compare, success, failure }, () =>
+        requireRights(this.parts, this.checkedRights),
+      );
     } catch (error) {
       if (hasCode(error, "NO_LEASE") && lease !== undefined && (await leases.isLost(call, lease)))
         return undefined;
@@ -199,8 +204,8 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     call.mayBeApplied ||= succeeded;
     if (succeeded) return plan.result(revision, responses);
     const [record] = pairsIn(key && responses.pop());
-    rights.answered(responses, revision);
-    requireRights(this.parts, this.rightsVersion);
+    rights.answered(responses, revision, epoch);
+    requireRights(this.parts, this.checkedRights);
     return key && this.recorded(record);
   }
 

@@ -93,10 +93,10 @@ export function withRights(
       if (found !== undefined) throw new CallRefusal(found, { authStat });
     };
     const read = (member: KnownRights, args: unknown, context: CallContext): unknown => {
-      const { version } = member.access;
+      const checked = member.access.all;
       const returned: unknown = handler(args, context);
       const look = (): void => {
-        if (member.access.version !== version) require(member, args, context);
+        if (member.access.all !== checked) require(member, args, context);
       };
       if (!isPromise(returned)) return seeResult(returned, look);
       return returned.then((result: unknown) => seeResult(result, look));

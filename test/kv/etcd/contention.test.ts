@@ -5,12 +5,13 @@ import * as assert from "uvu/assert";
 import { EtcdCall } from "../../../src/kv/etcd/etcd-call.ts";
 import { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
 import { LockWaiters } from "../../../src/kv/etcd/lock-waiters.ts";
+import { lockAnswers } from "../../../src/kv/etcd/locks.ts";
 import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
 import { TXN } from "../../../src/kv/etcd/protocol.ts";
 import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
 import { placeOf } from "../../../src/kv/lease.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
-import { B, firstTurn, granted, T } from "../../behaviour/caller.ts";
+import { assertStatus, B, firstTurn, granted, T } from "../../behaviour/caller.ts";
 import { eventually } from "../../support/eventually.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
 import { txnArgs } from "../../support/transactions.ts";
@@ -76,6 +77,47 @@ testWithEtcd("a waiter notices its turn while its watch is waiting for a stream"
     const { outdated } = new LockWaiters(parts).add(standing, "1");
     await etcd.ask(etcd.newCall(), "once", TXN, { success: [{ deleteRange: { key: behind } }] });
     await eventually("the waiter wakes", () => outdated.signal.aborted || undefined);
+  }),
+);
+
+testWithEtcd("a lock and a numbered put of the same name cannot overtake each other", {}, ({ urls }) =>
+  inProcess(urls, async (parts) => {
+    const { etcd, random } = parts;
+    const gateway = () => ({ ...parts, leases: new OwnLeases(etcd, random), mutex: new KeyedMutex() });
+    const context = { argBytes: B("") } as unknown as CallContext;
+    const lock = async (name: string) => {
+      const args = { name: B(name), value: B(""), ttlMs: 600_000, onlyIfFree: false, ...firstTurn() };
+      return lockAnswers(gateway(), new LockWaiters(parts)).lock(args, etcd.newCall(), context);
+    };
+    const put = async (name: string) => {
+      const args = {
+        ...txnArgs([{ ops: [{ kind: "KV_OP_PUT_NUMBERED", key: `${name}/` }] }]),
+        ...firstTurn(),
+      };
+      return transactionAnswers(gateway()).txn(args, etcd.newCall(), context);
+    };
+    const ask = etcd.ask.bind(etcd);
+    for (const [name, slow, fast] of [
+      ["a", lock, put],
+      ["b", put, lock],
+    ] as const) {
+      etcd.ask = async (call, manner, method, request) => {
+        if (manner === "conditional") {
+          etcd.ask = ask;
+          assertStatus(await fast(name), "KV_OK");
+        }
+        return ask(call, manner, method, request);
+      };
+      assertStatus(await slow(name), "KV_INVALID");
+    }
+  }),
+);
+
+testWithEtcd("at most 500 session records share a lease", {}, ({ urls }) =>
+  inProcess(urls, async ({ etcd, random }) => {
+    const leases = new OwnLeases(etcd, random);
+    const keys = numbered("session/", 1_200).flatMap((key) => [key, key]);
+    assert.is(new Set(await Promise.all(keys.map((key) => leases.forSession(B(key))))).size, 3);
   }),
 );
 

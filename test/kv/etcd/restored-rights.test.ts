@@ -1,0 +1,80 @@
+// test-mostly-waits
+/** The gateway's copy of the rights after a restore of etcd. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { Refused } from "../../../src/kv/etcd/errors.ts";
+import { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
+import { ACCESS_KEY } from "../../../src/kv/etcd/keys.ts";
+import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
+import { TXN } from "../../../src/kv/etcd/protocol.ts";
+import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
+import { KV_MAY_READ, type KvPair, kvAccessOkCodec } from "../../../src/kv/gen/kv.ts";
+import { RIGHTS_CHANGED } from "../../../src/kv/model/access.ts";
+import type { CallContext } from "../../../src/oncrpc/procedure.ts";
+import { encodeXdr } from "../../../src/xdr/index.ts";
+import { B, firstTurn, under } from "../../behaviour/caller.ts";
+import { failureOfClass } from "../../support/failure.ts";
+import { testWithEtcd } from "../../support/real-etcd.ts";
+import { txnArgs } from "../../support/transactions.ts";
+import { type InProcess, inProcess } from "./support.ts";
+
+function rightsFor(who: string, rightsVersion: number = 0): Uint8Array {
+  const rights = [{ who, denied: false, may: KV_MAY_READ, ...under("k") }];
+  return encodeXdr(kvAccessOkCodec, { rightsVersion, rights });
+}
+
+async function grantOnly({ etcd, reader }: InProcess, who: string): Promise<KvPair> {
+  await etcd.ask(etcd.newCall(), "once", TXN, {
+    success: [{ put: { key: ACCESS_KEY, value: rightsFor(who) } }],
+  });
+  return (await reader().get(ACCESS_KEY))!;
+}
+
+testWithEtcd("old changes from a watch do not reinstate revoked rights", {}, ({ urls }) =>
+  inProcess(urls, async (parts) => {
+    const { rights, reader } = parts;
+    const revoked = await grantOnly(parts, "user:bob");
+    await grantOnly(parts, "user:alice");
+    rights.restored();
+    for (const when of ["before the first read", "after it"]) {
+      rights.watched(revoked, revoked.modRevision, rights.epoch);
+      rights.watched(revoked, 1_000, rights.epoch - 1);
+      assert.is(rights.access.all[0]!.who, "user:alice", when);
+      await reader().read();
+    }
+  }),
+);
+
+testWithEtcd("calls that detect a restore do not use lost rights of the same version", {}, ({ urls }) =>
+  inProcess(urls, async (parts) => {
+    const { etcd, rights, reader, random } = parts;
+    const { modRevision } = await grantOnly(parts, "user:alice");
+    const persist = etcd.persist.bind(etcd);
+    const detectRestoreIn = (wanted: string): void => {
+      rights.access.restore(rightsFor("user:lost", modRevision));
+      etcd.persist = (call, manner, attempt) => {
+        if (manner === wanted) {
+          etcd.persist = persist;
+          rights.restored();
+        }
+        return persist(call, manner, attempt);
+      };
+    };
+    detectRestoreIn("repeatable");
+    await reader().read();
+    assert.equal([rights.access.version, rights.access.all[0]!.who], [modRevision, "user:alice"]);
+
+    detectRestoreIn("conditional");
+    const { txn } = transactionAnswers({
+      ...parts,
+      leases: new OwnLeases(etcd, random),
+      mutex: new KeyedMutex(),
+    });
+    const args = { ...txnArgs([{ ops: [{ kind: "KV_OP_PUT", key: "k" }] }]), ...firstTurn() };
+    const writing = txn(args, etcd.newCall(), { argBytes: B("") } as unknown as CallContext);
+    assert.is((await failureOfClass(Refused, Promise.resolve(writing))).message, RIGHTS_CHANGED);
+    assert.is(await reader().get(B("k")), undefined);
+  }),
+);
+
+test.run();
