@@ -1,7 +1,6 @@
 import { open as openFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import type { Database } from "lmdb";
 import { fromLatin1, toLatin1 } from "../../model/latin1.ts";
 import { viewOfPart } from "../format/byte-views.ts";
 import { CheckpointError } from "../format/errors.ts";
@@ -19,14 +18,9 @@ import { type LmdbLibrary, loadLmdb } from "./lmdb-library.ts";
 import { LmdbWriter, type OnTransaction } from "./lmdb-writer.ts";
 import { makeLmdbFile } from "./make-lmdb-file.ts";
 import { requireWithinLimits } from "./process-limits.ts";
+import { type SessionItem, SLICE_BYTES, SLICE_ITEMS, SLICE_RECORDS, sessionsAfter } from "./slices.ts";
 import { copyOf, exceedsQuota, freeBytesAt, removeCopy, syncDirectoryOf } from "./store-directory.ts";
 import { explainWriteFailure, requireFreeSpace, SPARE_BYTES } from "./write-failure.ts";
-
-/** How much a transaction holds at most. Handing it over blocks the event loop for 1 to 3 ms. */
-const SLICE_ITEMS = 1000;
-const SLICE_BYTES = 1 << 20;
-/** Records take less time each, and each transaction leaves pages of the file in the process's memory. */
-const SLICE_RECORDS = 4000;
 
 /** Smaller files are not worth the work of making them smaller. */
 const LOOSE_MIN_BYTES = 64 << 20;
@@ -333,22 +327,8 @@ export class LmdbRecordStore implements RecordStore {
     }
   }
 
-  /** The next sessions in the order of their ids; from the first on when `id` is undefined. */
-  private sliceBehind(
-    sessions: Database<Uint8Array, Uint8Array>,
-    id: Uint8Array | undefined,
-  ): { key: Uint8Array; value: Uint8Array }[] {
-    const from = id === undefined ? {} : { start: id, exclusiveStart: true };
-    return orDamaged(this.path, null, () => {
-      const slice: { key: Uint8Array; value: Uint8Array }[] = [];
-      let bytes = 0;
-      for (const session of sessions.getRange({ ...this.file.pinned, ...from, limit: SLICE_ITEMS })) {
-        slice.push(session);
-        bytes += session.value.length;
-        if (bytes >= SLICE_BYTES) break;
-      }
-      return slice;
-    });
+  private sliceBehind(sessions: LmdbEnvironment["sessions"], id: Uint8Array | undefined): SessionItem[] {
+    return orDamaged(this.path, null, () => sessionsAfter(this.file, sessions, id));
   }
 
   private hasStagedSessions(): boolean {

@@ -1,0 +1,30 @@
+/** Large reads and writes are divided into slices, so that they do not block the event loop for long. */
+import type { LmdbEnvironment } from "./lmdb-environment.ts";
+
+/** How much a transaction holds at most. Handing it over blocks the event loop for 1 to 3 ms. */
+export const SLICE_ITEMS = 1000;
+export const SLICE_BYTES: number = 1 << 20;
+/** Records take less time each, and each transaction leaves pages of the file in the process's memory. */
+export const SLICE_RECORDS = 4000;
+
+export interface SessionItem {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+/** Returns the slice of sessions that follows `id`, or the first slice if `id` is undefined. */
+export function sessionsAfter(
+  { pinned }: LmdbEnvironment,
+  sessions: LmdbEnvironment["sessions"],
+  id: Uint8Array | undefined,
+): SessionItem[] {
+  const from = id === undefined ? {} : { start: id, exclusiveStart: true };
+  const slice: SessionItem[] = [];
+  let bytes = 0;
+  for (const session of sessions.getRange({ ...pinned, ...from, limit: SLICE_ITEMS })) {
+    slice.push(session);
+    bytes += session.value.length;
+    if (bytes >= SLICE_BYTES) break;
+  }
+  return slice;
+}
