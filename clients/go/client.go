@@ -52,8 +52,9 @@ type Config struct {
 // watches and lock waits each use a separate connection.
 type Client struct {
 	*lifecycle
-	config  Config
-	servers []*liveness.Peer
+	config         Config
+	servers        []*liveness.Peer
+	resolveServers sync.Once
 	// cluster is the cluster id in the first response. An address can later belong to a different cluster.
 	cluster atomic.Uint64
 	// preferred is the index of the server that new calls try first.

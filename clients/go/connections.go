@@ -127,11 +127,19 @@ func (c *Client) startConnecting(l *link) *dialing {
 
 // dial connects and checks the server's cluster id, so that no write is sent to another cluster.
 func (c *Client) dial(server *liveness.Peer) (*liveness.Conn, error) {
+	c.resolveServers.Do(func() {
+		for _, other := range c.servers {
+			if other != server {
+				other.ResolveAhead(c.connected)
+			}
+		}
+	})
 	conn, err := server.Dial(c.connected)
 	if err != nil {
 		return nil, err
 	}
 	if _, err = c.status(conn, max(c.config.Timeout, defaultTimeout)); err != nil {
+		conn.LeaveAddress()
 		conn.Close()
 		return nil, err
 	}

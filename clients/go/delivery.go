@@ -104,6 +104,9 @@ func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], ar
 		// A single impatient caller does not prove that the server has failed.
 		if !d.hasEnded(ctx) || progress.abandon(due) {
 			c.leave(server)
+			if conn := links[server].openConn(); conn != nil && errors.Is(err, errNoResponse) {
+				conn.LeaveAddress()
+			}
 		}
 		if !d.shouldRetry(ctx, fmt.Errorf("%s: %w", c.servers[server].Address, err)) {
 			break
@@ -164,6 +167,9 @@ func attempt[Args, Res any](
 	}
 	if a.status == wire.KV_UNCERTAIN {
 		d.markUncertain()
+	}
+	if a.status == wire.KV_UNAVAILABLE || a.status == wire.KV_UNCERTAIN {
+		conn.LeaveAddress()
 	}
 	if slices.Contains(askElsewhere, a.status) || d.isUncertain && slices.Contains(unsettled, a.status) {
 		return res, a, fmt.Errorf("%w: %s", ErrUnavailable, a.message)

@@ -137,7 +137,9 @@ func startTLS(
 	if verifier, _ := readHeader(xdr.NewReader(reply)); verifier != "STARTTLS" {
 		return nil, &Error{ErrTLSFailed, false, errors.New("the server does not offer TLS")}
 	}
-	config.ServerName = cmp.Or(config.ServerName, host)
+	// Certificates do not contain the zone of a link-local address.
+	withoutZone, _, _ := strings.Cut(host, "%")
+	config.ServerName = cmp.Or(config.ServerName, withoutZone)
 	config.MinVersion, config.NextProtos = tls.VersionTLS13, []string{alpn}
 	secured := tls.Client(socket, config)
 	if err = secured.Handshake(); err == nil && secured.ConnectionState().NegotiatedProtocol != alpn {

@@ -31,6 +31,11 @@ def parse_address(address: str) -> tuple[str, int]:
     return match[1] or match[2], int(match[3] or 0)
 
 
+def without_zone(host: str) -> str:
+    """Removes the zone from a link-local address such as fe80::1%eth0. Certificates contain no zones."""
+    return host.partition("%")[0]
+
+
 def resolve(host: str, port: int) -> futures.Future[list[Target]]:
     """Looks up a host. The system's resolver has no timeout, so a name is resolved in a short-lived thread.
 

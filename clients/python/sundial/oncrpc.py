@@ -22,7 +22,7 @@ from typing import TypeVar
 from . import _rpc_messages as messages
 from . import xdr
 from ._rpc_messages import RpcError
-from ._sockets import connect_tcp, is_interruption, parse_address, resolve, time_left
+from ._sockets import connect_tcp, is_interruption, parse_address, resolve, time_left, without_zone
 
 __all__ = ["AuthSys", "Connection", "Dialer", "RpcError", "connect", "parse_address"]
 
@@ -187,7 +187,7 @@ class Connection:
         messages.require_tls_offer(reply.data, self._records)
         tls.set_alpn_protocols(["sunrpc"])
         self._socket.settimeout(time_left(deadline))
-        self._socket = secured = tls.wrap_socket(self._socket, server_hostname=host)
+        self._socket = secured = tls.wrap_socket(self._socket, server_hostname=without_zone(host))
         messages.require_tls_peer(secured, host)
 
 

@@ -39,6 +39,7 @@ export class ClientCore {
   readonly lifecycle: Lifecycle;
   /** Limits the writes with a TTL. Otherwise, a burst's leases would expire while its puts are still queued. */
   readonly expiringWrites: CallQueue;
+  private hasResolvedServers = false;
 
   constructor(options: KvClientOptions) {
     checkClientOptions(options);
@@ -58,6 +59,13 @@ export class ClientCore {
   get kept(): Set<KeepAlive> {
     return this.lifecycle.kept;
   }
+
+  /** Looks up all servers. Only holders of locks and leases do this, because a stuck lookup delays the process's exit. */
+  readonly prepareFailover = (): void => {
+    if (this.hasResolvedServers) return;
+    this.hasResolvedServers = true;
+    for (const endpoint of this.connections.data.endpoints) endpoint.resolveAhead();
+  };
 
   timeoutOf({ timeoutMs }: KvCallOptions): number {
     return timeoutMs === undefined ? this.timeoutMs : checkedTimeout(timeoutMs);

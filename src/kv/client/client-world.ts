@@ -1,6 +1,9 @@
+import { isIP } from "node:net";
 import { loadBuiltin } from "../../base/load-builtin.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
+import { avoidAddress } from "../../oncrpc/stream/address-race.ts";
 import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
+import { addressesOf, hasSeveralServers, pendingLookup } from "../../oncrpc/stream/look-up.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
 import { processClock, RpcLinks } from "../liveness/rpc-links.ts";
 import type { LivenessClock } from "../liveness/watched-link.ts";
@@ -21,6 +24,16 @@ const JUMP_MS = 50;
 export interface ServerLink extends Link {
   /** How many calls wait for their reply. */
   readonly callsInFlight: number;
+  /** The IP address and port of the latest connection. */
+  readonly peer?: string | undefined;
+}
+
+/** What the process knows about host names and their addresses. */
+interface HostNames {
+  readonly pendingLookup: typeof pendingLookup;
+  readonly hasSeveralServers: typeof hasSeveralServers;
+  readonly avoidAddress: typeof avoidAddress;
+  resolveAhead(host: string): void;
 }
 
 /** The world as a client sees it. The simulator plugs in its own, and so runs the very same client. */
@@ -43,6 +56,8 @@ export interface ClientWorld extends Pick<Clock, "nowMs" | "timeOfDayMs" | "afte
   readonly isInProcess?: boolean;
   /** The user has not chosen the timeout, so reads and writes get more time at a distant server. Default: false. */
   readonly extendsTimeouts?: boolean;
+  /** Absent if the world has no DNS. */
+  readonly names?: HostNames;
   /** From 0 to 1. */
   random(): number;
   /** `count` bytes that nobody can foresee. */
@@ -56,9 +71,15 @@ export interface ClientWorld extends Pick<Clock, "nowMs" | "timeOfDayMs" | "afte
 
 export function realWorld(transport: TransportFactory): ClientWorld {
   const links = new RpcLinks({ backoff: RECONNECT_BACKOFF });
+  // With a custom transport, the host names may have nothing to do with DNS.
+  let hasReachedPort = false;
+  const resolveAhead = (host: string): void => {
+    if (hasReachedPort && host !== "localhost" && isIP(host) === 0) addressesOf(host).catch(() => {});
+  };
   return {
     ...processClock,
     isPlain: transport === tcpTransport,
+    names: { pendingLookup, hasSeveralServers, avoidAddress, resolveAhead },
     timeOfDayMs: () => Date.now(),
     bootMs: bootClock(),
     after(delayMs, callback) {
@@ -70,7 +91,17 @@ export function realWorld(transport: TransportFactory): ClientWorld {
     link(server, onConnect) {
       const clock = this.isInProcess === true ? WITHOUT_CHECKS : processClock;
       const address = formatAddress(server.host, server.port);
-      return links.link(address, transport(server), { onConnect, onDisconnect() {} }, clock);
+      const events = {
+        onConnect(): void {
+          hasReachedPort ||= /[\d\]]:\d+$/.test(link.peer ?? "");
+          onConnect();
+        },
+        onDisconnect(): void {
+          if (link.peer !== undefined) avoidAddress(link.peer);
+        },
+      };
+      const link = links.link(address, transport(server), events, clock);
+      return link;
     },
   };
 }

@@ -9,6 +9,7 @@ import { HISTORY_COMPACTED } from "../refusal.ts";
 import { CallFailures } from "./call-failures.ts";
 import { payloadBytes } from "./call-payload.ts";
 import { QUEUE_SHARE } from "./call-queue.ts";
+import type { ServerLink } from "./client-world.ts";
 import { type DeliveryLimits, extraReadMs, extraTryMs } from "./delivery-limits.ts";
 import type { Endpoint } from "./endpoint.ts";
 import {
@@ -27,6 +28,9 @@ import {
   failureOfError,
   failureOfTimeout,
   isDenial,
+  isFinal,
+  isServerFailure,
+  LOOKUP_PENDING,
   OtherClusterError,
   type TryFailure,
 } from "./try-failure.ts";
@@ -132,19 +136,19 @@ export class Delivery implements TimeoutExtender {
         let res: Res;
         let isCalled = false;
         try {
-          if (this.mustMeet(endpoint)) await this.meet(endpoint);
+          if (this.mustMeet(endpoint)) await this.meet(endpoint, rpc);
           this.requireMemory();
           isCalled = true;
           this.uploadBytes = this.servers.queue.bytesInFlight;
           this.receivedBytes = rpc.receivedBytes;
           res = await rpc.call(procedure, args, this.callOptions());
-          this.requireCluster(endpoint, res.header.cluster);
+          this.requireCluster(endpoint, rpc, res.header.cluster);
         } catch (error) {
-          await this.moveOn(this.failureOf(error, isCalled, procedure, args));
+          await this.moveOn(rpc, this.failureOf(error, isCalled, procedure, args));
           continue;
         }
-        if (!this.isFinal(res.result.status)) {
-          await this.moveOn(failureOfAnswer(res.result));
+        if (!isFinal(res.result.status, this.mayBeApplied, this.servers.world.failsWhenBusy === true)) {
+          await this.moveOn(rpc, failureOfAnswer(res.result));
           continue;
         }
         if (this.tries > 0) this.servers.prefer(endpoint);
@@ -241,7 +245,7 @@ export class Delivery implements TimeoutExtender {
     return this.limits.isWrite && cluster !== 0 && !endpoint.hasMet(cluster);
   }
 
-  private async meet(endpoint: Endpoint): Promise<void> {
+  private async meet(endpoint: Endpoint, link: ServerLink): Promise<void> {
     // Other calls may wait for the same answer, so it cannot be cancelled.
     const cluster = endpoint.ask({ timeoutMs: MEET_TIMEOUT_MS });
     const { signal } = this.limits;
@@ -251,14 +255,14 @@ export class Delivery implements TimeoutExtender {
       throw new RpcTimeoutError(`KV_STATUS: no reply from ${endpoint.address}`, timeoutMs, false);
     }
     this.queuedMs = this.servers.world.nowMs() - this.startedMs;
-    this.requireCluster(endpoint, await cluster);
+    this.requireCluster(endpoint, link, await cluster);
   }
 
   /** @throws OtherClusterError */
-  private requireCluster(endpoint: Endpoint, cluster: number): void {
+  private requireCluster(endpoint: Endpoint, link: ServerLink, cluster: number): void {
     if (cluster === 0) return;
     if (this.servers.cluster === 0) this.servers.cluster = cluster;
-    endpoint.heardOf(cluster);
+    endpoint.heardOf(cluster, link);
     if (cluster !== this.servers.cluster) throw new OtherClusterError();
   }
 
@@ -288,22 +292,6 @@ export class Delivery implements TimeoutExtender {
   private get failures(): CallFailures {
     this.recordedFailures ??= new CallFailures(this.servers.endpoints.length);
     return this.recordedFailures;
-  }
-
-  private isFinal(status: KvStatus): boolean {
-    switch (status) {
-      case KvStatus.KV_UNAVAILABLE:
-      case KvStatus.KV_UNCERTAIN:
-        return false;
-      case KvStatus.KV_BUSY:
-        return this.servers.world.failsWhenBusy === true && !this.mayBeApplied;
-      // If one server refuses a write, another one may nevertheless have applied it before.
-      case KvStatus.KV_TOO_LARGE:
-      case KvStatus.KV_NO_SPACE:
-        return !this.mayBeApplied;
-      default:
-        return true;
-    }
   }
 
   private callOptions(): ExtendableCallOptions {
@@ -344,8 +332,9 @@ export class Delivery implements TimeoutExtender {
   }
 
   /** Turns to the next server, after a pause where it was the last of a round. */
-  private async moveOn(failure: TryFailure): Promise<void> {
-    this.failed(failure);
+  private async moveOn(link: ServerLink, failure: TryFailure): Promise<void> {
+    this.failed(this.endpoint.pendingLookup === undefined ? failure : { ...failure, reason: LOOKUP_PENDING });
+    if (isServerFailure(failure)) this.endpoint.leaveAddress(link);
     const { servers } = this;
     const remainingMs = this.remainingMs();
     // Or calls with a short time-out would never get past the servers that hang.
@@ -371,6 +360,8 @@ export class Delivery implements TimeoutExtender {
    * that may have been.
    */
   private wouldEndUncertain(remainingMs: number): boolean {
+    // Another server of the same host name may have a majority.
+    if (this.tries === 1 && this.endpoint.hasSeveralServers) return false;
     return this.limits.isWrite && !this.mayBeApplied && remainingMs < this.noMajorityMs;
   }
 

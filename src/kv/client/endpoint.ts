@@ -10,6 +10,7 @@ import { kindOf } from "./key-value-bytes.ts";
 const STALLED_MS = 500;
 /** TCP needs about eight round trips to send 1 MB after a pause, and a value crosses up to three connections. */
 const SLOW_START_ROUND_TRIPS = 24;
+const DRAIN_CHECK_MS = 250;
 
 /** One server of the cluster, and the connection to it. */
 export class Endpoint {
@@ -28,6 +29,9 @@ export class Endpoint {
   private readonly server: HostPort;
   private readonly world: ClientWorld;
   private client: ServerLink | undefined;
+  /** Links to addresses that were left. Each is closed when its calls have finished. */
+  private readonly draining = new Set<ServerLink>();
+  private isClosed = false;
 
   constructor(server: HostPort, world: ClientWorld) {
     this.address = formatAddress(server.host, server.port);
@@ -71,9 +75,9 @@ export class Endpoint {
     return this.met === cluster && this.client?.connected === true;
   }
 
-  /** Notes which cluster has answered. */
-  heardOf(cluster: number): void {
-    this.met = cluster;
+  /** Notes which cluster has answered on `link`. */
+  heardOf(cluster: number, link: ServerLink): void {
+    if (link === this.client) this.met = cluster;
   }
 
   /** Asks which cluster answers at the address; 0: none was formed yet. @throws RpcError (the promise) */
@@ -84,7 +88,38 @@ export class Endpoint {
     return this.asking;
   }
 
+  /** The DNS lookup that connecting is waiting for, if any. */
+  get pendingLookup(): Promise<unknown> | undefined {
+    return this.world.names?.pendingLookup(this.server.host);
+  }
+
+  get hasSeveralServers(): boolean {
+    return this.world.names?.hasSeveralServers(this.server.host) === true;
+  }
+
+  /** Looks up the host name now, so that a later failover to it does not depend on the name servers. */
+  resolveAhead(): void {
+    this.world.names?.resolveAhead(this.server.host);
+  }
+
+  /** Moves new calls from `link` to another server of the same host name, if any. */
+  leaveAddress(link: ServerLink): void {
+    if (this.isClosed || link !== this.client || link.peer === undefined || !this.hasSeveralServers) return;
+    this.world.names?.avoidAddress(link.peer);
+    this.client = undefined;
+    this.asking = undefined;
+    this.draining.add(link);
+    const stop = this.world.every(DRAIN_CHECK_MS, () => {
+      if (link.callsInFlight > 0) return;
+      stop();
+      link.close();
+      this.draining.delete(link);
+    });
+  }
+
   close(): void {
+    this.isClosed = true;
+    for (const link of this.draining) link.close();
     this.client?.close();
   }
 

@@ -40,6 +40,8 @@ export interface Keeping {
   readonly world: ClientWorld;
   /** Those that have not ended. */
   readonly kept: Set<KeepAlive>;
+  /** Called when renewing starts. */
+  readonly prepareFailover?: () => void;
 }
 
 /** Keeps renewing a lease or lock, and signals when it can no longer be relied on. */
@@ -64,11 +66,17 @@ export class KeepAlive {
   /**
    * @param what  for people: "the lock jobs"
    */
-  constructor({ world, kept }: Keeping, what: string, { since, validMs }: Held, renew: Renew) {
+  constructor(
+    { world, kept, prepareFailover }: Keeping,
+    what: string,
+    { since, validMs }: Held,
+    renew: Renew,
+  ) {
     this.world = world;
     this.kept = kept.add(this);
     this.what = what;
     this.renew = renew;
+    prepareFailover?.();
     this.since = since;
     this.validMs = validMs;
     checkBeforeReads(this.lost.signal, () => this.checkClock());

@@ -444,14 +444,20 @@ export class KvClient {
       options.timeoutMs ?? Math.min(this.core.tryTimeoutMs, this.core.timeoutMs),
     );
     const servers = this.core.connections.data;
-    return Promise.all(servers.endpoints.map((endpoint) => reportOf(servers, endpoint, limitMs, signal)));
+    return Promise.all(
+      servers.endpoints.map((endpoint) =>
+        reportOf(servers, endpoint, limitMs, signal, this.core.timeoutOf(options)),
+      ),
+    );
   }
 
   /** @internal Like `status`, and adds each server's log position for `kv_client status`. */
   statusWithStorage(): Promise<ServerReport[]> {
     const limitMs = Math.min(this.core.tryTimeoutMs, this.core.timeoutMs);
     const servers = this.core.connections.data;
-    return Promise.all(servers.endpoints.map((endpoint) => reportWithStorage(servers, endpoint, limitMs)));
+    return Promise.all(
+      servers.endpoints.map((endpoint) => reportWithStorage(servers, endpoint, limitMs, this.core.timeoutMs)),
+    );
   }
 
   /**

@@ -5,10 +5,14 @@ import type { Endpoint } from "./endpoint.ts";
 import { KvCancelledError, KvUnavailableError } from "./errors.ts";
 import type { KvServerReport } from "./results.ts";
 import type { ServerList } from "./server-list.ts";
-import { failureOfError } from "./try-failure.ts";
+import { settlesInTime } from "./tasks.ts";
+import { failureOfError, LOOKUP_PENDING } from "./try-failure.ts";
+
+const CLOSE_CHECK_MS = 100;
 
 /**
  * Asks one server for its own state, once.
+ * @param totalMs  the time limit including a slow DNS lookup
  * @throws KvCancelledError (the promise) when the call is taken back
  */
 export async function reportOf(
@@ -16,8 +20,10 @@ export async function reportOf(
   endpoint: Endpoint,
   timeoutMs: number,
   signal: AbortSignal | undefined,
+  totalMs: number = timeoutMs,
 ): Promise<KvServerReport> {
   const { address } = endpoint;
+  const deadlineMs = servers.world.nowMs() + totalMs;
   if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
   try {
     const timeout =
@@ -26,17 +32,38 @@ export async function reportOf(
     const res = await endpoint.rpc.call(KV_STATUS, undefined, limits);
     return { up: true, address, ...res };
   } catch (error) {
+    if (await awaitLookup(servers, endpoint, deadlineMs, signal)) {
+      const leftMs = Math.max(1, deadlineMs - servers.world.nowMs());
+      return reportOf(servers, endpoint, Math.min(timeoutMs, leftMs), signal, 0);
+    }
     if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
     if (signal?.aborted === true) throw new KvCancelledError("ABORTED", false, signal.reason);
-    const { reason, error: cause } = failureOfError(error);
+    const failure = failureOfError(error);
+    const reason = endpoint.pendingLookup === undefined ? failure.reason : LOOKUP_PENDING;
     const failures = [{ server: address, reason }];
     return {
       up: false,
       address,
       reason,
-      error: new KvUnavailableError(`${address}: ${reason}`, failures, undefined, cause),
+      error: new KvUnavailableError(`${address}: ${reason}`, failures, undefined, failure.error),
     };
   }
+}
+
+/** Returns true if a DNS lookup was delaying the connection, and has finished before the deadline. */
+async function awaitLookup(
+  servers: Pick<ServerList, "isClosed" | "world">,
+  { pendingLookup }: Endpoint,
+  deadlineMs: number,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  if (pendingLookup === undefined) return false;
+  const { world } = servers;
+  while (!servers.isClosed && signal?.aborted !== true && world.nowMs() < deadlineMs) {
+    const waitMs = Math.min(CLOSE_CHECK_MS, deadlineMs - world.nowMs());
+    if (await settlesInTime(world, pendingLookup, waitMs, signal)) return true;
+  }
+  return false;
 }
 
 /** Like `reportOf`, and adds the data directory and the round-trip times if the server can report them. */
@@ -44,8 +71,9 @@ export async function reportWithStorage(
   servers: Pick<ServerList, "isClosed" | "world">,
   endpoint: Endpoint,
   timeoutMs: number,
+  totalMs: number = timeoutMs,
 ): Promise<ServerReport> {
-  const report = await reportOf(servers, endpoint, timeoutMs, undefined);
+  const report = await reportOf(servers, endpoint, timeoutMs, undefined, totalMs);
   if (!report.up || isGateway(report)) return report;
   const [directory, network] = await Promise.all([
     endpoint.rpc.call(KV_STORAGE, undefined, { timeoutMs }).catch(() => undefined),

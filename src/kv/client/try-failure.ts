@@ -58,6 +58,8 @@ export interface TryFailure {
   readonly error: RpcError | undefined;
 }
 
+export const LOOKUP_PENDING = "the DNS lookup of the host name has not finished";
+
 export const OTHER_CLUSTER =
   "the server's cluster id has changed, for example after a restore from a backup; create a new client to use that cluster";
 
@@ -156,6 +158,26 @@ function reasonOf(error: RpcError): string {
   }
 }
 
+/**
+ * Whether a response ends the call.
+ * @param isUncertain  an earlier try may have been applied
+ */
+export function isFinal(status: KvStatus, isUncertain: boolean, failsWhenBusy: boolean): boolean {
+  switch (status) {
+    case KvStatus.KV_UNAVAILABLE:
+    case KvStatus.KV_UNCERTAIN:
+      return false;
+    case KvStatus.KV_BUSY:
+      return failsWhenBusy && !isUncertain;
+    // If one server refuses a write, another one may nevertheless have applied it before.
+    case KvStatus.KV_TOO_LARGE:
+    case KvStatus.KV_NO_SPACE:
+      return !isUncertain;
+    default:
+      return true;
+  }
+}
+
 export function failureOfAnswer(result: {
   readonly status: KvStatus;
   readonly message?: string;
@@ -163,6 +185,12 @@ export function failureOfAnswer(result: {
   const { status, message = "" } = result;
   const mayBeApplied = status === KvStatus.KV_UNCERTAIN;
   return { reason: message, mayBeApplied, isLasting: false, isPremature: false, status, error: undefined };
+}
+
+/** Whether a server accepted the call but could not complete it. */
+export function isServerFailure({ status, error, isPremature }: TryFailure): boolean {
+  if (error instanceof RpcTimeoutError) return !isPremature;
+  return status === KvStatus.KV_UNAVAILABLE || status === KvStatus.KV_UNCERTAIN;
 }
 
 /** Each reason once, after the servers that gave it. */

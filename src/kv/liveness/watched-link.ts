@@ -100,6 +100,10 @@ export class WatchedLink implements Link {
     return this.raw.traffic !== undefined;
   }
 
+  get peer(): string | undefined {
+    return this.latestTraffic?.peer;
+  }
+
   get callsInFlight(): number {
     return this.raw.callsInFlight;
   }

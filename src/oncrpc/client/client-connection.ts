@@ -32,6 +32,8 @@ export interface ClientConnectionOwner {
 
 /** What the owner of a client needs to decide whether a connection is dead. */
 export interface ConnectionTraffic {
+  /** See `ByteStream.peer`. */
+  readonly peer?: string;
   readonly receivedBytes: number;
   /** The bytes of all calls so far, including those that are still buffered. */
   readonly writtenBytes: number;
@@ -72,6 +74,10 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
     this.owner = owner;
     this.writeTimeoutMs = options.writeTimeoutMs;
     this.stream.start(this);
+  }
+
+  get peer(): string {
+    return this.stream.peer;
   }
 
   get tls(): TlsSession | undefined {

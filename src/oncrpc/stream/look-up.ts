@@ -20,6 +20,11 @@ interface Name {
   known: LookupAddress[] | undefined;
 }
 
+export interface SharedLookUp extends LookupFunction {
+  /** The state of a name that was looked up for any address family. */
+  stateOf(host: string): Readonly<Name> | undefined;
+}
+
 /**
  * Resolves names so that one stuck lookup does not block others. The system runs two lookups at a time, and
  * cannot cancel them even when the connection attempt has been abandoned. So all callers share one lookup for
@@ -27,7 +32,7 @@ interface Name {
  *
  * @param resolve  asks the system
  */
-export function sharedLookUp(resolve: Resolve, patienceMs: number = PATIENCE_MS): LookupFunction {
+export function sharedLookUp(resolve: Resolve, patienceMs: number = PATIENCE_MS): SharedLookUp {
   const names = new Map<string, Name>();
 
   const ask = (host: string, options: LookupOptions, name: Name): Promise<LookupAddress[]> =>
@@ -60,7 +65,7 @@ export function sharedLookUp(resolve: Resolve, patienceMs: number = PATIENCE_MS)
     });
   };
 
-  return (host, options, callback) => {
+  const lookUpName: LookupFunction = (host, options, callback) => {
     find(host, options).then(
       (addresses) => {
         const [first] = addresses;
@@ -70,9 +75,38 @@ export function sharedLookUp(resolve: Resolve, patienceMs: number = PATIENCE_MS)
       (error: NodeJS.ErrnoException) => callback(error, options.all === true ? [] : ""),
     );
   };
+  return Object.assign(lookUpName, { stateOf: (host: string) => names.get(`${host}/0`) });
 }
 
 /** For all connections of the program. Most go to addresses or to localhost, and need nothing of this. */
-export const lookUp: LookupFunction = sharedLookUp((host, options, callback) => {
-  void import("node:dns").then(({ lookup }) => lookup(host, options, callback));
+const lookUp = sharedLookUp((host, options, callback) => {
+  void import("node:dns")
+    .then(({ default: dns }) => {
+      // The same hints as in `net.connect`.
+      const hints = options.family === 0 && process.platform !== "win32" ? dns.ADDRCONFIG : 0;
+      dns.lookup(host, { ...options, hints }, callback);
+    })
+    .catch((error: Error) => callback(error, []));
 });
+
+/** Returns the IP addresses of a host name. Family 0 means both IPv4 and IPv6. */
+export function addressesOf(host: string, family: number = 0): Promise<string[]> {
+  return new Promise((resolve, reject) => {
+    lookUp(host, { all: true, family }, (error, found) => {
+      if (error === null) resolve((found as LookupAddress[]).map(({ address }) => address));
+      else reject(error);
+    });
+  });
+}
+
+/** The lookup that connections to `host` are waiting for, if any. */
+export function pendingLookup(host: string): Promise<unknown> | undefined {
+  const name = lookUp.stateOf(host);
+  return name?.known === undefined ? name?.asking : undefined;
+}
+
+/** One IPv4 and one IPv6 address are assumed to belong to the same server. */
+export function hasSeveralServers(host: string): boolean {
+  const known = lookUp.stateOf(host)?.known ?? [];
+  return known.length > new Set(known.map(({ family }) => family)).size;
+}

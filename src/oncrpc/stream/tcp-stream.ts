@@ -1,12 +1,12 @@
 import { isIP, type Socket } from "node:net";
-import { timerDelay } from "../../base/timer-delay.ts";
 import { formatAddress, type HostPort, plainIp } from "../address.ts";
+import { inPreferredOrder, raceAddresses } from "./address-race.ts";
 import type { ByteStream, ClientTransport } from "./byte-stream.ts";
 import { connectSocket } from "./connect-socket.ts";
 import { DuplexStream } from "./duplex-stream.ts";
 import { fromLocalPort, type LocalEnd } from "./local-end.ts";
 import { LOCALHOST } from "./localhost.ts";
-import { lookUp } from "./look-up.ts";
+import { addressesOf } from "./look-up.ts";
 
 const TIMEOUT_MS = 5_000;
 /** After this time without traffic the kernel asks whether the other machine is still there. */
@@ -36,7 +36,7 @@ export function tcpTransport(server: HostPort, local: LocalEnd = {}): ClientTran
  * Connects a socket to a server, at one of its addresses.
  *
  * @param signal  aborting it gives up
- * @param timeoutMs  when it will be given up; the first address of several has half of that. Default: 5 s
+ * @param timeoutMs  when it will be given up. Default: 5 s
  * @param sharesBuffer  see `SocketTarget`
  * @throws Error of the system, with its errno in `code`
  */
@@ -47,13 +47,19 @@ export async function connectTcp(
   sharesBuffer: boolean = false,
   local: LocalEnd = {},
 ): Promise<Socket> {
-  const autoSelectFamilyAttemptTimeout = Math.max(10, Math.floor(timerDelay(timeoutMs) / 2));
+  signal.throwIfAborted();
   const { localAddress } = local;
   const from = localAddress === undefined ? {} : { localAddress, family: isIP(localAddress) };
-  const how = { port, sharesBuffer, lookup: lookUp, autoSelectFamilyAttemptTimeout, ...from };
-  const connectTo = (to: string): Promise<Socket> =>
-    fromLocalPort(local, (localPort) => connectSocket({ host: to, localPort, ...how }, signal));
-  if (host !== "localhost") return connectTo(host);
+  const connectTo = (ip: string, attempt: AbortSignal = signal): Promise<Socket> =>
+    fromLocalPort(local, (localPort) =>
+      connectSocket({ host: ip, port, localPort, sharesBuffer, ...from }, attempt),
+    );
+  // `net.connect` treats an empty host as this machine.
+  if (!host || isIP(host) !== 0) return connectTo(host);
+  if (host !== "localhost") {
+    const lookup = addressesOf(host, from.family).then((ips) => inPreferredOrder(ips, port));
+    return raceAddresses(lookup, connectTo, signal, timeoutMs);
+  }
   const [first, second] = LOCALHOST;
   try {
     return await connectTo(first);

@@ -10,6 +10,7 @@ import { isPromise } from "../late-result.ts";
 import { DEFAULT_RECORD_LIMIT_BYTES } from "../message/record-reader.ts";
 import { RecordSearch } from "../message/record-search.ts";
 import { isReply, replyXid } from "../message/reply.ts";
+import { avoidAddress } from "../stream/address-race.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { DuplexStream } from "../stream/duplex-stream.ts";
 import type { LocalEnd } from "../stream/local-end.ts";
@@ -90,10 +91,14 @@ export function tlsTransport(server: HostPort, options: TlsClientOptions): Clien
       const socket = await connectTcp(server, signal, timeoutMs, false, options);
       onStep();
       const attempt = new TlsAttempt(socket, server.host, target, options, context);
-      const giveUp = (): void => void socket.destroy();
+      const peer = prepareTcp(socket);
+      const giveUp = (): void => {
+        avoidAddress(peer);
+        socket.destroy();
+      };
       signal.addEventListener("abort", giveUp, { once: true });
       try {
-        return await attempt.run(sendsProbe, onStep);
+        return await attempt.run(peer, sendsProbe, onStep);
       } catch (error) {
         socket.destroy();
         if (signal.aborted) throw signal.reason;
@@ -130,8 +135,7 @@ class TlsAttempt {
     socket.on("error", () => {});
   }
 
-  async run(sendsProbe: boolean, onStep: () => void): Promise<ByteStream> {
-    const peer = prepareTcp(this.socket);
+  async run(peer: string, sendsProbe: boolean, onStep: () => void): Promise<ByteStream> {
     const refusal = sendsProbe ? await this.probe() : undefined;
     if (refusal === undefined) {
       if (sendsProbe) onStep();

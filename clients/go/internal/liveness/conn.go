@@ -41,15 +41,35 @@ type Conn struct {
 
 	callsInFlight atomic.Int32
 	isPinging     atomic.Bool
+	isDraining    atomic.Bool
 	// The server is known to have read this many bytes.
 	confirmedBytes atomic.Int64
 }
 
 // IsOpen reports whether the connection can still be used.
-func (c *Conn) IsOpen() bool { return c.rpc.IsOpen() && c.socket.open.Err() == nil }
+func (c *Conn) IsOpen() bool {
+	return !c.isDraining.Load() && c.rpc.IsOpen() && c.socket.open.Err() == nil
+}
 
 // Close closes the connection. Its calls fail.
 func (c *Conn) Close() { c.rpc.Close() }
+
+// LeaveAddress moves new calls to another server of the same host name, if any. Calls in flight can still finish.
+func (c *Conn) LeaveAddress() {
+	if !c.peer.host.HasSeveralServers() || c.isDraining.Load() {
+		return
+	}
+	c.peer.host.Avoid(c.socket.RemoteAddr())
+	c.isDraining.Store(true)
+	go func() {
+		for sleep(c.socket.open, checkInterval) {
+			if c.callsInFlight.Load() == 0 {
+				c.Close()
+				return
+			}
+		}
+	}()
+}
 
 // Call runs send, which makes one call with the stub, and monitors the connection meanwhile.
 func Call[Res any](c *Conn, send func(wire.KvV1Client) (Res, error)) (Res, error) {
@@ -116,6 +136,7 @@ func (c *Conn) monitor() {
 			}
 		}
 		if err := c.awaitData(); err != nil {
+			c.peer.host.Avoid(c.socket.RemoteAddr())
 			c.socket.abandon(err)
 		}
 	}

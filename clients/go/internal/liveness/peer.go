@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -33,6 +34,7 @@ type Peer struct {
 	// OnHang is called when the server is found to hang, even if no call is waiting for it.
 	OnHang func()
 
+	host tcp.Host
 	// signsOfLife increases whenever any connection receives data from the server.
 	signsOfLife atomic.Uint64
 	roundTrip   atomic.Int64
@@ -63,8 +65,7 @@ func (p *Peer) open(ctx context.Context, resolved string) (*Conn, error) {
 	handshakeDone := make(chan struct{})
 	defer close(handshakeDone)
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
-		dialer := net.Dialer{Timeout: connectStepTimeout}
-		raw, err := tcp.Racing(dialer.DialContext)(ctx, network, cmp.Or(resolved, address))
+		raw, err := p.connect(ctx, network, address, resolved)
 		if err != nil {
 			return nil, err
 		}
@@ -78,9 +79,27 @@ func (p *Peer) open(ctx context.Context, resolved string) (*Conn, error) {
 	}
 	var err error
 	if conn.rpc, err = oncrpc.Dial(ctx, p.Address, wire.KV_PROGRAM, wire.KV_V1, options); err != nil {
+		if conn.socket != nil && resolved == "" {
+			p.host.Avoid(conn.socket.RemoteAddr())
+		}
 		return nil, err
 	}
 	return conn, nil
+}
+
+func (p *Peer) connect(ctx context.Context, network, address, resolved string) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: connectStepTimeout}
+	if network != "tcp" || resolved != "" {
+		return dialer.DialContext(ctx, network, cmp.Or(resolved, address))
+	}
+	return p.host.Dial(ctx, dialer.DialContext, address)
+}
+
+// ResolveAhead looks up the server in the background, so that a failover to it does not depend on the name servers.
+func (p *Peer) ResolveAhead(ctx context.Context) {
+	if name, _, err := net.SplitHostPort(p.Address); err == nil && !strings.HasPrefix(p.Address, "unix:") {
+		go p.host.Resolve(ctx, name)
+	}
 }
 
 // Responds reports whether the server sends anything within the timeout. It pings conn, which is nil if the caller is

@@ -12,6 +12,7 @@ from typing import cast
 from .. import _rpc_messages as messages
 from .. import xdr
 from .._rpc_messages import RpcError
+from .._sockets import Target
 from ..gen import kv
 from . import procedures
 from .endpoint import Endpoint
@@ -79,6 +80,9 @@ class Connection(asyncio.Protocol):
         self._bulk_moved_at = -math.inf
         self._xid = 0
         self._handshake_timer: asyncio.TimerHandle | None = None
+        self._target: Target | None = None
+        #: False once new calls must use another connection.
+        self.accepts_calls = True
         self.is_closed = False
         self._opening = spawn(self._open())
         self._opening.add_done_callback(self._close_unless_ready)
@@ -113,6 +117,22 @@ class Connection(asyncio.Protocol):
             self._queued.pop(attempt, None)
         else:
             self._sent.pop(attempt.xid, None)
+        self._close_if_drained()
+
+    def leave_address(self) -> None:
+        """Moves new calls to another server of the same host name, if any. Calls in flight can still finish."""
+        if self.accepts_calls and self._target is not None and self._endpoint.host.has_several_servers:
+            self._stop_accepting_calls()
+            self._close_if_drained()
+
+    def _stop_accepting_calls(self) -> None:
+        if self.accepts_calls and self._target is not None:
+            self._endpoint.host.avoid(self._target)
+        self.accepts_calls = False
+
+    def _close_if_drained(self) -> None:
+        if not self.accepts_calls and not self._sent and not self._queued:
+            self.close(RpcError("CLOSED"))
 
     def ping(self) -> None:
         began = time.monotonic()
@@ -128,6 +148,7 @@ class Connection(asyncio.Protocol):
         if self.is_closed:
             return
         self.is_closed = True
+        self._stop_accepting_calls()
         self._opening.cancel()
         if self._liveness is not None:
             self._liveness.stop()
@@ -149,6 +170,7 @@ class Connection(asyncio.Protocol):
         await asyncio.sleep(0)
         try:
             sock, target = await self._endpoint.connect()
+            self._target = target
             await self._endpoint.attach(sock, self, self._restart_handshake_timer)
             self._restart_handshake_timer()
             await self._confirm_cluster()
@@ -244,6 +266,7 @@ class Connection(asyncio.Protocol):
         if was_uploading or not self._records.is_empty:
             self._bulk_moved_at = now
         self._send_queued()
+        self._close_if_drained()
 
     def _dispatch(self, reply: xdr.Reader) -> None:
         xid = reply.uint32()

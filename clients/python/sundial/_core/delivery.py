@@ -36,6 +36,8 @@ _RETRY_STATUSES = (KvStatus.KV_UNAVAILABLE, KvStatus.KV_BUSY, KvStatus.KV_UNCERT
 _SESSION_LOST = (KvStatus.KV_SESSION_EXPIRED, KvStatus.KV_SEQUENCE_OLD)
 # These statuses do not reveal the outcome of an earlier attempt.
 _UNSETTLED = (KvStatus.KV_TOO_LARGE, KvStatus.KV_NO_SPACE, *_SESSION_LOST)
+# After these failures, another address of the same host name is tried.
+_SERVER_FAILURES = ("KV_UNAVAILABLE", "KV_UNCERTAIN", "TIMEOUT")
 _DENIALS = {
     "AUTH_TOOWEAK": "permission denied, or the servers require a client certificate (certs=)",
     "AUTH_BADCRED": "the certificate was revoked",
@@ -103,6 +105,7 @@ class _Delivery(Generic[Args, Res]):
         #: The longest time that a server took to report that it has no quorum.
         self._no_quorum_delay = 0.0
         self._session: Session | None = None
+        self._connection: Connection | None = None
         self._is_settled = False
         self.is_uncertain = False
 
@@ -169,7 +172,7 @@ class _Delivery(Generic[Args, Res]):
         operation = self._operation
         operation.require_running()
         due_at = time.monotonic() + self._wait
-        connection = self._engine.servers.connection(endpoint, self._procedure.lane)
+        connection = self._connection = self._engine.servers.connection(endpoint, self._procedure.lane)
         attempt = Attempt(self._procedure.number, self._prepare_to_send, operation.wake)
         # An operation that has begun must not queue again behind a burst, while its lease or session ages.
         connection.submit(attempt, goes_first=operation.has_sent)
@@ -208,6 +211,8 @@ class _Delivery(Generic[Args, Res]):
         else:
             self._failures[endpoint.address] = failure
             self._engine.servers.leave(endpoint)
+            if self._connection is not None and failure.code in _SERVER_FAILURES:
+                self._connection.leave_address()
 
     async def _pause_after_round(self, duration: float) -> None:
         if "TIMEOUT" in self._codes():

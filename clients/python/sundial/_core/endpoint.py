@@ -9,10 +9,10 @@ import time
 from collections.abc import Callable
 
 from .. import _rpc_messages as messages
-from .._background import hidden_loop
-from .._sockets import Target, parse_address, resolve
+from .._sockets import Target, parse_address, without_zone
 from ..gen.kv import KV_PROGRAM, KV_V1
 from .cluster import Cluster
+from .host import Host
 from .tasks import spawn
 
 _CONNECT_TIMEOUT = 2
@@ -32,7 +32,7 @@ class Endpoint:
         self.received_at = -math.inf
         #: When the server last completed a call.
         self.completed_at = -math.inf
-        self._host, self._port = parse_address(address)
+        self.host = Host(*parse_address(address))
 
     def record_rtt(self, sample: float) -> None:
         sample = min(sample, _RTT_MAX)
@@ -43,9 +43,7 @@ class Endpoint:
         if self.address.startswith("unix:"):
             targets: list[Target] = [(socket.AF_UNIX, self.address.removeprefix("unix:"))]
         else:
-            with hidden_loop():
-                lookup = resolve(self._host, self._port)
-            targets = await asyncio.wrap_future(lookup)
+            targets = await self.host.targets()
         return await self._connect_to_any(targets)
 
     async def _connect_to_any(self, targets: list[Target]) -> tuple[socket.socket, Target]:
@@ -100,11 +98,12 @@ class Endpoint:
             sock.close()
             raise
         tls = self.cluster.certificates.current()
+        name = without_zone(self.host.name)
         on_step()
-        transport, _ = await loop.create_connection(lambda: protocol, sock=sock, ssl=tls, server_hostname=self._host)
+        transport, _ = await loop.create_connection(lambda: protocol, sock=sock, ssl=tls, server_hostname=name)
         # The server may already have rejected the client's certificate.
         if not transport.is_closing():
-            messages.require_tls_peer(transport.get_extra_info("ssl_object"), self._host)
+            messages.require_tls_peer(transport.get_extra_info("ssl_object"), name)
 
     async def probe(self, target: Target) -> None:
         """Calls KV_NULL on a new connection. It needs no TLS, because even a rejection is a sign of life."""

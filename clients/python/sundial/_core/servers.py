@@ -46,11 +46,19 @@ class Servers:
     def connection(self, endpoint: Endpoint, lane: Lane) -> Connection:
         existing = self._connections.get((endpoint, lane), ())
         for connection in existing:
-            if not connection.is_closed and (lane == "data" or connection.load < _UNQUEUED_CALLS_MAX):
+            if connection.accepts_calls and (lane == "data" or connection.load < _UNQUEUED_CALLS_MAX):
                 return connection
+        if not self._connections:
+            self._resolve_others(endpoint)
         connection = Connection(endpoint, on_timeout=lambda: self.leave(endpoint))
         self._connections[endpoint, lane] = [*(other for other in existing if not other.is_closed), connection]
         return connection
+
+    def _resolve_others(self, first: Endpoint) -> None:
+        """Looks up the other servers in advance, so that a failover does not depend on the name servers."""
+        for endpoint in self.endpoints:
+            if endpoint is not first and endpoint.host.name != "localhost":
+                endpoint.host.start_lookup()
 
     def close(self) -> list[Connection]:
         """Closes all connections and returns them."""

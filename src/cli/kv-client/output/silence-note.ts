@@ -43,6 +43,9 @@ export class SilenceNote {
         get connected() {
           return real.connected;
         },
+        get peer() {
+          return real.peer;
+        },
         get callsInFlight() {
           return real.callsInFlight;
         },
