@@ -148,15 +148,38 @@ class Entries(_Paged[Entry]):
             knows_leases = response.header.revision == self._args.revision
         if (page := response.result.ok) is None:
             raise refusal(response.result)
+        if not knows_leases:
+            await self._mark_unknown_ttls(operation, page.entries)
         self._args.from_ = page.next
         self._args.revision = page.revision
         self._count_page(len(page.entries), has_more=bool(page.next))
-        return [_entry(entry, knows_leases) for entry in page.entries]
+        return [_entry(entry) for entry in page.entries]
+
+    async def _mark_unknown_ttls(self, operation: Operation, entries: list[kv.KvEntry]) -> None:
+        """Marks the entries without a TTL whose keys have changed since the revision of the listing."""
+        unknown = {
+            (entry.pair.key, entry.pair.mod_revision): entry
+            for entry in entries
+            if entry.pair.mod_revision and not entry.ttl_ms
+        }
+        args = replace(self._args, revision=0, flags=self._args.flags & ~kv.KV_WITH_VALUES, limit=len(entries))
+        while unknown:
+            result = (await call(operation, procedures.ENTRIES, args)).result
+            if (current := result.ok) is None:
+                raise refusal(result)
+            for entry in current.entries:
+                unknown.pop((entry.pair.key, entry.pair.mod_revision), None)
+            last = entries[-1].pair.key
+            is_past_page = current.next < last if args.flags & kv.KV_BACKWARDS else current.next > last
+            if not current.next or is_past_page:
+                break
+            args = replace(args, from_=current.next, limit=0)
+        for entry in unknown.values():
+            entry.ttl_ms = kv.KV_TTL_UNKNOWN
 
 
-def _entry(entry: kv.KvEntry, knows_leases: bool) -> Entry:
-    is_unknown = entry.ttl_ms == kv.KV_TTL_UNKNOWN or (entry.ttl_ms == 0 and not knows_leases)
-    expires = None if is_unknown else entry.ttl_ms > 0
+def _entry(entry: kv.KvEntry) -> Entry:
+    expires = None if entry.ttl_ms == kv.KV_TTL_UNKNOWN else entry.ttl_ms > 0
     return Entry(
         *pair_fields(entry.pair),
         size=entry.value_size,
