@@ -31,9 +31,15 @@ export interface KvAccessChange {
  */
 export class KvAccess {
   private readonly deliver: (call: KvCall, options: KvCallOptions) => Delivery;
+  private readonly run: (operation: () => Promise<void>) => Promise<void>;
 
-  constructor(deliver: (call: KvCall, options: KvCallOptions) => Delivery) {
+  /** @param run  runs an operation that makes several calls, so that a shutdown waits for all of them */
+  constructor(
+    deliver: (call: KvCall, options: KvCallOptions) => Delivery,
+    run: (operation: () => Promise<void>) => Promise<void> = (operation) => operation(),
+  ) {
     this.deliver = deliver;
+    this.run = run;
   }
 
   /** Returns the permissions of all users and groups. */
@@ -55,6 +61,10 @@ export class KvAccess {
   /** Grants and revokes permissions atomically. A retry or a delayed request does not undo a later change. */
   async change({ granted = [], revoked = [] }: KvAccessChange, options: KvCallOptions = {}): Promise<void> {
     const change = { granted: granted.map(copyRight), revoked: revoked.map(copyRight) };
+    await this.run(() => this.sendChange(change, options));
+  }
+
+  private async sendChange(change: KvChangeAccessArgs, options: KvCallOptions): Promise<void> {
     let args = withCondition(change, await this.version(options));
     const delivery = this.deliver({ ...KV_CHANGE_ACCESS, since: ACCESS_LEVEL }, options);
     for (;;) {

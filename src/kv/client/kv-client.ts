@@ -133,11 +133,17 @@ const NO_OPTIONS = {};
  */
 export class KvClient {
   /** Lists and changes the members of the cluster. */
-  readonly cluster: KvCluster = new KvCluster((procedure, options) => this.delivery(procedure, options));
+  readonly cluster: KvCluster = new KvCluster(
+    (procedure, options) => this.delivery(procedure, options),
+    (operation) => this.core.lifecycle.run(operation),
+  );
   /** Manages leases, which delete their keys when their owner stops renewing them. */
   readonly leases: KvLeases;
   /** Manages the permissions of users and groups. */
-  readonly access: KvAccess = new KvAccess((procedure, options) => this.delivery(procedure, options));
+  readonly access: KvAccess = new KvAccess(
+    (procedure, options) => this.delivery(procedure, options),
+    (operation) => this.core.lifecycle.run(operation),
+  );
   /** @internal */
   readonly core: ClientCore;
   private readonly parts: HolderParts;
@@ -429,8 +435,10 @@ export class KvClient {
    * chunk. With `serializable`, the snapshot has one server's data and does not require a quorum.
    */
   async snapshot(options: Omit<KvReadOptions, "revision"> = NO_OPTIONS): Promise<KvSnapshot> {
-    const { KvSnapshot } = await import("./kv-snapshot.ts");
-    return KvSnapshot.open(() => this.delivery(KV_SNAPSHOT_OPEN, options), consistencyOf(options));
+    return this.core.lifecycle.run(async () => {
+      const { KvSnapshot } = await import("./kv-snapshot.ts");
+      return KvSnapshot.open(() => this.delivery(KV_SNAPSHOT_OPEN, options), consistencyOf(options));
+    });
   }
 
   /**

@@ -40,9 +40,15 @@ export interface KvAddMemberOptions extends KvCallOptions {
  */
 export class KvCluster {
   private readonly deliver: (call: KvCall, options: KvCallOptions) => Delivery;
+  private readonly run: (operation: () => Promise<void>) => Promise<void>;
 
-  constructor(deliver: (call: KvCall, options: KvCallOptions) => Delivery) {
+  /** @param run  runs an operation that makes several calls, so that a shutdown waits for all of them */
+  constructor(
+    deliver: (call: KvCall, options: KvCallOptions) => Delivery,
+    run: (operation: () => Promise<void>) => Promise<void> = (operation) => operation(),
+  ) {
     this.deliver = deliver;
+    this.run = run;
   }
 
   /** Returns the members of the cluster and the current leader. */
@@ -110,6 +116,10 @@ export class KvCluster {
     const ids = [...new Set(servers)];
     if (!ids.every(Number.isInteger))
       throw new TypeError("servers must be an array of server ids, such as [1, 2]");
+    await this.run(() => this.sendPreference(ids, options));
+  }
+
+  private async sendPreference(ids: readonly number[], options: KvCallOptions): Promise<void> {
     const { members } = await this.members(options);
     const delivery = this.deliver(KV_CHANGE_SETTINGS, options);
     const unknown = ids.find((id) => !members.some(({ server }) => server === id));

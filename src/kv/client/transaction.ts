@@ -175,7 +175,11 @@ export class KvTransaction<
   }
 
   /** Deletes a range of at most 1,000 keys. The result is the number of deleted keys. */
-  deleteRange(range: KvSpanOptions): KvTransaction<Outcome, Earlier, [...Results, number]> {
+  deleteRange(
+    range: KvSpanOptions,
+    ...mistaken: unknown[]
+  ): KvTransaction<Outcome, Earlier, [...Results, number]> {
+    checkOptions(STEP_OPTIONS, mistaken[0]);
     return this.step(deletionsOf(range), keysGone);
   }
 
@@ -242,11 +246,12 @@ export class KvTransaction<
     const limits = options ? limitsOf(options) : undefined;
     this.requireWhole();
     const branches = this.branches.map(({ checks, ops }) => ({ checks: [...checks], ops: [...ops] }));
+    const stepsByBranch = this.branches.map(({ steps }) => [...steps]);
     requireLimits(branches);
     const { branch, revision, results } = await carryOut(this.send, branches, limits);
     const told: unknown[] = [];
     let next = 0;
-    for (const { ops, resultOf } of this.branches[branch]!.steps) {
+    for (const { ops, resultOf } of stepsByBranch[branch]!) {
       if (resultOf !== undefined) told.push(resultOf(results.slice(next, next + ops.length)));
       next += ops.length;
     }

@@ -23,6 +23,7 @@ const MISTAKES: [call: (kv: Untyped) => unknown, said: RegExp][] = [
   [(kv) => kv["put"]!("k", "v", new Map([["ifRevision", 1]])), /^options\b/],
   [(kv) => kv["delete"]!("k", { revision: 1 }), /^revision: .*ifRevision/],
   [(kv) => kv["txn"]!()["delete"]!("k", { ifRevision: 1 }), /^ifRevision: .*txn\(\)/],
+  [(kv) => kv["txn"]!()["deleteRange"]!({ prefix: "k" }, { ifRevision: 1 }), /^ifRevision: .*txn\(\)/],
   [(kv) => kv["txn"]!()["get"]!("k")["commit"]!({ ifRevision: 1 }), /^ifRevision/],
   [(kv) => kv["deleteRange"]!({ start: "a", edn: "c" }), /^edn: .*end/],
   [(kv) => kv["range"]!({ from: "a", to: "c" }), /^from: .*start/],

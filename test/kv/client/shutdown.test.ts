@@ -39,6 +39,31 @@ simulated("shutdown finishes queued calls and calls with several steps", async (
   assert.is(await other.count({ prefix: "k" }), 1_102);
 });
 
+simulated("shutdown finishes a change of the preferred leaders", async ({ kv, other }) => {
+  await Promise.all([kv.cluster.preferLeaders([2]), kv.shutdown()]);
+  assert.equal(await other.cluster.preferredLeaders(), [2]);
+});
+
+simulated("shutdown waits for the server's response to a change of permissions", async ({ kv, other }) => {
+  const change = (client: KvClient): Promise<unknown> => client.access.change({}).catch(String);
+  const [outcome] = await Promise.all([change(kv), kv.shutdown()]);
+  assert.is(outcome, await change(other));
+});
+
+simulated("a commit ignores operations that are added while it is in flight", async ({ kv }) => {
+  const transaction = kv.txn().add("n");
+  const committed = transaction.commit();
+  transaction.add("m");
+  assert.equal((await committed).results, [1]);
+});
+
+simulated("a watch's options still select keys to delete after its signal is aborted", async ({ kv }) => {
+  await kv.txn().put("k1", "v").put("k2", "v").commit();
+  const watched = { prefix: "k", signal: AbortSignal.abort() };
+  const shared = { limit: 1, timeoutMs: 30_000 };
+  assert.is(await kv.deleteRange(watched, shared), 2);
+});
+
 simulated("shutdown ends a loop of calls, and a watch", async ({ cluster, kv }) => {
   const loop = async (): Promise<void> => {
     for (;;) await kv.add("n");

@@ -53,6 +53,12 @@ async function read(kv: KvClient, onPiece = (_pieces: number): void => {}): Prom
   return reader;
 }
 
+test("shutdown waits for a snapshot to open", async () => {
+  const { kv } = clusterWithStores();
+  const [snapshot] = await Promise.all([kv.snapshot(), kv.shutdown({ timeoutMs: 60_000 })]);
+  assert.is(snapshot.revision, KEYS.length);
+});
+
 test("a snapshot comes from one server, in many pieces", async () => {
   const { cluster, kv } = clusterWithStores();
   const { about, tally } = await read(kv);
