@@ -113,7 +113,8 @@ export interface FileSystem<File extends FileInfo = FileInfo> {
     rights: number,
   ): Promise<boolean>;
   readlink?(link: File): Promise<string>;
-  space?(): Promise<Space>;
+  /** Returns the capacity of the volume that contains `file`, which is the root by default. */
+  space?(file?: File): Promise<Space>;
   /** The write operations. If omitted, the file system is read-only and all changes fail with `EROFS`. */
   readonly writer?: FileWriter<File> | undefined;
 }

@@ -9,6 +9,18 @@ export function mountsStartingWith(path: string): string[] {
     .filter((line) => line.split(" ")[1]?.startsWith(prefix));
 }
 
+/** Returns each mount point and the device number of its file system, in the order of the mount table. */
+export function mountedDevices(): { path: Buffer; device: string }[] {
+  const lines = readOrEmpty("/proc/self/mountinfo", "latin1").split("\n").filter(Boolean);
+  return lines.map((line) => {
+    const [, , device = "", , escaped = ""] = line.split(" ", 5);
+    const path = escaped.replace(/\\([0-7]{3})/g, (_, octal) =>
+      String.fromCharCode(Number.parseInt(octal, 8)),
+    );
+    return { path: Buffer.from(path, "latin1"), device };
+  });
+}
+
 export function escapeMountPoint(path: string): string {
   return path.replace(/[ \t\n\\]/g, (blank) => `\\${blank.charCodeAt(0).toString(8).padStart(3, "0")}`);
 }
@@ -17,9 +29,9 @@ export function protectsHardLinks(): boolean {
   return readOrEmpty("/proc/sys/fs/protected_hardlinks").trim() === "1";
 }
 
-function readOrEmpty(path: string): string {
+function readOrEmpty(path: string, encoding: BufferEncoding = "utf8"): string {
   try {
-    return readFileSync(path, "utf8");
+    return readFileSync(path, encoding);
   } catch {
     return "";
   }

@@ -72,8 +72,9 @@ export function readingHandlers(files: FileSystem, userOf: UserMapping): Partial
       return ok({ attributes: attributesOf(file), count: data.length, eof, data });
     },
     fsstat: async (handle) => {
-      const attributes = attributesOf(await files.find(handle));
-      const space = (await files.space?.()) ?? UNKNOWN_SPACE;
+      const file = await files.find(handle);
+      const attributes = attributesOf(file);
+      const space = (await files.space?.(file)) ?? UNKNOWN_SPACE;
       const abytes = BigInt(space.freeBytes);
       const fbytes = abytes + BigInt(space.reservedBytes ?? 0);
       const ffiles = BigInt(space.freeFiles);

@@ -60,7 +60,7 @@ export async function serveNfs(files: FileSystem, options: NfsServerOptions = {}
   const guard: Interceptor = async (call, next) => {
     const context = call.context!;
     if (!admitted.has(context.caller!))
-      admitted.set(context.caller!, isAdmitted(context, server.address!.port, admit));
+      admitted.set(context.caller!, isAdmitted(context, server.address!.port, admit, onError));
     if (await admitted.get(context.caller!)) return next(call);
     throw new CallRefusal(`${context.peer} is not admitted`, { authStat: AuthStat.AUTH_TOOWEAK });
   };
@@ -79,9 +79,15 @@ async function isAdmitted(
   context: CallContext,
   port: number,
   admit: NfsServerOptions["admit"],
+  onError: (error: unknown) => void,
 ): Promise<boolean> {
   const client = parseAddress(context.peer);
-  if (admit?.(client) === true) return true;
+  const decision: unknown = admit?.(client);
+  if (decision === true) return true;
+  if (decision instanceof Promise) {
+    decision.catch(onError);
+    onError(new TypeError("admit returned a promise, which admits no client; return true or false"));
+  }
   if (!isLoopbackHost(client.host)) return false;
   const identity = new CallerIdentity(port);
   const first = await identity.ownerOf(context, "");

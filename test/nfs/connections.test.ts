@@ -11,7 +11,7 @@ import { run } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { asUser, lackOfOtherUser, SOMEBODY_ELSE } from "../support/other-user.ts";
-import { NfsCaller, sattr, statusOf } from "./support.ts";
+import { NfsCaller, sattr, statusOf, withNfs } from "./support.ts";
 
 const inMemory = (): Promise<FileSystem> => fromPromises(memfs().fs.promises, "/");
 
@@ -76,6 +76,16 @@ test("what a file system throws that is no errno is reported, and the client is 
   assert.equal(errors, [bug]);
   nfs.connection.close();
   await server.close();
+});
+
+test("an admit function that returns a promise is reported", async () => {
+  const errors: unknown[] = [];
+  const options = {
+    admit: (async () => true) as never,
+    onError: (error: unknown) => void errors.push(error),
+  };
+  await withNfs(await inMemory(), options, async (as) => void (await as(0).root()));
+  assert.match(String(errors[0]), "admit returned a promise");
 });
 
 test("an address that others reach needs admit, and a misspelled option is refused", async () => {

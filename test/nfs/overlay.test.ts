@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { errnoOf } from "../../src/base/system-error.ts";
-import { blockingFs, type FileInfo, fromPromises } from "../../src/nfs/index.ts";
+import { blockingFs, type FileInfo, type FileSystem, fromPromises } from "../../src/nfs/index.ts";
 import { enterNamespaces } from "../support/namespaces.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
@@ -18,6 +18,16 @@ const TOP = scratchDirectory();
 const LACK =
   NO_NAMESPACES ??
   (spawnSync("sh", ["-c", MOUNT, TOP]).status === 0 ? undefined : "overlayfs cannot be mounted");
+
+function shell(script: string): void {
+  execFileSync("sh", ["-ec", script], { cwd: TOP });
+}
+
+async function fileAt(files: FileSystem, path: string): Promise<FileInfo> {
+  let file = await files.root();
+  for (const name of path.split("/")) file = await files.lookup(file, name);
+  return file;
+}
 
 testThatNeeds(
   LACK,
@@ -70,7 +80,6 @@ testThatNeeds(LACK, "a change never reaches only another hard link of a file fro
 });
 
 testThatNeeds(LACK, "a handle becomes valid when a submount returns after a restart", async () => {
-  const shell = (script: string): unknown => execFileSync("sh", ["-ec", script], { cwd: TOP });
   shell("mkdir -p export/point source; touch source/file; mount --bind source export/point");
   const earlier = await fromPromises(blockingFs, join(TOP, "export"));
   const { handle } = await earlier.lookup(await earlier.lookup(await earlier.root(), "point"), "file");
@@ -79,6 +88,52 @@ testThatNeeds(LACK, "a handle becomes valid when a submount returns after a rest
   assert.is(await files.find(handle).catch(errnoOf), "ESTALE");
   shell("mount --bind source export/point");
   assert.equal((await files.find(handle)).handle, handle);
+});
+
+testThatNeeds(LACK, "a handle keeps to its own mount of a file, across renames and restarts", async () => {
+  shell("mkdir binds; cd binds; mkdir -p data 'in/é view' snap; touch data/f single; ln data/f snap/f");
+  const files = await fromPromises(blockingFs, join(TOP, "binds"));
+  const writable = await fileAt(files, "data/f");
+  shell(`cd binds; mount --bind -o ro data 'in/é view'; mount --bind -o ro snap snap
+    mount --bind -o ro data/f single`);
+  const aliases: FileInfo[] = [];
+  for (const path of ["in/é view/f", "snap/f", "single"]) aliases.push(await fileAt(files, path));
+  shell("mv binds/in binds/moved");
+  for (const server of [files, await fromPromises(blockingFs, join(TOP, "binds"))]) {
+    const write = async ({ handle }: FileInfo): Promise<unknown> =>
+      server.writer!.write(await server.find(handle), 0, Buffer.from("new"), false);
+    await write(writable);
+    assert.equal((await fileAt(server, "data/f")).handle, writable.handle);
+    for (const alias of aliases) {
+      assert.is(await write(alias).catch(errnoOf), "EROFS");
+      assert.is(alias.id, writable.id);
+    }
+  }
+});
+
+testThatNeeds(LACK, "each mount of a directory has its own submounts and their capacity", async () => {
+  shell(`mkdir twice; cd twice; mkdir -p a/sub b; mount --bind --make-private a b
+    mount -t tmpfs -o size=1m tmpfs a/sub`);
+  const files = await fromPromises(blockingFs, join(TOP, "twice"));
+  const { handle } = await fileAt(files, "a");
+  const covered = await fileAt(files, "b/sub");
+  const submount = await files.lookup(await files.find(handle), "sub");
+  assert.is.not(submount.id, covered.id);
+  assert.is((await files.space!(submount)).bytes, 1024 * 1024);
+});
+
+testThatNeeds(LACK, "handles in the format of 0.3.0 stay valid in every kind of submount", async () => {
+  shell(`mkdir -p old/bind old/volume outside; mount --bind outside old/bind; mount -t tmpfs tmpfs old/volume
+    touch old/f old/bind/f old/volume/f`);
+  const earlier = await fromPromises(blockingFs, join(TOP, "old"));
+  const files = await fromPromises(blockingFs, join(TOP, "old"));
+  for (const path of ["f", "bind/f", "volume/f"]) {
+    const { id, handle } = await fileAt(earlier, path);
+    const released = Buffer.from(handle);
+    released.writeBigUInt64BE(id, 8);
+    assert.is(released.equals(handle), path !== "bind/f");
+    assert.is((await files.find(released)).id, id);
+  }
 });
 
 test.after(() => void spawnSync("umount", ["-Rl", TOP]));

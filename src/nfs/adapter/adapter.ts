@@ -9,6 +9,7 @@ import { correctMemfs, isMemoryFile, volumeNumberOf } from "./memfs.ts";
 import { Opener } from "./opener.ts";
 import { OwnerAccess } from "./owner-access.ts";
 import { BIGINT, nativeOf, type PromisesFs, textOf } from "./promises-fs.ts";
+import { RepeatedMounts } from "./repeated-mounts.ts";
 import { typeOf } from "./stats.ts";
 import { withFileThreads } from "./threaded-fs.ts";
 import { writerOf } from "./writer.ts";
@@ -54,7 +55,9 @@ export async function fromPromises(
   const posixFs = ownerAccess.fs;
   const acls = isLocal ? new Acls(ownerAccess) : undefined;
   const identities = new Identities(posixFs, device, isOverlay);
-  const inodes = new Inodes(posixFs, identities, { path: top, stats }, isInMemory ? volumeNumberOf(fs) : 0n);
+  const volume = isInMemory ? volumeNumberOf(fs) : 0n;
+  const repeatedMounts = isLocal ? new RepeatedMounts(top) : undefined;
+  const inodes = new Inodes(posixFs, identities, { path: top, stats }, volume, repeatedMounts);
   const listings = new Listings(posixFs, inodes);
   const opener = new Opener(posixFs, identities, readOnly);
   const files: FileSystem<PathFile> = {
@@ -76,7 +79,7 @@ export async function fromPromises(
         return data;
       }),
     readlink: async (link) => textOf(await posixFs.readlink(nativeOf(link.path), { encoding: "buffer" })),
-    ...(fs.statfs && { space: () => spaceOf(baseFs, top) }),
+    ...(fs.statfs && { space: (file) => spaceAt(baseFs, top, file) }),
     writer: readOnly
       ? undefined
       : writerOf({
@@ -97,6 +100,12 @@ export async function fromPromises(
 /** Returns the directory of this machine that `files` exports, if `fromPromises` created it from one. */
 export function localRootOf(files: FileSystem): string | undefined {
   return localRoots.get(files);
+}
+
+/** Falls back to the root for a path that statfs cannot reach, and for a symbolic link, which it would follow. */
+function spaceAt(fs: PromisesFs, root: string, file: PathFile | undefined): Promise<Space> {
+  if (file === undefined || file.type === "symlink") return spaceOf(fs, root);
+  return spaceOf(fs, file.path).catch(() => spaceOf(fs, root));
 }
 
 async function spaceOf(fs: PromisesFs, path: string): Promise<Space> {

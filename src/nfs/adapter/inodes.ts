@@ -4,37 +4,19 @@ import { type FileInfo, fileError } from "../file-system.ts";
 import { mountsStartingWith } from "../kernel-state.ts";
 import { ReadWriteLock } from "../read-write-lock.ts";
 import { ignoring } from "../status.ts";
-import { type IdentifiedFile, type Identities, type Identity, stampOf } from "./identities.ts";
+import { type IdentifiedFile, type Identities, stampOf } from "./identities.ts";
+import { hasHardLinks, type Inode, isWithin, type Owner, type Place, parentOf } from "./inode.ts";
+import { KeyFilter } from "./key-filter.ts";
 import { isMemoryFile } from "./memfs.ts";
 import { BIGINT, ifGone, namesIn, nativeOf, type PromisesFs, type PromisesStats } from "./promises-fs.ts";
+import type { RepeatedMounts } from "./repeated-mounts.ts";
 import { deviceNumbersOf, nsOf, typeOf } from "./stats.ts";
-
-/** A name under which a file was seen. It refers to the parent's inode, so it stays valid if the parent moves. */
-interface Place {
-  /** Undefined for the root. */
-  readonly parent: Inode | undefined;
-  readonly name: string;
-}
-
-interface Inode extends Identity {
-  /** The number of earlier files that had the same inode number within the same clock tick. */
-  readonly generation: number;
-  /** The known names, with the most recently seen first. There is at least one, but it may be out of date. */
-  places: readonly Place[];
-  hasHardLinks: boolean;
-  /** The number of full searches that had started when the file was last seen, or `LOST`. */
-  seenAt: number;
-  /** Overrides the owner that the file system reports. */
-  owner?: Owner | undefined;
-}
 
 interface SearchResult {
   readonly isComplete: boolean;
   /** The first error. If there is one, a file that was not found may still exist. */
   readonly failure: unknown;
 }
-
-export type Owner = Pick<FileInfo, "uid" | "gid">;
 
 export interface PathFile extends FileInfo, IdentifiedFile {
   readonly inode: Inode;
@@ -64,12 +46,15 @@ export class Inodes {
   private readonly identities: Identities;
   private readonly top: Inode;
   private readonly volume: bigint;
+  private readonly repeatedMounts: RepeatedMounts | undefined;
+  /** The keys of all files that were ever in `known`. */
+  private readonly everKnown = new KeyFilter();
   private readonly known = new LruCache<bigint, Inode>(INODES_KEPT);
   /** The files that have an `owner`. They are never evicted, because a search could not recover the owner. */
   private readonly owned = new Map<bigint, Inode>();
   /** The files that the server has removed. */
   private readonly removed = new LruCache<bigint, Inode>(REMOVED_KEPT);
-  /** The inode numbers that a full search did not find while the export contained `mounts`. */
+  /** The keys that a full search did not find while the export contained `mounts`. */
   private missing = new LruCache<bigint, true>(REMOVED_KEPT);
   private mounts = "";
   private readonly searchLock = new ReadWriteLock();
@@ -85,10 +70,12 @@ export class Inodes {
     identities: Identities,
     root: { path: string; stats: PromisesStats },
     volume: bigint,
+    repeatedMounts: RepeatedMounts | undefined,
   ) {
     this.fs = fs;
     this.identities = identities;
     this.volume = volume;
+    this.repeatedMounts = repeatedMounts;
     this.top = this.newInode(root.stats, { parent: undefined, name: root.path });
   }
 
@@ -103,9 +90,9 @@ export class Inodes {
   async find(handle: Uint8Array): Promise<PathFile> {
     if (handle.length !== HANDLE_BYTES) throw fileError("EBADHANDLE");
     const view = new DataView(handle.buffer, handle.byteOffset);
-    if (view.getBigUint64(0) !== this.top.id) throw fileError("ESTALE");
-    const id = view.getBigUint64(8);
-    const inode = this.inodeOf(id) ?? (await this.recall(id));
+    if (view.getBigUint64(0) !== this.top.key) throw fileError("ESTALE");
+    const key = view.getBigUint64(8);
+    const inode = this.inodeOf(key) ?? (await this.recall(key)) ?? this.inRepeatedMount(key);
     if (inode === undefined) throw fileError("ESTALE");
     if (this.handleStampOf(inode) !== view.getBigInt64(16) || inode.generation > view.getUint32(24))
       throw fileError("ESTALE");
@@ -136,8 +123,8 @@ export class Inodes {
   /** Records an owner that the file system cannot store. Undefined restores the file system's owner. */
   setOwner({ inode }: PathFile, owner: Owner | undefined): void {
     inode.owner = owner;
-    if (owner === undefined) this.owned.delete(inode.id);
-    else this.owned.set(inode.id, inode);
+    if (owner === undefined) this.owned.delete(inode.key);
+    else this.owned.set(inode.key, inode);
   }
 
   /** Records that the server has removed a name of the file. */
@@ -147,8 +134,8 @@ export class Inodes {
       if (others.length > 0) inode.places = others;
       return;
     }
-    this.forget(inode.id);
-    this.removed.set(inode.id, inode);
+    this.forget(inode.key);
+    this.removed.set(inode.key, inode);
   }
 
   /** Volumes in memory have no device numbers, so the files of combined volumes could get the same handle. */
@@ -165,15 +152,42 @@ export class Inodes {
       throw new Error(`${path} and ${other.path} have the same inode number; export each volume separately`);
   }
 
-  private inodeOf(id: bigint): Inode | undefined {
-    return id === this.top.id ? this.top : (this.known.get(id) ?? this.owned.get(id));
+  private inodeOf(key: bigint): Inode | undefined {
+    return key === this.top.key ? this.top : (this.known.get(key) ?? this.owned.get(key));
+  }
+
+  private keyOf(stats: PromisesStats, place: Place): bigint {
+    return this.identities.idOf(stats) ^ this.mountTagOf(place);
+  }
+
+  /**
+   * Returns a number for the repeated mount that contains `place`, or 0 if there is none. Two mounts of a file need
+   * separate handles, because their options and submounts can differ.
+   */
+  private mountTagOf(place: Place): bigint {
+    const mountPoints = this.repeatedMounts?.mountPoints();
+    if (!mountPoints?.size || place.parent === undefined) return 0n;
+    if (!mountPoints.has(this.pathOf(place))) return this.mountTagOf(place.parent.places[0]!);
+    return this.repeatedMounts!.tagOf(place.parent.key, place.name);
+  }
+
+  /** Handles from version 0.3.0 have no mount tag, even if the file is visible only in a repeated mount. */
+  private inRepeatedMount(id: bigint): Inode | undefined {
+    const tags = [...(this.repeatedMounts?.tags ?? [])];
+    return tags.map((tag) => this.inodeOf(id ^ tag)).find((inode) => inode !== undefined);
   }
 
   /** Returns the known file that `stats` describe, and records that it is at `place`. */
   private recognise(stats: PromisesStats, place: Place): Inode | undefined {
-    const inode = this.inodeOf(this.identities.idOf(stats));
+    const isElsewhere = ({ parent, name }: Place): boolean => parent !== place.parent || name !== place.name;
+    let inode = this.inodeOf(this.keyOf(stats, place));
+    if (inode?.places.every(isElsewhere)) {
+      // A file that seems to have moved may be visible through a new mount instead.
+      this.repeatedMounts?.refresh();
+      inode = this.inodeOf(this.keyOf(stats, place));
+    }
     if (inode === undefined) return undefined;
-    const others = inode.places.filter(({ parent, name }) => parent !== place.parent || name !== place.name);
+    const others = inode.places.filter(isElsewhere);
     if (!this.isSame(inode, stats, others.length < inode.places.length)) return undefined;
     if (!isWithin(place.parent, inode))
       inode.places = hasHardLinks(stats) ? [place, ...others].slice(0, PLACES_KEPT) : [place];
@@ -186,12 +200,13 @@ export class Inodes {
   }
 
   private newInode(stats: PromisesStats, place: Place): Inode {
-    const id = this.identities.idOf(stats);
+    const key = this.keyOf(stats, place);
     const stampNs = stampOf(stats);
-    const earlier = this.known.get(id) ?? this.removed.get(id);
+    const earlier = this.known.get(key) ?? this.removed.get(key);
     const generation = earlier?.firstStampNs === stampNs ? earlier.generation + 1 : 0;
     return {
-      id,
+      id: this.identities.idOf(stats),
+      key,
       type: typeOf(stats),
       firstStampNs: stampNs,
       stampNs,
@@ -210,30 +225,32 @@ export class Inodes {
 
   private remember(stats: PromisesStats, place: Place): Inode {
     const inode = this.newInode(stats, place);
-    this.forget(inode.id);
-    this.removed.delete(inode.id);
-    this.missing.delete(inode.id);
-    this.known.set(inode.id, inode);
+    this.forget(inode.key);
+    this.removed.delete(inode.key);
+    this.missing.delete(inode.key);
+    this.known.set(inode.key, inode);
+    this.everKnown.add(inode.key);
     this.fileCount += 1;
     return inode;
   }
 
-  private forget(id: bigint): void {
-    if (this.known.get(id) !== undefined) this.fileCount -= 1;
-    this.known.delete(id);
-    this.owned.delete(id);
+  private forget(key: bigint): void {
+    if (this.known.get(key) !== undefined) this.fileCount -= 1;
+    this.known.delete(key);
+    this.owned.delete(key);
   }
 
   /** Searches for a file that was last seen before a restart, or that was evicted from the cache. */
-  private async recall(id: bigint): Promise<Inode | undefined> {
-    if (this.removed.get(id) !== undefined) return undefined;
+  private async recall(key: bigint): Promise<Inode | undefined> {
+    if (this.removed.get(key) !== undefined) return undefined;
     await this.checkMounts();
-    const knowsAllFiles = (): boolean => this.lastCompleteSearch > 0 && this.fileCount < INODES_KEPT;
+    const mayBeEvicted = (): boolean => this.fileCount >= INODES_KEPT && this.everKnown.mayHave(key);
+    const isRuledOut = (): boolean => this.lastCompleteSearch > 0 && !mayBeEvicted();
     await this.searchExport(
-      () => knowsAllFiles() || this.inodeOf(id) !== undefined || this.missing.get(id) !== undefined,
+      () => isRuledOut() || this.inodeOf(key) !== undefined || this.missing.get(key) !== undefined,
     );
-    const inode = this.inodeOf(id);
-    if (inode === undefined) this.missing.set(id, true);
+    const inode = this.inodeOf(key);
+    if (inode === undefined) this.missing.set(key, true);
     return inode;
   }
 
@@ -244,6 +261,7 @@ export class Inodes {
     await this.searchLock.exclusive(async () => {
       if (mounts === this.mounts) return;
       this.mounts = mounts;
+      this.repeatedMounts?.refresh();
       this.missing = new LruCache(REMOVED_KEPT);
       this.lastCompleteSearch = 0;
     });
@@ -341,7 +359,7 @@ export class Inodes {
   private pathOf({ parent, name }: Place): string {
     if (parent === undefined) return name;
     // A directory stays in the cache for as long as its files are used.
-    this.known.get(parent.id);
+    this.known.get(parent.key);
     return pathIn({ path: this.pathOf(parent.places[0]!) }, name);
   }
 
@@ -349,8 +367,8 @@ export class Inodes {
     inode.seenAt = this.searchesStarted;
     inode.hasHardLinks = hasHardLinks(stats);
     const handle = Buffer.allocUnsafe(HANDLE_BYTES);
-    handle.writeBigUInt64BE(this.top.id, 0);
-    handle.writeBigUInt64BE(inode.id, 8);
+    handle.writeBigUInt64BE(this.top.key, 0);
+    handle.writeBigUInt64BE(inode.key, 8);
     handle.writeBigInt64BE(this.handleStampOf(inode), 16);
     handle.writeUInt32BE(inode.generation, 24);
     return {
@@ -377,17 +395,4 @@ export class Inodes {
 
 export function pathIn({ path }: Pick<PathFile, "path">, name: string): string {
   return path === "/" ? path + name : `${path}/${name}`;
-}
-
-function parentOf({ places }: Inode): Inode | undefined {
-  return places[0]!.parent;
-}
-
-function hasHardLinks(stats: PromisesStats): boolean {
-  return stats.nlink > 1 && typeOf(stats) !== "directory";
-}
-
-/** A bind mount can make a directory appear within itself. */
-function isWithin(inode: Inode | undefined, directory: Inode): boolean {
-  return inode !== undefined && (inode === directory || isWithin(parentOf(inode), directory));
 }

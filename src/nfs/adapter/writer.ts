@@ -6,7 +6,8 @@ import { type FileChanges, type FileWriter, fileError, type NewFile } from "../f
 import { ignoring } from "../status.ts";
 import type { Acls } from "./acls.ts";
 import type { Identities } from "./identities.ts";
-import { type Inodes, type Owner, type PathFile, pathIn } from "./inodes.ts";
+import type { Owner } from "./inode.ts";
+import { type Inodes, type PathFile, pathIn } from "./inodes.ts";
 import { runOnFile } from "./local-programs.ts";
 import type { Opener } from "./opener.ts";
 import { canRestoreMode, type OwnerAccess } from "./owner-access.ts";

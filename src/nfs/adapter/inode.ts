@@ -1,0 +1,41 @@
+/** The record that the adapter keeps for each file that it has seen. */
+import type { FileInfo } from "../file-system.ts";
+import type { Identity } from "./identities.ts";
+import type { PromisesStats } from "./promises-fs.ts";
+import { typeOf } from "./stats.ts";
+
+/** A name under which a file was seen. It refers to the parent's inode, so it stays valid if the parent moves. */
+export interface Place {
+  /** Undefined for the root. */
+  readonly parent: Inode | undefined;
+  readonly name: string;
+}
+
+export interface Inode extends Identity {
+  /** Identifies the file in handles. It equals `id`, except below a repeated mount. */
+  readonly key: bigint;
+  /** The number of earlier files that had the same inode number within the same clock tick. */
+  readonly generation: number;
+  /** The known names, with the most recently seen first. There is at least one, but it may be out of date. */
+  places: readonly Place[];
+  hasHardLinks: boolean;
+  /** The number of full searches that had started when the file was last seen, or `LOST`. */
+  seenAt: number;
+  /** Overrides the owner that the file system reports. */
+  owner?: Owner | undefined;
+}
+
+export type Owner = Pick<FileInfo, "uid" | "gid">;
+
+export function parentOf({ places }: Inode): Inode | undefined {
+  return places[0]!.parent;
+}
+
+export function hasHardLinks(stats: PromisesStats): boolean {
+  return stats.nlink > 1 && typeOf(stats) !== "directory";
+}
+
+/** A bind mount can make a directory appear within itself. */
+export function isWithin(inode: Inode | undefined, directory: Inode): boolean {
+  return inode !== undefined && (inode === directory || isWithin(parentOf(inode), directory));
+}
