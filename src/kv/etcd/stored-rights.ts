@@ -1,12 +1,19 @@
 import { decodeXdr, encodeXdr, XdrError } from "../../xdr/index.ts";
-import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
+import type { Compare, RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import { KV_MAY_ADMINISTER, type KvPair, type KvRight, kvAccessOkCodec } from "../gen/kv.ts";
 import { Access } from "../model/access.ts";
+import { isAt } from "./compares.ts";
 import { ACCESS_KEY, NO_KEY } from "./keys.ts";
 import { pairsIn } from "./pair.ts";
 
 /** No key has this revision, so the next read fetches the rights, and no write succeeds until then. */
 const UNKNOWN_VERSION = 2 ** 52;
+
+/** The condition that makes a write depend on the rights, and the reads that update the copy if it fails. */
+export interface RightsCondition {
+  readonly compare: Compare;
+  readonly questions: readonly RangeRequest[];
+}
 
 /**
  * The gateway's copy of the rights in etcd. Each read also asks whether they have changed, and each write is
@@ -16,6 +23,8 @@ export class StoredRights {
   readonly access: Access = new Access();
   /** The revision of the store for which the copy is known to be right. Answers overtake each other. */
   private asOf = 0;
+  /** The value in etcd from which the copy was made. */
+  private value: Buffer = Buffer.alloc(0);
   /** Increases with each restore of etcd. Responses to the requests of an earlier epoch are ignored. */
   epoch = 0;
 
@@ -24,6 +33,20 @@ export class StoredRights {
     const { version } = this.access;
     const newer = { key: ACCESS_KEY, minModRevision: version + 1 };
     return version === 0 ? [newer] : [newer, { key: ACCESS_KEY, maxModRevision: version - 1 }];
+  }
+
+  /**
+   * A restore is normally detected on the new connection, before a write is sent. A connection to a proxy survives the
+   * restore, so there the write compares the whole value instead of its version.
+   */
+  conditionForWrite(isBehindProxy: boolean): RightsCondition {
+    const { value, access } = this;
+    if (!isBehindProxy || value.length === 0)
+      return { compare: isAt(ACCESS_KEY, access.version), questions: this.questions };
+    return {
+      compare: { key: ACCESS_KEY, target: "VALUE", result: "EQUAL", value },
+      questions: [{ key: ACCESS_KEY }],
+    };
   }
 
   /** After a restore of etcd, the same version can stand for different rights. */
@@ -53,7 +76,9 @@ export class StoredRights {
     if (revision < this.asOf) return;
     this.asOf = revision;
     const rightsVersion = pair?.modRevision ?? 0;
-    if (rightsVersion === this.access.version) return;
+    const value = pair?.value ?? NO_KEY;
+    if (rightsVersion === this.access.version && this.value.equals(value)) return;
+    this.value = Buffer.from(value);
     this.access.restore(encodeXdr(kvAccessOkCodec, { rightsVersion, rights: rightsIn(pair) }));
   }
 }

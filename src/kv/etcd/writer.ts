@@ -12,7 +12,7 @@ import { isAt } from "./compares.ts";
 import { hasCode, Refused, unless } from "./errors.ts";
 import { type EtcdCall, sleep } from "./etcd-call.ts";
 import type { KeyedMutex } from "./keyed-mutex.ts";
-import { ACCESS_KEY, NO_KEY, sessionKey, shownKey } from "./keys.ts";
+import { NO_KEY, sessionKey, shownKey } from "./keys.ts";
 import type { OwnLeases } from "./own-leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
 import { TXN } from "./protocol.ts";
@@ -79,7 +79,6 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
   private readonly checksum: number;
   /** Against which the caller was checked. */
   private readonly checkedRights: readonly KvRight[];
-  private readonly rightsVersion: number;
   private readonly lastMs: number;
   private readonly priority: WritePriority;
 
@@ -97,7 +96,6 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     this.sequence = args.sequence;
     this.checksum = crc32(argBytes, write.proc);
     this.checkedRights = parts.rights.access.all;
-    this.rightsVersion = parts.rights.access.version;
     this.lastMs = call.leftMs * LAST_SHARE;
     this.priority = new WritePriority(parts.etcd, parts.leases, call);
   }
@@ -161,14 +159,11 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
       requireRights(this.parts, this.checkedRights);
       return plan.result(call.revision, []);
     }
-    const compare = [
-      isAt(ACCESS_KEY, this.rightsVersion),
-      ...plan.compares,
-      ...this.priority.guards(plan.compares, plan.ops),
-    ];
+    const condition = rights.conditionForWrite(etcd.endpoints.some(({ isProxy }) => isProxy));
+    const compare = [condition.compare, ...plan.compares, ...this.priority.guards(plan.compares, plan.ops)];
     const success = [...plan.ops];
     const { epoch } = rights;
-    const failure = rights.questions.map((range) => ({ range }));
+    const failure = condition.questions.map((range) => ({ range }));
     const lease = key && leases.forSession(key);
     if (key !== undefined) {
       const value = encodeXdr(gatewayWriteCodec, {

@@ -10,30 +10,9 @@ import * as assert from "uvu/assert";
 import { EtcdMembers } from "../../../src/kv/etcd/members.ts";
 import { revisionsFrom } from "../../../src/kv/etcd/revisions.ts";
 import { KV_LEADER_UNTOLD, KvStatus } from "../../../src/kv/gen/kv.ts";
-import { type RunningProgram, start } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { ETCD, type RealEtcd, testWithEtcd } from "../../support/real-etcd.ts";
-import { scratchDirectory } from "../../support/scratch-directory.ts";
-import { inProcess } from "./support.ts";
-
-async function startProxy(
-  etcd: RealEtcd,
-  ...flags: string[]
-): Promise<{ url: string; proxy: RunningProgram }> {
-  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const proxy = start([
-    ETCD,
-    "grpc-proxy",
-    "start",
-    `--endpoints=127.0.0.1:${etcd.ports[0]}`,
-    `--listen-addr=${address}`,
-    `--advertise-client-url=${address}`,
-    `--data-dir=${scratchDirectory()}`,
-    ...flags,
-  ]);
-  return { url: `http://${address}`, proxy };
-}
+import { testWithEtcd } from "../../support/real-etcd.ts";
+import { inProcess, startProxy } from "./support.ts";
 
 testWithEtcd(
   "a proxy counts as a reachable member, and cannot merge the gateway's watches",

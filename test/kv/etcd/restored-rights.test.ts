@@ -16,7 +16,7 @@ import { B, firstTurn, under } from "../../behaviour/caller.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
 import { txnArgs } from "../../support/transactions.ts";
-import { type InProcess, inProcess } from "./support.ts";
+import { type InProcess, inProcess, startProxy } from "./support.ts";
 
 function rightsFor(who: string, rightsVersion: number = 0): Uint8Array {
   const rights = [{ who, denied: false, may: KV_MAY_READ, ...under("k") }];
@@ -28,6 +28,17 @@ async function grantOnly({ etcd, reader }: InProcess, who: string): Promise<KvPa
     success: [{ put: { key: ACCESS_KEY, value: rightsFor(who) } }],
   });
   return (await reader().get(ACCESS_KEY))!;
+}
+
+async function put(parts: InProcess): Promise<unknown> {
+  const { etcd, random } = parts;
+  const { txn } = transactionAnswers({
+    ...parts,
+    leases: new OwnLeases(etcd, random),
+    mutex: new KeyedMutex(),
+  });
+  const args = { ...txnArgs([{ ops: [{ kind: "KV_OP_PUT", key: "k" }] }]), ...firstTurn() };
+  return txn(args, etcd.newCall(), { argBytes: B("") } as unknown as CallContext);
 }
 
 testWithEtcd("old changes from a watch do not reinstate revoked rights", {}, ({ urls }) =>
@@ -47,7 +58,7 @@ testWithEtcd("old changes from a watch do not reinstate revoked rights", {}, ({ 
 
 testWithEtcd("calls that detect a restore do not use lost rights of the same version", {}, ({ urls }) =>
   inProcess(urls, async (parts) => {
-    const { etcd, rights, reader, random } = parts;
+    const { etcd, rights, reader } = parts;
     const { modRevision } = await grantOnly(parts, "user:alice");
     const persist = etcd.persist.bind(etcd);
     const detectRestoreIn = (wanted: string): void => {
@@ -65,16 +76,31 @@ testWithEtcd("calls that detect a restore do not use lost rights of the same ver
     assert.equal([rights.access.version, rights.access.all[0]!.who], [modRevision, "user:alice"]);
 
     detectRestoreIn("conditional");
-    const { txn } = transactionAnswers({
-      ...parts,
-      leases: new OwnLeases(etcd, random),
-      mutex: new KeyedMutex(),
-    });
-    const args = { ...txnArgs([{ ops: [{ kind: "KV_OP_PUT", key: "k" }] }]), ...firstTurn() };
-    const writing = txn(args, etcd.newCall(), { argBytes: B("") } as unknown as CallContext);
-    assert.is((await failureOfClass(Refused, Promise.resolve(writing))).message, RIGHTS_CHANGED);
+    assert.is((await failureOfClass(Refused, put(parts))).message, RIGHTS_CHANGED);
     assert.is(await reader().get(B("k")), undefined);
   }),
+);
+
+testWithEtcd(
+  "behind a proxy, a write does not use lost rights before the restore is detected",
+  {},
+  async (real) => {
+    const { url, proxy } = await startProxy(real);
+    await inProcess([url], async (parts) => {
+      const { rights, reader } = parts;
+      await reader().read();
+      const stored = await grantOnly(parts, "user:alice");
+      // The copy gets other rights of the same version, as they were before a restore.
+      rights.watched(undefined, stored.modRevision, rights.epoch);
+      rights.watched({ ...stored, value: rightsFor("user:lost") }, stored.modRevision, rights.epoch);
+      assert.is((await failureOfClass(Refused, put(parts))).message, RIGHTS_CHANGED);
+      assert.is(await reader().get(B("k")), undefined);
+
+      assert.is(rights.access.all[0]!.who, "user:alice");
+      await put(parts);
+      assert.ok(await reader().get(B("k")));
+    }).finally(() => proxy.process.kill("SIGKILL"));
+  },
 );
 
 test.run();

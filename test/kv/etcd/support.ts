@@ -4,6 +4,10 @@ import { EtcdReader, partsFor } from "../../../src/kv/etcd/reader.ts";
 import type { WatchParts } from "../../../src/kv/etcd/revisions.ts";
 import { realClock, realRandom } from "../../../src/kv/front/real-ports.ts";
 import { B } from "../../behaviour/caller.ts";
+import { type RunningProgram, start } from "../../support/child-programs.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { ETCD, type RealEtcd } from "../../support/real-etcd.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
 
 /** The gateway's access to etcd, in the test's own process. */
 export interface InProcess extends WatchParts {
@@ -27,6 +31,24 @@ export async function inProcess(
   };
   const reader = (revision = 0): EtcdReader => new EtcdReader(parts, etcd.newCall(), revision);
   await body({ ...parts, random: realRandom, reader, fill }).finally(() => etcd.close());
+}
+
+export async function startProxy(
+  etcd: RealEtcd,
+  ...flags: string[]
+): Promise<{ url: string; proxy: RunningProgram }> {
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const proxy = start([
+    ETCD,
+    "grpc-proxy",
+    "start",
+    `--endpoints=127.0.0.1:${etcd.ports[0]}`,
+    `--listen-addr=${address}`,
+    `--advertise-client-url=${address}`,
+    `--data-dir=${scratchDirectory()}`,
+    ...flags,
+  ]);
+  return { url: `http://${address}`, proxy };
 }
 
 export function numbered(prefix: string, count: number): string[] {
