@@ -54,7 +54,7 @@ export interface ClientWorld extends Pick<Clock, "nowMs" | "timeOfDayMs" | "afte
    * working through the calls before it. Default: false.
    */
   readonly isInProcess?: boolean;
-  /** The user has not chosen the timeout, so reads and writes get more time at a distant server. Default: false. */
+  /** The user has not chosen the timeout, so calls get more time for a distant server or slow DNS. Default: false. */
   readonly extendsTimeouts?: boolean;
   /** Absent if the world has no DNS. */
   readonly names?: HostNames;

@@ -4,7 +4,7 @@ import type { ExtendableCallOptions, TimeoutExtender } from "../../oncrpc/client
 import { RpcCancelledError, RpcTimeoutError } from "../../oncrpc/errors.ts";
 import type { Procedure } from "../../oncrpc/procedure.ts";
 import { KV_SESSION_MIN_MS, KvStatus } from "../gen/kv.ts";
-import { FIRST_CALL_ROUND_TRIPS } from "../liveness/timeouts.ts";
+import { FIRST_CALL_ROUND_TRIPS, LOOKUP_ALLOWANCE_MS } from "../liveness/timeouts.ts";
 import { HISTORY_COMPACTED } from "../refusal.ts";
 import { CallFailures } from "./call-failures.ts";
 import { payloadBytes } from "./call-payload.ts";
@@ -81,6 +81,8 @@ export class Delivery implements TimeoutExtender {
   private receivedBytes = 0;
   /** The time that was added to the default timeout because a large response was arriving. */
   private downloadMs = 0;
+  /** The time that was added to the default timeout because a DNS lookup was pending. */
+  private lookupMs = 0;
   private wasMayBeApplied = false;
   /** Created on first use, because most calls succeed immediately. */
   private recordedFailures: CallFailures | undefined;
@@ -316,7 +318,7 @@ export class Delivery implements TimeoutExtender {
     const { world } = this.servers;
     const distanceMs =
       world.extendsTimeouts === true && this.limits.usesQueue === true ? this.endpoint.slowStartMs : 0;
-    const extraMs = distanceMs + this.downloadMs + Math.min(this.waitedMs, waitedLimitMs);
+    const extraMs = distanceMs + this.downloadMs + this.lookupMs + Math.min(this.waitedMs, waitedLimitMs);
     return this.startedMs + timeoutMs + extraMs - world.nowMs();
   }
 
@@ -331,9 +333,17 @@ export class Delivery implements TimeoutExtender {
     if (this.limits.isWrite && failure.mayBeApplied) this.wasMayBeApplied = true;
   }
 
+  private failedInLookup(failure: TryFailure): void {
+    const { world } = this.servers;
+    if (world.extendsTimeouts === true)
+      this.lookupMs = Math.min(world.nowMs() - this.startedMs, LOOKUP_ALLOWANCE_MS);
+    this.failed({ ...failure, reason: LOOKUP_PENDING });
+  }
+
   /** Turns to the next server, after a pause where it was the last of a round. */
   private async moveOn(link: ServerLink, failure: TryFailure): Promise<void> {
-    this.failed(this.endpoint.pendingLookup === undefined ? failure : { ...failure, reason: LOOKUP_PENDING });
+    if (this.endpoint.pendingLookup === undefined) this.failed(failure);
+    else this.failedInLookup(failure);
     if (isServerFailure(failure)) this.endpoint.leaveAddress(link);
     const { servers } = this;
     const remainingMs = this.remainingMs();

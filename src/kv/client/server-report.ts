@@ -1,5 +1,6 @@
 import { KV_ROUND_TRIPS, KV_STATUS, KV_STORAGE } from "../gen/kv.ts";
 import { distantTimeout } from "../liveness/distant-timeout.ts";
+import { LOOKUP_ALLOWANCE_MS } from "../liveness/timeouts.ts";
 import { isGateway, type ServerReport } from "./cluster-view.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { KvCancelledError, KvUnavailableError } from "./errors.ts";
@@ -12,7 +13,7 @@ const CLOSE_CHECK_MS = 100;
 
 /**
  * Asks one server for its own state, once.
- * @param totalMs  the time limit including a slow DNS lookup
+ * @param totalMs  the time limit including a slow DNS lookup; 0 means not to wait for one
  * @throws KvCancelledError (the promise) when the call is taken back
  */
 export async function reportOf(
@@ -23,7 +24,8 @@ export async function reportOf(
   totalMs: number = timeoutMs,
 ): Promise<KvServerReport> {
   const { address } = endpoint;
-  const deadlineMs = servers.world.nowMs() + totalMs;
+  const lookupMs = servers.world.extendsTimeouts === true && totalMs > 0 ? LOOKUP_ALLOWANCE_MS : 0;
+  const deadlineMs = servers.world.nowMs() + totalMs + lookupMs;
   if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
   try {
     const timeout =

@@ -20,3 +20,6 @@ export function timeoutOn(link: Link, workMs: number, bytes: number = 0): CallOp
   const networkMs = FIRST_CALL_ROUND_TRIPS * link.roundTripMs + transferMs(link.unconfirmedBytes + bytes);
   return { timeoutMs: workMs + networkMs };
 }
+
+/** The most that DNS lookups add to a default timeout. Resolvers usually wait 5 s for each name server that is down. */
+export const LOOKUP_ALLOWANCE_MS = 10_000;

@@ -2,7 +2,7 @@ import dns, { type LookupAddress } from "node:dns";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ClientCore } from "../../../src/kv/client/client-core.ts";
-import type { TransportFactory } from "../../../src/kv/client/client-world.ts";
+import { realWorld, type TransportFactory } from "../../../src/kv/client/client-world.ts";
 import { KeepAlive } from "../../../src/kv/client/keep-alive.ts";
 import { KV_NULL } from "../../../src/kv/gen/kv.ts";
 import { KvClient, KvStatus } from "../../../src/kv/index.ts";
@@ -71,6 +71,30 @@ test("status waits for a slow lookup until its timeout, and then names DNS as th
   respond();
   assert.not.match(JSON.stringify(await patient), "DNS lookup");
   kv.close();
+});
+
+test("a slow lookup extends the default timeout, but not a timeout that the user chose", async () => {
+  let respond = (): void => {};
+  fakeDns(
+    new Promise((resolve) => {
+      respond = resolve;
+    }),
+  );
+  const world = realWorld(byName(new FakeCluster(3)));
+  const servers = ["slower.test:4"];
+  const byDefault = new KvClient({ servers, timeoutMs: 2_000, world: { ...world, extendsTimeouts: true } });
+  const chosen = new KvClient({ servers, timeoutMs: 2_500, world });
+  try {
+    const calls = Promise.allSettled([byDefault.put("a", "1"), byDefault.status()]);
+    assert.match(await chosen.get("a").then(String, String), "DNS lookup");
+    respond();
+    const [put, status] = await calls;
+    assert.is(put.status, "fulfilled");
+    assert.match(JSON.stringify(status), '"up":true');
+  } finally {
+    byDefault.close();
+    chosen.close();
+  }
 });
 
 test("a client looks up its other servers when it starts to renew a lock", async () => {
