@@ -13,9 +13,10 @@ import {
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { certificateInPkcs12 } from "../../../src/cli/kv-client/certs/pkcs12.ts";
 import { holderOf } from "../../../src/kv/certs/certificate.ts";
 import { CertificateDirectory } from "../../../src/kv/certs/directory.ts";
-import { CERTIFICATE_TOOLS_MISSING } from "../../support/certificates.ts";
+import { Authority, CERTIFICATE_TOOLS_MISSING } from "../../support/certificates.ts";
 import { FakeCluster } from "../../support/fake-kv-server.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { type CommandResult, runKvClient } from "../../support/run-kv-client.ts";
@@ -211,5 +212,30 @@ test("a renewal keeps each file's permissions, and warns if all users can read t
   chmodSync(join(home, "bob", "client.key"), 0o644);
   assert.match((await cert(home, "client", "bob")).stderr, "chmod 600");
 });
+
+testThatNeeds(
+  lackOf(CERTIFICATE_TOOLS_MISSING),
+  "client.p12 holds the intermediate CA, but not the root",
+  async () => {
+    const home = scratchDirectory();
+    const root = new Authority("Root");
+    const issuer = root.delegate("Issuer");
+    writeFileSync(join(home, "ca.crt"), issuer.cert + root.cert);
+    writeFileSync(join(home, "ca.key"), issuer.key);
+    const password = /password (\w+)/.exec(await made(home, "client", "bob", "--p12"))![1];
+    const file = join(home, "bob", "client.p12");
+    const listing = execFileSync("openssl", [
+      "pkcs12",
+      "-nokeys",
+      "-in",
+      file,
+      "-passin",
+      `pass:${password}`,
+    ]);
+    const names = [...listing.toString().matchAll(/^subject=.*CN ?= ?(\w+)/gm)].map(([, name]) => name);
+    assert.equal(names, ["bob", "Issuer"]);
+    assert.is(holderOf(certificateInPkcs12(readFileSync(file)))?.user, "bob");
+  },
+);
 
 test.run();

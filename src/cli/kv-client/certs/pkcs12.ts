@@ -20,10 +20,11 @@ const LOCAL_KEY_ID = "1.2.840.113549.1.9.21";
 /** The password is random, so guessing need not be made slow. */
 const ITERATIONS = 2_048;
 
-/** A certificate with its key, as browsers import it. */
+/** A certificate with its key and its intermediate CAs, as browsers import it. */
 export async function pkcs12(
   name: string,
   certificate: X509Certificate,
+  intermediates: readonly X509Certificate[],
   keyPem: string,
   secret: string,
 ): Promise<Buffer> {
@@ -43,13 +44,12 @@ export async function pkcs12(
     hmacHashAlgorithm: "SHA-256",
     iterationCount: ITERATIONS,
   });
+  const bagOf = ({ raw }: X509Certificate): CertBag =>
+    new CertBag({ parsedValue: Certificate.fromBER(own(raw)) });
   const safeBags = [
     new SafeBag({ bagId: KEY_BAG, bagValue: key, bagAttributes }),
-    new SafeBag({
-      bagId: CERTIFICATE_BAG,
-      bagValue: new CertBag({ parsedValue: Certificate.fromBER(own(certificate.raw)) }),
-      bagAttributes,
-    }),
+    new SafeBag({ bagId: CERTIFICATE_BAG, bagValue: bagOf(certificate), bagAttributes }),
+    ...intermediates.map((issuer) => new SafeBag({ bagId: CERTIFICATE_BAG, bagValue: bagOf(issuer) })),
   ];
   const authenticatedSafe = new AuthenticatedSafe({
     parsedValue: { safeContents: [{ privacyMode: 0, value: new SafeContents({ safeBags }) }] },
@@ -66,7 +66,7 @@ export async function pkcs12(
 }
 
 /**
- * Reads the certificate from a file that {@link pkcs12} wrote. This needs no password, because only the key is encrypted.
+ * Reads the user's certificate from a file that {@link pkcs12} wrote. Only the key needs the password.
  * @throws Error if the file has another layout
  */
 export function certificateInPkcs12(bytes: Uint8Array): X509Certificate {

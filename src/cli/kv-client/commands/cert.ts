@@ -4,6 +4,7 @@ import { isIP } from "node:net";
 import { join } from "node:path";
 import { makeDirectory } from "../../../base/make-directory.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
+import { isRoot, signersOf } from "../../../kv/certs/chain.ts";
 import {
   AUTHORITY_FILE,
   AUTHORITY_KEY_FILE,
@@ -131,7 +132,9 @@ async function certify(
   if (!p12) return tell(context, directory, files, made, adviceFor(directory));
   const { pkcs12 } = await import("../certs/pkcs12.ts");
   const password = randomBytes(12).toString("hex");
-  const bytes = await pkcs12(name, certificate, made.key, password);
+  const issuers = signersOf(certificate, [], certificatesIn(authority.certificate, home)) ?? [];
+  const intermediates = issuers.filter((issuer) => !isRoot(issuer));
+  const bytes = await pkcs12(name, certificate, intermediates, made.key, password);
   await replaceFile(join(directory, BROWSER_FILE), (put) => put(bytes), "keep");
   const advice = `${adviceFor(directory)}\na browser imports ${BROWSER_FILE} with the password ${password}, and ${AUTHORITY_FILE} as an authority`;
   // The password is stored nowhere else.
