@@ -4,6 +4,8 @@
  * Programs that are found over UDP, by broadcast and by name of the host: a C server, with rpcbind of Debian and ours, on a machine
  * that is only another network namespace.
  */
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { CALC, CALC_ADD, CALC_V1, CalcV1Client } from "../../examples/calculator/calc.ts";
@@ -105,6 +107,23 @@ testThatNeeds(LACK, "rpcinfo -b finds the same as we do", () =>
     ON_FAR,
   ),
 );
+
+testThatNeeds(LACK, "a device is discovered although its reply has trailing bytes", async () => {
+  const device = createSocket("udp4", (call, from) => {
+    // The reply has a header of 24 bytes, the port, and four more bytes.
+    const reply = Buffer.alloc(32);
+    call.copy(reply, 0, 0, 4);
+    reply.writeUInt32BE(1, 4);
+    reply.writeUInt32BE(1_024, 24);
+    device.send(reply, from.port, from.address);
+  });
+  await once(device.bind(111, "127.0.0.1"), "listening");
+  const found = discover(
+    { prog: CALC, vers: CALC_V1, netid: "tcp" },
+    { ...PATIENT, addresses: ["127.0.0.1"] },
+  );
+  assert.equal(await first(found).finally(() => device.close()), { host: "127.0.0.1", port: 1_024 });
+});
 
 testThatNeeds(LACK, "what cannot be sent to any network is an error", async () => {
   const calls = broadcast(CALC_ADD, SUM, { ...SHORT, addresses: ["192.0.2.255"] });

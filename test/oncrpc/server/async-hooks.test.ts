@@ -54,6 +54,19 @@ testThatNeeds(LACK, "the identity from an async renewal serves later handshakes"
   assert.is(subject, "CN=second");
 });
 
+testThatNeeds(LACK, "an unusable renewal causes one warning, and the previous identity stays", async () => {
+  const warnings: string[] = [];
+  const onWarning = ({ message }: Error): void => void warnings.push(message);
+  process.on("warning", onWarning);
+  const connectTwice = async (echo: TlsEcho): Promise<void> => {
+    await echo.client().connect();
+    await echo.client().connect();
+  };
+  const renewal = (): never => Promise.resolve({ cert: "damaged", key: "damaged" }) as never;
+  await TlsEcho.serve(connectTwice, { renewal }).finally(() => process.off("warning", onWarning));
+  assert.is(warnings.filter((warning) => warning.includes("renewed TLS identity was rejected")).length, 1);
+});
+
 test("a rejection of accept or initiate fails only the call", async () => {
   const server = new RpcServer({ services: [echoService()], gss: { accept: rejecting } });
   const rpc = connectTo(server);
