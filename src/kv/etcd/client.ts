@@ -30,6 +30,8 @@ export type Manner = "local" | "repeatable" | "renewal" | "watch" | "lockWatch" 
 export type Attempt<T> = (connection: EtcdConnection, envelope: Envelope, timeoutMs: number) => Promise<T>;
 
 const ROUND_PAUSE_MS = 100;
+/** This is shorter than the time that it takes to stop, restore and restart etcd. */
+const PROXY_PERIOD_MS = 250;
 /** A member is pinged whenever a request has taken this share of the request timeout, and gets as long to respond. */
 const PATIENCE_SHARE = 1 / 6;
 
@@ -56,6 +58,16 @@ export class EtcdClient {
   /** The round-trip time to the member that receives the requests. */
   get roundTripMs(): number {
     return this.endpoints[this.preferred]!.roundTripMs;
+  }
+
+  /**
+   * A number that changes whenever etcd may have been restored. A restore breaks direct connections. Connections to a
+   * proxy survive it, so there the number follows the clock.
+   */
+  get period(): number {
+    const { endpoints, clock } = this;
+    if (endpoints.some(({ isProxy }) => isProxy)) return Math.floor(clock.nowMs() / PROXY_PERIOD_MS);
+    return endpoints.reduce((sum, { disruptions }) => sum + disruptions, 0);
   }
 
   /** Creates an endpoint for a member that is not configured. It never receives the password. */

@@ -134,7 +134,7 @@ export class EtcdEndpoint {
   }
 
   /** Counts the events after which the address may lead to a restored cluster. */
-  private get disruptions(): number {
+  get disruptions(): number {
     return this.connections.reduce((sum, { generation }) => sum + generation, this.unansweredRequests);
   }
 

@@ -24,7 +24,7 @@ export interface EtcdParts {
 }
 
 export function partsFor(etcd: EtcdClient): EtcdParts {
-  const rights = new StoredRights();
+  const rights = new StoredRights(() => etcd.period);
   return {
     etcd,
     rights,

@@ -1,19 +1,12 @@
 import { decodeXdr, encodeXdr, XdrError } from "../../xdr/index.ts";
-import type { Compare, RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
+import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import { KV_MAY_ADMINISTER, type KvPair, type KvRight, kvAccessOkCodec } from "../gen/kv.ts";
 import { Access } from "../model/access.ts";
-import { isAt } from "./compares.ts";
 import { ACCESS_KEY, NO_KEY } from "./keys.ts";
 import { pairsIn } from "./pair.ts";
 
 /** No key has this revision, so the next read fetches the rights, and no write succeeds until then. */
 const UNKNOWN_VERSION = 2 ** 52;
-
-/** The condition that makes a write depend on the rights, and the reads that update the copy if it fails. */
-export interface RightsCondition {
-  readonly compare: Compare;
-  readonly questions: readonly RangeRequest[];
-}
 
 /**
  * The gateway's copy of the rights in etcd. Each read also asks whether they have changed, and each write is
@@ -23,30 +16,29 @@ export class StoredRights {
   readonly access: Access = new Access();
   /** The revision of the store for which the copy is known to be right. Answers overtake each other. */
   private asOf = 0;
-  /** The value in etcd from which the copy was made. */
-  private value: Buffer = Buffer.alloc(0);
   /** Increases with each restore of etcd. Responses to the requests of an earlier epoch are ignored. */
   epoch = 0;
+  private readonly currentPeriod: () => number;
+  /** The value in etcd from which the copy was made. */
+  private value: Buffer = Buffer.alloc(0);
+  private periodOfLastFetch: number | undefined;
 
-  /** They bring the value only if it is newer than the copy, or older, as after a restore of etcd. */
+  /** @param currentPeriod  see `EtcdClient.period` */
+  constructor(currentPeriod: () => number) {
+    this.currentPeriod = currentPeriod;
+  }
+
+  /** Whether an undetected restore may have given the copy's version to other rights. The next read settles this. */
+  get isDoubtful(): boolean {
+    return this.access.version !== 0 && this.periodOfLastFetch !== this.currentPeriod();
+  }
+
+  /** These reads return the value only if its version differs from that of the copy, or if the copy is doubtful. */
   get questions(): RangeRequest[] {
+    if (this.isDoubtful) return [{ key: ACCESS_KEY }];
     const { version } = this.access;
     const newer = { key: ACCESS_KEY, minModRevision: version + 1 };
     return version === 0 ? [newer] : [newer, { key: ACCESS_KEY, maxModRevision: version - 1 }];
-  }
-
-  /**
-   * A restore is normally detected on the new connection, before a write is sent. A connection to a proxy survives the
-   * restore, so there the write compares the whole value instead of its version.
-   */
-  conditionForWrite(isBehindProxy: boolean): RightsCondition {
-    const { value, access } = this;
-    if (!isBehindProxy || value.length === 0)
-      return { compare: isAt(ACCESS_KEY, access.version), questions: this.questions };
-    return {
-      compare: { key: ACCESS_KEY, target: "VALUE", result: "EQUAL", value },
-      questions: [{ key: ACCESS_KEY }],
-    };
   }
 
   /** After a restore of etcd, the same version can stand for different rights. */
@@ -62,6 +54,7 @@ export class StoredRights {
   answered(responses: readonly ResponseOp__Output[], revision: number, epoch: number): void {
     if (epoch !== this.epoch) return;
     const [pair] = responses.flatMap(pairsIn);
+    if (pair !== undefined && revision >= this.asOf) this.periodOfLastFetch = this.currentPeriod();
     if (pair !== undefined || responses[0]!.range?.count === "0") this.learn(pair, revision);
     else this.asOf = Math.max(this.asOf, revision);
   }

@@ -12,7 +12,7 @@ import { isAt } from "./compares.ts";
 import { hasCode, Refused, unless } from "./errors.ts";
 import { type EtcdCall, sleep } from "./etcd-call.ts";
 import type { KeyedMutex } from "./keyed-mutex.ts";
-import { NO_KEY, sessionKey, shownKey } from "./keys.ts";
+import { ACCESS_KEY, NO_KEY, sessionKey, shownKey } from "./keys.ts";
 import type { OwnLeases } from "./own-leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
 import { TXN } from "./protocol.ts";
@@ -79,6 +79,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
   private readonly checksum: number;
   /** Against which the caller was checked. */
   private readonly checkedRights: readonly KvRight[];
+  private readonly rightsVersion: number;
   private readonly lastMs: number;
   private readonly priority: WritePriority;
 
@@ -96,6 +97,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     this.sequence = args.sequence;
     this.checksum = crc32(argBytes, write.proc);
     this.checkedRights = parts.rights.access.all;
+    this.rightsVersion = parts.rights.access.version;
     this.lastMs = call.leftMs * LAST_SHARE;
     this.priority = new WritePriority(parts.etcd, parts.leases, call);
   }
@@ -129,7 +131,8 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
   }
 
   private async persist(): Promise<Result> {
-    const { etcd, random } = this.parts;
+    const { etcd, rights, random } = this.parts;
+    if (rights.isDoubtful) await this.reader().read();
     for (let tries = 0; this.call.leftMs > this.lastMs; tries++) {
       const planned = await this.write.plan(this.reader(), tries === 0).catch(unless("COMPACTED"));
       const result = planned && (await ("ops" in planned ? this.commit(planned) : this.refuse(planned)));
@@ -159,11 +162,14 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
       requireRights(this.parts, this.checkedRights);
       return plan.result(call.revision, []);
     }
-    const condition = rights.conditionForWrite(etcd.endpoints.some(({ isProxy }) => isProxy));
-    const compare = [condition.compare, ...plan.compares, ...this.priority.guards(plan.compares, plan.ops)];
+    const compare = [
+      isAt(ACCESS_KEY, this.rightsVersion),
+      ...plan.compares,
+      ...this.priority.guards(plan.compares, plan.ops),
+    ];
     const success = [...plan.ops];
     const { epoch } = rights;
-    const failure = condition.questions.map((range) => ({ range }));
+    const failure = rights.questions.map((range) => ({ range }));
     const lease = key && leases.forSession(key);
     if (key !== undefined) {
       const value = encodeXdr(gatewayWriteCodec, {

@@ -13,6 +13,7 @@ import { RIGHTS_CHANGED } from "../../../src/kv/model/access.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
 import { B, firstTurn, under } from "../../behaviour/caller.ts";
+import { eventually } from "../../support/eventually.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
 import { txnArgs } from "../../support/transactions.ts";
@@ -81,25 +82,43 @@ testWithEtcd("calls that detect a restore do not use lost rights of the same ver
   }),
 );
 
-testWithEtcd(
-  "behind a proxy, a write does not use lost rights before the restore is detected",
-  {},
-  async (real) => {
-    const { url, proxy } = await startProxy(real);
-    await inProcess([url], async (parts) => {
-      const { rights, reader } = parts;
-      await reader().read();
-      const stored = await grantOnly(parts, "user:alice");
-      // The copy gets other rights of the same version, as they were before a restore.
-      rights.watched(undefined, stored.modRevision, rights.epoch);
-      rights.watched({ ...stored, value: rightsFor("user:lost") }, stored.modRevision, rights.epoch);
-      assert.is((await failureOfClass(Refused, put(parts))).message, RIGHTS_CHANGED);
-      assert.is(await reader().get(B("k")), undefined);
+/** Gives the copy other rights of the same version, as an undetected restore does. */
+async function checkLostRights(parts: InProcess, interrupt: () => void): Promise<void> {
+  const { rights, reader } = parts;
+  await reader().read();
+  const stored = await grantOnly(parts, "user:alice");
+  const loseRights = async (): Promise<void> => {
+    rights.watched({ ...stored, value: rightsFor("user:lost") }, stored.modRevision, rights.epoch);
+    assert.is(rights.access.all[0]!.who, "user:lost");
+    interrupt();
+    await eventually("the copy is doubtful", () => rights.isDoubtful || undefined);
+  };
+  await loseRights();
+  await reader().read();
+  assert.is(rights.access.all[0]!.who, "user:alice");
 
-      assert.is(rights.access.all[0]!.who, "user:alice");
-      await put(parts);
-      assert.ok(await reader().get(B("k")));
-    }).finally(() => proxy.process.kill("SIGKILL"));
+  await loseRights();
+  assert.is((await failureOfClass(Refused, put(parts))).message, RIGHTS_CHANGED);
+  assert.is(await reader().get(B("k")), undefined);
+  await put(parts);
+  assert.ok(await reader().get(B("k")));
+}
+
+testWithEtcd("lost rights are not used on a new connection, even if no restore is detected", {}, ({ urls }) =>
+  inProcess(urls, async (parts) => {
+    await checkLostRights(parts, () => parts.etcd.endpoints[0]!.requests.reconnect());
+    assert.not.ok(parts.rights.isDoubtful);
+  }),
+);
+
+testWithEtcd(
+  "lost rights are not used behind a proxy, whose connection survives a restore",
+  {},
+  async (etcd) => {
+    const { url, proxy } = await startProxy(etcd);
+    await inProcess([url], (parts) => checkLostRights(parts, () => {})).finally(() =>
+      proxy.process.kill("SIGKILL"),
+    );
   },
 );
 
