@@ -215,7 +215,7 @@ test("a renewal keeps each file's permissions, and warns if all users can read t
 
 testThatNeeds(
   lackOf(CERTIFICATE_TOOLS_MISSING),
-  "client.p12 holds the intermediate CA, but not the root",
+  "client.crt and client.p12 hold the intermediate CA, but not the root",
   async () => {
     const home = scratchDirectory();
     const root = new Authority("Root");
@@ -234,6 +234,12 @@ testThatNeeds(
     ]);
     const names = [...listing.toString().matchAll(/^subject=.*CN ?= ?(\w+)/gm)].map(([, name]) => name);
     assert.equal(names, ["bob", "Issuer"]);
+    const chain = join(home, "bob", "client.crt");
+    assert.is(readFileSync(chain, "utf8"), `${certificateIn(chain)}${new X509Certificate(issuer.cert)}`);
+    assert.match(
+      (await cert(home, "client", "bob")).stderr,
+      certificateInPkcs12(readFileSync(file)).serialNumber,
+    );
     assert.is(holderOf(certificateInPkcs12(readFileSync(file)))?.user, "bob");
   },
 );

@@ -114,6 +114,8 @@ async function certify(
     );
   makeFolder(directory);
   const certificate = certificatesIn(made.certificate, directory)[0]!;
+  const issuers = signersOf(certificate, [], certificatesIn(authority.certificate, home)) ?? [];
+  const intermediates = issuers.filter((issuer) => !isRoot(issuer));
   const warnings = await prepareRenewal(directory, certificateFile(role), certificate);
   if (role === "client" && !p12 && existsSync(join(directory, BROWSER_FILE)))
     warnings.push(
@@ -121,7 +123,7 @@ async function certify(
     );
   await write(directory, AUTHORITY_FILE, authority.certificate);
   await write(directory, keyFile(role), made.key);
-  await write(directory, certificateFile(role), made.certificate);
+  await write(directory, certificateFile(role), [certificate, ...intermediates].join(""));
   const keyPath = join(directory, keyFile(role));
   if (statSync(keyPath).mode & constants.S_IROTH)
     warnings.push(
@@ -132,8 +134,6 @@ async function certify(
   if (!p12) return tell(context, directory, files, made, adviceFor(directory));
   const { pkcs12 } = await import("../certs/pkcs12.ts");
   const password = randomBytes(12).toString("hex");
-  const issuers = signersOf(certificate, [], certificatesIn(authority.certificate, home)) ?? [];
-  const intermediates = issuers.filter((issuer) => !isRoot(issuer));
   const bytes = await pkcs12(name, certificate, intermediates, made.key, password);
   await replaceFile(join(directory, BROWSER_FILE), (put) => put(bytes), "keep");
   const advice = `${adviceFor(directory)}\na browser imports ${BROWSER_FILE} with the password ${password}, and ${AUTHORITY_FILE} as an authority`;
