@@ -11,9 +11,12 @@ import { failureOfError, LOOKUP_PENDING } from "./try-failure.ts";
 
 const CLOSE_CHECK_MS = 100;
 
+/** Only the first report on a server gets extra time for DNS, so that a stalled name does not delay every refresh. */
+const reported = new WeakSet<Endpoint>();
+
 /**
  * Asks one server for its own state, once.
- * @param totalMs  the time limit including a slow DNS lookup; 0 means not to wait for one
+ * @param totalMs  the time limit including a slow DNS lookup
  * @throws KvCancelledError (the promise) when the call is taken back
  */
 export async function reportOf(
@@ -24,7 +27,9 @@ export async function reportOf(
   totalMs: number = timeoutMs,
 ): Promise<KvServerReport> {
   const { address } = endpoint;
-  const lookupMs = servers.world.extendsTimeouts === true && totalMs > 0 ? LOOKUP_ALLOWANCE_MS : 0;
+  const lookupMs =
+    servers.world.extendsTimeouts === true && !reported.has(endpoint) ? LOOKUP_ALLOWANCE_MS : 0;
+  reported.add(endpoint);
   const deadlineMs = servers.world.nowMs() + totalMs + lookupMs;
   if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
   try {

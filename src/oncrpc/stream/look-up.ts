@@ -4,6 +4,9 @@ import { errnoOf } from "../../base/system-error.ts";
 
 /** A name server that has the answer gives it sooner. */
 const PATIENCE_MS = 250;
+/** The result of a lookup that took this long is reused, because another pending lookup would delay the program's exit. */
+const SLOW_MS = 1_000;
+const REUSE_MS = 5_000;
 /** More names than a program normally uses; beyond this, the least recently used is evicted. */
 const NAMES_MAX = 1_000;
 
@@ -18,6 +21,8 @@ interface Name {
   asking: Promise<LookupAddress[]> | undefined;
   /** The last answer. */
   known: LookupAddress[] | undefined;
+  /** The result of the last slow lookup, which can also be that the name does not exist. */
+  reusable?: { readonly result: Promise<LookupAddress[]>; readonly untilMs: number };
 }
 
 export interface SharedLookUp extends LookupFunction {
@@ -32,12 +37,19 @@ export interface SharedLookUp extends LookupFunction {
  *
  * @param resolve  asks the system
  */
-export function sharedLookUp(resolve: Resolve, patienceMs: number = PATIENCE_MS): SharedLookUp {
+export function sharedLookUp(
+  resolve: Resolve,
+  patienceMs: number = PATIENCE_MS,
+  nowMs: () => number = () => performance.now(),
+): SharedLookUp {
   const names = new Map<string, Name>();
 
   const ask = (host: string, options: LookupOptions, name: Name): Promise<LookupAddress[]> =>
     new Promise((settle, fail) => {
+      const startMs = nowMs();
       resolve(host, { ...options, all: true }, (error, addresses) => {
+        if (nowMs() - startMs >= SLOW_MS && errnoOf(error) !== "EAI_AGAIN")
+          name.reusable = { result: name.asking!, untilMs: nowMs() + REUSE_MS };
         name.asking = undefined;
         if (error === null) {
           name.known = addresses;
@@ -56,6 +68,7 @@ export function sharedLookUp(resolve: Resolve, patienceMs: number = PATIENCE_MS)
     names.delete(key);
     names.set(key, name);
     if (names.size > NAMES_MAX) names.delete(names.keys().next().value!);
+    if (name.reusable !== undefined && nowMs() < name.reusable.untilMs) return name.reusable.result;
     name.asking ??= ask(host, options, name);
     const { asking, known } = name;
     if (known === undefined) return asking;

@@ -12,15 +12,22 @@ interface Question {
 }
 
 /** A system whose answers come when the test gives them. */
-function bench(patienceMs = 1): { readonly questions: Question[]; find(host: string): Promise<string> } {
+function bench(
+  patienceMs = 1,
+  nowMs = () => 0,
+): { readonly questions: Question[]; find(host: string): Promise<string> } {
   const questions: Question[] = [];
-  const lookUp: LookupFunction = sharedLookUp((host, _options, callback) => {
-    questions.push({
-      host,
-      answer: (address) => callback(null, [{ address, family: 4 }]),
-      fail: (code) => callback(Object.assign(new Error(code), { code }), []),
-    });
-  }, patienceMs);
+  const lookUp: LookupFunction = sharedLookUp(
+    (host, _options, callback) => {
+      questions.push({
+        host,
+        answer: (address) => callback(null, [{ address, family: 4 }]),
+        fail: (code) => callback(Object.assign(new Error(code), { code }), []),
+      });
+    },
+    patienceMs,
+    nowMs,
+  );
   const find = (host: string): Promise<string> =>
     new Promise((resolve, reject) => {
       lookUp(host, { all: true }, (error, found) => {
@@ -75,6 +82,28 @@ test("a first question without an answer is an error like any other", async () =
   const failed = find("a").catch((error: NodeJS.ErrnoException) => error.code);
   questions[0]!.fail("EAI_AGAIN");
   assert.is(await failed, "EAI_AGAIN");
+});
+
+test("the result of a slow lookup is reused for a while, unless no name server responded", async () => {
+  let nowMs = 0;
+  const { questions, find } = bench(1, () => nowMs);
+  const findAll = () =>
+    Promise.all(["known", "unknown", "silent"].map((host) => find(host).catch(({ code }) => code)));
+  const first = findAll();
+  nowMs = 5_000;
+  questions[0]!.answer("10.0.0.1");
+  questions[1]!.fail("ENOTFOUND");
+  questions[2]!.fail("EAI_AGAIN");
+  await first;
+
+  const second = findAll();
+  assert.is(questions.length, 4);
+  questions[3]!.answer("10.0.0.3");
+  assert.equal(await second, ["10.0.0.1", "ENOTFOUND", "10.0.0.3"]);
+
+  nowMs = 10_000;
+  await find("known");
+  assert.is(questions.length, 5);
 });
 
 test.run();
