@@ -8,6 +8,7 @@ import { RealEtcd } from "../support/real-etcd.ts";
 import { Programs } from "../torture/programs.ts";
 import { brokenInHistory } from "../torture/verdict.ts";
 import { Workload } from "../torture/workload.ts";
+import { CompactingClient, withCompactedDetails } from "./compacted-details.ts";
 
 const WORKERS = 6;
 const WRITES_PER_STEP = 100;
@@ -19,9 +20,10 @@ const clients = Array.from(
   { length: WORKERS },
   (_, at) => new KvClient({ servers: [gateways[at % gateways.length]!.address], timeoutMs: 30_000 }),
 );
+const compacting = new CompactingClient({ servers: [gateways[0]!.address], timeoutMs: 60_000 });
 try {
   const workload = new Workload(clients, { largeRounds: 50, pauseMs: 20 });
-  const programs = new Programs(gateways[0]!.kv);
+  const programs = new Programs(compacting);
   const progress = (): Promise<true> => {
     const goal = workload.acknowledged + WRITES_PER_STEP;
     return eventually("writes continue", () => workload.acknowledged >= goal || undefined);
@@ -36,7 +38,7 @@ try {
     }
   }
   await programs.stop();
-  const events = await workload.stop(gateways[1]!.kv);
+  const events = withCompactedDetails(await workload.stop(gateways[1]!.kv), compacting.compactions);
   // Session records and the programs use revisions too, so the history does not explain every revision.
   const violations = [...brokenInHistory(events, undefined, false), ...programs.broken];
   for (const violation of violations) console.log(violation);
@@ -46,6 +48,6 @@ try {
   );
   process.exitCode = violations.length === 0 ? 0 : 1;
 } finally {
-  for (const client of clients) client.close();
+  for (const client of [...clients, compacting]) client.close();
   await etcd.stop();
 }
