@@ -108,7 +108,17 @@ async function requireRights(cluster: RealCluster, { rights }: Holdings): Promis
   }
 }
 
-async function requireSettings(kv: KvClient, { settings }: Holdings): Promise<void> {
+/** The store still knows which of the replaced values had a lease. */
+async function requireLeaseHistory(kv: KvClient, { replaced = [] }: Holdings): Promise<void> {
+  for (const { key, revision, hadLease } of replaced) {
+    const entry = (await kv.entry(key, { revision }))!;
+    assert.not.ok(entry.isExpiryUnknown, `${key} at ${revision}`);
+    assert.is(entry.lease !== undefined, hadLease, `${key} at ${revision}`);
+  }
+}
+
+async function requireSettings(kv: KvClient, { settings, preferredLeaders = [] }: Holdings): Promise<void> {
+  assert.equal(await kv.cluster.preferredLeaders(), preferredLeaders);
   const changed = Object.entries<KvSettings[keyof KvSettings]>({ ...(await kv.settings()) }).filter(
     ([, { isDefault }]) => !isDefault,
   );
@@ -128,6 +138,7 @@ async function requireSameStore(cluster: RealCluster, truth: Truth): Promise<voi
   await requireHistory(kv, truth);
   assert.is((await kv.put("new", "value")).revision, revision + 1);
   if (holdings !== undefined) {
+    await requireLeaseHistory(kv, holdings);
     await requireLeases(kv, holdings);
     await requireQueue(kv, leader, holdings);
     await requireRights(cluster, holdings);

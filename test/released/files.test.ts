@@ -34,6 +34,23 @@ for (const release of RELEASED.filter((one) => one.has("files"))) {
     }),
   );
 
+  for (const part of ["part.jsonl", "part"].filter((name) => release.has(join("files", name))))
+    testThatNeeds(lack, `the prefix and exclusions that ${release.version} recorded in ${part} apply`, () =>
+      withCluster({ size: 1 }, async (cluster) => {
+        const kv = cluster.client();
+        for (const key of ["cfg/number", "cfg/stale", "other"]) await kv.put(key, "kept");
+        const command = [process.execPath, KV_CLIENT, `--server=${cluster.addresses.join()}`, "import"];
+        const prefix = part === "part" ? ["--prefix=cfg/"] : [];
+        await succeed([...command, join(files, part), "--delete-others", ...prefix]);
+        assert.equal(await valuesOf(kv), {
+          "cfg/empty": "",
+          "cfg/lines": expected.permanent["cfg/lines"],
+          "cfg/number": "kept",
+          other: "kept",
+        });
+      }),
+    );
+
   testThatNeeds(
     lack,
     `a contexts file of ${release.version} keeps its contexts, and the current one applies`,

@@ -18,7 +18,17 @@ export interface HttpExchange {
 const PORT = 9101;
 const COMPARED_HEADERS = /^(content-type|etag|sundial-.*)$/;
 /** Only the type of these fields is compared: they are random, depend on the time, or are messages for people. */
-const VARYING_FIELDS = new Set(["id", "url", "cursor", "position", "leftMs", "validMs", "title", "detail"]);
+const VARYING_FIELDS = new Set([
+  "id",
+  "url",
+  "cursor",
+  "position",
+  "leftMs",
+  "validMs",
+  "elapsedMs",
+  "title",
+  "detail",
+]);
 
 /** Starts a new server on fixed ports, so the caller needs a network namespace of its own. */
 export async function converseOverHttp(

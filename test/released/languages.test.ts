@@ -11,33 +11,41 @@ import { KV_SERVER, ROOT } from "../support/child-programs.ts";
 import { goCommand, lackOfGo, lackOfPython, PYTHON } from "../support/languages.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { withCluster } from "../support/real-cluster.ts";
-import { RELEASED } from "./release.ts";
+import { RELEASED, type Release } from "./release.ts";
 
 interface Language {
   readonly name: string;
   readonly lack: string | undefined;
-  /** Returns the command that runs the driver in `drivers` with the client library of the package in `root`. */
-  readonly build: (drivers: string, root: string) => Promise<string[]>;
+  /** Returns the command that runs the release's driver with the client library of the package in `root`. */
+  readonly build: (release: Release, root: string) => Promise<string[]>;
 }
 
-const LANGUAGES: readonly Language[] = [
-  {
-    name: "Python",
+function python(name: string, style: "blocking" | "asyncio"): Language {
+  return {
+    name,
     lack: lackOfPython(),
-    build: async (drivers, root) => [
+    build: async ({ kept, version }, root) => [
       "env",
       `PYTHONPATH=${join(root, "clients", "python")}`,
       PYTHON,
       "-B",
-      join(drivers, "driver.py"),
+      join(kept, "drivers", "driver.py"),
+      // That release has only the blocking client, and its driver does not take this argument.
+      ...(version === "0.3.0" ? [] : [style]),
     ],
-  },
-  {
-    name: "Go",
-    lack: lackOfGo(),
-    build: (drivers, root) => goCommand(join(drivers, "driver.go"), join(root, "clients", "go")),
-  },
-];
+  };
+}
+
+const GO: Language = {
+  name: "Go",
+  lack: lackOfGo(),
+  build: ({ kept }, root) => goCommand(join(kept, "drivers", "driver.go"), join(root, "clients", "go")),
+};
+
+function languagesOf({ version }: Release): Language[] {
+  const asyncio = version === "0.3.0" ? [] : [python("Python asyncio", "asyncio")];
+  return [python("Python", "blocking"), ...asyncio, GO];
+}
 
 async function requireWorking(command: readonly string[], executable: string): Promise<void> {
   await withCluster({ size: 1, executable }, async (cluster) => {
@@ -64,15 +72,14 @@ async function requireWorking(command: readonly string[], executable: string): P
 }
 
 for (const release of RELEASED.filter((one) => one.has("drivers"))) {
-  const drivers = join(release.kept, "drivers");
-  for (const { name, lack, build } of LANGUAGES) {
+  for (const { name, lack, build } of languagesOf(release)) {
     testThatNeeds(lack, `the ${name} client of ${release.version} works with today's server`, async () =>
-      requireWorking(await build(drivers, await release.package()), KV_SERVER),
+      requireWorking(await build(release, await release.package()), KV_SERVER),
     );
     testThatNeeds(
       lack,
       `today's ${name} client works with a program and a server of ${release.version}`,
-      async () => requireWorking(await build(drivers, ROOT), await release.program("kv_server")),
+      async () => requireWorking(await build(release, ROOT), await release.program("kv_server")),
     );
   }
 }

@@ -22,6 +22,7 @@ const ENTRIES = {
   "sundial-kv/json": "json",
   "sundial-kv/rpcbind": "rpcbind",
   "sundial-kv/nfs": "nfs",
+  "sundial-kv/server": "server",
 } as const;
 type EntryName = keyof typeof ENTRIES;
 

@@ -71,6 +71,7 @@ function wordsOf(text: string): string[] {
 function comparable([command]: readonly string[], text: string): string {
   if (command === "snapshot")
     return text.replace(/\b[0-9a-f]{64}\b/g, "<hash>").replace(/\d+(?= bytes)|(?<="bytes":)\d+/g, "0");
+  if (command === "export") return text.replace(/^\{.*$/gm, (line) => JSON.stringify(JSON.parse(line)));
   if (command === "lease") return text.replace(/\b[0-9a-f]{16}\b/g, "<lease>");
   if (!REPORTS.has(command!)) return text;
   return text.replace(/(?<!localhost:|\d)\d+(\.\d+)?/g, "0").replace(/ {2,}/g, " ");

@@ -32,6 +32,17 @@ export interface Holdings {
   readonly rights: Rights;
   /** Those that were changed. */
   readonly settings: KvSettingChanges;
+  /** The ids of the servers that should lead (from 0.4.0). */
+  readonly preferredLeaders?: readonly number[];
+  /** Values that have been replaced, and whether each had a lease (from 0.4.0). */
+  readonly replaced?: readonly ReplacedValue[];
+}
+
+export interface ReplacedValue {
+  readonly key: string;
+  /** A revision at which the key had the value. */
+  readonly revision: number;
+  readonly hadLease: boolean;
 }
 
 export interface Lease {

@@ -106,6 +106,25 @@ import cfg.jsonl --add-prefix=again/
 del --prefix again/ --dry-run
 whoami --output=json
 elect boss me -- true
+put cfg/a three --if-exists --no-wait
+put cfg/none three --if-exists
+incr none --if-exists
+export --prefix=cfg/
+export --prefix=cfg/ --plain --exclude=kept
+export --prefix=cfg/ --dir=tree
+import tree --prefix=tree/ --trim-newline --exclude=kept
+import cfg.jsonl --strip-prefix=cfg/ --add-prefix=tree/ --delete-others
+import cfg.jsonl --delete-others --output=json
+cp cfg/a archive/
+cp --prefix cfg/ batch/ --batches
+mv --prefix batch/ moved/ --dry-run
+rollback mykey --to=7 --dry-run
+rollback --prefix=copy/ --to=7
+rollback --undo=7
+rollback --prefix=cfg/ --to=1
+del --prefix archive/ --with-locks
+get cfg/a --prefer-nearest
+settings preferred-leaders=1,2,3
 put mykey
 put mykey value --if-revision=x
 frobnicate

@@ -29,6 +29,9 @@ export async function recordFiles(release: Release): Promise<void> {
     for (const [key, value] of Object.entries(PERMANENT)) await kv.put(toBytes(key), toBytes(value));
     for (const [key, value] of Object.entries(EXPIRING)) await kv.put(key, value, { ttlMs: 3_600_000 });
     await kvClient(`--server=${cluster.addresses.join()}`, "export", join(into, "export.jsonl"));
+    const part = [`--server=${cluster.addresses.join()}`, "export", "--prefix=cfg/", "--exclude=number"];
+    await kvClient(...part, join(into, "part.jsonl"));
+    await kvClient(...part, `--dir=${join(into, "part")}`);
   });
 
   await kvClient(

@@ -17,7 +17,16 @@ import type { RealServer } from "../../support/real-server.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { certify, clientOf } from "../certified.ts";
 import type { Release } from "../release.ts";
-import { type Holdings, type Lease, pairsOf, rightsOf, type Truth, toBytes, toText } from "../truth.ts";
+import {
+  type Holdings,
+  type Lease,
+  pairsOf,
+  type ReplacedValue,
+  rightsOf,
+  type Truth,
+  toBytes,
+  toText,
+} from "../truth.ts";
 import { Chronicle } from "./chronicle.ts";
 import { keep, saveSnapshot, truthOf } from "./record-data.ts";
 import { checkpoint, makeImages } from "./upkeep.ts";
@@ -25,6 +34,7 @@ import { checkpoint, makeImages } from "./upkeep.ts";
 const ALL_RIGHTS = KV_MAY_READ | KV_MAY_WRITE | KV_MAY_ADMINISTER;
 const SAVED_SETTINGS = { quotaBytes: 3 * 2 ** 30, historyBytes: null };
 const LOGGED_SETTINGS = { historyChanges: 1_000_000 };
+const PREFERRED_LEADERS = [1];
 
 export async function recordUsed(release: Release, into: string): Promise<void> {
   const user = new User();
@@ -36,6 +46,7 @@ export async function recordUsed(release: Release, into: string): Promise<void> 
     oldest = await makeImages(cluster);
     await user.use("saved");
     await kv.changeSettings(SAVED_SETTINGS);
+    await kv.cluster.preferLeaders(PREFERRED_LEADERS);
     await checkpoint(cluster, server);
     const saved = (await server.status()).header.revision;
     await user.use("later");
@@ -76,6 +87,7 @@ class User {
   private readonly chronicle = new Chronicle();
   private readonly leases: Lease[] = [];
   private readonly queue: string[] = [];
+  private readonly replaced: ReplacedValue[] = [];
   private rpc!: RpcClient;
   private kv!: KvClient;
 
@@ -96,6 +108,8 @@ class User {
       queue: this.queue,
       rights: await rightsOf(this.kv),
       settings: { ...SAVED_SETTINGS, ...LOGGED_SETTINGS },
+      preferredLeaders: PREFERRED_LEADERS,
+      replaced: this.replaced.filter(({ revision }) => revision >= oldest),
     };
     return { ...truth, holdings };
   }
@@ -154,7 +168,12 @@ class User {
         .put(two, name, { lease })
         .put(free, name, { lease })
         .commit();
-      await this.kv.put(free, "without a lease");
+      const { revision } = await this.kv.put(free, "without a lease");
+      await this.kv.put(free, "still without a lease");
+      this.replaced.push(
+        { key: free, revision: revision - 1, hadLease: true },
+        { key: free, revision, hadLease: false },
+      );
       await this.kv.put(two, "keeps its lease", { keepLease: true });
       this.leases.push({ id: lease, ttlMs, endsWithKeys, keys: [one, two] });
     }

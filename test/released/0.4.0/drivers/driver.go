@@ -1,0 +1,281 @@
+// The driver of the client in Go; see ../driver.ts.
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"log"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"sundial.example/kv"
+)
+
+var (
+	config     kv.Config
+	client     *kv.Client
+	nextBatch  func() (kv.Batch, error, bool)
+	nextHolder func() (*kv.Pair, error, bool)
+	lease      *kv.Lease
+	lock       *kv.Lock
+
+	cancelWatch func()
+	// These belong to the command that runs in the background.
+	cancelBackground func()
+	backgroundAnswer = make(chan string, 1)
+)
+
+func number(text string) int {
+	n, _ := strconv.Atoi(text)
+	return n
+}
+
+func ms(text string) time.Duration { return time.Duration(number(text)) * time.Millisecond }
+
+func ifRevision(text string, options ...kv.PutOption) []kv.PutOption {
+	if text == "" {
+		return options
+	}
+	return append(options, kv.IfRevision(number(text)))
+}
+
+func joined[T any](items iter.Seq2[T, error], text func(T) string) (any, error) {
+	var texts []string
+	for item, err := range items {
+		if err != nil {
+			return nil, err
+		}
+		texts = append(texts, text(item))
+	}
+	return strings.Join(texts, " "), nil
+}
+
+func race(ctx context.Context, key string, count int) int {
+	var group sync.WaitGroup
+	var mu sync.Mutex
+	sums := map[int64]bool{}
+	for range count {
+		group.Add(1)
+		go func() {
+			defer group.Done()
+			sum, err := client.Add(ctx, key, 1)
+			if err != nil {
+				log.Fatal(err)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			sums[sum] = true
+		}()
+	}
+	group.Wait()
+	return len(sums)
+}
+
+func bulk(ctx context.Context, prefix string, count, size int) (_ int, err error) {
+	value := make([]byte, size)
+	results := make(chan error)
+	for index := range count {
+		go func() {
+			_, err := client.Put(ctx, fmt.Sprint(prefix, index), value)
+			results <- err
+		}()
+	}
+	for range count {
+		err = cmp.Or(err, <-results)
+	}
+	return count, err
+}
+
+// reuse writes three keys from one buffer, and reads them back.
+func reuse(ctx context.Context, prefix string) (string, error) {
+	buffer := make([]byte, 1)
+	var ops []kv.Op
+	for _, buffer[0] = range []byte("abc") {
+		ops = append(ops, kv.Put(prefix+string(buffer), buffer))
+	}
+	_, err := client.Txn(ctx, kv.Do(ops...))
+	var values [][]byte
+	for _, op := range ops {
+		pair, getErr := client.Get(ctx, string(op.Key))
+		err = cmp.Or(err, getErr)
+		values = append(values, pair.Value)
+	}
+	return string(slices.Concat(values...)), err
+}
+
+func do(ctx context.Context, command, key string, w []string) (_ any, err error) {
+	switch command {
+	case "put":
+		return client.Put(ctx, key, []byte(w[0]), ifRevision(w[1])...)
+	case "expiring":
+		return client.Put(ctx, key, nil, ifRevision(w[1], kv.TTL(ms(w[0])))...)
+	case "get":
+		pair, err := client.Get(ctx, key, kv.AtRevision(uint64(number(w[0]))))
+		if errors.Is(err, kv.ErrNotFound) {
+			return "-", nil
+		}
+		return string(pair.Value), err
+	case "delete":
+		if w[0] == "" {
+			return client.Delete(ctx, key)
+		}
+		return client.Delete(ctx, key, kv.IfRevision(number(w[0])))
+	case "update":
+		return client.Put(ctx, key, []byte(w[0]), kv.IfExists)
+	case "add-existing":
+		return client.AddIfExists(ctx, key, 1)
+	case "add":
+		return client.Add(ctx, key, 1)
+	case "race":
+		return race(ctx, key, number(w[0])), nil
+	case "scan":
+		options := []kv.ReadOption{kv.Limit(uint32(number(w[0])))}
+		if w[1] != "" {
+			options = append(options, kv.Reverse())
+		}
+		return joined(client.Scan(ctx, kv.Prefix(key), options...), func(pair kv.Pair) string {
+			return fmt.Sprintf("%s=%s", pair.Key, pair.Value)
+		})
+	case "levels":
+		return joined(client.Keys(ctx, kv.Prefix(key), kv.Levels('/')), func(key []byte) string { return string(key) })
+	case "count":
+		return client.Count(ctx, kv.Prefix(key))
+	case "clear":
+		return client.DeleteSpan(ctx, kv.Prefix(key))
+	case "reserve":
+		done, err := client.Txn(ctx, kv.If(kv.Missing(key)).Then(kv.Put(key, []byte(w[0]))), kv.Do(kv.Get(key)))
+		if done.Branch == 0 {
+			return "reserved", err
+		}
+		return string(done.Results[0].Pairs[0].Value), err
+	case "watch":
+		ctx, cancelWatch = context.WithCancel(ctx)
+		nextBatch, _ = iter.Pull2(client.WatchBatches(ctx, kv.Prefix(key), kv.WatchOptions{WithState: true, After: w[0]}))
+	case "next":
+		batch := kv.Batch{Kind: kv.KindProgress}
+		for batch.Kind == kv.KindProgress {
+			batch, err, _ = nextBatch()
+		}
+		text := fmt.Sprintf("%s@%s", batch.Kind, batch.Position)
+		for _, change := range batch.Changes {
+			text += fmt.Sprintf(" %s,%s,%s@%s", change.Kind, change.Key, change.Value, change.Position)
+		}
+		return text, err
+	case "lease":
+		lease, err = client.Lease(ctx, ms(key))
+	case "leased":
+		return client.Put(ctx, key, nil, ifRevision(w[0], lease)...)
+	case "end":
+		err = lease.Release(ctx)
+	case "lock":
+		acquired, err := client.Lock(ctx, key, kv.LockOptions{TTL: ms(w[0]), Value: []byte(w[1]), NoWait: w[2] != ""})
+		if err != nil {
+			return nil, err
+		}
+		lock = acquired
+		return lock.Ticket, nil
+	case "held":
+		return lock.Context().Err() == nil, nil
+	case "lost":
+		<-lock.Context().Done()
+	case "fenced":
+		done, err := client.Txn(ctx, kv.If(kv.Exists(lock.Place)).Then(kv.Put(key, nil)))
+		return done.Revision, err
+	case "release":
+		err = lock.Release(ctx)
+	case "observe":
+		nextHolder, _ = iter.Pull2(client.Holders(ctx, key))
+	case "holder":
+		var holder *kv.Pair
+		if holder, err, _ = nextHolder(); holder != nil {
+			return string(holder.Value), nil
+		}
+	case "close":
+		err = client.Close()
+	case "shutdown":
+		err = client.Shutdown(ctx)
+	case "nearest":
+		client.Close()
+		config.PreferNearest = true
+		client, err = kv.New(config)
+	case "within":
+		limited, cancel := context.WithTimeout(ctx, ms(key))
+		defer cancel()
+		return answerTo(limited, w), nil
+	case "start":
+		ctx, cancelBackground = context.WithCancel(ctx)
+		if key == "next" {
+			cancelBackground = cancelWatch
+		}
+		go func() { backgroundAnswer <- answerTo(ctx, append([]string{key}, w...)) }()
+	case "cancel":
+		cancelBackground()
+	case "result":
+		return <-backgroundAnswer, nil
+	case "bulk":
+		return bulk(ctx, key, number(w[0]), number(w[1]))
+	case "size":
+		pair, err := client.Get(ctx, key)
+		return len(pair.Value), err
+	case "reuse":
+		return reuse(ctx, key)
+	case "lease-held":
+		return lease.Err() == nil, nil
+	case "keep":
+		var id kv.LeaseID
+		if id, err = kv.ParseLeaseID(key); err == nil {
+			lease, err = client.KeepLease(ctx, id)
+		}
+	case "guarded":
+		err = client.WithLock(ctx, key, kv.LockOptions{TTL: ms(w[0])}, func(ctx context.Context, _ *kv.Lock) error {
+			<-ctx.Done()
+			return nil
+		})
+	case "history":
+		return joined(client.History(ctx, key), func(v kv.Version) string { return fmt.Sprintf("%s,%s", v.Kind, v.Value) })
+	case "entries":
+		return joined(client.Entries(ctx, kv.Prefix(key)), func(e kv.Entry) string { return fmt.Sprintf("%s=%d", e.Key, e.Size) })
+	default:
+		log.Fatal(command)
+	}
+	return "-", err
+}
+
+func answerTo(ctx context.Context, words []string) string {
+	words = append(words, "", "", "", "")
+	answer, err := do(ctx, words[0], words[1], words[2:])
+	if err == nil {
+		return fmt.Sprint(answer)
+	}
+	log.Print(err)
+	code := kv.Code("WITHOUT_CODE")
+	switch {
+	case errors.Is(err, kv.ErrClosed):
+		code = kv.ErrClosed
+	case errors.Is(err, context.Canceled):
+		code = "ABORTED"
+	default:
+		errors.As(err, &code)
+	}
+	return "error " + string(code)
+}
+
+func main() {
+	args := os.Args[1:]
+	var err error
+	config = kv.Config{Servers: strings.Split(args[0], ","), Timeout: ms(args[1]), TryTimeout: ms(args[2]), Certs: args[3]}
+	if client, err = kv.New(config); err != nil {
+		log.Fatal(err)
+	}
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		fmt.Println(answerTo(context.Background(), strings.Split(lines.Text(), " ")))
+	}
+}
