@@ -15,7 +15,7 @@ const DECLARED =
 
 /** @param path  a `.d.ts` file, as the compiler writes them */
 export function exportsOf(path: string): Map<string, Export> {
-  const text = readFileSync(path, "utf8");
+  const text = withSourcesOfReexports(readFileSync(path, "utf8"));
   const found = new Map<string, Export>();
   for (const [, kind, name, parameters = ""] of text.matchAll(DECLARED)) {
     const before = found.get(name!);
@@ -37,6 +37,14 @@ export function exportsOf(path: string): Map<string, Export> {
     }
   }
   return found;
+}
+
+/** Adds the source to each `export type { Name };` of an imported type. */
+function withSourcesOfReexports(declarations: string): string {
+  return declarations.replace(/^export type \{ (\w+) \};$/gm, (line: string, name: string) => {
+    const source = new RegExp(`^import .*\\b${name}\\b.* from ("[^"]+");$`, "m").exec(declarations)?.[1];
+    return source === undefined ? line : `export type { ${name} } from ${source};`;
+  });
 }
 
 const METHOD = /^( {4}(?:static |abstract )*)(?!constructor\b)([\w$]+|\[[\w.]+\])(\??)(?=[<(])/;
