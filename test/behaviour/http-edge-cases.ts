@@ -48,7 +48,7 @@ export const EDGE_CASES: Record<string, HttpBehaviour> = {
     assert.equal(await sendAll(a), first);
   },
 
-  async "a repeated grant or revocation gets its first response, and the lease stays revoked"(a, b) {
+  async "a repeated grant or revocation gets its first response, and the granted lease exists"(a, b) {
     const grant = keyed("grant", { ttlMs: 600_000 });
     const { json: lease } = await a.ask("POST leases", grant);
     assert.is(await b.outcome("POST leases", keyed("grant", { ttlMs: 500_000 })), "422 INVALID");
@@ -56,8 +56,10 @@ export const EDGE_CASES: Record<string, HttpBehaviour> = {
     for (const key of "abcde") await a.ask(`PUT keys/granted/${key}?lease=${lease.id}`);
     for (const server of [a, b]) {
       assert.equal((await server.ask(`DELETE leases/${lease.id}`, keyed("revoke"))).json, { deleted: 5 });
-      assert.equal((await server.ask("POST leases", grant)).json, lease);
       assert.is(await server.outcome(`POST leases/${lease.id}`), "410 GONE");
+      assert.equal((await server.ask("POST leases", grant)).json, lease);
+      assert.is(await server.outcome(`POST leases/${lease.id}`), "200");
+      assert.is(await server.outcome("GET keys/granted/a"), "404 NOT_FOUND");
     }
   },
 

@@ -20,22 +20,14 @@ export function checkedTtl(ttlMs: number): number {
 }
 
 async function grant(request: ApiRequest): Promise<Reply> {
-  const { kv, idempotency, body } = request;
+  const { idempotency, body } = request;
   const fields = JsonFields.of(body);
   const ttlMs = checkedTtl(fields.required("ttlMs", fields.integer("ttlMs")));
   fields.end();
   const id = newLeaseId(request, ttlMs, false);
-  const [wasGranted] = await Promise.all([
-    idempotency?.isMarked("granted"),
-    idempotency?.claim(`grant ${ttlMs}`),
-  ]);
-  if (wasGranted) {
-    // The client counts the TTL from its retry. Unlike a grant, a renewal does not bring back a revoked lease.
-    await kv.leases.renew(id);
-  } else {
-    await create(request, id, ttlMs, false);
-    await idempotency?.mark("granted");
-  }
+  await idempotency?.claim(`grant ${ttlMs}`);
+  // A repeated request grants the same id again. That restarts the TTL, and recreates a lease that has ended.
+  await create(request, id, ttlMs, false);
   return { status: 201, headers: { location: leftoverOf(id).url }, json: { id, ttlMs } };
 }
 
