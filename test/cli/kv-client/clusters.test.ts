@@ -5,7 +5,7 @@ import { join, resolve } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { GlobalOptions } from "../../../src/cli/kv-client/command-context.ts";
-import { clusterVariables } from "../../../src/cli/kv-client/job/cluster-variables.ts";
+import { jobCluster } from "../../../src/cli/kv-client/job/job-cluster.ts";
 import { withEnvironment } from "../../support/environment.ts";
 import { withLocalServer } from "../../support/local-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
@@ -34,7 +34,7 @@ function run(line: string, variables: Record<string, string> = {}, stdin = "") {
 }
 
 function jobVariables(options: Partial<GlobalOptions>): Record<string, string> {
-  const variables = Object.entries(clusterVariables(options as GlobalOptions));
+  const variables = Object.entries(jobCluster(options as GlobalOptions).variables);
   return Object.fromEntries(variables.map(([name, value]) => [name, value ?? ""]));
 }
 
@@ -73,18 +73,85 @@ test("context use and context set apply to the following lines of a shell", () =
     );
   }));
 
-test("every kind of job receives the cluster of its kv_client, and no certificates of another cluster", () =>
+const JOB_COMMANDS = ["lock l", "elect e me", "put p 1 --ttl=1h", "watch name --with-state"];
+
+/** Returns the three cluster variables as the job saw them, and the warnings of its `kv_client`. */
+async function seenByJob(line: string, variables: Record<string, string> = {}) {
+  const script = join(scratchDirectory(), "job");
+  writeFileSync(script, 'printf %s "$SUNDIAL_SERVERS|$SUNDIAL_CERTS|$SUNDIAL_CONTEXT" > "$0.out"; exit 1');
+  const { stderr } = await run(`${line} -- sh ${script}`, variables);
+  return { seen: readFileSync(`${script}.out`, "utf8"), warning: stderr.match(/warning.*/g)?.join() ?? "" };
+}
+
+test("every kind of job receives the cluster of its kv_client, with a warning if the current context differs", () =>
   withContexts(async (prod, staging) => {
-    for (const command of ["lock l", "elect e me", "put p 1 --ttl=1h", "watch name --with-state"]) {
-      const script = join(scratchDirectory(), "job");
-      writeFileSync(script, 'echo "$SUNDIAL_SERVERS,$SUNDIAL_CERTS,$SUNDIAL_CONTEXT" > "$0.out"; exit 1');
-      await run(`--context=staging ${command} -- sh ${script}`, {
-        SUNDIAL_SERVERS: prod,
-        SUNDIAL_CERTS: "prod-certs",
-        SUNDIAL_CONTEXT: "prod",
-      });
-      assert.is(readFileSync(`${script}.out`, "utf8"), `${staging},,\n`, command);
+    assert.equal(await seenByJob("lock l"), { seen: `${prod}||`, warning: "" });
+    for (const command of JOB_COMMANDS) {
+      const { seen, warning } = await seenByJob(`--context=staging ${command}`);
+      assert.is(seen, `${staging}||`, command);
+      assert.ok(warning.includes(prod) && warning.includes(staging), warning);
     }
+  }));
+
+test("a job keeps the variables that the user exported, and a warning names both clusters", () =>
+  withContexts(async (prod, staging) => {
+    const cases = [
+      [{ SUNDIAL_SERVERS: prod, SUNDIAL_CERTS: "prod-certs" }, `${prod}|prod-certs|`],
+      [{ SUNDIAL_CONTEXT: "prod" }, "||prod"],
+    ] as const;
+    for (const [variables, expected] of cases)
+      for (const command of JOB_COMMANDS) {
+        const { seen, warning } = await seenByJob(`--context=staging ${command}`, variables);
+        assert.is(seen, expected, command);
+        assert.ok(warning.includes(prod) && warning.includes(staging), warning);
+      }
+    const { seen, warning } = await seenByJob("--context=prod lock l", { SUNDIAL_CERTS: "own" });
+    assert.is(seen, `${prod}|own|`);
+    assert.match(warning, "SUNDIAL_CERTS=own");
+  }));
+
+test("exported variables for the same cluster are kept without a warning", () =>
+  withContexts(async (_, staging) => {
+    const list = `${staging},localhost:1`;
+    assert.equal(await seenByJob(`--server=${staging} lock l`, { SUNDIAL_SERVERS: list }), {
+      seen: `${list}||`,
+      warning: "",
+    });
+    assert.equal(await seenByJob("lock l", { SUNDIAL_CONTEXT: "staging" }), {
+      seen: `${staging}||staging`,
+      warning: "",
+    });
+  }));
+
+test("a nested job replaces what the outer job passed on, and never gets the certificates of another cluster", () =>
+  withContexts(async (prod, staging) => {
+    const outer = jobVariables({ server: [prod], certs: "prod-certs" });
+    assert.equal(await seenByJob(`--server=${staging} lock l`, outer), { seen: `${staging}||`, warning: "" });
+    const job = await withEnvironment({ SUNDIAL_SERVERS: prod }, async () =>
+      jobVariables({ server: [staging], certs: "staging-certs" }),
+    );
+    assert.equal([job["SUNDIAL_SERVERS"], job["SUNDIAL_CERTS"]], [prod, ""]);
+  }));
+
+test("an exported SUNDIAL_CONTEXT does not keep a job from changing its HOME or naming other servers", () =>
+  withContexts(async (prod, staging) => {
+    const exported = { SUNDIAL_CONTEXT: "staging" };
+    const passed = await withEnvironment(exported, async () => jobVariables({ server: [staging] }));
+    const job = { ...exported, ...passed };
+    const otherUser = { SUNDIAL_CONFIG: "", XDG_CONFIG_HOME: "", HOME: scratchDirectory() };
+    assert.is((await run("get name", { ...job, ...otherUser })).stdout, "staging\n");
+    assert.is((await run("get name", { ...job, SUNDIAL_SERVERS: prod })).stdout, "prod\n");
+  }));
+
+test("a relative SUNDIAL_CERTS still applies after the job has changed its directory", () =>
+  withContexts(async (prod) => {
+    const job = await withEnvironment({ SUNDIAL_CERTS: "own" }, async () =>
+      jobVariables({ server: [prod], certs: "own" }),
+    );
+    const outside = process.cwd();
+    process.chdir(scratchDirectory());
+    const { stderr } = await run("get name", job).finally(() => process.chdir(outside));
+    assert.match(stderr, join(outside, "own"));
   }));
 
 test("a job can name another cluster, which is called without the job's certificates", () =>

@@ -1,10 +1,9 @@
-/** Passes the cluster of a `kv_client` to the job that it runs, and reads it in a `kv_client` inside the job. */
+/** Reads the cluster variables in a `kv_client` that may be part of a job. `job-cluster.ts` sets them. */
 
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import {
-  absoluteServer,
   configurationFile,
   contextNamed,
   missingFileError,
@@ -13,31 +12,17 @@ import {
 import type { GlobalOptions } from "../command-context.ts";
 
 /** Lets a `kv_client` in the job distinguish the passed variables from variables that the user set. */
-interface PassedCluster {
+export interface PassedCluster {
   readonly servers: string;
+  /** The job's certificates, as an absolute path. */
   readonly certs: string | undefined;
-  /** The value that SUNDIAL_CERTS had outside the job. */
+  /** The value that the user gave SUNDIAL_CERTS outside the job. */
   readonly outerCerts: string | undefined;
+  /** The value that the user gave SUNDIAL_CONTEXT outside the job. The other fields already have its options. */
+  readonly outerContext: string | undefined;
   readonly contextOutput: string | undefined;
   /** The contexts file outside the job. Undefined if the user's own SUNDIAL_SERVERS overrides every such file. */
   readonly contextsFile: string | undefined;
-}
-
-/** Returns the job's environment variables. Paths are absolute, because the job may change its directory. */
-export function clusterVariables({ server, certs, contextOutput }: GlobalOptions): NodeJS.ProcessEnv {
-  const passed: PassedCluster = {
-    servers: server.map(absoluteServer).join(","),
-    certs: certs === undefined ? undefined : resolve(certs),
-    outerCerts: userCerts(),
-    contextOutput,
-    contextsFile: hasUserServers() ? undefined : configurationFile(),
-  };
-  return {
-    SUNDIAL_SERVERS: passed.servers,
-    SUNDIAL_CERTS: passed.certs,
-    SUNDIAL_CONTEXT: undefined,
-    SUNDIAL_JOB_CLUSTER: JSON.stringify(passed),
-  };
 }
 
 /** Whether this process is part of a job, and SUNDIAL_SERVERS still names the job's cluster. */
@@ -46,10 +31,20 @@ export function hasJobServers(): boolean {
   return passed !== undefined && passed.servers === process.env["SUNDIAL_SERVERS"];
 }
 
-function hasUserServers(): boolean {
+export function hasUserServers(): boolean {
   return hasJobServers()
     ? passedCluster()?.contextsFile === undefined
     : Boolean(process.env["SUNDIAL_SERVERS"]);
+}
+
+/** The value that the user gave SUNDIAL_SERVERS, inside or outside the job. */
+export function userServers(): string | undefined {
+  return hasUserServers() ? process.env["SUNDIAL_SERVERS"] : undefined;
+}
+
+/** Whether SUNDIAL_CONTEXT was set outside the job. Its contexts file may be out of reach here, as after `su`. */
+export function hasOuterContext(): boolean {
+  return passedCluster()?.outerContext === process.env["SUNDIAL_CONTEXT"];
 }
 
 /** Whether the job has switched to another contexts file, through SUNDIAL_CONFIG, XDG_CONFIG_HOME or HOME. */
@@ -84,6 +79,9 @@ export function applyJobCluster(program: Command): void {
     program.setOptionValueWithSource("server", undefined, "default");
   const { server } = program.opts<Partial<GlobalOptions>>();
   if (program.getOptionValueSource("server") === "env" && hasJobServers()) {
+    const certs = userCerts();
+    if (certs !== undefined && program.getOptionValueSource("certs") === "env")
+      program.setOptionValueWithSource("certs", absoluteCerts(certs), "env");
     program.setOptionValue("contextOutput", passed.contextOutput);
     if (passed.contextOutput !== undefined && program.getOptionValueSource("output") !== "cli")
       program.setOptionValueWithSource("output", passed.contextOutput, "config");
@@ -94,10 +92,16 @@ export function applyJobCluster(program: Command): void {
 }
 
 /** The value that the user gave SUNDIAL_CERTS, inside or outside the job. */
-function userCerts(): string | undefined {
+export function userCerts(): string | undefined {
   const certs = process.env["SUNDIAL_CERTS"] || undefined;
   const passed = passedCluster();
   return passed !== undefined && passed.certs === certs ? passed.outerCerts : certs;
+}
+
+/** Resolves the user's SUNDIAL_CERTS. If it was set outside the job, it is relative to the directory there. */
+export function absoluteCerts(path: string): string {
+  const passed = passedCluster();
+  return (passed?.outerCerts === path ? passed.certs : undefined) ?? resolve(path);
 }
 
 function passedCluster(): PassedCluster | undefined {

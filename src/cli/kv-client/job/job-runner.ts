@@ -10,9 +10,9 @@ import { hasControllingTerminal, isUnderNohup } from "../../../base/nohup.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { clusterVariables } from "./cluster-variables.ts";
 import { extraStdio, type MarkFile, openMarkFile } from "./descriptors.ts";
 import type { GuardedJob } from "./guardian.ts";
+import { jobCluster } from "./job-cluster.ts";
 import { isInForeground, isProtected, JobProcesses } from "./processes.ts";
 
 /** The lock that a job must not outlive. */
@@ -55,6 +55,7 @@ const LATER_LOOK_MS = 500;
 export class JobRunner {
   private readonly context: CommandContext;
   private readonly command: readonly string[];
+  private readonly clusterVariables: NodeJS.ProcessEnv;
   private readonly guardian: Socket;
 
   constructor(context: CommandContext, command: readonly string[]) {
@@ -67,6 +68,9 @@ export class JobRunner {
       );
     this.context = context;
     this.command = command;
+    const { variables, warning } = jobCluster(context.options);
+    this.clusterVariables = variables;
+    if (warning !== undefined) void context.note(`warning: ${warning}`);
     const env = { ...process.env, NODE_OPTIONS: "" };
     const child = spawn(process.execPath, [guardianFile()], {
       env,
@@ -103,7 +107,7 @@ export class JobRunner {
     const [file, ...args] = this.command;
     this.guard(job, lock);
     const child = spawn(file!, args, {
-      env: { ...process.env, ...clusterVariables(this.context.options), ...env, ...job.variables },
+      env: { ...process.env, ...this.clusterVariables, ...env, ...job.variables },
       stdio: [input === undefined ? "inherit" : "pipe", "inherit", "inherit", ...extraStdio(markFile)],
       detached: leadsSession,
     });

@@ -1,0 +1,102 @@
+/** Passes the cluster of a `kv_client` to the job that it runs. */
+
+import { resolve } from "node:path";
+import { absoluteServer, configurationFile, readConfiguration } from "../arguments/contexts.ts";
+import { parsePlaces } from "../arguments/option-values.ts";
+import type { GlobalOptions } from "../command-context.ts";
+import {
+  absoluteCerts,
+  hasJobServers,
+  hasOuterContext,
+  hasUserServers,
+  type PassedCluster,
+  userCerts,
+  userServers,
+} from "./cluster-variables.ts";
+
+export interface JobCluster {
+  /** The changes to the job's environment. An undefined value removes the variable. */
+  readonly variables: NodeJS.ProcessEnv;
+  /** Set if the job does not use the cluster or the certificates that its user may expect. */
+  readonly warning: string | undefined;
+}
+
+/** Decides which cluster a job uses. A variable that the user exported is never changed. */
+export function jobCluster(options: GlobalOptions): JobCluster {
+  const other = exportedChoices().find(({ servers }) => !overlap(servers, options.server));
+  if (other === undefined) return { variables: passOn(options), warning: warningForOwnCluster(options) };
+  return {
+    // What an enclosing job has passed on belongs to yet another cluster.
+    variables: { SUNDIAL_SERVERS: userServers(), SUNDIAL_CERTS: userCerts(), SUNDIAL_JOB_CLUSTER: undefined },
+    warning: `this command uses ${options.server}, but its job uses ${other.source}; to give the job the same servers, unset the variable`,
+  };
+}
+
+/** The paths that it adds are absolute, because the job may change its directory. */
+function passOn({ server, certs, contextOutput }: GlobalOptions): NodeJS.ProcessEnv {
+  const outerCerts = userCerts();
+  const passed: PassedCluster = {
+    servers: userServers() ?? server.map(absoluteServer).join(","),
+    certs: outerCerts === undefined ? certs && resolve(certs) : absoluteCerts(outerCerts),
+    outerCerts,
+    outerContext: process.env["SUNDIAL_CONTEXT"],
+    contextOutput,
+    contextsFile: hasUserServers() ? undefined : configurationFile(),
+  };
+  return {
+    SUNDIAL_SERVERS: passed.servers,
+    SUNDIAL_CERTS: outerCerts ?? passed.certs,
+    SUNDIAL_JOB_CLUSTER: JSON.stringify(passed),
+  };
+}
+
+function warningForOwnCluster({ server, certs }: GlobalOptions): string | undefined {
+  const exported = userCerts();
+  if (exported !== undefined && (certs === undefined || resolve(certs) !== absoluteCerts(exported)))
+    return `this command uses ${certs === undefined ? "no certificates" : `the certificates in ${certs}`}, but its job uses SUNDIAL_CERTS=${exported}`;
+  if (exportedChoices().length > 0 || hasJobServers()) return undefined;
+  const current = serversOfContext(undefined);
+  if (current.length === 0 || overlap(current, server)) return undefined;
+  return `the job uses ${server} as this command does, and not the current context's ${current}; to choose the job's cluster, export SUNDIAL_SERVERS or SUNDIAL_CONTEXT`;
+}
+
+/** The clusters that the user has selected with variables. */
+function exportedChoices(): { readonly servers: readonly string[]; readonly source: string }[] {
+  const choices = [];
+  const list = userServers();
+  if (list !== undefined) choices.push({ servers: serversIn(list), source: `SUNDIAL_SERVERS=${list}` });
+  const name = process.env["SUNDIAL_CONTEXT"];
+  if (name && !(list !== undefined && hasOuterContext())) {
+    const servers = serversOfContext(name);
+    choices.push({ servers, source: `SUNDIAL_CONTEXT=${name} (${servers.join(",") || "unknown"})` });
+  }
+  return choices;
+}
+
+/** Returns no servers if the list is invalid. Only a `kv_client` that needs the list reports that. */
+function serversIn(list: string): readonly string[] {
+  try {
+    return parsePlaces(list, undefined);
+  } catch {
+    return [];
+  }
+}
+
+/**
+ * Returns no servers if the context is unknown or the file is invalid.
+ * @param name  undefined for the current context
+ */
+function serversOfContext(name: string | undefined): readonly string[] {
+  try {
+    const { contexts, current = "" } = readConfiguration();
+    return contexts.get(name ?? current)?.server ?? [];
+  } catch {
+    return [];
+  }
+}
+
+/** A list may name only some servers of its cluster, so one common server shows that the cluster is the same. */
+function overlap(some: readonly string[], others: readonly string[]): boolean {
+  const known = new Set(others.map(absoluteServer));
+  return some.some((server) => known.has(absoluteServer(server)));
+}
