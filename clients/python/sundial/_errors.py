@@ -81,6 +81,20 @@ class RefusedError(Error):
     """A server rejected the call. `code` is a kv_status without the KV_ prefix, such as NO_SPACE or INVALID."""
 
 
+class _LimitCode(str):
+    """OUT_OF_LIMITS, which also equals the code that release 0.3.0 had for the same error."""
+
+    earlier = ""
+
+    def __eq__(self, other: object) -> bool:
+        return other in (str(self), self.earlier)
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
+    __hash__ = str.__hash__
+
+
 class LimitError(RefusedError, XdrError):
     """A key, a value or a number is outside the limits of the protocol. Nothing was sent."""
 
@@ -91,6 +105,15 @@ class LimitError(RefusedError, XdrError):
 
     def __str__(self) -> str:
         return str(self.args[0])
+
+
+def limit_error(message: str, earlier_code: str) -> LimitError:
+    """Returns a LimitError that programs for release 0.3.0 recognise by `earlier_code`."""
+    error = LimitError(message)
+    code = _LimitCode(error.code)
+    code.earlier = earlier_code
+    error.code = code
+    return error
 
 
 class CompactedError(RefusedError):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import threading
 import weakref
 from contextvars import ContextVar
@@ -10,6 +9,7 @@ from contextvars import ContextVar
 from ._core.holds import Hold
 from ._core.leases import LeaseHold
 from ._core.locks import LockHold
+from ._core.tasks import running_task
 
 
 class Handle:
@@ -27,6 +27,11 @@ class Handle:
         # The `with` statement refers to this object for as long as the program relies on it.
         for acquired in self._retained_in:
             acquired.discard(self)
+
+    def _check_block(self, exception_kind: object) -> None:
+        """Raises LostError after a block that ran without an exception, unless the block was protected to its end."""
+        if exception_kind is None and not self._hold.is_given_up:
+            self.check()
 
     @property
     def held(self) -> bool:
@@ -102,7 +107,7 @@ def thread_locks() -> AcquiredLocks:
 
 
 def task_locks() -> AcquiredLocks | None:
-    task = asyncio.current_task() if asyncio._get_running_loop() else None
+    task = running_task()
     return None if task is None else _locks_of(task, _task_locks)
 
 

@@ -1,6 +1,6 @@
 from __future__ import annotations
 
-from ._errors import LimitError
+from ._errors import limit_error
 from .gen.kv import KV_KEY_MAX
 
 #: A key or a value. Text is sent as UTF-8.
@@ -18,7 +18,8 @@ def to_bytes(value: Bytes) -> bytes:
 def key_bytes(key: Bytes) -> bytes:
     data = to_bytes(key)
     if not 0 < len(data) <= KV_KEY_MAX:
-        raise LimitError(f"a key must have between 1 and {KV_KEY_MAX} bytes; got {len(data)}")
+        message = f"a key must have between 1 and {KV_KEY_MAX} bytes; got {len(data)}"
+        raise limit_error(message, "XDR_TOO_LONG" if data else "INVALID")
     return data
 
 

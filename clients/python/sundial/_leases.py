@@ -19,12 +19,15 @@ class _BlockingHandle(Handle):
         self._inner = inner
 
     def __enter__(self: Self) -> Self:
-        """Raises LostError unless the lock or lease is held, and RuntimeError if another block is using it."""
+        """Raises LostError unless the lock or lease is held, and RuntimeError if another thread is using it."""
         self._enter(threading.current_thread())
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
         """Raises LostError if the lock or lease was lost inside the block, unless the block raised an exception."""
+        if self._hold.leave_nested():
+            self._check_block(kind)
+            return
         try:
             run_cleanup(self._inner.__aexit__(kind))
         finally:
@@ -48,4 +51,4 @@ class Lease(_BlockingHandle, LeaseHandle):
 
 
 class Lock(_BlockingHandle, LockHandle):
-    """A held lock, which is renewed automatically until it is released. It can guard only one `with` block."""
+    """A held lock, which is renewed automatically until it is released. The outermost `with` block releases it."""

@@ -122,7 +122,10 @@ class AsyncioClient(unittest.IsolatedAsyncioTestCase):
         async with acquisition as lock:
             for shared in (acquisition, lock):
                 with self.assertRaises(RuntimeError):
-                    await shared.__aenter__()
+                    await asyncio.create_task(shared.__aenter__())
+            async with lock:
+                pass
+            self.assertIsNotNone(await self.kv.get(lock.place))
         with self.assertRaises(sundial.LostError):
             await lock.__aenter__()
 

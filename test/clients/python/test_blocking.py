@@ -98,10 +98,37 @@ class BlockingClient(unittest.TestCase):
             enter = held.__enter__
             self.assertTrue(succeeds_in_child(functools.partial(self.assertRaises, sundial.LostError, enter)))
             with held, ThreadPoolExecutor() as threads:
-                self.assertRaises(RuntimeError, enter)
                 self.assertRaises(RuntimeError, threads.submit(enter).result)
                 self.assertTrue(held.held)
             self.assertRaises(sundial.LostError, enter)
+
+    def test_only_the_outermost_block_releases(self) -> None:
+        with self.kv.lock("nested", ttl=LONG) as lock:
+            with lock:
+                pass
+            with self.assertRaises(KeyError), lock:
+                raise KeyError
+            self.assertTrue(lock.held)
+            self.assertIsNotNone(self.kv.get(lock.place))
+        self.assertIsNone(self.kv.get(lock.place))
+
+    def test_a_nested_block_reports_a_lost_lock(self) -> None:
+        with self.assertRaises(sundial.LostError), self.kv.lock("nested-lost", ttl=LONG) as lock:
+            with lock:
+                self.kv.close()
+            self.fail("the outer block went on without the lock")
+
+    def test_the_code_of_a_limit_error_equals_that_of_each_release(self) -> None:
+        for key, value, earlier in (
+            ("", "", "INVALID"),
+            ("k" * 5000, "", "XDR_TOO_LONG"),
+            ("k", "v" * 2**21, "XDR_TOO_LONG"),
+        ):
+            with self.assertRaises(sundial.LimitError) as raised:
+                self.kv.put(key, value)
+            for code in (raised.exception.code, pickle.loads(pickle.dumps(raised.exception)).code):
+                self.assertTrue(code == earlier and code == "OUT_OF_LIMITS" and code in {"OUT_OF_LIMITS"})
+                self.assertEqual([code != earlier, code != "NO_SPACE", f"{code}"], [False, True, "OUT_OF_LIMITS"])
 
     def test_only_what_no_code_can_rely_on_is_released_by_garbage_collection(self) -> None:
         self.kv.lock("unnamed", ttl=LONG)

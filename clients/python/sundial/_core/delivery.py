@@ -13,10 +13,10 @@ from .._errors import (
     ClosedError,
     DeniedError,
     Error,
-    LimitError,
     OtherClusterError,
     UnavailableError,
     UncertainError,
+    limit_error,
     refused,
 )
 from .._rpc_messages import RECORD_LIMIT, RpcError, call_length, read_result
@@ -77,7 +77,7 @@ def _encode(procedure: Procedure[Args, Res], args: Args) -> bytearray:
     try:
         procedure.write_args(writer, args)
     except xdr.XdrError as error:
-        raise LimitError(str(error)) from None
+        raise limit_error(str(error), error.code) from None
     if (length := call_length(writer.data)) > RECORD_LIMIT:
         raise refused(KvStatus.KV_TOO_LARGE, f"the call has {length} bytes; the limit is {RECORD_LIMIT}")
     return writer.data

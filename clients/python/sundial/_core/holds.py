@@ -13,7 +13,7 @@ from collections.abc import Callable, Container
 
 from .._errors import LostError
 from .engine import Engine, Operation, wait_until
-from .tasks import call_later, spawn
+from .tasks import call_later, running_task, spawn
 
 _RENEW_SHARE = 1 / 3
 # A hold counts as lost a little before the servers may give it away, because clocks drift.
@@ -63,6 +63,9 @@ class Hold(ABC):
         self._ttl = ttl
         self._renewed_at = time.time()
         self._first_entry = threading.Lock()
+        #: The task or thread that may nest further `with` blocks, and the number of those that are open.
+        self._block_owner: object = None
+        self._nested_blocks = 0
         self._end_reason = ""
         self._waiters: set[Callable[[], None]] = set()
         self._renewing: asyncio.Task[None] | None = None
@@ -99,15 +102,28 @@ class Hold(ABC):
 
     def enter(self, caller: object) -> None:
         self.check()
+        # Tasks share their thread, but one task's block is not nested in that of another.
+        owner = running_task() or caller
+        if owner is self._block_owner:
+            self._nested_blocks += 1
+            return
         if not self._first_entry.acquire(blocking=False):
-            raise RuntimeError(f"{self.description} is already in use; acquire a new one for each `with` block")
+            raise RuntimeError(f"{self.description} is in use by another thread or task; acquire a new one for each")
         try:
             # A shutdown ends the hold before it reads `entered_by`, so it either sees this block or fails this check.
             self.entered_by = caller
             self.check()
+            self._block_owner = owner
         except BaseException:
             self.entered_by = None
             raise
+
+    def leave_nested(self) -> bool:
+        """Ends a nested `with` block. Returns False if the block that ends is the outermost one."""
+        if self._nested_blocks == 0:
+            return False
+        self._nested_blocks -= 1
+        return True
 
     def detach(self) -> None:
         if self.is_inherited:

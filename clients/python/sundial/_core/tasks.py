@@ -19,3 +19,8 @@ def spawn(work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
 
 def call_later(delay: float, callback: Callable[..., object], *args: object) -> asyncio.TimerHandle:
     return asyncio.get_running_loop().call_later(delay, callback, *args, context=Context())
+
+
+def running_task() -> asyncio.Task[Any] | None:
+    """Returns the current task. Unlike `asyncio.current_task`, it also works in a thread without an event loop."""
+    return asyncio.current_task() if asyncio._get_running_loop() else None

@@ -24,7 +24,7 @@ def calling_tasks() -> list[object]:
 
 class AsyncHandle(Handle):
     async def __aenter__(self: Held) -> Held:
-        """Raises LostError unless the lock or lease is held, and RuntimeError if another block is using it."""
+        """Raises LostError unless the lock or lease is held, and RuntimeError if another task is using it."""
         task = asyncio.current_task()
         self._enter(task)
         _entering_task.set(weakref.ref(task))
@@ -32,9 +32,9 @@ class AsyncHandle(Handle):
 
     async def __aexit__(self, kind: object, *_: object) -> None:
         """Raises LostError if the lock or lease was lost inside the block, unless the block raised an exception."""
-        await self.release(timeout=None if kind is None else CLEANUP_WAIT)
-        if kind is None and not self._hold.is_given_up:
-            self.check()
+        if not self._hold.leave_nested():
+            await self.release(timeout=None if kind is None else CLEANUP_WAIT)
+        self._check_block(kind)
 
     async def wait_lost(self, timeout: float = math.inf) -> bool:
         """Waits up to `timeout` seconds for the lock or lease to be lost. Returns True if it is not held."""
